@@ -235,6 +235,9 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 		j.broken("P2: %s tells d%d that it has %v, which is committed to %v", n.id, d.id, a, l.Client)
 		return
 	}
+	if server, _ := netip.AddrFromSlice(m.ServerIdentifier().To4()); m.TransactionID == d.xid {
+		j.spokeLast(n, d, server, x)
+	}
 	told := m.IPAddressLeaseTime(0)
 	left := j.left(n, x, &l)
 	if l.Booked != lease.Never && told > left+time.Second {
@@ -286,7 +289,9 @@ func reservationAt(n *node, a netip.Addr) (*config.CompiledReservation, bool) {
 }
 
 // has reports whether l is the lease of d, by its identifier or its hardware address.
-func (d *device) has(l *lease.Lease) bool { return has(l, d.key(), string(d.hw)) }
+func (d *device) has(l *lease.Lease) bool {
+	return has(l, d.key(), d.shown()) || d.blank && d.sends(l.Client)
+}
 
 // key returns the identity of d.
 func (d *device) key() lease.Key {
@@ -347,7 +352,7 @@ func (j *judge) waiting() map[*device]availableAddr {
 		if !ok {
 			continue
 		}
-		c := storage.Client{Key: d.seeks(), HType: 1, CHAddr: string(d.hw)}
+		c := storage.Client{Key: d.seeks(), HType: 1, CHAddr: d.shown()}
 		if d.site.giaddr.IsValid() {
 			at := d.port()
 			c.RelayInfo = string(append([]byte{1, byte(len(at))}, at...))

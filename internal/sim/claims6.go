@@ -94,6 +94,9 @@ func (j *judge) bound6(index int, l *lease.Lease) {
 // reserved6 reports whether any part of the IPv6 lease l is reserved for another client at that level.
 func reserved6(c *config.Config, l *lease.Lease, level uint32) bool {
 	ofDUID, inDUID := strings.CutPrefix(l.Client.DUID(), "\x00\x03\x00\x01")
+	if timed, ok := strings.CutPrefix(l.Client.DUID(), "\x00\x01\x00\x01"); ok {
+		ofDUID, inDUID = timed[4:], true
+	}
 	inDUID = inDUID && level >= clientLevel
 	circuit, _ := lease.RelayOption(l.RelayInfo, lease.SubOptionCircuitID)
 	names := func(list [][]byte, name string) bool {
@@ -112,12 +115,10 @@ func reserved6(c *config.Config, l *lease.Lease, level uint32) bool {
 	return false
 }
 
-// firmware reports whether a and b are IAs of a machine that uses a new IAID at each start. Such a machine
-// may take over its earlier leases (design/clients.md).
+// firmware reports whether a and b are IAs of a machine that uses a new IAID or DUID at each start. Such a
+// machine may take over its earlier leases (design/clients.md).
 func (j *judge) firmware(a, b lease.Key) bool {
-	return a.DUID() == b.DUID() && slices.ContainsFunc(j.c.machines, func(m *machine) bool {
-		return m.renumbers && string(m.duid.ToBytes()) == a.DUID()
-	})
+	return a.IsIA() && slices.ContainsFunc(j.c.machines, func(m *machine) bool { return m.ran(a) && m.ran(b) })
 }
 
 // answered checks an answer when it is sent, whether or not the client receives it.
@@ -178,7 +179,7 @@ func (j *judge) promised6(n *node, m *machine, t *clients.IA, renews bool) {
 		case told.Valid == 0 && renews && mine && stillHeld(v, &l) && !j.moved6(x, m, &l) && m.isSeenIn(&l):
 			j.broken("P13: %s tells m%d that %v is over, which nobody else can have before %d; it is %d", n.id, m.id,
 				told.Unit, l.FreeFrom(), v.Clock())
-		case told.Valid > 0 && !mine && (!m.renumbers && l.CHAddr != string(m.hw) || unitOf(&l) != told.Unit):
+		case told.Valid > 0 && !mine && (!m.changes() && l.CHAddr != string(m.hw) || unitOf(&l) != told.Unit):
 			j.broken("P2: %s tells m%d that it has %v, which is committed to %v", n.id, m.id, told.Unit, l.Client)
 		case told.Valid > 0 && told.Valid > left+time.Second:
 			j.broken("P2: %s promises %v to m%d for %v, and it is booked for %v", n.id, told.Unit, m.id, told.Valid,
@@ -211,6 +212,9 @@ func (j *judge) onLink(n *node, m *machine, r *dhcpv6.Message, told []clients.IA
 		off = off || t.Status == iana.StatusNotOnLink
 	}
 	behind := storage.ViewOf(n.state).Revision() != storage.ViewOf(j.truth).Revision()
+	if j.c.w.running.exchange.said != nil && m.phase == rebooting {
+		return // The log has refused a CONFIRM, and refusal has checked why.
+	}
 	if !off || r.TransactionID != m.xid || behind || j.c.w.now-max(j.edited, n.clocks.odd) < settled6 {
 		return
 	}
@@ -246,7 +250,7 @@ func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *clients.IA
 		return o.life != o.node.life || now-o.at >= time.Duration(storage.OfferHold-1)*time.Second ||
 			o.node == n && o.ia == a || o.turn != o.ia.m.turn || o.at <= o.ia.m.asked || o.at <= o.node.clocks.odd
 	})
-	own := l.Client == a.key() || j.c.w.running.exchange.said != nil || j.c.smallTables || m.renumbers
+	own := l.Client == a.key() || j.c.w.running.exchange.said != nil || j.c.smallTables || m.changes()
 	for _, o := range j.offers6 {
 		if o.node == n && o.unit.Overlaps(unit) && !own && !isReserved6(n, unit) {
 			j.broken("H: %s offers %v to m%d, and has %v on offer to m%d", n.id, unit, m.id, o.unit, o.ia.m.id)
@@ -270,7 +274,7 @@ type binding6 struct {
 
 // once checks that a message gets one binding for each IA, however many nodes answer it (P12).
 func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *clients.IA) {
-	if len(t.Granted()) == 0 || m.renumbers {
+	if len(t.Granted()) == 0 || m.changes() {
 		return
 	}
 	k, v := (&ia{m: m, iaid: t.ID, router: t.Router}).key(), storage.ViewOf(j.truth)
@@ -324,7 +328,7 @@ func (j *judge) waiting6() map[*ia]availableAddr {
 		for _, a := range m.ias {
 			c := storage.Client{Key: a.key(), HType: 1, CHAddr: m.shown()}
 			if m.relayed() {
-				at := circuit(m.id)
+				at := m.port()
 				c.RelayInfo = string(append([]byte{1, byte(len(at))}, at...))
 			}
 			at, _, r := v.SuitableIA(c, sub.Link.Name, netip.Addr{}, 0, nil, nil)

@@ -89,6 +89,8 @@ type device struct {
 	cid []byte
 	// carried is set while the device is plugged into the port of its neighbours instead of its own.
 	carried bool
+	spare   bool // it has left its port to the other device there
+	blank   bool // it sends a hardware address of zeros
 	quirks
 	booting bool // its firmware is running, not its operating system
 	mocked  bool // forged messages were sent in its name
@@ -115,7 +117,10 @@ func circuit(i int) []byte { return []byte{'p', byte(i >> 9), byte(i >> 1)} }
 
 // port returns the circuit ID of the port that the device is plugged into.
 func (d *device) port() []byte {
-	if d.carried {
+	switch {
+	case d.spare:
+		return []byte{'s', byte(d.id >> 8), byte(d.id)}
+	case d.carried:
 		return circuit(d.id ^ 2)
 	}
 	return circuit(d.id)
@@ -144,6 +149,9 @@ func (d *device) isLike(other *device) bool {
 func (d *device) restart(p phase) {
 	if d.absent {
 		return
+	}
+	if p == rebooting && !d.addr.IsValid() {
+		p = selecting
 	}
 	if p == selecting && d.firmware && !d.bootp {
 		d.booting = d.c.w.oneIn(2)
@@ -237,7 +245,7 @@ func (d *device) timeout() {
 // message returns a message of the device.
 func (d *device) message(t dhcpv4.MessageType) *dhcpv4.DHCPv4 {
 	m, err := dhcpv4.New(
-		dhcpv4.WithTransactionID(d.xid), dhcpv4.WithHwAddr(d.hw), dhcpv4.WithMessageType(t),
+		dhcpv4.WithTransactionID(d.xid), dhcpv4.WithHwAddr(d.chaddr()), dhcpv4.WithMessageType(t),
 		dhcpv4.WithRequestedOptions(dhcpv4.OptionSubnetMask, dhcpv4.OptionRouter),
 	)
 	if err != nil {
@@ -289,9 +297,14 @@ func (d *device) emit(m *dhcpv4.DHCPv4, unicast bool) {
 
 // carry delivers a datagram to a node.
 func (c *cluster) carry(n *node, payload []byte, src netip.AddrPort, dst netip.Addr) {
+	c.carryFrame(n, payload, src, dst, "")
+}
+
+// carryFrame is carry for a frame whose source address the node can see.
+func (c *cluster) carryFrame(n *node, payload []byte, src netip.AddrPort, dst netip.Addr, hardware string) {
 	c.net.pass(outside, n.index, func() {
 		in := n.ingress()
-		in.Src, in.Dst = src, dst
+		in.Src, in.Dst, in.Hardware = src, dst, hardware
 		n.hear(payload, in)
 	})
 }
@@ -323,6 +336,9 @@ func (c *cluster) addressee(n *node, payload []byte) (*dhcpv4.DHCPv4, *device) {
 		return nil, nil
 	}
 	d, ok := c.byHW[string(m.ClientHWAddr)]
+	if !ok {
+		d, ok = c.blankWith(m.Options.Get(dhcpv4.OptionClientIdentifier))
+	}
 	if !ok {
 		c.judge.broken("model: a reply of %s to nobody: %s", n.id, m.ClientHWAddr)
 	}
@@ -396,6 +412,8 @@ func (d *device) live() {
 		return
 	}
 	switch n := d.c.w.chance.IntN(100); {
+	case d.c.swaps && (n%4 == 0 || n >= d.c.weights.declines):
+		d.later(d.c.w.between(0, max(time.Second, d.t1-now)), d.swap)
 	case n < d.c.weights.renews:
 		d.later(max(0, d.t1-now), func() { d.restart(renewing) })
 	case n < d.c.weights.hurries:
@@ -438,7 +456,7 @@ func (d *device) release() {
 	if d.fleeting() {
 		pause = 100 * time.Millisecond // Its next request may overtake the RELEASE.
 	}
-	d.later(d.c.w.between(0, pause), func() { d.restart(selecting) })
+	d.later(d.c.w.between(0, pause), func() { d.restart([]phase{rebooting, selecting}[d.c.w.chance.IntN(2)]) })
 }
 
 // fleeting reports whether the device often releases its address soon after the ACK, and restarts at once.

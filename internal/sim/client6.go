@@ -17,11 +17,14 @@ import (
 // each of which is a client.
 type machine struct {
 	actor
-	id    int
-	hw    net.HardwareAddr
-	local netip.Addr // its link-local address, to which answers are sent
-	duid  dhcpv6.DUID
-	ias   []*ia
+	id      int
+	hw      net.HardwareAddr
+	local   netip.Addr  // its link-local address, to which answers are sent
+	duid    dhcpv6.DUID // of the system that runs
+	own     dhcpv6.DUID // of its first system
+	ias     []*ia
+	host    *machine // the machine whose card it sends from; nil if it has its own
+	booting bool     // its firmware is running
 	quirks6
 
 	xid    dhcpv6.TransactionID // begins with the type of the message, for the judge
@@ -34,14 +37,16 @@ type machine struct {
 
 // quirks6 are a machine's deviations from RFC 9915, and its choices where the RFC allows several.
 type quirks6 struct {
-	renumbers bool // its firmware uses a new IAID at each start
-	overstays bool // keeps renewing a lease that has expired
-	rapid     bool // requests rapid commit
-	hidden    bool // its link-local address is not derived from its hardware address
-	mute      bool // starts again without a DECLINE if its address is in use
-	muddled   bool // names its prefix with another length when it renews
-	switched  bool // is behind a switch that reports the port, but does not route (RFC 6221)
-	wishes    int  // the prefix length hint of a router; 0 for none
+	renumbers  bool // its firmware uses a new IAID at each start
+	reinstalls bool // starts systems that have different DUIDs
+	netboots   bool // sometimes starts firmware that says so
+	overstays  bool // keeps renewing a lease that has expired
+	rapid      bool // requests rapid commit
+	hidden     bool // its link-local address is not derived from its hardware address
+	mute       bool // starts again without a DECLINE if its address is in use
+	muddled    bool // names its prefix with another length when it renews
+	switched   bool // is behind a switch that reports the port, but does not route (RFC 6221)
+	wishes     int  // the prefix length hint of a router; 0 for none
 }
 
 // ia is an identity association, with its leases and its offers.
@@ -99,10 +104,10 @@ func (m *machine) restart(p phase) {
 	}
 	if p == selecting {
 		for _, a := range m.ias {
-			if a.has = nil; m.renumbers {
-				a.forget()
-				a.iaid[3] = byte(m.c.w.chance.Uint32())
-			}
+			a.has = nil
+		}
+		if !m.plain() {
+			m.nextSystem()
 		}
 	}
 	m.become(p)
@@ -192,6 +197,9 @@ func (m *machine) until() (last time.Duration) {
 func (m *machine) message(t dhcpv6.MessageType) *dhcpv6.Message {
 	out := clients.NewMessage6(t, m.xid, m.duid, m.server)
 	out.AddOption(dhcpv6.OptElapsedTime(min(m.c.w.now-m.began, 600*time.Second)))
+	if m.booting {
+		out.AddOption(dhcpv6.OptClientArchType(iana.EFI_X86_64))
+	}
 	return out
 }
 
@@ -231,7 +239,7 @@ func (m *machine) emit(out *dhcpv6.Message) {
 			PeerAddr: from.AsSlice(),
 		}
 		if hops == 0 {
-			r.AddOption(dhcpv6.OptInterfaceID(circuit(m.id)))
+			r.AddOption(dhcpv6.OptInterfaceID(m.port()))
 			if m.relayShows() {
 				r.AddOption(dhcpv6.OptClientLinkLayerAddress(iana.HWTypeEthernet, m.hw))
 			}
@@ -245,7 +253,7 @@ func (m *machine) emit(out *dhcpv6.Message) {
 	if !m.site.giaddr.IsValid() {
 		payload := wrapped.ToBytes()
 		for _, n := range m.c.nodes {
-			m.c.carry(n, payload, netip.AddrPortFrom(from, 546), netip.MustParseAddr("ff02::1:2"))
+			m.c.carryFrame(n, payload, netip.AddrPortFrom(from, 546), netip.MustParseAddr("ff02::1:2"), m.frame())
 		}
 		return
 	}
@@ -264,11 +272,11 @@ func (m *machine) emit(out *dhcpv6.Message) {
 func (m *machine) relayed() bool { return m.site.giaddr.IsValid() || m.switched }
 
 // relayShows reports whether the nearest relay agent sends the machine's hardware address (RFC 6939).
-func (m *machine) relayShows() bool { return m.relayed() && m.id%3 == 0 }
+func (m *machine) relayShows() bool { return m.relayed() && (m.id%3 == 0 || m.host != nil) }
 
 // shown returns the hardware address that a node can see for the machine.
 func (m *machine) shown() string {
-	if m.hidden && !m.relayShows() {
+	if m.hidden && !m.relayShows() && m.host == nil {
 		return ""
 	}
 	return string(m.hw)

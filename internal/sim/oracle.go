@@ -41,6 +41,8 @@ type judge struct {
 	renews  bool          // the command is a Bind of a client that renews or rebinds
 	dated   wallReading   // the last wall time in the log
 
+	firm   map[netip.Addr]firmPromise
+	before map[netip.Addr]string // the hardware address that a running lease had before its present one
 	claims map[netip.Addr][]claim
 	offers map[offerKey]offer
 	// lent is the time when an address went to a client without a node's offer. The zero address has the time
@@ -75,9 +77,13 @@ func newJudge(c *cluster) *judge {
 		claims: map[netip.Addr][]claim{}, offers: map[offerKey]offer{}, bound: map[exchangeKey]rapidBinding{},
 		had: map[exchangeKey][]netip.Addr{}, once6: map[lease.Key]binding6{},
 		under: map[netip.Addr]uint64{}, lent: map[netip.Addr]time.Duration{},
+		firm: map[netip.Addr]firmPromise{}, before: map[netip.Addr]string{},
 		seen: map[outcome.Outcome]int{}, refused: map[storage.Refusal]int{},
 	}
 }
+
+// view returns the committed state.
+func (j *judge) view() storage.View { return storage.ViewOf(j.truth) }
 
 func (j *judge) broken(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
@@ -291,6 +297,10 @@ func (j *judge) compare(index int, a netip.Addr) {
 		return
 	}
 	j.book[a] = l
+	if l != old {
+		j.keptFirm(index, &old, &l)
+		j.noticed(index, &old, &l)
+	}
 	same := !had || j.sameClient(&old, &l)
 	adopted := j.renews && outdated(v, &old)
 	forgotten := a.Is6() && (old.FreeFrom() <= v.Clock() || outdated(v, &old)) // P3 allows this in IPv6.
@@ -298,7 +308,8 @@ func (j *judge) compare(index int, a netip.Addr) {
 	case (l.Booked < old.Booked || l.Reusable < old.Reusable) && !forgotten:
 		j.broken("P3: entry %d lowers %v from %d, %d to %d, %d", index, a, old.Booked, old.Reusable, l.Booked,
 			l.Reusable)
-	case !same && old.Reusable > v.Clock() && !(j.c.trusting && old.GivenBack()) && !adopted:
+	case !same && old.Reusable > v.Clock() && !(j.c.trusting && old.GivenBack()) && !adopted &&
+		!j.replaced(&old, &l):
 		j.broken("P6: entry %d gives %v of %v to %v at %d, before %d", index, a, old.Client, l.Client, v.Clock(),
 			old.Reusable)
 	case old.Status == lease.Declined && old.FreeFrom() > v.Clock() && !outdated(v, &old) &&
@@ -343,7 +354,8 @@ func has(l *lease.Lease, k lease.Key, chaddr string) bool {
 // sameClient reports whether two leases belong to the same client. Devices with the same identifier are one
 // client, unless the hardware address is also part of the identity.
 func (j *judge) sameClient(a, b *lease.Lease) bool {
-	return a.CHAddr == b.CHAddr || a.Client == b.Client && !tellsApart(storage.ViewOf(j.truth).Config())
+	return a.CHAddr == b.CHAddr || j.firmware(a.Client, b.Client) ||
+		a.Client == b.Client && !tellsApart(storage.ViewOf(j.truth).Config())
 }
 
 // tellsApart reports whether devices with the same identifier are separate clients.

@@ -70,6 +70,7 @@ func (v *Verdict) Replay() string {
 
 // cluster holds the nodes, the devices and the network of a world.
 type cluster struct {
+	sharing
 	o          Options
 	w          *world
 	net        *net4

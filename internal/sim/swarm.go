@@ -43,6 +43,7 @@ func build(o Options, words bool) *cluster {
 	if w.withOwnChance(chanceOfTrust, func() { c.trusting = w.oneIn(4) }); c.trusting {
 		c.net.slowest = min(c.net.slowest, time.Second) // Nodes cannot know how long a RELEASE was in transit.
 	}
+	w.withOwnChance(chanceOfTrust+1, c.drawSharing)
 	c.judge = newJudge(c)
 	c.makeSites()
 	c.w.withOwnChance(chanceOfIPv6, c.makeMachines)
@@ -136,7 +137,7 @@ func (c *cluster) config() *config.Config {
 		if (int(told)+i)%4 == 0 { // After a restore its pool waits longer than the others.
 			s.Lease = config.LeaseTimes{Default: new(3 * told), Max: new(3 * told)}
 		}
-		if c.w.oneIn(3) {
+		if c.w.oneIn(3) || c.swaps && c.w.oneIn(2) {
 			s.Reservations = c.reservations(first, i > 0)
 		}
 		if c.strict && c.w.oneIn(16) {
@@ -161,7 +162,7 @@ func (c *cluster) config() *config.Config {
 // cannot be distinguished from a new one.
 func (c *cluster) reusesEarly() bool {
 	level := cmp.Or(storage.ViewOf(c.judge.truth).Level(), c.nodes[0].level)
-	return c.trusting && level >= 3
+	return c.trusting && level >= 3 && !(c.current && c.w.oneIn(3))
 }
 
 // annex adds a second subnet to the link of the last subnet.
@@ -184,6 +185,12 @@ func (c *cluster) habits(out *config.Config) {
 	}
 	if c.w.oneIn(4) && !c.trusting { // A returning client would use an address that another client has by then.
 		out.Identity.OneLease = new(true)
+	}
+	if c.current && !c.guests && c.w.oneIn(2) {
+		out.Identity.CardHandover = new(true)
+	}
+	if c.w.oneIn(8) {
+		out.Identity.FirmwareHandover = new(false)
 	}
 	if c.w.oneIn(3) {
 		out.RapidCommit = new(true)
@@ -246,11 +253,15 @@ func (c *cluster) denials(out *config.Config) {
 func (c *cluster) reservations(first netip.Addr, relayed bool) (out []config.Reservation) {
 	a := first
 	for i := range c.o.Devices {
-		if a = a.Next(); !c.w.oneIn(3) {
+		if a = a.Next(); !c.w.oneIn(3) && !c.swaps {
 			continue
 		}
 		r := config.Reservation{Address: a}
 		switch {
+		case c.swaps && (i%2 == 1 || !relayed):
+			continue
+		case c.swaps:
+			r.CircuitID, r.OneDevice = [][]byte{circuit(i)}, !c.w.oneIn(3)
 		case relayed && i%2 == 0 && c.w.oneIn(2): // Two devices share a circuit.
 			r.CircuitID = [][]byte{circuit(i)}
 		default:
@@ -270,6 +281,9 @@ func (c *cluster) makeNodes() {
 	level := 1 + uint32(c.w.chance.IntN(int(storage.Level)))
 	if len(c.machines) > 0 && c.w.oneIn(2) {
 		level = max(level, ipv6Level)
+	}
+	if c.current {
+		level = storage.Level
 	}
 	for i := range c.o.Nodes + sparesMax {
 		n := &node{
@@ -345,7 +359,7 @@ func (c *cluster) found() {
 
 // makeDevices creates the clients. Some share an identifier, as cloned machines do.
 func (c *cluster) makeDevices() {
-	clones := c.w.oneIn(4)
+	clones := c.w.oneIn(4) && !c.swaps
 	for i := range c.o.Devices {
 		c.w.withOwnChance(chanceOfDevices+uint64(i), func() { c.makeDevice(i, clones && i%8 == 1 && !c.trusting) })
 	}
@@ -365,6 +379,12 @@ func (c *cluster) makeDevice(i int, clone bool) {
 		d.cloned, c.devices[i-1].cloned = true, true
 	case c.w.oneIn(2):
 		d.cid = []byte{0, 's', byte(i >> 8), byte(i)}
+	}
+	if d.blank = c.blanks && i%8 > 1 && d.cid != nil; d.blank {
+		d.firmware, d.bootp, d.flickers = true, false, false
+	}
+	if c.swaps {
+		d.site, d.spare = c.sites[1], i%2 == 1
 	}
 	c.devices = append(c.devices, d)
 	c.byHW[string(d.hw)] = d

@@ -36,19 +36,26 @@ func (c *cluster) makeMachines() {
 			mute: c.w.oneIn(4), muddled: c.w.oneIn(8), switched: c.w.oneIn(4),
 			wishes: []int{0, 0, 56, 58, 60}[c.w.chance.IntN(5)],
 		}
+		m.reinstalls, m.netboots = c.w.oneIn(6), c.w.oneIn(6)
+		if c.guests && i%2 == 1 {
+			m.moveIn(c.machines[i-1])
+		}
 		if m.hidden {
 			m.local = netip.AddrFrom16([16]byte{0xfe, 0x80, 8: 0x40, 15: byte(i)})
 		}
 		if m.renumbers {
 			// Firmware asks for one address and nothing else.
-		} else if i > 0 && !c.machines[i-1].renumbers && c.w.oneIn(4) {
-			m.duid = c.machines[i-1].duid
+		} else if i > 0 && !c.guests && m.plain() && c.machines[i-1].plain() && c.w.oneIn(4) {
+			m.duid, m.own = c.machines[i-1].duid, c.machines[i-1].own
 		} else if !c.w.oneIn(3) {
 			m.ias = append(m.ias, &ia{m: m, iaid: m.ias[0].iaid, router: true})
 		}
 		m.later(c.w.between(5*time.Second, 60*time.Second), func() { m.restart(selecting) })
 	}
 }
+
+// plain reports whether the machine always runs the same system.
+func (m *machine) plain() bool { return !m.changes() && !m.netboots }
 
 // makeMachine creates machine i, a host without quirks that requests an address.
 func (c *cluster) makeMachine(i int) *machine {
@@ -62,6 +69,7 @@ func (c *cluster) makeMachine(i int) *machine {
 		id: id, hw: hw, duid: &dhcpv6.DUIDLL{HWType: iana.HWTypeEthernet, LinkLayerAddr: hw},
 		local: netip.AddrFrom16([16]byte{0xfe, 0x80, 8: 2, 0x67, 6, 0xff, 0xfe, 0, byte(i >> 8), byte(i)}),
 	}
+	m.own = m.duid
 	m.ias = []*ia{{m: m, iaid: [4]byte{0, byte(i >> 8), byte(i), 1}}}
 	c.machines = append(c.machines, m)
 	return m
@@ -93,7 +101,7 @@ func (c *cluster) config6(out *config.Config) {
 				Length: uint8(delegated.Bits() + c.w.chance.IntN(4)),
 			})
 		}
-		if c.w.oneIn(3) {
+		if c.w.oneIn(3) || c.guests {
 			sub.Reservations = c.reservations6(s, delegated)
 		}
 		if c.w.oneIn(4) {
@@ -130,12 +138,12 @@ const reservedBits = 60
 // any.
 func (c *cluster) reservations6(s *site, delegated netip.Prefix) (out []config.Reservation) {
 	for i, m := range c.machines {
-		if !c.w.oneIn(3) || i > 0 && m.duid == c.machines[i-1].duid {
+		if !c.w.oneIn(3) || i > 0 && m.own == c.machines[i-1].own || m.host != nil {
 			continue
 		}
 		var r config.Reservation
 		if c.w.oneIn(2) {
-			r.DUID = [][]byte{m.duid.ToBytes()}
+			r.DUID = [][]byte{m.own.ToBytes()}
 		} else {
 			r.Hardware = [][]byte{m.hw}
 		}

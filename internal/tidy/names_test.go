@@ -20,6 +20,7 @@ const (
 var exceptions = map[string]string{
 	"cmd/port67d":    "one file for each component of the daemon",
 	"cmd/dhcpctl":    "one file for each noun, and there are more than twenty",
+	"internal/sim":   "one file for each part of the simulated world, and for each group of checks",
 	"server/admin":   "one file for each service of the API or large part of one",
 	"storage":        "one file for each group of commands, and for each thing that decides about addresses",
 	"storage/config": "one file for each group of settings, with its types, defaults and checks",

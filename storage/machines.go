@@ -1,0 +1,70 @@
+package storage
+
+import (
+	"port67/storage/lease"
+)
+
+// One lease can be granted under several identities: to clones with one identifier, to the identifiers of one
+// reservation, and to the client that takes it over. The lease lists the earlier identities, so that the log
+// can tell when two machines use the address (design/clients.md#two-machines-on-one-address).
+
+// isMachine reports whether client c has the identity m. An unknown hardware address matches any other, and a
+// client that omits its identifier at times keeps its identity.
+func isMachine(c *Client, m lease.Machine, varies bool) bool {
+	if c.CHAddr != m.CHAddr {
+		return c.Key == m.Client && (c.CHAddr == "" || m.CHAddr == "")
+	}
+	return c.Key == m.Client || (varies || c.Varies) && c.Key.IsHardware() != m.Client.IsHardware()
+}
+
+// changesMachine reports whether the log must learn that c uses l, a running lease of another identity.
+func (s *State) changesMachine(l *lease.Lease, c *Client) bool {
+	return s.level >= promiseLevel && l.Status == lease.Bound && l.Booked > s.clock &&
+		!isMachine(c, l.Machine(), l.Varies)
+}
+
+// hadBefore reports whether l was granted to c before it went to its holder.
+func hadBefore(l *lease.Lease, c *Client) bool {
+	for m := range l.Earlier.All() {
+		if isMachine(c, m, false) {
+			return true
+		}
+	}
+	return false
+}
+
+// share records that rival and the holder of l both use its address. The lease is firm from then on, and no
+// client takes it over, because a takeover assumes that the holder has stopped.
+func share(l *lease.Lease, rival lease.Machine) {
+	l.Earlier, l.SharedUntil = l.Earlier.With(rival), l.Booked
+	l.Terms, l.FirmUntil = lease.Firm, 0
+}
+
+// noteRenewal looks for proof in a renewal, whether or not it will be granted: a client that renews a lease
+// that has gone to another identity is still running. Firmware is gone as soon as any other client appears.
+func (s *State) noteRenewal(b *Bind) {
+	l, _ := s.leases.Get(b.Addr)
+	if s.changesMachine(&l, &b.Client) && hadBefore(&l, &b.Client) && !l.Firmware {
+		share(&l, lease.Machine{Client: b.Client.Key, CHAddr: b.Client.CHAddr})
+		s.leases.Put(l)
+	}
+}
+
+// noteHolder updates the earlier identities in l before l is granted to c. If one identifier returns to an
+// earlier hardware address, two machines have that identifier, in whichever state the client is.
+func (s *State) noteHolder(l *lease.Lease, k *candidate, c *Client) {
+	switch {
+	case !k.held || !k.own && !k.handover:
+		l.Earlier, l.SharedUntil = "", 0
+	case !s.changesMachine(l, c):
+	case c.Key == l.Client && hadBefore(l, c):
+		share(l, l.Machine())
+	default:
+		l.Earlier = l.Earlier.With(l.Machine())
+	}
+}
+
+// Displaced reports whether l is a running lease that was granted to c, and then to another identity.
+func (v View) Displaced(l *lease.Lease, c *Client) bool {
+	return v.s.changesMachine(l, c) && hadBefore(l, c)
+}
