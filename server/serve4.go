@@ -23,6 +23,9 @@ const (
 	// budget is the maximum time that an exchange may wait. It ends before the client's first retransmission
 	// (RFC 2131 §4.1).
 	budget = 2500 * time.Millisecond
+	// lastTurn is the time after which a node without a quorum answers a message that other nodes may have
+	// received. A majority answers sooner, even if its first node is silent.
+	lastTurn = 2 * exchange.TakeoverStep
 	// offerTries is the maximum number of attempts to hold a free address when other exchanges keep taking it
 	// first. After that, the pool counts as exhausted.
 	offerTries = 32
@@ -93,6 +96,9 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if decision.Irregular != 0 {
 		s.observer.Irregular(decision.Irregular)
 	}
+	if !decision.Private && (decision.Silence == 0 || decision.Silence == outcome.OutOfTouch) {
+		s.peers.Note(b.exchange, in.Heard, decision.Path) // No other node receives a private message.
+	}
 	if decision.Silence != 0 {
 		if decision.Silence == outcome.OtherServer {
 			s.overhearNamed(query, &in.Ingress)
@@ -105,9 +111,6 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 		bounded, cancel := s.clock.WithTimeout(ctx, budget)
 		defer cancel()
 		waiting = bounded
-	}
-	if !decision.Private { // No other node receives a private message.
-		s.peers.Note(b.exchange, in.Heard, decision.Path)
 	}
 	if len(decision.Ahead) > 0 {
 		if s.awaitAhead(waiting, b.exchange, in, decision.Path, decision.Ahead) {
@@ -123,6 +126,9 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	}
 	if o := s.probe4(waiting, b); o != 0 {
 		return o, nil
+	}
+	if decision.Last {
+		s.speakLast(ctx, in)
 	}
 	if s.tooOld(in) { // It may have waited for other nodes, or for a probe.
 		return outcome.TooOld, nil
@@ -272,6 +278,13 @@ func (s *Server) awaitAhead(ctx context.Context, x answering.Exchange, in *Datag
 	s.turns.Rest()
 	defer s.turns.Resume(false)
 	return s.peers.AwaitRest(ctx, x, in.Heard, p, ahead, in.stoodBy)
+}
+
+// speakLast waits until a message is lastTurn old. Other exchanges run meanwhile.
+func (s *Server) speakLast(ctx context.Context, in *Datagram) {
+	s.turns.Rest()
+	defer s.turns.Resume(false)
+	s.clock.Wait(ctx, min(lastTurn, max(0, lastTurn-s.clock.Now().Sub(in.Heard))), nil)
 }
 
 // reply4 builds and sends the reply, if the client gets one, and then notifies the other nodes. o is the

@@ -74,6 +74,9 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 		return outcome.Overloaded, nil
 	}
 	s.decide6(b, false, false)
+	if !decision.Private && (decision.Silence == 0 || decision.Silence == outcome.OutOfTouch) {
+		s.peers.Note(b.exchange, in.Heard, decision.Path)
+	}
 	if decision.Silence != 0 {
 		return decision.Silence, nil
 	}
@@ -82,9 +85,6 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 		bounded, cancel := s.clock.WithTimeout(ctx, budget)
 		defer cancel()
 		waiting = bounded
-	}
-	if !decision.Private {
-		s.peers.Note(b.exchange, in.Heard, decision.Path)
 	}
 	if len(decision.Ahead) > 0 {
 		if s.awaitAhead(waiting, b.exchange, in, decision.Path, decision.Ahead) {
@@ -105,6 +105,9 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 		if decision.Command != nil { // The ADVERTISE needs a proposal too.
 			return outcome.RateLimited, nil
 		}
+	}
+	if decision.Last {
+		s.speakLast(ctx, in)
 	}
 	if s.tooOld(in) {
 		return outcome.TooOld, nil

@@ -24,7 +24,9 @@ const collectMax = 4096
 // depends only on s, index and e (see Digest). The clock follows e.At and never goes back.
 //
 // A command that cannot be carried out is not an error: it yields a Result with a Refusal and leaves
-// everything as it was. An entry whose index is not above the last one is a replay: it changes nothing, and
+// everything as it was, except that a refused renewal may prove that two machines use an address.
+//
+// An entry whose index is not above the last one is a replay: it changes nothing, and
 // its commands are refused as Internal.
 func (s *State) Apply(index uint64, e Entry) []Result {
 	results := make([]Result, len(e.Commands))

@@ -3,6 +3,7 @@ package storage
 import (
 	"net/netip"
 
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -92,7 +93,7 @@ func (c *linkClient) hold(e entitlement, a netip.Addr, from *Client) lease.Lease
 	default:
 		l = lease.Lease{
 			Addr: a, Bits: e.bits, Client: from.Key, Status: lease.Offered, Booked: l.Booked, Reusable: l.Reusable,
-			Withheld: until, Start: s.clock, Last: s.clock,
+			Terms: l.Terms, FirmUntil: l.FirmUntil, Withheld: until, Start: s.clock, Last: s.clock,
 			HType: from.HType, CHAddr: from.CHAddr, Hostname: from.Hostname, RelayInfo: from.RelayInfo,
 			Class: c.reservedClass(),
 		}
@@ -189,6 +190,9 @@ func (s *State) giveBack(l lease.Lease) Result {
 		if s.level >= clientLevel && l.Withheld <= s.clock {
 			l.Withheld = 0 // The mark of blurEnd has expired.
 		}
+		if l.FirmUntil <= s.clock {
+			l.FirmUntil = 0
+		}
 		l.Status, l.Last = lease.Released, s.clock
 		s.leases.Put(l)
 	default:
@@ -267,11 +271,11 @@ func (s *State) takeLease(c TakeLease) Result {
 	case has && !own && c.Left == 0:
 		return refuse(InUse, "the lease has ended, and "+l.Client.String()+" has had the address since")
 	}
-	return s.take(&c, l, own)
+	return s.take(&c, sub, l, own)
 }
 
 // take stores an accepted import in place of l, the existing lease of the address.
-func (s *State) take(c *TakeLease, l lease.Lease, own bool) Result {
+func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, own bool) Result {
 	booked := s.clock.Add(c.Left)
 	quarantine := c.Declined && c.Left > 0
 	switch {
@@ -286,7 +290,7 @@ func (s *State) take(c *TakeLease, l lease.Lease, own bool) Result {
 	next := lease.Lease{
 		Addr: c.Addr, Bits: c.Bits, Client: c.Client.Key, Booked: l.Booked, Reusable: l.Reusable,
 		Start: last, Last: last, Told: c.Told, HType: c.Client.HType, CHAddr: c.Client.CHAddr,
-		Hostname: c.Client.Hostname, RelayInfo: c.Client.RelayInfo,
+		Hostname: c.Client.Hostname, RelayInfo: c.Client.RelayInfo, Terms: l.Terms, FirmUntil: l.FirmUntil,
 	}
 	switch {
 	case own && !quarantine && l.Status != lease.Offered && l.Last >= last:
@@ -300,6 +304,7 @@ func (s *State) take(c *TakeLease, l lease.Lease, own bool) Result {
 		if next.Status == 0 {
 			next.Status = lease.Bound
 		}
+		s.stateTerms(sub, &next)
 		next.Booked = max(l.Booked, booked)
 		next.Reusable = max(l.Reusable, s.restOfTaken(booked, c))
 		if c.Left == 0 && s.level >= 3 { // The other server of a pair may know a later holder.

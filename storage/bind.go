@@ -48,6 +48,9 @@ func (s *State) bind(b Bind) Result {
 	if !ok {
 		return s.refusedLink(&b)
 	}
+	if b.Mode == Renewing || b.Mode == Rebinding {
+		s.noteRenewal(&b)
+	}
 	c := s.requester(&b, link)
 	c.length = b.Bits
 	if b.Mode == BOOTP && c.key != c.hardware {
@@ -343,6 +346,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	if !k.own {
 		l.ReleaseXID = 0
 	}
+	s.noteHolder(&l, k, from)
 	sameHost := k.own && l.HType == from.HType && l.CHAddr == from.CHAddr
 	// Firmware is set only if nothing else can have been granted the address under the same Key since the
 	// booking began, not even by a node that is behind (design/clients.md#firmware-handover).

@@ -165,17 +165,24 @@ func exchange(e *config.Effective, xid uint32) uint32 {
 	return xid
 }
 
-// renewal implements View.Renewal. A firmware lease is renewed only through the log, so that its mark is
-// removed as soon as the booted system uses the same Key. Unlike firmware, a system may still be running when
-// the next client appears (design/clients.md#firmware-handover). A lease from a backup is also renewed only
-// through the log, and stays marked until then.
-func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, remaining lease.Seconds) {
-	l, has := s.leases.Get(v.addr)
-	if !has || l.Bits != v.bits || s.config == nil || l.Status != lease.Bound || l.Firmware {
-		return 0, false, false, 0
+// repeatable returns the subnet of l if a node may repeat l to its client from its own copy of the state,
+// which may be outdated. A client that renews shows that it still has the address. A client that boots does
+// not, so its lease must be firm. A firmware lease is never repeated, so that its mark is removed as soon as
+// the booted system uses the same Key (design/clients.md#firmware-handover).
+func (s *State) repeatable(l *lease.Lease, boots bool) (*config.CompiledSubnet, bool) {
+	if l.Status != lease.Bound || l.Firmware || s.config == nil {
+		return nil, false
 	}
-	sub, has := s.config.SubnetOf(v.addr)
-	if !has || l.Restored != lease.NotRestored && !isKept(sub, &l) {
+	sub, ok := s.config.SubnetOf(l.Addr)
+	return sub, ok && (l.Restored == lease.NotRestored || isKept(sub, l)) && !(boots && revocable(sub, l))
+}
+
+// renewal implements View.Renewal and View.Reboot. The log must see the first grant of a lease from a backup,
+// and each grant under another identity, so a node repeats these only if the log is unavailable.
+func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, remaining lease.Seconds) {
+	l, _ := s.leases.Get(v.addr)
+	sub, has := s.repeatable(&l, v.boots)
+	if !has || l.Bits != v.bits {
 		return 0, false, false, 0
 	}
 	q := s.renewingClient(v.client, sub.Link, l.Addr)
@@ -188,7 +195,7 @@ func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, re
 	remaining = min(span, left)
 	_, moved := q.reservedAddress(v.addr)
 	switch {
-	case !t.allowed || moved && t.pool != nil || l.Restored != lease.NotRestored:
+	case !t.allowed || moved && t.pool != nil || l.Restored != lease.NotRestored || s.changesMachine(&l, v.client):
 		return 0, false, false, remaining
 	case span == lease.Infinite:
 		return remaining, false, left == lease.Infinite, remaining
@@ -204,6 +211,13 @@ type renewalQuery struct {
 	client *Client
 	asked  lease.Seconds
 	upper  lease.Instant
+	boots  bool
+}
+
+// Reboot is Renewal for a client in INIT-REBOOT that names address a.
+func (v View) Reboot(a netip.Addr, c *Client, asked lease.Seconds, upper lease.Instant,
+) (told lease.Seconds, extend, ok bool, remaining lease.Seconds) {
+	return v.s.renewal(renewalQuery{a, 0, c, asked, upper, true})
 }
 
 // RestOfBooking returns the result that a node may give client c, which boots on link, while the log is
@@ -222,11 +236,8 @@ func (v View) RestOfBooking(c *Client, link string, named netip.Addr, asked leas
 	}
 	q := v.s.clientOn(c, on)
 	for _, l := range q.leases() {
-		if l.Status != lease.Bound || named.IsValid() && l.Addr != named || ok && l.Last <= r.Lease.Last {
-			continue
-		}
-		sub, _ := q.subnet(l.Addr)
-		if l.Restored == lease.Uncertain || transferable(sub, &l) {
+		sub, may := v.s.repeatable(&l, true)
+		if !may || named.IsValid() && l.Addr != named || ok && l.Last <= r.Lease.Last {
 			continue
 		}
 		e := q.entitlementTo(sub, l.Addr, l.Bits)

@@ -37,13 +37,9 @@ func (s *State) suitableBOOTP(c Client, link string, wish netip.Addr, owned *lea
 // standing reports whether a is permanently booked for the BOOTP client and recorded under its key, so that
 // repeating the answer needs no new booking.
 func (c *linkClient) standing(a netip.Addr) bool {
-	l, ok := c.s.leases.Get(a)
-	if !ok || l.Status != lease.Bound || l.Booked != lease.Never || !l.BOOTP || l.Client != c.key ||
-		l.Restored != lease.NotRestored {
-		return false
-	}
-	sub, ok := c.subnet(a)
-	if !ok {
+	l, _ := c.s.leases.Get(a)
+	sub, ok := c.s.repeatable(&l, true)
+	if !ok || l.Booked != lease.Never || !l.BOOTP || l.Client != c.key || l.Restored != lease.NotRestored {
 		return false
 	}
 	e := c.entitlementTo(sub, a, 0)

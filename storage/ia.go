@@ -98,9 +98,9 @@ func (c *linkClient) sameMachine(l *lease.Lease) bool {
 }
 
 // succeedsHolder reports whether l is the address or prefix that is reserved for the client, and its holder
-// is an earlier system on the same network card, such as an installer. The holder must have the client's DUID
-// or the client's reservation for a device. A DUID alone is not enough, because all cards of a machine send
-// the same DUID (design/dhcpv6.md#one-device-with-several-systems).
+// is an earlier system on the same network card, such as an installer. The holder must have the client's
+// DUID or, with card-handover, the client's reservation for a device. A DUID alone is not enough, because all
+// cards of a machine send the same DUID (design/dhcpv6.md#one-device-with-several-systems).
 func (c *linkClient) succeedsHolder(l *lease.Lease) bool {
 	if !c.succeeds || !c.ia || c.s.level < clientLevel || !l.Has(c.htype, c.chaddr) {
 		return false
@@ -108,8 +108,12 @@ func (c *linkClient) succeedsHolder(l *lease.Lease) bool {
 	if a, bits, ok := c.promised(); !ok || a != l.Addr || bits != l.Bits {
 		return false
 	}
+	i := &c.link.Identity
 	if l.Client.DUID() == c.key.DUID() {
-		return true
+		return i.FirmwareHandover
+	}
+	if byCard := i.CardHandover || c.s.level < promiseLevel && i.FirmwareHandover; !byCard || !c.s.mayRevoke(l) {
+		return false
 	}
 	holder := c.s.config.Holder(l)
 	theirs, ok := c.link.ReservationFor(&holder)

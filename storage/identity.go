@@ -189,7 +189,7 @@ func (c *linkClient) omitsIdentifier(l *lease.Lease) bool {
 
 // replaces reports whether the client is at a place that is reserved with one-device, and l is a lease of
 // that place's address that was granted to a device there. That device is then gone
-// (design/clients.md#reservations). A lease that was granted elsewhere is not affected.
+// (design/clients.md#reservations). A firm lease, and one that was granted elsewhere, is not affected.
 func (c *linkClient) replaces(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	r := c.reservation
 	if r == nil || !r.OneDevice || r.Subnet != sub && !c.router {
@@ -199,7 +199,7 @@ func (c *linkClient) replaces(sub *config.CompiledSubnet, l *lease.Lease) bool {
 		return false
 	}
 	holder := c.s.config.Holder(l)
-	return r.Shows(&holder)
+	return r.Shows(&holder) && c.s.mayRevoke(l)
 }
 
 // mayTakeOver reports whether the client may take over another client's lease l before its booking ends. The
@@ -212,20 +212,12 @@ func (c *linkClient) replaces(sub *config.CompiledSubnet, l *lease.Lease) bool {
 // machines, whatever their hardware addresses.
 func (c *linkClient) mayTakeOver(l *lease.Lease) bool {
 	if !c.sameMachine(l) || l.Status != lease.Bound && l.Status != lease.Released ||
-		elsewhere(l.RelayInfo, c.relayed) {
+		elsewhere(l.RelayInfo, c.relayed) || l.SharedUntil != 0 {
 		return false
 	}
 	i := &c.link.Identity
-	return i.FirmwareHandover && (l.Firmware || c.succeedsHolder(l)) ||
+	return i.FirmwareHandover && l.Firmware || c.succeedsHolder(l) ||
 		i.Match == config.MatchHardwareToo && c.key.IsHardware() != l.Client.IsHardware()
-}
-
-// transferable reports whether the log can give the address of l, in sub, to another client before R without
-// an operator: after a RELEASE with early-reuse, from firmware to the system that it boots, or to the next
-// device at a place with one-device. An outdated copy of such a lease does not prove who has the address.
-func transferable(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	r, reserved := sub.ReservationAt(l.Addr)
-	return sub.EarlyReuse || l.Firmware || reserved && r.OneDevice
 }
 
 // selectsOffer reports whether the client selects l, a mere offer to the same machine under another Key. An

@@ -69,7 +69,8 @@ func (s *State) Revive(f Found, wall int64) Result {
 	case f.Node.Level < restoreLevel:
 		return refuse(WrongLevel, "a restore needs a node that supports feature level 4")
 	}
-	s.index, s.digestHistory, s.level = 1, digestHistory{}, f.Node.Level
+	s.index, s.digestHistory = 1, digestHistory{}
+	s.raiseLevel(f.Node.Level)
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
 	s.recompile()
 	s.identity = identity{f.ClusterID, bytes.Clone(f.CACert), bytes.Clone(f.CAKey), s.known6.duid[2:]}

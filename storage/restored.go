@@ -69,7 +69,7 @@ func (s *State) keepBookings(latest lease.Instant) {
 		switch {
 		case l.FreeFrom() <= s.clock:
 			l.Restored = lease.NotRestored
-		case booked && l.Booked > latest && l.Restored != lease.Uncertain && served && !transferable(sub, &l):
+		case booked && l.Booked > latest && l.Restored != lease.Uncertain && served && !revocable(sub, &l):
 			l.Restored = lease.Certain
 		default:
 			l.Restored = lease.Uncertain
@@ -90,7 +90,7 @@ func (s *State) distrust(l lease.Lease) {
 // distrustTransferable distrusts the leases whose addresses other clients could get early under c.
 func (s *State) distrustTransferable(c *config.Compiled) {
 	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
-		if sub, ok := c.SubnetOf(l.Addr); ok && transferable(sub, &l) {
+		if sub, ok := c.SubnetOf(l.Addr); ok && revocable(sub, &l) {
 			s.distrust(l)
 		}
 	}
@@ -100,5 +100,5 @@ func (s *State) distrustTransferable(c *config.Compiled) {
 // The configuration is checked again, because one that is applied after the restore may have been in force in
 // the old cluster, too.
 func isKept(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	return l.Restored == lease.Certain && !transferable(sub, l)
+	return l.Restored == lease.Certain && !revocable(sub, l)
 }

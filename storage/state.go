@@ -13,6 +13,7 @@
 //	identity.go entitle.go a client's identity and leases; the addresses that it is entitled to
 //	choose.go              the choice of an address for a client
 //	booking.go quota.go    the length of a booking; limits on the number of leases
+//	terms.go machines.go   firm and revocable leases; proof that two machines use one address
 //	bootp.go ia.go         special rules for BOOTP clients and DHCPv6 clients
 //	names.go               DNS names of clients that move, and of devices with a reserved name
 //	apply_lease.go         offers, releases, and operators' lease commands

@@ -13,11 +13,9 @@ import (
 
 // termsFor returns the terms on which the current settings grant l, a lease in sub.
 func termsFor(sub *config.CompiledSubnet, l *lease.Lease) lease.Terms {
-	if sub.EarlyReuse || l.Firmware {
-		return lease.Revocable
-	}
 	r, reserved := sub.ReservationAt(l.Addr)
-	if reserved && (r.OneDevice || l.Addr.Is6() && sub.Link.Identity.CardHandover) {
+	declared := sub.EarlyReuse || reserved && (r.OneDevice || l.Addr.Is6() && sub.Link.Identity.CardHandover)
+	if l.Firmware || declared && l.SharedUntil == 0 {
 		return lease.Revocable
 	}
 	return lease.Firm
@@ -44,6 +42,9 @@ func firmUntil(l *lease.Lease) lease.Instant {
 	return l.FirmUntil
 }
 
+// mayRevoke reports whether no firm promise keeps the address of l from other clients.
+func (s *State) mayRevoke(l *lease.Lease) bool { return firmUntil(l) <= s.clock }
+
 // revocable reports whether the log may give the address of l, in sub, to another client before R, so that an
 // outdated copy of l does not prove who has the address. Below promiseLevel the current settings decide.
 func revocable(sub *config.CompiledSubnet, l *lease.Lease) bool {
@@ -53,10 +54,16 @@ func revocable(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return l.Terms == lease.Revocable
 }
 
+// Revocable reports whether only the log may grant l to a client that boots.
+func (v View) Revocable(l *lease.Lease) bool {
+	sub, ok := v.s.config.SubnetOf(l.Addr)
+	return ok && revocable(sub, l)
+}
+
 // Firm reports whether a node may still repeat a promise for the address of l from an outdated copy of the
 // state. It is true for every running booking below feature level 5.
 func (v View) Firm(l *lease.Lease) bool {
-	return firmUntil(l) > v.s.clock || l.Terms == lease.Unstated && l.Reusable > v.s.clock
+	return !v.s.mayRevoke(l) || l.Terms == lease.Unstated && l.Reusable > v.s.clock
 }
 
 // raiseLevel sets the feature level. On the way to promiseLevel it stores the terms of all running bookings,

@@ -98,7 +98,7 @@ func (v View) SuitableBOOTP(c Client, link string, wish netip.Addr, owned *lease
 // min(L, B − upper) even then, for nodes without a quorum, or 0 if no time may be given.
 func (v View) Renewal(a netip.Addr, bits uint8, c *Client, asked lease.Seconds, upper lease.Instant,
 ) (told lease.Seconds, extend, ok bool, remaining lease.Seconds) {
-	return v.s.renewal(renewalQuery{a, bits, c, asked, upper})
+	return v.s.renewal(renewalQuery{a, bits, c, asked, upper, false})
 }
 
 // BucketOwner returns the node that owns bucket b, and the epoch of the table.

@@ -2,7 +2,6 @@ package dhcp4
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 
 	"port67/server/answering"
@@ -19,11 +18,10 @@ const (
 	bootpOverhead = 28
 )
 
-// bootKey returns the key of a BOOTP client, which is always its hardware address (BP-003). It refuses an
-// all-zero address, because all devices that failed to read their address would become one client.
+// bootKey returns the key of a BOOTP client, which is always its hardware address (BP-003).
 func (q *Query) bootKey() (lease.Key, bool) {
 	hw := q.Hardware()
-	if q.HType == 0 || !slices.ContainsFunc(hw, func(o byte) bool { return o != 0 }) {
+	if q.HType == 0 || len(hw) == 0 {
 		return "", false
 	}
 	return lease.HardwareKey(q.HType, hw), true

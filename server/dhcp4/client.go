@@ -162,8 +162,14 @@ func (q *Query) Relayed() bool {
 	return !g.IsUnspecified() && unicast(g)
 }
 
-// Hardware returns the used part of CHAddr. The slice points into q.
-func (q *Query) Hardware() []byte { return q.CHAddr[:min(int(q.HLen), len(q.CHAddr))] }
+// Hardware returns the used part of CHAddr, or nothing if that identifies no machine. The slice points into q.
+func (q *Query) Hardware() []byte {
+	hw := q.CHAddr[:min(int(q.HLen), len(q.CHAddr))]
+	if !lease.Identifies(hw) {
+		return nil
+	}
+	return hw
+}
 
 // keys returns every Key by which a reservation could match the client.
 func (q *Query) keys(k lease.Key) []lease.Key {

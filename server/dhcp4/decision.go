@@ -34,6 +34,8 @@ type Decision struct {
 	Probe Probe
 	// Drop tells the caller to remove the client's offer on the link. It also applies together with Silence.
 	Drop bool
+	// Last tells the caller to delay the Answer until the nodes that have a quorum have had time to answer.
+	Last bool
 }
 
 // Proposal is a command that the cluster must commit before the client is answered.

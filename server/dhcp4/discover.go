@@ -105,11 +105,12 @@ func (c *chooser) discover() Decision {
 }
 
 // offerBooked decides about a DISCOVER while this node is out of touch with the leader. Only a client with a
-// booking gets an offer: the rest of that booking (HA-012).
+// firm booking gets an offer, and only when it repeats its message, because a majority elsewhere would have
+// answered the first. The offer is the rest of that booking (HA-012).
 func (c *chooser) offerBooked(minSecs lease.Seconds) Decision {
 	client := c.client()
 	answer := c.restOfBooking(&client, netip.Addr{})
-	if !answer.Booked {
+	if !answer.Booked || c.last() && !c.repeated(minSecs) {
 		return noAnswer(outcome.OutOfTouch)
 	}
 	if ahead := c.ahead(minSecs); len(ahead) > 0 {

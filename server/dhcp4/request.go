@@ -7,6 +7,7 @@ import (
 	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 // request handles a REQUEST according to the client's state (RFC 2131 §4.3.2). Only the log grants or denies
@@ -95,10 +96,19 @@ func (c *chooser) selecting(bind storage.Bind) Decision {
 	}}
 }
 
+// mayRepeat reports whether this node may answer from its own copy of a booking. It may not if cluster time has
+// no upper bound, or if the configuration says so. It also may not accept an offer in the name of another node,
+// whose settings may be newer (RFC 2131 §3.1 step 4).
+func (c *chooser) mayRepeat() bool {
+	id, named := c.namedNode(c.self.Node)
+	return c.self.Anchored && c.Config.Config.Renewals != config.RenewalsCommitted &&
+		!(named && id != c.self.Node && c.mode == storage.Selecting)
+}
+
 // restOfBooking returns the answer that a booting client can get without the log, for the address named or,
 // if named is invalid, for any address. It returns the zero Answer if there is none.
 func (c *chooser) restOfBooking(client *storage.Client, named netip.Addr) (answer Answer) {
-	if c.self.Anchored {
+	if c.mayRepeat() {
 		answer.Result, answer.Booked = c.view.RestOfBooking(client, c.Path.Link, named, c.query.asked(),
 			c.self.Upper)
 	}
@@ -192,14 +202,20 @@ func (c *chooser) locateRequest() outcome.Outcome {
 
 // renewal returns the answer that the holder of an address can get within its booking, and whether that is
 // enough to answer at once. If it is not, the answer is the fallback for when the log is unavailable
-// (HA-012). All renewals go through the log if cluster time has no upper bound, or if the configuration says
-// so.
+// (HA-012).
 func (c *chooser) renewal(client *storage.Client) (answer Answer, enough bool) {
-	if !c.self.Anchored || c.Config.Config.Renewals == config.RenewalsCommitted ||
-		!c.place.link.Contains(c.named) {
+	if !c.mayRepeat() || !c.place.link.Contains(c.named) {
 		return Answer{}, false
 	}
-	told, extend, enough, remaining := c.view.Renewal(c.named, 0, client, c.query.asked(), c.self.Upper)
+	var (
+		told, remaining lease.Seconds
+		extend          bool
+	)
+	if c.mode == storage.InitReboot {
+		told, extend, enough, remaining = c.view.Reboot(c.named, client, c.query.asked(), c.self.Upper)
+	} else {
+		told, extend, enough, remaining = c.view.Renewal(c.named, 0, client, c.query.asked(), c.self.Upper)
+	}
 	answer.Result.Lease.Addr, answer.Result.Told = c.named, told
 	if !enough {
 		answer.Result.Told = remaining

@@ -24,8 +24,7 @@ func (c *chooser) ahead(minSecs lease.Seconds) []storage.NodeID {
 	if first == c.self.Node {
 		return nil
 	}
-	long := lease.Seconds(c.query.secs()) >= secsPatient+minSecs
-	if (long || c.self.Peers.Unanswered(c.self.Exchange)) && !c.self.Peers.Busy(first) {
+	if c.repeated(minSecs) && !c.self.Peers.Busy(first) {
 		return nil
 	}
 	return answering.Ahead(c.view, c.self.Node, first, c.Key.Bucket(), c.Path, c.self.Peers)
@@ -56,6 +55,12 @@ func (s *Self) turn() answering.Turn {
 
 // chosen returns the node whose own address the client named as its server, if that node still serves.
 func (c *chooser) chosen(self storage.NodeID) (storage.NodeID, bool) {
+	id, ok := c.namedNode(self)
+	return id, ok && (id == self || c.view.BucketsOf(id) != (lease.BucketSet{}))
+}
+
+// namedNode returns the node whose own address the client named as its server. self is this node.
+func (c *chooser) namedNode(self storage.NodeID) (storage.NodeID, bool) {
 	sid, ok := c.query.ServerID()
 	if !ok || c.query.Type == Discover {
 		return "", false
@@ -66,11 +71,23 @@ func (c *chooser) chosen(self storage.NodeID) (storage.NodeID, bool) {
 	if local(c.ingress, sid) {
 		return self, true
 	}
-	id, ok := c.view.OwnerOfAddress(sid)
-	if !ok || c.view.BucketsOf(id) == (lease.BucketSet{}) {
-		return "", false
+	return c.view.OwnerOfAddress(sid)
+}
+
+// last reports whether this node must let all other nodes answer first: it has no quorum, so its answer needs
+// no commit and may have outdated settings, and the client has not turned to this node alone.
+func (c *chooser) last() bool {
+	if c.self.InTouch || c.Private {
+		return false
 	}
-	return id, true
+	id, _ := c.namedNode(c.self.Node)
+	return id != c.self.Node
+}
+
+// repeated reports whether the client has been trying for some seconds longer than minSecs, or has sent this
+// kind of message before and got no answer.
+func (c *chooser) repeated(minSecs lease.Seconds) bool {
+	return lease.Seconds(c.query.secs()) >= secsPatient+minSecs || c.self.Peers.Unanswered(c.self.Exchange)
 }
 
 // WaitsFor returns the other node that should answer a DISCOVER or REQUEST that came by p. It returns the

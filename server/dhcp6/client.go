@@ -44,12 +44,12 @@ func (q *Query) key(ia *IA) lease.Key {
 // card: see config.Compiled.HardwareInDUID.
 func hardwareOf(q *Query, in *answering.Ingress) (htype uint8, hardware string) {
 	for i := len(q.Relays) - 1; i >= 0; i-- {
-		if b, ok := q.Relays[i].Option(optLinkLayer); ok && len(b) > 2 && b[0] == 0 {
+		if b, ok := q.Relays[i].Option(optLinkLayer); ok && len(b) > 2 && b[0] == 0 && lease.Identifies(b[2:]) {
 			return b[1], string(b[2:])
 		}
 	}
 	if len(q.Relays) == 0 {
-		if in.Hardware != "" {
+		if lease.Identifies(in.Hardware) {
 			return htypeEthernet, in.Hardware
 		}
 		return FromInterfaceID(in.Src.Addr())
@@ -67,10 +67,11 @@ func (q *Query) Origin(in *answering.Ingress) (hardware, relayInfo string) {
 // A).
 func FromInterfaceID(a netip.Addr) (htype uint8, hardware string) {
 	b := a.As16()
-	if !a.IsLinkLocalUnicast() || b[11] != 0xff || b[12] != 0xfe {
+	hw := [...]byte{b[8] ^ 2, b[9], b[10], b[13], b[14], b[15]}
+	if !a.IsLinkLocalUnicast() || b[11] != 0xff || b[12] != 0xfe || !lease.Identifies(hw[:]) {
 		return 0, ""
 	}
-	return htypeEthernet, string([]byte{b[8] ^ 2, b[9], b[10], b[13], b[14], b[15]})
+	return htypeEthernet, string(hw[:])
 }
 
 // relayInfo returns the client's place in the form of DHCPv4 option 82. Each value comes from the relay agent

@@ -34,6 +34,8 @@ type Decision struct {
 	Rapid bool
 	// Booked is true if a booting client gets the rest of its bookings, because the log is unavailable.
 	Booked bool
+	// Last is as in dhcp4.Decision.
+	Last bool
 	// IAs holds the answer for each IA, in the order of the message.
 	IAs []Answer
 	// onLink is true if all addresses in a CONFIRM belong to the client's link.

@@ -8,15 +8,28 @@ import (
 )
 
 // confirm decides whether a client that may have moved can keep using its addresses (RFC 9915 §18.3.3). The
-// answer depends only on the link, so no lease is looked up. A node that is out of touch with the leader does
-// not answer, because its configuration may be outdated.
+// link decides, unless another client may have got an address since: then the log does, as for INIT-REBOOT. A
+// node that is out of touch with the leader does not answer, because its configuration may be outdated.
 func (c *chooser) confirm() Decision {
 	d, named := Decision{Reply: Reply, onLink: true}, false
 	for i := range c.query.IAs {
-		for _, l := range c.query.IAs[i].Leases {
-			if c.query.IAs[i].Kind == IANA {
-				named, d.onLink = true, d.onLink && c.link.Contains(l.Addr)
+		ia := &c.query.IAs[i]
+		if ia.Kind != IANA {
+			continue
+		}
+		a := Answer{Key: c.query.key(ia), ia: ia}
+		client := c.client(a.Key)
+		for _, one := range ia.Leases {
+			named, d.onLink = true, d.onLink && c.link.Contains(one.Addr)
+			l, _ := c.view.Lease(one.Addr)
+			doubtful := l.Reusable > c.view.Clock() && c.view.Revocable(&l) || c.view.Displaced(&l, &client)
+			if doubtful && len(a.commands) < namedMost {
+				a.commands = append(a.commands, c.bind(a.Key, one.Addr, 0, storage.InitReboot))
+				d.Stranger = d.Stranger || l.Client != a.Key
 			}
+		}
+		if a.commands != nil {
+			d.IAs = append(d.IAs, a)
 		}
 	}
 	switch {
@@ -24,8 +37,23 @@ func (c *chooser) confirm() Decision {
 		return noAnswer(outcome.NothingAsked)
 	case !c.self.InTouch:
 		return noAnswer(outcome.OutOfTouch)
+	case !d.onLink:
+		d.IAs = nil
 	}
 	return d
+}
+
+// lost reports whether the log has found that an address in a CONFIRM is no longer the client's.
+func (d *Decision) lost(r *storage.Result) bool {
+	for i := range d.IAs {
+		for _, told := range d.IAs[i].Told(r) {
+			switch told.Refusal {
+			case storage.InUse, storage.Reserved, storage.UnknownClient, storage.NotYours:
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // leave handles a client that releases its leases, or found its new addresses in use (RFC 9915 §18.3.7,

@@ -15,6 +15,7 @@ import (
 const (
 	textOnLink    = "all addresses belong to this link"
 	textOffLink   = "an address does not belong to this link"
+	textLost      = "an address no longer belongs to this client"
 	textNoBinding = "no lease is known for this IA"
 	textNoAddress = "no address is free for this client"
 	textNoPrefix  = "no prefix is free for this client"
@@ -51,6 +52,8 @@ func MakeReply(d *Decision, r *storage.Result) ReplyResult {
 		out.Status, out.Outcome = Status{Success, textOnLink}, outcome.Confirmed
 		if !d.onLink {
 			out.Status, out.Outcome = Status{NotOnLink, textOffLink}, outcome.Denied
+		} else if d.lost(r) { // No other status makes the client start again.
+			out.Status, out.Outcome = Status{NotOnLink, textLost}, outcome.Denied
 		}
 		return out
 	case Release, Decline:

@@ -13,6 +13,10 @@ import (
 // needs one more to find another address, and a message has at most storage.JointMost commands.
 const namedMost = 3
 
+// repeatsAfter is the earliest time at which a client repeats its SOLICIT, in hundredths of a second
+// (RFC 9915 §7.6).
+const repeatsAfter = 100
+
 // answer returns a new Answer for an IA and the IA's hint: the first address or prefix that it names, and the
 // prefix length that a router would like.
 func (c *chooser) answer(ia *IA) (a Answer, wish netip.Addr, bits uint8) {
@@ -35,7 +39,9 @@ func (c *chooser) answer(ia *IA) (a Answer, wish netip.Addr, bits uint8) {
 // offers from this node's own share are held locally, and other offers go through the log.
 func (c *chooser) solicit() Decision {
 	if !c.self.InTouch {
-		if d, ok := c.booked(Advertise); ok {
+		// A majority elsewhere would have answered the first SOLICIT.
+		repeated := c.query.Elapsed() >= repeatsAfter || c.self.Peers.Unanswered(c.self.Exchange)
+		if d, ok := c.booked(Advertise); ok && repeated {
 			return d
 		}
 		return noAnswer(outcome.OutOfTouch)

@@ -21,11 +21,13 @@ func full(t testing.TB) Lease {
 			f.Set(reflect.ValueOf(Declined))
 		case Restored:
 			f.Set(reflect.ValueOf(Certain))
+		case Terms:
+			f.Set(reflect.ValueOf(Revocable))
 		case Instant:
 			f.SetInt(int64(1000 + i))
 		case Seconds, uint8, uint32:
 			f.SetUint(uint64(10 + i))
-		case Key, string:
+		case Key, Machines, string:
 			f.SetString(string(rune('a' + i)))
 		case bool:
 			f.SetBool(true)
@@ -66,6 +68,7 @@ func TestParseLease_RefusesWhatIsNoLease(t *testing.T) {
 		}
 	}
 	l.XID, l.ReleaseXID, l.Bits, l.Restored = 0, 0, 0, NotRestored
+	l.Terms, l.FirmUntil, l.Earlier = Unstated, 0, ""
 	flag := l.Append(nil)
 	if flag[len(flag)-1] = flagMore; !refused(flag) || !refused(append(flag, 0)) || !refused(append(flag, 3)) {
 		t.Error("a flag for Restored was taken whose value does not follow, or is unknown")

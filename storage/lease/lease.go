@@ -183,4 +183,6 @@ func (l *Lease) StatusAt(now Instant) Status {
 
 // GivenBack reports whether the client released the address, and only a booking that is not firm keeps it from
 // other clients.
-func (l *Lease) GivenBack() bool { return l.Status == Released && l.Withheld == 0 }
+func (l *Lease) GivenBack() bool {
+	return l.Status == Released && l.Withheld == 0 && l.Terms != Firm && l.FirmUntil == 0
+}

@@ -5,6 +5,17 @@ import (
 	"net/netip"
 )
 
+// Identifies reports whether a hardware address can identify a machine. Devices that have none, or failed to
+// read it, send all zeros or all ones.
+func Identifies[T ~string | ~[]byte](hardware T) bool {
+	for i := range len(hardware) {
+		if hardware[i] != hardware[0] || hardware[0] != 0 && hardware[0] != 0xff {
+			return true
+		}
+	}
+	return false
+}
+
 // Machine is the identity under which a lease was granted.
 type Machine struct {
 	Client Key
