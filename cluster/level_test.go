@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -121,5 +122,39 @@ func TestLevel_ALeaderDoesNotRepeatWhatItHeardLongAgo_P16(t *testing.T) {
 	eventually(t, "it leads", func() bool { return next.leader.current().ready })
 	if _, ok := next.members.Reports()[away.id]; ok {
 		t.Error("it will write down what it heard before it led")
+	}
+}
+
+// A command above the cluster's level does not reach the log, wherever it is proposed. The other commands of
+// its entry are committed.
+func TestLevel_TheGateIsInFrontOfTheLog_P16(t *testing.T) {
+	leader := newMember(t, "n1")
+	leader.info.Level = 1
+	if _, err := Found(leader.dir, leader.info, nil); err != nil {
+		t.Fatal(err)
+	}
+	leader.start()
+	eventually(t, "leadership", func() bool { return leader.leader.current().ready })
+	// Apply would grant this command at every level, so only the gate can refuse it.
+	later := storage.Checkpoint{Wall: 1}
+	if r := leader.mustPropose(later); r.Refusal != storage.WrongLevel {
+		t.Errorf("proposed on this node: got %v, want %v", r.Refusal, storage.WrongLevel)
+	}
+	forwarded, err := leader.proposer.enqueue(patient(t), later, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r, err := leader.proposer.await(forwarded); r.Refusal != storage.WrongLevel {
+		t.Errorf("forwarded by another node: got %v, %v, want %v", r.Refusal, err, storage.WrongLevel)
+	}
+	results, err := leader.proposer.commitEntry(patient(t),
+		[]storage.Command{later, storage.Tick{}, later, storage.RemoveNode{ID: "unknown"}})
+	var got []storage.Refusal
+	for _, r := range results {
+		got = append(got, r.Refusal)
+	}
+	want := []storage.Refusal{storage.WrongLevel, storage.Granted, storage.WrongLevel, storage.NoSuchNode}
+	if !slices.Equal(got, want) {
+		t.Errorf("in one entry: got %v, %v, want %v", got, err, want)
 	}
 }

@@ -3,7 +3,8 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -105,7 +106,23 @@ func newProposer(n *Node) *proposer {
 // If it is unknown whether c was committed, an idempotent command is proposed again until ctx is done (G8).
 // For other commands, Propose returns ErrUnknown at once.
 func (n *Node) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
+	// The leader may run an older release, which cannot judge c. So this node refuses c itself, after it has
+	// made sure that the feature level has not just been raised.
+	if _, beyond := storage.Beyond(c, n.proposer.level()); beyond {
+		if n.Barrier(ctx) != nil {
+			return storage.Result{}, storage.ErrNoLeader
+		}
+		if r, beyond := storage.Beyond(c, n.proposer.level()); beyond {
+			return r, nil
+		}
+	}
 	return n.proposer.propose(ctx, c)
+}
+
+// level returns the feature level in this node's copy of the state.
+func (pr *proposer) level() (level uint32) {
+	pr.replica.read(func(v storage.View) { level = v.Level() })
+	return level
 }
 
 func (pr *proposer) propose(ctx context.Context, c storage.Command) (storage.Result, error) {
@@ -326,31 +343,19 @@ func giveBack(batch []*proposal) []*proposal {
 	return batch
 }
 
-// admitted fails the proposals that this leader must not accept, and returns the others. It refuses commands
-// that some members cannot read (P16), and new bindings when the disk is nearly full (G4). It also refuses
-// configurations that Apply would refuse as too long, because followers could miss the leader's heartbeats
-// while they receive such an entry.
+// admitted fails the proposals that this leader must not accept, and returns the others. It refuses new
+// bindings when the disk is nearly full (G4). It also refuses configurations that Apply would refuse as too
+// long, because followers could miss the leader's heartbeats while they receive such an entry.
 func (pr *proposer) admitted(batch []*proposal) []*proposal {
-	level := uint32(0)
-	pr.replica.read(func(v storage.View) { level = v.Level() })
 	kept := batch[:0]
 	for _, p := range batch {
 		if c, ok := storage.Bare(p.command).(storage.SetConfig); ok {
-			r, refused := c.Hopeless()
-			if !refused {
-				r, refused = c.Beyond(level)
-			}
-			if refused {
+			if r, hopeless := c.Hopeless(); hopeless {
 				p.end(r, nil)
 				continue
 			}
 		}
-		err := pr.space.admit(p.command)
-		if need := storage.MinLevel(p.command); err == nil && need > level && level > 0 {
-			err = fmt.Errorf("%w: %T needs feature level %d, but the cluster is at %d; upgrade all nodes first",
-				storage.ErrOverloaded, p.command, need, level)
-		}
-		if err != nil {
+		if err := pr.space.admit(p.command); err != nil {
 			p.end(storage.Result{}, err)
 			continue
 		}
@@ -361,9 +366,27 @@ func (pr *proposer) admitted(batch []*proposal) []*proposal {
 
 // commitEntry timestamps commands, proposes them as one entry, and waits until this node has applied it. It
 // must be called only while this node leads. Calls must not overlap, because package salvage relies on that.
+//
+// It is the only function that gives commands to Raft, so it is the gate of feature levels (P16): a command
+// that some member cannot read is left out of the entry, and its result is the refusal.
 func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command) ([]storage.Result, error) {
-	if len(commands) == 0 {
-		return nil, nil
+	level, refused := pr.level(), map[int]storage.Result{}
+	readable := make([]storage.Command, 0, len(commands))
+	for i, c := range commands {
+		if r, beyond := storage.Beyond(c, level); beyond {
+			refused[i] = r
+		} else {
+			readable = append(readable, c)
+		}
+	}
+	withRefused := func(results []storage.Result) []storage.Result {
+		for _, i := range slices.Sorted(maps.Keys(refused)) {
+			results = slices.Insert(slices.Clip(results), i, refused[i])
+		}
+		return results
+	}
+	if commands = readable; len(commands) == 0 {
+		return withRefused(nil), nil
 	}
 	now, _, leading := pr.clock.LeaderTime(pr.replica.position().clock)
 	if !leading {
@@ -390,7 +413,7 @@ func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command)
 	}
 	pr.replica.progress.proven.Store(true)
 	pr.observer.Committed(len(commands), time.Since(began))
-	return results, nil
+	return withRefused(results), nil
 }
 
 // errTimedOut means that a Raft future has no result yet. Its operation may still succeed.

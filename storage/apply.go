@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"port67/internal/feature"
 	"port67/storage/access"
 	"port67/storage/lease"
 )
@@ -193,7 +194,7 @@ const (
 // prune removes the declines, tokens and former server identifiers that have expired.
 func (s *State) prune() {
 	n, kept := 0, declineWindow
-	if s.level >= 3 {
+	if s.level >= feature.Declines {
 		kept = declinesKept
 	}
 	for n < len(s.declines) && s.declines[n].at.Add(kept) <= s.clock {

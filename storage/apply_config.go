@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -53,7 +54,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	if r, hopeless := c.Hopeless(); hopeless {
 		return r
 	}
-	if r, beyond := c.Beyond(s.level); beyond {
+	if r, beyond := c.Beyond(s.level); beyond && !c.passedLevel4(s.level) {
 		return r
 	}
 	compiled, text, why := compile(c.Config, s.level)
@@ -72,7 +73,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	if n := len(s.history) - revisionsKept; n > 0 {
 		s.history = s.history[n:]
 	}
-	if s.level >= 3 {
+	if s.level >= feature.LargeConfigs {
 		s.history = s.history[tooLarge(s.history):]
 	}
 	s.noteWall(c.Wall)
@@ -135,15 +136,13 @@ func tooLarge(history []Revision) int {
 	return 0
 }
 
-// pinsLevel is the first feature level that stores the former defaults of a configuration from a lower level.
-const pinsLevel uint32 = 4
-
 // recompile compiles the current configuration again for a new feature level.
 func (s *State) recompile() {
 	if s.config == nil {
 		return
 	}
-	if c, err := config.Unmarshal(s.text); err == nil && s.level >= pinsLevel && c.CopyPins(s.config.Config) {
+	c, err := config.Unmarshal(s.text)
+	if err == nil && s.level >= feature.Pins && c.CopyPins(s.config.Config) {
 		if text, err := c.Marshal(); err == nil {
 			s.text = text
 			s.settled.changed()
@@ -152,31 +151,6 @@ func (s *State) recompile() {
 	if c, err := compileText(s.text, s.level); err == nil {
 		s.config = c.Beside(s.reservations)
 	}
-}
-
-// level returns the feature level that a member needs to apply c correctly, and the feature that needs it.
-func (c SetConfig) level() (level uint32, what string) {
-	if len(c.Source) > sourceLenMaxLevel2 {
-		return 3, "a text of more than 4 MiB"
-	}
-	if c.Config == nil {
-		return 1, ""
-	}
-	if slices.ContainsFunc(c.Config.Subnets, func(n config.Subnet) bool { return n.Prefix.Addr().Is6() }) {
-		return ipv6Level, "an IPv6 subnet"
-	}
-	return c.Config.Level()
-}
-
-// Beyond returns the Result of c if not all members of a cluster at that feature level can read c. Such a
-// command is not written to the log.
-func (c SetConfig) Beyond(level uint32) (r Result, yes bool) {
-	needs, what := c.level()
-	if needs <= max(level, 1) {
-		return Result{}, false
-	}
-	return refuse(WrongLevel, fmt.Sprintf("%s needs feature level %d, but the cluster is at %d: upgrade all "+
-		"nodes to this release, then run dhcpctl cluster upgrade finalize", what, needs, level)), true
 }
 
 // problemsError lists the problems of a configuration.
@@ -194,18 +168,13 @@ func (p problemsError) Error() string {
 	return string(text)
 }
 
-const (
-	// zonesLevel is the first feature level at which names are written into the zones of DNS servers.
-	zonesLevel uint32 = 3
-	// NoteRecordsMax is the maximum number of records in one NoteRecords.
-	NoteRecordsMax = 500
-)
+// NoteRecordsMax is the maximum number of records in one NoteRecords.
+const NoteRecordsMax = 500
 
 // changeZones applies the commands for the zones of DNS servers.
 func (s *State) changeZones(c Command) Result {
-	if s.level < zonesLevel {
-		return refuse(WrongLevel, fmt.Sprintf("DNS updates need feature level %d, but the cluster is at %d",
-			zonesLevel, s.level))
+	if r, beyond := Beyond(c, s.level); beyond {
+		return r
 	}
 	r := Result{}
 	switch c := c.(type) {

@@ -2,15 +2,11 @@ package storage
 
 import (
 	"encoding/binary"
-	"fmt"
 
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/receiver"
 )
-
-// receiversLevel is the first feature level at which the cluster sends events to receivers.
-const receiversLevel uint32 = 3
 
 // receiverNotesMax is the maximum number of receivers in one NoteReceivers.
 const receiverNotesMax = 64
@@ -37,9 +33,8 @@ func (ResumeReceiver) command()    {}
 
 // changeReceivers applies the commands for event receivers.
 func (s *State) changeReceivers(c Command) Result {
-	if s.level < receiversLevel {
-		return refuse(WrongLevel, fmt.Sprintf("event receivers need feature level %d, but the cluster is at %d",
-			receiversLevel, s.level))
+	if r, beyond := Beyond(c, s.level); beyond {
+		return r
 	}
 	switch c := c.(type) {
 	case NoteReceivers:

@@ -10,13 +10,9 @@ import (
 	"port67/storage/reservation"
 )
 
-const (
-	// reservationsLevel is the first feature level with reservations that are stored outside the configuration.
-	reservationsLevel uint32 = 3
-	// ReservationChangesMax is the maximum number of reservations that one command changes. That takes about 200
-	// ms, during which all nodes wait.
-	ReservationChangesMax = 20_000
-)
+// ReservationChangesMax is the maximum number of reservations that one command changes. That takes about 200
+// ms, during which all nodes wait.
+const ReservationChangesMax = 20_000
 
 // ChangeReservations atomically changes reservations that are stored outside the configuration (level 3).
 // Result.Reserved identifies the reservations.
@@ -26,16 +22,6 @@ type ChangeReservations struct {
 }
 
 func (ChangeReservations) command() {}
-
-// level returns the feature level at which all members can read the records of c.
-func (c ChangeReservations) level() uint32 {
-	level, r := reservationsLevel, new(config.Reservation)
-	for i := range c.Changes {
-		r.Load(&c.Changes[i].Record)
-		level = max(level, r.Level())
-	}
-	return level
-}
 
 // ReservationChange creates, changes or deletes one reservation outside the configuration.
 type ReservationChange struct {
@@ -64,9 +50,8 @@ type ReservationProblem struct {
 
 // changeReservations applies all changes of a ChangeReservations, or none.
 func (s *State) changeReservations(c ChangeReservations) Result {
-	if s.level < reservationsLevel {
-		return refuse(WrongLevel, fmt.Sprintf("reservations outside the configuration need feature level %d, but "+
-			"the cluster is at %d", reservationsLevel, s.level))
+	if r, beyond := Beyond(c, s.level); beyond {
+		return r
 	}
 	if n := len(c.Changes); n == 0 || n > ReservationChangesMax {
 		return refuse(BadReservation, fmt.Sprintf("%d reservations in one change: the number must be "+

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -159,7 +160,7 @@ func (c *linkClient) own(held []lease.Lease, taken *lease.Space) (netip.Addr, bo
 	var candidates []lease.Lease
 	for _, l := range held {
 		sub, _ := c.subnet(l.Addr)
-		if c.s.level >= 3 && l.Status == lease.Declined { // Like hasDeclined, for a lease known to be the client's.
+		if c.s.level >= feature.Declines && l.Status == lease.Declined { // Like hasDeclined, for its own lease.
 			c.passed(RungOwn, sub, l.Addr)
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 
+	"port67/internal/feature"
 	"port67/storage/access"
 	"port67/storage/lease"
 	"port67/storage/zone"
@@ -42,7 +43,7 @@ func writeIdentity(s *State, b []byte) []byte {
 	b = appendText(b, s.identity.caKey)
 	b = binary.AppendUvarint(b, uint64(s.level))
 	b = binary.AppendVarint(b, int64(s.recovery))
-	if s.level >= 3 {
+	if s.level >= feature.RecoveryProbes {
 		b = binary.AppendVarint(b, int64(s.doubt))
 		b = binary.AppendUvarint(b, uint64(len(s.slowPools)))
 		for _, p := range s.slowPools {
@@ -66,7 +67,7 @@ func writeIdentity(s *State, b []byte) []byte {
 func parseIdentity(s *State, p *parser) {
 	s.identity = identity{clusterID: p.text(), caCert: p.octets(), caKey: p.octets()}
 	s.level, s.recovery = p.uint32(), lease.Instant(p.varint())
-	if s.level >= 3 {
+	if s.level >= feature.RecoveryProbes {
 		s.doubt = lease.Instant(p.varint())
 		for range p.count() {
 			s.slowPools = append(s.slowPools, SlowPool{

@@ -35,17 +35,6 @@ func (s *State) joint(c Batch) Result {
 	return r
 }
 
-// level returns the feature level that a member needs to read c.
-func (c Batch) level() uint32 {
-	level := uint32(ipv6Level)
-	for _, part := range c.Commands {
-		if joins(part) {
-			level = max(level, MinLevel(part))
-		}
-	}
-	return level
-}
-
 // joins reports whether c can be in a Batch.
 func joins(c Command) bool {
 	switch c.(type) {

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/reservation"
@@ -8,7 +9,7 @@ import (
 
 // deviceNamesLevel is the first feature level at which DNS names follow devices: a client's former address
 // loses its name, and a reserved name covers addresses that are not reserved.
-const deviceNamesLevel uint32 = 4
+const deviceNamesLevel = feature.DeviceNames
 
 // NamesDevices reports whether a reserved name also covers addresses of its device that are not reserved.
 func (v View) NamesDevices() bool { return v.s.namesDevices() }

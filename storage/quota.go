@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -157,7 +158,7 @@ func (c *linkClient) overLimit(e entitlement, l *lease.Lease, has bool) string {
 		info = l.RelayInfo // The lease will keep this value.
 	}
 	var already []lease.CountKey // The keys under which the address is counted; a takeover adds nothing.
-	if c.s.level >= 2 && has && l.Booked > c.s.clock {
+	if c.s.level >= feature.Takeovers && has && l.Booked > c.s.clock {
 		taken := *l // Copy here; otherwise l would escape to the heap on every call.
 		already = counter(c.s.config)(&taken, nil)
 	}

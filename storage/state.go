@@ -8,6 +8,7 @@
 //
 //	state.go               the state, and the cluster's server identifiers
 //	command.go joint.go    commands and their results; several commands for one message
+//	level.go               the feature level that each command needs
 //	apply.go               Apply: one log entry, command by command
 //	bind.go                whether a client gets the address that it requests
 //	identity.go entitle.go a client's identity and leases; the addresses that it is entitled to

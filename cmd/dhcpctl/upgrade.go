@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -21,7 +22,7 @@ const (
 	// lagMax is the maximum number of log entries that a node may be behind. Some entries are always in transit.
 	lagMax = 128
 	// recordsLevel is the first feature level that stores new reservations outside the configuration file.
-	recordsLevel = 3
+	recordsLevel = feature.Records
 )
 
 // clusterUpgradeStatus returns the command that shows the nodes' versions and the cluster's feature level.

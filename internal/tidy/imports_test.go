@@ -57,7 +57,7 @@ func TestImports_OnlyWhatTheTableAllows(t *testing.T) {
 			for _, p := range f.imports() {
 				dir, own := strings.CutPrefix(p, module+"/")
 				switch {
-				case own && !covered(dir, row.ours):
+				case own && !covered(dir, row.ours) && dir != "internal/feature": // Every package may name a feature.
 					t.Errorf("%s imports %s: the table allows %v", f.path, dir, row.ours)
 				case foreign(p) && !covered(p, row.foreign):
 					t.Errorf("%s imports %s: the table allows %v", f.path, p, row.foreign)

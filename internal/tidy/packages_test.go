@@ -389,6 +389,7 @@ var table = []row{
 	{"internal/progress", shell, nil, []string{"golang.org/x/term"}, "progress display for both programs, on terminals only"},
 	{"internal/beat", shell, nil, nil, "timers on the wall clock"},
 	{"internal/shellword", shell, nil, nil, "quoting for printed commands"},
+	{"internal/feature", pure, nil, nil, ""},
 	{"internal/thousands", pure, nil, nil, ""},
 	{"internal/recent", pure, nil, nil, ""},
 	{"internal/warnings", spine, []string{"internal/recent"}, nil, "the time of each last warning, under a mutex"},

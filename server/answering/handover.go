@@ -1,6 +1,9 @@
 package answering
 
-import "port67/storage"
+import (
+	"port67/internal/feature"
+	"port67/storage"
+)
 
 // Handover is the number of buckets whose clients a busy leader leaves to its followers: buckets 0 to
 // Handover-1. The leader sets it, and sends it to the followers with its notices about answered clients.
@@ -11,7 +14,7 @@ func (h Handover) Has(bucket uint8) bool { return bucket < uint8(h) }
 
 // handoverLevel is the feature level from which a Handover applies. Nodes of earlier releases would wait for
 // the leader while the leader waits for them.
-const handoverLevel = 4
+const handoverLevel = feature.Handover
 
 // CanHandOver reports whether a leader has followers that can take clients from it.
 func CanHandOver(view storage.View) bool {

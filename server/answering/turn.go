@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -57,7 +58,7 @@ type Transaction struct {
 
 // leaderFirst is the lowest feature level at which the leader answers clients of all buckets. Nodes of
 // earlier releases wait for the bucket's owner instead, so in a mixed cluster clients would be delayed.
-const leaderFirst = 3
+const leaderFirst = feature.LeaderFirst
 
 // First returns the node that should answer a client on p that has not chosen a server yet: the leader, if
 // this node knows one. Only the leader can commit a lease without forwarding the request

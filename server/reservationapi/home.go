@@ -1,12 +1,14 @@
 package reservationapi
 
+import "port67/internal/feature"
+
 import adminv1 "port67/proto/admin/v1"
 
 const (
 	// Global replaces the subnet for reservations that belong to no subnet.
 	Global = "global"
 	// RecordsLevel is the first feature level with records.
-	RecordsLevel = 3
+	RecordsLevel = feature.Records
 )
 
 // WhyInFile returns why a cluster at that feature level writes a new reservation to the configuration file,

@@ -1,6 +1,10 @@
 package config
 
-import "strings"
+import (
+	"strings"
+
+	"port67/internal/feature"
+)
 
 // About holds a name and a note for people. Neither affects clients.
 type About struct {
@@ -23,11 +27,12 @@ var (
 
 var aboutKeys = []Entry[About]{
 	{
-		Key:   Key{Name: "name", Since: 3, Text: "A descriptive name, such as `Office, second floor`."},
+		Key: Key{Name: "name", Since: feature.Notes,
+			Text: "A descriptive name, such as `Office, second floor`."},
 		field: plain(titles, func(a *About) *string { return &a.Name }),
 	},
 	{
-		Key:   Key{Name: "note", Since: 3, Text: "A free-text note for other administrators."},
+		Key:   Key{Name: "note", Since: feature.Notes, Text: "A free-text note for other administrators."},
 		field: plain(notes, func(a *About) *string { return &a.Note }),
 	},
 }

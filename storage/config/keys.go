@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
 )
 
@@ -59,7 +60,7 @@ var topKeys = slices.Concat(
 			field: list(servers, func(c *Config) *[]netip.Addr { return &c.KnownServers }),
 		},
 		{
-			Key: Key{Name: "server-duids", Source: "RFC 9915 §11", Family: IPv6Only, Since: 3,
+			Key: Key{Name: "server-duids", Source: "RFC 9915 §11", Family: IPv6Only, Since: feature.IPv6,
 				Text: "DUIDs of the servers that this cluster replaces, so that the cluster answers " +
 					"messages that are addressed to those servers. New clients get the first DUID. " +
 					"Default: the cluster's own DUID."},
@@ -82,18 +83,20 @@ var topKeys = slices.Concat(
 				func(c *Config) *LeaseQueryTLS { return &c.LeaseQuery.TLS }),
 		},
 		{
-			Key: Key{Name: "ddns-zones", Source: "RFC 2136", Since: 3, Text: "Zones on your DNS servers into " +
-				"which the cluster writes client names with dynamic updates. `ddns.domain` determines a client's " +
-				"name, and the longest matching zone is used. The nodes themselves answer for domains outside these " +
-				"zones."},
+			Key: Key{Name: "ddns-zones", Source: "RFC 2136", Since: feature.Zones,
+				Text: "Zones on your DNS servers into " +
+					"which the cluster writes client names with dynamic updates. `ddns.domain` determines a client's " +
+					"name, and the longest matching zone is used. The nodes themselves answer for domains outside these " +
+					"zones."},
 			field: mappings(func(c *Config) *[]DNSZone { return &c.Zones }),
 			parts: func(f *flattener, _ string, c *Config) { f.zones(c.Zones) },
 		},
 		{
-			Key: Key{Name: "event-receivers", Since: 3, Text: "Systems, such as an IPAM, a SIEM or a chat " +
-				"service, that receive events about leases, reservations, nodes, the configuration and " +
-				"alarms. The leader sends the events in order, as webhooks or syslog messages. It retries " +
-				"after a failure, so an event can arrive more than once. See docs/operations/events.md."},
+			Key: Key{Name: "event-receivers", Since: feature.Receivers,
+				Text: "Systems, such as an IPAM, a SIEM or a chat " +
+					"service, that receive events about leases, reservations, nodes, the configuration and " +
+					"alarms. The leader sends the events in order, as webhooks or syslog messages. It retries " +
+					"after a failure, so an event can arrive more than once. See docs/operations/events.md."},
 			field: mappings(func(c *Config) *[]Receiver { return &c.Receivers }),
 			parts: func(f *flattener, _ string, c *Config) { f.receivers(c.Receivers) },
 		},

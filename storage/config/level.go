@@ -3,6 +3,8 @@ package config
 import (
 	"slices"
 	"strings"
+
+	"port67/internal/feature"
 )
 
 // The limits of a Config below feature level 3. Members at those levels refuse more.
@@ -14,25 +16,23 @@ const (
 // Level returns the feature level that a member needs to read c (design/configuration.md#stored-form), and a
 // description of the feature that needs it. It returns 1 and "" if every release can read c.
 func (c *Config) Level() (level uint32, why string) {
-	n := requirement{level: 1}
+	n := requirement{level: feature.First}
+	for _, v := range laterValues {
+		if v.level > n.level && v.usedBy(c) {
+			n = requirement{v.level, v.why}
+		}
+	}
 	for i := range settings {
 		if since := settings[i].Since; since > n.level && c.anywhere(settings[i].Said) {
 			n = requirement{since, settings[i].Name}
 		}
-	}
-	if n.level < 3 {
-		if why := c.valuesOfLevel3(); why != "" {
-			n = requirement{3, why}
-		}
-	}
-	if c.anywhere(func(s *Settings) bool { return slices.Contains(s.AlwaysSend6, optionPreference6) }) {
-		n = requirement{4, "preference in always-send6"}
 	}
 	raiseFor(&n, topKeys, "the cluster", []Config{*c})
 	raiseFor(&n, classKeys, "a class", c.Classes)
 	raiseFor(&n, networkKeys, "a shared network", c.SharedNetworks)
 	raiseFor(&n, subnetKeys, "a subnet", c.Subnets)
 	raiseFor(&n, receiverKeys, "an event receiver", c.Receivers)
+	raiseFor(&n, zoneKeys, "a zone", c.Zones)
 	raiseFor(&n, relayKeys, "a relay agent", c.Relays)
 	raiseFor(&n, reservationKeys, "a reservation", c.Reservations)
 	for i := range c.Subnets {
@@ -44,7 +44,7 @@ func (c *Config) Level() (level uint32, why string) {
 
 // Level returns the feature level that a member needs to read the keys of r, without its settings.
 func (r *Reservation) Level() uint32 {
-	level := uint32(1)
+	level := uint32(feature.First)
 	for _, k := range reservationKeys {
 		if k.Since > level && k.Said(r) {
 			level = k.Since
@@ -75,40 +75,51 @@ func raiseFor[H any](n *requirement, keys []Entry[H], what string, list []H) {
 	}
 }
 
-// valuesOfLevel3 describes a value in c that members below feature level 3 refuse although they know its key.
-// It returns "" if there is no such value.
-func (c *Config) valuesOfLevel3() string {
-	switch {
-	case slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return s.Prefix.Addr().Is6() }):
-		return "an IPv6 subnet"
-	case len(c.Classes) > classesMaxLevel2 || len(c.guards()) > namedMaxLevel2:
-		return "more than 1024 classes"
-	case c.anywhere(func(s *Settings) bool { return s.T1After != nil || s.T2After != nil }):
-		return "t1 or t2 as a duration"
-	case slices.ContainsFunc(c.OptionSpaces, func(s OptionSpace) bool {
-		return slices.ContainsFunc(s.Options, func(o OptionDefinition) bool { return o.Code == 0 })
-	}):
-		return "a sub-option 0"
-	case c.anywhere(func(s *Settings) bool {
-		return slices.ContainsFunc(s.Options, Option.none) ||
-			slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.none() })
-	}):
-		return "mobile-ip-home-agent without an address"
-	}
-	later := func(r Reservation) bool { return len(r.Hostnames) > 0 || strings.Contains(r.Hostname, "_") }
-	if slices.ContainsFunc(c.Reservations, later) ||
-		slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return slices.ContainsFunc(s.Reservations, later) }) {
-		return "a reservation with several host names, or with _ in one"
-	}
-	return ""
+// laterValues lists the values that members below a feature level refuse although they know the key.
+var laterValues = []struct {
+	level  uint32
+	why    string
+	usedBy func(*Config) bool
+}{
+	{feature.IPv6, "an IPv6 subnet", (*Config).HasIPv6},
+	{feature.LargeConfigs, "more than 1024 classes", func(c *Config) bool {
+		return len(c.Classes) > classesMaxLevel2 || len(c.guards()) > namedMaxLevel2
+	}},
+	{feature.OptionValues, "t1 or t2 as a duration", func(c *Config) bool {
+		return c.anywhere(func(s *Settings) bool { return s.T1After != nil || s.T2After != nil })
+	}},
+	{feature.OptionValues, "a sub-option 0", func(c *Config) bool {
+		return slices.ContainsFunc(c.OptionSpaces, func(s OptionSpace) bool {
+			return slices.ContainsFunc(s.Options, func(o OptionDefinition) bool { return o.Code == 0 })
+		})
+	}},
+	{feature.OptionValues, "mobile-ip-home-agent without an address", func(c *Config) bool {
+		return c.anywhere(func(s *Settings) bool {
+			return slices.ContainsFunc(s.Options, Option.none) ||
+				slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.none() })
+		})
+	}},
+	{feature.Names, "a reservation with several host names, or with _ in one", func(c *Config) bool {
+		later := func(r Reservation) bool { return len(r.Hostnames) > 0 || strings.Contains(r.Hostname, "_") }
+		return slices.ContainsFunc(c.Reservations, later) ||
+			slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return slices.ContainsFunc(s.Reservations, later) })
+	}},
+	{feature.SentPreference, "preference in always-send6", func(c *Config) bool {
+		return c.anywhere(func(s *Settings) bool { return slices.Contains(s.AlwaysSend6, optionPreference6) })
+	}},
+}
+
+// HasIPv6 reports whether c has an IPv6 subnet.
+func (c *Config) HasIPv6() bool {
+	return slices.ContainsFunc(c.Subnets, func(s Subnet) bool { return s.Prefix.Addr().Is6() })
 }
 
 // AsOf makes c behave like all members of a cluster at that feature level: below level 3, the settings of a
 // template take precedence over the settings of its values. Below level 4, no hardware address is read from a
 // DUID. c must not be shared yet.
 func (c *Compiled) AsOf(level uint32) *Compiled {
-	c.opaqueDUIDs = level < 4
-	if level < 3 {
+	c.opaqueDUIDs = level < feature.HardwareInDUID
+	if level < feature.ByClass {
 		var inFile []*Class
 		for i := range c.Config.Classes {
 			if class := &c.Config.Classes[i]; !class.Settings.empty() {
@@ -162,7 +173,7 @@ func (o Option) none() bool { return o.Code == optionHomeAgent && len(o.Data) ==
 
 // DefaultsLevel is the first feature level at which all members have the defaults of this release
 // (design/configuration.md#changed-defaults).
-const DefaultsLevel uint32 = 3
+const DefaultsLevel uint32 = feature.Defaults
 
 // PinFormerDefaults sets the keys whose default has changed to their former default, if c depends on them.
 // c must not be shared yet.

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+
+	"port67/internal/feature"
 )
 
 // Pool is a range of assignable addresses in a subnet, or of prefixes for the routers on the subnet's link.
@@ -33,22 +35,24 @@ var poolKeys = slices.Concat(
 	within(func(p *Pool) *About { return &p.About }, aboutKeys),
 	[]Entry[Pool]{
 		{
-			Key: Key{Name: "length", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: 3,
+			Key: Key{Name: "length", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: feature.IPv6,
 				Text: "Delegate prefixes of this length to routers. The range must be one prefix outside " +
 					"all subnets; if subnets lie inside it, list them in `exclude`. Without this key, the " +
 					"pool assigns addresses, and its range must lie within one /64."},
 			field: plain(lengths, func(p *Pool) *uint8 { return &p.Length }),
 		},
 		{
-			Key: Key{Name: "limit", Default: "262144", Family: IPv6Only, Since: 3, Text: "The maximum number of " +
-				"concurrent leases in the pool, so that forged clients cannot fill the memory. A pool with `length` " +
-				"has no limit unless you set this key."},
+			Key: Key{Name: "limit", Default: "262144", Family: IPv6Only, Since: feature.IPv6,
+				Text: "The maximum number of " +
+					"concurrent leases in the pool, so that forged clients cannot fill the memory. A pool with `length` " +
+					"has no limit unless you set this key."},
 			field: plain(limits, func(p *Pool) *uint32 { return &p.Limit }),
 		},
 		{
-			Key: Key{Name: "uplink", Source: "RFC 6603", Family: IPv6Only, Since: 3, Text: "The part of " +
-				"each delegated prefix that is used for the router's upstream link, written as " +
-				"NUMBER/LENGTH. `0/64` is the first /64."},
+			Key: Key{Name: "uplink", Source: "RFC 6603", Family: IPv6Only, Since: feature.IPv6,
+				Text: "The part of " +
+					"each delegated prefix that is used for the router's upstream link, written as " +
+					"NUMBER/LENGTH. `0/64` is the first /64."},
 			field: plain(uplinks, func(p *Pool) *Uplink { return &p.Uplink }),
 		},
 		{

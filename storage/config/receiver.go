@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"port67/internal/feature"
 )
 
 // Receiver is a destination for the cluster's events, by webhook or syslog.
@@ -230,9 +232,10 @@ var receiverKeys = []Entry[Receiver]{
 		field: plain(targets("URL", "tls", "tcp", "udp"), func(r *Receiver) *string { return &r.Syslog }),
 	},
 	{
-		Key: Key{Name: "format", Default: "standard", Since: 4, Text: "The body of the webhooks. Use `text` for " +
-			"Slack, Mattermost and Google Chat, `discord` for Discord, and `teams` for a workflow of Microsoft " +
-			"Teams. These three formats need no key."},
+		Key: Key{Name: "format", Default: "standard", Since: feature.Chats,
+			Text: "The body of the webhooks. Use `text` for " +
+				"Slack, Mattermost and Google Chat, `discord` for Discord, and `teams` for a workflow of Microsoft " +
+				"Teams. These three formats need no key."},
 		field: plain(oneOf(FormatStandard, FormatText, FormatDiscord, FormatTeams),
 			func(r *Receiver) *WebhookFormat { return &r.Format }),
 	},

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
 	"port67/storage/reservation"
 )
@@ -61,9 +62,10 @@ var reservationKeys = []Entry[Reservation]{
 		field: bare(list(clientIDs, func(r *Reservation) *[][]byte { return &r.ClientID })), names: true,
 	},
 	{
-		Key: Key{Name: "duid", Source: "RFC 4361 §6.1", Since: 3, Text: "The DUID of the device, as pairs " +
-			"of hex digits. The reservation then matches all interfaces of the device. In DHCPv4, the DUID " +
-			"is part of the client identifier."},
+		Key: Key{Name: "duid", Source: "RFC 4361 §6.1", Since: feature.IPv6,
+			Text: "The DUID of the device, as pairs " +
+				"of hex digits. The reservation then matches all interfaces of the device. In DHCPv4, the DUID " +
+				"is part of the client identifier."},
 		field: bare(list(duids, func(r *Reservation) *[][]byte { return &r.DUID })), names: true,
 	},
 	{
@@ -92,9 +94,10 @@ var reservationKeys = []Entry[Reservation]{
 		field: plain(hosts, func(r *Reservation) *netip.Addr { return &r.Address }),
 	},
 	{
-		Key: Key{Name: "prefix", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: 3, Text: "The IPv6 " +
-			"prefix to delegate to a router. The prefix must lie in one of the link's pools that have " +
-			"`length`."},
+		Key: Key{Name: "prefix", Source: "RFC 9915 §6.3", Family: IPv6Only, Since: feature.IPv6,
+			Text: "The IPv6 " +
+				"prefix to delegate to a router. The prefix must lie in one of the link's pools that have " +
+				"`length`."},
 		field: plain(prefixes, func(r *Reservation) *netip.Prefix { return &r.Prefix }),
 	},
 	{

@@ -3,6 +3,7 @@ package config
 import (
 	"net/netip"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
 )
 
@@ -32,7 +33,8 @@ var settings = [...]Setting{
 		}),
 	},
 	{
-		Key{Name: "lease.preferred", Default: "62.5%", Source: "RFC 9915 §21.6", Family: IPv6Only, Since: 3,
+		Key{Name: "lease.preferred", Default: "62.5%", Source: "RFC 9915 §21.6", Family: IPv6Only,
+			Since: feature.IPv6,
 			Text: "The preferred lifetime, as a percentage of the lease time. New connections use the address only " +
 				"during this time."},
 		optional(preferredShares, func(s *Settings, e *Effective) (**Permille, *Permille) {
@@ -279,7 +281,7 @@ var settings = [...]Setting{
 		}),
 	},
 	{
-		Key{Name: "preference", Default: "255", Source: "RFC 9915 §18.3.9", Family: IPv6Only, Since: 3,
+		Key{Name: "preference", Default: "255", Source: "RFC 9915 §18.3.9", Family: IPv6Only, Since: feature.IPv6,
 			Text: "How strongly clients prefer this cluster to other servers. With 255, clients do not " +
 				"wait for other servers. Use 0 if a second server should be preferred, for example during " +
 				"a migration."},
@@ -288,7 +290,7 @@ var settings = [...]Setting{
 		}),
 	},
 	{
-		Key{Name: "unicast", Default: "ignore", Source: "RFC 9915 §16", Family: IPv6Only, Since: 3,
+		Key{Name: "unicast", Default: "ignore", Source: "RFC 9915 §16", Family: IPv6Only, Since: feature.IPv6,
 			Text: "Whether to answer clients that send to a node's own address, as older servers allowed: `answer` " +
 				"or `ignore`."},
 		nonZero(oneOf(UnicastIgnore, UnicastAnswer), func(s *Settings, e *Effective) (*Unicast, *Unicast) {
@@ -296,7 +298,8 @@ var settings = [...]Setting{
 		}),
 	},
 	{
-		Key{Name: "ddns.domain", Source: "RFC 1034 §3.1", Levels: AtTop | InNetwork | InSubnet, Since: 3,
+		Key{Name: "ddns.domain", Source: "RFC 1034 §3.1", Levels: AtTop | InNetwork | InSubnet,
+			Since: feature.Names,
 			Text: "The domain in which client names can be resolved. Unless the domain is in one of the " +
 				"`ddns-zones`, each node answers queries on port 53 for the domain and for the clients' " +
 				"addresses. `off` cancels the domain of an outer level. See docs/operations/names.md. " +
@@ -306,7 +309,7 @@ var settings = [...]Setting{
 		}),
 	},
 	{
-		Key{Name: "ddns.transfer", Source: "RFC 5936", Levels: AtTop, Since: 3,
+		Key{Name: "ddns.transfer", Source: "RFC 5936", Levels: AtTop, Since: feature.Names,
 			Text: "Addresses or prefixes of the secondary DNS servers that may transfer the zones that the " +
 				"nodes serve. Servers that are listed by address are notified of changes."},
 		value{
@@ -402,27 +405,28 @@ var settings = [...]Setting{
 			func(e *Effective, s *Settings) { e.send(s.NeverSend, false) }),
 	},
 	{
-		Key{Name: "options6", Source: "RFC 9915 §21", Family: IPv6Only, Since: 3,
+		Key{Name: "options6", Source: "RFC 9915 §21", Family: IPv6Only, Since: feature.IPv6,
 			Text: "DHCPv6 options by name or code, written like `options`. See docs/options.md. In " +
 				"`vendor-opts`, a level or class replaces only the options of the enterprises that it lists."},
 		structured("mapping", func(s *Settings) bool { return len(s.Options6) > 0 || len(s.Guarded6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.under(s) }),
 	},
 	{
-		Key{Name: "always-send6", Source: "RFC 9915 §18.3", Family: IPv6Only, Since: 3,
+		Key{Name: "always-send6", Source: "RFC 9915 §18.3", Family: IPv6Only, Since: feature.IPv6,
 			Text: "DHCPv6 options that are sent even if the client did not request them. If the list has " +
 				"`preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference."},
 		structured("list of options", func(s *Settings) bool { return len(s.AlwaysSend6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.sending(s.AlwaysSend6, true) }),
 	},
 	{
-		Key{Name: "never-send6", Source: "RFC 9915 §18.3", Family: IPv6Only, Since: 3,
+		Key{Name: "never-send6", Source: "RFC 9915 §18.3", Family: IPv6Only, Since: feature.IPv6,
 			Text: "DHCPv6 options that are never sent, even if the client requests them."},
 		structured("list of options", func(s *Settings) bool { return len(s.NeverSend6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.sending(s.NeverSend6, false) }),
 	},
 	{
-		Key{Name: "by-class", Levels: AtTop | InNetwork | InSubnet | InPool | InReservation, Since: 3,
+		Key{Name: "by-class", Levels: AtTop | InNetwork | InSubnet | InPool | InReservation,
+			Since: feature.ByClass,
 			Text: "Settings of this level for clients of certain classes. An entry can have any inherited " +
 				"setting except `by-class` and `identity`. If several entries match a client and set the " +
 				"same key, the first entry takes precedence. The entries override the general settings of " +

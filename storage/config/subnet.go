@@ -6,6 +6,8 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+
+	"port67/internal/feature"
 )
 
 // SharedNetwork groups several subnets on one link.
@@ -82,10 +84,11 @@ var subnetKeys = slices.Concat(
 	within(func(s *Subnet) *About { return &s.About }, aboutKeys),
 	[]Entry[Subnet]{
 		{
-			Key: Key{Name: "kea-id", Since: 3, Text: "The `subnet-id` by which programs written for Kea " +
-				"identify the subnet. `dhcpctl import kea` writes the IDs that Kea used. By default the ID " +
-				"is derived from the prefix alone, so it does not change when other subnets are added or " +
-				"removed."},
+			Key: Key{Name: "kea-id", Since: feature.Notes,
+				Text: "The `subnet-id` by which programs written for Kea " +
+					"identify the subnet. `dhcpctl import kea` writes the IDs that Kea used. By default the ID " +
+					"is derived from the prefix alone, so it does not change when other subnets are added or " +
+					"removed."},
 			field: plain(keaIDs, func(s *Subnet) *uint32 { return &s.KeaID }),
 		},
 		{
@@ -102,16 +105,17 @@ var subnetKeys = slices.Concat(
 			field: list(hosts, func(s *Subnet) *[]netip.Addr { return &s.Relays }),
 		},
 		{
-			Key: Key{Name: "interfaces", Since: 3, Text: "Node interfaces whose clients belong to this " +
-				"subnet, even if the interface has no address in the subnet. If several subnets list an " +
-				"interface, a client belongs to the first subnet that admits the client's classes. " +
-				"However, a client that has a reserved address, or requests its previous address, belongs " +
-				"to the subnet of that address. By default, clients belong to the subnet that contains the " +
-				"interface's address."},
+			Key: Key{Name: "interfaces", Since: feature.Interfaces,
+				Text: "Node interfaces whose clients belong to this " +
+					"subnet, even if the interface has no address in the subnet. If several subnets list an " +
+					"interface, a client belongs to the first subnet that admits the client's classes. " +
+					"However, a client that has a reserved address, or requests its previous address, belongs " +
+					"to the subnet of that address. By default, clients belong to the subnet that contains the " +
+					"interface's address."},
 			field: list(words.called("interface"), func(s *Subnet) *[]string { return &s.Interfaces }),
 		},
 		{
-			Key: Key{Name: "interface-ids", Source: "RFC 9915 §21.18", Family: IPv6Only, Since: 4,
+			Key: Key{Name: "interface-ids", Source: "RFC 9915 §21.18", Family: IPv6Only, Since: feature.InterfaceIDs,
 				Text: "Interface IDs of relay agents whose clients belong to this subnet, regardless of the " +
 					"link address: pairs of hex digits, or `text:NAME`. If several agents use the same ID for " +
 					"different links, also set `relays`."},

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -104,7 +105,7 @@ func Of(v storage.View, link *config.Link, c Client) Shortage {
 // backFrom returns the time at which a reserved address becomes available to its client. From feature level
 // 3, the quarantine of a reserved address is short, because no other client can get the address.
 func backFrom(v storage.View, l *lease.Lease) lease.Instant {
-	if l.Status == lease.Declined && v.Level() >= 3 {
+	if l.Status == lease.Declined && v.Level() >= feature.Declines {
 		return l.Withheld
 	}
 	return l.FreeFrom()

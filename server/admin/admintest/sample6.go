@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 
+	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -20,7 +21,7 @@ const Source6 = `  - prefix: 2001:db8:67::/64
 `
 
 // level6 is the first feature level that supports IPv6.
-const level6 = 3
+const level6 = feature.IPv6
 
 // DUID returns the DUID-LL of client n (RFC 9915 §11.4).
 func DUID(n uint8) []byte { return []byte{0, 3, 0, 1, 0x02, 0x67, 0, 0, 0, n} }

@@ -1,0 +1,70 @@
+// Package feature is the table of feature levels: each constant names a feature, and its value is the first
+// level at which every member supports that feature (design/cluster.md#feature-levels). The value of a
+// released feature never changes, because old logs must replay unchanged.
+//
+// This package is pure.
+package feature
+
+// Latest is the highest level that this release supports.
+const Latest = 5
+
+// First is the level of everything in release 0.1.0.
+const First = 1
+
+// Level 2.
+const (
+	// ReservedFirst exempts a reserved address from the limit of addresses per client. During a recovery, no
+	// client gets a reserved address that another client still holds according to the backup.
+	ReservedFirst = 2
+	// Takeovers add nothing to the counts of the previous holder of an address.
+	Takeovers = 2
+)
+
+// Level 3.
+const (
+	IPv6      = 3 // subnets, keys and leases of DHCPv6
+	Names     = 3 // names in the DNS; a lease keeps its name when its client sends none
+	Zones     = 3 // names in the zones of DNS servers
+	Records   = 3 // reservations outside the configuration
+	Receivers = 3 // event receivers
+
+	// LargeConfigs are texts of more than 4 MiB and more than 1024 classes. Large configurations are compressed
+	// in the log, and the history keeps at most 64 MiB of text.
+	LargeConfigs = 3
+	ByClass      = 3 // settings by class; the values of a template take precedence over the template
+	Notes        = 3 // the keys name, note and kea-id
+	Interfaces   = 3 // subnets that are chosen by the interface of a node
+	OptionValues = 3 // t1 and t2 as durations, sub-option 0, and mobile-ip-home-agent without an address
+	Defaults     = 3 // the present default of add-default-to-121
+
+	VaryingIDs     = 3 // a client may omit its identifier in some messages
+	Arrivals       = 3 // a release or decline states when it arrived
+	Declines       = 3 // a client is not offered an address that it has declined; clients confirm a conflict
+	ExpiredImports = 3 // a lease that had already expired when it was imported does not block its address
+	RecoveryProbes = 3 // unknown addresses are probed after a recovery, for BOOTP clients too
+	LeaderFirst    = 3 // the leader answers the clients of all buckets
+)
+
+// Level 4.
+const (
+	// Clients are denied an address that they have no use for, and an IA replaces the earlier IAs of its
+	// network card.
+	Clients = 4
+	// Restore keeps the bookings of a backup, and gives each pool its own recovery. The state has the wall time
+	// of a recent entry.
+	Restore        = 4
+	Handover       = 4 // a busy leader shares new clients with the other nodes
+	DeviceNames    = 4 // DNS names follow devices
+	HardwareInDUID = 4 // a hardware address is read from a DUID
+	Pins           = 4 // the former defaults of a configuration from a lower level are stored
+	InterfaceIDs   = 4 // the key interface-ids
+	SentPreference = 4 // preference in always-send6
+	Chats          = 4 // the key format of an event receiver
+)
+
+// Level 5.
+const (
+	// Promise makes a lease firm or revocable. A forced deletion waits for every member, a lease records that
+	// two machines use it, and a restored cluster judges its backup when it first serves.
+	Promise = 5
+)

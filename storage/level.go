@@ -1,0 +1,200 @@
+package storage
+
+import (
+	"fmt"
+
+	"port67/internal/feature"
+	"port67/storage/config"
+)
+
+// Level is the highest feature level that this software can read. An entry is written only when every member
+// can read it (safety: a version fence), and Apply changes its behaviour only when every member supports the
+// change. Package internal/feature lists the features of each level.
+const Level uint32 = feature.Latest
+
+// promiseLevel is the feature level from which the log stores whether a lease is firm or revocable.
+const promiseLevel = feature.Promise
+
+// commandLevels has a row for each kind of command, and a row for each field or value that came later than
+// its kind. A command needs the highest level of all rows that match it, so the order of the rows does not
+// matter. The keys of a configuration name their feature in config.Key.Since.
+var commandLevels = []levelRow{
+	kind[Offer](feature.First, ""),
+	kind[Bind](feature.First, ""),
+	kind[Extend](feature.First, ""),
+	kind[Release](feature.First, ""),
+	kind[Decline](feature.First, ""),
+	kind[Conflict](feature.First, ""),
+	kind[Tick](feature.First, ""),
+	kind[SetConfig](feature.First, ""),
+	kind[DeleteLease](feature.First, ""),
+	kind[ReleaseLease](feature.First, ""),
+	kind[TakeLease](feature.First, ""),
+	kind[ClearDeclined](feature.First, ""),
+	kind[AdvanceTime](feature.First, ""),
+	kind[EndRecovery](feature.First, ""),
+	kind[SetBuckets](feature.First, ""),
+	kind[Found](feature.First, ""),
+	kind[PutNode](feature.First, ""),
+	kind[RemoveNode](feature.First, ""),
+	kind[ReplaceNode](feature.First, ""),
+	kind[DrainNode](feature.First, ""),
+	kind[AddToken](feature.First, ""),
+	kind[UseToken](feature.First, ""),
+	kind[PutAccount](feature.First, ""),
+	kind[DeleteAccount](feature.First, ""),
+	kind[AddAPIToken](feature.First, ""),
+	kind[RevokeAPIToken](feature.First, ""),
+	kind[SetLevel](feature.First, ""),
+	kind[Checkpoint](feature.First, ""),
+
+	kind[Batch](feature.IPv6, "IPv6"),
+	kind[LeadZones](feature.Zones, "a DNS update"),
+	kind[NoteRecords](feature.Zones, "a DNS update"),
+	kind[RetryNames](feature.Zones, "a DNS update"),
+	kind[PutZoneKey](feature.Zones, "a key for DNS updates"),
+	kind[DeleteZoneKey](feature.Zones, "a key for DNS updates"),
+	kind[ChangeReservations](feature.Records, "a reservation outside the configuration"),
+	kind[NoteReceivers](feature.Receivers, "an event receiver"),
+	kind[PutReceiverKey](feature.Receivers, "an event receiver"),
+	kind[DeleteReceiverKey](feature.Receivers, "an event receiver"),
+	kind[ResumeReceiver](feature.Receivers, "an event receiver"),
+	{feature.IPv6, "IPv6", forIA, nil},
+	when(feature.LargeConfigs, "a text of more than 4 MiB", SetConfig.large),
+	whenClient(feature.VaryingIDs, "a varying client identifier", func(c Client) bool { return c.Varies }),
+	whenClient(feature.Names, "a client that wants no name", func(c Client) bool { return c.Unnamed }),
+	when(feature.Arrivals, "an arrival", func(c Release) bool { return c.XID != 0 || c.Heard|c.Knew != 0 }),
+	when(feature.Arrivals, "an arrival", func(c Decline) bool { return c.Heard|c.Knew != 0 }),
+	when(feature.RecoveryProbes, "probing after a recovery", func(c EndRecovery) bool { return c.Probe }),
+
+	whenClient(feature.Clients, "an IA that replaces another IA", func(c Client) bool { return c.Succeeds }),
+	when(feature.Restore, "the wall time of a checkpoint", func(c Checkpoint) bool { return c.Wall != 0 }),
+}
+
+// levelRow gives a feature level to the commands that match. what names the feature in a refusal.
+type levelRow struct {
+	level   uint32
+	what    string
+	matches func(Command) bool
+	kind    Command // the zero command if the row is for a whole kind, otherwise nil
+}
+
+// kind returns the row for all commands of type C.
+func kind[C Command](level uint32, what string) levelRow {
+	return levelRow{level, what, func(c Command) bool { _, ok := c.(C); return ok }, *new(C)}
+}
+
+// when returns the row for the commands of type C that use a feature.
+func when[C Command](level uint32, what string, uses func(C) bool) levelRow {
+	return levelRow{level, what, func(c Command) bool { _, ok := c.(C); return ok && uses(c.(C)) }, nil}
+}
+
+// whenClient returns the row for the commands whose Client uses a feature.
+func whenClient(level uint32, what string, uses func(Client) bool) levelRow {
+	return levelRow{level, what, func(c Command) bool {
+		switch c := c.(type) {
+		case Offer:
+			return uses(c.Client)
+		case Bind:
+			return uses(c.Client)
+		case TakeLease:
+			return uses(c.Client)
+		}
+		return false
+	}, nil}
+}
+
+// forIA reports whether c is for an IA or a prefix. An IPv6 address alone needs no higher level, because no
+// client can have it below feature.IPv6.
+func forIA(c Command) bool {
+	switch c := c.(type) {
+	case Offer:
+		return c.Client.Key.IsIA() || c.Bits > 0
+	case Bind:
+		return c.Client.Key.IsIA() || c.Bits > 0
+	case TakeLease:
+		return c.Client.Key.IsIA() || c.Bits > 0
+	case Extend:
+		return c.Key.IsIA() || c.Bits > 0
+	case Release:
+		return c.Key.IsIA() || c.Bits > 0
+	case Decline:
+		return c.Key.IsIA()
+	case DeleteLease:
+		return c.Client.IsIA() || c.Bits > 0
+	case ReleaseLease:
+		return c.Client.IsIA() || c.Bits > 0
+	}
+	return false
+}
+
+// requirement is a feature level, and the feature that needs it. It only rises.
+type requirement struct {
+	level uint32
+	what  string
+}
+
+func (n *requirement) raise(level uint32, what string) {
+	if level > n.level {
+		*n = requirement{level, what}
+	}
+}
+
+// requirementOf returns the highest level among all features that c and its parts use.
+func requirementOf(c Command) (n requirement) {
+	c = Bare(c)
+	for _, row := range commandLevels {
+		if row.level > n.level && row.matches(c) {
+			n.raise(row.level, row.what)
+		}
+	}
+	if n.level == 0 {
+		return requirement{^uint32(0), "an unknown kind of command"}
+	}
+	switch c := c.(type) {
+	case SetConfig:
+		if c.Config != nil {
+			n.raise(c.Config.Level())
+		}
+	case ChangeReservations:
+		r := new(config.Reservation)
+		for i := range c.Changes {
+			r.Load(&c.Changes[i].Record)
+			n.raise(r.Level(), "a field of this reservation")
+		}
+	case Batch:
+		for _, part := range c.Commands {
+			of := requirementOf(part)
+			n.raise(of.level, of.what)
+		}
+	}
+	return n
+}
+
+// MinLevel returns the feature level that a member needs to read c, or the maximum uint32 for an unknown
+// kind.
+func MinLevel(c Command) uint32 { return requirementOf(c).level }
+
+// Beyond returns the Result of c if not all members of a cluster at that feature level can read c. Such a
+// command is not written to the log (P16).
+func Beyond(c Command, level uint32) (r Result, yes bool) {
+	n := requirementOf(c)
+	if n.level <= max(level, feature.First) {
+		return Result{}, false
+	}
+	return refuse(WrongLevel, fmt.Sprintf("%s needs feature level %d, but the cluster is at %d: upgrade all "+
+		"nodes to this release, then run dhcpctl cluster upgrade finalize", n.what, n.level, level)), true
+}
+
+// Beyond is the function Beyond for c.
+func (c SetConfig) Beyond(level uint32) (r Result, yes bool) { return Beyond(c, level) }
+
+// large reports whether the text of c is too long for the releases below feature.LargeConfigs.
+func (c SetConfig) large() bool { return len(c.Source) > sourceLenMaxLevel2 }
+
+// passedLevel4 reports whether the release of level 4 accepts c at that level although c is Beyond the level.
+// That release overlooks its own keys next to an IPv6 subnet or in a large text. Apply accepts such a command
+// too, because the logs of that release must replay unchanged.
+func (c SetConfig) passedLevel4(level uint32) bool {
+	return level == 3 && MinLevel(c) == 4 && (c.large() || c.Config.HasIPv6())
+}
