@@ -8,6 +8,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
+	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/configfile"
 )
@@ -60,7 +61,46 @@ func TestServe6_V6_040_OneDevice(t *testing.T) {
 			t.Errorf("the system with IAID %d got %v, want %s", iaid, got, reserved)
 		}
 	}
-	renew(both[:1], na(3, reserved)) // It boots again, and continues with the lease that it remembers.
+	// It boots again, and continues with the lease that it remembers.
+	if s.say(message(dhcpv6.MessageTypeConfirm, 9, na(3, reserved))); s.ended != outcome.Confirmed {
+		t.Errorf("the CONFIRM ends as %v", s.ended)
+	}
+	renew(both[:1], na(3, reserved))
+}
+
+// A guest sends from its host's card with its own DUID. It takes the host's reserved address only with
+// card-handover, and then only until the host proves that it still runs.
+func TestServe6_V6_040_V6_053_P18_Guest(t *testing.T) {
+	const reserved = "2001:db8:67::100"
+	site := func(identity string) *site6 {
+		s := newSite6(t, identity+`
+subnets: [{prefix: "2001:db8:67::/64", pools: ["2001:db8:67::a-2001:db8:67::f"],
+  reservations: [{hardware: "02:67:00:00:00:33", address: "`+reserved+`"}]}]`)
+		s.in.Hardware = "\x02\x67\x00\x00\x00\x33"
+		return s
+	}
+	binds := func(s *site6, n byte, want bool) dhcpv6.Option {
+		t.Helper()
+		got, server := s.bind(n, na(n))
+		if slices.Contains(got, reserved) != want {
+			t.Errorf("system %d got %v; want the reserved address: %t", n, got, want)
+		}
+		return server
+	}
+	s := site("")
+	binds(s, 1, true)
+	binds(s, 2, false)
+
+	s = site("identity: {card-handover: on}")
+	server := binds(s, 1, true)
+	binds(s, 2, true)
+	if got, _ := gets(s.say(message(dhcpv6.MessageTypeRenew, 1, server, na(1, reserved)))); slices.Contains(got, reserved) {
+		t.Errorf("the displaced system renews %v", got)
+	}
+	binds(s, 3, false)
+	if s.say(message(dhcpv6.MessageTypeConfirm, 1, na(1, reserved))); s.ended != outcome.Denied {
+		t.Errorf("the CONFIRM of the displaced system ends as %v", s.ended)
+	}
 }
 
 // A class that tests the hardware address also applies to a client that shows it only in its DUID.

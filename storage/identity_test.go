@@ -126,7 +126,8 @@ func TestRenewal_V4_082_V4_085_AsTheLog(t *testing.T) {
 			for _, now := range faces {
 				w := newWorld(t, office(matched(m)))
 				a := w.asks(before).Lease.Addr
-				_, _, local, _ := w.view().Renewal(a, 0, &now, 0, w.s.clock)
+				_, _, _, left := w.view().Renewal(a, 0, &now, 0, w.s.clock)
+				local := left > 0
 				extended := w.do(Extend{Addr: a, Key: now.Key, HType: now.HType, CHAddr: now.CHAddr}).Refusal == Granted
 				released := w.restored().do(Release{Addr: a, Key: now.Key, HType: now.HType, CHAddr: now.CHAddr}).Refusal == Granted
 				bound := w.restored().do(Bind{Client: now, Link: link, Addr: a, Mode: Renewing}).Refusal == Granted

@@ -182,15 +182,16 @@ func (v View) Trail() access.Trail { return v.s.trail }
 // Usage counts the addresses of r by their use, in O(log n).
 func (v View) Usage(r lease.Range) lease.Usage { return v.s.leases.Usage(r, 0, nil) }
 
-// PoolUsage counts the addresses of pool p by their use. With early-reuse, released addresses are not held.
+// PoolUsage counts the addresses of pool p by their use. Addresses that early-reuse frees are not held.
 func (v View) PoolUsage(p *config.CompiledPool) (u lease.Usage) {
 	for _, r := range p.Ranges {
 		u = u.Add(v.s.leases.Usage(r, p.Length, v.s.reservations.Taken()))
+		if p.Subnet.EarlyReuse {
+			free := v.s.leases.GivenBack(r, p.Length, v.s.reservations.Taken())
+			u.Held, u.Released = u.Held-free, u.Released-free
+		}
 	}
 	u.Size = v.s.sizeOf(p)
-	if p.Subnet.EarlyReuse {
-		u.Held, u.Released = u.Held-u.Released, 0
-	}
 	return u
 }
 

@@ -229,7 +229,7 @@ func (t *tool) keptNotes(leases []*adminv1.Lease) {
 	}
 	if n := kept[adminv1.LeaseStatus_LEASE_STATUS_RELEASED]; n > 0 {
 		fmt.Fprintf(t.err, "%d released: kept for the last client until REUSABLE; with early-reuse: on in the "+
-			"subnet, other clients can get these addresses at once\n", n)
+			"subnet, later leases are free as soon as they are released\n", n)
 	}
 	if n := kept[adminv1.LeaseStatus_LEASE_STATUS_DECLINED]; n > 0 {
 		fmt.Fprintf(t.err, "%d declined: in use by another device, out of service until REUSABLE; dhcpctl lease "+

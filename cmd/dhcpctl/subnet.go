@@ -39,7 +39,7 @@ subnet. That line counts prefixes instead of addresses.
   SIZE        addresses in all pools (or the pool limit), not counting reserved addresses
   USED        addresses that no other client can get now, including DECLINED and RELEASED
   DECLINED    out of service, because another device uses them
-  RELEASED    released, but still booked for their last client; early-reuse: on frees them
+  RELEASED    released, but still booked for their last client; early-reuse: on avoids this
   FORECAST    when the subnet will be full if usage grows as before; - if it is too early to say
   RANDOM-MAC  (-o wide) used by clients with random hardware addresses, which leave unused leases
               behind; a short lease time for the class random-mac helps

@@ -193,14 +193,14 @@ func (j *judge) noticed(index int, old, l *lease.Lease) {
 // spokeLast checks an ACK that a node sends without the log and without contact to a leader: the client has
 // not chosen another node, and the other nodes had time to answer first (P10).
 func (j *judge) spokeLast(n *node, d *device, server netip.Addr, x *exchange) {
-	if x.said != nil || !j.outOfTouch(n) || j.c.w.now-x.heard > tolerance {
+	if x.said != nil || !j.outOfTouch(n) {
 		return
 	}
 	named := slices.ContainsFunc(j.c.nodes, func(other *node) bool { return other.addr == server })
 	switch {
-	case server != n.addr && named:
+	case server != n.addr && named && d.phase == requesting:
 		j.broken("P10: %s has no quorum, and answers d%d in the name of %v", n.id, d.id, server)
-	case d.phase == rebooting:
+	case d.phase == rebooting && j.c.w.now-x.heard <= tolerance:
 		j.broken("P10: %s has no quorum, and answers the broadcast of d%d at once", n.id, d.id)
 	}
 }

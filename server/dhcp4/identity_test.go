@@ -130,3 +130,23 @@ func TestExchange_V4_082_Mac(t *testing.T) {
 		t.Errorf("release under another identifier: %v", got)
 	}
 }
+
+// TestExchange_V4_007_P1_NoHardwareAddress: firmware without a hardware address hands its lease to nobody.
+func TestExchange_V4_007_P1_NoHardwareAddress(t *testing.T) {
+	for _, octet := range []byte{0, 0xff} {
+		w := newWorld(t, testConfig())
+		blank := func(o ...Option) *Query {
+			q := query(Discover, 1, o...)
+			copy(q.CHAddr[:], bytes.Repeat([]byte{octet}, 6))
+			return q
+		}
+		_, first := dora(t, w, blank(with(optClientID, []byte{0, 1}), with(optVendorClass, "PXEClient")), heard("", ""))
+		_, second := dora(t, w, blank(with(optClientID, []byte{0, 2})), heard("", ""))
+		if first.YIAddr == second.YIAddr {
+			t.Errorf("two machines with a hardware address of %#x have %v", octet, first.YIAddr)
+		}
+		if key, ok := blank().ClientKey(); ok {
+			t.Errorf("a client without an identifier is identified as %v", key)
+		}
+	}
+}

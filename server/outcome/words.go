@@ -12,8 +12,8 @@ type entry struct{ word, is, do string }
 const (
 	exhaustedRemedy = "The log and dhcpctl explain show why the addresses are not free. If they are " +
 		"leased, enlarge the pool, shorten the lease time, or find out which devices use so many addresses. If " +
-		"they were released, set early-reuse: on for the subnet. If they were declined, find the devices that " +
-		"use them, then run dhcpctl lease clear-declined ADDRESS."
+		"they were released, set early-reuse: on for the subnet, which applies to later leases. If they were " +
+		"declined, find the devices that use them, then run dhcpctl lease clear-declined ADDRESS."
 	noOpenPoolRemedy = "If the client should be served, add a pool for it, or reserve an address for it. " +
 		"dhcpctl explain shows the client's classes and the pools of its link. If the client should not be " +
 		"served, list one of its classes under deny, so that it is no longer reported."

@@ -135,7 +135,8 @@ var subnetKeys = slices.Concat(
 			Key: Key{Name: "early-reuse", Default: "off", Text: "Make a released address available to " +
 				"other clients at once. Use this only on links where every DHCPRELEASE is genuine and " +
 				"arrives in time, because a release can be forged, late or repeated. With `off`, other " +
-				"clients cannot get the address until its booking and the grace period have ended."},
+				"clients cannot get the address until its booking and the grace period have ended. Turning this on " +
+				"affects only later grants: a booking that was granted before stays firm."},
 			field: toggle(func(s *Subnet) *bool { return &s.EarlyReuse }),
 		},
 		{

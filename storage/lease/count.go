@@ -201,7 +201,7 @@ type Usage struct {
 	Bound uint64
 	// MadeUp are bound to randomized (locally administered) hardware addresses (W-011).
 	MadeUp uint64
-	// Released are held but were released. With early-reuse, other clients can get them.
+	// Released are held but were released. With early-reuse, other clients can get those that are not firm.
 	Released uint64
 	// Declined are held because they were found in use.
 	Declined uint64
@@ -229,7 +229,7 @@ func (t *Table) Usage(r Range, bits uint8, but *Space) Usage {
 		Held: t.within(held, r, bits, but), Bound: t.within(bound, r, bits, but),
 		MadeUp: t.within(madeUp, r, bits, but),
 	}
-	u.Released = u.Held - t.within(kept, r, bits, but)
+	u.Released = u.Held - t.within(unreleased, r, bits, but)
 	t.declined.Ascend(r.First, func(a netip.Addr) bool {
 		if !r.Contains(a) {
 			return false
@@ -240,6 +240,11 @@ func (t *Table) Usage(r Range, bits uint8, but *Space) Usage {
 		return true
 	})
 	return u
+}
+
+// GivenBack returns how many held addresses of r other clients can get with early-reuse; see Usage.
+func (t *Table) GivenBack(r Range, bits uint8, but *Space) uint64 {
+	return t.within(held, r, bits, but) - t.within(kept, r, bits, but)
 }
 
 // Held returns how many addresses of r cannot be given to another client now, in O(log n); see Usage.

@@ -21,11 +21,12 @@ type records struct {
 
 // The sets to which an address can belong.
 const (
-	known  = iota // has a current or past lease
-	held          // other clients cannot get it: it becomes reusable after Table.moved
-	kept          // held, and not released by its client
-	bound         // held, and Bound
-	madeUp        // bound, to a randomized hardware address
+	known      = iota // has a current or past lease
+	held              // other clients cannot get it: it becomes reusable after Table.moved
+	kept              // held, and not GivenBack
+	unreleased        // held, and not released by its client
+	bound             // held, and Bound
+	madeUp            // bound, to a randomized hardware address
 	sets
 )
 

@@ -52,6 +52,9 @@ func (t *Table) sets(l *Lease) membership {
 	if !l.GivenBack() {
 		m |= 1 << kept
 	}
+	if l.Status != Released || l.Withheld != 0 {
+		m |= 1 << unreleased
+	}
 	if l.Status == Bound {
 		m |= 1 << bound
 		if l.MadeUp() {

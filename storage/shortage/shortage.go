@@ -129,7 +129,7 @@ func (s *Shortage) count(v storage.View, p *config.CompiledPool) {
 	s.Declined += u.Declined
 	s.Offered += u.Held - u.Bound - u.Declined - u.Released
 	s.Released += u.Released
-	if home := p.Subnet.Home().Prefix; u.Released > 0 && !slices.Contains(s.early, home) {
+	if home := p.Subnet.Home().Prefix; u.Released > 0 && !p.Subnet.EarlyReuse && !slices.Contains(s.early, home) {
 		s.early = append(s.early, home)
 	}
 }
@@ -347,9 +347,9 @@ func (s *Shortage) Remedy() string {
 	case s.Size == 0:
 		return "Enlarge the pool. If only clients with reservations should be served, remove the pool."
 	}
-	add(s.Released > 0, "set early-reuse: on in subnet "+joined(s.early)+", so that other clients get "+
-		"released "+s.many()+" at once")
-	add(s.doubted > 0, "if the clients that released "+s.many()+" are gone, free each "+s.one()+": "+
+	add(len(s.early) > 0, "set early-reuse: on in subnet "+joined(s.early)+", so that later leases are free "+
+		"as soon as they are released")
+	add(s.Released+s.doubted > 0, "if the clients that released "+s.many()+" are gone, free each "+s.one()+": "+
 		"dhcpctl lease delete ADDRESS --force")
 	add(s.Declined > 0, "find the devices that use the declined addresses (dhcpctl lease list --status "+
 		"declined), then put the addresses back into service: dhcpctl lease clear-declined --all; "+
