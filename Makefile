@@ -9,6 +9,7 @@
 # make alerts     check the Prometheus alert rules with promtool
 # make format     run gofmt
 # make lab        run only the tests with real clients and processes in network namespaces; to select tests: make lab LAB=TestClients (root)
+# make upgrades   upgrade a cluster from every earlier release under load, and go back; make verify runs two of them (root)
 # make race       run only the unit tests, under the race detector
 # make fuzz       fuzz every target for a minute; for longer: make fuzz TIME=10m; to select targets: make fuzz FUZZ=logcodec
 # make inputs     run every fuzz target with a fixed set of mutated inputs; for another set: make inputs SEED=67
@@ -40,7 +41,7 @@ LAB   ?= .
 TIME  ?= 1m
 FUZZ  ?= .
 
-.PHONY: help run check test verify race race-build build install lint alerts format lab fuzz inputs corpora sim chaos bench \
+.PHONY: help run check test verify race race-build build install lint alerts format lab upgrades fuzz inputs corpora sim chaos bench \
 	stages conformance mutants golden release formatted packages image terraform tofu test-terraform manifests \
 	vulnerabilities proto docs clauses clean packages-run packages-test packages-verify
 
@@ -82,6 +83,9 @@ $(SUITES):
 	@[ "$$(id -u)" != 0 ] || [ -e /etc/ssl/certs/ca-certificates.crt ] || ! command -v apt-get >/dev/null || .ci/packages ca-certificates
 	@GOGC=400 $(GO) build -o build/suite ./internal/suite
 	@exec build/suite $(if $(JOBS),-jobs $(JOBS)) -run '$(LAB)' $@
+
+upgrades:
+	@$(MAKE) --no-print-directory lab LAB=TestUpgrade_P16
 
 # Compiles what make race and make chaos need, so that make verify can do this while the lab waits.
 race-build:

@@ -28,8 +28,8 @@ func labPackages() []string {
 // first returns the tests that start before the others, in this order, because they take minutes.
 func first() []string {
 	return []string{
-		"TestUpgrade_P16_FromTheLastRelease", "TestAnsible", "TestPages", "TestConsole",
-		"TestEmergency_OneClusterManyFaults",
+		"TestUpgrade_P16_FromTheLastRelease", "TestUpgrade_P16_FromOlderReleases", "TestAnsible", "TestPages",
+		"TestConsole", "TestEmergency_OneClusterManyFaults",
 	}
 }
 

@@ -42,8 +42,8 @@ type rig struct {
 	host *Host
 	load *load.Load
 
-	// forgetsOffers has the addresses of the nodes that run release 0.1.0. That release ends the hold of an
-	// address before its own state shows the lease, so a node that lags can offer the address again.
+	// forgetsOffers has the addresses of the nodes that run an earlier release. Release 0.1.0 ends the hold of
+	// an address before its own state shows the lease, so a node that lags can offer the address again.
 	forgetsOffers sync.Map
 }
 

@@ -6,19 +6,40 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"port67/ops/load"
+	"port67/storage"
 )
 
-// TestUpgrade_P16_FromTheLastRelease upgrades a cluster from the last release to this source, node by node
-// and under load. A rollback is possible until the feature level is raised, but not afterwards.
 func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
-	before, now := lastRelease(t), filepath.Join(t.TempDir(), "port67d")
+	upgradeFrom(t, releases(t)[0], 2*time.Minute) // An upgrade may pause for a long time between two nodes.
+}
+
+// With -short, the test upgrades from only one of the older releases. The commit under test is the seed that
+// chooses the release, so a run can be repeated.
+func TestUpgrade_P16_FromOlderReleases(t *testing.T) {
+	older := releases(t)[1:]
+	if testing.Short() {
+		head, _ := git(t, "rev-parse", "HEAD") // Without a repository, the seed is constant.
+		older = older[int(crc32.ChecksumIEEE([]byte(head))%uint32(len(older))):][:1]
+	}
+	for _, from := range older {
+		// The pause is longer than the time between two checkpoints.
+		t.Run(fmt.Sprint("level", from.level), func(t *testing.T) { upgradeFrom(t, from, 40*time.Second) })
+	}
+}
+
+// upgradeFrom upgrades a cluster from an earlier release to this source, node by node and under load. The
+// features of higher levels are refused, and all nodes can go back, until the feature level is raised.
+func upgradeFrom(t *testing.T, from release, pause time.Duration) {
+	before, now := from.build(t), filepath.Join(t.TempDir(), "port67d")
 	buildDaemon(t, "../..", now, "-tags", "faults,grpcnotrace", "-ldflags", "-w -X main.release=99.0.0")
 	r := newRig(t, Options{Daemon: before, IPv6: true}, load.Options{
 		// Send to all nodes, because a message to a single node is lost while that node is stopped.
@@ -30,8 +51,6 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 		// snapshots early.
 		r.must(n.Break(`{"Level": 99, "SnapshotEntries": 100}`))
 	}
-	ipv6 := filepath.Join(r.Dir(), "ipv6.yaml")
-	r.must(os.WriteFile(ipv6, []byte(rigConfig+upgradeIPv6), 0o600))
 	crowd := r.load.Add(load.Group{Clients: 40_000, Rate: 50, Plan: load.Plan{RenewAfter: 10 * time.Second}})
 	r.bound(crowd, 50)
 
@@ -41,25 +60,41 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 	r.must(r.Node(leader).Kill())
 	r.bound(crowd, crowd.Bound()+100)
 	r.restart(leader)
-	r.pass(2 * time.Minute) // An upgrade may pause for a long time between two nodes.
+	refusals := r.tryLaterFeatures(from.level, 3) // The old release leads.
+	refusals += r.tryLaterFeatures(from.level, 1)
+	r.pass(pause)
 	r.exchange(3, now)
+	refusals += r.tryLaterFeatures(from.level, 2)
 
-	// Roll n1 back to the last release, on data that the new release has written.
-	r.must(r.snapshot(1))
-	r.exchange(1, before)
-	if log := r.Node(1).Log(); strings.Contains(log, "failed to restore snapshot") {
-		t.Errorf("n1, set back, cannot read its snapshots:\n%s", log)
+	// Roll all nodes back, on data that the new release has written.
+	for _, n := range r.Nodes() {
+		r.must(r.snapshot(n.Index))
+		r.exchange(n.Index, before)
+		if log := n.Log(); strings.Contains(log, "failed to restore snapshot") {
+			t.Errorf("%s, set back, cannot read its snapshots:\n%s", n.Name, log)
+		}
+		if n.Index == 1 {
+			r.steady(2)
+			r.refused(fmt.Sprintf("held back at level %d of 99 by n1 (", from.level),
+				"cluster", "upgrade", "finalize", "--yes")
+		}
 	}
-	r.steady(2)
-	r.refused("held back at level 1 of 99 by n1 (", "cluster", "upgrade", "finalize", "--yes")
-	r.exchange(1, now)
+	r.bound(crowd, crowd.Bound()+100)
+	for _, n := range r.Nodes() {
+		r.exchange(n.Index, now)
+	}
 
 	r.steady(2)
-	r.withoutIPv6(ipv6)
 	finalize := r.at(2).sees("dhcpctl doctor", `run (dhcpctl cluster upgrade [a-z]+)`)
-	r.at(2).sees("dhcpctl config apply --yes "+ipv6, finalize)
+	if last := laterKeys()[len(laterKeys())-1]; last.level > from.level {
+		r.at(2).sees("dhcpctl config apply --yes "+r.fileWith(last), finalize)
+	}
 	r.at(2).types(finalize)
-	r.withIPv6(ipv6, crowd)
+	for _, k := range laterKeys() {
+		_, err := r.Ctl(t.Context(), 2, "config", "apply", r.fileWith(k), "--yes")
+		r.must(err)
+	}
+	r.withIPv6(r.fileWith(laterKey{3, upgradeIPv6}), crowd)
 	r.must(Poll(t.Context(), "no way back", 10*time.Second, func(context.Context) error {
 		for _, n := range r.Nodes() {
 			if b, err := os.ReadFile(filepath.Join(n.Data(), "format")); err != nil || string(b) != "port67 data 99\n" {
@@ -73,6 +108,8 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 	r.steady(1)
 	r.allAnswered("an upgrade", crowd.Report())
 	r.allThere(r.leader(), r.load.Checker().Held(r.load.Now()))
+	t.Logf("FIGURE upgrade from level %d, back and up again: %d clients bound, %d uses of later features refused",
+		from.level, crowd.Bound(), refusals)
 }
 
 // upgradeIPv6 has the subnets that an operator adds to rigConfig after the upgrade.
@@ -82,23 +119,7 @@ const upgradeIPv6 = `  - prefix: 2001:db8:67::/64
       - {range: 2001:db8:6700::/40, length: 56}
 `
 
-// withoutIPv6 checks that a configuration with IPv6 subnets is refused, that the error names the required
-// command, and that the current configuration stays in force.
-func (r *rig) withoutIPv6(file string) {
-	r.t.Helper()
-	history := func() string {
-		out, err := r.Ctl(r.t.Context(), 1, "config", "history")
-		r.must(err)
-		return out
-	}
-	was := history()
-	r.refused("dhcpctl cluster upgrade finalize", "config", "apply", file, "--yes")
-	if now := history(); now != was {
-		r.t.Errorf("a configuration was refused, and the history is\n%s, not\n%s", now, was)
-	}
-}
-
-// withIPv6 applies the same configuration right after the feature level is raised. Hundreds of routers arrive
+// withIPv6 applies a configuration with IPv6 subnets after the feature level is raised. Hundreds of routers arrive
 // at once and each get an address and a prefix, while DHCPv4 clients keep arriving.
 func (r *rig) withIPv6(file string, others *load.Crowd) {
 	r.t.Helper()
@@ -129,7 +150,7 @@ func (r *rig) exchange(i int, daemon string) {
 	r.must(r.Node(i).Terminate(r.t.Context()))
 	r.Node(i).Daemon = daemon
 	r.forgetsOffers.Delete(addrOf(i))
-	if daemon == r.opts.Daemon { // The lab was created with the last release.
+	if daemon == r.opts.Daemon { // The lab was created with the earlier release.
 		r.forgetsOffers.Store(addrOf(i), true)
 	}
 	r.restart(i)
@@ -178,46 +199,61 @@ func (r *rig) tooOld(i int, daemon string) {
 	}
 }
 
-// lastRelease builds port67d of the last release, whose version and commit are listed in .ci/release. If the
-// clone has no history and cannot fetch the commit, lastRelease builds this source instead, and the test
-// counts as skipped unless it fails.
-func lastRelease(t *testing.T) (daemon string) {
+// release is an earlier release, as listed in .ci/release.
+type release struct {
+	version, commit string
+	level           uint32
+}
+
+// releases returns the earlier releases, the last one first. Every earlier feature level must have a release.
+func releases(t *testing.T) (list []release) {
 	t.Helper()
-	const root = "../.."
-	named, err := os.ReadFile(root + "/.ci/release")
+	text, err := os.ReadFile("../../.ci/release")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var version, commit string
-	if _, err := fmt.Sscan(string(named), &version, &commit); err != nil {
-		t.Fatalf(".ci/release: %v; it wants the version and the commit of the last release", err)
+	for line := range strings.Lines(string(text)) {
+		var r release
+		if _, err := fmt.Sscan(line, &r.version, &r.commit, &r.level); err != nil {
+			t.Fatalf(".ci/release: %v; each line has the version, the commit and the feature level of a release", err)
+		}
+		list = append(list, r)
 	}
+	for level := uint32(1); level < storage.Level; level++ {
+		if !slices.ContainsFunc(list, func(r release) bool { return r.level == level }) {
+			t.Fatalf(".ci/release has no release of feature level %d", level)
+		}
+	}
+	return list
+}
+
+func git(t *testing.T, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	return run(ctx, "git", append([]string{"-c", "safe.directory=*", "-C", "../.."}, args...)...)
+}
+
+// build builds port67d of the release. If the clone has no history and cannot fetch the commit, the test is
+// skipped.
+func (r release) build(t *testing.T) (daemon string) {
+	t.Helper()
+	version, commit := r.version, r.commit
 	daemon = filepath.Join(t.TempDir(), "port67d-"+version)
 	source := t.TempDir()
-	git := func(args ...string) (string, error) {
-		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		defer cancel()
-		return run(ctx, "git", append([]string{"-c", "safe.directory=*", "-C", root}, args...)...)
-	}
-	if _, missing := git("cat-file", "-e", commit+"^{commit}"); missing != nil {
-		if out, err := git("rev-parse", "--is-shallow-repository"); err == nil && strings.TrimSpace(out) == "false" {
+	if _, missing := git(t, "cat-file", "-e", commit+"^{commit}"); missing != nil {
+		if out, err := git(t, "rev-parse", "--is-shallow-repository"); err == nil && strings.TrimSpace(out) == "false" {
 			t.Fatalf(".ci/release names %s, which is no commit of this history", commit)
 		}
-		if _, err := git("fetch", "--quiet", "--no-tags", "--depth=1", "origin", commit); err != nil {
-			t.Cleanup(func() {
-				t.Skipf("this clone has no history, so the test has upgraded the source to itself, not from %s", version)
-			})
-			source = root
+		if _, err := git(t, "fetch", "--quiet", "--no-tags", "--depth=1", "origin", commit); err != nil {
+			t.Skipf("this clone has no history, so the test cannot build release %s", version)
 		}
 	}
-	if source != root {
-		archive := filepath.Join(source, "source.tar")
-		if _, err := git("archive", "-o", archive, commit); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := run(t.Context(), "tar", "-xf", archive, "-C", source); err != nil {
-			t.Fatal(err)
-		}
+	archive := filepath.Join(source, "source.tar")
+	if _, err := git(t, "archive", "-o", archive, commit); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := run(t.Context(), "tar", "-xf", archive, "-C", source); err != nil {
+		t.Fatal(err)
 	}
 	buildDaemon(t, source, daemon, "-tags", "grpcnotrace", "-ldflags", "-w -X main.release="+version)
 	return daemon
