@@ -19,7 +19,7 @@ import (
 )
 
 func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
-	upgradeFrom(t, releases(t)[0], 2*time.Minute) // An upgrade may pause for a long time between two nodes.
+	upgradeFrom(t, releases(t)[0], 50, 2*time.Minute) // An upgrade may pause for a long time between two nodes.
 }
 
 // With -short, the test upgrades from only one of the older releases. The commit under test is the seed that
@@ -31,16 +31,18 @@ func TestUpgrade_P16_FromOlderReleases(t *testing.T) {
 		older = older[int(crc32.ChecksumIEEE([]byte(head))%uint32(len(older))):][:1]
 	}
 	for _, from := range older {
-		// The pause is longer than the time between two checkpoints.
-		t.Run(fmt.Sprint("level", from.level), func(t *testing.T) { upgradeFrom(t, from, 40*time.Second) })
+		t.Run(fmt.Sprint("level", from.level), func(t *testing.T) {
+			t.Parallel()
+			upgradeFrom(t, from, 15, 40*time.Second) // The pause is longer than the time between two checkpoints.
+		})
 	}
 }
 
 // upgradeFrom upgrades a cluster from an earlier release to this source, node by node and under load. The
-// features of higher levels are refused, and all nodes can go back, until the feature level is raised.
-func upgradeFrom(t *testing.T, from release, pause time.Duration) {
-	before, now := from.build(t), filepath.Join(t.TempDir(), "port67d")
-	buildDaemon(t, "../..", now, "-tags", "faults,grpcnotrace", "-ldflags", "-w -X main.release=99.0.0")
+// features of higher levels are refused, and all nodes can go back, until the feature level is raised. rate
+// is the number of new clients per second, and pause is the time for which the cluster stays mixed.
+func upgradeFrom(t *testing.T, from release, rate int, pause time.Duration) {
+	before, now := from.build(t), nextRelease(t)
 	r := newRig(t, Options{Daemon: before, IPv6: true}, load.Options{
 		// Send to all nodes, because a message to a single node is lost while that node is stopped.
 		NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},
@@ -51,7 +53,7 @@ func upgradeFrom(t *testing.T, from release, pause time.Duration) {
 		// snapshots early.
 		r.must(n.Break(`{"Level": 99, "SnapshotEntries": 100}`))
 	}
-	crowd := r.load.Add(load.Group{Clients: 40_000, Rate: 50, Plan: load.Plan{RenewAfter: 10 * time.Second}})
+	crowd := r.load.Add(load.Group{Clients: 40_000, Rate: rate, Plan: load.Plan{RenewAfter: 10 * time.Second}})
 	r.bound(crowd, 50)
 
 	r.exchange(1, now)
@@ -256,6 +258,17 @@ func (r release) build(t *testing.T) (daemon string) {
 		t.Fatal(err)
 	}
 	buildDaemon(t, source, daemon, "-tags", "grpcnotrace", "-ldflags", "-w -X main.release="+version)
+	return daemon
+}
+
+// nextRelease builds port67d of this source as release 99.0.0, once for all tests.
+func nextRelease(t *testing.T) (daemon string) {
+	t.Helper()
+	daemon = filepath.Join(os.Getenv(programsVariable), "port67d-99.0.0")
+	flags := []string{"-buildvcs=false", "-tags=faults,grpcnotrace", "-ldflags=-w -X main.release=99.0.0"}
+	if err := createOnce(daemon, func() error { return buildProgram(t.Context(), "port67d", daemon, flags) }); err != nil {
+		t.Fatal(err)
+	}
 	return daemon
 }
 
