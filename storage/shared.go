@@ -1,0 +1,107 @@
+package storage
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// Sharer is one of the machines that use a SharedAddress.
+type Sharer struct {
+	lease.Machine
+	// LinkLocal distinguishes DHCPv6 clients whose hardware address is unknown. It is otherwise invalid.
+	LinkLocal netip.Addr
+	// Last is the time at which the machine last got the address. It may be an estimate.
+	Last lease.Instant
+}
+
+// SharedAddress is the evidence that two machines use one address or delegated prefix at the same time.
+type SharedAddress struct {
+	Addr netip.Addr
+	// Machines has the machine that got the address last in the first place.
+	Machines [2]Sharer
+	// Until is the time until which the second machine may use the address.
+	Until lease.Instant
+}
+
+// Clones reports whether both machines send the same identifier. Otherwise one machine has taken over the
+// lease of the other.
+func (s *SharedAddress) Clones() bool { return s.Machines[0].Client == s.Machines[1].Client }
+
+// SharedAddresses returns the addresses that two machines use at now, in ascending order. seen is evidence
+// from outside the log. It counts for an address if the log has none. A pair is omitted if one of its
+// machines has released the address or has moved to another address.
+func (v View) SharedAddresses(now lease.Instant, seen ...SharedAddress) (out []SharedAddress) {
+	all := map[netip.Addr]SharedAddress{}
+	for i := range seen {
+		if s := &seen[i]; s.Until > all[s.Addr].Until {
+			all[s.Addr] = *s
+		}
+	}
+	for a := range v.s.leases.SharedFrom(netip.Addr{}) {
+		l, _ := v.s.leases.Get(a)
+		if s, ok := SharedBy(&l, now); ok {
+			all[a] = s
+		}
+	}
+	for _, a := range slices.SortedFunc(maps.Keys(all), netip.Addr.Compare) {
+		if s := all[a]; v.StillShared(&s, now) {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// SharedBy returns the evidence in l that two machines use its address at now, if there is any.
+func SharedBy(l *lease.Lease, now lease.Instant) (SharedAddress, bool) {
+	rival, ok := l.Rival(now)
+	if !ok {
+		return SharedAddress{}, false
+	}
+	// The lease does not store when the rival got the address. The estimate assumes bookings of equal length.
+	last := min(l.Last, l.SharedUntil-(l.Booked-l.Last))
+	return SharedAddress{
+		Addr: l.Addr, Until: l.SharedUntil,
+		Machines: [2]Sharer{{Machine: l.Machine(), Last: l.Last}, {Machine: rival, Last: last}},
+	}, true
+}
+
+// StillShared reports whether both machines of s may use its address at now.
+func (v View) StillShared(s *SharedAddress, now lease.Instant) bool {
+	l, ok := v.s.leases.Get(s.Addr)
+	if !ok || s.Until <= now || v.s.config == nil || l.Client != s.Machines[0].Client {
+		return false
+	}
+	sub, ok := v.s.config.SubnetOf(s.Addr)
+	status, a, b := l.StatusAt(now), &s.Machines[0], &s.Machines[1]
+	return ok && (status == lease.Bound || status == lease.Declined) &&
+		!v.hasMoved(a, b, &l, sub.Link) && !v.hasMoved(b, a, &l, sub.Link)
+}
+
+// hasMoved reports whether machine m has got another address on link since it last got the address of shared.
+// The other lease must have an identity that m does not have in common with other.
+func (v View) hasMoved(m, other *Sharer, shared *lease.Lease, link *config.Link) bool {
+	var candidates []lease.Lease
+	if m.Client != other.Client {
+		candidates = v.s.leases.ByClient(m.Client)
+	}
+	if m.CHAddr != other.CHAddr && m.CHAddr != "" {
+		hardware := lease.HardwareKey(shared.HType, []byte(m.CHAddr))
+		candidates = append(candidates, v.s.leases.ByHardware(hardware, m.Client.Kind())...)
+	}
+	byHardware := link.Identity.Match == config.MatchBoth || link.Identity.Match == config.MatchHardware
+	for i := range candidates {
+		l := &candidates[i]
+		sub, ok := v.s.config.SubnetOf(l.Addr)
+		// If a clone keeps its identifier, the other clone follows it to the new address.
+		apart := (l.Client != other.Client || byHardware) && l.SharedUntil == 0
+		if ok && sub.Link == link && l.Addr != shared.Addr && l.Status == lease.Bound && !l.Firmware && apart &&
+			l.Start >= m.Last {
+			return true
+		}
+	}
+	return false
+}
