@@ -28,8 +28,8 @@ func TestServe4_V4_085_W_040_Alarm(t *testing.T) {
 		hear(n, "cid=0badc10e")
 		hear(100+n, "")
 	}
-	if got := s.cloned.Load(); got != 2 {
-		t.Errorf("counted %d times, want 2", got)
+	if got := s.cloned.Load(); got != 5 {
+		t.Errorf("counted %d times, want 5", got)
 	}
 	if n := strings.Count(log.String(), "id:0badc10e"); n != 1 || strings.Count(log.String(), "several machines") != 1 {
 		t.Errorf("the log names the client %d times, want once:\n%s", n, log.String())
@@ -74,7 +74,7 @@ func TestServe6_W_040_Alarm(t *testing.T) {
 		s := newSite6(t, tt.global+strings.TrimSpace(floor6))
 		var log bytes.Buffer
 		s.server.log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-		for n := range 4 {
+		for n := range 3 {
 			s.in.Src = netip.MustParseAddrPort([]string{"[fe80::67:ff:fe00:8]:546", "[fe80::67:ff:fe00:9]:546"}[n%2])
 			s.say(message(dhcpv6.MessageTypeSolicit, 1, na(tt.iaids[n%2])))
 		}
@@ -95,5 +95,9 @@ func TestServe6_W_040_AlarmOfDecline(t *testing.T) {
 	s.say(message(dhcpv6.MessageTypeDecline, 1, server, na(1, had...)))
 	if got := s.cloned.Load(); got != 1 {
 		t.Errorf("counted %d times, want 1", got)
+	}
+	if seen := s.server.SeenShared(); len(seen) != 1 || seen[0].Machines[0].LinkLocal != s.in.Src.Addr() ||
+		seen[0].Machines[1].LinkLocal == s.in.Src.Addr() {
+		t.Errorf("the node has seen %+v, want one address with two link-local addresses", seen)
 	}
 }

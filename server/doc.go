@@ -23,6 +23,7 @@
 //	classes6.go               the parts of a DHCPv6 message that classes read
 //	probes.go                 probes for addresses that are already in use
 //	limits.go                 messages that are dropped because their senders send too much
+//	clones.go                 machines that send the same client identifier
 //	foreign.go                detection of foreign DHCP servers
 //	unserved.go               counters of the links whose clients get no address
 //	untaken.go                the count of offers that no client accepts

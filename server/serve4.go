@@ -137,6 +137,7 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if err != nil {
 		return o, err
 	}
+	s.watchGrant(&result, decision.Path.Link, in)
 	if s.tooOld(in) {
 		return outcome.TooOld, nil
 	}

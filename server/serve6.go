@@ -117,6 +117,7 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 	if err != nil {
 		return o, err
 	}
+	s.watchGrant(result, decision.Path.Link, in)
 	if s.tooOld(in) {
 		return outcome.TooOld, nil
 	}

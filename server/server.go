@@ -207,6 +207,7 @@ type Server struct {
 	unserved   unservedTable
 	untaken    untakenOffers
 	clones     *exchange.Clones
+	sightings  sightings
 	seen       *lastseen.Store
 
 	canHandOver atomic.Bool // answering.CanHandOver at the last decision

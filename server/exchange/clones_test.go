@@ -8,8 +8,8 @@ import (
 	"port67/storage/lease"
 )
 
-// TestClones_V4_085_W_040: three changes of the hardware address within a minute indicate several machines.
-// Fewer or slower changes indicate one machine with a new or a second network card.
+// TestClones_V4_085_W_040: a hardware address that returns after another one indicates several machines at any
+// speed, and so does the fifth hardware address in a row. Fewer changes indicate new network cards.
 func TestClones_V4_085_W_040(t *testing.T) {
 	const second = time.Second
 	for _, tt := range []struct {
@@ -20,17 +20,17 @@ func TestClones_V4_085_W_040(t *testing.T) {
 	}{
 		{"one machine", "aaaaaaaa", second, 0},
 		{"a new card", "aaaabbbb", second, 0},
-		{"there and back", "aba", second, 0},
-		{"two machines", "abab", second, 1},
-		{"two machines for long", "abababababab", second, 3},
-		{"three machines", "abcabc", second, 1},
-		{"too slow", "abababab", 31 * second, 0},
-		{"just in time", "abab", 30 * second, 1},
+		{"three new cards", "abcd", second, 0},
+		{"there and back", "aba", second, 1},
+		{"there and back slowly", "aba", 3600 * second, 1},
+		{"two machines for long", "abababab", second, 6},
+		{"three machines", "abcabc", second, 3},
+		{"many machines", "abcdefg", second, 3},
 		{"clock set back", "abab", -second, 0},
 	} {
 		c, at, alarms := NewClones(65_536), time.Unix(1_000_000, 0), 0
 		for _, hw := range tt.heard {
-			if c.Note(lease.ClientIDKey([]byte("vm")), "floor", 1, []byte{byte(hw)}, at) {
+			if _, ok := c.Observe(lease.ClientIDKey([]byte("vm")), "floor", []byte{byte(hw)}, at); ok {
 				alarms++
 			}
 			c.Note(lease.ClientIDKey([]byte("another")), "floor", 1, []byte{1}, at)
