@@ -22,7 +22,8 @@ func (t *tool) deviceCommand() *cobra.Command {
 		Long: `Show whether a device has an address, and why not. The first line describes the last
 message that any node has received from the device, and its outcome. Then come the
 device's leases and reservations, what it would get now, the problems that affect it,
-and its last events.
+and its last events. If another machine uses the same address, the output begins with
+both machines and the remedy.
 
 NAME is a host name, an address, a hardware address, a client identifier, a DUID, a
 circuit ID or a remote ID, or a part of one. If several devices match, they are listed.
@@ -40,12 +41,26 @@ The command needs no quorum. It fails if no device matches.`,
 					"hardware address of the device, as on its label", args[0])
 			}
 			return t.show(resp, func(wide bool) error {
+				t.sharedLines(resp.GetDevices())
 				if len(resp.GetDevices()) > 1 {
 					return t.deviceChoice(resp)
 				}
 				return t.devicePage(c, resp.GetDevices()[0], resp.GetMissingNodes(), wide)
 			})
 		},
+	}
+}
+
+// sharedLines prints each address that one of the devices shares with another machine, and the remedy.
+func (t *tool) sharedLines(devices []*adminv1.Device) {
+	printed := map[string]bool{}
+	for _, d := range devices {
+		for _, s := range d.GetSharedAddresses() {
+			if !printed[s.GetAddress()] {
+				printed[s.GetAddress()] = true
+				fmt.Fprintf(t.out, "%s\n→ %s\n\n", s.GetText(), s.GetRemedy())
+			}
+		}
 	}
 }
 

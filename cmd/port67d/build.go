@@ -77,6 +77,7 @@ func (n *node) open() (err error) {
 		Unserved: func() map[string]string { return n.listener.Unserved() }, Impairments: n.impairments,
 		Alive: n.alive, Ready: n.readiness.check, Profiles: s.Profiles,
 		UnservedClients: func() []server.UnservedClients { return n.server.UnservedClients() },
+		SharedAddresses: func() map[string]int { return n.admin.CountSharedAddresses() },
 		Untaken:         func() (uint64, time.Duration) { return n.server.UntakenOffers() },
 	})
 	warnOfAddresses(s, log)
@@ -123,7 +124,7 @@ func (n *node) open() (err error) {
 		Exchanges: n.exchanges, Examine: n.examine, Traffic: n.traffic, CheckZone: checkZone, CheckKey: checkKey,
 		TestReceiver: n.testReceiver, LastMessages: n.seen.ask, UnservedClients: n.server.UnservedClients,
 		Foreign: func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
-		AskNode: n.askAlarms,
+		AskNode: n.askAlarms, SeenShared: n.server.SeenShared,
 	})
 	if err != nil || s.MetricsListen == "" {
 		return err

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"net/netip"
 
 	"google.golang.org/protobuf/proto"
 
@@ -12,6 +13,7 @@ import (
 	"port67/server/notify"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/lease"
 	"port67/storage/receiver"
 )
 
@@ -51,6 +53,18 @@ func (n *node) ownAlarms() *peerv1.AlarmsReply {
 			reply.UnservedClients = append(reply.UnservedClients, b)
 		}
 	}
+	machine := func(m *storage.Sharer) *peerv1.SeenShared_Machine {
+		return &peerv1.SeenShared_Machine{
+			Hardware: []byte(m.CHAddr), LinkLocal: m.LinkLocal.AsSlice(), Last: int64(m.Last),
+		}
+	}
+	for i := range report.Shared {
+		s := &report.Shared[i]
+		reply.Shared = append(reply.Shared, &peerv1.SeenShared{
+			Addr: s.Addr.AsSlice(), Client: []byte(s.Machines[0].Client), Until: int64(s.Until),
+			First: machine(&s.Machines[0]), Second: machine(&s.Machines[1]),
+		})
+	}
 	return reply
 }
 
@@ -62,6 +76,16 @@ func (n *node) askAlarms(ctx context.Context, id storage.NodeID) (admin.NodeRepo
 		if u := new(adminv1.UnservedClients); proto.Unmarshal(b, u) == nil {
 			report.UnservedClients = append(report.UnservedClients, u)
 		}
+	}
+	for _, s := range reply.GetShared() {
+		seen := storage.SharedAddress{Until: lease.Instant(s.GetUntil())}
+		seen.Addr, _ = netip.AddrFromSlice(s.GetAddr())
+		for i, m := range []*peerv1.SeenShared_Machine{s.GetFirst(), s.GetSecond()} {
+			to := &seen.Machines[i]
+			to.Client, to.CHAddr, to.Last = lease.Key(s.GetClient()), string(m.GetHardware()), lease.Instant(m.GetLast())
+			to.LinkLocal, _ = netip.AddrFromSlice(m.GetLinkLocal())
+		}
+		report.Shared = append(report.Shared, seen)
 	}
 	return report, err
 }

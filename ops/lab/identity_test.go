@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -100,4 +101,61 @@ func TestIdentity_V4_082_V4_085_W_024_W_040(t *testing.T) {
 	if err != nil || !strings.Contains(out, "distinct-by-mac") {
 		t.Errorf("subnet show: %v\n%s", err, out)
 	}
+}
+
+// Two clones that renew one lease in turn are reported by every node, also after a restart. The report ends
+// when the operator follows its remedy.
+func TestIdentity_V4_085_SharedAddress(t *testing.T) {
+	r := newBareRig(t, Options{Config: fmt.Sprintf(identityConfig, "strict")})
+	ctx := t.Context()
+	var clones [2]*Client
+	var hardware [2]string
+	var address string
+	for i := range clones {
+		h, err := r.AddHost(ctx, "", LAN, "")
+		r.must(err)
+		link, err := h.Exec(ctx, "ip", "-brief", "link", "show", "eth0")
+		r.must(err)
+		hardware[i] = strings.Fields(link)[2]
+		clones[i], err = r.StartClient(h, Udhcpc, 0, "0x3d:ff0000000200ab11")
+		r.must(err)
+		_, err = clones[i].Await(ctx, "bound", time.Minute)
+		r.must(err)
+		address = r.at(1).sees("dhcpctl lease list", `(10\.67\.1\.\d+) .*`+hardware[i])
+	}
+	r.at(1).sees("dhcpctl doctor", `ok +addresses`) // One change may be a new network card.
+	// The reply to a unicast renewal may reach the other clone, so the clones renew until there is an effect.
+	renewUntil := func(command, pattern string, who ...*Client) {
+		t.Helper()
+		r.must(Poll(ctx, command, time.Minute, func(context.Context) error {
+			for _, c := range who {
+				r.must(c.Renew())
+			}
+			if out, _ := r.at(1).try(command); !regexp.MustCompile(pattern).MatchString(out) {
+				return fmt.Errorf("no %q in:\n%s", pattern, out)
+			}
+			return nil
+		}))
+	}
+	finding := "two machines use " + address + ": " + min(hardware[0], hardware[1]) + " and " + max(hardware[0], hardware[1])
+	renewUntil("dhcpctl doctor", finding, clones[0])
+	r.must(r.Node(2).Terminate(ctx))
+	r.restart(2)
+	for _, n := range r.Nodes() {
+		t.Log(r.at(n.Index).sees("dhcpctl doctor", `(warning +addresses +`+finding+`.*\n.*)`))
+		if text, err := n.Metrics(ctx); !strings.Contains(text, `port67_shared_addresses{kind="clones"} 1`) {
+			t.Errorf("%s does not count the shared address: %v", n.Name, err)
+		}
+	}
+	o := r.at(2)
+	t.Log(o.sees("timeout 2 dhcpctl events", `(.*shared address `+address+`.*)`))
+	for _, name := range []string{address, hardware[0], hardware[1], "id:ff0000000200ab11"} {
+		o.sees("dhcpctl device "+name, `\A`+finding)
+	}
+	setting := o.sees("dhcpctl device "+address, "set `(identity: .*?)`")
+	file := filepath.Join(r.Dir(), "apart.yaml")
+	r.must(os.WriteFile(file, []byte(strings.Replace(identityConfig, "identity: {match: %s}", setting, 1)), 0o600))
+	o.types("dhcpctl config apply " + file)
+	renewUntil("dhcpctl doctor", `ok +addresses`, clones[:]...)
+	t.Log(o.sees("dhcpctl lease list", `(?s)bound.*bound`))
 }

@@ -148,6 +148,15 @@ groups:
             Clients may get unusable addresses from that server. dhcpctl node foreign-servers shows its address. Turn
             the server off, or add it to known-servers.
 
+      - alert: Port67SharedAddress
+        expr: max by (job) (port67_shared_addresses) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Several machines use the same address
+          description: >-
+            Their connections fail at random. Usually the machines are clones that send the same identifier.
+            dhcpctl doctor shows the addresses, the machines and the remedy.
+
       - alert: Port67InterfaceUnserved
         expr: port67_interface_unserved > 0
         for: 5m

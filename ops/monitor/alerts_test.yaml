@@ -271,6 +271,15 @@ tests:
     promql_expr_test:
       - {eval_time: 18m, expr: 'count(ALERTS{alertname="Port67ClientsUnserved", alertstate="firing"})', exp_samples: [{value: 2}]}
       - {eval_time: 18m, expr: 'count(ALERTS{alertname="Port67PoolExhausted", alertstate="firing"})', exp_samples: []}
+  - name: clones that only one node has seen
+    interval: 1m
+    input_series:
+      - {series: 'port67_shared_addresses{job="port67", instance="n1", kind="clones"}', values: 0x5 2x5 0x5}
+      - {series: 'port67_shared_addresses{job="port67", instance="n2", kind="clones"}', values: 0x17}
+    promql_expr_test:
+      - {eval_time: 4m, expr: 'count(ALERTS{alertname="Port67SharedAddress"})', exp_samples: []}
+      - {eval_time: 8m, expr: 'count(ALERTS{alertname="Port67SharedAddress", alertstate="firing"})', exp_samples: [{value: 1}]}
+      - {eval_time: 15m, expr: 'count(ALERTS{alertname="Port67SharedAddress"})', exp_samples: []}
   - name: many faults at once
     interval: 1m
     input_series:

@@ -37,6 +37,8 @@ type backend struct {
 	log     *slog.Logger
 	// lastMessages may be nil.
 	lastMessages LastMessages
+	// seenShared may be nil.
+	seenShared func() []storage.SharedAddress
 }
 
 // read calls f with the state locked. Unless stale is set, it first waits until this node's copy is current.

@@ -94,9 +94,12 @@ func (s *clusters) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	}
 	resp.Unserved, resp.Impairments = s.unservedInterfaces(), impairmentsOf(Impairments(s.cluster, e))
 	resp.UnservedClients = unservedClientsOf(unservedReports(s.cluster, s.unservedClients))
+	var reports map[storage.NodeID]*NodeReport
 	if req.GetAllNodes() {
-		resp.UnservedClients = append(resp.UnservedClients, s.askNode.unservedClients(ctx, &st)...)
+		reports = s.askNode.all(ctx, &st)
 	}
+	resp.UnservedClients = append(resp.UnservedClients, unservedClientsIn(reports)...)
+	resp.SharedAddresses = groupShared(s.sharedAddresses(reports))
 	resp.Recovery, resp.RecoveryEndTime, resp.RecoveryClosedPools = s.recovery()
 	if st.LossesBearable < 0 && s.wayBack != nil {
 		resp.RebuildCommands = s.wayBack()

@@ -32,6 +32,7 @@ type devices struct {
 	captures  *captures
 	others    peerDialer
 	forecasts *explanations
+	askNode   AskNode
 }
 
 // FindDevices returns the devices that match a search text.
@@ -45,6 +46,11 @@ func (s *devices) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	if err != nil {
 		return nil, err
 	}
+	asked := make(chan []sharedAddress, 1)
+	go func() { // A silent node then delays the search only once.
+		st := s.cluster.Status()
+		asked <- s.sharedAddresses(s.askNode.all(ctx, &st))
+	}()
 	found := s.findLeases(ctx, wanted)
 	promised := s.findReservations(&now, wanted)
 	heard := s.findMessages(ctx, wanted, found.exactly || promised.exactly)
@@ -66,6 +72,11 @@ func (s *devices) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	if len(g.all) == 0 && wanted.client != (clientSelector{}) {
 		g.add(wanted.identifiers())
 	}
+	shared := <-asked
+	sharing := slices.ContainsFunc(shared, func(x sharedAddress) bool { return x.has(wanted.clientID) })
+	if len(g.all) == 0 && sharing {
+		g.add([]deviceIdentifier{{byClient, string(wanted.clientID)}})
+	}
 	s.gather(ctx, &g, &now)
 	resp := &adminv1.FindDevicesResponse{More: g.more, MissingNodes: s.gatherMessages(ctx, &g, now.compiled)}
 	var all []*adminv1.Lease
@@ -75,6 +86,7 @@ func (s *devices) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	s.addRenewals(ctx, all)
 	for _, d := range g.all {
 		d.finish()
+		d.addShared(shared)
 		if len(d.out.GetLeases()) == 0 {
 			s.recall(ctx, d)
 		}

@@ -53,6 +53,7 @@ func (s *events) activeAlarms(peers *peerAlarms) map[string]string {
 	}
 	s.addQuarantines(alarms)
 	peers.addTo(alarms, s.askNode, &st)
+	addShared(alarms, s.sharedAddresses(peers.reports))
 	maps.Copy(alarms, s.ownAlarms(unservedReports(s.cluster, s.unservedClients)))
 	return alarms
 }

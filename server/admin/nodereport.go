@@ -24,6 +24,7 @@ const (
 type NodeReport struct {
 	Alarms          map[string]string // texts by subject
 	UnservedClients []*adminv1.UnservedClients
+	Shared          []storage.SharedAddress // the evidence of clones that the log may lack
 }
 
 // AskNode returns the NodeReport of another node.
@@ -33,7 +34,9 @@ type AskNode func(context.Context, storage.NodeID) (NodeReport, error)
 func (s *Server) NodeReport() NodeReport {
 	e := s.newEvents(s.backend())
 	list := unservedReports(e.cluster, e.unservedClients)
-	return NodeReport{UnservedClients: unservedClientsOf(list), Alarms: e.ownAlarms(list)}
+	return NodeReport{
+		UnservedClients: unservedClientsOf(list), Alarms: e.ownAlarms(list), Shared: e.seen(nil),
+	}
 }
 
 // all asks the other running members at the same time. The report of a member that gives no answer is nil.
@@ -59,9 +62,8 @@ func (ask AskNode) all(ctx context.Context, st *ClusterStatus) map[storage.NodeI
 	return reports
 }
 
-// unservedClients returns the UnservedClients of the other running members.
-func (ask AskNode) unservedClients(ctx context.Context, st *ClusterStatus) (out []*adminv1.UnservedClients) {
-	reports := ask.all(ctx, st)
+// unservedClientsIn returns the UnservedClients in the reports of other members.
+func unservedClientsIn(reports map[storage.NodeID]*NodeReport) (out []*adminv1.UnservedClients) {
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		if r := reports[id]; r != nil {
 			out = append(out, r.UnservedClients...)

@@ -27,6 +27,7 @@
 //	dryrun.go                         checks for dry runs of changes to nodes
 //	serviceaddress.go                 service addresses that other software manages
 //	quorum.go                         descriptions of the quorum
+//	shared.go                         addresses that several machines use: findings, alarms and remedies
 //	impairments.go                    problems that affect clients although all nodes look healthy
 //	unserved.go                       links whose clients get no address: texts and alarms
 //	nodereport.go                     problems that only one node can see, and their way to the other nodes

@@ -24,6 +24,7 @@ import (
 	"port67/server"
 	"port67/server/admin/signin"
 	"port67/server/tap"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/receiver"
 	"port67/storage/zone"
@@ -79,6 +80,8 @@ type Options struct {
 	UnservedClients func() []server.UnservedClients
 	// AskNode returns the problems that only another node can see. It may be nil.
 	AskNode AskNode
+	// SeenShared returns this node's evidence of clones, which the log may lack. It may be nil.
+	SeenShared func() []storage.SharedAddress
 	// Foreign returns the other DHCP servers that this node has detected. It may be nil.
 	Foreign func() []ForeignServer
 	// Exchanges returns this node's exchange counters since it started. It may be nil.
@@ -315,7 +318,10 @@ func (s *Server) serve(ctx context.Context, group *errgroup.Group, l net.Listene
 }
 
 func (s *Server) backend() backend {
-	return backend{cluster: auditedCluster{s.opt.Cluster}, log: s.opt.Log, lastMessages: s.opt.LastMessages}
+	return backend{
+		cluster: auditedCluster{s.opt.Cluster}, log: s.opt.Log, lastMessages: s.opt.LastMessages,
+		seenShared: s.opt.SeenShared,
+	}
 }
 
 func (s *Server) newEvents(b backend) *events {
@@ -359,7 +365,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	messages := &captures{backend: b, stopping: ctx.Done(), tap: s.opt.Tap, explainer: s.opt.Explainer}
 	adminv1.RegisterCaptureServiceServer(g, messages)
 	adminv1.RegisterDeviceServiceServer(g, &devices{
-		backend: b, captures: messages, others: far, forecasts: forecasts,
+		backend: b, captures: messages, others: far, forecasts: forecasts, askNode: s.opt.AskNode,
 	})
 	adminv1.RegisterDoctorServiceServer(g, &doctor{
 		backend: b, clusters: members, subnets: networks, others: far,

@@ -59,3 +59,19 @@ func checkClients(f *Facts, r *Report) {
 		r.Fine("no clients are refused repeatedly because of their link, relay agent or classes")
 	}
 }
+
+// checkAddresses reports the addresses that several machines use. They are only a warning, because one
+// machine with two network cards can look the same, and because anybody can send such messages.
+func checkAddresses(f *Facts, r *Report) {
+	for _, s := range f.Status.GetSharedAddresses() {
+		r.Add(Warning, s.GetRemedy(), "%s", s.GetText())
+	}
+	switch {
+	case f.Status == nil:
+		r.Fine("not checked: no node answers")
+	case f.unapplied():
+		r.Fine(notApplied)
+	default:
+		r.Fine("no two machines were seen with the same address")
+	}
+}

@@ -93,6 +93,7 @@ func Checks() []Check {
 		{"certificates", checkCertificates},
 		{"pools", checkPools},
 		{"clients", checkClients},
+		{"addresses", checkAddresses},
 		{"access", checkAccess},
 	}
 }

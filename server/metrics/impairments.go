@@ -16,6 +16,14 @@ func newImpairments(count func() map[string]int) *impairments {
 	return &impairments{count, newGauge("impairments", help, "kind")}
 }
 
+// newSharedAddresses returns the collector of the addresses that several machines use.
+func newSharedAddresses(count func() map[string]int) *impairments {
+	const help = "Addresses that several machines use at the same time, by kind: clones (the machines send the " +
+		"same identifier), takeover (a client has taken over the lease of another client that still runs). " +
+		"dhcpctl doctor names the machines."
+	return &impairments{count, newGauge("shared_addresses", help, "kind")}
+}
+
 // Describe implements prometheus.Collector.
 func (i *impairments) Describe(to chan<- *prometheus.Desc) { to <- i.found.desc }
 

@@ -45,6 +45,8 @@ type Options struct {
 	// Impairments counts, by kind, the problems that affect clients even though every node may report that it is
 	// healthy.
 	Impairments func() map[string]int
+	// SharedAddresses counts, by kind, the addresses that several machines use at the same time.
+	SharedAddresses func() map[string]int
 	// Alive returns why this process should be restarted, or nil.
 	Alive func() error
 	// Ready returns why this node serves no clients, or nil.
@@ -156,6 +158,7 @@ func New(o Options) *Metrics {
 		m.commitSeconds, m.batchCommands, m.fsyncSeconds, m.leaderChanges,
 		newCollector(o.Reader, o.Stats), newConflicts(o.Probes, o.Foreign), newInterfaces(o.Unserved),
 		newImpairments(o.Impairments), newUnservedLinks(o.UnservedClients), buildInfo(o.Version),
+		newSharedAddresses(o.SharedAddresses),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.untaken = o.Untaken
 	return m

@@ -43,7 +43,8 @@ func full(t *testing.T) *Metrics {
 		UnservedClients: func() []server.UnservedClients {
 			return []server.UnservedClients{{UnservedCause: server.UnservedCause{Outcome: outcome.UnknownLink}}}
 		},
-		Impairments: func() map[string]int { return map[string]int{"commits": 1} },
+		SharedAddresses: func() map[string]int { return map[string]int{"clones": 1} },
+		Impairments:     func() map[string]int { return map[string]int{"commits": 1} },
 		Stats: func() Stats {
 			return Stats{
 				Term: 7, CommitIndex: 12, AppliedIndex: 11, LagEntries: 1, Leader: true, LeaderKnown: true,

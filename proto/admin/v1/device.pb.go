@@ -155,9 +155,11 @@ type Device struct {
 	LastMessages []*LastMessage `protobuf:"bytes,9,rep,name=last_messages,json=lastMessages,proto3" json:"last_messages,omitempty"`
 	// advice says what to do about the device, in one paragraph per problem. It takes into account what the
 	// device would get now. It is empty if nothing needs to be done, and if the search finds several devices.
-	Advice        []string `protobuf:"bytes,10,rep,name=advice,proto3" json:"advice,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Advice []string `protobuf:"bytes,10,rep,name=advice,proto3" json:"advice,omitempty"`
+	// shared_addresses lists the addresses that the device and another machine use at the same time.
+	SharedAddresses []*SharedAddress `protobuf:"bytes,11,rep,name=shared_addresses,json=sharedAddresses,proto3" json:"shared_addresses,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Device) Reset() {
@@ -256,6 +258,13 @@ func (x *Device) GetLastMessages() []*LastMessage {
 func (x *Device) GetAdvice() []string {
 	if x != nil {
 		return x.Advice
+	}
+	return nil
+}
+
+func (x *Device) GetSharedAddresses() []*SharedAddress {
+	if x != nil {
+		return x.SharedAddresses
 	}
 	return nil
 }
@@ -382,13 +391,13 @@ var File_admin_v1_device_proto protoreflect.FileDescriptor
 
 const file_admin_v1_device_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/device.proto\x12\x0fport67.admin.v1\x1a\x16admin/v1/capture.proto\x1a\x14admin/v1/lease.proto\x1a\x1aadmin/v1/reservation.proto\",\n" +
+	"\x15admin/v1/device.proto\x12\x0fport67.admin.v1\x1a\x16admin/v1/capture.proto\x1a\x16admin/v1/cluster.proto\x1a\x14admin/v1/lease.proto\x1a\x1aadmin/v1/reservation.proto\",\n" +
 	"\x12FindDevicesRequest\x12\x16\n" +
 	"\x06search\x18\x01 \x01(\tR\x06search\"\x81\x01\n" +
 	"\x13FindDevicesResponse\x121\n" +
 	"\adevices\x18\x01 \x03(\v2\x17.port67.admin.v1.DeviceR\adevices\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12#\n" +
-	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\"\x96\x03\n" +
+	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\"\xe1\x03\n" +
 	"\x06Device\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bhostname\x18\x02 \x01(\tR\bhostname\x12)\n" +
@@ -401,7 +410,8 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"last_event\x18\b \x01(\v2\x1b.port67.admin.v1.LeaseEventR\tlastEvent\x12A\n" +
 	"\rlast_messages\x18\t \x03(\v2\x1c.port67.admin.v1.LastMessageR\flastMessages\x12\x16\n" +
 	"\x06advice\x18\n" +
-	" \x03(\tR\x06advice\"O\n" +
+	" \x03(\tR\x06advice\x12I\n" +
+	"\x10shared_addresses\x18\v \x03(\v2\x1e.port67.admin.v1.SharedAddressR\x0fsharedAddresses\"O\n" +
 	"\x14WatchMessagesRequest\x12\x1a\n" +
 	"\bhardware\x18\x01 \x01(\tR\bhardware\x12\x1b\n" +
 	"\tclient_id\x18\x02 \x01(\tR\bclientId\"\x8a\x01\n" +
@@ -436,24 +446,26 @@ var file_admin_v1_device_proto_goTypes = []any{
 	(*Reservation)(nil),           // 6: port67.admin.v1.Reservation
 	(*LeaseEvent)(nil),            // 7: port67.admin.v1.LeaseEvent
 	(*LastMessage)(nil),           // 8: port67.admin.v1.LastMessage
-	(*CapturedMessage)(nil),       // 9: port67.admin.v1.CapturedMessage
+	(*SharedAddress)(nil),         // 9: port67.admin.v1.SharedAddress
+	(*CapturedMessage)(nil),       // 10: port67.admin.v1.CapturedMessage
 }
 var file_admin_v1_device_proto_depIdxs = []int32{
-	2, // 0: port67.admin.v1.FindDevicesResponse.devices:type_name -> port67.admin.v1.Device
-	5, // 1: port67.admin.v1.Device.leases:type_name -> port67.admin.v1.Lease
-	6, // 2: port67.admin.v1.Device.reservations:type_name -> port67.admin.v1.Reservation
-	7, // 3: port67.admin.v1.Device.last_event:type_name -> port67.admin.v1.LeaseEvent
-	8, // 4: port67.admin.v1.Device.last_messages:type_name -> port67.admin.v1.LastMessage
-	9, // 5: port67.admin.v1.WatchMessagesResponse.message:type_name -> port67.admin.v1.CapturedMessage
-	0, // 6: port67.admin.v1.DeviceService.FindDevices:input_type -> port67.admin.v1.FindDevicesRequest
-	3, // 7: port67.admin.v1.DeviceService.WatchMessages:input_type -> port67.admin.v1.WatchMessagesRequest
-	1, // 8: port67.admin.v1.DeviceService.FindDevices:output_type -> port67.admin.v1.FindDevicesResponse
-	4, // 9: port67.admin.v1.DeviceService.WatchMessages:output_type -> port67.admin.v1.WatchMessagesResponse
-	8, // [8:10] is the sub-list for method output_type
-	6, // [6:8] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	2,  // 0: port67.admin.v1.FindDevicesResponse.devices:type_name -> port67.admin.v1.Device
+	5,  // 1: port67.admin.v1.Device.leases:type_name -> port67.admin.v1.Lease
+	6,  // 2: port67.admin.v1.Device.reservations:type_name -> port67.admin.v1.Reservation
+	7,  // 3: port67.admin.v1.Device.last_event:type_name -> port67.admin.v1.LeaseEvent
+	8,  // 4: port67.admin.v1.Device.last_messages:type_name -> port67.admin.v1.LastMessage
+	9,  // 5: port67.admin.v1.Device.shared_addresses:type_name -> port67.admin.v1.SharedAddress
+	10, // 6: port67.admin.v1.WatchMessagesResponse.message:type_name -> port67.admin.v1.CapturedMessage
+	0,  // 7: port67.admin.v1.DeviceService.FindDevices:input_type -> port67.admin.v1.FindDevicesRequest
+	3,  // 8: port67.admin.v1.DeviceService.WatchMessages:input_type -> port67.admin.v1.WatchMessagesRequest
+	1,  // 9: port67.admin.v1.DeviceService.FindDevices:output_type -> port67.admin.v1.FindDevicesResponse
+	4,  // 10: port67.admin.v1.DeviceService.WatchMessages:output_type -> port67.admin.v1.WatchMessagesResponse
+	9,  // [9:11] is the sub-list for method output_type
+	7,  // [7:9] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_device_proto_init() }
@@ -462,6 +474,7 @@ func file_admin_v1_device_proto_init() {
 		return
 	}
 	file_admin_v1_capture_proto_init()
+	file_admin_v1_cluster_proto_init()
 	file_admin_v1_lease_proto_init()
 	file_admin_v1_reservation_proto_init()
 	type x struct{}

@@ -2191,6 +2191,7 @@ type AlarmsReply struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Alarms          map[string]string      `protobuf:"bytes,1,rep,name=alarms,proto3" json:"alarms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // texts by subject
 	UnservedClients [][]byte               `protobuf:"bytes,2,rep,name=unserved_clients,json=unservedClients,proto3" json:"unserved_clients,omitempty"`                                  // each is a port67.admin.v1.UnservedClients
+	Shared          []*SeenShared          `protobuf:"bytes,3,rep,name=shared,proto3" json:"shared,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2237,6 +2238,150 @@ func (x *AlarmsReply) GetUnservedClients() [][]byte {
 		return x.UnservedClients
 	}
 	return nil
+}
+
+func (x *AlarmsReply) GetShared() []*SeenShared {
+	if x != nil {
+		return x.Shared
+	}
+	return nil
+}
+
+// SeenShared is a storage.SharedAddress for which only the answering node has evidence.
+type SeenShared struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Addr          []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
+	Client        []byte                 `protobuf:"bytes,2,opt,name=client,proto3" json:"client,omitempty"`
+	Until         int64                  `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`
+	First         *SeenShared_Machine    `protobuf:"bytes,4,opt,name=first,proto3" json:"first,omitempty"`
+	Second        *SeenShared_Machine    `protobuf:"bytes,5,opt,name=second,proto3" json:"second,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeenShared) Reset() {
+	*x = SeenShared{}
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeenShared) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeenShared) ProtoMessage() {}
+
+func (x *SeenShared) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeenShared.ProtoReflect.Descriptor instead.
+func (*SeenShared) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *SeenShared) GetAddr() []byte {
+	if x != nil {
+		return x.Addr
+	}
+	return nil
+}
+
+func (x *SeenShared) GetClient() []byte {
+	if x != nil {
+		return x.Client
+	}
+	return nil
+}
+
+func (x *SeenShared) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *SeenShared) GetFirst() *SeenShared_Machine {
+	if x != nil {
+		return x.First
+	}
+	return nil
+}
+
+func (x *SeenShared) GetSecond() *SeenShared_Machine {
+	if x != nil {
+		return x.Second
+	}
+	return nil
+}
+
+type SeenShared_Machine struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hardware      []byte                 `protobuf:"bytes,1,opt,name=hardware,proto3" json:"hardware,omitempty"`
+	LinkLocal     []byte                 `protobuf:"bytes,2,opt,name=link_local,json=linkLocal,proto3" json:"link_local,omitempty"`
+	Last          int64                  `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeenShared_Machine) Reset() {
+	*x = SeenShared_Machine{}
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeenShared_Machine) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeenShared_Machine) ProtoMessage() {}
+
+func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeenShared_Machine.ProtoReflect.Descriptor instead.
+func (*SeenShared_Machine) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36, 0}
+}
+
+func (x *SeenShared_Machine) GetHardware() []byte {
+	if x != nil {
+		return x.Hardware
+	}
+	return nil
+}
+
+func (x *SeenShared_Machine) GetLinkLocal() []byte {
+	if x != nil {
+		return x.LinkLocal
+	}
+	return nil
+}
+
+func (x *SeenShared_Machine) GetLast() int64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
 }
 
 var File_peer_v1_peer_proto protoreflect.FileDescriptor
@@ -2397,13 +2542,26 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\tnext_page\x18\x02 \x01(\rH\x00R\bnextPage\x88\x01\x01B\f\n" +
 	"\n" +
 	"_next_page\"\x0f\n" +
-	"\rAlarmsRequest\"\xb4\x01\n" +
+	"\rAlarmsRequest\"\xe8\x01\n" +
 	"\vAlarmsReply\x12?\n" +
 	"\x06alarms\x18\x01 \x03(\v2'.port67.peer.v1.AlarmsReply.AlarmsEntryR\x06alarms\x12)\n" +
-	"\x10unserved_clients\x18\x02 \x03(\fR\x0funservedClients\x1a9\n" +
+	"\x10unserved_clients\x18\x02 \x03(\fR\x0funservedClients\x122\n" +
+	"\x06shared\x18\x03 \x03(\v2\x1a.port67.peer.v1.SeenSharedR\x06shared\x1a9\n" +
 	"\vAlarmsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\xb2\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9e\x02\n" +
+	"\n" +
+	"SeenShared\x12\x12\n" +
+	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
+	"\x06client\x18\x02 \x01(\fR\x06client\x12\x14\n" +
+	"\x05until\x18\x03 \x01(\x03R\x05until\x128\n" +
+	"\x05first\x18\x04 \x01(\v2\".port67.peer.v1.SeenShared.MachineR\x05first\x12:\n" +
+	"\x06second\x18\x05 \x01(\v2\".port67.peer.v1.SeenShared.MachineR\x06second\x1aX\n" +
+	"\aMachine\x12\x1a\n" +
+	"\bhardware\x18\x01 \x01(\fR\bhardware\x12\x1d\n" +
+	"\n" +
+	"link_local\x18\x02 \x01(\fR\tlinkLocal\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x03R\x04last*\xb2\x01\n" +
 	"\x0fForwardedStatus\x12 \n" +
 	"\x1cFORWARDED_STATUS_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aFORWARDED_STATUS_COMMITTED\x10\x01\x12\x1e\n" +
@@ -2441,7 +2599,7 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_peer_v1_peer_proto_goTypes = []any{
 	(ForwardedStatus)(0),         // 0: port67.peer.v1.ForwardedStatus
 	(*Member)(nil),               // 1: port67.peer.v1.Member
@@ -2480,7 +2638,9 @@ var file_peer_v1_peer_proto_goTypes = []any{
 	(*LastMessagesReply)(nil),    // 34: port67.peer.v1.LastMessagesReply
 	(*AlarmsRequest)(nil),        // 35: port67.peer.v1.AlarmsRequest
 	(*AlarmsReply)(nil),          // 36: port67.peer.v1.AlarmsReply
-	nil,                          // 37: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*SeenShared)(nil),           // 37: port67.peer.v1.SeenShared
+	nil,                          // 38: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*SeenShared_Machine)(nil),   // 39: port67.peer.v1.SeenShared.Machine
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
@@ -2499,42 +2659,45 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	1,  // 13: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
 	31, // 14: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
 	33, // 15: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	37, // 16: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	2,  // 17: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	11, // 18: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	14, // 19: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	17, // 20: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	19, // 21: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	21, // 22: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	23, // 23: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	25, // 24: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	27, // 25: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	6,  // 26: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	8,  // 27: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	29, // 28: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	32, // 29: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	35, // 30: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	21, // 31: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	3,  // 32: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	12, // 33: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	16, // 34: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	18, // 35: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	20, // 36: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	22, // 37: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	24, // 38: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	26, // 39: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	28, // 40: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	7,  // 41: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	9,  // 42: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	30, // 43: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	34, // 44: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	36, // 45: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	22, // 46: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	32, // [32:47] is the sub-list for method output_type
-	17, // [17:32] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	38, // 16: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	37, // 17: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	39, // 18: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	39, // 19: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	2,  // 20: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	11, // 21: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	14, // 22: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	17, // 23: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	19, // 24: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	21, // 25: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	23, // 26: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	25, // 27: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	27, // 28: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	6,  // 29: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	8,  // 30: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	29, // 31: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	32, // 32: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	35, // 33: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	21, // 34: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	3,  // 35: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	12, // 36: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	16, // 37: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	18, // 38: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	20, // 39: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	22, // 40: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	24, // 41: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	26, // 42: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	28, // 43: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	7,  // 44: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	9,  // 45: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	30, // 46: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	34, // 47: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	36, // 48: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	22, // 49: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	35, // [35:50] is the sub-list for method output_type
+	20, // [20:35] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -2553,7 +2716,7 @@ func file_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   37,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

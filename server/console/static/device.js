@@ -1,7 +1,7 @@
 // The device page: whether a device has an address and why, its current and past leases, and the available actions.
 import { all, follow, get, may, me, post, query } from "./api.js";
 import { el, facts, field, fill, many, problem, span, table, when, word } from "./dom.js";
-import { concerning, findingTable } from "./doctor.js";
+import { capitalised, concerning, findingTable } from "./doctor.js";
 import { pageOf, past, rowMenu, statusOf } from "./leases.js";
 import { reservationTable, reserve } from "./reservations.js";
 import { pageOfSubnet, subnetTable, subnetsWith } from "./subnets.js";
@@ -32,7 +32,7 @@ export async function device(place, what, _, left) {
       document.title = `${d.hostname || d.key} · Port67`;
       await pageOfDevice(body, d, missing, show, watching.signal);
     } else if (devices.length) {
-      fill(body, el("p", {}, `${many(devices.length, "device")}${more ? " and more" : ""} match. Choose one.`), choice(devices));
+      fill(body, shared(devices), el("p", {}, `${many(devices.length, "device")}${more ? " and more" : ""} match. Choose one.`), choice(devices));
     } else {
       const subnets = subnetsWith(await all("/v1/subnets", "subnets", { stale: true }), what);
       fill(body, nothing(what), subnets.length > 0 && [el("h2", {}, "Matching subnets"), subnetTable(subnets)]);
@@ -40,6 +40,10 @@ export async function device(place, what, _, left) {
   };
   await show();
 }
+
+/** shared names each address that one of the devices shares with another machine, and the remedy. */
+const shared = (devices) => [...new Map(devices.flatMap((d) => d.shared_addresses).map((s) => [s.address, s])).values()].map((s) =>
+  el("div.problem", {}, el("p", {}, el("strong", {}, s.text)), el("p", {}, capitalised(s.remedy))));
 
 const choice = (devices) => table("Devices", ["Device", "Name", "Addresses", "-Circuit", "-Last message"], devices.map((d) => [
   el("a.mono", { href: deviceOf(d.key) }, d.key), d.hostname, addressesOf(d).join(", "), latest(d, "circuit_id"), d.last_messages[0]?.summary]));
@@ -84,7 +88,7 @@ async function pageOfDevice(body, d, missing, again, left) {
   el("h2", {}, "What it would get now"), asked, trouble,
   el("h2", {}, "Messages on all nodes"), heard,
   el("h2", {}, "History"), history);
-  fill(answer, verdict(d, missing));
+  fill(answer, shared([d]), verdict(d, missing));
   fill(heard, messages(d, left));
   await Promise.all([
     concerning([placeOf(d, false), placeOf(d, true)]).then((list) => list.length && fill(trouble, el("h2", {}, "Problems that affect this device"), findingTable(list))),

@@ -35,7 +35,7 @@ export const concerning = async (subnets) => (await findings()).filter((f) => f.
   (f.subnets.length ? f.subnets.some((s) => subnets.includes(s)) : f.verdict === "VERDICT_PROBLEM"));
 
 /** capitalised begins a remedy with a capital letter, unless it begins with a command. */
-const capitalised = (remedy) => remedy.replace(/^(?!dhcpctl|port67d|systemctl|nft|ip |sysctl)[a-z]/, (c) => c.toUpperCase());
+export const capitalised = (remedy) => remedy.replace(/^(?!dhcpctl|port67d|systemctl|nft|ip |sysctl)[a-z]/, (c) => c.toUpperCase());
 
 /** findingTable lists findings with their remedies. */
 export const findingTable = (list, none) => table("Findings", ["Verdict", "Check", "Finding", "Remedy"], list.map((f) => {
