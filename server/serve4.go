@@ -137,7 +137,6 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if err != nil {
 		return o, err
 	}
-	s.watchGrant(&result, decision.Path.Link, in)
 	if s.tooOld(in) {
 		return outcome.TooOld, nil
 	}
@@ -292,6 +291,7 @@ func (s *Server) speakLast(ctx context.Context, in *Datagram) {
 // outcome if the reply is an ACK.
 func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result, o outcome.Outcome,
 ) (outcome.Outcome, error) {
+	s.watchGrant(&result, b.decision.Path.Link, &b.in)
 	query, d := &b.query, &b.decision
 	m, silence := dhcp4.Reply(d, result, &b.room)
 	switch {

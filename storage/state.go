@@ -15,6 +15,7 @@
 //	choose.go              the choice of an address for a client
 //	booking.go quota.go    the length of a booking; limits on the number of leases
 //	terms.go machines.go   firm and revocable leases; proof that two machines use one address
+//	shared.go              the addresses that two machines use now
 //	bootp.go ia.go         special rules for BOOTP clients and DHCPv6 clients
 //	names.go               DNS names of clients that move, and of devices with a reserved name
 //	apply_lease.go         offers, releases, and operators' lease commands

@@ -71,11 +71,10 @@ func (n *node) open() (err error) {
 	s, log := n.settings, n.log
 	n.readiness = readiness{file: s.ReadyFile, why: n.unready, log: log}
 	n.counts = metrics.New(metrics.Options{
-		Version: version(), Reader: n, Stats: n.stats,
+		Version: version(), Reader: n, Stats: n.stats, Alive: n.alive, Ready: n.readiness.check, Profiles: s.Profiles,
 		Probes:   func() server.ProbeStats { return n.server.ProbeStats() },
 		Foreign:  func() []server.ForeignServer { return n.server.ForeignServers() },
 		Unserved: func() map[string]string { return n.listener.Unserved() }, Impairments: n.impairments,
-		Alive: n.alive, Ready: n.readiness.check, Profiles: s.Profiles,
 		UnservedClients: func() []server.UnservedClients { return n.server.UnservedClients() },
 		SharedAddresses: func() map[string]int { return n.admin.CountSharedAddresses() },
 		Untaken:         func() (uint64, time.Duration) { return n.server.UntakenOffers() },

@@ -215,8 +215,8 @@ func describeGroup(g []*sharedAddress, what string) *adminv1.SharedAddress {
 	out.Count = uint32(len(g))
 	out.Text = fmt.Sprintf("several machines use each of %s %s: %s. On %s, %s", thousands.Format(len(g)), what,
 		strings.Join(units, ", "), g[0].unit, g[0].machines())
-	out.Remedy = cmp.Or(out.GetRemedy(), "the remedies differ") + ". dhcpctl device ADDRESS shows the machines " +
-		"and the remedy for each address"
+	out.Remedy = cmp.Or(out.GetRemedy(), "the remedies differ") + ". dhcpctl device ADDRESS shows the " +
+		"machines and the remedy for each address"
 	return out
 }
 

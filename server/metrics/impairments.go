@@ -18,8 +18,8 @@ func newImpairments(count func() map[string]int) *impairments {
 
 // newSharedAddresses returns the collector of the addresses that several machines use.
 func newSharedAddresses(count func() map[string]int) *impairments {
-	const help = "Addresses that several machines use at the same time, by kind: clones (the machines send the " +
-		"same identifier), takeover (a client has taken over the lease of another client that still runs). " +
+	const help = "Addresses that several machines use at the same time, by kind: clones (the machines send " +
+		"the same identifier), takeover (a client has taken over the lease of another client that still runs). " +
 		"dhcpctl doctor names the machines."
 	return &impairments{count, newGauge("shared_addresses", help, "kind")}
 }

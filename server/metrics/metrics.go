@@ -155,10 +155,9 @@ func New(o Options) *Metrics {
 	m.registry.MustRegister(m.packets, m.seconds, m.unallocated, m.dropped, m.overflows, m.ignored, m.irregular,
 		m.omitted, m.classErrors, m.limited, m.queries, m.transfers, m.denied, m.missed,
 		m.zones.updates, m.zones.waiting, m.receivers.events, m.receivers.behind,
-		m.commitSeconds, m.batchCommands, m.fsyncSeconds, m.leaderChanges,
+		m.commitSeconds, m.batchCommands, m.fsyncSeconds, m.leaderChanges, newSharedAddresses(o.SharedAddresses),
 		newCollector(o.Reader, o.Stats), newConflicts(o.Probes, o.Foreign), newInterfaces(o.Unserved),
 		newImpairments(o.Impairments), newUnservedLinks(o.UnservedClients), buildInfo(o.Version),
-		newSharedAddresses(o.SharedAddresses),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.untaken = o.Untaken
 	return m
