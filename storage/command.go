@@ -159,6 +159,8 @@ type (
 		Author string
 		// Client is the holder that the operator saw; another client's lease is kept. Empty: any holder.
 		Client lease.Key
+		// Seen, unless it is zero, keeps a lease that is at another stage by now (level 5).
+		Seen Stage
 	}
 
 	// ReleaseLease is Release at an operator's request.

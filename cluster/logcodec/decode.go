@@ -143,6 +143,10 @@ func (d *decoder) operatorCommand(m *raftlogv1.Command) storage.Command {
 		a, bits := d.unit(c.Addr)
 		return storage.DeleteLease{
 			Addr: a, Bits: bits, Force: c.Force, Author: string(c.Author), Client: lease.Key(c.Client),
+			Seen: storage.Stage{
+				Status: lease.Status(d.octet("status", c.SeenStatus)),
+				Start:  lease.Instant(c.SeenStart), Last: lease.Instant(c.SeenLast),
+			},
 		}
 	case *raftlogv1.Command_ReleaseLease:
 		c := k.ReleaseLease

@@ -86,6 +86,7 @@ func (e *encoder) operatorCommand(m *raftlogv1.Command, c storage.Command) {
 	case storage.DeleteLease:
 		m.Kind = &raftlogv1.Command_DeleteLease{DeleteLease: &raftlogv1.DeleteLease{
 			Addr: e.unit(c.Addr, c.Bits), Force: c.Force, Author: []byte(c.Author), Client: []byte(c.Client),
+			SeenStatus: uint32(c.Seen.Status), SeenStart: int64(c.Seen.Start), SeenLast: int64(c.Seen.Last),
 		}}
 	case storage.ReleaseLease:
 		m.Kind = &raftlogv1.Command_ReleaseLease{ReleaseLease: &raftlogv1.ReleaseLease{

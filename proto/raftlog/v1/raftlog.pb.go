@@ -1511,11 +1511,15 @@ func (x *SetConfig) GetPacked() bool {
 }
 
 type DeleteLease struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Addr          []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
-	Force         bool                   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
-	Author        []byte                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
-	Client        []byte                 `protobuf:"bytes,4,opt,name=client,proto3" json:"client,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Addr   []byte                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"`
+	Force  bool                   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	Author []byte                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	Client []byte                 `protobuf:"bytes,4,opt,name=client,proto3" json:"client,omitempty"`
+	// The stage at which the lease must be (level 5); all 0: any stage.
+	SeenStatus    uint32 `protobuf:"varint,5,opt,name=seen_status,json=seenStatus,proto3" json:"seen_status,omitempty"`
+	SeenStart     int64  `protobuf:"varint,6,opt,name=seen_start,json=seenStart,proto3" json:"seen_start,omitempty"`
+	SeenLast      int64  `protobuf:"varint,7,opt,name=seen_last,json=seenLast,proto3" json:"seen_last,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1576,6 +1580,27 @@ func (x *DeleteLease) GetClient() []byte {
 		return x.Client
 	}
 	return nil
+}
+
+func (x *DeleteLease) GetSeenStatus() uint32 {
+	if x != nil {
+		return x.SeenStatus
+	}
+	return 0
+}
+
+func (x *DeleteLease) GetSeenStart() int64 {
+	if x != nil {
+		return x.SeenStart
+	}
+	return 0
+}
+
+func (x *DeleteLease) GetSeenLast() int64 {
+	if x != nil {
+		return x.SeenLast
+	}
+	return 0
 }
 
 type ReleaseLease struct {
@@ -4448,12 +4473,17 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\acomment\x18\x05 \x01(\fR\acomment\x12\x12\n" +
 	"\x04wall\x18\x06 \x01(\x03R\x04wall\x12\x16\n" +
 	"\x06packed\x18\a \x01(\bR\x06packedB\t\n" +
-	"\a_config\"g\n" +
+	"\a_config\"\xc4\x01\n" +
 	"\vDeleteLease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x16\n" +
 	"\x06author\x18\x03 \x01(\fR\x06author\x12\x16\n" +
-	"\x06client\x18\x04 \x01(\fR\x06client\"R\n" +
+	"\x06client\x18\x04 \x01(\fR\x06client\x12\x1f\n" +
+	"\vseen_status\x18\x05 \x01(\rR\n" +
+	"seenStatus\x12\x1d\n" +
+	"\n" +
+	"seen_start\x18\x06 \x01(\x03R\tseenStart\x12\x1b\n" +
+	"\tseen_last\x18\a \x01(\x03R\bseenLast\"R\n" +
 	"\fReleaseLease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\fR\x06author\x12\x16\n" +
