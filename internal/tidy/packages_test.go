@@ -69,6 +69,7 @@ var table = []row{
 	{"cluster/ctime", spine, []string{"storage/lease"}, nil, ""},
 	{"cluster/policy", pure, []string{"storage", "storage/lease", "storage/membership"}, nil, ""},
 	{"cluster/trust", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
+	{"internal/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
 	{"cluster/health", spine, []string{"cluster/policy", "storage"}, nil, ""},
 	{
 		"cluster/members", shell, []string{"cluster/trust", "proto/peer/v1", "storage"},
@@ -90,7 +91,7 @@ var table = []row{
 		"cluster", shell,
 		[]string{
 			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/journal", "cluster/logcodec",
-			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
+			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/consent", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 			"storage/membership",
 		},
 		[]string{
@@ -199,7 +200,7 @@ var table = []row{
 			"client", "internal/thousands", "server/reservationapi", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
-			"storage/membership", "storage/table", "storage/text", "storage/zone", "server/rehearsal", "server/rehearsal/change",
+			"internal/consent", "storage/membership", "storage/table", "storage/text", "storage/zone", "server/rehearsal", "server/rehearsal/change",
 		},
 		[]string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC",
 	},
@@ -372,7 +373,7 @@ var table = []row{
 	{
 		"internal/sim", machinery,
 		[]string{
-			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/clients", "server",
+			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/clients", "internal/consent", "server",
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
 		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",
 	},

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/consent"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/findings"
@@ -449,30 +450,16 @@ func (s *clusters) AdvanceTime(ctx context.Context, req *adminv1.AdvanceTimeRequ
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	err := requireAllAlive(s.cluster.Status(), "would keep renewing leases with the old time")
-	if err != nil {
-		return nil, err
-	}
+	all, r := everyMember{s.backend, fmt.Sprintf("cluster time, by %v", by)}, storage.Result{}
+	var err error
 	if req.GetValidateOnly() {
-		return resp, nil
+		err = consent.CheckAlive(all)
+	} else {
+		cmd := storage.AdvanceTime{By: lease.Seconds(by / time.Second), Author: authorOf(ctx)}
+		r, err = consent.Advance(ctx, all, cmd)
 	}
-	_, err = s.propose(ctx, fmt.Sprintf("cluster time, by %v", by),
-		storage.AdvanceTime{By: lease.Seconds(by / time.Second), Author: authorOf(ctx)})
-	if err != nil {
+	if err := all.outcome(r, err, "would keep renewing leases with the old time"); err != nil {
 		return nil, err
 	}
 	return resp, nil
-}
-
-// requireAllAlive returns an error if any member is not alive. It guards changes that every member must
-// receive. otherwise describes what a member would do if it missed the change.
-func requireAllAlive(status ClusterStatus, otherwise string) error {
-	for i := range status.Members {
-		m := &status.Members[i]
-		if !m.Node.Removed && !m.Alive {
-			return errState("STATE", m.Node.Name, "node "+m.Node.Name+": not responding, and "+otherwise+
-				"; start it, or remove it first")
-		}
-	}
-	return nil
 }

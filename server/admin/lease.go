@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/consent"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -285,7 +286,7 @@ func (s *leases) ReleaseLease(ctx context.Context, req *adminv1.ReleaseLeaseRequ
 	return &adminv1.ReleaseLeaseResponse{Lease: l}, nil
 }
 
-// DeleteLease deletes a lease.
+// DeleteLease deletes a lease. The deletion of a firm booking needs every member.
 func (s *leases) DeleteLease(ctx context.Context, req *adminv1.DeleteLeaseRequest,
 ) (*adminv1.DeleteLeaseResponse, error) {
 	k, err := s.holder(ctx, req.GetAddress(), req.GetExpectedClient())
@@ -297,13 +298,16 @@ func (s *leases) DeleteLease(ctx context.Context, req *adminv1.DeleteLeaseReques
 		return nil, errRefusal("lease "+u.String(), storage.Result{Refusal: storage.StillBooked})
 	}
 	resp := &adminv1.DeleteLeaseResponse{Lease: s.leaseOf(&k.lease, k.conf, k.now)}
-	if req.GetValidateOnly() {
-		return resp, nil
-	}
 	cmd := storage.DeleteLease{
 		Addr: u.addr, Bits: u.bits, Force: req.GetForce(), Author: authorOf(ctx), Client: k.lease.Client,
 	}
-	if _, err := s.propose(ctx, "lease "+u.String(), cmd); err != nil {
+	all, r := everyMember{s.backend, "lease " + u.String()}, storage.Result{}
+	if req.GetValidateOnly() {
+		err = consent.CheckDelete(all, cmd)
+	} else {
+		r, err = consent.Delete(ctx, all, cmd)
+	}
+	if err := all.outcome(r, err, "may still give "+u.String()+" to its old client"); err != nil {
 		return nil, err
 	}
 	return resp, nil

@@ -24,6 +24,7 @@
 //	config.go overwrite.go            the configuration; protection of other users' changes
 //	revisionwords.go auditwords.go    descriptions of each revision's changes, and of audit records
 //	cluster.go upgrade.go backup.go   nodes, feature levels, backups, and recovery after a restore
+//	consent.go                        changes that need every member
 //	dryrun.go                         checks for dry runs of changes to nodes
 //	serviceaddress.go                 service addresses that other software manages
 //	quorum.go                         descriptions of the quorum
