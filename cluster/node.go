@@ -98,6 +98,7 @@ func newNode(o Options) *Node {
 	}
 	n.data = &dataFolder{localNode: n.localNode}
 	n.clusterClock = ctime.New(n.machineClock)
+	n.replica.onJump = n.clusterClock.ObserveJump
 	n.replica.onChange = func() { n.members.NoteChange() }
 	n.replica.onHalt = func(err error) {
 		if errors.Is(err, logcodec.ErrCorrupt) {
@@ -434,11 +435,12 @@ func (n *Node) Barrier(ctx context.Context) error {
 // Upper returns an upper bound on cluster time: an instant that cluster time has certainly not passed. It
 // returns false if this node has no bound, has halted, or is still fenced.
 func (n *Node) Upper() (lease.Instant, bool) {
-	bound, ok := n.clusterClock.UpperBound()
+	at := n.replica.position()
+	bound, ok := n.clusterClock.Upper(at.index, at.clock)
 	if !ok || !n.Serving() || !n.fence.IsOpen() {
 		return 0, false
 	}
-	return max(bound.Ceil(), n.replica.position().clock), true
+	return bound, true
 }
 
 // Leader returns the leader as far as this node knows, or "" if it knows none.

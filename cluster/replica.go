@@ -19,6 +19,7 @@ import (
 	"port67/cluster/policy"
 	"port67/cluster/transport"
 	"port67/internal/beat"
+	"port67/internal/consent"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
@@ -37,6 +38,8 @@ type replica struct {
 	feed     *feed.Feed
 	touched  []netip.Addr // leases changed by the entry being applied; the buffer is reused
 	progress commitProgress
+	// onJump is called with the clock of the state if cluster time may have been advanced. It must not block.
+	onJump func(lease.Instant)
 	// stored waits until this node's own disk has the log up to index.
 	stored func(index uint64) error
 
@@ -62,6 +65,7 @@ var _ raft.FSM = (*replica)(nil)
 func newReplica() *replica {
 	return &replica{
 		state: storage.New(), feed: feed.New(feedMax), stored: func(uint64) error { return nil },
+		onJump: func(lease.Instant) {},
 	}
 }
 
@@ -86,6 +90,9 @@ func (r *replica) Apply(l *raft.Log) any {
 		return r.halted
 	}
 	results := r.state.Apply(l.Index, entry)
+	if consent.Advances(entry) {
+		r.onJump(storage.ViewOf(r.state).Clock())
+	}
 	r.journal.Applied(l.Index, entry, results, storage.ViewOf(r.state).Clock())
 	if r.feed.Followed() {
 		r.touched = history.Touched(r.touched[:0], entry, results)
@@ -163,6 +170,7 @@ func (r *replica) Restore(from io.ReadCloser) error {
 	}
 	r.restores++
 	r.journal.Restored(storage.ViewOf(state).Index(), storage.ViewOf(state).Clock())
+	r.onJump(storage.ViewOf(state).Clock())
 	r.feed.Break()
 	r.wake()
 	r.onChange()
@@ -377,6 +385,10 @@ func (c *stateComparison) compare(ctx context.Context, index uint64) {
 	}
 }
 
+// The pauses between two questions to a member that has not applied an entry yet. They begin short, because
+// each forced deletion waits for the answers.
+const pollMin, pollMax = 2 * time.Millisecond, 50 * time.Millisecond
+
 // digestsAt asks the other members for the digests of their states at index. It polls members that have not
 // applied index yet, for at most leaderCallMax. Every reply that it returns has a digest.
 func (c *stateComparison) digestsAt(ctx context.Context, index uint64,
@@ -390,7 +402,7 @@ func (c *stateComparison) digestsAt(ctx context.Context, index uint64,
 		wg.Add(1)
 		go func() {
 			defer wg.Done()
-			for {
+			for pause := pollMin; ; pause = min(pause+pause/4, pollMax) {
 				client, err := c.peers.client(m.ID)
 				if err != nil {
 					return
@@ -402,7 +414,7 @@ func (c *stateComparison) digestsAt(ctx context.Context, index uint64,
 					out[m.ID] = reply
 					return
 				}
-				if err != nil || !sleep(ctx, 50*time.Millisecond) {
+				if err != nil || !sleep(ctx, pause) {
 					return
 				}
 			}

@@ -151,6 +151,7 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 		return reply, nil // The sender's term is over, so its time is no longer a bound.
 	}
 	if reply.GetLeading() {
+		r.clusterClock.ObserveApplied(reply.GetApplied())
 		r.clusterClock.ObserveLeader(reply.GetTerm(), ctime.Millis(reply.GetTimeMillis()), sent)
 	} else if reply.GetTimeBoundMillis() > 0 {
 		r.clusterClock.ObserveBound(ctime.Millis(reply.GetTimeBoundMillis()))
@@ -240,6 +241,7 @@ func (r *reporter) verified(ctx context.Context, patience time.Duration,
 	if !ok || now != term || r.raft.CurrentTerm() != term {
 		return 0, 0, 0, storage.ErrNoLeader
 	}
+	r.clusterClock.ObserveApplied(position.index)
 	r.clusterClock.ObserveLeader(term, at, read)
 	return at, term, position.index, nil
 }

@@ -105,6 +105,10 @@ type ClusterClock struct {
 	anchor mark
 	// peerBound is the highest upper bound that another node reported since anchor.
 	peerBound mark
+	// jumped is the clock of the state after the last entry that may have made the leader's clock jump.
+	jumped Millis
+	// required is the index that a leader had applied at the first exchange since this node started.
+	required uint64
 	// cached is the last result of answer. Every new mark clears it.
 	cached cachedBounds
 }
@@ -116,6 +120,9 @@ type cachedBounds struct {
 	bound   Millis
 	ok      bool
 	inTouch bool
+	// outdated means that the anchor may be from before a jump. required is as in ClusterClock.
+	outdated bool
+	required uint64
 }
 
 // New returns a ClusterClock without any bound.
@@ -203,6 +210,34 @@ func (t *ClusterClock) UpperBound() (Millis, bool) {
 	return m.bound, m.ok
 }
 
+// ObserveApplied records the index that a leader has applied. Call it before ObserveLeader. Only the first
+// index since the start of this node counts.
+func (t *ClusterClock) ObserveApplied(index uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.required == 0 {
+		t.required, t.cached = index, cachedBounds{}
+	}
+}
+
+// ObserveJump records the clock of the state after an operator's advance, or after a snapshot, which may
+// contain an advance. The leader's clock jumps to that time, so an earlier time is no anchor for Upper.
+func (t *ClusterClock) ObserveJump(clock lease.Instant) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.jumped, t.cached = max(t.jumped, Of(clock)), cachedBounds{}
+}
+
+// Upper returns the upper bound with which a node may answer from its own state, which has applied the log
+// up to index and has the given clock. It returns false in two more cases than UpperBound:
+//   - The anchor is from before a jump.
+//   - The node is still replaying its log after a start. Its state may then have a booking that was broken
+//     with its consent before the start.
+func (t *ClusterClock) Upper(index uint64, clock lease.Instant) (lease.Instant, bool) {
+	m := t.answer()
+	return max(m.bound.Ceil(), clock), m.ok && !m.outdated && index >= m.required
+}
+
 // answer returns bounds that are valid now and for another cacheMax.
 func (t *ClusterClock) answer() cachedBounds {
 	t.mu.Lock()
@@ -212,7 +247,7 @@ func (t *ClusterClock) answer() cachedBounds {
 		return *m
 	}
 	now := t.clock.Now()
-	m := cachedBounds{set: true, at: cheap}
+	m := cachedBounds{set: true, at: cheap, outdated: t.anchor.time < t.jumped, required: t.required}
 	m.bound, m.ok = t.boundAt(now)
 	if m.ok && t.peerBound.set {
 		m.bound = max(m.bound, t.peerBound.time+mostElapsed(t.peerBound.at, now))
