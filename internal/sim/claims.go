@@ -228,6 +228,8 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	v := storage.ViewOf(j.truth)
 	l, ok := v.Lease(a)
 	switch {
+	case j.overtaken(a, d.phase == off || m.TransactionID != d.xid):
+		return
 	case !ok:
 		j.broken("P2: %s tells d%d that it has %v, of which nothing is committed", n.id, d.id, a)
 		return

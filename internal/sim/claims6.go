@@ -150,6 +150,9 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 	renews := asked == dhcpv6.MessageTypeRenew || asked == dhcpv6.MessageTypeRebind
 	renews = renews && r.TransactionID == m.xid // Otherwise the machine ignores the answer, and may have moved.
 	for i := range told {
+		if j.overtaken6(&told[i], m.phase == off || r.TransactionID != m.xid) {
+			continue
+		}
 		j.promised6(n, m, &told[i], renews)
 		if asked == dhcpv6.MessageTypeRequest || asked == dhcpv6.MessageTypeSolicit {
 			j.once(n, m, r, &told[i])

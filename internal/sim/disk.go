@@ -113,6 +113,7 @@ func (n *node) restore(s snapshotFile) {
 		return
 	}
 	n.state, n.applied = state, s.index
+	n.clusterClock.ObserveJump(storage.ViewOf(state).Clock())
 }
 
 // startupTimeout is the time that a starting node waits for members that may be dead.

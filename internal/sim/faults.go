@@ -129,15 +129,8 @@ var kinds = []fault{
 			c.w.after(c.w.between(0, time.Minute), func() { n.clocks.step(wallStart + c.w.now - n.clocks.Now().Wall) })
 		}
 	}},
-	{"lease released by an operator", func(c *cluster) {
-		c.operate(func(v storage.View) storage.Command {
-			l := c.someLease(v)
-			if c.trusting { // With early reuse, the lease's client may still use the address.
-				return nil
-			}
-			return storage.ReleaseLease{Addr: l.Addr, Bits: l.Bits}
-		})
-	}},
+	{"lease released by an operator", func(c *cluster) { c.releaseLease() }},
+	{"lease deleted by force", func(c *cluster) { c.deleteByForce() }},
 	{"lease deleted by an operator", func(c *cluster) {
 		c.operate(func(v storage.View) storage.Command {
 			l := c.someLease(v)
@@ -306,9 +299,7 @@ func (c *cluster) blackout() {
 		}
 	}
 	by := lease.Seconds(scaled(lasts, -2*ppmMax) / time.Second)
-	c.w.after(lasts+10*time.Second, func() {
-		c.operate(func(storage.View) storage.Command { return storage.AdvanceTime{By: by} })
-	})
+	c.w.after(lasts+10*time.Second, func() { c.advanceTime(by) })
 	for _, d := range c.devices {
 		d.later(lasts+c.w.between(20*time.Second, time.Minute), func() {
 			d.restart([]phase{rebooting, selecting}[c.w.chance.IntN(2)])

@@ -123,12 +123,12 @@ func (n *node) start() {
 		stored: n.stored, leader: nobody,
 		heard: n.c.w.now, patience: n.patienceNow(),
 	}
+	n.clusterClock = ctime.New(n.clocks)
 	n.restore(n.saved)
 	n.commit = n.saved.index
 	n.tasks, n.waits, n.extends, n.standby = nil, nil, nil, map[datagramID]time.Duration{}
 	n.health = health.NewTable(contactTimeout)
 	n.reports, n.leads = map[storage.NodeID]storage.Node{}, leadership{}
-	n.clusterClock = ctime.New(n.clocks)
 	exchanges, offers, talks := 0, 0, 0
 	if n.c.smallTables {
 		exchanges, offers, talks = 2, 2, 4
@@ -189,8 +189,7 @@ func (n *node) Read(f func(storage.View)) { f(storage.ViewOf(n.state)) }
 
 // Upper implements server.Timekeeper as cluster does.
 func (n *node) Upper() (lease.Instant, bool) {
-	bound, ok := n.clusterClock.UpperBound()
-	return max(bound.Ceil(), storage.ViewOf(n.state).Clock()), ok
+	return n.clusterClock.Upper(uint64(n.applied), storage.ViewOf(n.state).Clock())
 }
 
 // InTouch implements server.Timekeeper.
@@ -338,6 +337,7 @@ func (n *node) dispatch(deliver func()) error {
 func (n *node) reportHealth() {
 	n.later(n.c.w.between(reportEvery/2, reportEvery), n.reportHealth)
 	n.c.judge.bounded(n)
+	n.c.judge.boundedAfterAdvance(n)
 	if n.c.w.now-n.written >= time.Second {
 		n.written = n.c.w.now
 		n.savePositions()
@@ -348,6 +348,7 @@ func (n *node) reportHealth() {
 	if n.leading {
 		begun := n.c.w.now
 		n.verified(func(at ctime.Millis, term uint64, read ctime.Reading) {
+			n.clusterClock.ObserveApplied(uint64(n.applied))
 			n.clusterClock.ObserveLeader(term, at, read)
 			n.lastSync = max(n.lastSync, begun)
 		})
@@ -393,6 +394,7 @@ func (n *node) ask(to *node) {
 					n.notePosition(i, seen)
 				}
 				if term >= n.term {
+					n.clusterClock.ObserveApplied(applied)
 					n.clusterClock.ObserveLeader(term, at, sent)
 					n.lastSync = max(n.lastSync, begun)
 				}

@@ -26,6 +26,7 @@ type judge struct {
 
 	c        *cluster
 	failures []string
+	breaches
 
 	// truth is the state after all committed commands, applied one by one. The slices below have the entry,
 	// the digest after it, and the results of its commands, by log index.
@@ -187,6 +188,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 			return of.addr == r.Lease.Addr && !o.d.has(&r.Lease)
 		})
 		j.allowed(index, c, &r)
+		j.noteBreach(c, &r)
 		switch c.(type) {
 		case storage.Bind, storage.Extend, storage.TakeLease, storage.Offer:
 			if r.Lease.Addr.Is6() {

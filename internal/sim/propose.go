@@ -189,7 +189,7 @@ func needs(c storage.Command) uint32 {
 	case storage.ClearDeclined:
 		return 2
 	case storage.DeleteLease:
-		return 3
+		return max(3, storage.MinLevel(c))
 	}
 	return storage.MinLevel(c)
 }

@@ -447,6 +447,7 @@ func (n *node) applyNext() {
 	}
 	results := n.state.Apply(uint64(index), entry)
 	n.lastTerm = r.term
+	n.noteAdvance(entry)
 	n.c.judge.appliedBy(n, index, results)
 	if f := n.flight; f != nil && f.index == index && r.term == n.term && n.leading {
 		n.flight = nil

@@ -125,7 +125,7 @@ func (c *cluster) foreseeConfigs(s *storage.State, later []record) {
 			continue // An entry of the consensus library. The judge has read all others.
 		}
 		for _, command := range e.Commands {
-			if _, ok := command.(storage.SetConfig); ok {
+			if _, ok := command.(storage.SetConfig); ok || forces(command) {
 				s.Foresee(storage.Entry{At: e.At, Commands: []storage.Command{command}})
 			}
 		}
