@@ -91,7 +91,7 @@ func find(c Cluster, cmd storage.DeleteLease) (l lease.Lease, firm bool) {
 	c.Read(func(v storage.View) {
 		var ok bool
 		l, ok = v.Lease(cmd.Addr)
-		firm = ok && cmd.Force && l.Booked > v.Clock()
+		firm = ok && cmd.Force && v.Firm(&l)
 	})
 	return l, firm
 }
