@@ -126,6 +126,9 @@ func (j *judge) happen(index int, r record) {
 				j.dated = wallReading{c.Wall, r.stamped}
 			}
 			results = append(results, j.carryOutParts(index, e.At, c))
+			if tell := j.c.o.committed; tell != nil {
+				tell(c, &results[len(results)-1])
+			}
 		}
 	}
 	j.results = append(j.results, results)

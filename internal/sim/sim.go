@@ -38,6 +38,9 @@ type Options struct {
 	IPv4Only       bool // disables DHCPv6
 	// Verbose is called with each line of the trace.
 	Verbose func(string)
+
+	// committed is called with each committed command and its result.
+	committed func(storage.Command, *storage.Result)
 }
 
 // Verdict is the result of a world.
