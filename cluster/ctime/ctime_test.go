@@ -273,3 +273,32 @@ func TestUpper_HoldsForAMomentAndNoLonger(t *testing.T) {
 		t.Errorf("upper = %d after an hour's sleep", got-Of(lease.Genesis))
 	}
 }
+
+func TestUpper_P2_NoAnchorFromBeforeAnAdvance(t *testing.T) {
+	h := newHands()
+	c := New(h)
+	const advanced = lease.Genesis + 600
+	c.ObserveLeader(1, Of(lease.Genesis), h.Now())
+	c.ObserveJump(advanced)
+	h.pass(time.Hour)
+	if upper, ok := c.Upper(1, advanced); ok {
+		t.Errorf("got the bound %d from an anchor before the advance, want none", upper)
+	}
+	c.ObserveLeader(1, Of(advanced+3600), h.Now())
+	if upper, ok := c.Upper(1, advanced); !ok || upper < advanced+3600 {
+		t.Errorf("after the next exchange: got %d, %v, want at least %d", upper, ok, advanced+3600)
+	}
+}
+
+func TestUpper_P2_NoBoundDuringTheReplay(t *testing.T) {
+	h := newHands()
+	c := New(h)
+	c.ObserveApplied(10)
+	c.ObserveLeader(1, Of(lease.Genesis), h.Now())
+	c.ObserveApplied(20) // A running node may lag.
+	for index, want := range map[uint64]bool{9: false, 10: true} {
+		if _, ok := c.Upper(index, lease.Genesis); ok != want {
+			t.Errorf("at index %d: got a bound: %v, want %v", index, ok, want)
+		}
+	}
+}

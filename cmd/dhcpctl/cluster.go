@@ -178,6 +178,9 @@ name or an ID. The other nodes take over the node's clients. The machine can com
 only as a new node, with an empty data folder and a new token. For maintenance, use
 dhcpctl node drain instead.
 
+If the node does not respond, switch it off first. A node that is cut off does not learn
+of its removal, and keeps answering clients from its outdated copy of the leases.
+
 The command is refused if the cluster would lose its quorum.`,
 		Example: "  dhcpctl node drain n3\n  dhcpctl cluster remove n3",
 		Args:    exactly("NODE"),
@@ -188,7 +191,12 @@ The command is refused if the cluster would lose its quorum.`,
 			if err != nil {
 				return err
 			}
-			if err := t.confirm(c, "Remove node %s from the cluster permanently?", args[0]); err != nil {
+			question, warning := "", ""
+			if !n.GetNode().GetAlive() {
+				question = " It does not respond. Is it switched off, so that it answers no clients?"
+				warning = "; make sure that it is switched off, because a node that is cut off keeps answering clients"
+			}
+			if err := t.confirm(c, "Remove node %s from the cluster permanently?%s", args[0], question); err != nil {
 				return err
 			}
 			resp, err := call(t, c, waitLong, adminv1.NewClusterServiceClient,
@@ -197,7 +205,7 @@ The command is refused if the cluster would lose its quorum.`,
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "node %s (%s) removed", resp.GetNode().GetName(), resp.GetNode().GetId())
+			return t.report(resp, "node %s (%s) removed%s", resp.GetNode().GetName(), resp.GetNode().GetId(), warning)
 		},
 	})
 }
@@ -238,7 +246,8 @@ such an outage, this command compensates: all leases expire earlier by DURATION.
 This is safe only if all clients were off during the outage and none has renewed since.
 Otherwise an address may be given to a new client while the previous client still uses
 it. Therefore run the command right after the cluster has started. All nodes must be
-running.`,
+running and connected. If a node is cut off during the command, the command names the
+node. Reconnect that node or switch it off, and do not repeat the command.`,
 		Example: "  dhcpctl cluster advance-time 6h --dry-run\n  dhcpctl cluster advance-time 6h",
 		Args:    exactly("DURATION"),
 		RunE: func(c *cobra.Command, args []string) error {

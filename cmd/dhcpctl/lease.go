@@ -364,7 +364,11 @@ func (t *tool) leaseDelete() *cobra.Command {
 		Long: `Delete a lease whose booking, grace period and quarantine have ended. With --force,
 delete the lease even earlier, so that another client can get the address at once. Use
 --force only if the device is off. Otherwise two devices may use the same address.
-ADDRESS can also be a delegated prefix.`,
+ADDRESS can also be a delegated prefix.
+
+Every node may answer within a booking, even without a quorum. So --force first releases
+the lease, and deletes it when every node has confirmed the release. The command is
+refused while a node does not respond, unless the lease is revocable.`,
 		Example: "  dhcpctl lease delete 10.67.1.5\n  dhcpctl lease delete 10.67.1.5 --force",
 		Args:    exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {

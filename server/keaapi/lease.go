@@ -423,7 +423,8 @@ func (s *server) lease(ctx context.Context, q *query) (answer, error) {
 	return answer{Text: q.family() + " lease found.", Arguments: leaseObject(l, known)}, nil
 }
 
-// deleteLease answers lease4-del and lease6-del. As in Kea, the address is free at once.
+// deleteLease answers lease4-del and lease6-del. As in Kea, the address is free at once. Unlike in Kea,
+// the deletion is refused while a node does not respond.
 func (s *server) deleteLease(ctx context.Context, q *query) (answer, error) {
 	l, err := s.find(ctx, q)
 	if err != nil {
