@@ -194,7 +194,7 @@ func (d *device) transmit() {
 	default:
 		return
 	}
-	if d.nameless(d.phase) {
+	if d.addWishes(m); d.nameless(d.phase) {
 		m.Options.Del(dhcpv4.OptionClientIdentifier)
 	}
 	if d.bootp {
@@ -287,7 +287,7 @@ func (d *device) emit(m *dhcpv4.DHCPv4, unicast bool) {
 		return
 	}
 	m.GatewayIPAddr, m.HopCount = d.site.giaddr.AsSlice(), 1
-	m.UpdateOption(dhcpv4.OptRelayAgentInfo(dhcpv4.OptGeneric(dhcpv4.GenericOptionCode(1), d.port())))
+	m.UpdateOption(d.relayInfo())
 	payload := m.ToBytes()
 	for _, i := range d.site.helpers {
 		n := d.c.nodes[i]

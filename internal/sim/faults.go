@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 	"slices"
@@ -137,9 +138,7 @@ var kinds = []fault{
 			return storage.DeleteLease{Addr: l.Addr, Bits: l.Bits}
 		})
 	}},
-	{"quarantines ended", func(c *cluster) {
-		c.operate(func(storage.View) storage.Command { return storage.ClearDeclined{} })
-	}},
+	{"quarantines ended", func(c *cluster) { c.operate(c.endQuarantine) }},
 	{"lease taken in", func(c *cluster) { c.operate(c.foreignLease) }},
 	{"power cut", func(c *cluster) { c.blackout() }},
 	{"restored from a backup", func(c *cluster) { c.loseAll() }},
@@ -149,6 +148,7 @@ var kinds = []fault{
 // newFaults draws the kinds of faults that occur, and schedules the first fault.
 func newFaults(c *cluster) *faults {
 	f := &faults{c: c, pace: c.w.between(2*time.Second, time.Minute), counts: map[string]int{}}
+	f.pace = cmp.Or(c.o.faultPace, f.pace)
 	for _, k := range kinds {
 		if c.w.oneIn(2) {
 			f.kinds = append(f.kinds, k)
@@ -253,8 +253,8 @@ func (c *cluster) foreignLease(v storage.View) storage.Command {
 	s, hw := c.sites[c.w.chance.IntN(len(c.sites))], hardware(c.o.Devices+c.w.chance.IntN(8))
 	told := lease.Seconds(1 + c.w.chance.IntN(1000))
 	return storage.TakeLease{
-		Client: storage.Client{Key: lease.HardwareKey(1, hw), HType: 1, CHAddr: string(hw)},
-		Addr:   s.nth(c.w.chance.IntN(c.o.Pool + 2)), Left: told, Told: told,
+		Client: storage.Client{Key: lease.HardwareKey(1, hw), HType: 1, CHAddr: string(hw), RelayInfo: "\x01\x01x"},
+		Addr:   s.nth(c.w.chance.IntN(c.o.Pool + 2)), Left: told - told/4, Told: told, Age: told / 4,
 		Declined: told > quarantineMax && c.w.oneIn(2),
 	}
 }
@@ -267,13 +267,16 @@ func (c *cluster) changeReservation(v storage.View) storage.Command {
 	}
 	s, d := c.sites[c.w.chance.IntN(len(c.sites))], c.devices[c.w.chance.IntN(len(c.devices))]
 	change := storage.ReservationChange{Choose: c.w.oneIn(3), Record: reservation.Record{
-		Number: uint64(c.w.chance.IntN(8)), Subnet: s.prefix, Hardware: [][]byte{d.hw},
+		Number: uint64(c.w.chance.IntN(4)), Subnet: s.prefix, Hardware: [][]byte{d.hw},
 	}}
-	if _, there := v.Reservations().Get(change.Record.Number); !there {
+	if old, there := v.Reservations().Get(change.Record.Number); there {
+		change.Expected = old.Revision
+	} else {
 		change.Record.Number = 0
 	}
 	if change.Delete = change.Record.Number != 0 && c.w.oneIn(2); !change.Choose {
 		change.Record.Address = s.nth(c.w.chance.IntN(c.o.Pool + 2))
+		c.varyRecord(v, &change.Record, d)
 	}
 	return storage.ChangeReservations{Changes: []storage.ReservationChange{change}}
 }

@@ -365,6 +365,10 @@ func (c *cluster) upgrade() {
 
 // finalize raises the feature level as soon as all members support the newest level.
 func (c *cluster) finalize() {
+	if c.w.oneIn(2) {
+		c.rollOut()
+		return
+	}
 	c.operate(func(v storage.View) storage.Command { return storage.SetLevel{Level: v.Level() + 1} })
 }
 

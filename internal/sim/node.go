@@ -226,9 +226,14 @@ func (n *node) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAn
 	out := make([]server.ProbeAnswer, len(targets))
 	for i, t := range targets {
 		out[i] = server.ProbeAnswer{Asked: true, By: "icmp", InUse: n.c.squatted(t.Addr)}
+		if out[i].InUse && n.c.w.oneIn(2) {
+			out[i].Hardware = "\x02\x67\xff\x00\x00\x01"
+		}
 		for _, d := range n.c.devices {
 			uses := d.phase == bound || d.phase == renewing || d.phase == rebinding
-			out[i].InUse = out[i].InUse || uses && d.addr == t.Addr && !n.c.w.oneIn(4)
+			if uses && d.addr == t.Addr && !n.c.w.oneIn(4) {
+				out[i].InUse, out[i].Hardware = true, d.shown()
+			}
 		}
 	}
 	return out, nil

@@ -341,6 +341,7 @@ func (j *judge) noteBreach(c storage.Command, r *storage.Result) {
 	a := r.Lease.Addr
 	j.deleted[a], j.lent[a] = j.c.w.now, j.c.w.now
 	delete(j.book, a)
+	delete(j.firm, a)
 	j.promises6 = slices.DeleteFunc(j.promises6, func(p booking6) bool { return p.unit.Addr() == a })
 }
 

@@ -402,6 +402,7 @@ func reserved(v storage.View, l *lease.Lease) bool {
 	circuit, _ := lease.RelayOption(l.RelayInfo, lease.SubOptionCircuitID)
 	is := func(s string) func([]byte) bool { return func(b []byte) bool { return string(b) == s } }
 	return ok && !slices.ContainsFunc(r.Hardware, is(l.CHAddr)) &&
+		!slices.Contains(r.Class, classOfCard([]byte(l.CHAddr)).Name) &&
 		!slices.ContainsFunc(r.DUID, is(l.Client.DUID())) && !slices.ContainsFunc(r.CircuitID, is(circuit))
 }
 

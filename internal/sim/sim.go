@@ -39,6 +39,7 @@ type Options struct {
 	// Verbose is called with each line of the trace.
 	Verbose func(string)
 
+	faultPace time.Duration // the mean time between two faults
 	// committed is called with each committed command and its result.
 	committed func(storage.Command, *storage.Result)
 }

@@ -155,6 +155,7 @@ func (c *cluster) config() *config.Config {
 		c.edits6++
 		c.w.withOwnChance(chanceOfIPv6+c.edits6, func() { c.config6(out) })
 	}
+	c.furtherSettings(out)
 	return out
 }
 

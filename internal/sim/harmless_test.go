@@ -1,0 +1,74 @@
+package sim
+
+// harmless lists the commands, fields and keys that the worlds need not play, with the reason why they cannot
+// affect who holds an address. A name includes the fields below it.
+var harmless = []struct{ why, names string }{
+	{
+		"accounts and their tokens decide who may send a command, not what the command does",
+		"PutAccount DeleteAccount AddAPIToken RevokeAPIToken",
+	},
+	{"Apply records the origin, and applies the command inside unchanged", "Audited"},
+	{
+		"names in the DNS follow the leases",
+		`LeadZones NoteRecords PutZoneKey DeleteZoneKey RetryNames file:ddns-zones table:Zone setting:ddns.domain
+		setting:ddns.transfer reservation:hostname Bind.Client.Unnamed Offer.Client.Unnamed
+		TakeLease.Client.Hostname ChangeReservations.Changes.Record.Hostname`,
+	},
+	{
+		"event receivers, leasequeries and the list of other servers only report",
+		`NoteReceivers PutReceiverKey DeleteReceiverKey ResumeReceiver file:event-receivers table:Receiver
+		file:leasequery.tls file:known-servers`,
+	},
+	{
+		"texts and stamps are only for people",
+		`AdvanceTime.Author ChangeReservations.Author ClearDeclined.Author DeleteLease.Author EndRecovery.Author
+		ReleaseLease.Author TakeLease.Author SetConfig.Comment SetConfig.Source SetConfig.Wall
+		ChangeReservations.Changes.Record.Name ChangeReservations.Changes.Record.Note
+		ChangeReservations.Changes.Record.Labels pool:name pool:note subnet:name subnet:note subnet:kea-id
+		table:Groups`,
+	},
+	{
+		"Apply sets these fields itself",
+		`ChangeReservations.Changes.Record.Created ChangeReservations.Changes.Record.Changed
+		ChangeReservations.Changes.Record.Revision`,
+	},
+	{
+		"these fields of a member are for display, or are set by commands of their own, which are played",
+		`Found.Node.AdminAddr Found.Node.Version Found.Node.Drained Found.Node.Removed Found.Node.Was
+		Found.Node.Replaced PutNode.Node.AdminAddr PutNode.Node.Version PutNode.Node.Drained PutNode.Node.Removed
+		PutNode.Node.Was PutNode.Node.Replaced UseToken.Node.AdminAddr UseToken.Node.Version UseToken.Node.Drained
+		UseToken.Node.Removed UseToken.Node.Was UseToken.Node.Replaced ReplaceNode.Node.AdminAddr
+		ReplaceNode.Node.Version ReplaceNode.Node.Drained ReplaceNode.Node.Removed ReplaceNode.Node.Was
+		ReplaceNode.Node.Replaced`,
+	},
+	{
+		"an import never sets these fields, and a node sets Varies only for a REQUEST",
+		`TakeLease.Client.Classes TakeLease.Client.Firmware TakeLease.Client.Succeeds TakeLease.Client.Unnamed
+		TakeLease.Client.Varies TakeLease.Client.XID Offer.Client.Varies`,
+	},
+	{
+		"they only make clients renew earlier or later within the lease time, which they do here at any time",
+		`Bind.Client.XID Offer.Client.XID Extend.XID setting:t1 setting:t2 setting:timer-spread
+		setting:lease.preferred`,
+	},
+	{
+		"they change the options or the layout of a reply, but neither its address nor its lease time",
+		`file:option-definitions file:option-spaces table:OptionDefinition table:OptionSpace table:Guarded
+		table:Guarded6 setting:options6 setting:always-send setting:always-send6 setting:never-send
+		setting:never-send6 setting:add-default-to-121 setting:boot-file-name setting:next-server
+		setting:server-name setting:bootp.always-options setting:bootp.files setting:echo-client-id
+		setting:max-reply-size setting:min-reply-size setting:nul-terminate setting:option-overload
+		setting:preference pool:uplink`,
+	},
+	{
+		"they decide whether a message is accepted or a reply arrives, and any message may be lost here",
+		`file:limits.discover-per-circuit file:server-duids file:relays relay:address relay:reply-to
+		relay:reply-port relay:return-relay-info setting:always-broadcast setting:nak-offlink-renew
+		setting:unicast`,
+	},
+	{
+		"they only select the link of a message, and clients move between links here",
+		"relay:link-selection subnet:interface-ids",
+	},
+	{"RARP commits nothing, and gives a device only its reserved address", "reservation:rarp"},
+}
