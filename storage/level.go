@@ -69,6 +69,8 @@ var commandLevels = []levelRow{
 
 	whenClient(feature.Clients, "an IA that replaces another IA", func(c Client) bool { return c.Succeeds }),
 	when(feature.Restore, "the wall time of a checkpoint", func(c Checkpoint) bool { return c.Wall != 0 }),
+
+	when(feature.Promise, "a conditional deletion", func(c DeleteLease) bool { return c.Seen != Stage{} }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.
