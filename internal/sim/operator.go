@@ -198,7 +198,7 @@ func (c *cluster) switchOffDevice(l *lease.Lease) (*actor, func()) {
 	}
 	delete(c.judge.claims, l.Addr)
 	return &d.actor, func() {
-		if d.addr == l.Addr && !d.bootp && !c.trusting && c.w.oneIn(2) {
+		if d.addr == l.Addr && !d.bootp && c.w.oneIn(2) {
 			d.restart(rebooting)
 		} else {
 			d.restart(selecting)
