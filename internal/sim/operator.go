@@ -326,11 +326,15 @@ func forces(c storage.Command) bool {
 	return ok && deletion.Force
 }
 
-// noteBreach records a granted command that breaks bookings. P3 and P6 end for a lease that is deleted by
-// force, but P1 and P2 still hold for every client that is switched on.
+// noteBreach records a granted command that ends a booking or a quarantine.
+// P3 and P6 end for a lease that is deleted by force, but P1 and P2 still hold for every client that is
+// switched on.
 func (j *judge) noteBreach(c storage.Command, r *storage.Result) {
 	if _, ok := c.(storage.AdvanceTime); ok {
 		j.advancedTo = storage.ViewOf(j.truth).Clock()
+	}
+	if c, ok := c.(storage.ClearDeclined); ok && c.Addr.IsValid() {
+		j.book[c.Addr], _ = j.view().Lease(c.Addr)
 	}
 	if !forces(c) {
 		return

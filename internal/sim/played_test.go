@@ -17,7 +17,7 @@ import (
 )
 
 // playedWorlds is the maximum number of worlds in the sample. The test stops as soon as it has seen everything.
-const playedWorlds = 150
+const playedWorlds = 400
 
 // TestWorlds_PlayEveryCommandAndSetting checks that every kind of command, every field of a command and every
 // key of the configuration is granted in some world with a value other than its default, unless harmless
@@ -35,6 +35,9 @@ func TestWorlds_PlayEveryCommandAndSetting(t *testing.T) {
 		o.faultPace, o.committed = 2*time.Second, played.command
 		if v := play(o, false); len(v.Failures) > 0 {
 			t.Errorf("world %d of the sample: %s", o.Seed, v.Failures[0])
+		}
+		if worlds%50 == 49 {
+			t.Logf("after %d worlds, still missing: %v", worlds+1, played.missing())
 		}
 	}
 	t.Logf("%d commands, fields and keys; %d worlds", len(played), worlds)
