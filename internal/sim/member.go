@@ -388,12 +388,8 @@ func (c *cluster) operate(what func(v storage.View) storage.Command) {
 
 // someLease returns any lease of the state, or the zero value if there is none.
 func (c *cluster) someLease(v storage.View) (out lease.Lease) {
-	skip := c.w.chance.IntN(8)
-	for l := range v.Leases(netip.Addr{}) {
-		if out = l; skip == 0 {
-			break
-		}
-		skip--
+	if all := slices.Collect(v.Leases(netip.Addr{})); len(all) > 0 {
+		out = all[c.w.chance.IntN(len(all))]
 	}
 	return out
 }

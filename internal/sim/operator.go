@@ -169,7 +169,9 @@ func (c *cluster) switchOff() (l lease.Lease, boot func(after time.Duration)) {
 	if len(all) == 0 {
 		return l, nil
 	}
-	l = all[c.w.chance.IntN(len(all))]
+	if l = all[c.w.chance.IntN(len(all))]; c.w.oneIn(4) {
+		l = all[len(all)-1] // Delegated prefixes come last, and are rare.
+	}
 	a, restart := c.switchOffDevice(&l)
 	if l.Addr.Is6() {
 		a, restart = c.switchOffMachine(&l)

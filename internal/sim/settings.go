@@ -138,25 +138,33 @@ func (c *cluster) otherIdentifiers(out *config.Config, r *config.Reservation) {
 
 // identifierOf returns the client identifier that only the device with a hardware address may send, if any.
 func (c *cluster) identifierOf(hw []byte) [][]byte {
-	if c.blanks || hw[5]%8 < 2 { // The judge knows a device by its hardware address, and clones are two devices.
+	if c.blanks || hw[5]%8 < 2 { // The judge knows a device by its card, and clones are two devices.
 		return nil
 	}
-	return [][]byte{{0, 's', hw[4], hw[5]}}
+	return [][]byte{clientID(int(hw[4])<<8 | int(hw[5]))}
+}
+
+// clientID returns the identifier that device i may send. Some identifiers contain a DUID (RFC 4361).
+func clientID(i int) []byte {
+	if i%4 == 3 {
+		return []byte{255, 0, 0, 0, 1, 0, 2, 0, 0, 0, 9, 's', byte(i >> 8), byte(i)}
+	}
+	return []byte{0, 's', byte(i >> 8), byte(i)}
 }
 
 // varyRecord makes a new reservation outside the configuration match its client in another way.
 func (c *cluster) varyRecord(v storage.View, r *reservation.Record, d *device) {
 	switch n := c.w.chance.IntN(4); {
-	case v.Level() < clientLevel || !c.strict:
-	case c.swaps || n == 0:
-		r.Hardware, r.OneDevice = nil, c.swaps
+	case v.Level() < clientLevel:
+	case c.swaps:
+		r.Hardware, r.OneDevice, r.Place.Circuit = nil, true, string(circuit(d.id))
+	case c.strict && n == 0:
+		r.Hardware = nil
 		r.Place = reservation.RelayIdentity{Circuit: string(circuit(d.id)), Remote: remoteID, Relay: relayID}
-	case n == 1:
+	case n > 1 && d.id%4 == 3 && !c.blanks:
+		r.DUID = [][]byte{[]byte(lease.ClientIDKey(clientID(d.id)).DUID())}
+	case n > 1:
 		r.ClientID = c.identifierOf(d.hw)
-	case n == 2 && len(c.machines) > 0:
-		m := c.machines[0]
-		r.Hardware, r.DUID, r.Subnet = nil, [][]byte{m.own.ToBytes()}, m.site.prefix6()
-		r.Address = m.site.nth6(machinesMax + 4)
 	}
 }
 

@@ -379,7 +379,7 @@ func (c *cluster) makeDevice(i int, clone bool) {
 		d.cid = c.devices[i-1].cid
 		d.cloned, c.devices[i-1].cloned = true, true
 	case c.w.oneIn(2):
-		d.cid = []byte{0, 's', byte(i >> 8), byte(i)}
+		d.cid = clientID(i)
 	}
 	if d.blank = c.blanks && i%8 > 1 && d.cid != nil; d.blank {
 		d.firmware, d.bootp, d.flickers = true, false, false
