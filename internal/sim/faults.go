@@ -131,7 +131,7 @@ var kinds = []fault{
 		}
 	}},
 	{"lease released by an operator", func(c *cluster) { c.releaseLease() }},
-	{"lease deleted by force", func(c *cluster) { c.deleteByForce() }},
+	{"lease deleted by force", func(c *cluster) { c.deleteSeveral() }},
 	{"lease deleted by an operator", func(c *cluster) {
 		c.operate(func(v storage.View) storage.Command {
 			l := c.someLease(v)
@@ -267,7 +267,7 @@ func (c *cluster) changeReservation(v storage.View) storage.Command {
 	}
 	s, d := c.sites[c.w.chance.IntN(len(c.sites))], c.devices[c.w.chance.IntN(len(c.devices))]
 	change := storage.ReservationChange{Choose: c.w.oneIn(3), Record: reservation.Record{
-		Number: uint64(c.w.chance.IntN(4)), Subnet: s.prefix, Hardware: [][]byte{d.hw},
+		Number: uint64(c.w.chance.IntN(3)), Subnet: s.prefix, Hardware: [][]byte{d.hw},
 	}}
 	if old, there := v.Reservations().Get(change.Record.Number); there {
 		change.Expected = old.Revision

@@ -136,7 +136,7 @@ func (c *cluster) amidTrouble(command func(ended func())) {
 		c.slowLog = true
 		c.w.after(10*time.Second, func() { c.slowLog = false })
 	}
-	switch c.w.chance.IntN(6) {
+	switch c.w.chance.IntN(8) {
 	case 0:
 		c.isolate(n)
 		wait = c.w.between(0, 2*contactTimeout)
@@ -144,7 +144,7 @@ func (c *cluster) amidTrouble(command func(ended func())) {
 		c.w.after(c.w.between(0, 4*c.net.slow), func() { c.isolate(n) })
 	case 3:
 		applyLate()
-	case 4: // The node returns to a state from before the command.
+	case 4, 5: // The node returns to a state from before the command.
 		if n.up {
 			n.snapshot()
 		}
@@ -182,6 +182,10 @@ func (c *cluster) switchOff() (l lease.Lease, boot func(after time.Duration)) {
 	c.w.note("the client of %v is switched off", l.Addr)
 	a.become(off)
 	turn := a.turn
+	if c.judge.stopped == nil {
+		c.judge.stopped = map[*actor]int{}
+	}
+	c.judge.stopped[a] = turn
 	boot = func(after time.Duration) {
 		if a.turn == turn {
 			a.later(after, restart)
@@ -191,11 +195,17 @@ func (c *cluster) switchOff() (l lease.Lease, boot func(after time.Duration)) {
 	return l, boot
 }
 
+// mayStop reports whether the operator may decide when a client boots. Another command or a swap of devices
+// may have to keep the client off.
+func (c *cluster) mayStop(a *actor) bool {
+	return a.phase != off || !c.swaps && c.judge.stopped[a] != a.turn
+}
+
 // switchOffDevice ends the claim of the only device that may use l. It returns nil if there is none.
 func (c *cluster) switchOffDevice(l *lease.Lease) (*actor, func()) {
 	d, ok := c.byHW[l.CHAddr]
 	other := func(k claim) bool { return k.d != d && k.until > c.w.now }
-	if !ok || d.cloned || d.phase == off || slices.ContainsFunc(c.judge.claims[l.Addr], other) {
+	if !ok || d.cloned || !c.mayStop(&d.actor) || slices.ContainsFunc(c.judge.claims[l.Addr], other) {
 		return nil, nil
 	}
 	delete(c.judge.claims, l.Addr)
@@ -212,7 +222,7 @@ func (c *cluster) switchOffDevice(l *lease.Lease) (*actor, func()) {
 func (c *cluster) switchOffMachine(l *lease.Lease) (*actor, func()) {
 	for _, m := range c.machines {
 		other := func(k claim6) bool { return k.ia.m != m && k.unit.Overlaps(unitOf(l)) }
-		if m.phase == off || !slices.ContainsFunc(m.ias, func(a *ia) bool { return a.key() == l.Client }) ||
+		if !c.mayStop(&m.actor) || !slices.ContainsFunc(m.ias, func(a *ia) bool { return a.key() == l.Client }) ||
 			slices.ContainsFunc(c.judge.claims6, other) {
 			continue
 		}
@@ -222,6 +232,18 @@ func (c *cluster) switchOffMachine(l *lease.Lease) (*actor, func()) {
 		return &m.actor, func() { m.restart(selecting) }
 	}
 	return nil, nil
+}
+
+// deleteSeveral deletes several leases by force, one after the other, unless a blackout or a restore begins.
+func (c *cluster) deleteSeveral() {
+	calm := c.net.calm
+	for i := range time.Duration(6) {
+		c.w.after(i*8*time.Second, func() {
+			if c.net.calm == calm && !c.faults.over {
+				c.deleteByForce()
+			}
+		})
+	}
 }
 
 // deleteByForce deletes the lease of a client that is off. The client boots as soon as the command has
@@ -280,7 +302,7 @@ func (c *cluster) advanceTime(by lease.Seconds) {
 		calm := c.net.calm
 		c.w.after(c.w.between(0, 30*time.Millisecond), func() {
 			if c.net.calm == calm && !c.faults.over {
-				c.net.calm = 0
+				c.net.calm = c.w.now
 				c.isolate(n)
 			}
 		})
@@ -319,6 +341,7 @@ func (n *node) noteAdvance(e storage.Entry) {
 // breaches is the judge's record of the bookings that operators have broken.
 type breaches struct {
 	deleted    map[netip.Addr]time.Duration // when the lease of an address was last deleted by force
+	stopped    map[*actor]int               // the turn in which the operator last switched a client off
 	advancedTo lease.Instant                // the clock after the last advance
 }
 

@@ -17,7 +17,7 @@ import (
 )
 
 // playedWorlds is the maximum number of worlds in the sample. The test stops as soon as it has seen everything.
-const playedWorlds = 400
+const playedWorlds = 1500
 
 // TestWorlds_PlayEveryCommandAndSetting checks that every kind of command, every field of a command and every
 // key of the configuration is granted in some world with a value other than its default, unless harmless

@@ -60,7 +60,8 @@ func (c *cluster) furtherSettings(out *config.Config) {
 	})
 	sometimes(func() {
 		longer := config.LeaseTimes{Default: new(2 * *out.Lease.Max), Max: new(2 * *out.Lease.Max)}
-		out.ByClass = []config.ClassSettings{{Classes: []string{config.PXE}, Settings: config.Settings{Lease: longer}}}
+		out.ByClass = []config.ClassSettings{{Classes: []string{config.PXE}}}
+		out.ByClass[0].Lease = longer
 	})
 	sometimes(func() {
 		out.Classes = []config.Class{{Name: "all", Template: `"cards"`, Limit: uint32(2 + c.w.chance.IntN(8))}}
@@ -103,7 +104,8 @@ func (c *cluster) furtherSettings(out *config.Config) {
 
 // scope draws which reservations apply.
 func (c *cluster) scope() config.ReservationScope {
-	return config.ReservationScope{ReservationsGlobal: new(c.w.oneIn(2)), ReservationsInSubnet: new(c.w.oneIn(2))}
+	global, inSubnet := c.w.oneIn(2), c.w.oneIn(2)
+	return config.ReservationScope{ReservationsGlobal: &global, ReservationsInSubnet: &inSubnet}
 }
 
 // audience draws the clients that may get addresses, or the time in which they may.
@@ -158,6 +160,7 @@ func (c *cluster) varyRecord(v storage.View, r *reservation.Record, d *device) {
 	case v.Level() < clientLevel:
 	case c.swaps:
 		r.Hardware, r.OneDevice, r.Place.Circuit = nil, true, string(circuit(d.id))
+		r.Subnet, r.Address = c.sites[1].prefix, c.sites[1].nth(c.o.Devices+1+d.id/2)
 	case c.strict && n == 0:
 		r.Hardware = nil
 		r.Place = reservation.RelayIdentity{Circuit: string(circuit(d.id)), Remote: remoteID, Relay: relayID}
