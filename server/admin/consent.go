@@ -14,8 +14,8 @@ import (
 )
 
 // silentRemedy is the advice for a change that needs a member that does not respond.
-const silentRemedy = "start or reconnect it; if it is lost, switch it off first, because a removed node that " +
-	"is cut off keeps answering clients, and then run dhcpctl cluster remove "
+const silentRemedy = "start or reconnect it; if it is lost, switch it off first and then remove it, " +
+	"because a removed node that is cut off keeps answering clients"
 
 // everyMember implements consent.Cluster for a change of subject.
 type everyMember struct {
@@ -93,5 +93,5 @@ func requireAllAlive(status ClusterStatus, otherwise string) error {
 // errSilent returns the error for the first of the members that do not respond.
 func errSilent(names []string, otherwise string) error {
 	name := names[0]
-	return errState("STATE", name, "node "+name+": not responding, and "+otherwise+"; "+silentRemedy+name)
+	return errState("STATE", name, "node "+name+": not responding, and "+otherwise+"; "+silentRemedy)
 }
