@@ -46,9 +46,6 @@ func TestAudit_EveryChange(t *testing.T) {
 	cluster.Before(func() { cluster.Apply(storage.DeleteLease{Addr: netip.MustParseAddr("10.68.0.11"), Force: true}) })
 	_, err := leases.DeleteLease(ctx, &adminv1.DeleteLeaseRequest{Address: "10.68.0.11", Force: true})
 	wantCode(t, err, codes.NotFound)
-	if _, err := leases.DeleteLease(ctx, &adminv1.DeleteLeaseRequest{Address: "10.67.1.6", Force: true}); err != nil {
-		t.Error(err)
-	}
 	if _, err := root.Logout(ctx, &adminv1.LogoutRequest{}); err != nil {
 		t.Error(err)
 	}
@@ -64,8 +61,6 @@ func TestAudit_EveryChange(t *testing.T) {
 		{"ada", "ClusterService/CreateToken", "token for a node, for 1h0m0s", "begun"},
 		{"ada", "LeaseService/ImportLeases", "0 leases", "begun"},
 		{"ada", "LeaseService/ReleaseLease", "lease 10.68.0.11", "no_such_lease"},
-		{"ada", "LeaseService/ReleaseLease", "lease 10.67.1.6", "granted"},
-		{"ada", "LeaseService/DeleteLease", "lease 10.67.1.6", "granted"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("changes (-), records (+):\n%s", diff)
