@@ -132,6 +132,9 @@ func (c *cluster) isolate(n *node) {
 // The command calls ended when it has returned.
 func (c *cluster) amidTrouble(command func(ended func())) {
 	n, wait, ended := c.anyNode(), time.Duration(0), func() {}
+	if n.leading {
+		n = c.anyNode() // Most commands fail if the leader is in trouble.
+	}
 	applyLate := func() {
 		c.slowLog = true
 		c.w.after(10*time.Second, func() { c.slowLog = false })
@@ -140,7 +143,7 @@ func (c *cluster) amidTrouble(command func(ended func())) {
 	case 0:
 		c.isolate(n)
 		wait = c.w.between(0, 2*contactTimeout)
-	case 1, 2:
+	case 1, 2, 6:
 		c.w.after(c.w.between(0, 4*c.net.slow), func() { c.isolate(n) })
 	case 3:
 		applyLate()
@@ -169,8 +172,14 @@ func (c *cluster) switchOff() (l lease.Lease, boot func(after time.Duration)) {
 	if len(all) == 0 {
 		return l, nil
 	}
-	if l = all[c.w.chance.IntN(len(all))]; c.w.oneIn(4) {
+	repeatable := slices.DeleteFunc(slices.Clone(all), func(l lease.Lease) bool {
+		return l.Addr.Is6() || l.Status != lease.Bound || l.Firmware || l.BOOTP
+	})
+	switch l = all[c.w.chance.IntN(len(all))]; {
+	case c.w.oneIn(4):
 		l = all[len(all)-1] // Delegated prefixes come last, and are rare.
+	case len(repeatable) > 0 && !c.w.oneIn(4):
+		l = repeatable[c.w.chance.IntN(len(repeatable))]
 	}
 	a, restart := c.switchOffDevice(&l)
 	if l.Addr.Is6() {
@@ -210,7 +219,7 @@ func (c *cluster) switchOffDevice(l *lease.Lease) (*actor, func()) {
 	}
 	delete(c.judge.claims, l.Addr)
 	return &d.actor, func() {
-		if d.addr == l.Addr && !d.bootp && c.w.oneIn(2) {
+		if d.addr == l.Addr && !d.bootp && !c.w.oneIn(4) {
 			d.restart(rebooting)
 		} else {
 			d.restart(selecting)
@@ -237,7 +246,7 @@ func (c *cluster) switchOffMachine(l *lease.Lease) (*actor, func()) {
 // deleteSeveral deletes several leases by force, one after the other, unless a blackout or a restore begins.
 func (c *cluster) deleteSeveral() {
 	calm := c.net.calm
-	for i := range time.Duration(6) {
+	for i := range time.Duration(12) {
 		c.w.after(i*8*time.Second, func() {
 			if c.net.calm == calm && !c.faults.over {
 				c.deleteByForce()
