@@ -157,10 +157,8 @@ type (
 		Bits   uint8
 		Force  bool
 		Author string
-		// Client is the holder that the operator saw; another client's lease is kept. Empty: any holder.
-		Client lease.Key
-		// Seen, unless it is zero, keeps a lease that is at another stage by now (level 5).
-		Seen Stage
+		Client lease.Key // the holder that the operator saw; another client's lease is kept. Empty: any holder
+		Seen   Stage     // unless it is zero, a lease that is at another stage is kept (level 5)
 	}
 
 	// ReleaseLease is Release at an operator's request.

@@ -19,6 +19,7 @@
 //	bootp.go ia.go         special rules for BOOTP clients and DHCPv6 clients
 //	names.go               DNS names of clients that move, and of devices with a reserved name
 //	apply_lease.go         offers, releases, and operators' lease commands
+//	apply_delete.go        deletions of leases
 //	apply_decline.go       addresses that were found in use
 //	apply_config.go        activation of a configuration
 //	apply_reservation.go   reservations that are stored outside the configuration
