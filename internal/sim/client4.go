@@ -459,9 +459,6 @@ func (d *device) release() {
 	d.later(d.c.w.between(0, pause), func() { d.restart([]phase{rebooting, selecting}[d.c.w.chance.IntN(2)]) })
 }
 
-// fleeting reports whether the device often releases its address soon after the ACK, and restarts at once.
-func (d *device) fleeting() bool { return d.restless && d.c.trusting }
-
 func (d *device) decline() {
 	m := d.message(dhcpv4.MessageTypeDecline)
 	m.UpdateOption(dhcpv4.OptRequestedIPAddress(d.addr.AsSlice()))

@@ -152,3 +152,6 @@ func (d *device) misbehave() {
 		d.c.net.pass(outside, n.index, func() { n.hear(o.payload, o.in) })
 	}
 }
+
+// fleeting reports whether the device often releases its address soon after the ACK, and restarts at once.
+func (d *device) fleeting() bool { return d.restless && d.c.trusting }
