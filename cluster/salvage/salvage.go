@@ -9,6 +9,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"net/netip"
 	"time"
 
@@ -53,9 +54,17 @@ func stateOf(f *disk.Folder, commitTimeout time.Duration) (*storage.State, error
 	if err != nil {
 		return nil, err
 	}
-	s := storage.New()
 	if snapshot != nil {
 		defer snapshot.Close()
+	}
+	return Replay(snapshot, log, commitTimeout)
+}
+
+// Replay returns the state that results from a snapshot, which may be nil, and the log after it. The state is
+// only for a restore.
+func Replay(snapshot io.Reader, log []*raft.Log, commitTimeout time.Duration) (s *storage.State, err error) {
+	s = storage.New()
+	if snapshot != nil {
 		if s, err = storage.Restore(bufio.NewReader(snapshot)); err != nil {
 			return nil, err
 		}
