@@ -321,7 +321,8 @@ func (j *judge) held(d *device) {
 	kept := slices.DeleteFunc(j.claims[d.addr], func(c claim) bool { return c.until <= now || c.d == d })
 	for _, other := range kept {
 		// A clone's address under the shared identifier also passes to its own firmware.
-		if other.who != d.identity() && !d.isLike(other.d) || apart && other.apart {
+		differs := other.who != d.identity() && !d.isLike(other.d) || apart && other.apart
+		if differs && !j.excused(d.addr, 0) {
 			j.broken("P1: %v is held by d%d until %v and by d%d until %v", d.addr, other.d.id, other.until, d.id,
 				d.until)
 		}

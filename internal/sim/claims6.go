@@ -47,7 +47,7 @@ func (j *judge) held6(a *ia, h heldLease) {
 		return c.until <= now || c.ia == a && c.unit == h.unit
 	})
 	for _, other := range j.claims6 {
-		if other.ia != a && other.unit.Overlaps(h.unit) {
+		if other.ia != a && other.unit.Overlaps(h.unit) && !j.excused(h.unit.Addr(), h.unit.Bits()) {
 			j.broken("P1: %v is held by m%d until %v, and %v by m%d until %v", other.unit, other.ia.m.id, other.until,
 				h.unit, a.m.id, h.until)
 		}

@@ -235,7 +235,7 @@ func (d *device) timeout() {
 	case d.phase == renewing && now >= d.t2:
 		d.restart(rebinding)
 	case (d.phase == renewing || d.phase == rebinding) && now >= d.until &&
-		(!d.overstays || d.c.trustsRenewals() || d.c.w.oneIn(4)):
+		(!d.overstays || d.c.w.oneIn(4)):
 		d.restart(selecting)
 	default:
 		d.transmit()

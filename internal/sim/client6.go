@@ -92,7 +92,7 @@ func (m *machine) restart(p phase) {
 		return
 	}
 	for _, a := range m.ias {
-		if !m.overstays || m.c.trustsRenewals() {
+		if !m.overstays {
 			a.has = slices.DeleteFunc(a.has, func(h heldLease) bool { return h.until <= m.c.w.now })
 		}
 	}
@@ -176,7 +176,7 @@ func (m *machine) timeout() {
 		m.live()
 	case m.phase == renewing && now >= m.t2:
 		m.restart(rebinding)
-	case m.phase == rebinding && now >= m.until() && (!m.overstays || m.c.trustsRenewals() || m.c.w.oneIn(4)):
+	case m.phase == rebinding && now >= m.until() && (!m.overstays || m.c.w.oneIn(4)):
 		m.restart(selecting)
 	default:
 		m.transmit()

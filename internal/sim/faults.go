@@ -154,6 +154,10 @@ func newFaults(c *cluster) *faults {
 			f.kinds = append(f.kinds, k)
 		}
 	}
+	if c.o.Restores {
+		f.kinds = append(f.kinds, slices.Repeat([]fault{{"restored from a backup", (*cluster).loseAll}},
+			1+len(f.kinds)/2)...)
+	}
 	c.w.after(c.w.between(20*time.Second, 2*time.Minute), f.inject)
 	return f
 }

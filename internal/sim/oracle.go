@@ -40,7 +40,7 @@ type judge struct {
 	ahead   time.Duration // the smallest lead of cluster time over true time so far
 	moved   bool          // an operator has advanced the time
 	renews  bool          // the command is a Bind of a client that renews or rebinds
-	dated   wallReading   // the last wall time in the log
+	risks   []risk        // the bookings of lost clusters that are not certain
 
 	firm   map[netip.Addr]firmPromise
 	before map[netip.Addr]string // the hardware address that a running lease had before its present one
@@ -122,9 +122,6 @@ func (j *judge) happen(index int, r record) {
 		}
 		j.paced(index, e.At, r.stamped)
 		for _, c := range e.Commands {
-			if c, ok := c.(storage.Checkpoint); ok && c.Wall > 0 {
-				j.dated = wallReading{c.Wall, r.stamped}
-			}
 			results = append(results, j.carryOutParts(index, e.At, c))
 			if tell := j.c.o.committed; tell != nil {
 				tell(c, &results[len(results)-1])
@@ -204,6 +201,9 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 	_, j.imports = c.(storage.TakeLease)
 	bind, _ := c.(storage.Bind)
 	j.renews = bind.Mode == storage.Renewing || bind.Mode == storage.Rebinding
+	if j.renews && r.Refusal == storage.Granted {
+		j.renewed(&r.Lease)
+	}
 	for _, l := range r.Cleared { // An operator has ended its quarantine.
 		j.book[l.Addr], _ = v.Lease(l.Addr)
 	}

@@ -36,6 +36,7 @@ type Options struct {
 	// random behaviour of the remaining devices and faults stays the same.
 	Absent, Spared []int
 	IPv4Only       bool // disables DHCPv6
+	Restores       bool // makes every third fault a restore
 	// Verbose is called with each line of the trace.
 	Verbose func(string)
 
@@ -110,6 +111,7 @@ type cluster struct {
 	// allLost means that all nodes have lost their data. restores counts the restores from a backup.
 	allLost  bool
 	restores int
+	started  wallReading // the clock of the first node when the last restored cluster started
 	// pace is the factor by which the nodes' heartbeats and elections are slowed down.
 	pace time.Duration
 	// stillMax is the longest undetected pause of a machine and all its clocks (safety.md §2).

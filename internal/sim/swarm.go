@@ -286,6 +286,9 @@ func (c *cluster) makeNodes() {
 	if c.current {
 		level = storage.Level
 	}
+	if c.o.Restores && !c.w.oneIn(4) { // Older levels have no certain leases.
+		level = max(level, storage.Level-uint32(c.w.chance.IntN(2)))
+	}
 	for i := range c.o.Nodes + sparesMax {
 		n := &node{
 			c: c, index: i, id: storage.NodeID(fmt.Sprintf("n%d", i+1)), clocks: newClocks(c.w), level: level,
