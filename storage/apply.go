@@ -175,6 +175,7 @@ func (s *State) dispatchCluster(c Command) Result {
 		return s.setLevel(c.Level)
 	case Checkpoint:
 		s.digestHistory.compare(c.Index, c.Digest)
+		s.notePredecessor(c.Wall)
 		s.noteWall(c.Wall)
 		return Result{}
 	}

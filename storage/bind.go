@@ -159,7 +159,7 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	// Below level 3, a BOOTP client gets its address from the backup even if another client has it by now.
 	k.uncertain = (l.Reusable <= now || l.Restored != lease.NotRestored) &&
 		!c.certain(sub, b.Addr, k.length, l) && (b.Mode != BOOTP || c.s.level >= 3)
-	k.kept = isKept(sub, l)
+	k.kept = isKept(sub, l) || c.wentToAnother(sub, b.Addr)
 	k.promised = c.s.level >= clientLevel && k.allowed && k.pool == nil && k.free
 	k.carried = k.own && k.reservedToOther && c.leftPlace(sub, l)
 	if !k.allowed && !k.reservedToOther {

@@ -27,6 +27,8 @@
 //	apply_cluster.go       nodes, buckets, tokens, levels
 //	recovery.go            the recovery after a restore from a backup
 //	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
+//	hindsight.go           what a restore has read besides the restored state
+//	predecessor.go         what a restored cluster keeps of the old cluster
 //	view.go                read-only access to the state; traces of address searches
 //	uncommitted.go         bookings in the last entries of a surviving node's log
 //	snapshot.go encode.go  serialization of the state
@@ -84,6 +86,10 @@ type State struct {
 	// reassigned holds, in order, the addresses and the first addresses of prefixes whose reservations are
 	// newer than the backup. It is kept until the recovery ends (level 3).
 	reassigned []netip.Addr
+	// predecessor describes the cluster from which this one was restored (level 5).
+	predecessor predecessor
+	// hindsight is empty except in a state that is being restored.
+	hindsight hindsight
 
 	// own maps each address of a current member to that member. It is derived from nodes.
 	own map[netip.Addr]NodeID

@@ -1,6 +1,9 @@
 package lease
 
-import "net/netip"
+import (
+	"iter"
+	"net/netip"
+)
 
 // IPv6 leases never overlap. The prefixes of one pool are disjoint, but its prefix length may change while
 // clients hold prefixes of the old length. Code that assigns an address or a prefix therefore calls At, which
@@ -15,6 +18,18 @@ func (t *Table) At(a netip.Addr, bits uint8, now Instant) (Lease, bool) {
 	}
 	record := t.leases.get(a)
 	return read(record), record != ""
+}
+
+// Overlapping returns the leases that overlap address a or, if bits is not 0, the prefix a/bits.
+func (t *Table) Overlapping(a netip.Addr, bits uint8) iter.Seq[Lease] {
+	if a.Is6() {
+		return t.leases.overlapping(a, bits)
+	}
+	return func(yield func(Lease) bool) {
+		if l, ok := t.Get(a); ok {
+			yield(l)
+		}
+	}
 }
 
 // over is At for IPv6.
