@@ -102,7 +102,9 @@ func (n *Node) startTerm(ctx context.Context) bool {
 	}
 	position := n.replica.position()
 	n.clusterClock.StartLeading(term, position.clock, position.term)
-	_, err := n.proposer.commitEntry(ctx, []storage.Command{storage.Tick{}})
+	var first storage.Command // A tick, unless a restored cluster serves for the first time.
+	n.replica.read(func(v storage.View) { first = v.FirstCommand(time.Now().Unix()) })
+	_, err := n.proposer.commitEntry(ctx, []storage.Command{first})
 	return err == nil && n.raft.CurrentTerm() == term
 }
 

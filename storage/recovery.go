@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -12,53 +13,28 @@ import (
 // restoreLevel is the feature level from which the bookings in a backup still hold after a restore.
 const restoreLevel = 4
 
-// Foresee examines an entry that follows s but will not be applied, because s is restored to an earlier
-// point. Clients may hold leases that the entry granted or imported, or that were granted under a
-// configuration in it, so the recovery lasts until these leases end. A booking that the entry may have ended
-// early becomes uncertain.
-func (s *State) Foresee(e Entry) {
-	for _, c := range e.Commands {
-		switch c := Bare(c).(type) {
-		case Batch:
-			s.Foresee(Entry{Commands: c.Commands})
-		case SetConfig:
-			if c.Config == nil {
-				continue
-			}
-			if compiled, _, why := compile(c.Config, s.level); why == "" {
-				s.awaitLeases(compiled)
-				s.distrustTransferable(compiled)
-			}
-		case Bind:
-			s.foreseeLease(c.AskedLease)
-		case Extend:
-			s.foreseeLease(c.AskedLease)
-		case TakeLease:
-			if s.config != nil {
-				s.closeAll(s.restOfTaken(s.clock.Add(c.Left), &c))
-			}
-		case DeleteLease:
-			if l, ok := s.leases.Get(c.Addr); ok && c.Force {
-				s.distrust(l)
-			}
-		case AdvanceTime:
-			s.dated.advance(c.By)
-		}
+// Revive is like Prepare for a cluster that serves from wall on, so its backup is judged at once.
+func (s *State) Revive(f Found, wall int64) Result {
+	r := s.Prepare(f, wall)
+	if r.Refusal == Granted && s.predecessor.unjudged != 0 {
+		s.judgeBackup(wall)
 	}
+	return r
 }
 
-// Revive turns s, the state of a backup, into the state of a new cluster with one node. It is called once,
+// Prepare turns s, the state of a backup, into the state of a new cluster with one node. It is called once,
 // before the state is in a log, and the new log begins at index 1. wall is the wall time in seconds since
-// 1970, or 0 if it is unknown.
+// 1970, or 0 if it is unknown. The old cluster may serve until the new one starts, so the first command of the
+// first leader judges the age of the backup again (View.FirstCommand).
 //
 // Clients may use leases that the old cluster granted after the backup. Each pool is therefore closed to new
 // clients until every lease that it may have granted has ended (waits.go). The leases of the backup stay with
-// their clients (restored.go). safety.md §6 has the argument.
+// their clients (restored.go). design/backups.md#restored-leases has the argument.
 //
 // The configuration, its history and the accounts are kept. The members, their buckets, addresses and join
 // tokens are dropped, so the old cluster is a foreign server if it comes back. As in every new cluster, the
 // feature level is that of the first node, so a recovery does not repeat the bugs of earlier releases.
-func (s *State) Revive(f Found, wall int64) Result {
+func (s *State) Prepare(f Found, wall int64) Result {
 	switch {
 	case !s.founded():
 		return refuse(Unfounded, "the backup contains no cluster")
@@ -69,34 +45,34 @@ func (s *State) Revive(f Found, wall int64) Result {
 	case f.Node.Level < restoreLevel:
 		return refuse(WrongLevel, "a restore needs a node that supports feature level 4")
 	}
+	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
+	if !s.awaitsOldClients() {
+		s.predecessor.members, s.predecessor.bookings = nil, nil
+	}
+	s.predecessor.addMembers(s)
+	s.predecessor.unjudged = cmp.Or(s.predecessor.unjudged, s.level)
 	s.index, s.digestHistory = 1, digestHistory{}
 	s.raiseLevel(f.Node.Level)
-	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
 	s.recompile()
+	if s.config != nil {
+		s.awaitLeases(s.config)
+		if len(s.config.NameDomains()) > 0 {
+			s.serials.Begin(wall)
+		}
+	}
+	clock := s.useHindsight()
+	s.keepBookings(s.dated.latest(wall, clock))
 	s.identity = identity{f.ClusterID, bytes.Clone(f.CACert), bytes.Clone(f.CAKey), s.known6.duid[2:]}
 	s.receivers.Restart(s.receiverStart())
 	s.receiversDigest.changed()
 	s.noteIdentity()
 	s.nodes, s.tokens, s.formers, s.declines = nil, nil, nil, nil
 	s.buckets, s.epoch = [lease.Buckets]NodeID{}, 0
-	if s.config != nil {
-		s.awaitLeases(s.config)
-		s.keepBookings(s.dated.latest(wall, s.clock))
-		if len(s.config.NameDomains()) > 0 {
-			s.serials.Begin(wall)
-		}
+	if s.level < promiseLevel { // Such a node can store no predecessor.
+		s.judgeBackup(wall)
+		s.predecessor = predecessor{}
 	}
-	s.dated = clockAnchor{}
-	s.noteWall(wall)
 	return s.putNode(f.Node)
-}
-
-// foreseeLease extends the recovery for a lease whose client requested a lease time.
-func (s *State) foreseeLease(asked lease.Seconds) {
-	if s.config == nil || asked == 0 {
-		return
-	}
-	s.closeAll(s.out(s.config, min(asked, s.config.LongestLease())))
 }
 
 // out returns the end, including the grace period, of a lease that is granted now for span under c and is
@@ -113,19 +89,28 @@ func (s *State) out(c *config.Compiled, span lease.Seconds) lease.Instant {
 // restored from a backup. For some addresses the recovery ends earlier: see closedUntil.
 func (s *State) recovering() bool { return s.clock < s.recovery }
 
-// isPromisedAway reports whether the address of l is reserved for a client other than its holder.
-func (s *State) isPromisedAway(l *lease.Lease) bool {
+// awaitsOldClients is like recovering, but includes BOOTP clients.
+func (s *State) awaitsOldClients() bool { return s.recovering() || len(ViewOf(s).SlowPools()) > 0 }
+
+// promise reports whether the address of l is reserved, and whether it is reserved for the holder of l.
+func (s *State) promise(l *lease.Lease) (reserved, forHolder bool) {
 	if s.config == nil {
-		return false
+		return false, false
 	}
 	sub, ok := s.config.SubnetOf(l.Addr)
 	if !ok {
-		return false
+		return false, false
 	}
-	r, promised := sub.ReservationAt(l.Addr)
+	r, reserved := sub.ReservationAt(l.Addr)
 	holder := s.config.Holder(l)
 	own, has := sub.Link.ReservationFor(&holder)
-	return promised && !(has && own.Is(r))
+	return reserved, reserved && has && own.Is(r)
+}
+
+// isPromisedAway reports whether the address of l is reserved for a client other than its holder.
+func (s *State) isPromisedAway(l *lease.Lease) bool {
+	reserved, forHolder := s.promise(l)
+	return reserved && !forHolder
 }
 
 // certain reports whether no other client can be using address a of sub, or the prefix a/bits, under a lease
@@ -151,8 +136,8 @@ func (c *linkClient) certain(sub *config.CompiledSubnet, a netip.Addr, bits uint
 		c.holds(r.Subnet, &last)
 }
 
-// isReassigned reports whether the reservation of a is newer than the backup. The old cluster may then have
-// given the address to any client after the backup.
+// isReassigned reports whether the old cluster may have given a to another client than the one that it is
+// reserved for: the reservation is newer than the backup, or the restore has contested it.
 func (s *State) isReassigned(a netip.Addr) bool {
 	_, found := slices.BinarySearchFunc(s.reassigned, a, netip.Addr.Compare)
 	return found
@@ -162,7 +147,7 @@ func (s *State) isReassigned(a netip.Addr) bool {
 // that this cluster does not know about.
 func (s *State) reassign(find func() []netip.Addr) {
 	var all []netip.Addr
-	if s.recovering() || len(ViewOf(s).SlowPools()) > 0 {
+	if s.awaitsOldClients() {
 		all = slices.Concat(s.reassigned, find())
 		slices.SortFunc(all, netip.Addr.Compare)
 		all = slices.Compact(all)

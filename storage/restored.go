@@ -16,9 +16,10 @@ type clockAnchor struct {
 	wall int64 // seconds since 1970; 0 if no pair is known
 }
 
-// noteWall stores the wall time that a command carries, unless it is 0.
+// noteWall stores the wall time that a command carries, unless it is 0, or the backup's wall time is still
+// needed.
 func (s *State) noteWall(wall int64) {
-	if s.level >= restoreLevel && wall > 0 {
+	if s.level >= restoreLevel && wall > 0 && s.predecessor.unjudged == 0 {
 		s.dated = clockAnchor{s.clock, wall}
 	}
 }
@@ -28,6 +29,14 @@ func (d *clockAnchor) advance(by lease.Seconds) {
 	if d.wall != 0 {
 		d.at = min(d.at.Add(by), clockMax)
 	}
+}
+
+// later returns the anchor that gives the later bound.
+func (d *clockAnchor) later(other clockAnchor) clockAnchor {
+	if age := lease.Instant(d.wall - other.wall); d.wall != 0 && (other.wall == 0 || other.at+age+age/100 > d.at) {
+		return other
+	}
+	return *d
 }
 
 // append appends d for snapshots and digests; nothing if no pair is known, as below level 4.
@@ -57,28 +66,51 @@ func (d *clockAnchor) latest(wall int64, clock lease.Instant) lease.Instant {
 }
 
 // keepBookings marks the leases of a backup that have not ended as restored. It uses two bounds, because the
-// age of the backup is not known exactly (safety.md §6):
+// age of the backup is not known exactly (design/backups.md#restored-leases):
 //
 //   - A lease is Certain if its booking ends after latest, the latest time that the old cluster can have
 //     reached. Its client gets the address back without a renewal.
 //   - Other clients wait as if the client had renewed at the last moment of the old cluster.
+//
+// A second call can only make more leases uncertain. Until the backup is judged, B keeps its value for that
+// call.
 func (s *State) keepBookings(latest lease.Instant) {
+	p := &s.predecessor
 	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
-		sub, served := s.config.SubnetOf(l.Addr)
-		booked := l.Status == lease.Bound || l.Status == lease.Released
 		switch {
 		case l.FreeFrom() <= s.clock:
 			l.Restored = lease.NotRestored
-		case booked && l.Booked > latest && l.Restored != lease.Uncertain && served && !revocable(sub, &l):
+		case l.Booked > latest && s.isFirmBooking(&l):
 			l.Restored = lease.Certain
 		default:
 			l.Restored = lease.Uncertain
 		}
-		if l.Status == lease.Bound && l.Reusable > s.clock && !s.isPromisedAway(&l) {
-			s.raise(&l, l.Told, nil)
+		if booked := l.Booked; l.Status == lease.Bound && l.Reusable > s.clock && !s.isPromisedAway(&l) {
+			if s.raise(&l, l.Told, nil); p.unjudged != 0 {
+				l.Booked = booked
+			}
 		}
 		s.leases.Put(l)
 	}
+	p.bookings = slices.DeleteFunc(slices.Clone(p.bookings), func(l lease.Lease) bool { return l.Booked <= latest })
+}
+
+// isFirmBooking reports whether l proves that no other client got its address before B.
+func (s *State) isFirmBooking(l *lease.Lease) bool {
+	sub, served := s.config.SubnetOf(l.Addr)
+	booked := l.Status == lease.Bound || l.Status == lease.Released
+	return served && booked && l.Restored != lease.Uncertain && !revocable(sub, l)
+}
+
+// judgeBackup decides which leases are certain, when the restored cluster first serves at wall time wall. The
+// configuration that it starts with may have been in force in the old cluster, too.
+func (s *State) judgeBackup(wall int64) {
+	s.distrustRevocable(s.config, s.predecessor.unjudged)
+	s.predecessor.unjudged = 0
+	s.keepBookings(s.dated.latest(wall, s.clock))
+	s.dated = clockAnchor{}
+	s.noteWall(wall)
+	s.settled.changed()
 }
 
 // distrust keeps l from becoming Certain in the restore that follows.
@@ -87,18 +119,21 @@ func (s *State) distrust(l lease.Lease) {
 	s.leases.Put(l)
 }
 
-// distrustTransferable distrusts the leases whose addresses other clients could get early under c.
-func (s *State) distrustTransferable(c *config.Compiled) {
+// distrustRevocable distrusts the leases that c made revocable in a cluster at the given feature level. From
+// promiseLevel on, a configuration does not change the terms of earlier leases.
+func (s *State) distrustRevocable(c *config.Compiled, level uint32) {
+	if level >= promiseLevel || c == nil {
+		return
+	}
 	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
-		if sub, ok := c.SubnetOf(l.Addr); ok && revocable(sub, &l) {
+		if sub, ok := c.SubnetOf(l.Addr); ok && termsFor(sub, &l) == lease.Revocable {
 			s.distrust(l)
 		}
 	}
 }
 
 // isKept reports whether l, a lease in sub, is from a backup and proves that no other client got its address.
-// The configuration is checked again, because one that is applied after the restore may have been in force in
-// the old cluster, too.
+// Below promiseLevel, a configuration that is applied after the restore can still make l revocable.
 func isKept(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return l.Restored == lease.Certain && !revocable(sub, l)
 }

@@ -62,6 +62,9 @@ func TestRestored_P1_WhenABookingIsUncertain(t *testing.T) {
 	level3 := newWorldAt(t, 3, office())
 	level3.must(selecting(4, aKnown))
 	early := SetConfig{Expected: 1, Config: office(earlyReuse)}
+	level4 := newWorldAt(t, 4, office())
+	level4.must(selecting(4, aKnown))
+	unstated := level4.backupAtNoon()
 	for name, restore := range map[string]func() *world{
 		"the booking has ended":        func() *world { return revivedAt(t, noon+2*hour, plain) },
 		"by a clock that runs fast":    func() *world { return revivedAt(t, noon+2*hour-60, plain) },
@@ -72,11 +75,22 @@ func TestRestored_P1_WhenABookingIsUncertain(t *testing.T) {
 		"time was advanced later":      func() *world { return revivedAt(t, noon+hour, plain, AdvanceTime{By: hour}) },
 		"firmware":                     func() *world { return revivedAt(t, noon, firmware.backupAtNoon()) },
 		"early-reuse":                  func() *world { return revivedAt(t, noon, officeWithClient4(t, earlyReuse).backupAtNoon()) },
-		"early-reuse after the backup": func() *world { return revivedAt(t, noon, plain, early) },
+		"early-reuse after the backup": func() *world { return revivedAt(t, noon, unstated, early) },
 		"early-reuse in a newer file": func() *world {
-			w := revivedAt(t, noon, plain)
+			w := preparedAt(t, noon, unstated)
 			w.must(early)
-			return w
+			return w.startedAt(noon)
+		},
+		"prepared in time, and started late": func() *world {
+			w := preparedAt(t, noon, plain)
+			w.must(SetConfig{Expected: 1, Config: office(), Wall: noon + hour})
+			return w.restored().startedAt(noon + 2*hour)
+		},
+		"prepared twice, and started late": func() *world {
+			w := preparedAt(t, noon, plain)
+			w.s.identity.clusterID = "never started"
+			w.s.settled.changed()
+			return revivedAt(t, noon+2*hour, w.snapshot())
 		},
 		"deleted by force": func() *world {
 			return revivedAt(t, noon, plain, DeleteLease{Addr: addr(aKnown), Force: true})

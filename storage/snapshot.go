@@ -36,6 +36,8 @@ const (
 	receiversSection = "receivers" // event receivers and their keys
 	datedSection     = "wall"      // the wall time of a recent entry
 
+	predecessorSection = "predecessor" // the cluster from which this one was restored
+
 	leasesPerSection = 4096
 	sectionNameMax   = 32
 )
@@ -70,7 +72,7 @@ func (s *State) Freeze() Frozen {
 			identity: s.identity, level: s.level, revision: s.revision, text: s.text,
 			history:  s.history, // never changed in place
 			recovery: s.recovery, doubt: s.doubt, slowPools: s.slowPools, reassigned: s.reassigned,
-			waits: s.waits, dated: s.dated,
+			waits: s.waits, dated: s.dated, predecessor: s.predecessor,
 			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(),
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,
 		},
@@ -107,6 +109,9 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if b := f.settled.dated.append(nil); len(b) > 0 {
 		w.section(datedSection, b)
+	}
+	if b := f.settled.predecessor.append(nil); len(b) > 0 {
+		w.section(predecessorSection, b)
 	}
 	w.section(endSection, f.digest[:])
 	return w.n, w.err
@@ -270,12 +275,14 @@ func (r *restorer) take(name string, payload []byte) error {
 		r.state.receivers = p.receivers()
 	case name == datedSection && r.settled == len(settled):
 		r.state.dated = clockAnchor{lease.Instant(p.varint()), p.varint()}
+	case name == predecessorSection && r.settled == len(settled):
+		r.state.predecessor = parsePredecessor(&p)
 	case name == endSection && r.settled == len(settled):
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true
 	case slices.Contains([]string{
 		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
-		endSection,
+		predecessorSection, endSection,
 	}, name) || known(name):
 		return errors.New("out of order")
 	default:

@@ -51,6 +51,7 @@ func everything(t testing.TB) *State {
 	for i := range s.buckets {
 		s.buckets[i] = NodeID(fmt.Sprint("node ", i%3))
 	}
+	s.predecessor = predecessor{4, []OldMember{{"old", "ca", "n1", "n1:1"}}, []lease.Lease{{Addr: addr("10.67.0.31"), Client: "c", Status: lease.Bound}}}
 	s.nodes = make([]Node, 1)
 	fill(t, reflect.ValueOf(&s.nodes[0]).Elem())
 	s.tokens = make([]Token, 1)
@@ -101,6 +102,7 @@ func local() map[string]string {
 		"own":           "follows from nodes",
 		"ownership":     "follows from nodes and buckets",
 		"known6":        "follows from identity",
+		"hindsight":     "only a state that is being restored has any",
 		"trace":         "only a copy for readers has one",
 		"config":        "compared as text",
 		"leases":        "compared by their sum and by Check",
@@ -137,7 +139,7 @@ func TestEverything_P14(t *testing.T) {
 			}
 			continue
 		}
-		opts := cmp.Options{cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, zone.Serials{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
+		opts := cmp.Options{cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, zone.Serials{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
 		if diff := cmp.Diff(a.Interface(), b.Interface(), opts); diff != "" {
 			t.Errorf("field %s: written (-), restored (+):\n%s", name, diff)
 		}
@@ -178,6 +180,7 @@ func TestDigest_SeesEveryField_P9(t *testing.T) {
 		"trouble":    func(s *State) { s.zones.Troubles[0].Why = "" },
 		"leases":     func(s *State) { s.leases.Delete(addr("10.67.0.12")) },
 
+		"predecessor":  func(s *State) { s.predecessor.unjudged = 0 },
 		"reservations": func(s *State) { s.reservations.Delete(3) },
 		"given":        func(s *State) { s.reservations.Last++ },
 		"receivers":    func(s *State) { s.receivers.Receivers[0].Dropped++ },

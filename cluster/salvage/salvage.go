@@ -1,6 +1,6 @@
 // Package salvage reads the state from the data folder of a stopped node, so that a new cluster can continue
 // with it. It applies the whole log, including the newest entries, which may not have been committed. The
-// reasons are in safety.md §6.
+// reasons are in design/backups.md#surviving-disks.
 //
 // This package is a shell.
 package salvage
@@ -23,7 +23,7 @@ import (
 
 // Result is the content of a data folder.
 type Result struct {
-	// State is only for storage.State.Revive.
+	// State is only for storage.State.Prepare.
 	State *storage.State
 	// Damage names the log entries that cannot be read. State ends before the first of them. Damage is nil if
 	// the log is complete.
@@ -124,6 +124,7 @@ func replay(s *storage.State, entries []entry, committed uint64) {
 			s.Apply(e.index, e.Entry)
 			continue
 		}
+		s.NoteUncommitted()
 		noteLeases(earlier, storage.ViewOf(s), e.Commands)
 		flat, results := storage.Flat(e.Entry, s.Apply(e.index, e.Entry))
 		for i, c := range flat.Commands {
@@ -131,7 +132,6 @@ func replay(s *storage.State, entries []entry, committed uint64) {
 				booked = append(booked, results[i].Lease.Addr)
 			}
 		}
-		s.Foresee(e.Entry)
 	}
 	for _, a := range booked {
 		s.RevertBooking(a, earlier[a])

@@ -99,7 +99,7 @@ func (n *node) clusterView() *policy.Cluster {
 func (n *node) open() {
 	clear(n.reports)
 	n.clusterClock.StartLeading(n.term, storage.ViewOf(n.state).Clock(), n.lastTerm)
-	p := &proposal{command: storage.Tick{}}
+	p := &proposal{command: storage.ViewOf(n.state).FirstCommand(n.c.started.now(n.c.w))}
 	term := n.term
 	still := func() bool { return n.leading && n.term == term }
 	p.then = func() {

@@ -188,7 +188,7 @@ func eachCommand(log []record, do func(record, storage.Command)) {
 func (c *cluster) prepare(r *restore) {
 	first := node{id: c.nodes[0].id, level: max(storage.ViewOf(r.state).Level(), storage.Level)}
 	first.rename()
-	result := r.state.Revive(storage.Found{
+	result := r.state.Prepare(storage.Found{
 		ClusterID: fmt.Sprint("sim-", c.restores+1), CACert: []byte{1}, CAKey: []byte{2}, Node: first.describe(),
 	}, c.wallAtRestore(r.dated))
 	if result.Refusal != storage.Granted {
@@ -279,6 +279,8 @@ func (r wallReading) now(w *world) int64 { return r.wall + int64((w.now-r.at)/ti
 // of clients remain.
 func (j *judge) revived(r *restore, first record) {
 	serving := j.restored("a restored cluster", r.state)
+	judges := storage.ViewOf(serving).FirstCommand(j.c.started.wall)
+	serving.Apply(2, storage.Entry{Commands: []storage.Command{judges}})
 	j.noteRisks(r, storage.ViewOf(serving))
 	j.bookingsKept(r.before, storage.ViewOf(serving))
 	j.poolsClosed(storage.ViewOf(serving))

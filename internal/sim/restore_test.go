@@ -60,11 +60,12 @@ var played = map[string]string{
 	"RestoreOptions.Decode": "always logcodec.Decode",
 	"RestoreOptions.Watch":  "only shows progress",
 
-	"storage/backup/read.go":     fromBackup,
-	"storage/backup/restore.go":  fromChanges + ", " + fromUntil,
-	"cluster/salvage/salvage.go": fromFolder,
-	"cluster/found.go":           "cluster.prepare",
-	"cluster/replica.go":         "a node's own snapshot, as in node.restore",
+	"storage/backup/read.go":            fromBackup,
+	"storage/backup/restore.go":         fromChanges + ", " + fromUntil,
+	"cluster/salvage/salvage.go":        fromFolder,
+	"cluster/found.go":                  "cluster.prepare",
+	"server/rehearsal/change/change.go": "a copy of the state for a dry run",
+	"cluster/replica.go":                "a node's own snapshot, as in node.restore",
 }
 
 // TestRestores_EveryKindIsPlayed fails if the product gains or loses a way to restore.
@@ -75,7 +76,7 @@ func TestRestores_EveryKindIsPlayed(t *testing.T) {
 			ways = append(ways, "RestoreOptions."+f.Name)
 		}
 	}
-	restores := regexp.MustCompile(`storage\.Restore\(|\.(Foresee|Prepare|RevertBooking)\(|[^r]\.Revive\(`)
+	restores := regexp.MustCompile(`storage\.Restore\(|\.(Foresee\w*|Prepare|NoteUncommitted|RevertBooking)\(|[^r]\.Revive\(`)
 	initCommand := regexp.MustCompile(`(?s)\nfunc initCommand\(.*?\n}\n`)
 	flags := regexp.MustCompile(`Flags\(\)\.\w+\([^"]*"([^"]+)"`)
 	for _, dir := range []string{"cluster", "cmd", "server", "storage"} {

@@ -68,11 +68,17 @@ func Restore(path string, w RestoreOptions) (*Restored, error) {
 	}
 	m.all += 2 * sizeOf(changes...)
 	r := &Restored{a, s, a.Created}
-	return r, r.applyFiles(changes, &w)
+	return r, (&reader{r, a.Index}).applyFiles(changes, &w)
+}
+
+// reader reads the changes for a restore.
+type reader struct {
+	*Restored
+	last uint64 // the index of the last entry that was applied or inspected
 }
 
 // applyFiles applies the changes in files, which are in log order.
-func (r *Restored) applyFiles(files []string, w *RestoreOptions) error {
+func (r *reader) applyFiles(files []string, w *RestoreOptions) error {
 	for _, name := range files {
 		reached := w.reached(r.Reaches)
 		if err := r.take(name, w); err != nil && !reached {
@@ -88,7 +94,7 @@ func (r *Restored) applyFiles(files []string, w *RestoreOptions) error {
 }
 
 // take applies the changes in one file, up to the requested time.
-func (r *Restored) take(name string, w *RestoreOptions) error {
+func (r *reader) take(name string, w *RestoreOptions) error {
 	a, f, err := open(name, r.meter)
 	if err != nil {
 		return err
@@ -101,7 +107,7 @@ func (r *Restored) take(name string, w *RestoreOptions) error {
 }
 
 // join checks that the changes in a follow the state, and then decrypts and applies them.
-func (r *Restored) join(a *Archive, w *RestoreOptions) error {
+func (r *reader) join(a *Archive, w *RestoreOptions) error {
 	index := storage.ViewOf(r.State).Index()
 	switch {
 	case !bytes.Equal(a.Authority, r.Authority):
@@ -109,6 +115,8 @@ func (r *Restored) join(a *Archive, w *RestoreOptions) error {
 	case a.After > index && !w.reached(r.Reaches):
 		return fmt.Errorf("begins after log entry %d, but the preceding file ends with entry %d: a file is missing",
 			a.After, index)
+	case a.After > r.last:
+		r.State.ForeseeGap()
 	}
 	identities, err := a.unlock(w.Keys)
 	if err != nil {
@@ -122,8 +130,8 @@ func (r *Restored) join(a *Archive, w *RestoreOptions) error {
 }
 
 // replay applies log entries. Entries after the requested time are only inspected, because clients hold the
-// leases that these entries granted, and the recovery must outlast them.
-func (r *Restored) replay(a *Archive, content *bufio.Reader, w *RestoreOptions) error {
+// leases that these entries granted.
+func (r *reader) replay(a *Archive, content *bufio.Reader, w *RestoreOptions) error {
 	over, cut := w.reached(r.Reaches), !w.Until.IsZero() && a.Created.After(w.Until)
 	for {
 		index, b, err := nextEntry(content)
@@ -137,11 +145,15 @@ func (r *Restored) replay(a *Archive, content *bufio.Reader, w *RestoreOptions) 
 		if err != nil {
 			return fmt.Errorf("log entry %d: %w", index, err)
 		}
+		if index <= r.last { // Files may overlap.
+			continue
+		}
+		r.last = index
 		if over = over || cut && time.Unix(a.Zero+int64(e.At), 0).After(w.Until); over {
 			r.State.Foresee(e)
 			continue
 		}
-		r.State.Apply(index, e) // Entries that the state already has change nothing.
+		r.State.Apply(index, e)
 	}
 	if over {
 		r.Reaches = w.Until

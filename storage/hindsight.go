@@ -1,0 +1,171 @@
+package storage
+
+import (
+	"bytes"
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// hindsight holds what a restore has read besides the state that it restores. The old cluster may have stopped
+// in any of these other states, so the restore trusts only what they all agree on. hindsight exists only
+// until Prepare, and is in neither snapshots nor the digest.
+type hindsight struct {
+	// future is the state after the entries that follow the restored moment; nil if there are none.
+	future *State
+	// gap is set if future has missed entries, so that its results may differ from those in the old cluster.
+	gap bool
+	// earlier holds the settings before each entry that may be uncommitted. These states have no leases.
+	earlier []*State
+	// contested are the addresses whose reservations are not trusted.
+	contested []netip.Addr
+}
+
+// Foresee examines an entry that follows s but will not be applied, because s is restored to an earlier
+// point. Clients may hold leases that the entry granted or imported, or that were granted under a
+// configuration in it, so the recovery lasts until these leases end. An address that the entry gives to
+// another client becomes uncertain, even if it is reserved.
+func (s *State) Foresee(e Entry) {
+	h := &s.hindsight
+	if h.future == nil && !h.gap {
+		h.future = s.clone()
+		h.gap = h.future == nil
+	}
+	if h.future != nil {
+		h.future.Apply(h.future.index+1, e)
+	}
+	for _, c := range e.Commands {
+		s.foreseeCommand(c)
+	}
+}
+
+// ForeseeGap records that entries are missing before the next entry that is passed to Foresee.
+func (s *State) ForeseeGap() {
+	s.Foresee(Entry{})
+	s.hindsight.gap = true
+}
+
+// clone returns an independent copy of s, or nil if s cannot be stored.
+func (s *State) clone() *State {
+	var b bytes.Buffer
+	_, _ = s.Freeze().WriteTo(&b) // Restore detects an incomplete snapshot.
+	out, _ := Restore(&b)
+	return out
+}
+
+func (s *State) foreseeCommand(c Command) {
+	switch c := Bare(c).(type) {
+	case Batch:
+		for _, part := range c.Commands {
+			s.foreseeCommand(part)
+		}
+	case SetConfig:
+		if c.Config == nil {
+			return
+		}
+		if compiled, _, why := compile(c.Config, Level); why == "" {
+			s.allowForConfig(compiled)
+		}
+	case Bind:
+		s.foreseeLease(c.Addr, c.Bits, c.Client.Key, c.AskedLease)
+	case Extend:
+		s.foreseeLease(c.Addr, c.Bits, c.Key, c.AskedLease)
+	case TakeLease:
+		s.foreseeLease(c.Addr, c.Bits, c.Client.Key, 0)
+		if s.config != nil {
+			s.closeAll(s.restOfTaken(s.clock.Add(c.Left), &c))
+		}
+	case DeleteLease:
+		if l, ok := s.leases.Get(c.Addr); ok && c.Force {
+			s.distrust(l)
+		}
+	}
+}
+
+// foreseeLease extends the recovery for a lease whose client requested a lease time. After a gap the result of
+// the request is unknown, so the client is assumed to have got address a.
+func (s *State) foreseeLease(a netip.Addr, bits uint8, client lease.Key, asked lease.Seconds) {
+	if s.config != nil && asked != 0 {
+		s.closeAll(s.out(s.config, min(asked, s.config.LongestLease())))
+	}
+	if l, _ := s.leases.Get(a); s.hindsight.gap && a.IsValid() && l.Client != client {
+		s.contest(a, bits)
+	}
+}
+
+// contest stops trusting the leases and the reservation of address a, or of the prefix a/bits.
+func (s *State) contest(a netip.Addr, bits uint8) {
+	for _, l := range slices.Collect(s.leases.Overlapping(a, bits)) {
+		s.distrust(l)
+	}
+	if reserved, _ := s.promise(&lease.Lease{Addr: a, Bits: bits}); reserved {
+		s.hindsight.contested = append(s.hindsight.contested, a)
+	}
+}
+
+// allowForConfig allows for the leases that the old cluster may have granted under c.
+func (s *State) allowForConfig(c *config.Compiled) {
+	s.awaitLeases(c)
+	s.distrustRevocable(c, cmp.Or(s.predecessor.unjudged, s.level))
+	s.hindsight.contested = append(s.hindsight.contested, c.Reassigned(s.config)...)
+}
+
+// allowFor allows for the members, the clock and the stored reservations of another state of the old cluster.
+func (s *State) allowFor(other *State) {
+	s.predecessor.addMembers(other)
+	s.dated = s.dated.later(other.dated)
+	if other.reservations.Revision == s.reservations.Revision {
+		return
+	}
+	for r := range s.reservations.All(0) {
+		o, ok := other.reservations.At(r.Address)
+		if !ok || !config.FromRecord(&o).SameClient(config.FromRecord(&r)) {
+			s.hindsight.contested = append(s.hindsight.contested, r.Address)
+		}
+	}
+}
+
+// allowForLeases contests each address that s has booked or reserved for one client, and future has given to
+// another. It keeps the bookings of future, because only their clients can renew these addresses.
+func (s *State) allowForLeases(future *State) {
+	s.predecessor.bookings = nil
+	for o := range future.leases.All(netip.Addr{}) {
+		l, _ := s.leases.At(o.Addr, o.Bits, s.clock)
+		if l.Client == o.Client && l.Booked == o.Booked || o.Booked == 0 {
+			continue
+		}
+		if !s.hindsight.gap && future.isFirmBooking(&o) {
+			s.predecessor.bookings = append(s.predecessor.bookings, o)
+		}
+		if _, forHolder := s.promise(&o); l.Client == o.Client || forHolder && l.FreeFrom() <= s.clock {
+			continue
+		}
+		s.contest(o.Addr, o.Bits)
+		if o.BOOTP && o.Reusable > s.slowUntil(o.Addr) { // It had a reservation that s lacks.
+			s.slowPools = append(s.slowPools, SlowPool{lease.Range{First: o.Addr, Last: o.Addr}, o.Reusable})
+		}
+	}
+}
+
+// useHindsight applies all that the restore has read besides s, and returns the latest cluster time in it.
+func (s *State) useHindsight() (clock lease.Instant) {
+	h := &s.hindsight
+	seen := s.config
+	for _, other := range h.earlier {
+		if s.allowFor(other); other.config != nil && other.config != seen {
+			seen = other.config
+			s.allowForConfig(seen)
+		}
+	}
+	if clock = s.clock; h.future != nil {
+		clock = h.future.clock
+		s.allowFor(h.future)
+		s.allowForLeases(h.future)
+	}
+	s.reassign(func() []netip.Addr { return h.contested })
+	*h = hindsight{}
+	return clock
+}
