@@ -47,6 +47,7 @@ const (
 	fileRemoved   = "removed"
 	fileMarks     = "trails"    // the high-water marks of the other members
 	fileSuccessor = "successor" // this node's next ID, while it is giving up its membership
+	fileRecovered = "recovered" // the recovery after a restore has ended
 	fileFastDisk  = "disk-is-fast"
 )
 
@@ -161,7 +162,15 @@ func Open(o Options) (n *Node, err error) {
 		}
 	}
 	undo = append(undo, listener.Close)
-	return n, n.startRaft(listener, o)
+	if err := n.startRaft(listener, o); err != nil {
+		return nil, err
+	}
+	if err := n.refuseBesideOld(); err != nil {
+		n.close(false)
+		undo = []func() error{listener.Close}
+		return nil, err
+	}
+	return n, nil
 }
 
 // loadIdentity reads this node's identity, and the list of members and high-water marks that it saved.
@@ -309,7 +318,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.port.Run, n.follow, n.proposer.run, n.proposer.extend, n.data.snapshotter.run, n.journal.Run,
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
 		n.certificates.keepRenewed, n.endDrain, n.rejoiner.run, n.data.watch, n.states.watch,
-		n.leadership.watchCommits, n.awaitFatal,
+		n.leadership.watchCommits, n.watchOld, n.awaitFatal,
 	} {
 		group.Go(func() error { return f(ctx) })
 	}

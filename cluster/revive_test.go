@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"bytes"
+	"errors"
+	"strings"
 	"testing"
 
 	"port67/cluster/logcodec"
@@ -86,5 +88,88 @@ func TestEntries_MakeTheSameState(t *testing.T) {
 	}
 	if err := m.Entries(last, last+1, nil); err == nil {
 		t.Error("entries that are not there are no error")
+	}
+}
+
+// stateOf returns a copy of the state of m.
+func stateOf(t *testing.T, m *member) *storage.State {
+	t.Helper()
+	var b bytes.Buffer
+	if _, err := m.Freeze(func(storage.View) {}).WriteTo(&b); err != nil {
+		t.Fatal(err)
+	}
+	s, err := storage.Restore(&b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// TestRevive_P1_RefusesBesideTheOldCluster: a restore is refused while an old member answers, and so is each
+// start during the recovery.
+func TestRevive_P1_RefusesBesideTheOldCluster(t *testing.T) {
+	old, m := found(t), newMember(t, "new")
+	early, backup := stateOf(t, old), stateOf(t, old)
+	refused := func(what string, err error) {
+		t.Helper()
+		if !errors.Is(err, ErrPredecessor) || !strings.Contains(err.Error(), old.info.PeerListen) {
+			t.Fatalf("%s: %v, want a refusal that names %s", what, err, old.info.PeerListen)
+		}
+		t.Log(err)
+	}
+	stop := func(m *member) {
+		t.Helper()
+		if err := m.kill(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	again := func(m *member) {
+		t.Helper()
+		m.relisten()
+		m.start()
+		eventually(t, "leadership", func() bool { return m.leader.current().ready })
+	}
+	open := func() error {
+		_, err := Open(Options{Dir: m.dir, Node: m.info, AllowSlowDisk: true, Listener: m.listen, Timing: quick()})
+		return err
+	}
+	_, err := Revive(m.dir, m.info, nil, early)
+	refused("init", err)
+	stop(old)
+	if _, err := Revive(m.dir, m.info, nil, backup); err != nil {
+		t.Fatal(err)
+	}
+	again(old)
+	refused("first start", open())
+	stop(old)
+	again(m)
+	stop(m)
+	again(old)
+	m.relisten()
+	refused("second start", open())
+	stop(old)
+	again(m)
+	m.mustPropose(storage.EndRecovery{})
+	eventually(t, "a record of the end", func() bool { return m.data.folder.Has(fileRecovered) })
+	stop(m)
+	again(old)
+	again(m)
+}
+
+// TestSeekOld_OnlyTheOldClusterCounts: the addresses of the old members may be closed, silent, or in use by
+// another cluster.
+func TestSeekOld_OnlyTheOldClusterCounts(t *testing.T) {
+	lost, other, silent := found(t), found(t), newMember(t, "silent")
+	v := storage.ViewOf(stateOf(t, lost))
+	ca, _ := v.CA()
+	if err := lost.kill(); err != nil {
+		t.Fatal(err)
+	}
+	var old []storage.OldMember
+	for _, m := range []*member{lost, other, silent} {
+		old = append(old, storage.OldMember{ClusterID: v.ClusterID(), CACert: string(ca), PeerAddr: m.info.PeerListen})
+	}
+	if err := seekOld(t.Context(), old); err != nil {
+		t.Error(err)
 	}
 }

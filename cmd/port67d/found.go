@@ -124,6 +124,7 @@ func printRestored(cmd *cobra.Command, s *storage.State, r *backup.Restored, fro
 Make sure that no node of the old cluster is running or is ever started again.
 The %d restored leases stay with their clients, and all clients can renew.
 %d of these leases are certainly still valid, so their clients also get them after a reboot.
+The node checks that again at its first start: the later it starts, the fewer leases are certain.
 Other clients that boot, and new clients, wait until the recovery ends by itself:
 dhcpctl cluster status shows how long. If they cannot wait: dhcpctl cluster recovery end --probe
 This machine's clock says %s. If that is more than three minutes behind the true time,
