@@ -428,7 +428,7 @@ func (j *judge) othersRefused(s *storage.State) {
 			if !slices.ContainsFunc(j.claims[a], uses) || j.excused(a, 0) {
 				continue
 			}
-			client := storage.Client{Key: d.key(), HType: 1, CHAddr: string(d.hw)}
+			client := storage.Client{Key: d.key(), HType: 1, CHAddr: d.shown()}
 			boots := storage.Bind{Client: client, Addr: a, Mode: storage.Selecting}
 			if s.Apply(v.Index()+1, storage.Entry{Commands: []storage.Command{boots}})[0].Refusal == storage.Granted {
 				j.broken("P1: after a restore d%d gets %v if it boots, and another device uses the address", d.id, a)

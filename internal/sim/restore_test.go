@@ -16,13 +16,13 @@ import (
 )
 
 var (
-	restoreSeeds = flag.Uint64("restores", 100, "number of worlds for TestRestores")
-	restoreFrom  = flag.Uint64("restores-from", 1, "seed of the first world of TestRestores")
-	restoreAll   = flag.Bool("restores-all", false, "TestRestores goes on after a failure")
+	restoreSeeds = flag.Uint64("restores", 100, "number of worlds for TestRestores_P1")
+	restoreFrom  = flag.Uint64("restores-from", 1, "seed of the first world of TestRestores_P1")
+	restoreAll   = flag.Bool("restores-all", false, "TestRestores_P1 goes on after a failure")
 )
 
-// TestRestores runs worlds in which every third fault is a restore. Each kind of restore must occur.
-func TestRestores(t *testing.T) {
+// TestRestores_P1 runs worlds in which every third fault is a restore. Each kind of restore must occur.
+func TestRestores_P1(t *testing.T) {
 	var tally Tally
 	for seed := *restoreFrom; seed < *restoreFrom+*restoreSeeds && (*restoreAll || !t.Failed()); seed++ {
 		o := Options{Seed: seed, Restores: true, Devices: 4 + int(seed%8), Nodes: 1 + int(seed%2)*2}
@@ -32,7 +32,7 @@ func TestRestores(t *testing.T) {
 		}
 		v := play(o, *verbose)
 		if tally.Add(&v); len(v.Failures) > 0 {
-			t.Errorf("%s\nto see the world: -run TestRestores -restores-from %d -restores 1 -lines", v.Failures[0], seed)
+			t.Errorf("%s\nto see the world: -run Restores_P1 -restores-from %d -restores 1 -lines", v.Failures[0], seed)
 		}
 	}
 	for _, kind := range []string{
