@@ -172,7 +172,11 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		j.moved = true
 	}
 	j.steps++
+	_, judges := j.view().FirstCommand(0).(storage.Checkpoint)
 	r := j.truth.Apply(j.steps, storage.Entry{At: at, Commands: []storage.Command{c}})[0]
+	if judges { // The first command of a restored cluster changes all leases. revived has checked them.
+		j.rebook()
+	}
 	j.refused[r.Refusal]++
 	j.c.w.note("entry %d at %d: %T %+v: %v", index, at, c, c, r.Refusal)
 	v := storage.ViewOf(j.truth)

@@ -288,15 +288,20 @@ func (j *judge) revived(r *restore, first record) {
 	s := r.state
 	j.truth, j.steps, j.ahead = s, 1, 1<<62
 	j.log, j.sums, j.results = []record{first}, [][32]byte{s.Digest()}, [][]storage.Result{nil}
-	clear(j.book)
-	for l := range storage.ViewOf(s).Leases(netip.Addr{}) {
-		j.book[l.Addr] = l
-	}
+	j.rebook()
 	clear(j.offers)
 	clear(j.bound)
 	clear(j.under)
 	j.promises6, j.offers6 = nil, nil
 	clear(j.once6)
+}
+
+// rebook accepts the leases of the truth as they are.
+func (j *judge) rebook() {
+	clear(j.book)
+	for l := range j.view().Leases(netip.Addr{}) {
+		j.book[l.Addr] = l
+	}
 }
 
 // risk is a booking of a lost cluster that is not certain after the restore.

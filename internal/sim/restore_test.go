@@ -32,7 +32,9 @@ func TestRestores_P1(t *testing.T) {
 		}
 		v := play(o, *verbose)
 		if tally.Add(&v); len(v.Failures) > 0 {
-			t.Errorf("%s\nto see the world: -run Restores_P1 -restores-from %d -restores 1 -lines", v.Failures[0], seed)
+			restores := v.Faults[fromBackup] + v.Faults[fromChanges] + v.Faults[fromUntil] + v.Faults[fromFolder]
+			t.Errorf("after %d restores: %s\nto see the world: -run Restores_P1 -restores-from %d -restores 1 -lines",
+				restores, v.Failures[0], seed)
 		}
 	}
 	for _, kind := range []string{
