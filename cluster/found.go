@@ -136,8 +136,9 @@ const (
 	seekEvery = 30 * time.Second
 )
 
-// seekOld dials all members at once. It returns ErrPredecessor if any of them proves by its certificate that it
-// belongs to its old cluster. An open port proves nothing, because new nodes often reuse the old addresses.
+// seekOld dials all members at once. It returns ErrPredecessor if any of them proves by its certificate that
+// it belongs to its old cluster. An open port proves nothing, because new nodes often reuse the old
+// addresses.
 func seekOld(ctx context.Context, old []storage.OldMember) error {
 	ctx, cancel := context.WithTimeout(ctx, seekMax)
 	defer cancel()
@@ -159,8 +160,8 @@ func seekOld(ctx context.Context, old []storage.OldMember) error {
 	return nil
 }
 
-// oldMembers returns the members of the old cluster while the recovery lasts. It omits this node's own address,
-// which no other node can have.
+// oldMembers returns the members of the old cluster while the recovery lasts. It omits this node's own
+// address, which no other node can have.
 func (n *Node) oldMembers() (old []storage.OldMember) {
 	n.replica.read(func(v storage.View) { old = v.OldMembers() })
 	return slices.DeleteFunc(old, func(m storage.OldMember) bool { return m.PeerAddr == n.info.advertise() })
@@ -173,9 +174,9 @@ func (n *Node) refuseBesideOld() error {
 		return nil
 	}
 	if err := seekOld(context.Background(), n.oldMembers()); err != nil {
-		return fmt.Errorf("data folder %s is restored from another cluster: %w. Stop every node of the old cluster "+
-			"permanently, move its data folder aside, and start this node again. To keep the old cluster instead, "+
-			"move this data folder aside", n.data.folder.Dir(), err)
+		return fmt.Errorf("data folder %s is restored from another cluster: %w. Stop every node of the old "+
+			"cluster permanently, move its data folder aside, and start this node again. To keep the old cluster "+
+			"instead, move this data folder aside", n.data.folder.Dir(), err)
 	}
 	return nil
 }

@@ -10,9 +10,9 @@ import (
 	"port67/storage/lease"
 )
 
-// hindsight holds what a restore has read besides the state that it restores. The old cluster may have stopped
-// in any of these other states, so the restore trusts only what they all agree on. hindsight exists only
-// until Prepare, and is in neither snapshots nor the digest.
+// hindsight holds what a restore has read besides the state that it restores. The old cluster may have
+// stopped in any of these other states, so the restore trusts only what they all agree on. hindsight exists
+// only until Prepare, and is in neither snapshots nor the digest.
 type hindsight struct {
 	// future is the state after the entries that follow the restored moment; nil if there are none.
 	future *State
@@ -85,8 +85,8 @@ func (s *State) foreseeCommand(c Command) {
 	}
 }
 
-// foreseeLease extends the recovery for a lease whose client requested a lease time. After a gap the result of
-// the request is unknown, so the client is assumed to have got address a.
+// foreseeLease extends the recovery for a lease whose client requested a lease time. After a gap the result
+// of the request is unknown, so the client is assumed to have got address a.
 func (s *State) foreseeLease(a netip.Addr, bits uint8, client lease.Key, asked lease.Seconds) {
 	if s.config != nil && asked != 0 {
 		s.closeAll(s.out(s.config, min(asked, s.config.LongestLease())))

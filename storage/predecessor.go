@@ -28,8 +28,8 @@ type OldMember struct {
 	PeerAddr  string
 }
 
-// OldMembers returns the members of the clusters from which this cluster was restored, as long as the recovery
-// lasts.
+// OldMembers returns the members of the clusters from which this cluster was restored, as long as the
+// recovery lasts.
 func (v View) OldMembers() []OldMember {
 	if !v.s.awaitsOldClients() {
 		return nil
@@ -73,7 +73,9 @@ func (s *State) notePredecessor(wall int64) {
 // moment, and for so long that this client cannot have got the address since.
 func (c *linkClient) wentToAnother(sub *config.CompiledSubnet, a netip.Addr) bool {
 	all := c.s.predecessor.bookings
-	i, found := slices.BinarySearchFunc(all, a, func(l lease.Lease, a netip.Addr) int { return l.Addr.Compare(a) })
+	i, found := slices.BinarySearchFunc(all, a, func(l lease.Lease, a netip.Addr) int {
+		return l.Addr.Compare(a)
+	})
 	return found && !c.holds(sub, &all[i])
 }
 

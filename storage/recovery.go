@@ -24,8 +24,8 @@ func (s *State) Revive(f Found, wall int64) Result {
 
 // Prepare turns s, the state of a backup, into the state of a new cluster with one node. It is called once,
 // before the state is in a log, and the new log begins at index 1. wall is the wall time in seconds since
-// 1970, or 0 if it is unknown. The old cluster may serve until the new one starts, so the first command of the
-// first leader judges the age of the backup again (View.FirstCommand).
+// 1970, or 0 if it is unknown. The old cluster may serve until the new one starts, so the first command of
+// the first leader judges the age of the backup again (View.FirstCommand).
 //
 // Clients may use leases that the old cluster granted after the backup. Each pool is therefore closed to new
 // clients until every lease that it may have granted has ended (waits.go). The leases of the backup stay with

@@ -33,7 +33,8 @@ func (d *clockAnchor) advance(by lease.Seconds) {
 
 // later returns the anchor that gives the later bound.
 func (d *clockAnchor) later(other clockAnchor) clockAnchor {
-	if age := lease.Instant(d.wall - other.wall); d.wall != 0 && (other.wall == 0 || other.at+age+age/100 > d.at) {
+	age := lease.Instant(d.wall - other.wall)
+	if d.wall != 0 && (other.wall == 0 || other.at+age+age/100 > d.at) {
 		return other
 	}
 	return *d
@@ -92,7 +93,9 @@ func (s *State) keepBookings(latest lease.Instant) {
 		}
 		s.leases.Put(l)
 	}
-	p.bookings = slices.DeleteFunc(slices.Clone(p.bookings), func(l lease.Lease) bool { return l.Booked <= latest })
+	p.bookings = slices.DeleteFunc(slices.Clone(p.bookings), func(l lease.Lease) bool {
+		return l.Booked <= latest
+	})
 }
 
 // isFirmBooking reports whether l proves that no other client got its address before B.

@@ -250,8 +250,8 @@ func (c *cluster) revive(r *restore, kinds ...string) {
 	}
 }
 
-// wallAtRestore draws the wall time of the restoring machine, relative to the clocks that dated the backup. It
-// is right, or wrong in one of the ways that design/backups.md#conditions allows.
+// wallAtRestore draws the wall time of the restoring machine, relative to the clocks that dated the backup.
+// It is right, or wrong in one of the ways that design/backups.md#conditions allows.
 func (c *cluster) wallAtRestore(dated []wallReading) int64 {
 	right, earliest := int64(0), int64(1<<62)
 	for _, d := range dated {
@@ -275,8 +275,8 @@ func (c *cluster) wallAtRestore(dated []wallReading) int64 {
 // now returns what the clock shows now.
 func (r wallReading) now(w *world) int64 { return r.wall + int64((w.now-r.at)/time.Second) }
 
-// revived checks a restored state as it is when it first serves, and resets the judge for a new log. The claims
-// of clients remain.
+// revived checks a restored state as it is when it first serves, and resets the judge for a new log. The
+// claims of clients remain.
 func (j *judge) revived(r *restore, first record) {
 	serving := j.restored("a restored cluster", r.state)
 	judges := storage.ViewOf(serving).FirstCommand(j.c.started.wall)

@@ -127,7 +127,8 @@ func newFolder() (f folder, err error) {
 		return f, err
 	}
 	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
-	if f.cert, err = x509.CreateCertificate(rand.Reader, template, template, signer.Public(), signer); err != nil {
+	f.cert, err = x509.CreateCertificate(rand.Reader, template, template, signer.Public(), signer)
+	if err != nil {
 		return f, err
 	}
 	if f.key, err = x509.MarshalPKCS8PrivateKey(signer); err != nil {
