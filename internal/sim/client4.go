@@ -234,8 +234,7 @@ func (d *device) timeout() {
 		d.restart(selecting)
 	case d.phase == renewing && now >= d.t2:
 		d.restart(rebinding)
-	case (d.phase == renewing || d.phase == rebinding) && now >= d.until &&
-		(!d.overstays || d.c.w.oneIn(4)):
+	case (d.phase == renewing || d.phase == rebinding) && now >= d.until && (!d.overstays || d.c.w.oneIn(4)):
 		d.restart(selecting)
 	default:
 		d.transmit()
