@@ -3,6 +3,7 @@ package storage
 import (
 	"net/netip"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -291,7 +292,7 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 		s.stateTerms(sub, &next)
 		next.Booked = max(l.Booked, booked)
 		next.Reusable = max(l.Reusable, s.restOfTaken(booked, c))
-		if c.Left == 0 && s.level >= 3 { // The other server of a pair may know a later holder.
+		if c.Left == 0 && s.level >= feature.ExpiredImports { // The other server of a pair may know a later holder.
 			next.Reusable = max(l.Reusable, booked)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -19,7 +20,7 @@ const PromiseMin lease.Seconds = 60
 
 // clientLevel is the feature level from which a client is denied an address that it has no use for, keeps its
 // reserved address without a lease or under another IAID, and frees an address right after its ACK.
-const clientLevel = 4
+const clientLevel = feature.Clients
 
 // bind decides whether a client gets an address, and books the address (RFC 2131 §4.3.2). It is a
 // compare-and-set on the address: no request, however often repeated, gets an address that another client may
@@ -158,7 +159,7 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	k.quarantined = k.held && l.Status == lease.Declined && !c.returns(sub, l)
 	// Below level 3, a BOOTP client gets its address from the backup even if another client has it by now.
 	k.uncertain = (l.Reusable <= now || l.Restored != lease.NotRestored) &&
-		!c.certain(sub, b.Addr, k.length, l) && (b.Mode != BOOTP || c.s.level >= 3)
+		!c.certain(sub, b.Addr, k.length, l) && (b.Mode != BOOTP || c.s.level >= feature.RecoveryProbes)
 	k.kept = isKept(sub, l) || c.wentToAnother(sub, b.Addr)
 	k.promised = c.s.level >= clientLevel && k.allowed && k.pool == nil && k.free
 	k.carried = k.own && k.reservedToOther && c.leftPlace(sub, l)
@@ -191,7 +192,7 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 // client. A reserved address never exceeds the limit, because it would be offered and refused again and
 // again.
 func (c *linkClient) crowded(e entitlement, leases []lease.Lease) bool {
-	if c.s.level >= 2 && e.allowed && e.pool == nil {
+	if c.s.level >= feature.ReservedFirst && e.allowed && e.pool == nil {
 		return false
 	}
 	n := 0
@@ -334,7 +335,7 @@ func (k *candidate) knownName(c *Client) (name string) {
 }
 
 // keepsNames reports whether a lease keeps its name when its client sends none.
-func (s *State) keepsNames() bool { return s.level >= 3 }
+func (s *State) keepsNames() bool { return s.level >= feature.Names }
 
 // book stores the lease of a client that gets an address, including the lease time for the reply.
 func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {

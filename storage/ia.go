@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -14,7 +15,7 @@ import (
 // differences.
 
 // ipv6Level is the first feature level with IPv6 leases.
-const ipv6Level = 3
+const ipv6Level = feature.IPv6
 
 const needsLevel = "IPv6 needs feature level 3: upgrade all nodes to this release, then run dhcpctl " +
 	"cluster upgrade finalize"
@@ -43,23 +44,6 @@ func (s *State) refusedUnit(k lease.Key) Result {
 		return refuse(WrongLevel, needsLevel)
 	}
 	return refuse(Internal, "not an address or prefix that the client can have")
-}
-
-// levelOf returns the feature level that a member needs to apply a command for client k or for a prefix of
-// length bits. An IPv6 address alone needs no higher level, because no client can have it below ipv6Level.
-func levelOf(k lease.Key, bits uint8) uint32 {
-	if k.IsIA() || bits > 0 {
-		return ipv6Level
-	}
-	return 1
-}
-
-// level is levelOf for a command that describes c.
-func (c *Client) level(bits uint8) uint32 {
-	if c.Succeeds {
-		return clientLevel
-	}
-	return levelOf(c.Key, bits)
 }
 
 // serves reports whether sub has the kind of addresses or prefixes that the client needs.

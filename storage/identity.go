@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -224,7 +225,7 @@ func (c *linkClient) mayTakeOver(l *lease.Lease) bool {
 // offer books nothing, and a REQUEST may have a different identifier than the DISCOVER
 // (design/clients.md#missing-identifiers).
 func (c *linkClient) selectsOffer(mode Mode, l *lease.Lease) bool {
-	return c.s.level >= 3 && !c.ia && mode == Selecting && l.Status == lease.Offered &&
+	return c.s.level >= feature.VaryingIDs && !c.ia && mode == Selecting && l.Status == lease.Offered &&
 		l.Reusable <= c.s.clock && l.Has(c.htype, c.chaddr)
 }
 

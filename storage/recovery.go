@@ -6,12 +6,13 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
 
 // restoreLevel is the feature level from which the bookings in a backup still hold after a restore.
-const restoreLevel = 4
+const restoreLevel = feature.Restore
 
 // Revive is like Prepare for a cluster that serves from wall on, so its backup is judged at once.
 func (s *State) Revive(f Found, wall int64) Result {
@@ -132,8 +133,8 @@ func (c *linkClient) certain(sub *config.CompiledSubnet, a netip.Addr, bits uint
 		return c.holds(r.Subnet, l)
 	}
 	last, ok := c.s.leases.Get(a)
-	return c.s.level < 2 || !ok || last.Withheld <= c.s.clock || last.Status == lease.Declined ||
-		c.holds(r.Subnet, &last)
+	return c.s.level < feature.ReservedFirst || !ok || last.Withheld <= c.s.clock ||
+		last.Status == lease.Declined || c.holds(r.Subnet, &last)
 }
 
 // isReassigned reports whether the old cluster may have given a to another client than the one that it is
@@ -152,7 +153,7 @@ func (s *State) reassign(find func() []netip.Addr) {
 		slices.SortFunc(all, netip.Addr.Compare)
 		all = slices.Compact(all)
 	}
-	if s.level >= 3 && len(all) != len(s.reassigned) {
+	if s.level >= feature.RecoveryProbes && len(all) != len(s.reassigned) {
 		s.reassigned = all
 		s.settled.changed()
 	}

@@ -314,13 +314,16 @@ type risk struct {
 
 // noteRisks records the bookings of the lost cluster that v does not have as certain. If the restore has
 // missed a change of the settings, a booking is excused that outlasts the recovery of its pool, or whose
-// address v reserves.
+// address v reserves. So is an address whose forced deletion the restore has missed.
 func (j *judge) noteRisks(r *restore, v storage.View) {
 	var configured, reserved bool
 	eachCommand(j.log[r.known:], func(_ record, c storage.Command) {
 		_, sets := c.(storage.SetConfig)
 		_, reserves := c.(storage.ChangeReservations)
 		configured, reserved = configured || sets, reserved || sets || reserves
+		if d, ok := c.(storage.DeleteLease); ok && d.Force {
+			j.risks = append(j.risks, risk{lease.Lease{Addr: d.Addr, Bits: d.Bits}, forever, true})
+		}
 	})
 	if configured {
 		j.c.faults.counts[withOldConfig]++
@@ -378,7 +381,7 @@ func (j *judge) bookingsKept(before []lease.Lease, restored storage.View) {
 		case l.Client != old.Client || l.Booked < old.Booked || l.Reusable < old.Reusable:
 			j.broken("P3: a restore lowers %v from %d, %d to %d, %d", old.Addr, old.Booked, old.Reusable, l.Booked,
 				l.Reusable)
-		case l.Restored != lease.Certain:
+		case l.Restored != lease.Certain || j.excused(l.Addr, int(l.Bits)):
 		case old.Reusable <= lost.Clock():
 			j.broken("P1: the lease of %v counts as certain, was reusable from %d, and the lost cluster reached %d",
 				l.Addr, old.Reusable, lost.Clock())

@@ -373,26 +373,17 @@ var table = []row{
 	{
 		"internal/sim", machinery,
 		[]string{
-<<<<<<< ours
 			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/clients", "internal/consent",
 			"internal/sim/source", "server",
-=======
-			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/clients", "internal/sim/source", "server",
->>>>>>> theirs
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
 		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",
 	},
+	{
+		"internal/sim/source", machinery,
+		[]string{"cluster/logcodec", "cluster/salvage", "storage", "storage/backup", "storage/lease"},
+		[]string{"filippo.io/age", "github.com/hashicorp/raft"}, "writes backups and logs for the product to restore",
+	},
 	{"internal/clients", machinery, nil, []string{"github.com/insomniacslk/dhcp/..."}, "a different codec than the servers use"},
-	{
-		"internal/sim/source", machinery,
-		[]string{"cluster/logcodec", "cluster/salvage", "storage", "storage/backup", "storage/lease"},
-		[]string{"filippo.io/age", "github.com/hashicorp/raft"}, "writes backups and logs for the product to restore",
-	},
-	{
-		"internal/sim/source", machinery,
-		[]string{"cluster/logcodec", "cluster/salvage", "storage", "storage/backup", "storage/lease"},
-		[]string{"filippo.io/age", "github.com/hashicorp/raft"}, "writes backups and logs for the product to restore",
-	},
 	{"internal/sim/play", machinery, []string{"internal/sim"}, nil, "make sim"},
 	{
 		"internal/book", machinery, nil, []string{"github.com/spf13/cobra", "mvdan.cc/sh/v3/syntax"},

@@ -45,6 +45,7 @@ func laterKeys() []laterKey {
 		{4, six + `interface-ids: ["text:port-1"]}`},
 		{4, `event-receivers: [{name: chat, url: "https://127.0.0.1:9/hook", format: text}]`},
 		{4, "always-send6: [preference]"},
+		{5, "identity: {card-handover: on}"},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/server/answering"
 	"port67/server/forcerenew"
 	"port67/storage"
@@ -94,7 +95,7 @@ func (q *Query) transaction(k lease.Key) answering.Transaction {
 // on, the client is known by its identifier.
 func (c *chooser) recognised(a netip.Addr) Sender {
 	s := c.Sender
-	if c.view.Level() < 3 || len(s.query.Hardware()) == 0 {
+	if c.view.Level() < feature.VaryingIDs || len(s.query.Hardware()) == 0 {
 		return s
 	}
 	holder, key := s.Holder, lease.Key("")

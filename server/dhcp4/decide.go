@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/server/answering"
 	"port67/server/forcerenew"
 	"port67/server/outcome"
@@ -206,7 +207,7 @@ func (c *chooser) client() storage.Client {
 		out.Hostname = c.knownName()
 	}
 	out.Varies = c.varies
-	out.Unnamed = c.view.Level() >= 3 && c.query.Unnamed()
+	out.Unnamed = c.view.Level() >= feature.Names && c.query.Unnamed()
 	return out
 }
 

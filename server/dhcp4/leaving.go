@@ -3,6 +3,7 @@ package dhcp4
 import (
 	"net/netip"
 
+	"port67/internal/feature"
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/storage"
@@ -35,7 +36,7 @@ func (c *chooser) decline() Decision {
 	command := storage.Decline{
 		Addr: a, Key: c.Key, Held: held, HType: c.query.HType, CHAddr: string(c.query.Hardware()),
 	}
-	if c.view.Level() >= 3 {
+	if c.view.Level() >= feature.Arrivals {
 		command.Heard, command.Knew = c.leaving(a)
 		command.Heard = answering.Believed(command.Heard, command.Knew, c.self.Late)
 	}
@@ -83,7 +84,7 @@ func (c *chooser) release() Decision {
 		return Decision{Ahead: ahead}
 	}
 	command := storage.Release{Addr: a, Key: c.Key, HType: c.query.HType, CHAddr: string(c.query.Hardware())}
-	if c.view.Level() >= 3 {
+	if c.view.Level() >= feature.Arrivals {
 		command.XID = c.query.XID
 		command.Heard, command.Knew = c.leaving(a)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/feature"
 	"port67/server/answering"
 	"port67/server/hostname"
 	"port67/storage"
@@ -16,7 +17,7 @@ import (
 
 // clientLevel is the feature level from which reserved leases pass from one IA to the next, and leases of
 // removed subnets are withdrawn.
-const clientLevel = 4
+const clientLevel = feature.Clients
 
 // htypeEthernet is the hardware type of Ethernet (RFC 826).
 const htypeEthernet = 1
