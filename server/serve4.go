@@ -127,9 +127,7 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if o := s.probe4(waiting, b); o != 0 {
 		return o, nil
 	}
-	if decision.Last {
-		s.speakLast(ctx, in)
-	}
+	s.speakLast(ctx, decision.Last, in)
 	if s.tooOld(in) { // It may have waited for other nodes, or for a probe.
 		return outcome.TooOld, nil
 	}
@@ -280,8 +278,11 @@ func (s *Server) awaitAhead(ctx context.Context, x answering.Exchange, in *Datag
 	return s.peers.AwaitRest(ctx, x, in.Heard, p, ahead, in.stoodBy)
 }
 
-// speakLast waits until a message is lastTurn old. Other exchanges run meanwhile.
-func (s *Server) speakLast(ctx context.Context, in *Datagram) {
+// speakLast waits, if last is set, until a message is lastTurn old. Other exchanges run meanwhile.
+func (s *Server) speakLast(ctx context.Context, last bool, in *Datagram) {
+	if !last {
+		return
+	}
 	s.turns.Rest()
 	defer s.turns.Resume(false)
 	s.clock.Wait(ctx, min(lastTurn, max(0, lastTurn-s.clock.Now().Sub(in.Heard))), nil)

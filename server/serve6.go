@@ -106,9 +106,7 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 			return outcome.RateLimited, nil
 		}
 	}
-	if decision.Last {
-		s.speakLast(ctx, in)
-	}
+	s.speakLast(ctx, decision.Last, in)
 	if s.tooOld(in) {
 		return outcome.TooOld, nil
 	}

@@ -195,7 +195,7 @@ func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, re
 	remaining = min(span, left)
 	_, moved := q.reservedAddress(v.addr)
 	switch {
-	case !t.allowed || moved && t.pool != nil || l.Restored != lease.NotRestored || s.changesMachine(&l, v.client):
+	case !t.allowed || moved && t.pool != nil, l.Restored != lease.NotRestored, s.changesMachine(&l, v.client):
 		return 0, false, false, remaining
 	case span == lease.Infinite:
 		return remaining, false, left == lease.Infinite, remaining

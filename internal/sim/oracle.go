@@ -323,7 +323,7 @@ func (j *judge) compare(index int, a netip.Addr) {
 			old.Reusable)
 	case old.Status == lease.Declined && old.FreeFrom() > v.Clock() && !outdated(v, &old) &&
 		(l.Status != old.Status || l.Withheld < old.Withheld) &&
-		!(same && v.Level() >= 3 && old.Withheld <= v.Clock()): // Its client can get it back.
+		!((same || j.replaced(&old, &l)) && v.Level() >= 3 && old.Withheld <= v.Clock()): // Its client may return.
 		j.broken("P7: entry %d has %v in service again at %d, before %d", index, a, v.Clock(), old.FreeFrom())
 	case l.Status == lease.Declined && old.Status != lease.Declined &&
 		l.Withheld < v.Clock().Add(quarantine(v)):

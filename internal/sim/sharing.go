@@ -67,9 +67,9 @@ func (d *device) sends(k lease.Key) bool {
 	return k == lease.ClientIDKey(d.cid) || k == lease.ClientIDKey(d.firmwareID())
 }
 
-// swap switches off the device and the one that shares its port. Then the two change places: one boots at that
-// port, and the other at a spare port. They wait until none of their messages is in transit, because a node
-// cannot tell a late message from a device that is back.
+// swap switches off the device and the one that shares its port. Then the two change places: one boots at
+// that port, and the other at a spare port. They wait until none of their messages is in transit, because a
+// node cannot tell a late message from a device that is back.
 func (d *device) swap() {
 	c := d.c
 	for _, one := range c.devices[d.id&^1 : min(d.id|1+1, len(c.devices))] {
@@ -173,8 +173,8 @@ func (j *judge) replaced(old, l *lease.Lease) bool {
 	return ok && r.OneDevice && old.RelayInfo == l.RelayInfo
 }
 
-// noticed checks that the lease shows two machines as soon as its hardware address has changed from A to B and
-// back to A under one identifier (P18).
+// noticed checks that the lease shows two machines as soon as its hardware address has changed from A to B
+// and back to A under one identifier (P18).
 func (j *judge) noticed(index int, old, l *lease.Lease) {
 	v, before := j.view(), j.before[l.Addr]
 	switch {

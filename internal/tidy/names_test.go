@@ -23,6 +23,7 @@ var exceptions = map[string]string{
 	"internal/sim":   "one file for each part of the simulated world, and for each group of checks",
 	"server/admin":   "one file for each service of the API or large part of one",
 	"storage":        "one file for each group of commands, and for each thing that decides about addresses",
+	"storage/lease":  "one file for each part of a lease, and for each index of the table",
 	"storage/config": "one file for each group of settings, with its types, defaults and checks",
 
 	"cmd/port67d columns": wrapped,

@@ -163,7 +163,8 @@ func (q *Query) Relayed() bool {
 	return !g.IsUnspecified() && unicast(g)
 }
 
-// Hardware returns the used part of CHAddr, or nothing if that identifies no machine. The slice points into q.
+// Hardware returns the used part of CHAddr, or nothing if that identifies no machine. The slice points into
+// q.
 func (q *Query) Hardware() []byte {
 	hw := q.CHAddr[:min(int(q.HLen), len(q.CHAddr))]
 	if !lease.Identifies(hw) {

@@ -96,9 +96,9 @@ func (c *chooser) selecting(bind storage.Bind) Decision {
 	}}
 }
 
-// mayRepeat reports whether this node may answer from its own copy of a booking. It may not if cluster time has
-// no upper bound, or if the configuration says so. It also may not accept an offer in the name of another node,
-// whose settings may be newer (RFC 2131 §3.1 step 4).
+// mayRepeat reports whether this node may answer from its own copy of a booking. It may not if cluster time
+// has no upper bound, or if the configuration says so. It also may not accept an offer in the name of
+// another node, whose settings may be newer (RFC 2131 §3.1 step 4).
 func (c *chooser) mayRepeat() bool {
 	id, named := c.namedNode(c.self.Node)
 	return c.self.Anchored && c.Config.Config.Renewals != config.RenewalsCommitted &&

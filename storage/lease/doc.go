@@ -4,6 +4,7 @@
 // else is derived from them and kept in indexes, which Put and Delete update.
 //
 //	lease.go key.go instant.go  leases, client identities, and cluster time
+//	machines.go                 the machines that have used a lease
 //	encode.go                   the encoding of a lease for snapshots and digests
 //	table.go                    the table of all leases, and their expiry
 //	records.go                  the leases themselves, by address; copied on write

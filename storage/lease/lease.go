@@ -50,7 +50,8 @@ const (
 	Certain Restored = 2
 )
 
-// Terms states whether the address of a lease can go to another client before its booking ends (safety.md §3).
+// Terms states whether the address of a lease can go to another client before its booking ends (safety.md
+// §3).
 type Terms uint8
 
 // The values of Terms. The numbers are stored in snapshots and are never reused.
@@ -181,8 +182,8 @@ func (l *Lease) StatusAt(now Instant) Status {
 	return l.Status
 }
 
-// GivenBack reports whether the client released the address, and only a booking that is not firm keeps it from
-// other clients.
+// GivenBack reports whether the client released the address, and only a booking that is not firm keeps it
+// from other clients.
 func (l *Lease) GivenBack() bool {
 	return l.Status == Released && l.Withheld == 0 && l.Terms != Firm && l.FirmUntil == 0
 }

@@ -129,7 +129,8 @@ func (s *Shortage) count(v storage.View, p *config.CompiledPool) {
 	s.Declined += u.Declined
 	s.Offered += u.Held - u.Bound - u.Declined - u.Released
 	s.Released += u.Released
-	if home := p.Subnet.Home().Prefix; u.Released > 0 && !p.Subnet.EarlyReuse && !slices.Contains(s.early, home) {
+	home := p.Subnet.Home().Prefix
+	if u.Released > 0 && !p.Subnet.EarlyReuse && !slices.Contains(s.early, home) {
 		s.early = append(s.early, home)
 	}
 }
