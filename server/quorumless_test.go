@@ -135,6 +135,9 @@ func TestServe6_HA_012_BootWithoutQuorum(t *testing.T) {
 		had, server := s.bind(1, na(1), pd(1))
 		s.alone.Pass(100 * time.Minute)
 		lose(s)
+		if r := s.say(message(dhcpv6.MessageTypeSolicit, 1, na(1), pd(1))); (r == nil) != (name == "noticed") {
+			t.Errorf("%s: the first SOLICIT ends as %v; only a node that is out of touch waits for another", name, s.ended)
+		}
 		if got, _ := gets(s.say(message(dhcpv6.MessageTypeSolicit, 1, na(1), pd(1)))); !slices.Equal(got, had) {
 			t.Errorf("%s: advertised %v (%v), want %v", name, got, s.ended, had)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"port67/server/dhcp4"
 	"port67/storage"
+	"port67/storage/lease"
 	"port67/storage/config"
 	"port67/storage/storagetest"
 )
@@ -82,7 +83,7 @@ func TestServe4_IdentifierInSomeMessagesOnly(t *testing.T) {
 				}
 			}
 			say(0, shows.renew, "RELEASE ciaddr=%v src=%v dst=10.67.0.2", has[0], has[0])
-			if l, _ := storage.ViewOf(s.alone.State).Lease(has[0]); !l.GivenBack() {
+			if l, _ := storage.ViewOf(s.alone.State).Lease(has[0]); l.Status != lease.Released {
 				t.Errorf("after its RELEASE the address of device 0 is %v", l.Status)
 			}
 		})
