@@ -23,7 +23,7 @@ subnets:
 
 // An address that is reserved for a circuit of a real relay agent goes to the client on that circuit. The
 // client keeps it at renewals, which bypass the relay agent. A second device does not get the address while
-// the first may still use it, unless one-device is set (V4-087, V4-155).
+// the first may still use it, unless the first got it with one-device set (V4-087, V4-155).
 func TestReservedCircuit(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Nodes: 2, Config: placeConfig, Log: t.Output()})
@@ -60,6 +60,11 @@ func TestReservedCircuit(t *testing.T) {
 	if out, err := l.Ctl(ctx, 1, "reservation", "update", "circuit-id:65746831", "--one-device"); err != nil {
 		t.Fatal(err, out)
 	}
+	bindFar(t, l, "10.68.0.77", false).End() // The booking of the first device is firm.
+	if out, err := l.Ctl(ctx, 1, "lease", "delete", "10.68.0.77", "--force", "--yes"); err != nil {
+		t.Fatal(err, out)
+	}
+	bindFar(t, l, "10.68.0.77", true).End()
 	bindFar(t, l, "10.68.0.77", true).End()
 }
 

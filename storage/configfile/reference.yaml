@@ -567,7 +567,8 @@ subnets:
 
     # Make a released address available to other clients at once. Use this only on links where every DHCPRELEASE is
     # genuine and arrives in time, because a release can be forged, late or repeated. With `off`, other clients
-    # cannot get the address until its booking and the grace period have ended. Default: off.
+    # cannot get the address until its booking and the grace period have ended. Turning this on affects only later
+    # grants: a booking that was granted before stays firm. Default: off.
     early-reuse: off
 
     # The order in which free addresses are assigned. `spread` distributes clients across the addresses of a pool,
@@ -639,7 +640,7 @@ subnets:
     #   device keeps the address until you remove the reservation and switch the device off. Default: off. (RFC 903)
     # one-device: Assume that only one device at a time is connected at the switch port or other place, and give the
     #   address to a new device at once. If the old device is still connected, both devices use the same address.
-    #   Default: off.
+    #   Turning this on affects only later grants: a booking that was granted before stays firm. Default: off.
     reservations:
       - hardware: 02:67:00:00:00:01
         address: 10.67.0.100
