@@ -95,3 +95,22 @@ func TestPoolUsage_CountsFirmReleasedLeasesAsHeld(t *testing.T) {
 		t.Errorf("%d held and %d released, want 1 and 1", u.Held, u.Released)
 	}
 }
+
+func TestTerms_P6_ASettingThatIsOffRevokesNothing(t *testing.T) {
+	w := newWorld(t, office(earlyReuse))
+	w.must(selecting(1, aTerms))
+	w.must(SetConfig{Expected: 1, Config: office()})
+	w.must(ReleaseLease{Addr: addr(aTerms)})
+	w.want(InUse, selecting(2, aTerms))
+}
+
+// TestDeleteLease_P1_OnlyAsSeen lets the device boot between the release and the deletion.
+func TestDeleteLease_P1_OnlyAsSeen(t *testing.T) {
+	w := newWorld(t, office())
+	w.must(selecting(1, aTerms))
+	released := w.must(ReleaseLease{Addr: addr(aTerms)}).Lease
+	deletion := DeleteLease{Addr: addr(aTerms), Force: true, Seen: StageOf(&released)}
+	w.restored().must(deletion)
+	w.must(bindIn(InitReboot, 1, aTerms))
+	w.want(StillBooked, deletion)
+}
