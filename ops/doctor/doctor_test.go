@@ -66,7 +66,7 @@ func TestExamine_Healthy(t *testing.T) {
 			t.Errorf("%+v although nothing is wrong", f)
 		}
 	}
-	if findings.Worst(found) != findings.OK || len(found) != 12 {
+	if findings.Worst(found) != findings.OK || len(found) != 13 {
 		t.Errorf("%d findings, the worst %v: want one of each check", len(found), findings.Worst(found))
 	}
 }
