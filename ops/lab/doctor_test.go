@@ -55,7 +55,8 @@ func TestDoctorCommand(t *testing.T) {
 			t.Errorf("before anything is broken: %+v", f)
 		}
 	}
-	delete(p.checks, "clients") // TestUnserved_FourDevices in server/admin causes these faults.
+	delete(p.checks, "clients")   // TestUnserved_FourDevices in server/admin causes these faults.
+	delete(p.checks, "addresses") // TestIdentity_V4_085_SharedAddress causes this fault.
 	n1, n2, n3 := l.Node(1), l.Node(2), l.Node(3)
 
 	// Set the leader's clock back by a year minus ten days, so that the certificates it signs expire in ten
