@@ -15,7 +15,7 @@ import (
 // offered. It compares nodes of release 0.1.0, which do not notify each other of their offers, with later
 // nodes (design/answering.md#offers).
 func TestOffers_ToldToTheOtherNodes(t *testing.T) {
-	const worlds, clients = 5, 200
+	const worlds, clients = 20, 200
 	for _, test := range []struct {
 		name  string
 		spare int // the number of surplus addresses
@@ -52,6 +52,7 @@ func TestOffers_ToldToTheOtherNodes(t *testing.T) {
 func rush(seed uint64, clients, spare int, burst time.Duration, level uint32) *cluster {
 	c := build(Options{
 		Seed: seed, Nodes: 3, Devices: clients, Pool: clients + spare, Lasts: 160 * time.Second, IPv4Only: true,
+		level: level,
 	}, false)
 	c.smallTables, c.strict, c.annexed, c.squatters, c.pace = false, false, false, 0, 1
 	c.collects = 3 * time.Second

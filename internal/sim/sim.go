@@ -37,6 +37,8 @@ type Options struct {
 	Absent, Spared []int
 	IPv4Only       bool // disables DHCPv6
 	Restores       bool // makes every third fault a restore
+	// level is the highest feature level that is drawn. If it is set, clients share no ports or cards.
+	level uint32
 	// Verbose is called with each line of the trace.
 	Verbose func(string)
 

@@ -43,7 +43,9 @@ func build(o Options, words bool) *cluster {
 	if w.withOwnChance(chanceOfTrust, func() { c.trusting = w.oneIn(4) }); c.trusting {
 		c.net.slowest = min(c.net.slowest, time.Second) // Nodes cannot know how long a RELEASE was in transit.
 	}
-	w.withOwnChance(chanceOfTrust+1, c.drawSharing)
+	if o.level == 0 {
+		w.withOwnChance(chanceOfTrust+1, c.drawSharing)
+	}
 	c.judge = newJudge(c)
 	c.makeSites()
 	c.w.withOwnChance(chanceOfIPv6, c.makeMachines)
@@ -286,6 +288,7 @@ func (c *cluster) makeNodes() {
 	if c.current {
 		level = storage.Level
 	}
+	level = min(level, cmp.Or(c.o.level, level))
 	if c.o.Restores && !c.w.oneIn(4) { // Older levels have no certain leases.
 		level = max(level, storage.Level-uint32(c.w.chance.IntN(2)))
 	}
