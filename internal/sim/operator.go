@@ -66,6 +66,9 @@ func (o *operator) Propose(_ context.Context, c storage.Command) (storage.Result
 	if c, ok := c.(storage.DeleteLease); ok && o.deleting != nil {
 		o.deleting(c)
 	}
+	if o.leader == nobody { // The leader was lost while deleting slept.
+		return storage.Result{}, storage.ErrNoLeader
+	}
 	leader, p, arrived, answered := o.c.nodes[o.leader], &proposal{command: c}, false, false
 	p.then = func() { leader.send(o.node, func() { answered = true }) }
 	o.send(leader, func() {
