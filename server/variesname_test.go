@@ -10,8 +10,8 @@ import (
 
 	"port67/server/dhcp4"
 	"port67/storage"
-	"port67/storage/lease"
 	"port67/storage/config"
+	"port67/storage/lease"
 	"port67/storage/storagetest"
 )
 

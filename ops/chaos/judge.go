@@ -213,19 +213,21 @@ func (s *experiment) leasesKnown(ctx context.Context) error {
 		addr, client string
 		from         time.Duration // A client that released the address and got it again had no lease in between.
 	}
-	still := map[key]bool{}
-	for _, c := range s.load.Checker().Held(s.load.Now() + blur) {
+	still, end := map[key]bool{}, s.load.Now()+blur
+	for _, c := range s.load.Checker().Held(end) {
 		still[key{c.Addr.String(), c.Client, c.From}] = true
 	}
 	for _, c := range before {
-		if l := known[c.Addr.String()]; still[key{c.Addr.String(), c.Client, c.From}] && !holds(l, c) {
+		l := known[c.Addr.String()]
+		if c.Until > end && still[key{c.Addr.String(), c.Client, c.From}] && !holds(l, c) {
 			s.fail("P2: %s holds %s, told by %s at %v; %s knows %v", c.Client, c.Addr, c.Server, c.From, m.Name, l)
 		}
 	}
 	s.judge.leases += len(before)
 	s.judge.leases6 += len(before6)
-	for _, c := range lost6(before6, s.crowd6.ledger.held("", s.load.Now()+blur), known) {
-		s.fail("P2: %s holds %v since %v; %s knows %v", c.client, c.unit, c.from, m.Name, known[c.name()])
+	for _, c := range lost6(before6, s.crowd6.ledger.held("", end), end, known) {
+		s.report(ctx, c.client, c.unit.Addr(), "P2: %s holds %v from %v to %v; %s knows %v", c.client, c.unit, c.from,
+			c.promised, m.Name, known[c.name()])
 	}
 	return nil
 }

@@ -31,7 +31,10 @@ type claim6 struct {
 	unit   netip.Prefix // a delegated prefix, or an address as a prefix of 128 bits
 	from   time.Duration
 	until  time.Duration
-	old    bool // deprecated, because the client has a replacement
+	// promised is the end that the cluster has certainly promised. It counts from the request, because the
+	// REPLY may have been late.
+	promised time.Duration
+	old      bool // deprecated, because the client has a replacement
 }
 
 // name returns the claimed address or prefix in the API's notation.
@@ -49,8 +52,9 @@ type fault6 struct {
 	text   string
 }
 
-// hear records a reply to a client. renews means that the client had asked to keep its leases.
-func (k *ledger6) hear(client string, ia clients.IA, now time.Duration, renews bool) {
+// hear records the reply to a request that a client first sent at asked. renews means that the client had
+// asked to keep its leases.
+func (k *ledger6) hear(client string, ia clients.IA, asked, now time.Duration, renews bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if ia.Status == iana.StatusNoBinding && renews {
@@ -60,7 +64,7 @@ func (k *ledger6) hear(client string, ia clients.IA, now time.Duration, renews b
 	}
 	for _, l := range ia.Leases {
 		if l.Valid > 0 {
-			k.hold(claim6{client, l.Unit, now, now + l.Valid, l.Preferred == 0})
+			k.hold(claim6{client, l.Unit, now, now + l.Valid, asked + l.Valid, l.Preferred == 0})
 			continue
 		}
 		for _, c := range k.of(client, now) {
@@ -87,6 +91,7 @@ func (k *ledger6) hold(c claim6) {
 			continue
 		case other.client == c.client && other.unit == c.unit:
 			c.from, c.until = min(c.from, other.from), max(c.until, other.until)
+			c.promised = max(c.promised, other.promised)
 			continue
 		case other.client != c.client && other.unit.Overlaps(c.unit):
 			k.overlaps++
@@ -159,8 +164,9 @@ func (k *ledger6) verdict() (faults []fault6, replies, overlaps, refusals int) {
 
 // lost6 returns the claims that a node should know but does not. These are claims that clients had both
 // before and after the node listed its leases. A client that released a lease and got it again may have had
-// no lease in between.
-func lost6(before, after []claim6, known map[string]*adminv1.Lease) (lost []claim6) {
+// no lease in between. The same holds for a lease that was not promised until end before the listing, even
+// if the client has renewed it since.
+func lost6(before, after []claim6, end time.Duration, known map[string]*adminv1.Lease) (lost []claim6) {
 	type key struct {
 		client string
 		unit   netip.Prefix
@@ -173,7 +179,7 @@ func lost6(before, after []claim6, known map[string]*adminv1.Lease) (lost []clai
 	for _, c := range before {
 		l := known[c.name()]
 		bound := l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_BOUND || c.old
-		if still[key{c.client, c.unit, c.from}] && !(bound && l.GetClient() == c.client) {
+		if still[key{c.client, c.unit, c.from}] && c.promised > end && !(bound && l.GetClient() == c.client) {
 			lost = append(lost, c)
 		}
 	}

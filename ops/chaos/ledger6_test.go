@@ -18,14 +18,14 @@ func TestLedger6(t *testing.T) {
 	told := func(client, unit string, at, valid time.Duration, renews bool) func(*ledger6) {
 		return func(k *ledger6) {
 			l := clients.Lease{Unit: netip.MustParsePrefix(unit), Preferred: valid / 2, Valid: valid}
-			k.hear(client, clients.IA{Leases: []clients.Lease{l}}, at, renews)
+			k.hear(client, clients.IA{Leases: []clients.Lease{l}}, at, at, renews)
 		}
 	}
 	gives := func(client string, at time.Duration) func(*ledger6) {
 		return func(k *ledger6) { k.give(client, at) }
 	}
 	nothing := func(client string, at time.Duration, renews bool) func(*ledger6) {
-		return func(k *ledger6) { k.hear(client, clients.IA{Status: iana.StatusNoBinding}, at, renews) }
+		return func(k *ledger6) { k.hear(client, clients.IA{Status: iana.StatusNoBinding}, at, at, renews) }
 	}
 	const long, short, beside = "2001:db8:7000::/56", "2001:db8:7000::/52", "2001:db8:7000:1000::/56"
 	for _, c := range []struct {
@@ -81,7 +81,9 @@ func TestLedger6(t *testing.T) {
 
 // An acknowledged lease is reported if the node does not know it, or has it for another client (P2).
 func TestLost6(t *testing.T) {
-	claim := func(client, unit string) claim6 { return claim6{client: client, unit: netip.MustParsePrefix(unit)} }
+	claim := func(client, unit string) claim6 {
+		return claim6{client: client, unit: netip.MustParsePrefix(unit), promised: time.Minute}
+	}
 	again := claim("duid:01/pd:1", "2001:db8:7000::/56")
 	again.from = time.Second
 	host, router := claim("duid:01/na:1", "2001:db8:70::1/128"), claim("duid:01/pd:1", "2001:db8:7000::/56")
@@ -106,9 +108,28 @@ func TestLost6(t *testing.T) {
 		if c.knows != nil {
 			known["2001:db8:7000::/56"] = c.knows
 		}
-		if got := lost6([]claim6{host, router}, c.after, known); len(got) != c.want {
+		if got := lost6([]claim6{host, router}, c.after, time.Second, known); len(got) != c.want {
 			t.Errorf("%s: %v are lost, want %d", c.name, got, c.want)
 		}
+	}
+}
+
+// A lease may have expired at the node if its REPLY was late, or if it was renewed after the listing.
+func TestLost6_AtTheEndOfALease(t *testing.T) {
+	var k ledger6
+	unit := netip.MustParsePrefix("2001:db8:7000::/56")
+	reply := clients.IA{Leases: []clients.Lease{{Unit: unit, Preferred: 20 * time.Second, Valid: 20 * time.Second}}}
+	k.hear("router", reply, 0, 4*time.Second, false)
+	before := k.held("", 21*time.Second)
+	k.hear("router", reply, 22*time.Second, 22*time.Second, true)
+	known := map[string]*adminv1.Lease{
+		unit.String(): {Client: "router", Status: adminv1.LeaseStatus_LEASE_STATUS_EXPIRED},
+	}
+	if got := lost6(before, k.held("", 23*time.Second), 23*time.Second, known); len(got) != 0 {
+		t.Errorf("after the promised end, %v are lost, want none", got)
+	}
+	if got := lost6(before, k.held("", 19*time.Second), 19*time.Second, known); len(got) != 1 {
+		t.Errorf("before the promised end, %v are lost, want one", got)
 	}
 }
 

@@ -27,6 +27,7 @@ type machine6 struct {
 	duid   dhcpv6.DUID
 	server dhcpv6.DUID
 	t1, t2 time.Duration
+	asked  time.Duration // when its latest exchange began
 }
 
 // hurry is the longest time until a machine renews. It is short, so that there are many replies to check.
@@ -231,7 +232,7 @@ func (m *machine6) take(reply *dhcpv6.Message, renews bool) {
 	m.server = reply.Options.ServerID()
 	m.t1, m.t2 = hurry, 2*hurry
 	for _, ia := range clients.IAsOf(reply) {
-		m.crowd.ledger.hear(clientOf(m.duid, ia.Router, ia.ID), ia, m.crowd.now(), renews)
+		m.crowd.ledger.hear(clientOf(m.duid, ia.Router, ia.ID), ia, m.asked, m.crowd.now(), renews)
 		if !ia.Router && ia.T1 > 0 {
 			m.t1, m.t2 = ia.T1, ia.T2
 		}
@@ -260,6 +261,7 @@ func (m *machine6) ask(ctx context.Context, end time.Duration, kind dhcpv6.Messa
 	names map[string][]netip.Prefix,
 ) *dhcpv6.Message {
 	out, began := m.message(kind, names), m.crowd.now()
+	m.asked = began
 	reply := m.crowd.inbox.Ask(ctx, out, func(tries int) time.Duration {
 		now := m.crowd.now()
 		if now >= end {
