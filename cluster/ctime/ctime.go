@@ -220,8 +220,8 @@ func (t *ClusterClock) ObserveApplied(index uint64) {
 	}
 }
 
-// ObserveJump records the clock of the state after an operator's advance, or after a snapshot, which may
-// contain an advance. The leader's clock jumps to that time, so an earlier time is no anchor for Upper.
+// ObserveJump tells the clock that cluster time may have jumped to clock: by an operator's advance, or by a
+// snapshot that may contain one. Upper then ignores what the leader said before that time.
 func (t *ClusterClock) ObserveJump(clock lease.Instant) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -65,8 +65,7 @@ func (c *chooser) bootp() Decision {
 	c.mode, c.named = storage.BOOTP, a
 	var d Decision
 	d.Answer.Result.Lease.Addr, d.Answer.Result.Told = a, lease.Infinite
-	through := !c.self.Anchored || c.Config.Config.Renewals == config.RenewalsCommitted
-	if knows || booked && !through {
+	if knows || booked && c.mayRepeat() {
 		return d
 	}
 	_, reserved := c.reservation(c.place.link)

@@ -100,9 +100,12 @@ func (c *chooser) selecting(bind storage.Bind) Decision {
 // has no upper bound, or if the configuration says so. It also may not accept an offer in the name of
 // another node, whose settings may be newer (RFC 2131 §3.1 step 4).
 func (c *chooser) mayRepeat() bool {
-	id, named := c.namedNode(c.self.Node)
-	return c.self.Anchored && c.Config.Config.Renewals != config.RenewalsCommitted &&
-		!(named && id != c.self.Node && c.mode == storage.Selecting)
+	if c.mode == storage.Selecting {
+		if id, named := c.namedNode(c.self.Node); named && id != c.self.Node {
+			return false
+		}
+	}
+	return c.self.Anchored && c.Config.Config.Renewals != config.RenewalsCommitted
 }
 
 // restOfBooking returns the answer that a booting client can get without the log, for the address named or,

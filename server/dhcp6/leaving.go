@@ -43,7 +43,7 @@ func (c *chooser) confirm() Decision {
 	return d
 }
 
-// lost reports whether the log has found that an address in a CONFIRM is no longer the client's.
+// lost reports whether r, the result of a CONFIRM, says that the client no longer has one of its addresses.
 func (d *Decision) lost(r *storage.Result) bool {
 	for i := range d.IAs {
 		for _, told := range d.IAs[i].Told(r) {
