@@ -70,7 +70,7 @@ func (p *programs) judge(ctx context.Context, m mutant, seeds uint64) mutantResu
 	if m.harmless { // All its worlds run to the end, which takes minutes.
 		seeds /= 4
 	}
-	run := exec.CommandContext(ctx, p.of(&m), "-play", fmt.Sprint(seeds))
+	run := exec.CommandContext(ctx, p.of(&m), "-play", fmt.Sprint(seeds), "-aim", m.aim)
 	if m.tests[0] != "" {
 		run = exec.CommandContext(ctx, p.of(&m), "-test.failfast", "-test.run", m.tests[1])
 		run.Dir = m.tests[0]
@@ -97,9 +97,9 @@ func (p *programs) judge(ctx context.Context, m mutant, seeds uint64) mutantResu
 const exitBroken = 3
 
 // play runs worlds until a guarantee is violated, and prints the world and the guarantee.
-func play(worlds uint64) {
+func play(worlds uint64, aim string) {
 	for seed := uint64(1); seed <= worlds; seed++ {
-		if broken := first(seed); broken != "" {
+		if broken := first(sim.Options{Seed: seed, Aim: aim}); broken != "" {
 			fmt.Println(seed, broken)
 			os.Exit(exitBroken)
 		}
@@ -107,13 +107,13 @@ func play(worlds uint64) {
 }
 
 // first returns the first guarantee that is violated in a world. A panic is also a violation.
-func first(seed uint64) (broken string) {
+func first(o sim.Options) (broken string) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			broken = fmt.Sprintf("panic: %v", cause)
 		}
 	}()
-	if v := sim.Run(sim.Options{Seed: seed}); len(v.Failures) > 0 {
+	if v := sim.Run(o); len(v.Failures) > 0 {
 		return v.Failures[0]
 	}
 	return ""

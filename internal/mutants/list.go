@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"port67/internal/sim"
 )
 
 // mutant is a bug from mutants.txt.
@@ -14,6 +16,7 @@ type mutant struct {
 	wrong    string
 	changes  []change
 	tests    [2]string // a package and a regular expression for its tests; empty to use the simulator
+	aim      string    // of the worlds; empty for ordinary worlds
 	harmless bool
 }
 
@@ -58,6 +61,9 @@ func (m *mutant) take(line string) bool {
 	case "tests":
 		m.tests[0], m.tests[1], _ = strings.Cut(rest, " ")
 		return true
+	case "aim":
+		m.aim = rest
+		return slices.Contains(sim.Aims(), rest)
 	case "harmless":
 		m.harmless = true
 		return true

@@ -24,11 +24,12 @@ import (
 
 func main() {
 	worlds := flag.Uint64("play", 0, "run this number of worlds, until the first failure")
+	aim := flag.String("aim", "", "with -play: the subject that the worlds are aimed at")
 	seeds := flag.Uint64("seeds", 1000, "maximum number of worlds per bug")
 	only := flag.String("only", "", "plant only bugs whose name matches this regular expression")
 	flag.Parse()
 	if *worlds > 0 {
-		play(*worlds)
+		play(*worlds, *aim)
 		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)

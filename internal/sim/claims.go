@@ -89,7 +89,8 @@ func (j *judge) told(n *node, d *device, m *dhcpv4.DHCPv4) {
 //   - the address is in another node's bucket, now or because the client requested it;
 //   - another client got the address without an offer, for example because it had it before;
 //   - the client has two identifiers, and omitted one;
-//   - no node that could remember the offer is still running.
+//   - no node that could remember the offer is still running, or a clock has jumped since;
+//   - the pool is closed by the wall clock of the node that answers the REQUEST.
 func (j *judge) snubbed(n *node, d *device, m *dhcpv4.DHCPv4, said *storage.Result) {
 	const hold = time.Duration(storage.OfferHold-1) * time.Second
 	now := j.c.w.now
@@ -101,7 +102,9 @@ func (j *judge) snubbed(n *node, d *device, m *dhcpv4.DHCPv4, said *storage.Resu
 	if moved, ever := j.lent[netip.Addr{}]; lent && now-at < 2*hold || ever && now-moved < 2*hold {
 		return
 	}
-	if !slices.ContainsFunc(j.c.nodes, func(n *node) bool { return n.up && n.born <= d.offered }) {
+	if !slices.ContainsFunc(j.c.nodes, func(n *node) bool { return n.up && n.born <= d.offered }) ||
+		slices.ContainsFunc(j.c.nodes, func(n *node) bool { return n.clocks.odd >= d.offered }) ||
+		said.Refusal == storage.NotInPool && closedAt(n, d.addr) {
 		return
 	}
 	switch said.Refusal {
@@ -119,6 +122,16 @@ func (j *judge) snubbed(n *node, d *device, m *dhcpv4.DHCPv4, said *storage.Resu
 	}
 	j.broken("O: %s denies d%d %v, which it was offered %v ago: %v %s", n.id, d.id, d.addr, now-d.offered,
 		said.Refusal, said.Detail)
+}
+
+// closedAt reports whether a is outside the opening times of its subnet or pool, by the wall clock of n.
+func closedAt(n *node, a netip.Addr) bool {
+	now := config.Moment(n.Now().Unix())
+	closed := func(p config.Period) bool { return now < p.From || p.Until != 0 && now >= p.Until }
+	return slices.ContainsFunc(storage.ViewOf(n.state).Config().Config.Subnets, func(s config.Subnet) bool {
+		return s.Prefix.Contains(a) &&
+			(closed(s.Period) || slices.ContainsFunc(s.Pools, func(p config.Pool) bool { return closed(p.Period) }))
+	})
 }
 
 // terms returns a number that increases with every change of the configuration or the reservations.
@@ -253,7 +266,8 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	_, promised := reservationAt(n, a)
 	again = again && before.addr != a && before.revision == j.under[a] && !promised && !d.mocked && !d.cloned
 	again = again && !(slices.Contains(j.had[of], a) && slices.Contains(j.had[of], before.addr))
-	if first, ok := v.Lease(before.addr); again && ok && first.Status == lease.Bound && d.has(&first) {
+	// A device that omits its identifier in another transaction is another client there.
+	if first, _ := v.Lease(before.addr); again && first.Status == lease.Bound && first.Client == l.Client {
 		j.broken("P12: d%d has got %v and %v by one DISCOVER", d.id, before.addr, a)
 	}
 	j.bound[of] = rapidBinding{a, j.under[a]}

@@ -286,6 +286,9 @@ func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *clients.IA) {
 	first, _ := v.Lease(before.unit.Addr())
 	// A reserved unit may have become free just before a later copy of the message was answered.
 	again = again && !isReserved6(n, got.unit)
+	// A node that has not learnt of a DECLINE repeats the declined unit, and creates no binding (P7).
+	second, _ := v.Lease(got.unit.Addr())
+	again = again && second.Status != lease.Declined
 	if again && before.xid == got.xid && before.revision == got.revision && before.unit != got.unit &&
 		first.Client == k && first.Status == lease.Bound && first.FreeFrom() > v.Clock() {
 		j.broken("P12: m%d has got %v and, of %s, %v for one IA by one message", m.id, before.unit, n.id, got.unit)

@@ -99,6 +99,7 @@ func (n *node) snapshot() {
 	}
 	n.c.judge.restored(string(n.id), n.state)
 	n.saved = snapshotFile{n.applied, b.Bytes()}
+	n.durableIndex = max(n.durableIndex, n.applied) // The model keeps the records that a snapshot replaces.
 }
 
 // restore replaces the state with a snapshot.

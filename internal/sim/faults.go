@@ -154,6 +154,9 @@ func newFaults(c *cluster) *faults {
 			f.kinds = append(f.kinds, k)
 		}
 	}
+	if c.o.Aim != "" {
+		f.kinds = c.aimedFaults()
+	}
 	if c.o.Restores {
 		f.kinds = append(f.kinds, slices.Repeat([]fault{{"restored from a backup", (*cluster).loseAll}},
 			1+len(f.kinds)/2)...)

@@ -60,7 +60,7 @@ type judge struct {
 	edited    time.Duration // when the configuration last changed
 	// had are the addresses of clients that had more than one when they began an exchange.
 	had   map[exchangeKey][]netip.Addr
-	under map[netip.Addr]uint64 // the configuration under which an address was last bound
+	under map[netip.Addr]uint64 // the terms under which an address was last bound
 	acks  int
 	// snubs counts the clients that got a NAK for an address that they were just offered or, in DHCPv6, did
 	// not get the offered unit. rebuffs counts those that then got no lease at all.
@@ -187,7 +187,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		j.broken("P9: entry %d: at %d the clock of the state is %d", index, clock, v.Clock())
 	}
 	if r.Refusal == storage.Granted {
-		j.under[r.Lease.Addr] = v.Revision()
+		j.under[r.Lease.Addr] = terms(v.Revision(), v)
 		maps.DeleteFunc(j.offers, func(of offerKey, o offer) bool { // The address is now leased.
 			return of.addr == r.Lease.Addr && !o.d.has(&r.Lease)
 		})
@@ -317,7 +317,7 @@ func (j *judge) compare(index int, a netip.Addr) {
 	case (l.Booked < old.Booked || l.Reusable < old.Reusable) && !forgotten:
 		j.broken("P3: entry %d lowers %v from %d, %d to %d, %d", index, a, old.Booked, old.Reusable, l.Booked,
 			l.Reusable)
-	case !same && old.Reusable > v.Clock() && !(j.c.trusting && old.GivenBack()) && !adopted &&
+	case !same && old.Reusable > v.Clock() && !(reusesEarly(v, a) && old.GivenBack()) && !adopted &&
 		!j.replaced(&old, &l):
 		j.broken("P6: entry %d gives %v of %v to %v at %d, before %d", index, a, old.Client, l.Client, v.Clock(),
 			old.Reusable)

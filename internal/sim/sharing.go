@@ -9,6 +9,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
 
+	"port67/storage"
 	"port67/storage/lease"
 )
 
@@ -24,6 +25,8 @@ type sharing struct {
 	guests bool
 	// blanks means that some devices have a hardware address of zeros.
 	blanks bool
+	// clones means that two devices are certain to send one identifier.
+	clones bool
 }
 
 // promiseLevel is the feature level from which the log stores whether a lease is firm.
@@ -160,6 +163,12 @@ func (j *judge) keptFirm(index int, old, l *lease.Lease) {
 		}
 	}
 	j.firm[l.Addr] = p
+}
+
+// reusesEarly reports whether the current settings give a to other clients as soon as it is released.
+func reusesEarly(v storage.View, a netip.Addr) bool {
+	sub, ok := v.Config().SubnetOf(a)
+	return ok && sub.EarlyReuse
 }
 
 // replaced reports whether the clients of two leases of an address were at one port that is reserved with

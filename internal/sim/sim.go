@@ -37,6 +37,8 @@ type Options struct {
 	Absent, Spared []int
 	IPv4Only       bool // disables DHCPv6
 	Restores       bool // makes every third fault a restore
+	// Aim is one of Aims, or empty for a world that mixes everything.
+	Aim string
 	// level is the highest feature level that is drawn. If it is set, clients share no ports or cards.
 	level uint32
 	// Verbose is called with each line of the trace.
@@ -72,7 +74,11 @@ type Verdict struct {
 
 // Replay returns the command that runs the world again.
 func (v *Verdict) Replay() string {
-	return fmt.Sprintf("go test ./internal/sim -run TestSeeds -seed %d", v.Seed)
+	command := fmt.Sprintf("go test ./internal/sim -run TestSeeds -seed %d", v.Seed)
+	if v.World.Aim != "" {
+		command += " -aim " + v.World.Aim
+	}
+	return command
 }
 
 // cluster holds the nodes, the devices and the network of a world.

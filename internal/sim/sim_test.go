@@ -11,19 +11,21 @@ import (
 var (
 	seeds   = flag.Int("seeds", 60, "number of worlds to run")
 	first   = flag.Uint64("seed", 0, "play this world alone")
-	verbose = flag.Bool("lines", false, "with -seed: print all that happens")
+	aimedAt = flag.String("aim", "", "with -seed: the subject that the world is aimed at")
+	verbose = flag.Bool("lines", false, "with -seed: print all that happens, and do not shrink the world")
 )
 
 // TestSeeds runs a sample of worlds, checks that none violates a guarantee, and prints their statistics. make
 // sim runs thousands more.
 func TestSeeds(t *testing.T) {
 	if *first != 0 {
-		v := Run(Options{Seed: *first})
+		o := Options{Seed: *first, Aim: *aimedAt}
 		if *verbose {
-			v.World.Verbose = func(line string) { fmt.Println(line) }
+			o.Verbose = func(line string) { fmt.Println(line) }
 		}
-		if len(v.Failures) == 0 {
-			Run(v.World)
+		v := Run(o)
+		if *verbose && len(v.Failures) > 0 {
+			t.Fatal(v.Failures[0])
 		}
 		report(t, &v)
 		return
@@ -52,6 +54,24 @@ func TestSeeds(t *testing.T) {
 	}
 	if tally.StoodBy == 0 || tally.DuringHandover == 0 {
 		t.Error("no node stood by, or no leader handed clients over")
+	}
+}
+
+// TestAims runs a sample of the worlds of each aim.
+func TestAims(t *testing.T) {
+	for _, aim := range Aims() {
+		t.Run(aim, func(t *testing.T) {
+			t.Parallel()
+			acks := 0
+			for seed := range uint64(8) {
+				v := Run(Options{Seed: seed + 1, Aim: aim})
+				report(t, &v)
+				acks += v.ACKs
+			}
+			if acks == 0 {
+				t.Error("nobody was served: the worlds prove nothing")
+			}
+		})
 	}
 }
 

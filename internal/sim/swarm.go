@@ -17,6 +17,7 @@ import (
 func build(o Options, words bool) *cluster {
 	w := newWorld(o.Seed)
 	w.trace.words, w.trace.tell = words, o.Verbose
+	o.sizeForAim(w)
 	o.size(w)
 	c := &cluster{o: o, w: w, byHW: map[string]*device{}, pace: time.Duration(1 << w.chance.IntN(3))}
 	c.quirkSet = uint(w.chance.Uint32() & w.chance.Uint32())
@@ -40,11 +41,12 @@ func build(o Options, words bool) *cluster {
 		}
 		*m = at
 	}
-	if w.withOwnChance(chanceOfTrust, func() { c.trusting = w.oneIn(4) }); c.trusting {
-		c.net.slowest = min(c.net.slowest, time.Second) // Nodes cannot know how long a RELEASE was in transit.
-	}
+	w.withOwnChance(chanceOfTrust, func() { c.trusting = w.oneIn(4) })
 	if o.level == 0 {
 		w.withOwnChance(chanceOfTrust+1, c.drawSharing)
+	}
+	if c.takeAim(); c.trusting {
+		c.net.slowest = min(c.net.slowest, time.Second) // Nodes cannot know how long a RELEASE was in transit.
 	}
 	c.judge = newJudge(c)
 	c.makeSites()
@@ -366,7 +368,7 @@ func (c *cluster) found() {
 
 // makeDevices creates the clients. Some share an identifier, as cloned machines do.
 func (c *cluster) makeDevices() {
-	clones := c.w.oneIn(4) && !c.swaps
+	clones := c.w.oneIn(4) && !c.swaps || c.clones
 	for i := range c.o.Devices {
 		c.w.withOwnChance(chanceOfDevices+uint64(i), func() { c.makeDevice(i, clones && i%8 == 1 && !c.trusting) })
 	}

@@ -1,0 +1,90 @@
+package sim
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// aim narrows a world to one subject. An ordinary world mixes everything, so it takes thousands of them until
+// three rare things meet at one address. An aimed world is small, and plays little else.
+type aim struct {
+	faults []string // the names of the only kinds of faults; a repeated name occurs more often
+	pool   int      // the addresses on each link; by default, there are fewer than clients
+	// weights replaces what the devices do, and set changes what else was drawn. Both are optional.
+	weights *actionWeights
+	set     func(c *cluster)
+}
+
+var aims = map[string]aim{
+	"settings": {
+		faults:  []string{"new configuration", "new configuration", "partition", "lease released by an operator"},
+		weights: &actionWeights{hurries: 50, sleeps: 55, forgets: 60, leaves: 100},
+		set:     func(c *cluster) { c.trusting, c.swaps = true, false },
+	},
+	"clones": {
+		faults:  []string{"crash", "snapshot"},
+		weights: &actionWeights{hurries: 50, sleeps: 75, forgets: 100},
+		set:     func(c *cluster) { c.trusting, c.swaps, c.clones = false, false, true },
+	},
+	"partitions": {
+		faults:  []string{"partition", "partition", "crash", "machine that sleeps", "wall clock steps"},
+		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 70, forgets: 95},
+	},
+	"strangers": {
+		faults:  []string{"forged message", "odd messages", "late applying", "partition"},
+		weights: &actionWeights{renews: 20, sleeps: 60, forgets: 70, leaves: 90},
+		set:     func(c *cluster) { c.trusting, c.quirkSet = false, ^uint(0) },
+	},
+	"reservations": {
+		faults:  []string{"new configuration", "reservation changed", "reservation changed"},
+		weights: &actionWeights{renews: 20, hurries: 50, sleeps: 70, forgets: 100},
+	},
+	"declines": {
+		faults:  []string{"snapshot", "crash", "quarantines ended"},
+		pool:    24,
+		weights: &actionWeights{forgets: 10, declines: 100},
+	},
+	"deletions": {
+		faults:  []string{"lease deleted by force"},
+		weights: &actionWeights{renews: 30, hurries: 80, sleeps: 100},
+	},
+	"restores": {faults: []string{"restored from a backup", "reservation changed", "new configuration"}},
+}
+
+// Aims returns the names of the subjects that a world can be aimed at.
+func Aims() []string { return slices.Sorted(maps.Keys(aims)) }
+
+// sizeForAim sets the sizes of an aimed world that the options leave open.
+func (o *Options) sizeForAim(w *world) {
+	if o.Aim == "" {
+		return
+	}
+	o.Nodes, o.Devices = cmp.Or(o.Nodes, 3), cmp.Or(o.Devices, 4+w.chance.IntN(5))
+	o.Pool, o.Lasts = cmp.Or(o.Pool, aims[o.Aim].pool, 1+w.chance.IntN(3)), cmp.Or(o.Lasts, 5*time.Minute)
+	o.faultPace, o.IPv4Only = 8*time.Second, !w.oneIn(4) || o.IPv4Only
+}
+
+// takeAim overrides what was drawn for the world.
+func (c *cluster) takeAim() {
+	a, aimed := aims[c.o.Aim]
+	if !aimed {
+		return
+	}
+	c.current, c.strict, c.smallTables = true, false, false
+	if a.weights != nil {
+		c.weights = *a.weights
+	}
+	if a.set != nil {
+		a.set(c)
+	}
+}
+
+// aimedFaults returns the kinds of faults of an aimed world.
+func (c *cluster) aimedFaults() (out []fault) {
+	for _, name := range aims[c.o.Aim].faults {
+		out = append(out, kinds[slices.IndexFunc(kinds, func(k fault) bool { return k.name == name })])
+	}
+	return out
+}
