@@ -51,6 +51,11 @@ var aims = map[string]aim{
 		weights: &actionWeights{renews: 30, hurries: 80, sleeps: 100},
 	},
 	"restores": {faults: []string{"restored from a backup", "reservation changed", "new configuration"}},
+	"hindsight": {
+		faults:  []string{"restored from a backup", "new configuration", "new configuration", "new configuration"},
+		pool:    6,
+		weights: &actionWeights{hurries: 40, moves: 100},
+	},
 }
 
 // Aims returns the names of the subjects that a world can be aimed at.

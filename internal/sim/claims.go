@@ -182,13 +182,19 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 		j.broken("H: d%d at %v is offered %v", d.id, d.site.prefix, a)
 	case x.said != nil: // The offer is committed in the log.
 		return
-	case j.outOfTouch(n) && !(l.Status == lease.Bound && d.has(&l)):
+	case j.outOfTouch(n) && !(wasBound(n, &l) && d.has(&l)):
 		j.broken("P10: %s offers %v, and has not heard from a leader for %v", n.id, a, now-n.lastSync)
 	case held && !promised && !d.has(&l):
 		j.broken("H: %s offers %v to d%d, and has it on offer to d%d", n.id, a, d.id, other.d.id)
 	}
 	j.withdrawn(n, d)
 	j.offers[of] = offer{d, d.turn, now}
+}
+
+// wasBound reports whether l, a lease in the state of n, may have been bound when n decided on the current
+// message. A node that speaks last can catch up while it waits.
+func wasBound(n *node, l *lease.Lease) bool {
+	return l.Status == lease.Bound || n.committed > n.c.w.running.exchange.heard
 }
 
 // outOfTouch reports whether a node has had no contact with a leader for so long that it must not offer free

@@ -167,7 +167,7 @@ func isBound6(n *node, m *machine, t *clients.IA) bool {
 	}
 	l, _ := storage.ViewOf(n.state).Lease(t.Granted()[0].Addr())
 	k := (&ia{m: m, iaid: t.ID, router: t.Router}).key()
-	return l.Status == lease.Bound && has(&l, k, string(m.hw)) && unitOf(&l) == t.Granted()[0]
+	return wasBound(n, &l) && has(&l, k, string(m.hw)) && unitOf(&l) == t.Granted()[0]
 }
 
 // promised6 checks one IA of a REPLY. Each unit is committed to the IA for its whole lifetime (P2), and the
