@@ -133,7 +133,7 @@ const (
 	// seekMax is the time for which a member of the old cluster may take to answer. It allows for one lost SYN.
 	seekMax = 1500 * time.Millisecond
 	// seekEvery is the interval at which a running node looks for the old cluster during the recovery.
-	seekEvery = 30 * time.Second
+	seekEvery = 5 * time.Second
 )
 
 // seekOld dials all members at once. It returns ErrPredecessor if any of them proves by its certificate that
@@ -185,6 +185,7 @@ func (n *Node) refuseBesideOld() error {
 // recovery. This node keeps serving, because it has the newer leases.
 func (n *Node) watchOld(ctx context.Context) error {
 	restored, sought := false, time.Now()
+	defer n.predecessor.Store("")
 	for !n.data.folder.Has(fileRecovered) {
 		var recovers, founded bool
 		n.replica.read(func(v storage.View) { recovers, founded = len(v.OldMembers()) > 0, v.ClusterID() != "" })
@@ -194,11 +195,14 @@ func (n *Node) watchOld(ctx context.Context) error {
 		case founded && !recovers:
 			_ = n.data.folder.WriteFile(fileRecovered, nil) // After an error, the next round tries again.
 		case time.Since(sought) >= seekEvery:
-			sought = time.Now()
+			found := ""
 			if err := seekOld(ctx, n.oldMembers()); err != nil {
-				n.logger.Error("a node of the cluster from which this one was restored is running", "error", err,
+				found = err.Error()
+				n.perMinute.Error("a node of the cluster from which this one was restored is running", "error", err,
 					"remedy", "stop that node, and move its data folder aside")
 			}
+			sought = time.Now()
+			n.predecessor.Store(found)
 		}
 		if !sleep(ctx, beat.Until(time.Second)) {
 			return ctx.Err()

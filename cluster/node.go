@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -78,6 +79,8 @@ type Node struct {
 	reporter      *reporter
 	leadership    *leadership
 	memberChanges *memberChanges
+
+	predecessor atomic.Value // Status.Predecessor; it changes during a recovery
 }
 
 // newNode creates the parts of a node that need no data folder.

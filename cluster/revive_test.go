@@ -149,6 +149,12 @@ func TestRevive_P1_RefusesBesideTheOldCluster(t *testing.T) {
 	refused("second start", open())
 	stop(old)
 	again(m)
+	again(old)
+	eventually(t, "a report of the old node", func() bool {
+		return strings.Contains(m.Status().Predecessor, old.info.PeerListen)
+	})
+	stop(old)
+	eventually(t, "the end of the report", func() bool { return m.Status().Predecessor == "" })
 	m.mustPropose(storage.EndRecovery{})
 	eventually(t, "a record of the end", func() bool { return m.data.folder.Has(fileRecovered) })
 	stop(m)

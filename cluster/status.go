@@ -35,6 +35,7 @@ func (n *Node) Status() Status {
 		Term: n.raft.CurrentTerm(), CommitIndex: n.raft.CommitIndex(), SnapshotAt: n.data.snapshots.Newest(),
 		Disk: n.data.space.seen(), CommitWait: n.replica.progress.waitsFor(),
 	}
+	s.Predecessor, _ = n.predecessor.Load().(string)
 	count := map[storage.NodeID]int{}
 	var nodes []storage.Node
 	n.Read(func(v storage.View) {

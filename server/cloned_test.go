@@ -58,6 +58,21 @@ func TestServe4_V4_085_AlarmOfDecline(t *testing.T) {
 	}
 }
 
+// A clone that has a reservation does not share its address with the other clone.
+func TestServe6_P18_ClonesWithALeaseEach(t *testing.T) {
+	s := newSite6(t, `
+subnets: [{prefix: "2001:db8:67::/64", pools: ["2001:db8:67::a-2001:db8:67::f"],
+  reservations: [{hardware: "02:67:00:00:00:01", address: "2001:db8:67::100"}]}]`)
+	for _, n := range []byte{1, 2, 1, 2} {
+		s.in.Hardware = string([]byte{2, 0x67, 0, 0, 0, n})
+		s.in.Src = netip.AddrPortFrom(netip.AddrFrom16([16]byte{0xfe, 0x80, 15: n}), 546)
+		s.bind(1, na(1))
+	}
+	if seen := s.server.SeenShared(); len(seen) != 0 {
+		t.Errorf("got %v, want no shared address", seen)
+	}
+}
+
 // Copies of a virtual machine have the same DUID and IAID. A machine with one DUID and several cards has an
 // IA for each card, or has each card on a separate link.
 func TestServe6_W_040_Alarm(t *testing.T) {

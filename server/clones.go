@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -116,11 +117,18 @@ func (s *Server) suspect(client lease.Key, link string, x *exchange.Suspicion, i
 ) {
 	now, _ := s.time.Upper()
 	var l lease.Lease
+	var bound []lease.Lease
 	s.reader.Read(func(v storage.View) {
 		now = max(now, v.Clock())
-		l = boundOn(v, client, link, now)
+		bound = boundOn(v, client, link, now)
 	})
-	if _, proved := l.Rival(now); proved || x.Span > max(unleasedSpan, time.Duration(l.Told)*time.Second) {
+	if len(bound) > 0 {
+		l = bound[0]
+	}
+	// Clones that have a lease each, for example through a reservation, share no address.
+	apart := slices.ContainsFunc(bound, func(o lease.Lease) bool { return o.CHAddr != l.CHAddr })
+	_, proved := l.Rival(now)
+	if proved || apart || x.Span > max(unleasedSpan, time.Duration(l.Told)*time.Second) {
 		return
 	}
 	other := now - lease.Instant(x.Silent/time.Second)
@@ -139,17 +147,15 @@ func (s *Server) suspect(client lease.Key, link string, x *exchange.Suspicion, i
 	s.reportClone(&seen, in, append(where, slog.String("link", link))...)
 }
 
-// boundOn returns the bound lease of client on link, or the zero Lease.
-func boundOn(v storage.View, client lease.Key, link string, now lease.Instant) lease.Lease {
-	for _, l := range v.Held(client) {
+// boundOn returns the bound leases of client on link.
+func boundOn(v storage.View, client lease.Key, link string, now lease.Instant) []lease.Lease {
+	return slices.DeleteFunc(v.Held(client), func(l lease.Lease) bool {
 		if l.StatusAt(now) != lease.Bound || v.Config() == nil {
-			continue
+			return true
 		}
-		if sub, ok := v.Config().SubnetOf(l.Addr); ok && sub.Link.Name == link {
-			return l
-		}
-	}
-	return lease.Lease{}
+		sub, ok := v.Config().SubnetOf(l.Addr)
+		return !ok || sub.Link.Name != link
+	})
 }
 
 // sharer returns the machine that has sent client from station, which is a link-local address in DHCPv6 and

@@ -92,6 +92,14 @@ subnets: [{prefix: "2001:db8:67::/64", pools: ["2001:db8:67::a-2001:db8:67::f"],
 	binds(s, 2, false)
 
 	s = site("identity: {card-handover: on}")
+	binds(s, 1, true)
+	binds(s, 2, true)
+	if got, _ := gets(s.say(message(dhcpv6.MessageTypeRebind, 1, na(1, reserved)))); slices.Contains(got, reserved) {
+		t.Errorf("the displaced system rebinds %v", got)
+	}
+	binds(s, 3, false)
+
+	s = site("identity: {card-handover: on}")
 	server := binds(s, 1, true)
 	binds(s, 2, true)
 	if got, _ := gets(s.say(message(dhcpv6.MessageTypeRenew, 1, server, na(1, reserved)))); slices.Contains(got, reserved) {

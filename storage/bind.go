@@ -360,7 +360,9 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	renews := k.mode == Renewing || k.mode == Rebinding
 	if l.Client != key || from.RelayInfo != "" || !renews {
 		// Renewals bypass the relay agent, so they keep the stored value (V4-155). Other messages replace it.
-		l.RelayInfo = from.RelayInfo
+		if l.RelayInfo = from.RelayInfo; s.level >= promiseLevel {
+			l.RelayInfo = c.relayInfo // The stored value, if the holder renews under another Key.
+		}
 	}
 	l.Addr, l.Bits, l.Client, l.Status, l.Last = k.addr, k.length, key, lease.Bound, now
 	l.Withheld = s.blurEnd(k)

@@ -147,8 +147,8 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 		return true
 	}
 	mine, ok := sub.DeviceFor(&c.shown)
-	if !ok {
-		return false
+	if !ok || c.s.level >= promiseLevel && mine.Address.IsValid() && mine.Address != l.Addr {
+		return false // The identifiers of a reservation with an address share only that address.
 	}
 	holder := c.s.config.Shown(l.Client, l.Hardware(), "", nil)
 	theirs, ok := sub.DeviceFor(&holder)

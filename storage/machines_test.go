@@ -60,6 +60,30 @@ func TestRival_P18_V4_085(t *testing.T) {
 	}
 }
 
+// TestBind_P1_OneReservationSharesOnlyItsAddress: a system that cannot use the reserved address gets a pool
+// address, which another system of the reservation must not get.
+func TestBind_P1_OneReservationSharesOnlyItsAddress(t *testing.T) {
+	w := newWorld(t, office(reserve(config.Reservation{Address: addr(aTerms), Hardware: texts(client(1).CHAddr)})))
+	w.must(boots(system(1)))
+	w.must(Decline{Addr: addr(aTerms), Key: system(1).Key, HType: 1, CHAddr: client(1).CHAddr})
+	if first, second := w.asks(system(1)), w.asks(child(1, 1)); first.Lease.Addr == second.Lease.Addr {
+		t.Errorf("both systems get %v (%v, %v), want two addresses", first.Lease.Addr, first.Refusal, second.Refusal)
+	}
+}
+
+// TestBind_P5_RenewalUnderAnotherIdentifierKeepsThePlace: where the hardware address decides, a client may
+// renew with an identifier that it did not send before.
+func TestBind_P5_RenewalUnderAnotherIdentifierKeepsThePlace(t *testing.T) {
+	w := newWorld(t, office(reserve(config.Reservation{Address: addr(aTerms), CircuitID: texts("7")}),
+		func(c *config.Config) { c.Identity.Match = config.MatchHardware }))
+	w.must(boots(at(1, "7")))
+	for range 6 {
+		if r := w.after(1800, renews(system(1))); r.Refusal != Granted || r.Lease.RelayInfo != at(1, "7").RelayInfo {
+			t.Fatalf("the renewal ends as %v at the place %q, want the lease at its place", r.Refusal, r.Lease.RelayInfo)
+		}
+	}
+}
+
 // TestRival_P1_EndsTakeovers has two devices at a port that is reserved with one-device.
 func TestRival_P1_EndsTakeovers(t *testing.T) {
 	w := newWorld(t, office(oneDeviceAt("7")))

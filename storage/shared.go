@@ -32,8 +32,8 @@ type SharedAddress struct {
 func (s *SharedAddress) Clones() bool { return s.Machines[0].Client == s.Machines[1].Client }
 
 // SharedAddresses returns the addresses that two machines use at now, in ascending order. seen is evidence
-// from outside the log. It counts for an address if the log has none. A pair is omitted if one of its
-// machines has released the address or has moved to another address.
+// from outside the log. It counts for an address if the log has none. A pair is omitted if the address was
+// released, or if one of two clones has moved to another address.
 func (v View) SharedAddresses(now lease.Instant, seen ...SharedAddress) (out []SharedAddress) {
 	all := map[netip.Addr]SharedAddress{}
 	for i := range seen {
@@ -69,7 +69,8 @@ func SharedBy(l *lease.Lease, now lease.Instant) (SharedAddress, bool) {
 	}, true
 }
 
-// StillShared reports whether both machines of s may use its address at now.
+// StillShared reports whether both machines of s may use its address at now. A takeover counts although the
+// displaced machine has moved, because it moves at the same renewal that proves the takeover wrong.
 func (v View) StillShared(s *SharedAddress, now lease.Instant) bool {
 	l, ok := v.s.leases.Get(s.Addr)
 	if !ok || s.Until <= now || v.s.config == nil || l.Client != s.Machines[0].Client {
@@ -78,20 +79,16 @@ func (v View) StillShared(s *SharedAddress, now lease.Instant) bool {
 	sub, ok := v.s.config.SubnetOf(s.Addr)
 	status, a, b := l.StatusAt(now), &s.Machines[0], &s.Machines[1]
 	return ok && (status == lease.Bound || status == lease.Declined) &&
-		!v.hasMoved(a, b, &l, sub.Link) && !v.hasMoved(b, a, &l, sub.Link)
+		!(s.Clones() && (v.hasMoved(a, b, &l, sub.Link) || v.hasMoved(b, a, &l, sub.Link)))
 }
 
-// hasMoved reports whether machine m has got another address on link since it last got the address of shared.
+// hasMoved reports whether clone m has got another address on link since it last got the address of shared.
 // The other lease must have an identity that m does not have in common with other.
 func (v View) hasMoved(m, other *Sharer, shared *lease.Lease, link *config.Link) bool {
-	var candidates []lease.Lease
-	if m.Client != other.Client {
-		candidates = v.s.leases.ByClient(m.Client)
+	if m.CHAddr == other.CHAddr || m.CHAddr == "" {
+		return false
 	}
-	if m.CHAddr != other.CHAddr && m.CHAddr != "" {
-		hardware := lease.HardwareKey(shared.HType, []byte(m.CHAddr))
-		candidates = append(candidates, v.s.leases.ByHardware(hardware, m.Client.Kind())...)
-	}
+	candidates := v.s.leases.ByHardware(lease.HardwareKey(shared.HType, []byte(m.CHAddr)), m.Client.Kind())
 	byHardware := link.Identity.Match == config.MatchBoth || link.Identity.Match == config.MatchHardware
 	for i := range candidates {
 		l := &candidates[i]

@@ -271,6 +271,7 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	before, again := j.bound[of]
 	_, promised := reservationAt(n, a)
 	again = again && before.addr != a && before.revision == j.under[a] && !promised && !d.mocked && !d.cloned
+	again = again && !d.inventive // It may have requested the second address itself.
 	again = again && !(slices.Contains(j.had[of], a) && slices.Contains(j.had[of], before.addr))
 	// A device that omits its identifier in another transaction is another client there.
 	if first, _ := v.Lease(before.addr); again && first.Status == lease.Bound && first.Client == l.Client {
@@ -341,8 +342,10 @@ func (j *judge) held(d *device) {
 	kept := slices.DeleteFunc(j.claims[d.addr], func(c claim) bool { return c.until <= now || c.d == d })
 	for _, other := range kept {
 		// A clone's address under the shared identifier also passes to its own firmware.
-		differs := other.who != d.identity() && !d.isLike(other.d) || apart && other.apart
-		if differs && !j.excused(d.addr, 0) {
+		differs := other.who != d.identity() && !d.isLike(other.d)
+		if l, _ := j.view().Lease(d.addr); !differs && !(apart && other.apart) {
+			j.joined[d.addr] = l.Reusable
+		} else if (differs || j.joined[d.addr] <= j.view().Clock()) && !j.excused(d.addr, 0) {
 			j.broken("P1: %v is held by d%d until %v and by d%d until %v", d.addr, other.d.id, other.until, d.id,
 				d.until)
 		}

@@ -43,7 +43,8 @@ type judge struct {
 	risks   []risk        // the bookings of lost clusters that are not certain
 
 	firm   map[netip.Addr]firmPromise
-	before map[netip.Addr]string // the hardware address that a running lease had before its present one
+	before map[netip.Addr]string        // the hardware address that a running lease had before its present one
+	joined map[netip.Addr]lease.Instant // the end of the booking that clones got as one client
 	claims map[netip.Addr][]claim
 	offers map[offerKey]offer
 	// lent is the time when an address went to a client without a node's offer. The zero address has the time
@@ -79,7 +80,8 @@ func newJudge(c *cluster) *judge {
 		had: map[exchangeKey][]netip.Addr{}, once6: map[lease.Key]binding6{},
 		under: map[netip.Addr]uint64{}, lent: map[netip.Addr]time.Duration{},
 		firm: map[netip.Addr]firmPromise{}, before: map[netip.Addr]string{},
-		seen: map[outcome.Outcome]int{}, refused: map[storage.Refusal]int{},
+		joined: map[netip.Addr]lease.Instant{},
+		seen:   map[outcome.Outcome]int{}, refused: map[storage.Refusal]int{},
 	}
 }
 

@@ -75,8 +75,8 @@ func TestAlarms_OfNodes(t *testing.T) {
 	}
 	var raised []string
 	for pattern, code := range map[string]string{
-		`alarms\["([^"]+?) ?"`:   all,
-		`Impaired\w+ += "(\w+)"`: all, // The subject of an impairment begins with its kind.
+		`alarms\["([^"]+?) ?"`:       all,
+		`(?i)Impaired\w+ += "(\w+)"`: all, // The subject of an impairment begins with its kind.
 	} {
 		found := regexp.MustCompile(pattern).FindAllStringSubmatch(code, -1)
 		if len(found) == 0 {

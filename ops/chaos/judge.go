@@ -226,8 +226,8 @@ func (s *experiment) leasesKnown(ctx context.Context) error {
 	s.judge.leases += len(before)
 	s.judge.leases6 += len(before6)
 	for _, c := range lost6(before6, s.crowd6.ledger.held("", end), end, known) {
-		s.report(ctx, c.client, c.unit.Addr(), "P2: %s holds %v from %v to %v; %s knows %v", c.client, c.unit, c.from,
-			c.promised, m.Name, known[c.name()])
+		s.report(ctx, c.client, c.unit.Addr(), "P2: %s holds %v from %v to %v; %s knows %v", c.client, c.unit,
+			c.from, c.promised, m.Name, known[c.name()])
 	}
 	return nil
 }

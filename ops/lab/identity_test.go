@@ -159,3 +159,38 @@ func TestIdentity_V4_085_SharedAddress(t *testing.T) {
 	renewUntil("dhcpctl doctor", `ok +addresses`, clones[:]...)
 	t.Log(o.sees("dhcpctl lease list", `(?s)bound.*bound`))
 }
+
+// A second machine has taken over a reserved lease. The remedy gives the address back to the first machine.
+func TestIdentity_P18_TakeoverIsUndone(t *testing.T) {
+	const config = `subnets: [{prefix: 10.67.0.0/16, reservations: [{client-id: [%s], address: 10.67.0.100}]}]`
+	r := newBareRig(t, Options{Nodes: 1, Config: fmt.Sprintf(config, `"hex:00aa01", "hex:00aa02"`)})
+	ctx, o := t.Context(), r.at(1)
+	var hosts [2]*Host
+	boot := func(i int) *Client {
+		c, err := r.StartClient(hosts[i], Udhcpc, 0, fmt.Sprint("0x3d:00aa0", i+1))
+		r.must(err)
+		_, err = c.Await(ctx, "bound", time.Minute)
+		r.must(err)
+		return c
+	}
+	for i := range hosts {
+		var err error
+		hosts[i], err = r.AddHost(ctx, "", LAN, "")
+		r.must(err)
+	}
+	first, second := boot(0), boot(1)
+	r.must(Poll(ctx, "the report", time.Minute, func(context.Context) error {
+		r.must(first.Renew())
+		if out, _ := o.try("dhcpctl doctor"); !strings.Contains(out, "two machines have used 10.67.0.100") {
+			return fmt.Errorf("no report in:\n%s", out)
+		}
+		return nil
+	}))
+	remedy := o.sees("dhcpctl device 10.67.0.100", "run `(dhcpctl lease delete .*?)`")
+	first.End()
+	second.End()
+	o.types(remedy + " --yes")
+	boot(0)
+	o.sees("dhcpctl lease show 10.67.0.100", "00aa01")
+	o.sees("dhcpctl doctor", `ok +addresses`)
+}

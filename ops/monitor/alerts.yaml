@@ -50,6 +50,16 @@ groups:
             New clients get no address. Normally, a leader that cannot commit stops by itself. If the leader keeps
             running, restart it and read its log.
 
+      - alert: Port67OldCluster
+        expr: max by (job) (port67_impairments{kind="predecessor"}) > 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster was restored, and a node of the old cluster is running
+          description: >-
+            Two clients can get one address. dhcpctl doctor names the node. Stop every node of the old cluster, and
+            move its data folder aside.
+
       - alert: Port67SubnetDeserted
         expr: max by (job) (port67_impairments{kind="subnet"}) > 0
         for: 2m

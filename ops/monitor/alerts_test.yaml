@@ -56,6 +56,21 @@ tests:
               description: >-
                 New clients get no address. Normally, a leader that cannot commit stops by itself. If the leader keeps
                 running, restart it and read its log.
+  - name: a node of the old cluster runs
+    interval: 15s
+    input_series:
+      - {series: 'port67_impairments{job="port67", instance="n1", kind="predecessor"}', values: 0x10 1x10}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: Port67OldCluster}
+      - eval_time: 4m
+        alertname: Port67OldCluster
+        exp_alerts:
+          - exp_labels: {severity: critical, job: port67}
+            exp_annotations:
+              summary: The cluster was restored, and a node of the old cluster is running
+              description: >-
+                Two clients can get one address. dhcpctl doctor names the node. Stop every node of the old cluster, and
+                move its data folder aside.
   - name: all nodes are down
     interval: 30s
     input_series:

@@ -215,6 +215,9 @@ func (s *clusters) EndRecovery(ctx context.Context, req *adminv1.EndRecoveryRequ
 	if err := s.barrier(ctx); err != nil {
 		return nil, err
 	}
+	if old := s.cluster.Status().Predecessor; old != "" {
+		return nil, errState("STATE", "recovery", "recovery: "+old+"; "+predecessorRemedy)
+	}
 	if words, _, _ := s.recovery(); words == "" {
 		return nil, errState("STATE", "recovery", "recovery: the cluster is not recovering")
 	}

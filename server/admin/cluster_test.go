@@ -328,3 +328,23 @@ func TestFinalizeUpgrade_P16(t *testing.T) {
 	_, err := client.FinalizeUpgrade(deadline(t), &adminv1.FinalizeUpgradeRequest{})
 	wantCode(t, err, codes.Unavailable)
 }
+
+// besideTheOld is a restored cluster that has found a running node of its predecessor.
+type besideTheOld struct{ *admintest.Cluster }
+
+func (c besideTheOld) Status() admin.ClusterStatus {
+	st := c.Cluster.Status()
+	st.Predecessor = "node old1 answers"
+	return st
+}
+
+func TestPredecessor_P1_IsAnAlarmAndKeepsTheRecovery(t *testing.T) {
+	c := besideTheOld{sample(t)}
+	if alarms := unlistening(t, admin.Options{Cluster: c}).Teller().Alarms(); alarms["predecessor"] != "node old1 answers" {
+		t.Errorf("the alarms are %q, want the old node", alarms)
+	}
+	_, err := adminv1.NewClusterServiceClient(serve(t, c)).EndRecovery(deadline(t), &adminv1.EndRecoveryRequest{})
+	if err == nil || !strings.Contains(err.Error(), "node old1 answers") {
+		t.Errorf("recovery end: %v, want a refusal that names the old node", err)
+	}
+}

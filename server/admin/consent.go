@@ -14,8 +14,8 @@ import (
 )
 
 // silentRemedy is the advice for a change that needs a member that does not respond.
-const silentRemedy = "start or reconnect it; if it is lost, switch it off first and then remove it, " +
-	"because a removed node that is cut off keeps answering clients"
+const silentRemedy = "start or reconnect that node, and repeat the command; if the node is lost, switch it " +
+	"off first and then remove it, because a removed node that is cut off keeps answering clients"
 
 // everyMember implements consent.Cluster for a change of subject.
 type everyMember struct {

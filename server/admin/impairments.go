@@ -34,7 +34,11 @@ const (
 	ImpairedZone    = "zone"
 
 	ImpairedReceiver = "receiver"
+
+	impairedPredecessor = "predecessor"
 )
+
+const predecessorRemedy = "stop every node of the old cluster, and move its data folder aside"
 
 // unappliedText describes a node whose ClusterStatus.Unapplied is not 0.
 const unappliedText = "this node has restarted, and cannot apply its log without a quorum"
@@ -64,6 +68,9 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 			ImpairedLog, "log", unappliedText + ", so it serves no client, and shows old data or none",
 			"start nodes until a majority runs; the leases and the configuration are still on the disk",
 		})
+	}
+	if st.Predecessor != "" {
+		out = append(out, Impairment{impairedPredecessor, "predecessor", st.Predecessor, predecessorRemedy})
 	}
 	if e.offersImpaired() {
 		out = append(out, Impairment{
@@ -122,7 +129,7 @@ func (e Exchanges) offersImpaired() bool {
 func CountImpairments(list []Impairment) map[string]int {
 	count := map[string]int{
 		ImpairedCommits: 0, ImpairedOffers: 0, ImpairedSubnet: 0, ImpairedZone: 0, ImpairedReceiver: 0,
-		ImpairedLog: 0,
+		ImpairedLog: 0, impairedPredecessor: 0,
 	}
 	for i := range list {
 		count[list[i].Kind]++

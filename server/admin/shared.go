@@ -77,10 +77,12 @@ func (s *Server) CountSharedAddresses() map[string]int {
 // sharedRemedy says how to separate the machines of s, an address in sub.
 func sharedRemedy(s *storage.SharedAddress, sub *config.CompiledSubnet) string {
 	const (
-		newID = "give each machine its own identifier: with systemd, run `rm -f /etc/machine-id " +
-			"/var/lib/dbus/machine-id && systemd-machine-id-setup` on all machines but one, and reboot them."
+		newID = "give each machine its own identifier: on all machines but one, run `rm -f /etc/machine-id " +
+			"/var/lib/dbus/machine-id /var/lib/dhcp/dhclient*.leases /var/lib/dhcpcd/duid && " +
+			"systemd-machine-id-setup`, and reboot them."
 		cards   = " If this is one machine that alternates between docks or network cards, nothing needs to be done"
-		restart = ". Then restart the DHCP client of one machine"
+		restart = ". If `dhcpctl lease show ADDRESS` names the wrong machine, switch that machine off, run " +
+			"`dhcpctl lease delete ADDRESS --force`, and restart the DHCP client of the other machine"
 	)
 	a, b, id := &s.Machines[0], &s.Machines[1], &sub.Link.Identity
 	r, reserved := sub.ReservationAt(s.Addr)
@@ -147,14 +149,18 @@ func (s *sharedAddress) machines() string {
 	if s.Clones() {
 		return both + " send the same identifier, " + s.Machines[0].Client.String()
 	}
-	return both + " both run, although one has taken over the lease of the other"
+	return both + " were both running after one had taken over the lease of the other"
 }
 
 // describe converts s for the API.
 func (s *sharedAddress) describe() *adminv1.SharedAddress {
+	text := "two machines use "
+	if !s.Clones() {
+		text = "two machines have used "
+	}
 	return &adminv1.SharedAddress{
-		Kind: s.kind(), Address: s.unit, Count: 1, Remedy: s.remedy,
-		Text: "two machines use " + s.unit + ": " + s.machines(),
+		Kind: s.kind(), Address: s.unit, Count: 1, Remedy: strings.ReplaceAll(s.remedy, "ADDRESS", s.unit),
+		Text: text + s.unit + ": " + s.machines(),
 	}
 }
 
@@ -198,6 +204,7 @@ func groupShared(list []sharedAddress) (out []*adminv1.SharedAddress) {
 // describeGroup describes several shared addresses. what is the noun that follows their number.
 func describeGroup(g []*sharedAddress, what string) *adminv1.SharedAddress {
 	out := g[0].describe()
+	out.Remedy = g[0].remedy
 	var units []string
 	for i, s := range g {
 		if i < sharedFindingsMax {

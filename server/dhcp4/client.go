@@ -68,13 +68,15 @@ const ClientIDLenMin = 2
 
 // ClientKey returns the key that identifies the client: its client identifier, otherwise its hardware type
 // and address (V4-080, V4-081; RFC 2131 §4.2). An identifier is ignored if it is shorter than two octets
-// (V4-084) or too long for a single option. ClientKey returns false if nothing identifies the client
-// (V4-007).
+// (V4-084), too long for a single option, or made from an Ethernet address that identifies no machine.
+// ClientKey returns false if nothing identifies the client (V4-007).
 func (q *Query) ClientKey() (lease.Key, bool) {
 	if q.Type == 0 {
 		return q.bootKey()
 	}
-	if id, _ := q.Options.Get(optClientID); len(id) >= ClientIDLenMin && len(id) <= clientIDLenMax {
+	id, _ := q.Options.Get(optClientID)
+	blank := len(id) == 7 && id[0] == 1 && !lease.Identifies(id[1:]) // Type and address (RFC 2132 §9.14).
+	if len(id) >= ClientIDLenMin && len(id) <= clientIDLenMax && !blank {
 		return lease.ClientIDKey(id), true
 	}
 	if hw := q.Hardware(); q.HType != 0 && len(hw) > 0 {

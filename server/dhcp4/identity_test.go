@@ -148,5 +148,8 @@ func TestExchange_V4_007_P1_NoHardwareAddress(t *testing.T) {
 		if key, ok := blank().ClientKey(); ok {
 			t.Errorf("a client without an identifier is identified as %v", key)
 		}
+		if key, ok := blank(with(optClientID, append([]byte{1}, bytes.Repeat([]byte{octet}, 6)...))).ClientKey(); ok {
+			t.Errorf("a client whose identifier repeats that hardware address is identified as %v", key)
+		}
 	}
 }

@@ -50,7 +50,10 @@ func (c *chooser) ask(a *Answer) {
 	for _, l := range a.named {
 		mode := storage.Renewing
 		if c.query.Type == Rebind {
-			if mode = storage.Rebinding; !a.known && !c.elsewhere(l.Addr) {
+			// A client that was displaced is not new, although it has no lease: its REBIND shows that it runs.
+			held, _ := c.view.Lease(l.Addr)
+			client := c.client(a.Key)
+			if mode = storage.Rebinding; !a.known && !c.elsewhere(l.Addr) && !c.view.Displaced(&held, &client) {
 				mode = storage.Selecting
 			}
 		}

@@ -12,7 +12,8 @@ func newImpairments(count func() map[string]int) *impairments {
 	const help = "Problems that can affect clients even if all nodes look healthy, by kind: commits " +
 		"(nothing is committed), offers (clients do not accept the offers of this node), subnet (no node " +
 		"serves the link of a subnet), zone (updates of an external DNS zone fail), receiver (an event " +
-		"receiver gets no events), log (this node has restarted, and cannot apply its log without a quorum)."
+		"receiver gets no events), log (this node has restarted, and cannot apply its log without a quorum), " +
+		"predecessor (a node of the cluster from which this one was restored is running)."
 	return &impairments{count, newGauge("impairments", help, "kind")}
 }
 

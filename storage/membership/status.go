@@ -43,6 +43,8 @@ type Status struct {
 		NoFiles     bool
 	}
 	Members []Member
+	// Predecessor names the running nodes of the cluster from which this one was restored; empty: none.
+	Predecessor string
 }
 
 // Member is one member as a node sees it.
