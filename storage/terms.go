@@ -60,12 +60,6 @@ func (v View) Revocable(l *lease.Lease) bool {
 	return ok && revocable(sub, l)
 }
 
-// Firm reports whether a node may still repeat a promise for the address of l from an outdated copy of the
-// state. It is true for every running booking below feature level 5.
-func (v View) Firm(l *lease.Lease) bool {
-	return !v.s.mayRevoke(l) || l.Terms == lease.Unstated && l.Reusable > v.s.clock
-}
-
 // raiseLevel sets the feature level. On the way to promiseLevel it stores the terms of all running bookings,
 // which the settings have decided until now.
 func (s *State) raiseLevel(level uint32) {

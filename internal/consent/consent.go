@@ -1,4 +1,4 @@
-// Package consent has the procedures that break firm bookings: a forced deletion, and an advance of cluster
+// Package consent has the procedures that break bookings: a forced deletion, and an advance of cluster
 // time. A node answers within a booking from its own copy of the state, even without a quorum. So these
 // procedures need every member, not only a majority (design/cluster.md#breaking-a-booking).
 //
@@ -40,7 +40,7 @@ func (e *MissingError) Error() string { return "not responding: " + strings.Join
 
 // CheckDelete returns the error with which Delete would be refused before it changes anything.
 func CheckDelete(c Cluster, cmd storage.DeleteLease) error {
-	if _, firm := find(c, cmd); firm {
+	if _, booked := find(c, cmd); booked {
 		return CheckAlive(c)
 	}
 	return nil
@@ -64,8 +64,8 @@ func Delete(ctx context.Context, c Cluster, cmd storage.DeleteLease) (storage.Re
 	if !cmd.Force {
 		return c.Propose(ctx, cmd)
 	}
-	l, firm := find(c, cmd)
-	if !firm {
+	l, booked := find(c, cmd)
+	if !booked {
 		return deleteUnchanged(ctx, c, cmd, &l)
 	}
 	if err := CheckAlive(c); err != nil {
@@ -86,14 +86,15 @@ func Delete(ctx context.Context, c Cluster, cmd storage.DeleteLease) (storage.Re
 	return deleteUnchanged(ctx, c, cmd, &l)
 }
 
-// find returns the lease that cmd names, and whether a node may still repeat a firm promise for its address.
-func find(c Cluster, cmd storage.DeleteLease) (l lease.Lease, firm bool) {
+// find returns the lease that cmd names, and whether a node may still repeat its booking. That includes a
+// revocable lease: a node renews it, although its client may have got a shorter booking after the deletion.
+func find(c Cluster, cmd storage.DeleteLease) (l lease.Lease, booked bool) {
 	c.Read(func(v storage.View) {
 		var ok bool
 		l, ok = v.Lease(cmd.Addr)
-		firm = ok && cmd.Force && v.Firm(&l)
+		booked = ok && cmd.Force && l.Reusable > v.Clock()
 	})
-	return l, firm
+	return l, booked
 }
 
 // deleteUnchanged commits cmd on the condition that the lease is still seen. If the feature level is too low

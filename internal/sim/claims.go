@@ -271,7 +271,8 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	before, again := j.bound[of]
 	_, promised := reservationAt(n, a)
 	again = again && before.addr != a && before.revision == j.under[a] && !promised && !d.mocked && !d.cloned
-	again = again && !d.inventive // It may have requested the second address itself.
+	// The device may have requested the second address itself, or this ACK is late and it has declined since.
+	again = again && !d.inventive && l.Status == lease.Bound
 	again = again && !(slices.Contains(j.had[of], a) && slices.Contains(j.had[of], before.addr))
 	// A device that omits its identifier in another transaction is another client there.
 	if first, _ := v.Lease(before.addr); again && first.Status == lease.Bound && first.Client == l.Client {

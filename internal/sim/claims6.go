@@ -68,7 +68,7 @@ func (j *judge) bound6(index int, l *lease.Lease) {
 	clock, unit := storage.ViewOf(j.truth).Clock(), unitOf(l)
 	until := l.Reusable
 	j.promises6 = slices.DeleteFunc(j.promises6, func(p booking6) bool {
-		if p.unit == unit && p.client == l.Client {
+		if p.unit == unit && (p.client == l.Client || j.firmware(p.client, l.Client)) {
 			until = max(until, p.until)
 			return true
 		}

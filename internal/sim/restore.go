@@ -351,7 +351,7 @@ func isReserved(v storage.View, l *lease.Lease) bool {
 func (j *judge) renewed(l *lease.Lease) {
 	for i := range j.risks {
 		k := &j.risks[i]
-		if k.covers(l, j.c.w.now) && k.lease.Client != l.Client && !k.excused {
+		if k.covers(l, j.c.w.now) && k.lease.Machine() != l.Machine() && !k.excused {
 			k.excused = true
 			j.c.faults.counts[withLateClient]++
 		}

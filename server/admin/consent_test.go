@@ -81,6 +81,17 @@ func TestDeleteLease_P1_NeedsEveryMember(t *testing.T) {
 	}
 }
 
+// A node that is cut off also renews a revocable lease.
+func TestDeleteLease_P1_ARevocableLeaseNeedsEveryMember(t *testing.T) {
+	s, firmware := newSharedSite(t), machine(1, "")
+	firmware.Firmware = true
+	s.asks(firmware, "10.67.1.5", storage.Selecting)
+	c := &unreliable{Cluster: s.Cluster, silent: true, confirms: func() bool { return false }}
+	_, err := adminv1.NewLeaseServiceClient(serve(t, c)).DeleteLease(deadline(t),
+		&adminv1.DeleteLeaseRequest{Address: "10.67.1.5", Force: true})
+	wantCode(t, err, codes.FailedPrecondition)
+}
+
 func TestAdvanceTime_P1_NeedsEveryMember(t *testing.T) {
 	for confirmations, want := range []codes.Code{codes.FailedPrecondition, codes.DeadlineExceeded} {
 		asked := 0
