@@ -286,7 +286,7 @@ func (s *leases) ReleaseLease(ctx context.Context, req *adminv1.ReleaseLeaseRequ
 	return &adminv1.ReleaseLeaseResponse{Lease: l}, nil
 }
 
-// DeleteLease deletes a lease. The deletion of a firm booking needs every member.
+// DeleteLease deletes a lease. The deletion of a running booking needs every member.
 func (s *leases) DeleteLease(ctx context.Context, req *adminv1.DeleteLeaseRequest,
 ) (*adminv1.DeleteLeaseResponse, error) {
 	k, err := s.holder(ctx, req.GetAddress(), req.GetExpectedClient())

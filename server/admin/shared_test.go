@@ -136,25 +136,21 @@ func TestShared_V4_085_NamesBothMachines(t *testing.T) {
 					t.Errorf("device %s: got %v, %v, want the shared address", name, resp, err)
 				}
 			}
-			if tt.other == "" {
+			if tt.a.Key != tt.b.Key { // A takeover is reported until the booking ends.
+				if tt.other != "" {
+					s.asks(tt.moved, tt.other, first)
+					if findings, _ := s.reports(admin.Options{}); len(findings) != 1 {
+						t.Errorf("after the displaced machine has moved: got %q, want the finding", findings)
+					}
+				}
 				s.Advance(48 * time.Hour)
 				s.wantNone("after the booking")
 				return
 			}
-			stays := tt.b
-			if tt.moved.Key != tt.a.Key {
-				stays = tt.a
-				s.asks(tt.b, tt.addr, storage.Renewing) // The machine that moves is the holder.
-			}
+			s.asks(tt.b, tt.addr, storage.Renewing) // The machine that moves is the holder.
 			s.asks(tt.moved, tt.other, first)
-			if tt.a.Key != tt.b.Key { // A takeover has moved a running machine, which the operator must learn.
-				if findings, _ := s.reports(admin.Options{}); len(findings) != 1 {
-					t.Errorf("after the displaced machine has moved: got %q, want the finding", findings)
-				}
-				return
-			}
 			s.wantNone("after one machine has moved")
-			s.asks(stays, tt.addr, storage.Renewing)
+			s.asks(tt.a, tt.addr, storage.Renewing)
 			s.wantNone("after the other machine has renewed")
 		})
 	}

@@ -50,10 +50,7 @@ func (c *chooser) ask(a *Answer) {
 	for _, l := range a.named {
 		mode := storage.Renewing
 		if c.query.Type == Rebind {
-			// A client that was displaced is not new, although it has no lease: its REBIND shows that it runs.
-			held, _ := c.view.Lease(l.Addr)
-			client := c.client(a.Key)
-			if mode = storage.Rebinding; !a.known && !c.elsewhere(l.Addr) && !c.view.Displaced(&held, &client) {
+			if mode = storage.Rebinding; !a.known && !c.elsewhere(l.Addr) && !c.displaced(a.Key, l) {
 				mode = storage.Selecting
 			}
 		}
@@ -67,6 +64,14 @@ func (c *chooser) ask(a *Answer) {
 		wish, bits = a.named[0].Addr, a.named[0].Bits
 	}
 	a.commands = append(a.commands, c.bind(a.Key, wish, bits, storage.Rapid))
+}
+
+// displaced reports whether another client has taken l over from the IA with key k. Such an IA is not new,
+// although it has no lease, and its REBIND shows that it runs.
+func (c *chooser) displaced(k lease.Key, l Lease) bool {
+	held, _ := c.view.Lease(l.Addr)
+	client := c.client(k)
+	return c.view.Displaced(&held, &client)
 }
 
 // name selects the leases of an IA to answer: those that the client names or, if it names none, those that it
