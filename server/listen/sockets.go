@@ -274,7 +274,7 @@ func (t *table) whyUnserved(on *link) string {
 		return "the interface is down: ip link set " + on.name + " up"
 	}
 	if !on.lowerUp {
-		return "the interface has no lowerUp: check the cable and the switch"
+		return "the interface has no carrier: check the cable and the switch"
 	}
 	above := t.byIndex[on.above]
 	if above == nil || above.kind != "bridge" && above.kind != "bond" && above.kind != "team" {

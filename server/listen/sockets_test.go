@@ -296,3 +296,10 @@ func BenchmarkListener(b *testing.B) {
 		})
 	}
 }
+
+func TestWhyUnserved_NoCarrier(t *testing.T) {
+	const want = "the interface has no carrier: check the cable and the switch"
+	if got := new(table).whyUnserved(&link{name: "eth0", up: true}); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
