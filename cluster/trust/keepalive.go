@@ -27,10 +27,6 @@ func closeUnresponsive(c net.Conn) {
 	if !ok {
 		return
 	}
-	raw, err := tcp.SyscallConn()
-	if err != nil {
-		return
-	}
 	// On an idle connection the kernel sends keep-alive probes. The first one without an answer starts the
 	// timeout.
 	_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{
@@ -39,12 +35,8 @@ func closeUnresponsive(c net.Conn) {
 	s := ackWatch{}
 	var look func()
 	look = func() {
-		var info *unix.TCPInfo
-		var unknown error
-		closed := raw.Control(func(fd uintptr) {
-			info, unknown = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		})
-		if closed != nil || unknown != nil {
+		info := tcpInfo(tcp)
+		if info == nil {
 			return
 		}
 		if s.overdueFor(info, time.Now()) >= ackTimeout {
@@ -57,6 +49,25 @@ func closeUnresponsive(c net.Conn) {
 	time.AfterFunc(beat.Until(ackCheckEvery), look)
 }
 
+// tcpInfo returns the kernel's state of c, or nil if c is closed or not a TCP connection.
+func tcpInfo(c net.Conn) (info *unix.TCPInfo) {
+	tcp, ok := c.(*net.TCPConn)
+	if !ok {
+		return nil
+	}
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return nil
+	}
+	closed := raw.Control(func(fd uintptr) {
+		info, err = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	})
+	if closed != nil || err != nil {
+		return nil
+	}
+	return info
+}
+
 // closeWatch is a connection that records whether its peer owed an acknowledgement when it was closed.
 type closeWatch struct {
 	net.Conn
@@ -65,13 +76,8 @@ type closeWatch struct {
 
 // Close is part of net.Conn.
 func (c *closeWatch) Close() error {
-	if tcp, ok := c.Conn.(*net.TCPConn); ok {
-		if raw, err := tcp.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) { // It fails if the connection is closed already.
-				info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-				c.unacknowledged.Store(err == nil && info.Unacked > 0)
-			})
-		}
+	if info := tcpInfo(c.Conn); info != nil {
+		c.unacknowledged.Store(info.Unacked > 0)
 	}
 	return c.Conn.Close()
 }

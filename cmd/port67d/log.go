@@ -116,7 +116,7 @@ func (q *logQueue) drain() {
 }
 
 // take empties the queue, and returns its lines and the number of all lines that were dropped before them.
-// If there are no lines, drain must return.
+// If the queue was empty, take marks drain as finished, so drain must return.
 func (q *logQueue) take() (lines [][]byte, dropped uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -436,16 +436,16 @@ func (j *judge) atRest(waited map[*device]availableAddr, waited6 map[*ia]availab
 	if j.c.strict {
 		return
 	}
-	still := j.waiting()
+	keepSame(waited, j.waiting())
 	for _, d := range j.c.devices {
-		if w, ok := waited[d]; ok && still[d] == w && !j.onOffer(w.addr, &d.actor, d.sent) {
+		if w, ok := waited[d]; ok && !j.onOffer(w.addr, &d.actor, d.sent) {
 			j.broken("L1: d%d has looked for an address for %v, and could have %v", d.id, j.c.w.now-w.since, w.addr)
 		}
 	}
-	still6 := j.waiting6()
+	keepSame(waited6, j.waiting6())
 	for _, m := range j.c.machines {
 		for _, a := range m.ias {
-			if w, ok := waited6[a]; ok && still6[a] == w && !j.onOffer(w.addr, &m.actor, m.asked) {
+			if w, ok := waited6[a]; ok && !j.onOffer(w.addr, &m.actor, m.asked) {
 				j.broken("L1: m%d has asked for %v, and could have %v", m.id, j.c.w.now-w.since, w.addr)
 			}
 		}

@@ -27,8 +27,8 @@ const (
 	// unheardAfter is the number of repeats of an answered message after which all nodes answer, because the
 	// answers evidently do not reach the client.
 	unheardAfter = 2
-	// repeatedAfter is the time after which a single repeat is enough, because it is no copy from another relay
-	// agent. The next retransmission would come 8 s later.
+	// repeatedAfter is the age of an answered message from which one repeat makes all nodes answer. A copy from
+	// another relay agent arrives sooner, and the client's next retransmission would come 8 s later.
 	repeatedAfter = 2 * time.Second
 	peerPathsMax  = 4096
 	// lateFrom is the response time from which a node counts as busy. lateMax is the maximum extra time that

@@ -72,8 +72,12 @@ func (l *Listener) HoldAmong(wanted []netip.Addr, members [][]netip.Addr) error 
 // or if this node does not serve the link of a.
 func (l *Listener) Unheard(a netip.Addr) string {
 	t := l.links.now()
-	if on := t.linkOf(a); on != nil && t.whyUnserved(on) != "" {
-		return "it cannot hold the service address " + a.String() + " on " + on.name + ": " + t.whyUnserved(on)
+	on := t.linkOf(a)
+	if on == nil {
+		return ""
+	}
+	if why := t.whyUnserved(on); why != "" {
+		return "it cannot hold the service address " + a.String() + " on " + on.name + ": " + why
 	}
 	return ""
 }
