@@ -29,6 +29,7 @@
 //	members.go             memberChanges: operators' changes to members; the current list of members
 //	fence.go               startupCheck: checks whether this node has lost data
 //	rejoin.go              rejoiner: makes a node that has lost data a new member
+//	halves.go              the take-over by half of the voters
 //	status.go              the cluster as this node sees it, and its lease history
 //
 // Comments cite the guards against weaknesses of hashicorp/raft by their numbers in safety.md §5 (G1 … G22).

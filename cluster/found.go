@@ -85,6 +85,10 @@ func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.S
 	if err := info.check(); err != nil {
 		return FoundResult{}, err
 	}
+	if info.Witness {
+		return FoundResult{}, errors.New("a witness cannot be the first node of a cluster, because it serves no " +
+			"clients: create the cluster on another node and let this one join, or set witness: off")
+	}
 	now := time.Now()
 	founded.ClusterID = uuid.NewString()
 	founded.Node = storage.NodeID(uuid.NewString())

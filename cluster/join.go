@@ -165,7 +165,7 @@ var errToken = fmt.Errorf("%w: the token is unknown, already used or expired; cr
 // Without a valid token, nothing is committed or signed, and the caller learns nothing else. A request that
 // is refused for another reason does not use up the token.
 func (c *memberChanges) admit(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.JoinReply, error) {
-	node := members.FromProto(in.GetNode())
+	node := members.FromProto(in.GetNode()).AsOf(c.replica.level())
 	node.Drained, node.Removed = false, false
 	secret := sha256.Sum256(in.GetSecret())
 	if err := c.checkToken(secret, node.ID); err != nil {
@@ -239,9 +239,7 @@ func (c *memberChanges) checkJoiner(node storage.Node) error {
 	if err := checkMember(node.Name, node.PeerAddr); err != nil {
 		return err
 	}
-	var level uint32
-	c.replica.read(func(v storage.View) { level = v.Level() })
-	if why := policy.JoinRefusal(node, c.members.All(), c.members.Voters(), level); why != "" {
+	if why := policy.JoinRefusal(node, c.members.All(), c.members.Voters(), c.replica.level()); why != "" {
 		return errors.New(why)
 	}
 	return nil

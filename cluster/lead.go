@@ -233,7 +233,7 @@ func (l *leaderLoop) updateRecords(ctx context.Context) {
 	reports[l.n.id] = l.n.describe()
 	for id, reported := range reports {
 		if old, ok := l.n.members.Get(id); ok {
-			if next, changed := policy.UpdatedRecord(old, reported); changed {
+			if next, changed := policy.UpdatedRecord(old, reported.AsOf(l.n.replica.level())); changed {
 				l.propose(ctx, storage.PutNode{Node: next})
 			}
 		}

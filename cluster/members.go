@@ -75,6 +75,10 @@ func (n *Node) RemoveNode(ctx context.Context, id storage.NodeID) error {
 // Drain moves a node's buckets, and its leadership if it leads, to the other nodes, and waits until the
 // bucket table has changed. If drained is false, it lets the node own buckets again, without waiting.
 func (n *Node) Drain(ctx context.Context, id storage.NodeID, drained bool) error {
+	if node, _ := n.members.Get(id); node.Witness && !drained {
+		return fmt.Errorf("%w: node %s is a witness: to let it serve clients, set witness: off in its node file, "+
+			"and restart it", storage.ErrRefused, node.Name)
+	}
 	r, err := n.Propose(ctx, storage.DrainNode{ID: id, Drained: drained})
 	if err != nil {
 		return err
@@ -116,14 +120,15 @@ func (n *Node) Leave(ctx context.Context) error {
 	return n.Drain(ctx, n.id, true)
 }
 
-// endDrain ends the drain that Leave started before the last stop.
+// endDrain ends the drain that Leave started before the last stop. A witness drains itself instead, for
+// feature levels that cannot store what it is.
 func (n *Node) endDrain(ctx context.Context) error {
-	if !n.data.folder.Has(fileDrained) {
+	if !n.data.folder.Has(fileDrained) && !n.info.Witness {
 		return nil
 	}
 	for {
 		attempt, cancel := context.WithTimeout(ctx, commitMax)
-		r, err := n.Propose(attempt, storage.DrainNode{ID: n.id, Drained: false})
+		r, err := n.Propose(attempt, storage.DrainNode{ID: n.id, Drained: n.info.Witness})
 		cancel()
 		if err == nil && r.Refusal == storage.Granted {
 			return n.data.folder.Remove(fileDrained)
@@ -319,8 +324,7 @@ func (n *Node) keepMembers(ctx context.Context) error {
 // the level refuse to start on the folder. Otherwise they would write to the folder before they reach an
 // entry that they cannot read.
 func (n *Node) raiseFormat() {
-	var level uint32
-	n.Read(func(v storage.View) { level = v.Level() })
+	level := n.replica.level()
 	if err := n.data.folder.Raise(level); err != nil {
 		n.logger.Warn("the feature level could not be stored; do not start an older release on this folder",
 			"folder", n.data.folder.Dir(), "feature_level", level, "error", err,

@@ -17,6 +17,7 @@ import (
 	"port67/cluster/fence"
 	"port67/cluster/health"
 	"port67/cluster/internal/mesh"
+	"port67/cluster/internal/takeover"
 	"port67/cluster/journal"
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
@@ -52,6 +53,7 @@ const (
 	fileSuccessor = "successor" // this node's next ID, while it is giving up its membership
 	fileRecovered = "recovered" // the recovery after a restore has ended
 	fileFastDisk  = "disk-is-fast"
+	fileTakeOver  = "take-over" // a peerv1.TakeOverRecord
 )
 
 // Node is one member of the cluster. It owns every goroutine of this package, and connects the parts, each of
@@ -83,6 +85,7 @@ type Node struct {
 	reporter      *reporter
 	leadership    *leadership
 	memberChanges *memberChanges
+	taker         *takeover.Taker
 
 	predecessor atomic.Value // Status.Predecessor; it changes during a recovery
 }
@@ -197,6 +200,7 @@ func (n *Node) loadIdentity(o Options) error {
 	n.peers = newPeers(n.id, n.dialer.Dial, n.members.Addr, n.leader)
 	n.peers.onHandled, n.peers.onConnected, n.peers.hasHeard = o.OnHandled, o.OnConnected, o.HasHeard
 	n.peers.load, n.peers.onLoad, n.peers.lastSeen, n.peers.alarms = o.Load, o.OnLoad, o.LastMessages, o.Alarms
+	n.peers.sources = o.Sources
 	if o.OnOffer != nil {
 		n.peers.onOffer = o.OnOffer
 	}
@@ -216,10 +220,7 @@ func (n *Node) loadIdentity(o Options) error {
 		localNode: n.localNode, Fence: fence.New(), data: n.data, raft: n.raft, leader: n.leader,
 		members: n.members, peers: n.peers, rejoiner: n.rejoiner,
 	}
-	if err := n.fence.loadMarks(); err != nil {
-		return err
-	}
-	return n.loadMembers()
+	return errors.Join(n.fence.loadMarks(), n.loadMembers(), n.loadTaker())
 }
 
 // addParts creates the parts that depend on the members and on the free disk space.
@@ -288,7 +289,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	n.replica.stored = n.data.store.WaitStored
 	n.data.store.SendAhead(n.raft.leadsOthers)
 	if err := n.raft.start(settings, n.replica, watchedLog{n.data.store, n.raft.transport}, n.data.store,
-		states); err != nil {
+		states, n.taker.Around(n.raft.transport)); err != nil {
 		_ = n.raft.transport.Close()
 		return fmt.Errorf("data folder %s: %w", n.data.folder.Dir(), err)
 	}
@@ -330,7 +331,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.port.Run, n.follow, n.proposer.run, n.proposer.extend, n.data.snapshotter.run, n.journal.Run,
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
 		n.certificates.keepRenewed, n.endDrain, n.rejoiner.run, n.data.watch, n.states.watch,
-		n.leadership.watchCommits, n.mesh.Run, n.watchOld, n.awaitFatal,
+		n.leadership.watchCommits, n.mesh.Run, n.taker.Run, n.watchOld, n.awaitFatal,
 	} {
 		group.Go(func() error { return f(ctx) })
 	}

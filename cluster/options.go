@@ -30,6 +30,9 @@ type NodeInfo struct {
 	Version string
 	// Level is the highest feature level that the node can read; 0 means storage.Level. Tests set it.
 	Level uint32
+	// Room and Witness are as in storage.Node.
+	Room    string
+	Witness bool
 }
 
 func (i NodeInfo) level() uint32 { return cmp.Or(i.Level, storage.Level) }
@@ -40,7 +43,7 @@ func (i NodeInfo) advertise() string { return cmp.Or(i.PeerAdvertise, i.PeerList
 func (i NodeInfo) node(id storage.NodeID) storage.Node {
 	return storage.Node{
 		ID: id, Name: i.Name, PeerAddr: i.advertise(), AdminAddr: i.AdminAddr, Addresses: slices.Clone(i.Addresses),
-		Level: i.level(), Version: i.Version,
+		Level: i.level(), Version: i.Version, Room: i.Room, Witness: i.Witness,
 	}
 }
 
@@ -84,6 +87,9 @@ type Options struct {
 	LastMessages func(*peerv1.LastMessagesRequest) *peerv1.LastMessagesReply
 	// Alarms returns the problems that only this node can see, for another node; nil: none.
 	Alarms func() *peerv1.AlarmsReply
+	// Sources returns the relay agents and links that this node receives, encoded for another node; nil: none.
+	// It first forgets a relay agent, if that address is valid.
+	Sources func(forget netip.Addr) []byte
 	// OnOffer returns the open offers of this node, each with Earlier set. They are sent to each node that has
 	// just connected. nil: nothing.
 	OnOffer func() []AnswerNotice
@@ -202,11 +208,20 @@ type Timing struct {
 	Extend time.Duration
 	// CertificateLife is the validity period of node certificates.
 	CertificateLife time.Duration
+	// RoundTrip is the longest usual round trip between two members; 0: they are on one site. It lengthens the
+	// defaults of ElectionTimeout and ContactTimeout.
+	RoundTrip time.Duration
 }
+
+// roundTrips is the number of round trips that the timeouts allow for. It covers a call whose packet TCP has
+// to repeat twice.
+const roundTrips = 6
 
 // idleHeartbeat returns the interval between two heartbeats while the log does not grow. By default it is a
 // little more than half of ReportInterval, so that one heartbeat lies between the rounds that reports cause.
-func (t Timing) idleHeartbeat() time.Duration { return t.ElectionTimeout * 13 / 30 }
+func (t Timing) idleHeartbeat() time.Duration {
+	return max(0, t.ElectionTimeout-roundTrips*t.RoundTrip) * 13 / 30
+}
 
 func (t Timing) withDefaults() Timing {
 	or := func(d *time.Duration, normal time.Duration) {
@@ -214,9 +229,9 @@ func (t Timing) withDefaults() Timing {
 			*d = normal
 		}
 	}
-	or(&t.ElectionTimeout, 300*time.Millisecond)
+	or(&t.ElectionTimeout, 300*time.Millisecond+roundTrips*t.RoundTrip)
 	or(&t.ReportInterval, 250*time.Millisecond)
-	or(&t.ContactTimeout, time.Second)
+	or(&t.ContactTimeout, time.Second+roundTrips*t.RoundTrip)
 	or(&t.StableAfter, time.Second)
 	or(&t.PromoteAfter, 10*time.Second)
 	or(&t.Checkpoint, 30*time.Second)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -55,6 +56,7 @@ type peers struct {
 	hasHeard    func(h AnswerNotice) bool
 	lastSeen    func(*peerv1.LastMessagesRequest) *peerv1.LastMessagesReply
 	alarms      func() *peerv1.AlarmsReply
+	sources     func(forget netip.Addr) []byte
 	asking      chan struct{} // semaphore for the Heard calls in flight
 
 	mu       sync.Mutex

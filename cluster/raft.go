@@ -64,9 +64,9 @@ type raftNode struct {
 
 // start starts the Raft instance.
 func (r *raftNode) start(c *raft.Config, state raft.FSM, logs raft.LogStore, stable raft.StableStore,
-	snapshots raft.SnapshotStore,
+	snapshots raft.SnapshotStore, network transport.Network,
 ) (err error) {
-	r.Raft, err = raft.NewRaft(c, state, logs, stable, snapshots, r.transport)
+	r.Raft, err = raft.NewRaft(c, state, logs, stable, snapshots, network)
 	if err == nil {
 		r.started.Store(r.Raft)
 	}

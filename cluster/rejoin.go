@@ -152,7 +152,7 @@ func (r *rejoiner) join(ctx context.Context, id storage.NodeID) error {
 		fileNodeID:  []byte(id),
 		filePair:    append(trust.CertPEM(reply.GetCertificate()), trust.KeyPEM(key)...),
 		fileMembers: told,
-	}, fileDrained, fileSuccessor)
+	}, fileDrained, fileSuccessor, fileTakeOver)
 }
 
 // askMembers asks all other members in turn, because this node may not know the leader. Only the leader
@@ -209,7 +209,7 @@ func (c *memberChanges) replaceHere(ctx context.Context, old storage.NodeID, in 
 	if !ok {
 		return nil, fmt.Errorf("%w: node %s: not a member", storage.ErrRefused, old)
 	}
-	next := members.FromProto(in.GetNode())
+	next := members.FromProto(in.GetNode()).AsOf(c.replica.level())
 	next.Name, next.PeerAddr, next.Drained, next.Removed = record.Name, record.PeerAddr, false, false
 	cert, err := c.certificates.sign(in.GetCsr(), next)
 	if err != nil {

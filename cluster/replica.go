@@ -289,6 +289,12 @@ func (r *replica) position() (p position) {
 	return position{index: v.Index(), clock: v.Clock(), term: r.term}
 }
 
+// level returns the feature level of the state.
+func (r *replica) level() (level uint32) {
+	r.read(func(v storage.View) { level = v.Level() })
+	return level
+}
+
 // reach waits until the log is applied up to index. If ctx is done first, it returns storage.ErrNoLeader.
 func (r *replica) reach(ctx context.Context, index uint64) error {
 	r.mu.Lock()

@@ -337,6 +337,7 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 		DiskLow: in.GetDiskLow(),
 	}, time.Now())
 	n.health.SetAnswered(caller, in.Answered)
+	n.mesh.Reported(caller)
 	if in.GetTrouble() == "" {
 		n.members.Report(members.FromProto(in.GetSelf()))
 	}

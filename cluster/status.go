@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -13,6 +14,8 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/feed"
 	"port67/cluster/journal"
+	"port67/internal/feature"
+	"port67/internal/survival"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
@@ -34,7 +37,7 @@ func (n *Node) Status() Status {
 		ClusterID: n.cluster, Self: n.id, Leader: leader.id,
 		Term: n.raft.CurrentTerm(), CommitIndex: n.raft.CommitIndex(), SnapshotAt: n.data.snapshots.Newest(),
 		Disk: n.data.space.seen(), CommitWait: n.replica.progress.waitsFor(), CommitTime: n.gauge.CommitTime(),
-		Causes: n.mesh.Causes(),
+		Causes: n.mesh.Causes(), LeaderOfOthers: n.mesh.LeaderOfOthers(),
 	}
 	s.Predecessor, _ = n.predecessor.Load().(string)
 	count := map[storage.NodeID]int{}
@@ -56,14 +59,12 @@ func (n *Node) Status() Status {
 	}
 	voters := n.members.Voters()
 	top := max(s.AppliedIndex, n.health.Peer(leader.id).Applied)
-	alive := 0
-	var acknowledging []storage.NodeID
+	s.Unplaced = s.Level > 0 && s.Level < feature.Rooms && (n.info.Room != "" || n.info.Witness)
+	alive, apart := 0, n.mesh.Apart()
 	for _, node := range nodes {
 		m := n.memberStatus(node, leader, top)
 		m.Voter, m.Buckets = voters[node.ID], count[node.ID]
-		if m.Voter && m.Alive && !n.leadership.deaf(node.ID) {
-			acknowledging = append(acknowledging, node.ID)
-		}
+		m.Deaf, m.Apart = !m.Alive || n.leadership.deaf(node.ID), apart[node.ID]
 		n.addContact(&m)
 		if m.Voter && m.Alive {
 			alive++
@@ -71,8 +72,8 @@ func (n *Node) Status() Status {
 		s.Members = append(s.Members, m)
 	}
 	s.LossesBearable = -1
-	if majority := len(voters)/2 + 1; alive >= majority { // Nothing is lost while a majority can be reached.
-		s.LossesBearable = max(0, n.mesh.Connected(acknowledging)-majority)
+	if alive > len(voters)/2 { // Nothing is lost while a majority can be reached.
+		s.LossesBearable = survival.SiteOf(s.Members).Tolerance()
 	}
 	return s
 }
@@ -347,4 +348,37 @@ func (s *service) Alarms(context.Context, *peerv1.AlarmsRequest) (*peerv1.Alarms
 		return &peerv1.AlarmsReply{}, nil
 	}
 	return s.n.peers.alarms(), nil
+}
+
+// AskSources returns the result of Options.Sources on another node. If this node cannot reach that node, it
+// asks through the leader.
+func (n *Node) AskSources(ctx context.Context, id storage.NodeID, forget netip.Addr) ([]byte, error) {
+	to, request := id, &peerv1.SourcesRequest{Forget: forget.AsSlice()}
+	if leader := n.Leader(); !n.mesh.Calls(id) && leader != "" && leader != n.id && leader != id {
+		to, request.Node = leader, string(id)
+	}
+	return n.askSources(ctx, to, request)
+}
+
+func (n *Node) askSources(ctx context.Context, id storage.NodeID, in *peerv1.SourcesRequest) ([]byte, error) {
+	client, err := n.peers.client(id)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := client.Sources(ctx, in)
+	return reply.GetReport(), err
+}
+
+// Sources is part of peerv1.PeerServer.
+func (s *service) Sources(ctx context.Context, in *peerv1.SourcesRequest) (*peerv1.SourcesReply, error) {
+	id := storage.NodeID(in.GetNode())
+	if _, member := s.n.members.Get(id); member && id != s.n.id {
+		report, err := s.n.askSources(ctx, id, &peerv1.SourcesRequest{Forget: in.GetForget()})
+		return &peerv1.SourcesReply{Report: report}, err
+	}
+	if s.n.peers.sources == nil || id != "" && id != s.n.id {
+		return nil, status.Error(codes.NotFound, "the sources of that node are not known here")
+	}
+	forget, _ := netip.AddrFromSlice(in.GetForget())
+	return &peerv1.SourcesReply{Report: s.n.peers.sources(forget)}, nil
 }

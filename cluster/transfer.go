@@ -177,15 +177,20 @@ func (l *leadership) deaf(id storage.NodeID) bool {
 func newMesh(n *Node) *mesh.Mesh {
 	return mesh.New(mesh.Options{
 		Self: n.id, Interval: n.timing.ReportInterval, Slow: n.timing.ElectionTimeout,
-		Patience: max(2*n.timing.ContactTimeout, 6*n.timing.ElectionTimeout),
-		Gauge:    &n.gauge, Dialer: n.dialer, Logger: n.logger, Client: n.peers.client,
+		Patience:  max(2*n.timing.ContactTimeout, 6*(n.timing.ElectionTimeout-roundTrips*n.timing.RoundTrip)),
+		RoundTrip: n.timing.RoundTrip,
+		Gauge:     &n.gauge, Dialer: n.dialer, Logger: n.logger, Client: n.peers.client,
 		Local: func() mesh.Local {
 			l := mesh.Local{
 				Leader: n.Leader(), Term: n.raft.CurrentTerm(), Voters: n.members.Voters(), Members: n.members.All(),
-				Busy: n.peers.busy(), Writing: n.data.store.Stuck(),
+				Busy: n.peers.busy(), Writing: n.data.store.Stuck(), Claim: n.taker.Claim(),
 			}
 			if l.Leader == n.id {
-				l.Sending = n.raft.transport.LongestTransfer(l.Voters)
+				l.Sending, l.Unfit = n.raft.transport.LongestTransfer(l.Voters), map[storage.NodeID]bool{}
+				for id := range l.Voters {
+					p := n.health.Peer(id)
+					l.Unfit[id] = p.Trouble != "" || p.DiskLow
+				}
 			}
 			return l
 		},
@@ -203,6 +208,9 @@ func newMesh(n *Node) *mesh.Mesh {
 func (n *Node) admit(id trust.Identity, proto string) error {
 	if proto == trust.ProtoRaft && n.mesh.Rejects(storage.NodeID(id.Name)) {
 		return fmt.Errorf("%s: a majority cannot get commands committed through this leader", id)
+	}
+	if proto == trust.ProtoRaft && !n.taker.Admits(storage.NodeID(id.Name)) {
+		return fmt.Errorf("%s: it was absent at a take-over, and has not shown that it has not taken over too", id)
 	}
 	return n.members.Admit(id, proto)
 }

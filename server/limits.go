@@ -11,6 +11,9 @@ import (
 // Admit before any other work, so Admit reads only the first octets, never waits, and keeps no reference.
 func (s *Server) Admit(in Datagram) bool {
 	g := glance(&in)
+	if s.onBroadcast != nil && (g.Purpose == answering.Discover || g.Purpose == answering.Request) {
+		s.noteBroadcast(&in, g)
+	}
 	l, name := s.limits.Check(&in.Ingress, in.Heard, &g)
 	if l == 0 {
 		return true
@@ -18,6 +21,15 @@ func (s *Server) Admit(in Datagram) bool {
 	s.limited(l, name, &in, &g)
 	s.observer.Ended(g.Kind, outcome.RateLimited, 0)
 	return false
+}
+
+// noteBroadcast calls Options.OnBroadcast. A DHCPv6 relay agent without a link-address is known by its
+// source.
+func (s *Server) noteBroadcast(in *Datagram, g answering.PacketSummary) {
+	if in.Ingress.Dst.Is6() && wire6.Relayed(in.Payload) && !g.Relay.IsGlobalUnicast() {
+		g.Relay = in.Ingress.Src.Addr()
+	}
+	s.onBroadcast(in.Ingress, g, in.Heard)
 }
 
 // glance summarizes a DHCPv4 or DHCPv6 datagram without parsing it fully.

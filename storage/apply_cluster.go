@@ -4,10 +4,48 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
 )
+
+// Node is a member of the cluster as all members know it.
+type Node struct {
+	ID   NodeID
+	Name string
+	// PeerAddr and AdminAddr are the host:port of its peer port and admin port. AdminAddr may be empty.
+	PeerAddr  string
+	AdminAddr string
+	// Addresses are its IPv4 addresses on served links. They are server identifiers of the cluster.
+	Addresses []netip.Addr
+	// Level is the highest feature level it can read.
+	Level uint32
+	// Version is its software version, for display.
+	Version string
+	Drained bool
+	Removed bool // kept permanently, so that its certificate stays refused and its identifiers stay ours
+	// Was is the member that this node replaced, and Replaced the time of the replacement. Only ReplaceNode sets
+	// them; they are zero for all other nodes.
+	Was      NodeID
+	Replaced lease.Instant
+	// Room names the members that can fail together; it may be empty.
+	Room string
+	// Witness is set for a member that votes and stores the log, but serves no clients. It is always drained.
+	Witness bool
+}
+
+// AsOf returns n without the fields that a cluster at the feature level cannot store.
+func (n Node) AsOf(level uint32) Node {
+	if level < feature.Rooms {
+		n.Room, n.Witness = "", false
+	}
+	return n
+}
+
+// placed reports whether n has a field of feature.Rooms.
+func (n Node) placed() bool { return n.Room != "" || n.Witness }
 
 // tokensMax is the maximum number of join tokens that exist at one time.
 const tokensMax = 1024
@@ -26,8 +64,8 @@ func (s *State) found(c Found) Result {
 	return s.putNode(c.Node)
 }
 
-// putNode adds a member or updates its record. An update keeps Drained, which only DrainNode changes, and
-// keeps Was and Replaced.
+// putNode adds a member or updates its record. An update keeps Was and Replaced. It keeps Drained too, unless
+// the member becomes a witness or stops being one.
 func (s *State) putNode(n Node) Result {
 	i, known := s.findNode(n.ID)
 	switch {
@@ -40,10 +78,12 @@ func (s *State) putNode(n Node) Result {
 		return refuse(WrongLevel, fmt.Sprintf("the node supports only feature level %d, but the cluster is at %d",
 			n.Level, s.level))
 	}
+	n = n.AsOf(s.level)
 	n.Addresses = slices.Clone(n.Addresses)
-	n.Was, n.Replaced = "", 0
+	n.Drained, n.Was, n.Replaced = n.Drained || n.Witness, "", 0
 	if known {
-		n.Drained, n.Was, n.Replaced = s.nodes[i].Drained, s.nodes[i].Was, s.nodes[i].Replaced
+		n.Drained = n.Witness || s.nodes[i].Drained && !s.nodes[i].Witness
+		n.Was, n.Replaced = s.nodes[i].Was, s.nodes[i].Replaced
 		s.retireNode(&s.nodes[i], &n)
 		s.nodes[i] = n
 	} else {
@@ -103,7 +143,7 @@ func (s *State) replaceNode(c ReplaceNode) Result {
 		return r
 	}
 	i, _ := s.findNode(c.Node.ID)
-	s.nodes[i].Drained, s.nodes[i].Was, s.nodes[i].Replaced = false, c.Old, s.clock
+	s.nodes[i].Drained, s.nodes[i].Was, s.nodes[i].Replaced = s.nodes[i].Witness, c.Old, s.clock
 	old, _ = s.findNode(c.Old)
 	s.nodes[old].Removed, s.nodes[old].Drained = true, false
 	s.changedNodes()
@@ -115,7 +155,7 @@ func (s *State) drainNode(c DrainNode) Result {
 	if !known || s.nodes[i].Removed {
 		return refuse(NoSuchNode, "no member has the ID "+string(c.ID))
 	}
-	s.nodes[i].Drained = c.Drained
+	s.nodes[i].Drained = c.Drained || s.nodes[i].Witness
 	s.settled.changed()
 	return Result{}
 }

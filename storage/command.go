@@ -340,27 +340,6 @@ func (Audited) command()        {}
 func (SetLevel) command()   {}
 func (Checkpoint) command() {}
 
-// Node is a member of the cluster as all members know it.
-type Node struct {
-	ID   NodeID
-	Name string
-	// PeerAddr and AdminAddr are the host:port of its peer port and admin port. AdminAddr may be empty.
-	PeerAddr  string
-	AdminAddr string
-	// Addresses are its IPv4 addresses on served links. They are server identifiers of the cluster.
-	Addresses []netip.Addr
-	// Level is the highest feature level it can read.
-	Level uint32
-	// Version is its software version, for display.
-	Version string
-	Drained bool
-	Removed bool // kept permanently, so that its certificate stays refused and its identifiers stay ours
-	// Was is the member that this node replaced, and Replaced the time of the replacement. Only ReplaceNode sets
-	// them; they are zero for all other nodes.
-	Was      NodeID
-	Replaced lease.Instant
-}
-
 // Result is the outcome of one command. The zero Refusal means that the command was carried out.
 type Result struct {
 	Refusal Refusal

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"port67/internal/feature"
 	"port67/storage/access"
@@ -106,6 +107,11 @@ func writeNodes(s *State, b []byte) []byte {
 		b = appendText(b, n.Was)
 		b = binary.AppendVarint(b, int64(n.Replaced))
 	}
+	if slices.ContainsFunc(s.nodes, Node.placed) { // Otherwise the section is as in earlier releases.
+		for i := range s.nodes {
+			b = appendBool(appendText(b, s.nodes[i].Room), s.nodes[i].Witness)
+		}
+	}
 	return b
 }
 
@@ -119,6 +125,11 @@ func parseNodes(s *State, p *parser) {
 		n.Drained, n.Removed = p.bool(), p.bool()
 		n.Was, n.Replaced = NodeID(p.text()), lease.Instant(p.varint())
 		s.nodes = append(s.nodes, n)
+	}
+	if len(p.rest) > 0 {
+		for i := range s.nodes {
+			s.nodes[i].Room, s.nodes[i].Witness = p.text(), p.bool()
+		}
 	}
 	s.noteNodes()
 }

@@ -71,6 +71,10 @@ var commandLevels = []levelRow{
 	when(feature.Restore, "the wall time of a checkpoint", func(c Checkpoint) bool { return c.Wall != 0 }),
 
 	when(feature.Promise, "a conditional deletion", func(c DeleteLease) bool { return c.Seen != Stage{} }),
+	when(feature.Rooms, "a room or a witness", func(c Found) bool { return c.Node.placed() }),
+	when(feature.Rooms, "a room or a witness", func(c PutNode) bool { return c.Node.placed() }),
+	when(feature.Rooms, "a room or a witness", func(c UseToken) bool { return c.Node.placed() }),
+	when(feature.Rooms, "a room or a witness", func(c ReplaceNode) bool { return c.Node.placed() }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

@@ -219,7 +219,7 @@ func (s *State) noteOwners() {
 		n := &s.nodes[i]
 		_, owns := d.owned[n.ID]
 		switch {
-		case n.Removed:
+		case n.Removed, n.Witness:
 		case owns:
 			d.serving = append(d.serving, n.ID)
 		default:

@@ -107,8 +107,8 @@ func (v View) BucketOwner(b uint8) (NodeID, uint64) { return v.s.buckets[b], v.s
 // BucketsOf returns the buckets that id owns.
 func (v View) BucketsOf(id NodeID) lease.BucketSet { return v.s.ownership.owned[id] }
 
-// Serving returns the members that own buckets and the members that own none, sorted by ID. The caller must
-// not modify the slices.
+// Serving returns the members that own buckets and the members that own none, sorted by ID and without
+// witnesses. The caller must not modify the slices.
 func (v View) Serving() (serving, idle []NodeID) { return v.s.ownership.serving, v.s.ownership.idle }
 
 // Nodes returns the members, removed ones included, by ID.

@@ -327,6 +327,7 @@ func (d *decoder) node(m *raftlogv1.Node) storage.Node {
 		ID: storage.NodeID(m.Id), Name: string(m.Name), PeerAddr: string(m.PeerAddr),
 		AdminAddr: string(m.AdminAddr), Level: m.Level, Version: string(m.Version),
 		Drained: m.Drained, Removed: m.Removed, Was: storage.NodeID(m.Was), Replaced: lease.Instant(m.Replaced),
+		Room: string(m.Room), Witness: m.Witness,
 	}
 	for _, a := range m.Addresses {
 		n.Addresses = append(n.Addresses, d.addr(a))

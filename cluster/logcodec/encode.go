@@ -243,7 +243,7 @@ func (e *encoder) node(n storage.Node) *raftlogv1.Node {
 	m := &raftlogv1.Node{
 		Id: []byte(n.ID), Name: []byte(n.Name), PeerAddr: []byte(n.PeerAddr), AdminAddr: []byte(n.AdminAddr),
 		Level: n.Level, Version: []byte(n.Version), Drained: n.Drained, Removed: n.Removed,
-		Was: []byte(n.Was), Replaced: int64(n.Replaced),
+		Was: []byte(n.Was), Replaced: int64(n.Replaced), Room: []byte(n.Room), Witness: n.Witness,
 	}
 	for _, a := range n.Addresses {
 		m.Addresses = append(m.Addresses, e.addr(a))

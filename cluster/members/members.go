@@ -91,6 +91,13 @@ func nodeOfServer(s raft.Server) storage.Node {
 	return storage.Node{ID: storage.NodeID(s.ID), PeerAddr: addr}
 }
 
+// ToldRemoved reports whether another member or the saved list has said that a member is removed.
+func (d *Directory) ToldRemoved(id storage.NodeID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.told[id].Removed
+}
+
 // All returns the members that are not removed, this node included if it is known.
 func (d *Directory) All() []storage.Node {
 	var known []storage.Node

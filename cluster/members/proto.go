@@ -11,7 +11,8 @@ import (
 func ToProto(n storage.Node) *peerv1.Member {
 	m := &peerv1.Member{
 		Id: string(n.ID), Name: n.Name, PeerAddr: n.PeerAddr, AdminAddr: n.AdminAddr,
-		Level: n.Level, Version: n.Version, Drained: n.Drained, Removed: n.Removed,
+		Level: n.Level, Version: n.Version, Drained: n.Drained, Removed: n.Removed, Room: n.Room,
+		Witness: n.Witness,
 	}
 	for _, a := range n.Addresses {
 		m.Addresses = append(m.Addresses, a.AsSlice())
@@ -33,6 +34,7 @@ func FromProto(m *peerv1.Member) storage.Node {
 	n := storage.Node{
 		ID: storage.NodeID(m.GetId()), Name: m.GetName(), PeerAddr: m.GetPeerAddr(), AdminAddr: m.GetAdminAddr(),
 		Level: m.GetLevel(), Version: m.GetVersion(), Drained: m.GetDrained(), Removed: m.GetRemoved(),
+		Room: m.GetRoom(), Witness: m.GetWitness(),
 	}
 	for _, b := range m.GetAddresses() {
 		if a, ok := netip.AddrFromSlice(b); ok {

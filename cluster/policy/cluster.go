@@ -67,7 +67,7 @@ func (c *Cluster) Available(m *Member) bool {
 func (c *Cluster) ShareBuckets(owners [lease.Buckets]storage.NodeID) [lease.Buckets]storage.NodeID {
 	var candidates []Candidate
 	for i := range c.Members {
-		if m := &c.Members[i]; !m.Removed && m.Voter && c.Available(m) {
+		if m := &c.Members[i]; !m.Removed && !m.Witness && m.Voter && c.Available(m) {
 			fresh := !m.Self && (!m.Heard || m.Steady < c.Timing.Stable)
 			candidates = append(candidates, Candidate{ID: m.ID, Drained: m.Drained, Fresh: fresh})
 		}
@@ -129,7 +129,8 @@ func (c *Cluster) LeavingRaft() (ids []storage.NodeID) {
 func UpdatedRecord(old, reported storage.Node) (next storage.Node, changed bool) {
 	changed = old.Name != reported.Name || old.PeerAddr != reported.PeerAddr ||
 		old.AdminAddr != reported.AdminAddr || old.Level != reported.Level || old.Version != reported.Version ||
-		!slices.Equal(old.Addresses, reported.Addresses)
+		!slices.Equal(old.Addresses, reported.Addresses) || old.Room != reported.Room ||
+		old.Witness != reported.Witness
 	reported.ID, reported.Drained, reported.Removed = old.ID, old.Drained, old.Removed
 	return reported, changed && !old.Removed
 }

@@ -11,7 +11,8 @@ import (
 type Successor = membership.Successor
 
 // NextLeader returns the node to which leadership should be transferred, or none if all are unfit. It
-// prefers nodes with free disk space, then nodes that are not drained, then the one that has applied most.
+// prefers nodes with free disk space, then nodes that are not drained, as a witness is, then the one that has
+// applied most.
 func NextLeader(all []Successor) (next storage.NodeID) {
 	var best []uint64
 	for _, s := range all {

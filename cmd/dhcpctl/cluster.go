@@ -19,7 +19,8 @@ const digestLenShown = 16
 func (t *tool) clusterNoun() *cobra.Command {
 	return noun("cluster", "Show the cluster, and change its members",
 		"Show the state of the cluster, add and remove nodes, and change the leader.",
-		t.clusterStatus(), t.clusterToken(), t.clusterRemove(), t.clusterTransfer(), t.clusterAdvanceTime(),
+		t.clusterStatus(), t.clusterToken(), t.clusterRemove(), t.clusterTransfer(), t.clusterTakeOver(),
+		t.clusterAdvanceTime(),
 		noun("recovery", "End the recovery after a restore early",
 			`End the recovery early. The recovery is the period after a restore in which new clients
 get no address from the pools.`,
@@ -37,9 +38,11 @@ func (t *tool) clusterStatus() *cobra.Command {
 		Long: `Show the quorum, the leader and all nodes, as seen by one node. The command works
 without a quorum.
 
-The quorum line shows how many more nodes can fail without a loss of the quorum. In the
-table, * marks the node that answers this command. LAG is the number of log entries by
-which a node is behind the leader. ANSWERED is the node's share of the leases that were
+The quorum line shows how many more nodes can fail without a loss of the quorum. The lines
+"if lost" say what clients would notice after the failure of each node and each room.
+
+In the table, * marks the node that answers this command. LAG is the number of log entries
+by which a node is behind the leader. ANSWERED is the node's share of the leases that were
 granted or renewed in the last ten minutes. Nodes that have applied the same log entry
 must have the same digest.`,
 		Example: `  dhcpctl cluster status
@@ -78,6 +81,10 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	p.add("answered by", nameOr(st.GetNodeName(), st.GetNodeId()))
 	p.add("leader", fmt.Sprintf("%s, term %d", leader, st.GetTerm()))
 	p.add("quorum", st.GetQuorumMargin())
+	addLosses(&p, st)
+	if findings.IsPair(st) && st.GetHasQuorum() {
+		p.add("two nodes", findings.PairAdvice)
+	}
 	p.add("log", logProgress(st))
 	digest := st.GetDigest()
 	if !wide && len(digest) > digestLenShown {
@@ -196,14 +203,24 @@ The command is refused if the cluster would lose its quorum.`,
 				question = " It does not respond. Is it switched off, so that it answers no clients?"
 				warning = "; make sure that it is switched off, because a node that is cut off keeps answering clients"
 			}
+			remove := func(validateOnly bool) (*adminv1.RemoveNodeResponse, error) {
+				return call(t, c, waitLong, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.RemoveNode,
+					&adminv1.RemoveNodeRequest{Node: n.GetNode().GetId(), ValidateOnly: validateOnly})
+			}
+			asked := t.interactive && !t.yes && !t.dryRun
+			if asked {
+				resp, _ := remove(true) // The real call reports a refusal.
+				t.warn(resp.GetWarnings())
+			}
 			if err := t.confirm(c, "Remove node %s from the cluster permanently?%s", args[0], question); err != nil {
 				return err
 			}
-			resp, err := call(t, c, waitLong, adminv1.NewClusterServiceClient,
-				adminv1.ClusterServiceClient.RemoveNode,
-				&adminv1.RemoveNodeRequest{Node: n.GetNode().GetId(), ValidateOnly: t.dryRun})
+			resp, err := remove(t.dryRun)
 			if err != nil {
 				return err
+			}
+			if !asked {
+				t.warn(resp.GetWarnings())
 			}
 			return t.report(resp, "node %s (%s) removed%s", resp.GetNode().GetName(), resp.GetNode().GetId(), warning)
 		},
@@ -216,7 +233,8 @@ func (t *tool) clusterTransfer() *cobra.Command {
 		Use:   "transfer [NODE]",
 		Short: "Make another node the leader",
 		Long: `Make NODE the leader. Without NODE, the most up-to-date follower becomes the leader.
-Clients are not affected.`,
+Clients are not affected. A witness, a drained node, and a node that reaches fewer nodes
+than another pass the leadership on again.`,
 		Example: "  dhcpctl cluster transfer\n  dhcpctl cluster transfer n2",
 		Args:    between(0, "NODE"),
 		RunE: func(c *cobra.Command, args []string) error {

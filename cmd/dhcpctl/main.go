@@ -134,7 +134,8 @@ be reached; 4 dhcpctl rehearse found differences.`,
 		"output format: table, wide (with more columns), json or yaml; csv for reservation list and lease list")
 	root.PersistentFlags().DurationVar(&t.wait, "timeout", 0,
 		"how long to wait for an answer (default 15s, longer for some commands)")
-	root.AddCommand(t.clusterNoun(), t.nodeNoun(), t.leaseNoun(), t.subnetNoun(), t.reservationNoun(),
+	root.AddCommand(t.clusterNoun(), t.nodeNoun(), t.relayNoun(), t.leaseNoun(), t.subnetNoun(),
+		t.reservationNoun(),
 		t.configNoun(), t.explainCommand(), t.importNoun(), t.exportNoun(), t.contextNoun(), t.versionCommand(),
 		t.completionCommand(), t.manCommand())
 	root.AddCommand(t.captureCommand(), t.backupNoun(), t.userNoun(), t.auditNoun(), t.nameNoun(), t.zoneNoun(),

@@ -40,7 +40,7 @@ func (t *tool) nodeList() *cobra.Command {
 func (t *tool) nodeTable(nodes []*adminv1.Node, wide bool) error {
 	table := columns{names: []string{
 		"NODE", "ROLE", "STATUS", "LAG", "ANSWERED", "SEEN", "+VERSION", "+PEER", "+ADMIN", "+ADDRESSES", "+ID",
-		"+BUCKETS",
+		"+BUCKETS", "+ROOM",
 	}}
 	var total uint64
 	for _, n := range nodes {
@@ -49,7 +49,8 @@ func (t *tool) nodeTable(nodes []*adminv1.Node, wide bool) error {
 	for _, n := range nodes {
 		table.add(nodeName(n), enumWord(n.GetRole(), "NODE_ROLE_"), nodeStatus(n), n.GetLag(),
 			answeredShare(n, total), nodeSeen(n), orNone(n.GetVersion()), orNone(n.GetPeerAddress()),
-			orNone(n.GetAdminAddress()), orNone(joinWords(n.GetAddresses())), n.GetId(), n.GetBuckets())
+			orNone(n.GetAdminAddress()), orNone(joinWords(n.GetAddresses())), n.GetId(), n.GetBuckets(),
+			orNone(n.GetRoom()))
 	}
 	return table.print(t.out, wide)
 }
@@ -73,7 +74,9 @@ func nodeName(n *adminv1.Node) string {
 // nodeStatus describes whether a node is serving clients.
 func nodeStatus(n *adminv1.Node) string {
 	var words []string
-	if n.GetDrained() {
+	if n.GetWitness() {
+		words = append(words, "witness")
+	} else if n.GetDrained() {
 		words = append(words, "drained")
 	}
 	switch {
@@ -124,6 +127,9 @@ func (t *tool) nodeShow() *cobra.Command {
 				var p pairs
 				p.add("node", n.GetName())
 				p.add("id", n.GetId())
+				if n.GetRoom() != "" {
+					p.add("room", n.GetRoom())
+				}
 				p.add("role", enumWord(n.GetRole(), "NODE_ROLE_"))
 				p.add("status", nodeStatus(n))
 				p.add("seen", nodeSeen(n))
@@ -218,6 +224,7 @@ itself.`,
 			if err != nil {
 				return err
 			}
+			t.warn(resp.GetWarnings())
 			return t.report(resp, "node %s drained", resp.GetNode().GetName())
 		},
 	})

@@ -13,6 +13,7 @@ import (
 
 	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/findings"
 )
 
 const (
@@ -126,10 +127,11 @@ func (t *tool) clusterUpgradeWait() *cobra.Command {
 		Use:   "wait",
 		Short: "Wait until the next node can be upgraded",
 		Long: `Wait until one more node can be stopped without affecting clients. Every node must be
-running, be a voter, serve its share of the clients and have the same state, and the
-cluster must tolerate the loss of a node. These conditions must hold under one leader
-for the duration given with --steady. In a rolling upgrade, run this command before you
-upgrade each node.
+running, be a voter and have the same state. It must serve its share of the clients,
+unless it is a witness, or is drained while two other nodes serve. The cluster must
+tolerate the loss of a node, and no subnet may depend on one node. These conditions must
+hold under one leader for the duration given with --steady. In a rolling upgrade, run
+this command before you upgrade each node.
 
 The command shows what it is waiting for. It fails after the duration given with
 --within, or at once if the nodes' states differ.`,
@@ -224,12 +226,20 @@ func obstaclesIn(st *adminv1.GetStatusResponse) []string {
 			out = append(out, "node "+name+": "+n.GetTrouble())
 		case n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER:
 			out = append(out, "node "+name+": has no vote yet")
-		case n.GetDrained():
+		case findings.Spare(st, n) && n.GetLag() <= lagMax:
+		case n.GetDrained() && !findings.Spare(st, n):
 			out = append(out, "node "+name+": drained; give it clients again with dhcpctl node undrain "+name)
-		case n.GetBuckets() == 0:
+		case n.GetBuckets() == 0 && !n.GetDrained():
 			out = append(out, "node "+name+": has no clients yet")
 		case n.GetLag() > lagMax:
 			out = append(out, fmt.Sprintf("node %s: %d log entries behind", name, n.GetLag()))
+		}
+	}
+	for _, l := range st.GetLosses() {
+		if l.GetNode() != "" && (len(l.GetSubnets()) > 0 || l.GetQuorumLost()) && st.GetLossesBearable() > 0 &&
+			len(out) == 0 {
+			out = append(out, "if node "+l.GetNode()+" is stopped, "+l.GetText()+"; see dhcpctl relay list, or "+
+				"upgrade at a quiet time without this check")
 		}
 	}
 	// Nodes of earlier releases send the failure tolerance only under its former name.

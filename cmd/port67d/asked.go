@@ -38,6 +38,9 @@ func (e explainer) Served() []answering.Ingress { return e.listener.Served() }
 
 // Trouble returns the reason why this node answers no clients, or "" if it is serving.
 func (e explainer) Trouble() string {
+	if _, witness := e.listener.(noClients); witness {
+		return "it is a witness"
+	}
 	if e.agreement.Serving() {
 		return ""
 	}

@@ -21,6 +21,7 @@ import (
 	"port67/cluster"
 	"port67/cluster/leaselog"
 	"port67/internal/beat"
+	"port67/internal/hearing"
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/gate"
@@ -44,6 +45,7 @@ type node struct {
 	cluster   clusterAdapter
 	server    *server.Server
 	seen      *lastMessages
+	sources   *hearing.Collector
 	rarp      *server.RARP
 	listener  clientListener
 	bulk      *bulk.Listener
@@ -85,7 +87,7 @@ func (n *node) open() (err error) {
 	})
 	warnOfAddresses(s, log)
 	messages := new(tap.Tap)
-	n.seen = newLastMessages(s, log)
+	n.seen, n.sources = newLastMessages(s, log), n.newSources()
 	if err = n.listen(messages); err != nil {
 		return err
 	}
@@ -95,12 +97,14 @@ func (n *node) open() (err error) {
 		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard, LastMessages: n.seen.answer,
 		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms, Unfit: n.unfit,
+		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip},
 	}))
 	if err != nil {
 		return err
 	}
 	n.cluster.heardBy = n.heardBy
 	n.seen.open(n.cluster)
+	n.sources.Load()
 	n.server = n.newServer()
 	n.rarp = server.NewRARP(server.RARPOptions{
 		Self: n.cluster.Self(), Cluster: n.cluster.ClusterID(), Reader: n.cluster, Timekeeper: n.cluster,
@@ -111,6 +115,12 @@ func (n *node) open() (err error) {
 		Identity: n.cluster.identity,
 	})
 	n.leaseLog = n.newLeaseLog()
+	return n.openForOperators(messages)
+}
+
+// openForOperators opens the admin API and the metrics.
+func (n *node) openForOperators(messages *tap.Tap) (err error) {
+	s, log := n.settings, n.log
 	var provider *signin.Provider
 	if s.SignIn.Issuer != "" {
 		provider = signin.New(s.SignIn)
@@ -127,7 +137,7 @@ func (n *node) open() (err error) {
 		Exchanges: n.exchanges, Examine: n.examine, Traffic: n.traffic, CheckZone: checkZone, CheckKey: checkKey,
 		TestReceiver: n.testReceiver, LastMessages: n.seen.ask, UnservedClients: n.server.UnservedClients,
 		Foreign: func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
-		AskNode: n.askAlarms, SeenShared: n.server.SeenShared,
+		AskNode: n.askAlarms, SeenShared: n.server.SeenShared, Sources: n.sources, TakeOver: n.cluster.TakeOver,
 	})
 	if err != nil || s.MetricsListen == "" {
 		return err
@@ -203,7 +213,7 @@ func (n *node) newServer() *server.Server {
 		Notifier: n.cluster, Sender: sender, Sender6: sender, Turns: n.listener, Observer: n.counts,
 		Clock: clock.System{}, Logger: n.log,
 		Changes: changeFeed{n.cluster.Changes(), n.cluster},
-		Prober:  n.listener, LastMessages: n.seen.store,
+		Prober:  n.listener, LastMessages: n.seen.store, OnBroadcast: n.sources.Table.Note,
 	})
 }
 
@@ -223,7 +233,7 @@ func (n *node) newLeaseLog() *leaselog.Log {
 func info(s nodeSettings, own []netip.Addr) cluster.NodeInfo {
 	return cluster.NodeInfo{
 		Name: s.Name, PeerListen: s.PeerListen.String(), PeerAdvertise: s.PeerAdvertise, AdminAddr: adminAddr(s),
-		Addresses: own, Version: version(),
+		Addresses: own, Version: version(), Room: s.Room, Witness: s.Witness,
 	}
 }
 
@@ -263,11 +273,16 @@ func (n *node) unready() error {
 	}
 	now := readinessInput{
 		trouble: n.cluster.trouble(), inTouch: n.cluster.InTouch(), drained: n.cluster.Drained(),
-		shares: n.cluster.Shares(), name: n.settings.Name,
+		shares: n.cluster.Shares(), name: n.settings.Name, witness: n.settings.Witness,
 		unheard: whyUnheard(n.settings.Interfaces, n.listener.Unserved()),
 	}
 	if now.unheard == "" && !now.shares {
 		now.unheard = n.unfit()
+	}
+	if now.unheard == "" {
+		if why := n.sources.Table.Useless(n.host(), time.Now()); why != "" {
+			now.unheard = "this node cannot reply to any of its recent clients: " + why
+		}
 	}
 	n.cluster.Read(func(v storage.View) { now.configured = v.Revision() > 0 })
 	if err := now.unready(); err != nil {
@@ -279,11 +294,6 @@ func (n *node) unready() error {
 		}
 	}
 	return nil
-}
-
-// impairments counts the problems that affect clients, by kind.
-func (n *node) impairments() map[string]int {
-	return admin.CountImpairments(admin.Impairments(n.cluster, n.exchanges()))
 }
 
 // lifecycle returns the node's components, grouped by the order in which they stop.
@@ -298,7 +308,7 @@ func (n *node) lifecycle(manager notifier) lifecycle {
 		aside: []component{
 			{"addresses", n.followAddresses}, {"service addresses", n.holdAddresses}, {"probing", n.probeAhead},
 			{"names in zones", n.newWriter().Run}, {"event receivers", n.newEventNotifier().Run},
-			{"ready file", n.readiness.run}, {"last messages", n.seen.run},
+			{"ready file", n.readiness.run}, {"last messages", n.seen.run}, {"relay agents", n.sources.Run},
 		},
 		leave: func(ctx context.Context) error { return n.readiness.leave(ctx, n.cluster.Leave) },
 		tell:  manager.send, log: n.log,
@@ -353,7 +363,7 @@ func (n *node) probeAhead(ctx context.Context) error {
 // stats returns this node's statistics for the metrics.
 func (n *node) stats() metrics.Stats {
 	s := n.cluster.stats()
-	s.LogDropped = n.logDropped()
+	s.LogDropped, s.Losses = n.logDropped(), n.losses()
 	if n.tracer != nil {
 		s.SpansDropped = n.tracer.Dropped()
 	}

@@ -17,6 +17,8 @@
 //	nodefile.go settings.go yaml.go nearest.go  a node's local settings, from file, flags and environment
 //	signin.go                   the settings for single sign-on
 //	listener.go                 the choice between real sockets and the virtual link
+//	witness.go                  the settings for rooms and witnesses; the listener of a witness
+//	sources.go                  which relay agents and links the nodes receive
 //	dev.go sample.go            port67d dev, and its configuration for a real link
 //	devconsole.go               the link to the console that port67d dev prints
 //	kea.go                      Kea's command API, for programs written for Kea

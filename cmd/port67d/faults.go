@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"port67/cluster"
@@ -32,7 +34,7 @@ type faults struct {
 
 // breakable returns o with a clock and a disk that inject the faults in the file.
 func breakable(o cluster.Options) cluster.Options {
-	file := faultFile(filepath.Join(filepath.Dir(o.Dir), "faults"))
+	file := &faultFile{path: filepath.Join(filepath.Dir(o.Dir), "faults")}
 	o.Clock = skewedClock{file, cluster.MachineClock{}}
 	o.DiskFault = file.write
 	begin := file.read()
@@ -41,11 +43,19 @@ func breakable(o cluster.Options) cluster.Options {
 	return o
 }
 
-type faultFile string
+type faultFile struct {
+	path string
+	last atomic.Pointer[faults]
+}
 
-// read returns the current contents of the file. It panics on an incomplete file, which is a bug in the test.
-func (f faultFile) read() (now faults) {
-	b, err := os.ReadFile(string(f))
+// read returns the current contents of the file, or the last contents if no file descriptor is left. It panics
+// on an incomplete file, which is a bug in the test.
+func (f *faultFile) read() (now faults) {
+	b, err := os.ReadFile(f.path)
+	if errors.Is(err, syscall.EMFILE) {
+		return *f.last.Load()
+	}
+	defer f.last.Store(&now)
 	if errors.Is(err, fs.ErrNotExist) {
 		return now
 	}
@@ -59,7 +69,7 @@ func (f faultFile) read() (now faults) {
 }
 
 // write is a disk.Fault.
-func (f faultFile) write() error {
+func (f *faultFile) write() error {
 	now := f.read()
 	if now.SyncFails {
 		return errors.New("write failure injected by the faults file")
@@ -70,7 +80,7 @@ func (f faultFile) write() error {
 
 // skewedClock is a clock with injected offsets and drift.
 type skewedClock struct {
-	file faultFile
+	file *faultFile
 	ctime.Clock
 }
 

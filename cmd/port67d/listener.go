@@ -38,6 +38,9 @@ type clientListener interface {
 
 // openListener opens the sockets for clients, or the virtual link if the node's settings select it.
 func (n *node) openListener(o listen.Options) (l clientListener, err error) {
+	if n.settings.Witness {
+		return noClients{}, nil
+	}
 	if n.settings.VirtualLink {
 		l, err = sandbox.Open(o, func() bool { return n.unready() == nil })
 	} else {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goccy/go-yaml/ast"
 
@@ -25,11 +26,14 @@ const defaultNodeFile = "/etc/port67/node.yaml"
 // flags. All other settings are replicated.
 type nodeSettings struct {
 	Name          string
+	Room          string // empty: none
+	Witness       bool
 	Data          string
 	Interfaces    []string // empty: all that are up and have an address
 	VirtualLink   bool     // replaces Interfaces; only port67d dev sets it
 	PeerListen    netip.AddrPort
 	PeerAdvertise string // host:port
+	RoundTrip     time.Duration
 	AdminListen   string // empty: socket only
 	AdminSocket   string
 	AdminGroup    string // empty: root only

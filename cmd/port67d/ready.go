@@ -44,6 +44,7 @@ type readinessInput struct {
 	inTouch    bool   // the node is in contact with the leader
 	drained    bool   // the node should have no clients
 	shares     bool   // the node has a share of the addresses
+	witness    bool   // the node only has to follow a leader
 }
 
 // unready returns the reason why the node does not serve all clients, or nil. A node without contact with the
@@ -52,6 +53,10 @@ func (s readinessInput) unready() error {
 	switch {
 	case s.trouble != "":
 		return errors.New(s.trouble)
+	case s.witness && s.inTouch:
+		return nil
+	case s.witness:
+		return errors.New("no contact with the leader: this witness does not count towards the quorum")
 	case s.unheard != "":
 		return errors.New(s.unheard)
 	case !s.configured && !s.inTouch:

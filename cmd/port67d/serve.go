@@ -23,9 +23,13 @@ const heapUnused = 40 << 20
 func serve(ctx context.Context, s nodeSettings, log *slog.Logger, logDropped func() uint64) error {
 	signals := stopSignals()
 	defer signal.Stop(signals)
-	heap := make([]byte, max(0, heapUnused-s.LastMessages*lastseen.ClientSize))
-	defer runtime.KeepAlive(heap)
-	touchHeap()
+	if s.Witness { // It receives no messages, and its machine may be small.
+		s.LastMessages = 0
+	} else {
+		heap := make([]byte, max(0, heapUnused-s.LastMessages*lastseen.ClientSize))
+		defer runtime.KeepAlive(heap)
+		touchHeap()
+	}
 	for {
 		n, err := build(s, log, logDropped)
 		if err != nil {

@@ -87,9 +87,11 @@ func settingKeys() []settingKey {
 		{path: "name", text: "name of this node, unique in the cluster",
 			value: "1 to 63 letters, digits, hyphens and dots", example: "n1",
 			unset: "the host name without its domain", take: one(takeName)},
-		{path: "data", text: "folder for the data of this node", value: absolutePath, example: defaultData, preset: defaultData,
+		{path: "data", text: "folder for the data of this " +
+			"node", value: absolutePath, example: defaultData, preset: defaultData,
 			take: path(func(s *nodeSettings) *string { return &s.Data })},
-		{path: "interfaces", text: "interfaces on which clients are served", value: "interface names", example: "eth0,eth1",
+		{path: "interfaces", text: "interfaces on which clients are served", value: "interface " +
+			"names", example: "eth0,eth1",
 			unset: "all that are up and have an address, except loopback", list: true, take: takeInterfaces},
 		{path: "peer.listen", text: "address and port on which this node listens for other nodes",
 			value: "address with a port; required", example: "10.67.0.2:6701", take: one(takePeerListen)},
@@ -104,13 +106,14 @@ func settingKeys() []settingKey {
 			example: defaultSocket, preset: defaultSocket, take: one(takeSocket)},
 		{path: "admin.group", text: "group that may use the local socket, besides root and the node's own user",
 			value: "group on this host", example: "netops", unset: defaultGroup + ", if it exists", take: one(takeGroup)},
-		{path: "metrics.listen", text: "address and port of /metrics for Prometheus, /healthz and /readyz", value: listenValue,
+		{path: "metrics.listen", text: "address and port of /metrics for Prometheus, /healthz and " +
+			"/readyz", value: listenValue,
 			example: "127.0.0.1:6703", unset: "off",
 			take: listen(func(s *nodeSettings) *string { return &s.MetricsListen })},
 		{path: "metrics.profiles", text: "also serve Go profiles at metrics.listen, under /debug/pprof",
 			value: switchValue, example: "off", preset: "off",
 			take: onOff(func(s *nodeSettings) *bool { return &s.Profiles })},
-	}, keaKeys(listen, onOff), historyKeys(one, path), []settingKey{
+	}, roomKeys(one, onOff), keaKeys(listen, onOff), historyKeys(one, path), []settingKey{
 		{path: "traces.endpoint", text: "URL of an OpenTelemetry collector (gRPC)",
 			value: "URL with a port; http means no TLS", example: "https://otel.example.org:4317",
 			unset: "none", take: one(takeTracesEndpoint)},
@@ -143,12 +146,14 @@ func historyKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings,
 		{path: "lease-log.folder", text: "folder for the lease log (a record of who had which address)",
 			value: absolutePath, example: "/var/log/port67", unset: "no lease log",
 			take: path(func(s *nodeSettings) *string { return &s.LeaseLog })},
-		{path: "lease-log.size", text: "maximum size of one file of the lease log", value: "from 8MiB to 1024GiB", example: "1GiB",
+		{path: "lease-log.size", text: "maximum size of one file of the lease log", value: "from 8MiB to " +
+			"1024GiB", example: "1GiB",
 			preset: "100MiB", take: one(func(s *nodeSettings, v string) (err error) {
 				s.LeaseLogSize, err = sizeOf(v)
 				return err
 			})},
-		{path: "lease-log.keep", text: "how long files of the lease log are kept", value: "number of days", example: "180d",
+		{path: "lease-log.keep", text: "how long files of the lease log are kept", value: "number of " +
+			"days", example: "180d",
 			unset: "permanently", take: one(takeLeaseLogKeep)},
 	}
 }
@@ -395,6 +400,9 @@ func (s *nodeSettings) check(file string, words map[string]rawValue) settingProb
 	}
 	if s.LeaseLog != "" && s.HistorySize == 0 {
 		wrong("lease-log.folder", "the lease log is written from the node's history: remove history.size: off")
+	}
+	if s.Witness && s.ReadyFile != "" {
+		wrong("ready-file", "a witness must not attract the messages of clients: remove this key, or witness: on")
 	}
 	if text := s.missingForSignIn(); text != "" {
 		wrong("sign-in", text)

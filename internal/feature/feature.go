@@ -67,4 +67,5 @@ const (
 	// Promise makes a lease firm or revocable. A forced deletion waits for every member, a lease records that
 	// two machines use it, and a restored cluster judges its backup when it first serves.
 	Promise = 5
+	Rooms   = 5 // the record of a member has its room, and says whether it is a witness
 )

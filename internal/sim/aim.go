@@ -12,6 +12,7 @@ import (
 type aim struct {
 	faults []string // the names of the only kinds of faults; a repeated name occurs more often
 	pool   int      // the addresses on each link; by default, there are fewer than clients
+	nodes  []int    // the sizes of the cluster; by default, it has three nodes
 	// weights replaces what the devices do, and set changes what else was drawn. Both are optional.
 	weights *actionWeights
 	set     func(c *cluster)
@@ -50,6 +51,11 @@ var aims = map[string]aim{
 		faults:  []string{"lease deleted by force"},
 		weights: &actionWeights{renews: 30, hurries: 80, sleeps: 100},
 	},
+	"halves": {
+		faults:  []string{"take-over", "take-over", "take-over", "crash", "partition", "snapshot", "node joins"},
+		nodes:   []int{2, 2, 3, 4, 4},
+		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 70, forgets: 95},
+	},
 	"restores": {faults: []string{"restored from a backup", "reservation changed", "new configuration"}},
 	"hindsight": {
 		faults:  []string{"restored from a backup", "new configuration", "new configuration", "new configuration"},
@@ -65,6 +71,9 @@ func Aims() []string { return slices.Sorted(maps.Keys(aims)) }
 func (o *Options) sizeForAim(w *world) {
 	if o.Aim == "" {
 		return
+	}
+	if sizes := aims[o.Aim].nodes; sizes != nil {
+		o.Nodes = cmp.Or(o.Nodes, sizes[w.chance.IntN(len(sizes))])
 	}
 	o.Nodes, o.Devices = cmp.Or(o.Nodes, 3), cmp.Or(o.Devices, 4+w.chance.IntN(5))
 	o.Pool, o.Lasts = cmp.Or(o.Pool, aims[o.Aim].pool, 1+w.chance.IntN(3)), cmp.Or(o.Lasts, 5*time.Minute)
@@ -88,8 +97,9 @@ func (c *cluster) takeAim() {
 
 // aimedFaults returns the kinds of faults of an aimed world.
 func (c *cluster) aimedFaults() (out []fault) {
+	all := append(slices.Clip(kinds), fault{"take-over", (*cluster).loseHalf})
 	for _, name := range aims[c.o.Aim].faults {
-		out = append(out, kinds[slices.IndexFunc(kinds, func(k fault) bool { return k.name == name })])
+		out = append(out, all[slices.IndexFunc(all, func(k fault) bool { return k.name == name })])
 	}
 	return out
 }

@@ -18,6 +18,7 @@ type stored struct {
 	log          []record
 	durableIndex int
 	saved        snapshotFile
+	settled      int // an index that the node knows to be committed, as in the file take-over
 	// known are the members that the node learned of when it joined.
 	known conf
 	// positions are the high-water marks of the other nodes, savedPositions those on the disk (safety.md §6).

@@ -42,6 +42,11 @@ var harmless = []struct{ why, names string }{
 		ReplaceNode.Node.Replaced`,
 	},
 	{
+		"a room is for display, and a witness is a drained node that receives no messages",
+		`Found.Node.Room Found.Node.Witness PutNode.Node.Room PutNode.Node.Witness UseToken.Node.Room
+		UseToken.Node.Witness ReplaceNode.Node.Room ReplaceNode.Node.Witness`,
+	},
+	{
 		"an import never sets these fields, and a node sets Varies only for a REQUEST",
 		`TakeLease.Client.Classes TakeLease.Client.Firmware TakeLease.Client.Succeeds TakeLease.Client.Unnamed
 		TakeLease.Client.Varies TakeLease.Client.XID Offer.Client.Varies`,

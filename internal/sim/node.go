@@ -104,7 +104,7 @@ func (n *node) send(to *node, do func()) {
 	life, in := n.life, n.c.restores
 	n.c.net.pass(n.index, to.index, func() {
 		// A message may arrive after its sender has crashed, but a restored cluster does not accept it.
-		if (n.life == life || n.c.w.oneIn(2)) && n.c.restores == in {
+		if (n.life == life || n.c.w.oneIn(2)) && n.c.restores == in && !to.shuns(n.index) && !n.shuns(to.index) {
 			to.whenAwake(to.life, do)
 		}
 	})
@@ -344,7 +344,7 @@ func (n *node) reportHealth() {
 	n.c.judge.bounded(n)
 	n.c.judge.boundedAfterAdvance(n)
 	if n.c.w.now-n.written >= time.Second {
-		n.written = n.c.w.now
+		n.written, n.settled = n.c.w.now, max(n.settled, n.commit)
 		n.savePositions()
 	}
 	if n.fence.shut {

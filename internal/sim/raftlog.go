@@ -71,7 +71,8 @@ type raftNode struct {
 	heard     time.Duration // when it last heard from a leader, or granted a vote
 	patience  time.Duration // the current election timeout
 
-	votes uint32 // the set of nodes that voted for it; 0 if it is not a candidate
+	votes   uint32 // the set of nodes that voted for it; 0 if it is not a candidate
+	standIn standIn
 
 	// A leader's view of each node, by index: the next record to send, the last record that the node has, and
 	// the time of its last answer.
@@ -132,7 +133,7 @@ func (n *node) hasMajority(such func(i int) bool) bool {
 	for i := range n.c.nodes {
 		if conf.votes(i) {
 			all++
-			if i == n.index || such(i) {
+			if i == n.index || n.standsFor(i) || such(i) {
 				count++
 			}
 		}
@@ -158,7 +159,7 @@ func (n *node) campaign(transfer bool) {
 			n.becomeLeader() // It is the only voter.
 		}
 		for i, to := range n.c.nodes {
-			if to != n && n.term == term && n.conf().votes(i) {
+			if to != n && n.term == term && n.conf().votes(i) && !n.standsFor(i) {
 				n.send(to, func() { to.vote(n, term, lastIndex, lastTerm, transfer) })
 			}
 		}
@@ -278,7 +279,7 @@ func (n *node) persist(index int, do func()) {
 
 // replicate sends node i the records that it lacks.
 func (n *node) replicate(i int) {
-	if !n.leading || i == n.index || !n.conf().has(i) {
+	if !n.leading || i == n.index || !n.conf().has(i) || n.standsFor(i) {
 		return
 	}
 	to, term, sent := n.c.nodes[i], n.term, n.c.w.now
@@ -394,6 +395,9 @@ func (n *node) advance() {
 	var room [32]int
 	sorted, conf := room[:0], n.conf()
 	for i, m := range n.match {
+		if n.standsFor(i) {
+			m = len(n.log)
+		}
 		if conf.votes(i) {
 			sorted = append(sorted, m)
 		}

@@ -118,6 +118,7 @@ type cluster struct {
 	squatters, squatters6 int
 	// allLost means that all nodes have lost their data. restores counts the restores from a backup.
 	allLost  bool
+	tookOver lastTakeOver
 	restores int
 	started  wallReading // the clock of the first node when the last restored cluster started
 	// pace is the factor by which the nodes' heartbeats and elections are slowed down.

@@ -18,6 +18,7 @@ const (
 // exceptions lists the code that exceeds a limit, with the reason. An exception that is no longer needed
 // fails the test, so that the list shrinks. Unneeded exceptions for line lengths are only logged.
 var exceptions = map[string]string{
+	"cluster":        "one file for each part of a Node",
 	"cmd/port67d":    "one file for each component of the daemon",
 	"cmd/dhcpctl":    "one file for each noun, and there are more than twenty",
 	"internal/sim":   "one file for each part of the simulated world, and for each group of checks",

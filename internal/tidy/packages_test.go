@@ -70,6 +70,13 @@ var table = []row{
 	{"cluster/policy", pure, []string{"storage", "storage/lease", "storage/membership"}, nil, ""},
 	{"cluster/trust", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
 	{"internal/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
+	{"internal/survival", pure, []string{"storage", "storage/membership"}, nil, ""},
+	{"internal/hearing", shell, []string{"internal/survival", "server/answering", "storage", "storage/config", "storage/membership"}, nil, ""},
+	{
+		"cluster/internal/takeover", shell,
+		[]string{"cluster/transport", "internal/beat", "internal/survival", "proto/peer/v1", "storage", "storage/membership"},
+		[]string{"github.com/hashicorp/raft", "google.golang.org/protobuf/..."}, "answers Raft's calls for an absent voter",
+	},
 	{"cluster/health", spine, []string{"cluster/policy", "storage"}, nil, ""},
 	{
 		"cluster/members", shell, []string{"cluster/trust", "proto/peer/v1", "storage"},
@@ -94,7 +101,7 @@ var table = []row{
 	{
 		"cluster", shell,
 		[]string{
-			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/mesh", "cluster/journal", "cluster/logcodec",
+			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/mesh", "cluster/internal/takeover", "internal/survival", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/consent", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 			"storage/membership",
 		},
@@ -204,7 +211,7 @@ var table = []row{
 			"client", "internal/thousands", "server/reservationapi", "server/spreadsheet", "proto/admin/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin",
 			"server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/dnsupdate", "server/explanation", "server/findings", "server/hostname", "server/lastseen", "server/names", "server/notify", "server/outcome", "server/tap", "server/wire4", "server/wire6", "storage", "storage/access", "storage/backup",
 			"storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/option", "storage/option6", "storage/receiver", "storage/reservation", "storage/shortage",
-			"internal/consent", "storage/membership", "storage/table", "storage/text", "storage/zone", "server/rehearsal", "server/rehearsal/change",
+			"internal/consent", "internal/hearing", "internal/survival", "storage/membership", "storage/table", "storage/text", "storage/zone", "server/rehearsal", "server/rehearsal/change",
 		},
 		[]string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC",
 	},
@@ -245,7 +252,7 @@ var table = []row{
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{
 		"cmd/port67d", shell,
-		[]string{"client", "cluster/...", "internal/beat", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
+		[]string{"client", "cluster/...", "internal/beat", "internal/hearing", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
@@ -255,7 +262,7 @@ var table = []row{
 	{
 		"cmd/dhcpctl", shell,
 		[]string{
-			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/origin", "internal/progress", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
+			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/origin", "internal/progress", "internal/survival", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
 			"server/classify", "server/findings", "server/reservationapi", "server/spreadsheet",
 			"ops/migration", "server/rehearsal",
 			"storage/access",
@@ -378,7 +385,7 @@ var table = []row{
 	{
 		"internal/sim", machinery,
 		[]string{
-			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/clients", "internal/consent",
+			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/clients", "internal/survival", "storage/membership", "internal/consent",
 			"internal/sim/source", "server",
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
 		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",

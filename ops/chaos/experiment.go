@@ -225,6 +225,10 @@ func (s *experiment) mend(ctx context.Context) error {
 			}
 		}
 		m.stopped = false
+		if m.relieve != nil {
+			_ = m.relieve() // It fails only if the process has just exited.
+			m.relieve = nil
+		}
 		if m.cut {
 			if err := s.Heal(ctx, m.Index); err != nil {
 				return err

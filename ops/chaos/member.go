@@ -37,6 +37,8 @@ type member struct {
 	drained bool   // drained through the API
 	setBack bool   // has become a new member once
 	read    int64  // the number of log bytes that were checked
+
+	relieve func() error // gives it file descriptors again; nil if it has them
 }
 
 // rateMax is the maximum rate error of the nodes' clocks in parts per million, slightly below the limit

@@ -32,6 +32,7 @@ var kinds = []kind{
 	{name: "SIGSTOP of a node", single: true, strike: stopping(one)},
 	{name: "SIGSTOP of the leader", single: true, strike: stopping(leader)},
 	{name: "SIGSTOP of most nodes", strike: stopping(most)},
+	{name: "no file descriptor left", single: true, strike: each(leader, useUpDescriptors)},
 	{name: "restart with drain", single: true, strike: drainAndEnd},
 	{name: "machine asleep", single: true, strike: sleep},
 	{name: "machine paused, clocks too", single: true, strike: pause},
@@ -166,6 +167,14 @@ func each(who nodePicker, do func(ctx context.Context, s *experiment, m *member,
 		}
 		return names(hit), nil
 	}
+}
+
+func useUpDescriptors(_ context.Context, _ *experiment, m *member, _ *rand.Rand) (err error) {
+	if m.relieve == nil {
+		m.excuse = "too many open files" // It exits if it cannot begin a new segment of its log.
+		m.relieve, err = m.UseUpDescriptors()
+	}
+	return err
 }
 
 func killing(who nodePicker) func(context.Context, *experiment, *rand.Rand) (string, error) {

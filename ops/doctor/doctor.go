@@ -21,12 +21,17 @@ type Facts struct {
 }
 
 // notOnThisMachine is the finding of a check that is skipped because of servesElsewhere.
-const notOnThisMachine = "not checked: the node serves a virtual link, or another network namespace"
+const notOnThisMachine = "not checked: the node is a witness, or serves a virtual link or another namespace"
 
-// servesElsewhere reports whether the nodes serve clients, but only on interfaces that this machine does not
-// have, such as the virtual link of port67d dev. The local ports and firewall then do not affect the clients.
-// f.Machine must not be nil.
+// servesElsewhere reports whether the answering node is a witness, or the nodes serve clients only on
+// interfaces that this machine does not have, such as the virtual link of port67d dev. The local ports and
+// firewall then do not affect the clients. f.Machine must not be nil.
 func (f *Facts) servesElsewhere() bool {
+	for _, n := range f.Status.GetNodes() {
+		if n.GetSelf() && n.GetWitness() {
+			return true
+		}
+	}
 	if len(f.Machine.Interfaces) == 0 || f.Machine.Serves() {
 		return false
 	}

@@ -113,7 +113,9 @@ func TestExamine_Broken(t *testing.T) {
 				}}
 			}
 		}, "clients", findings.Warning, "later"},
-		"node drained":   {func(f *Facts) { f.Status.Nodes[2].Drained = true }, "cluster", findings.Warning, "n3 is drained"},
+		"only one node is not drained": {func(f *Facts) {
+			f.Status.Nodes[1].Witness, f.Status.Nodes[1].Drained, f.Status.Nodes[2].Drained = true, true, true
+		}, "cluster", findings.Warning, "n3 is drained"},
 		"no config":      {func(f *Facts) { f.Status.Revision, f.Status.AppliedIndex = 0, 5 }, "cluster", findings.Problem, "no configuration"},
 		"mixed releases": {func(f *Facts) { f.Status.Nodes[0].Version = "1.1" }, "versions", findings.Warning, "1.1, 1.0"},
 		"level behind":   {func(f *Facts) { f.Status.LevelCommon = 4 }, "versions", findings.Warning, "level 4"},
@@ -131,6 +133,10 @@ func TestExamine_Broken(t *testing.T) {
 		"IPv6 switched off": {func(f *Facts) {
 			f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "2001:db8:67::/64", Pools: []*adminv1.Pool{{}}})
 		}, "interfaces", findings.Warning, "no node has an IPv6 address: clients in 2001:db8:67::/64 get no answer"},
+		"IPv6 switched off on the only node that was examined": {func(f *Facts) {
+			f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "2001:db8:67::/64", Pools: []*adminv1.Pool{{}}})
+			f.Nodes = f.Nodes[:1]
+		}, "interfaces", findings.Warning, "no IPv6 address on n1: clients in 2001:db8:67::/64 depend on the other nodes"},
 		"second subnet": {func(f *Facts) {
 			f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "10.68.0.0/22", Pools: []*adminv1.Pool{{}}})
 			f.Nodes[1].Interfaces[0].Prefixes = []string{"10.67.0.2/16", "10.68.0.2/22"}

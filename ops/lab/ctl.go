@@ -49,6 +49,7 @@ type Member struct {
 	Name    string
 	Voter   bool
 	Alive   bool
+	Witness bool
 	Buckets int
 	Trouble string
 }
@@ -69,6 +70,7 @@ func parseStatus(b []byte) (Status, error) {
 			Name    string `json:"name"`
 			Role    string `json:"role"`
 			Alive   bool   `json:"alive"`
+			Witness bool   `json:"witness"`
 			Buckets int    `json:"buckets"`
 			Trouble string `json:"trouble"`
 		} `json:"nodes"`
@@ -80,7 +82,7 @@ func parseStatus(b []byte) (Status, error) {
 	for _, m := range raw.Nodes {
 		s.Members = append(s.Members, Member{
 			Name: m.Name, Voter: m.Role == "NODE_ROLE_LEADER" || m.Role == "NODE_ROLE_FOLLOWER",
-			Alive: m.Alive, Buckets: m.Buckets, Trouble: m.Trouble,
+			Alive: m.Alive, Witness: m.Witness, Buckets: m.Buckets, Trouble: m.Trouble,
 		})
 	}
 	return s, nil
@@ -146,7 +148,7 @@ func (l *Lab) WaitServing(ctx context.Context, i int) error {
 	})
 }
 
-// WaitVoters waits until node i sees exactly want members that are voters, are alive and own buckets.
+// WaitVoters waits until node i sees exactly want voters that are alive, and own buckets or are witnesses.
 func (l *Lab) WaitVoters(ctx context.Context, i, want int) error {
 	what := fmt.Sprintf("n%d sees %d voters", i, want)
 	return Poll(ctx, what, l.patience(time.Minute), func(ctx context.Context) error {
@@ -156,7 +158,7 @@ func (l *Lab) WaitVoters(ctx context.Context, i, want int) error {
 		}
 		voters := 0
 		for _, m := range s.Members {
-			if m.Voter && m.Alive && m.Buckets > 0 {
+			if m.Voter && m.Alive && (m.Buckets > 0 || m.Witness) {
 				voters++
 			}
 		}

@@ -46,6 +46,8 @@ type Options struct {
 	DataSize string
 	// NodeFile is text to append to every node file. %s is replaced with the node's folder.
 	NodeFile string
+	// NodeFiles has further text for the node files of some nodes, by their index.
+	NodeFiles map[int]string
 	// LogLevel is the log level of the nodes. The default is info.
 	LogLevel string
 	// Log receives the lab's progress messages. If it is nil, they are discarded.

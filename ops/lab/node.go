@@ -99,7 +99,7 @@ metrics:
 allow-slow-disk: true
 log: {level: %s, format: text}
 `, n.Name, n.Data(), n.Addr, n.Addr, n.Socket(), n.lab.opts.LogLevel)
-	text += strings.ReplaceAll(n.lab.opts.NodeFile, "%s", n.Dir)
+	text += strings.ReplaceAll(n.lab.opts.NodeFile, "%s", n.Dir) + n.lab.opts.NodeFiles[n.Index]
 	return os.WriteFile(n.NodeFile(), []byte(text), 0o600)
 }
 
@@ -321,3 +321,18 @@ func (n *Node) Stop() error {
 
 // Cont resumes a paused node (SIGCONT).
 func (n *Node) Cont() error { return n.signal(syscall.SIGCONT) }
+
+// UseUpDescriptors keeps the node's process from opening any file or socket, until undo is called.
+func (n *Node) UseUpDescriptors() (undo func() error, err error) {
+	var old unix.Rlimit
+	pid := n.PID()
+	if err := unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &old); err != nil {
+		return nil, err
+	}
+	return func() error {
+		if !n.Running() || n.PID() != pid {
+			return nil
+		}
+		return unix.Prlimit(pid, unix.RLIMIT_NOFILE, &old, nil)
+	}, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 3, Max: old.Max}, nil)
+}

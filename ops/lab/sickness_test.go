@@ -13,8 +13,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // sickness is a partial failure of one node. proof.md names the reports from which many of them come.
@@ -59,6 +57,8 @@ func sickNetworks() []sickness {
 			name:  "half of the leader's replies to clients are lost",
 			begin: cutOff(Cut{What: Clients, Out: true, Percent: 50}),
 		},
+		{name: "the leader's replies to clients pass at 8 kbit/s", begin: (*sickNode).throttleReplies},
+		{name: "the leader has no route to the relay agents", begin: (*sickNode).loseRoute, unready: true},
 		{name: "the leader's link flaps every second", begin: (*sickNode).flap},
 		{name: "a follower's link flaps every second", follower: true, begin: (*sickNode).flap},
 		{name: "a firewall forgets the leader's connections", begin: (*sickNode).forgetConnections},
@@ -228,17 +228,27 @@ func (p *sickNode) fillDisk() error {
 }
 
 func (p *sickNode) useUpDescriptors() error {
-	var old unix.Rlimit
-	if err := unix.Prlimit(p.node.PID(), unix.RLIMIT_NOFILE, nil, &old); err != nil {
-		return err
+	undo, err := p.node.UseUpDescriptors()
+	if err == nil {
+		p.later(undo)
 	}
+	return err
+}
+
+// throttleReplies limits only the datagrams that the node sends, so that it stays a healthy leader.
+func (p *sickNode) throttleReplies() error {
 	p.later(func() error {
-		if !p.node.Running() {
-			return nil
-		}
-		return unix.Prlimit(p.node.PID(), unix.RLIMIT_NOFILE, &old, nil)
+		return p.exec("tc -s qdisc show dev eth0 | grep -q 'overlimits [1-9]' && tc qdisc del dev eth0 root")
 	})
-	return unix.Prlimit(p.node.PID(), unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 3, Max: old.Max}, nil)
+	return p.exec("tc qdisc add dev eth0 root handle 1: htb && " +
+		"tc class add dev eth0 parent 1: classid 1:2 htb rate 8kbit burst 400 cburst 400 quantum 400 && " +
+		"tc filter add dev eth0 parent 1: protocol ip u32 match ip protocol 17 0xff flowid 1:2")
+}
+
+// loseRoute removes the node's route to the relay agents.
+func (p *sickNode) loseRoute() error {
+	p.later(func() error { return p.exec("ip route replace " + loadRoute) })
+	return p.exec("ip route replace unreachable 10.70.0.0/16")
 }
 
 // occupyPeerPorts opens connections that send nothing, as port scanners and health checks do.

@@ -86,7 +86,7 @@ func (r *rig) withSystemd(i int) operator {
 // TestEmergency_Systemd installs the package on a machine with systemd, and types all advice that names systemctl.
 // The commands run unchanged, with the default paths, and the node runs in the sandbox of its unit.
 func TestEmergency_Systemd(t *testing.T) {
-	r := newRig(t, Options{Nodes: 2, Members: -1}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1)}})
+	r := newRig(t, Options{Nodes: 3, Members: -1}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1)}})
 	r.must(r.build(t.Context()))
 	o, second := r.withSystemd(1), r.at(2)
 	intact := func(before map[string]string) {
@@ -133,6 +133,17 @@ func TestEmergency_Systemd(t *testing.T) {
 	second.joins(o.types("dhcpctl cluster token"))
 	r.must(r.WaitVoters(t.Context(), 2, 2))
 	r.must(second.node.Kill())
+	o.types("systemctl restart port67")
+	takeOver := o.sees("dhcpctl cluster status", `(dhcpctl cluster take-over) on this side`) + " --yes"
+	o.types(takeOver + " " + o.sees(takeOver, `repeat the command with (--\S+)`))
+	intact(before)
+
+	t.Log("Two of three nodes are lost, and the survivor has restarted.")
+	r.must(second.node.Start())
+	third := r.at(3)
+	third.joins(o.types("dhcpctl cluster token"))
+	r.must(r.WaitVoters(t.Context(), 2, 3))
+	r.must(errors.Join(second.node.Kill(), third.node.Kill()))
 	o.types("systemctl restart port67")
 	commands := indented(o.sees("dhcpctl cluster status", `systemctl stop port67`), 4)
 	o.types(commands)

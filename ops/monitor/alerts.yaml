@@ -110,6 +110,25 @@ groups:
             dhcpctl cluster status shows which node is missing. Start or replace that node. If the cluster has only
             one or two nodes, add nodes until it has three.
 
+      - alert: Port67SubnetDependsOnOneNode
+        expr: max by (job) (port67_impairments{kind="relay"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The clients of a subnet reach only one node or one room
+          description: >-
+            If it fails, these clients get no answer. dhcpctl relay list names the nodes, the relay agent and
+            the remedy.
+
+      - alert: Port67RoomHasTooManyVotes
+        expr: max by (job) (port67_impairments{kind="room"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: If one room fails, new clients get no address
+          description: >-
+            The room has at least half of the votes. dhcpctl cluster status names it. Add a witness at a third location.
+
       - alert: Port67Diverged
         expr: max by (job) (port67_state_diverged) == 1
         labels: {severity: critical}

@@ -71,6 +71,31 @@ tests:
               description: >-
                 Clients are served while a majority of the nodes can call each other. dhcpctl doctor names the nodes, the
                 cause and the remedy.
+  - name: clients depend on one node, and the quorum on one room
+    interval: 1m
+    input_series:
+      - {series: 'port67_impairments{job="port67", instance="n1", kind="relay"}', values: 1x70}
+      - {series: 'port67_impairments{job="port67", instance="n1", kind="room"}', values: 1x70}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: Port67SubnetDependsOnOneNode}
+      - {eval_time: 30m, alertname: Port67RoomHasTooManyVotes}
+      - eval_time: 11m
+        alertname: Port67SubnetDependsOnOneNode
+        exp_alerts:
+          - exp_labels: {severity: warning, job: port67}
+            exp_annotations:
+              summary: The clients of a subnet reach only one node or one room
+              description: >-
+                If it fails, these clients get no answer. dhcpctl relay list names the nodes, the relay agent and
+                the remedy.
+      - eval_time: 61m
+        alertname: Port67RoomHasTooManyVotes
+        exp_alerts:
+          - exp_labels: {severity: warning, job: port67}
+            exp_annotations:
+              summary: If one room fails, new clients get no address
+              description: >-
+                The room has at least half of the votes. dhcpctl cluster status names it. Add a witness at a third location.
   - name: a node of the old cluster runs
     interval: 15s
     input_series:

@@ -39,6 +39,8 @@ type backend struct {
 	lastMessages LastMessages
 	// seenShared may be nil.
 	seenShared func() []storage.SharedAddress
+	// sources may be nil.
+	sources Sources
 }
 
 // read calls f with the state locked. Unless stale is set, it first waits until this node's copy is current.

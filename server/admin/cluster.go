@@ -63,6 +63,7 @@ type clusters struct {
 
 	unservedClients func() []server.UnservedClients
 	askNode         AskNode
+	takeOver        func(ctx context.Context, afterRestart, validateOnly bool) (here, absent []string, _ error)
 }
 
 // GetStatus returns this node's view of the cluster. It needs no quorum.
@@ -82,7 +83,7 @@ func (s *clusters) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		Revision:       st.Revision,
 		HasQuorum:      st.LossesBearable >= 0 && st.Leader != "",
 		LossesBearable: int32(st.LossesBearable), FailureTolerance: int32(st.LossesBearable),
-		QuorumMargin: quorumMargin(st),
+		CanTakeOver:  canTakeOver(&st),
 		ClusterClock: int64(st.Clock),
 		LevelOutlook: levelSupportOf(st).outlook(st.Level),
 		LevelCommon:  levelSupportOf(st).common,
@@ -93,7 +94,10 @@ func (s *clusters) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		e = s.exchanges()
 		resp.Exchanges, resp.Answers, resp.AnswerTime = e.Ended, e.Answered, durationpb.New(e.AnswerTime)
 	}
-	resp.Unserved, resp.Impairments = s.unservedInterfaces(), impairmentsOf(Impairments(s.cluster, e))
+	ahead := s.outlook(&st, freshForOperators)
+	resp.Losses, resp.UnjudgedSubnets = ahead.losses(), ahead.unjudged
+	resp.QuorumMargin, resp.Unserved = marginWith(&st, resp.Losses), s.unservedInterfaces()
+	resp.Impairments = impairmentsOf(append(Impairments(s.cluster, e), ahead.impairments()...))
 	resp.UnservedClients = unservedClientsOf(unservedReports(s.cluster, s.unservedClients))
 	var reports map[storage.NodeID]*NodeReport
 	if req.GetAllNodes() {
@@ -148,7 +152,7 @@ func nodeOf(m *MemberStatus, self storage.NodeID) *adminv1.Node {
 		Lag: m.Lag, Buckets: int32(m.Buckets), Trouble: m.Trouble, Answered: m.Answered,
 		Version: m.Node.Version, Level: m.Node.Level,
 		PeerAddress: m.Node.PeerAddr, AdminAddress: m.Node.AdminAddr,
-		Self: m.Node.ID == self, TroubleKind: troubleKindOf(m),
+		Self: m.Node.ID == self, TroubleKind: troubleKindOf(m), Room: m.Node.Room, Witness: m.Node.Witness,
 	}
 	for _, a := range m.Node.Addresses {
 		n.Addresses = append(n.Addresses, a.String())
@@ -322,80 +326,6 @@ func nodeIDs(nodes []*adminv1.Node) string {
 		ids[i] = n.GetId()
 	}
 	return strings.Join(ids, ", ")
-}
-
-// drain drains or undrains a node, and returns the node after the change.
-func (s *clusters) drain(ctx context.Context, name string, drained, validateOnly bool,
-) (*adminv1.Node, error) {
-	what, refusal := "undrain", refusalFunc(nil)
-	if drained {
-		what, refusal = "drain", handoverRefusal
-	}
-	n, err := s.change(ctx, name, what, validateOnly, refusal,
-		func(ctx context.Context, id storage.NodeID) error { return s.cluster.Drain(ctx, id, drained) })
-	if err != nil || validateOnly {
-		return n, err
-	}
-	return s.node(n.GetId())
-}
-
-// DrainNode moves a node's clients to the other nodes.
-func (s *clusters) DrainNode(ctx context.Context, req *adminv1.DrainNodeRequest,
-) (*adminv1.DrainNodeResponse, error) {
-	n, err := s.drain(ctx, req.GetNode(), true, req.GetValidateOnly())
-	if err != nil {
-		return nil, err
-	}
-	return &adminv1.DrainNodeResponse{Node: n}, nil
-}
-
-// UndrainNode lets a drained node serve clients again.
-func (s *clusters) UndrainNode(ctx context.Context, req *adminv1.UndrainNodeRequest,
-) (*adminv1.UndrainNodeResponse, error) {
-	n, err := s.drain(ctx, req.GetNode(), false, req.GetValidateOnly())
-	if err != nil {
-		return nil, err
-	}
-	return &adminv1.UndrainNodeResponse{Node: n}, nil
-}
-
-// RemoveNode removes a member.
-func (s *clusters) RemoveNode(ctx context.Context, req *adminv1.RemoveNodeRequest,
-) (*adminv1.RemoveNodeResponse, error) {
-	n, err := s.change(ctx, req.GetNode(), "remove node", req.GetValidateOnly(), removalRefusal,
-		s.cluster.RemoveNode)
-	if err != nil {
-		return nil, err
-	}
-	return &adminv1.RemoveNodeResponse{Node: n}, nil
-}
-
-// TransferLeadership transfers leadership to another node.
-func (s *clusters) TransferLeadership(ctx context.Context, req *adminv1.TransferLeadershipRequest,
-) (*adminv1.TransferLeadershipResponse, error) {
-	if req.GetNode() != "" {
-		_, err := s.change(ctx, req.GetNode(), "transfer leadership", req.GetValidateOnly(), transferRefusal,
-			s.cluster.Transfer)
-		if err != nil {
-			return nil, err
-		}
-	} else if !req.GetValidateOnly() {
-		ctx, cancel := context.WithTimeout(ctx, membershipTime)
-		defer cancel()
-		if err := s.cluster.Transfer(ctx, ""); err != nil {
-			return nil, err
-		}
-		s.noteChange(ctx, "leader", "transfer leadership")
-	} else if err := s.dryRun(ctx, "", transferRefusal); err != nil {
-		return nil, err
-	}
-	resp := &adminv1.TransferLeadershipResponse{}
-	for _, n := range nodesOf(s.cluster.Status()) {
-		if n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEADER {
-			resp.Leader = n
-		}
-	}
-	return resp, nil
 }
 
 // CreateToken returns a token with which one node can join.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,15 +20,15 @@ func (a *alarms) now(s *events) map[string]string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if time.Since(a.looked) >= alarmPause {
-		a.standing = s.activeAlarms(&a.peers)
+		a.standing = s.activeAlarms(&a.peers, a.standing)
 		a.looked = time.Now()
 	}
 	return a.standing
 }
 
-// activeAlarms returns the text of each active alarm, by its subject.
-func (s *events) activeAlarms(peers *peerAlarms) map[string]string {
-	alarms := map[string]string{}
+// activeAlarms returns the text of each active alarm, by its subject. standing is the previous result.
+func (s *events) activeAlarms(peers *peerAlarms, standing map[string]string) map[string]string {
+	alarms, measured := map[string]string{}, []string{ImpairedCommits, impairedDisk, impairedDistance}
 	st := s.cluster.Status()
 	if st.LossesBearable < 0 {
 		alarms["quorum"] = quorumMargin(st)
@@ -45,9 +46,11 @@ func (s *events) activeAlarms(peers *peerAlarms) map[string]string {
 	if s.exchanges != nil {
 		e.Listener = s.exchanges().Listener
 	}
-	for _, i := range Impairments(s.cluster, e) {
-		if alarms[i.Subject] = i.Text; i.Kind == impairedDisk { // Each new duration would raise the alarm again.
-			alarms[i.Subject] = "its syncs are slow; dhcpctl doctor shows their duration and the remedy"
+	for _, i := range append(Impairments(s.cluster, e), s.outlook(&st, freshForAlarms).impairments()...) {
+		alarms[i.Subject] = i.Text
+		// A text with a measurement stays as it was raised, because each new value would raise the alarm again.
+		if before, is := standing[i.Subject]; is && slices.Contains(measured, i.Kind) {
+			alarms[i.Subject] = before
 		}
 	}
 	for _, short := range s.shortages() {

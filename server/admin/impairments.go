@@ -58,7 +58,8 @@ type Impairment struct {
 func Impairments(c Cluster, e Exchanges) []Impairment {
 	st := c.Status()
 	out := partialFailures(st.Causes)
-	if st.LossesBearable >= 0 && st.CommitWait > commitWaitMax { // A lost quorum is reported elsewhere.
+	// A lost quorum is reported elsewhere, and so is a node that is cut off from a leader that may be working.
+	if st.LossesBearable >= 0 && st.CommitWait > commitWaitMax && !apartFromLeader(&st) {
 		out = append(out, Impairment{
 			ImpairedCommits, "commits",
 			fmt.Sprintf("nothing has been committed for %v, although requests are waiting: new clients get no address",
@@ -70,6 +71,14 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 		out = append(out, Impairment{
 			ImpairedLog, "log", unappliedText + ", so it serves no client, and shows old data or none",
 			"start nodes until a majority runs; the leases and the configuration are still on the disk",
+		})
+	}
+	if st.Unplaced {
+		out = append(out, Impairment{
+			impairedLevel, "level for " + memberName(&st, st.Self),
+			"the cluster does not store rooms and witnesses at this feature level, so a witness counts as a drained " +
+				"node",
+			"when all nodes run this release, run dhcpctl cluster upgrade finalize",
 		})
 	}
 	if st.Predecessor != "" {
@@ -88,13 +97,28 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 	if e.Listener != nil {
 		contested = e.Listener.Contested()
 	}
+	c.Read(func(v storage.View) {
+		if v.Config() != nil {
+			out = append(out, unservedSubnets(v.Config().Subnets(), st.Members)...)
+			out = append(out, contestedAddresses(v.Config().Subnets(), st.Members, contested)...)
+		}
+	})
+	return append(out, failedDeliveries(c)...)
+}
+
+func apartFromLeader(st *ClusterStatus) bool {
+	return slices.ContainsFunc(st.Members, func(m MemberStatus) bool {
+		return m.Node.ID == st.Self && slices.Contains(m.Apart, st.Leader)
+	})
+}
+
+// failedDeliveries describes the zones and the receivers that have not been reached for some time.
+func failedDeliveries(c Cluster) (out []Impairment) {
 	var troubles []zone.Trouble
 	var receivers []receiver.Receiver
 	c.Read(func(v storage.View) {
 		receivers = v.Receivers()
 		if v.Config() != nil {
-			out = append(out, unservedSubnets(v.Config().Subnets(), st.Members)...)
-			out = append(out, contestedAddresses(v.Config().Subnets(), st.Members, contested)...)
 			troubles = slices.DeleteFunc(v.ZoneTroubles(), func(t zone.Trouble) bool {
 				z, ok := v.Config().ZoneOf(t.Zone)
 				return !ok || z.Name != t.Zone
@@ -123,12 +147,14 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 	return out
 }
 
-// partialFailures describes calls that fail, and disks that are slow.
+// partialFailures describes calls that fail, disks that are slow, and nodes that are far away.
 func partialFailures(causes []membership.Cause) (out []Impairment) {
 	for _, c := range causes {
 		i := Impairment{impairedCalls, "calls to " + c.Node, c.Text, c.Remedy}
 		if c.Disk {
 			i.Kind, i.Subject = impairedDisk, "disk of "+c.Node
+		} else if c.Far {
+			i.Kind, i.Subject = impairedDistance, "distance to "+c.Node
 		}
 		out = append(out, i)
 	}
@@ -144,7 +170,8 @@ func (e Exchanges) offersImpaired() bool {
 func CountImpairments(list []Impairment) map[string]int {
 	count := map[string]int{
 		ImpairedCommits: 0, ImpairedOffers: 0, ImpairedSubnet: 0, ImpairedZone: 0, ImpairedReceiver: 0,
-		ImpairedLog: 0, impairedPredecessor: 0, impairedCalls: 0, impairedDisk: 0,
+		ImpairedLog: 0, impairedPredecessor: 0, impairedCalls: 0, impairedDisk: 0, impairedDistance: 0,
+		impairedRelay: 0, impairedRoom: 0, impairedLevel: 0,
 	}
 	for i := range list {
 		count[list[i].Kind]++

@@ -25,8 +25,9 @@
 //	revisionwords.go auditwords.go    descriptions of each revision's changes, and of audit records
 //	cluster.go upgrade.go backup.go   nodes, feature levels, backups, and recovery after a restore
 //	consent.go                        changes that need every member
-//	dryrun.go                         checks for dry runs of changes to nodes
+//	members.go                        changes to nodes, and their dry runs
 //	serviceaddress.go                 service addresses that other software manages
+//	outlook.go rooms.go               what clients would notice after a failure; relay agents, take-over
 //	quorum.go                         descriptions of the quorum
 //	shared.go                         addresses that several machines use: findings, alarms and remedies
 //	impairments.go                    problems that affect clients although all nodes look healthy

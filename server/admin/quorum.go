@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage"
 )
 
 // quorumMargin says in words how many more voters can fail.
@@ -16,6 +17,8 @@ func quorumMargin(st ClusterStatus) string {
 		return "quorum lost: this node serves no client"
 	case n < 0:
 		return "quorum lost: new clients get no address, and existing clients can renew until their booking ends"
+	case st.Leader == "" && st.LeaderOfOthers != "":
+		return memberName(&st, st.LeaderOfOthers) + " leads, but this node cannot reach it"
 	case st.Leader == "" && len(st.Causes) > 0:
 		return "this node has no leader, although a majority is running"
 	case st.Leader == "":
@@ -27,6 +30,16 @@ func quorumMargin(st ClusterStatus) string {
 	default:
 		return "can lose " + strconv.Itoa(n) + " more nodes"
 	}
+}
+
+// memberName returns the name of a member, or its ID if the name is not known.
+func memberName(st *ClusterStatus, id storage.NodeID) string {
+	for i := range st.Members {
+		if n := &st.Members[i].Node; n.ID == id && n.Name != "" {
+			return n.Name
+		}
+	}
+	return string(id)
 }
 
 // learnerWords names the members without a vote, or returns "" if there are none.

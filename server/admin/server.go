@@ -80,6 +80,11 @@ type Options struct {
 	UnservedClients func() []server.UnservedClients
 	// AskNode returns the problems that only another node can see. It may be nil.
 	AskNode AskNode
+	// Sources knows the relay agents and links that each node receives. It may be nil.
+	Sources Sources
+	// TakeOver continues the cluster with half of its voters, and returns the names of both halves. It may be
+	// nil.
+	TakeOver func(ctx context.Context, afterRestart, validateOnly bool) (survivors, absent []string, err error)
 	// SeenShared returns this node's evidence of clones, which the log may lack. It may be nil.
 	SeenShared func() []storage.SharedAddress
 	// Foreign returns the other DHCP servers that this node has detected. It may be nil.
@@ -320,7 +325,7 @@ func (s *Server) serve(ctx context.Context, group *errgroup.Group, l net.Listene
 func (s *Server) backend() backend {
 	return backend{
 		cluster: auditedCluster{s.opt.Cluster}, log: s.opt.Log, lastMessages: s.opt.LastMessages,
-		seenShared: s.opt.SeenShared,
+		seenShared: s.opt.SeenShared, sources: s.opt.Sources,
 	}
 }
 
@@ -357,7 +362,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	members := &clusters{
 		backend: b, foreign: s.opt.Foreign, exchanges: s.opt.Exchanges, examine: s.opt.Examine,
 		traffic: s.opt.Traffic, unservedClients: s.opt.UnservedClients, askNode: s.opt.AskNode,
-		explainer: s.opt.Explainer, unserved: s.opt.Unserved, wayBack: s.opt.WayBack,
+		explainer: s.opt.Explainer, unserved: s.opt.Unserved, wayBack: s.opt.WayBack, takeOver: s.opt.TakeOver,
 	}
 	adminv1.RegisterClusterServiceServer(g, members)
 	far := peerDialer{cluster: b.cluster, identity: s.opt.Identity}

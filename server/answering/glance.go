@@ -24,6 +24,8 @@ type PacketSummary struct {
 	Client   []byte     // the client identifier, or the hardware address if there is none
 	Hardware []byte
 	Circuit  []byte // the client's place, as reported by the relay agent
+	// Selection is the address by which a DHCPv4 message selects its link (RFC 3527, RFC 3011), if it does.
+	Selection netip.Addr
 }
 
 // Glance is another name of PacketSummary.

@@ -34,17 +34,26 @@ func checkCluster(f *Facts, r *Report) {
 			"the cluster can lose no node until the new nodes have their votes")
 	case s.GetLossesBearable() == 0 && slices.ContainsFunc(s.GetImpairments(), isCalls):
 		r.Add(Warning, "repair the connections between the nodes", "if one more node fails, the quorum is lost")
+	case s.GetLossesBearable() == 0 && IsPair(s):
+		r.Add(Warning, PairAdvice, "if one of the two nodes fails, new clients get no address until you act")
 	case s.GetLossesBearable() == 0:
 		r.Add(Warning, "start the nodes that are down, or add nodes (dhcpctl cluster token), so that there are "+
 			"three voters",
 			"if one more node fails, the quorum is lost")
 	}
 	checkMembers(s, r)
+	for _, l := range s.GetLosses() {
+		if l.GetNode() != "" && l.GetQuorumLost() && s.GetLossesBearable() > 0 {
+			r.Add(Warning, "let a second node serve clients: add a node, or set witness: off on one",
+				"only %s serves clients: if it fails, there are no new leases anywhere", l.GetNode())
+		}
+	}
 	for _, i := range s.GetImpairments() {
 		verdict := Problem
 		// The client may simply prefer another server, and keepalived may keep an address on a running node.
-		// A slow disk delays no client while a majority is fast.
-		if i.GetKind() == "offers" || i.GetKind() == "address" || i.GetKind() == "disk" {
+		// A slow disk delays no client while a majority is fast. The other kinds matter only after a failure.
+		switch i.GetKind() {
+		case "offers", "address", "disk", "distance", "relay", "room", "level":
 			verdict = Warning
 		}
 		r.Add(verdict, i.GetRemedy(), "%s: %s", i.GetSubject(), i.GetText())
@@ -62,7 +71,41 @@ func checkCluster(f *Facts, r *Report) {
 	if Unconfigured(s) {
 		r.Add(Problem, "dhcpctl config apply FILE", "there is no configuration, so no client is served")
 	}
-	r.Fine("%d nodes, %s", len(s.GetNodes()), s.GetQuorumMargin())
+	r.Fine("%d nodes, %s%s", len(s.GetNodes()), s.GetQuorumMargin(), drainedHint(s))
+}
+
+// PairAdvice explains the choice that a cluster of two nodes has.
+const PairAdvice = "after a failure, run dhcpctl cluster take-over on the other node, which loses no " +
+	"lease. To survive a failure without that command, add a witness at a third location (docs/datacentre.md)"
+
+// IsPair reports whether the cluster consists of two running voters that serve clients.
+func IsPair(s *adminv1.GetStatusResponse) bool {
+	return len(s.GetNodes()) == 2 && !slices.ContainsFunc(s.GetNodes(), func(n *adminv1.Node) bool {
+		return !n.GetAlive() || n.GetWitness() || n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER
+	})
+}
+
+// Spare reports whether a node may serve no clients: it is a witness, or it is drained while at least two
+// other nodes are not.
+func Spare(s *adminv1.GetStatusResponse, n *adminv1.Node) bool {
+	serving := 0
+	for _, other := range s.GetNodes() {
+		if !other.GetDrained() && other.GetAlive() && other.GetTrouble() == "" {
+			serving++
+		}
+	}
+	return n.GetWitness() || n.GetDrained() && serving >= 2
+}
+
+// drainedHint says what to do with the nodes that are drained, but are not witnesses.
+func drainedHint(s *adminv1.GetStatusResponse) (hint string) {
+	for _, n := range s.GetNodes() {
+		if n.GetDrained() && !n.GetWitness() {
+			hint += "; " + n.GetName() + " is drained: run dhcpctl node undrain " + n.GetName() + ", or set " +
+				"witness: on in its node file if it is only there to vote"
+		}
+	}
+	return hint
 }
 
 func isCalls(i *adminv1.Impairment) bool { return i.GetKind() == "calls" }
@@ -88,11 +131,18 @@ func checkMembers(s *adminv1.GetStatusResponse, r *Report) {
 			r.Add(Problem, "if the node falls behind again after a restart, check its disk and the network",
 				"node %s answers clients from old data: it is %s", n.GetName(), n.GetTrouble())
 		case n.GetTrouble() != "":
-			r.Add(Problem, "read the log of "+n.GetName(), "node %s does not serve: %s", n.GetName(), n.GetTrouble())
+			remedy := "read the log of " + n.GetName()
+			if strings.HasPrefix(n.GetTrouble(), "both sides") {
+				remedy = "an address may be in use twice: stop the nodes of one side, and restore the cluster from the " +
+					"other side, as described under \"Both sides have taken over\" in docs/datacentre.md"
+			} else if slices.ContainsFunc(s.GetImpairments(), isPartial) {
+				remedy = "repair the calls or disks that are named below; if that does not help, " + remedy
+			}
+			r.Add(Problem, remedy, "node %s does not serve: %s", n.GetName(), n.GetTrouble())
 		case n.GetLag() > lagMax:
 			r.Add(Warning, "if it does not catch up, check its disk and the network",
 				"node %s is %d log entries behind", n.GetName(), n.GetLag())
-		case n.GetDrained():
+		case n.GetDrained() && !Spare(s, n):
 			r.Add(Warning, "dhcpctl node undrain "+n.GetName(), "node %s is drained and serves no clients",
 				n.GetName())
 		}

@@ -20,7 +20,7 @@ func checkInterfaces(f *Facts, r *Report) {
 		}
 	}
 	for _, n := range f.Nodes {
-		if len(n.GetInterfaces()) == 0 {
+		if len(n.GetInterfaces()) == 0 && !f.isWitness(n.GetNodeName()) {
 			r.Add(Problem, "check interfaces in its node file, and the output of ip address", "node %s serves no "+
 				"interface",
 				n.GetNodeName())
@@ -43,7 +43,9 @@ func checkInterfaces(f *Facts, r *Report) {
 			}
 		}
 	}
-	if served == 0 {
+	if served == 0 && f.isWitness(self) {
+		r.Fine("not checked: a witness serves no interface")
+	} else if served == 0 {
 		r.Fine("not checked: no node could be queried")
 	}
 	if f.unapplied() {
@@ -67,11 +69,31 @@ func checkIPv6(f *Facts, r *Report) {
 	named := slices.ContainsFunc(f.Subnets, func(s *adminv1.Subnet) bool {
 		return isIPv6(s.GetPrefix()) && (len(s.GetInterfaces()) > 0 || s.GetSharedNetwork() != "")
 	})
-	if at >= 0 && !speaks && !named && len(f.Nodes) > 0 {
-		r.Add(Warning, "ip address add ADDRESS/64 dev INTERFACE; if that fails, first run sysctl "+
-			"net.ipv6.conf.all.disable_ipv6=0", "no node has an IPv6 address: clients in %s get no answer",
-			f.Subnets[at].GetPrefix())
+	var examined []string
+	for _, n := range f.Nodes {
+		if !f.isWitness(n.GetNodeName()) {
+			examined = append(examined, n.GetNodeName())
+		}
 	}
+	if at < 0 || speaks || named || len(examined) == 0 {
+		return
+	}
+	text := "no node has an IPv6 address: clients in %s get no answer"
+	if slices.ContainsFunc(f.Status.GetNodes(), func(n *adminv1.Node) bool {
+		return !n.GetWitness() && !slices.Contains(examined, n.GetName())
+	}) {
+		text = "there is no IPv6 address on " + strings.Join(examined, ", ") + ": clients in %s depend on the " +
+			"other nodes"
+	}
+	r.Add(Warning, "ip address add ADDRESS/64 dev INTERFACE; if that fails, first run sysctl "+
+		"net.ipv6.conf.all.disable_ipv6=0", text, f.Subnets[at].GetPrefix())
+}
+
+// isWitness reports whether the node with a name is a witness.
+func (f *Facts) isWitness(name string) bool {
+	return slices.ContainsFunc(f.Status.GetNodes(), func(n *adminv1.Node) bool {
+		return n.GetName() == name && n.GetWitness()
+	})
 }
 
 // isIPv6 reports whether prefix, in the text form of the API, is an IPv6 prefix.

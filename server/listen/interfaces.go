@@ -110,6 +110,18 @@ func (l *Listener) Served() []answering.Ingress {
 	return out
 }
 
+// Attached returns the part of Served that can receive requests now, and the interfaces that serve only
+// DHCPv6.
+func (l *Listener) Attached() (out []answering.Ingress) {
+	t := l.links.now()
+	for _, i := range t.sorted {
+		if (i.served || i.served6) && t.whyUnserved(i) == "" {
+			out = append(out, i.ingress())
+		}
+	}
+	return out
+}
+
 // ingress returns the Ingress of l. Only the fields that do not depend on a message are set.
 func (l *link) ingress() answering.Ingress {
 	return answering.Ingress{

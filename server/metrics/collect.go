@@ -45,6 +45,15 @@ type Stats struct {
 	DiskFree, DiskSize uint64
 	// CertificateLeft is the time until this node's certificate expires.
 	CertificateLeft time.Duration
+	// Losses has the forecast for each running node and each room.
+	Losses []Loss
+}
+
+// Loss says what clients would notice if one node or one room failed.
+type Loss struct {
+	Node, Room string // one of them is empty
+	QuorumLost bool
+	Subnets    int // that would get no answer
 }
 
 // gauge is a metric that is read at every scrape.
@@ -79,7 +88,7 @@ type collector struct {
 
 	term, commit, applied, lag, leader, leaderKnown, voters, alive, losses, tolerance, snapshotAge gauge
 	historyLost, leaseLog, logDropped, spansDropped, queries, diskFree, diskSize, certificate      gauge
-	commitTime                                                                                     gauge
+	commitTime, lossStops, lossSubnets                                                             gauge
 }
 
 func newCollector(reader server.Reader, stats func() Stats) *collector {
@@ -133,6 +142,10 @@ func newCollector(reader server.Reader, stats func() Stats) *collector {
 			"Spans that were dropped, because the collector of traces did not accept them."),
 		commitTime: newGauge("commit_time_seconds",
 			"Median time from this node's last five proposals to their results, through whichever node leads."),
+		lossStops: newGauge("loss_stops_leases",
+			"1 if the failure of the node or of the room would stop new leases everywhere.", "node", "room"),
+		lossSubnets: newGauge("loss_unserved_subnets",
+			"Subnets whose clients would reach no other node if the node or the room failed.", "node", "room"),
 		queries:  newGauge("active_leasequeries", "Active leasequeries that this node is answering."),
 		diskFree: newGauge("disk_free_bytes", "Free space on the disk of the data folder."),
 		diskSize: newGauge("disk_size_bytes", "Size of the disk of the data folder."),
@@ -148,7 +161,8 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 		c.clock, c.index, c.revision, c.nodes, c.buckets, c.leases, c.anomalies, c.diverged, c.recovery,
 		c.term, c.commit, c.applied, c.lag, c.leader, c.leaderKnown,
 		c.voters, c.alive, c.tolerance, c.losses, c.snapshotAge, c.historyLost, c.leaseLog, c.queries,
-		c.diskFree, c.diskSize, c.certificate, c.logDropped, c.spansDropped, c.commitTime,
+		c.diskFree, c.diskSize, c.certificate, c.logDropped, c.spansDropped, c.commitTime, c.lossStops,
+		c.lossSubnets,
 	}
 	for _, g := range append(own, c.pools.all()...) {
 		to <- g.desc
@@ -184,6 +198,10 @@ func (c *collector) collectStats(to chan<- prometheus.Metric, s Stats) {
 	c.spansDropped.send(to, float64(s.SpansDropped))
 	c.queries.send(to, float64(s.LeaseQueries))
 	c.certificate.send(to, s.CertificateLeft.Seconds())
+	for _, l := range s.Losses {
+		c.lossStops.send(to, oneIf(l.QuorumLost), l.Node, l.Room)
+		c.lossSubnets.send(to, float64(l.Subnets), l.Node, l.Room)
+	}
 	if s.DiskSize > 0 {
 		c.diskFree.send(to, float64(s.DiskFree))
 		c.diskSize.send(to, float64(s.DiskSize))

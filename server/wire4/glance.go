@@ -10,7 +10,11 @@ import (
 	"port67/storage/lease"
 )
 
-const optClientID = 61
+const (
+	optClientID        = 61
+	optSubnetSelection = 118
+	subLinkSelection   = 5
+)
 
 // Look returns a summary of b. It makes one pass over the options field, ignores overloaded fields, and
 // treats malformed options as absent. For a datagram that is not a BOOTP message, only Relay is set, to
@@ -35,6 +39,13 @@ func Look(b []byte) answering.PacketSummary {
 			}
 		case optRelayAgentInfo:
 			g.Circuit, _ = lease.RelayOption(data, lease.SubOptionCircuitID)
+			if link, _ := lease.RelayOption(data, subLinkSelection); len(link) == 4 {
+				g.Selection = netip.AddrFrom4([4]byte(link))
+			}
+		case optSubnetSelection:
+			if len(data) == 4 && !g.Selection.IsValid() {
+				g.Selection = netip.AddrFrom4([4]byte(data))
+			}
 		}
 	}
 	return g

@@ -9,13 +9,15 @@ import (
 )
 
 // RemovalRefusal returns why a member must not lose its vote now, or "" if it may. A majority of the
-// remaining voters must be alive.
+// remaining voters must be alive, and they must not all be witnesses.
 func RemovalRefusal(members []Member, id storage.NodeID) string {
 	var leaving string
 	var failed []string
-	left := 0
+	left, onlyWitnesses := 0, true
 	for i := range members {
-		switch m := &members[i]; {
+		m := &members[i]
+		onlyWitnesses = onlyWitnesses && (m.Node.Witness || !m.Voter || m.Node.ID == id)
+		switch {
 		case !m.Voter:
 		case m.Node.ID == id:
 			leaving = m.title()
@@ -26,6 +28,8 @@ func RemovalRefusal(members []Member, id storage.NodeID) string {
 		}
 	}
 	switch alive := left - len(failed); {
+	case leaving != "" && left > 0 && onlyWitnesses:
+		return "without " + leaving + ", only witnesses would have a vote; first add a node that serves clients"
 	case leaving == "" || alive > left/2:
 		return ""
 	case left == 0:

@@ -49,12 +49,16 @@ type Status struct {
 	CommitTime time.Duration
 	// Causes are the partial failures that this node knows.
 	Causes []Cause
+	// LeaderOfOthers is the leader that other members follow while this node has none; empty: unknown.
+	LeaderOfOthers storage.NodeID
+	// Unplaced is true if this node has a room or is a witness, but the feature level cannot store that.
+	Unplaced bool
 }
 
-// Cause is a partial failure: calls to a node fail although it runs, or its disk is slow.
+// Cause is a partial failure: calls to a node fail although it runs, its disk is slow, or it is too far away.
 type Cause struct {
 	Node         string // the name of that node
-	Disk         bool
+	Disk, Far    bool
 	Text, Remedy string
 }
 
@@ -71,4 +75,8 @@ type Member struct {
 	Answered *uint64
 	// Trouble describes why the member does not serve clients. It is empty if there is no problem.
 	Trouble string
+	// Deaf is true if the member does not acknowledge the leader's entries.
+	Deaf bool
+	// Apart are the running members that it cannot call, or that cannot call it.
+	Apart []storage.NodeID
 }

@@ -37,7 +37,7 @@ func (m *Mesh) faults(now time.Time) map[string]peerv1.CallFault {
 func (m *Mesh) measurements(now time.Time) map[storage.NodeID]*peerv1.Vitals {
 	all := map[storage.NodeID]*peerv1.Vitals{m.o.Self: m.own}
 	for id, p := range m.peers {
-		if now.Sub(p.heard()) < lasting && p.heard().Sub(p.heardSince) > lasting {
+		if p.settled(now) {
 			all[id] = p.vitals
 		}
 	}
@@ -53,34 +53,61 @@ func (m *Mesh) Settled(id storage.NodeID) bool {
 	return is && now.Sub(m.started) > lasting
 }
 
-// Connected returns the size of a large subset of ids in which all nodes can call each other.
-func (m *Mesh) Connected(ids []storage.NodeID) int {
+// contacts returns the lists Running and Reaches of this node's measurements.
+func (m *Mesh) contacts(now time.Time) (running, reaches []string) {
+	for id, p := range m.peers {
+		if p.settled(now) && now.Sub(p.heard()) < fresh {
+			running = append(running, string(id))
+		}
+		if p.settled(now) && p.linked(now) {
+			reaches = append(reaches, string(id))
+		}
+	}
+	return running, reaches
+}
+
+// runs reports whether a member is in contact with any of the nodes that all has the measurements of.
+func runs(all map[storage.NodeID]*peerv1.Vitals, id storage.NodeID) bool {
+	for other, v := range all {
+		if other == id || slices.Contains(v.GetRunning(), string(id)) {
+			return true
+		}
+	}
+	return false
+}
+
+// Apart returns for each member the running members that it cannot call, or that cannot call it.
+func (m *Mesh) Apart() map[storage.NodeID][]storage.NodeID {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all, out := m.measurements(time.Now()), map[storage.NodeID][]storage.NodeID{}
+	for from, v := range all {
+		for _, n := range m.local.Members {
+			to := n.ID
+			_, fails := v.GetFaults()[string(to)]
+			if _, measured := all[to]; !measured && slices.Contains(v.GetRunning(), string(to)) {
+				fails = !slices.Contains(v.GetReaches(), string(to)) // Its own faults are not known here.
+			}
+			if fails && runs(all, to) && !slices.Contains(out[from], to) {
+				out[from], out[to] = append(out[from], to), append(out[to], from)
+			}
+		}
+	}
+	return out
+}
+
+// LeaderOfOthers returns the leader that another member follows, if this node has none.
+func (m *Mesh) LeaderOfOthers() storage.NodeID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all := m.measurements(time.Now())
-	fails := func(from, to storage.NodeID) bool {
-		_, is := all[from].GetFaults()[string(to)]
-		_, runs := all[to]
-		return is && runs
-	}
-	for ids = slices.Clone(ids); ; {
-		worst, most := 0, 0
-		for i, a := range ids {
-			broken := 0
-			for _, b := range ids {
-				if fails(a, b) || fails(b, a) {
-					broken++
-				}
-			}
-			if broken > most {
-				worst, most = i, broken
-			}
+	for _, v := range all {
+		id := storage.NodeID(v.GetLeader())
+		if m.local.Leader == "" && id != "" && id != m.o.Self && !v.GetDoubts() && runs(all, id) {
+			return id
 		}
-		if most == 0 {
-			return len(ids)
-		}
-		ids = slices.Delete(ids, worst, worst+1)
 	}
+	return ""
 }
 
 // Causes returns the partial failures that this node knows, sorted by node. A node that is simply down is no
@@ -99,8 +126,7 @@ func (m *Mesh) Causes() (out []membership.Cause) {
 				callers[fault] = append(callers[fault], m.member(from.ID).Name)
 			}
 		}
-		v, runs := all[to.ID]
-		if !runs {
+		if !runs(all, to.ID) {
 			delete(callers, peerv1.CallFault_CALL_FAULT_UNREACHABLE)
 			delete(callers, peerv1.CallFault_CALL_FAULT_LOSS)
 			delete(callers, peerv1.CallFault_CALL_FAULT_UNSPECIFIED)
@@ -108,7 +134,7 @@ func (m *Mesh) Causes() (out []membership.Cause) {
 		for _, fault := range slices.Sorted(maps.Keys(callers)) {
 			out = append(out, causeOf(fault, callers[fault], to))
 		}
-		if sync := micros(v.GetSyncMicros()); sync > m.o.Slow {
+		if sync := micros(all[to.ID].GetSyncMicros()); sync > m.o.Slow {
 			out = append(out, membership.Cause{
 				Node: to.Name, Disk: true,
 				Text: fmt.Sprintf("the disk of %s takes %d ms for a sync", to.Name,
@@ -116,9 +142,22 @@ func (m *Mesh) Causes() (out []membership.Cause) {
 				Remedy: "stop other programs that write to that disk, or move the data folder to a faster one",
 			})
 		}
+		if p := m.peers[to.ID]; p != nil && p.distance.value() > max(nearMax, m.o.RoundTrip*3/2) {
+			far := p.distance.value().Round(10 * time.Millisecond)
+			out = append(out, membership.Cause{
+				Node: to.Name, Far: true,
+				Text: fmt.Sprintf("a round trip from %s to %s takes %v, which is too long for the timeouts, so a lost "+
+					"packet can cause an election", m.member(m.o.Self).Name, to.Name, far),
+				Remedy: fmt.Sprintf("set peer.round-trip: %v in the node file of every node, and restart the nodes "+
+					"one at a time", far),
+			})
+		}
 	}
 	return out
 }
+
+// nearMax is the longest round trip that needs no setting.
+const nearMax = 45 * time.Millisecond
 
 // causeOf describes why callers cannot call a node.
 func causeOf(fault peerv1.CallFault, callers []string, to storage.Node) membership.Cause {

@@ -13,7 +13,8 @@ const failsAfter = 3 * time.Second
 // Gauge measures this node's commit path: whether the leader answers, whether commands are committed, and
 // how long that takes. The zero Gauge is ready to use.
 type Gauge struct {
-	fails atomic.Bool
+	fails     atomic.Bool
+	hadLeader atomic.Bool
 
 	mu       sync.Mutex
 	reached  time.Time     // the last confirmed answer of the leader that this node follows
@@ -35,8 +36,12 @@ func (g *Gauge) Reached() {
 		g.returned = now
 	}
 	g.reached = now
+	g.hadLeader.Store(true)
 	g.judge(now)
 }
+
+// HadLeader reports whether Reached was ever called.
+func (g *Gauge) HadLeader() bool { return g.hadLeader.Load() }
 
 // Asked records a proposal, and returns the argument for Answered.
 func (g *Gauge) Asked() time.Time {
@@ -153,6 +158,25 @@ func (s *samples) erratic() bool {
 	slices.Sort(sorted[:])
 	return sorted[0] > 0 && sorted[len(sorted)-2]-sorted[0] >= retransmitAfter
 }
+
+// floor is the shortest of the recent measurements of a duration. Load only lengthens a round trip, so its
+// floor is the distance.
+type floor struct {
+	least, before time.Duration // in this period and in the previous one; 0: none
+	since         time.Time
+}
+
+const floorPeriod = 15 * time.Second
+
+func (f *floor) add(d time.Duration, now time.Time) {
+	if now.Sub(f.since) > floorPeriod {
+		f.least, f.before, f.since = d, f.least, now
+	}
+	f.least = min(f.least, d)
+}
+
+// value returns 0 until a whole period has been measured.
+func (f *floor) value() time.Duration { return min(f.least, f.before) }
 
 func later(a, b time.Time) time.Time {
 	if b.After(a) {

@@ -52,6 +52,9 @@ type Local struct {
 	Sending time.Duration
 	Writing time.Duration // the age of the current write to the log
 	Busy    bool          // the cluster is short of processor time
+	// Unfit holds the voters that report a trouble or a nearly full disk to this leader.
+	Unfit map[storage.NodeID]bool
+	Claim *peerv1.TakeOverClaim // for the other members; nil: none
 }
 
 // Options connect a Mesh to its node.
@@ -60,6 +63,8 @@ type Options struct {
 	// Interval is the time between two judgements. Patience is the time without a result after which a
 	// follower wants another leader. Slow is the duration of an entry or a sync that clients notice.
 	Interval, Patience, Slow time.Duration
+	// RoundTrip is the round trip that the timeouts of this node allow for.
+	RoundTrip time.Duration
 
 	Gauge  *Gauge
 	Dialer *Dialer
@@ -95,6 +100,7 @@ type peer struct {
 	called, calledBy time.Time
 	heardSince       time.Time // since when there is contact in some direction
 	roundTrips       samples
+	distance         floor
 
 	calling      bool
 	tried        time.Time // the start of the last call
@@ -105,6 +111,19 @@ type peer struct {
 
 // heard returns the last contact in either direction.
 func (p *peer) heard() time.Time { return later(p.called, p.calledBy) }
+
+// settled reports whether the member has been in contact for some seconds, and still is.
+func (p *peer) settled(now time.Time) bool {
+	return now.Sub(p.heard()) < lasting && p.heard().Sub(p.heardSince) > lasting
+}
+
+// answers reports whether the latest call to the member has just succeeded.
+func (p *peer) answers(now time.Time) bool {
+	return now.Sub(p.called) < fresh && p.failingSince.IsZero()
+}
+
+// linked reports whether calls succeed in both directions.
+func (p *peer) linked(now time.Time) bool { return p.answers(now) && now.Sub(p.calledBy) < fresh }
 
 func (p *peer) hear(v *peerv1.Vitals, now time.Time) {
 	if now.Sub(p.heard()) > lasting {
@@ -155,10 +174,14 @@ func (m *Mesh) act(ctx context.Context, v verdict) {
 		return
 	}
 	m.mu.Lock()
-	m.judge.handedOver = time.Now()
+	m.judge.noteHandOver(time.Now())
 	m.mu.Unlock()
-	m.o.Logger.Warn("another node would be a much faster or better connected leader, and takes over",
-		"to", m.name(v.handOver), "commit_time", v.entry, "remedy", "check the disk and the network of this node")
+	if v.calm {
+		m.o.Logger.Info("another node is the better leader, and takes over", "to", m.name(v.handOver))
+	} else {
+		m.o.Logger.Warn("another node would be a much faster or better connected leader, and takes over",
+			"to", m.name(v.handOver), "commit_time", v.entry, "remedy", "check the disk and the network of this node")
+	}
 	if err := m.o.HandOver(v.handOver); err != nil {
 		m.o.Logger.Info("the leadership was not handed over", "error", err)
 	}
@@ -202,6 +225,7 @@ func (m *Mesh) call(ctx context.Context, id storage.NodeID) {
 		p.hear(theirs, now)
 		p.called, p.failingSince = now, time.Time{}
 		p.roundTrips.add(now.Sub(began))
+		p.distance.add(now.Sub(began), now)
 		large = p.largeLost > 0 || now.Sub(p.triedLarge) > largeEvery
 		p.calling = large
 	})
@@ -243,6 +267,35 @@ func (m *Mesh) Check(from storage.NodeID, theirs *peerv1.Vitals) *peerv1.Vitals 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.own
+}
+
+// Reported records a health report from a member. A node of an earlier release makes no other calls: it
+// reports to its leader, and to all members if that fails.
+func (m *Mesh) Reported(from storage.NodeID) {
+	m.with(from, func(p *peer) {
+		if now := time.Now(); p.vitals == nil {
+			p.hear(nil, now)
+			p.calledBy = now
+		}
+	})
+}
+
+// Calls reports whether this node's latest call to a member has just succeeded.
+func (m *Mesh) Calls(id storage.NodeID) (yes bool) {
+	m.with(id, func(p *peer) { yes = p.answers(time.Now()) })
+	return yes
+}
+
+// Claim returns the claim of a member, and whether this node has just received the member's measurements.
+func (m *Mesh) Claim(id storage.NodeID) (claim *peerv1.TakeOverClaim, current bool) {
+	m.with(id, func(p *peer) {
+		last := p.heard()
+		if p.vitals == nil { // Only the answer to a call proves an earlier release.
+			last = p.called
+		}
+		claim, current = p.vitals.GetClaim(), time.Since(last) < lasting
+	})
+	return claim, current
 }
 
 func (m *Mesh) with(id storage.NodeID, f func(*peer)) {

@@ -1,17 +1,21 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"port67/internal/bubble"
@@ -34,6 +38,14 @@ type world struct {
 	mtu     int           // calls to n1 with more padding fail; 0: no limit
 	lossy   bool          // two of three calls from n2 to n1 wait for retransmissions
 	writing time.Duration // the age of a write at n3
+	far     time.Duration // the round trip to n3
+
+	witness, drained, unfit storage.NodeID
+	old                     storage.NodeID // runs a release without measurements
+	// cut reports whether the line between n1 and n2 is down at a time since the start; nil: never.
+	cut   func(at time.Duration) bool
+	moves bool          // a handover changes the leader
+	lasts time.Duration // 0: two minutes
 }
 
 // trial is a running world.
@@ -46,6 +58,8 @@ type trial struct {
 	mu       sync.Mutex
 	verdicts []string
 	first    time.Duration // the time of the first verdict
+	leader   storage.NodeID
+	apart    time.Duration // the longest time for which n1 or n2 led while the line between them was down
 }
 
 type caller struct {
@@ -58,11 +72,52 @@ func (c caller) Check(_ context.Context, v *peerv1.Vitals, _ ...grpc.CallOption)
 	if pass(time.Millisecond); c.t.lossy && c.to == "n1" && c.from == "n2" && len(v.GetPadding()) == 0 {
 		pass(time.Duration(c.t.calls.Add(1)%3) * 2 * retransmitAfter)
 	}
-	if slices.Contains(c.t.blocked, fmt.Sprint(c.from, "→", c.to)) ||
-		c.to == "n1" && c.t.mtu > 0 && len(v.GetPadding()) > c.t.mtu {
+	if c.from == "n3" || c.to == "n3" {
+		pass(c.t.far)
+	}
+	switch {
+	case c.t.fails(c.from, c.to), c.to == "n1" && c.t.mtu > 0 && len(v.GetPadding()) > c.t.mtu:
 		return nil, errors.New("blocked")
+	case c.to == c.t.old:
+		return nil, status.Error(codes.Unimplemented, "")
+	case c.from == c.t.old: // It reports to the leader, and to all members if that fails.
+		if c.to == "n1" || c.t.fails(c.from, "n1") {
+			c.t.nodes[c.to].Reported(c.from)
+		}
+		return nil, errors.New("it makes no such calls")
 	}
 	return proto.CloneOf(c.t.nodes[c.to].Check(c.from, v)), nil
+}
+
+func (t *trial) fails(from, to storage.NodeID) bool {
+	return slices.Contains(t.blocked, fmt.Sprint(from, "→", to)) ||
+		from != "n3" && to != "n3" && t.cut != nil && t.cut(time.Since(t.began))
+}
+
+func (t *trial) leads() storage.NodeID {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.leader
+}
+
+func (t *trial) handOver(to storage.NodeID) error {
+	t.note("hands over to " + string(to))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.moves {
+		t.leader = to
+	}
+	return nil
+}
+
+// watchLine measures for how long one end of the line between n1 and n2 leads while that line is down.
+func (t *trial) watchLine(ctx context.Context) {
+	for lasts := time.Duration(0); ctx.Err() == nil; pass(round) {
+		if lasts += round; t.leads() == "n3" || !t.fails("n1", "n2") {
+			lasts = 0
+		}
+		t.apart = max(t.apart, lasts)
+	}
 }
 
 func (t *trial) note(verdict string) {
@@ -88,17 +143,19 @@ func (t *trial) commit(from storage.NodeID) {
 }
 
 func (t *trial) reaches(from storage.NodeID) bool {
-	return from == "n1" || !slices.Contains(t.blocked, fmt.Sprint(from, "→n1")) &&
-		(t.answers == nil || t.answers(from, time.Since(t.began)))
+	return from == t.leads() || !t.fails(from, t.leads()) && (t.answers == nil || t.answers(from, time.Since(t.began)))
 }
 
-// play runs a world for two minutes. No verdict changes the leader.
+// play runs a world.
 func play(w world) *trial {
-	t := &trial{world: w, nodes: map[storage.NodeID]*Mesh{}, began: time.Now()}
-	local := Local{Leader: "n1", Term: 2, Voters: map[storage.NodeID]bool{}, Busy: w.busy}
+	t := &trial{world: w, nodes: map[storage.NodeID]*Mesh{}, began: time.Now(), leader: "n1"}
+	local := Local{Leader: "n1", Term: 2, Voters: map[storage.NodeID]bool{}, Busy: w.busy, Unfit: map[storage.NodeID]bool{w.unfit: true}}
 	for _, id := range []storage.NodeID{"n1", "n2", "n3"} {
 		local.Voters[id] = true
-		local.Members = append(local.Members, storage.Node{ID: id, Name: string(id), PeerAddr: string(id) + ":6701"})
+		local.Members = append(local.Members, storage.Node{
+			ID: id, Name: string(id), PeerAddr: string(id) + ":6701",
+			Witness: id == w.witness, Drained: id == w.witness || id == w.drained,
+		})
 		gauge := new(Gauge)
 		t.nodes[id] = New(Options{
 			Self: id, Interval: round, Patience: 2 * time.Second, Slow: 300 * time.Millisecond,
@@ -108,7 +165,7 @@ func play(w world) *trial {
 					gauge.Reached()
 				}
 				l := local
-				if id == "n1" {
+				if l.Leader = t.leads(); id == "n1" {
 					l.Sending = w.sending
 				}
 				if id == "n3" {
@@ -119,15 +176,16 @@ func play(w world) *trial {
 			Client:   func(to storage.NodeID) (peerv1.PeerClient, error) { return caller{nil, t, id, to}, nil },
 			Probe:    func(context.Context) { t.commit(id) },
 			Rejected: func() { t.note(string(id) + " rejects") },
-			HandOver: func(to storage.NodeID) error { t.note("hands over to " + string(to)); return nil },
+			HandOver: t.handOver,
 		})
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(w.lasts, 2*time.Minute))
 	defer cancel()
 	var wg sync.WaitGroup
 	for _, m := range t.nodes {
 		wg.Go(func() { _ = m.Run(ctx) })
 	}
+	wg.Go(func() { t.watchLine(ctx) })
 	if w.asks {
 		t.commit("n2")
 	}
@@ -138,15 +196,28 @@ func play(w world) *trial {
 func TestVerdicts_L1(t *testing.T) {
 	const ms = time.Millisecond
 	rarely := func(_ storage.NodeID, at time.Duration) bool { return at%(1500*ms) < 300*ms }
-	both := []string{"n2 rejects", "n3 rejects"}
+	both, toN2, toN3 := []string{"n2 rejects", "n3 rejects"}, []string{"hands over to n2"}, []string{"hands over to n3"}
+	closed, line := []string{"n2→n1", "n3→n1"}, []string{"n2→n1", "n1→n2"}
+	const settling = 4500 * time.Millisecond // A node counts as reached some seconds after the start.
 	for name, tt := range map[string]struct {
 		world
 		want   []string // the distinct verdicts
 		within time.Duration
 	}{
-		"healthy":                        {world: world{asks: true}},
-		"nobody can call the leader":     {world{blocked: []string{"n2→n1", "n3→n1"}}, both, 3 * time.Second},
-		"one node cannot call it":        {world{blocked: []string{"n2→n1"}}, []string{"hands over to n3"}, 5 * time.Second},
+		"healthy":                          {world: world{asks: true}},
+		"nobody can call the leader":       {world{blocked: closed}, slices.Concat(toN2, both), 3 * time.Second},
+		"the same, next to an old release": {world{blocked: closed, old: "n2"}, toN2, settling + 4*time.Second},
+		"an old release":                   {world: world{old: "n2"}},
+		"an old release calls nobody":      {world: world{old: "n2", blocked: []string{"n2→n1", "n2→n3"}}},
+		"only the witness reaches both":    {world{blocked: line, witness: "n3"}, toN3, settling + 4*time.Second},
+		"its disk is full":                 {world: world{blocked: line, witness: "n3", unfit: "n3"}},
+		"the witness is cut off":           {world: world{blocked: []string{"n3→n1", "n3→n2"}, witness: "n3"}},
+		"a witness leads":                  {world{witness: "n1", drained: "n2"}, toN3, settling + 11*time.Second},
+		"a drained node leads":             {world{drained: "n1", old: "n2"}, toN3, settling + 11*time.Second},
+		"a witness leads slow disks": {
+			world: world{witness: "n1", asks: true, syncs: [3]time.Duration{2 * ms, 700 * ms, 700 * ms}},
+		},
+		"one node cannot call it":        {world{blocked: []string{"n2→n1"}}, toN3, settling + 4*time.Second},
 		"one node cannot call anybody":   {world: world{blocked: []string{"n2→n1", "n2→n3"}}},
 		"the others could not elect":     {world: world{blocked: []string{"n2→n1", "n3→n1", "n3→n2"}}},
 		"stuck, and only n2 has clients": {world{stuck: true, asks: true}, both, 4 * time.Second},
@@ -154,11 +225,10 @@ func TestVerdicts_L1(t *testing.T) {
 		"it answers rarely":              {world{answers: rarely}, both, 6 * time.Second},
 		"it is only busy":                {world: world{answers: rarely, busy: true}},
 		"its disk is slow": {
-			world{asks: true, syncs: [3]time.Duration{400 * ms, 100 * ms, 2 * ms}, blocked: []string{"n1→n2"}}, nil, 0,
+			world{asks: true, syncs: [3]time.Duration{400 * ms, 100 * ms, 100 * ms}}, nil, 0,
 		},
 		"its disk is much slower": {
-			world{asks: true, syncs: [3]time.Duration{700 * ms, 2 * ms, 2 * ms}, blocked: []string{"n1→n2"}},
-			[]string{"hands over to n3"}, 10 * time.Second,
+			world{asks: true, syncs: [3]time.Duration{700 * ms, 2 * ms, 2 * ms}}, toN2, 10 * time.Second,
 		},
 		"all disks are slow": {world: world{asks: true, syncs: [3]time.Duration{400 * ms, 400 * ms, 400 * ms}}},
 	} {
@@ -185,24 +255,64 @@ func TestVerdicts_DoNotFlap(t *testing.T) {
 	})
 }
 
+// However often the line between two rooms fails, both rooms are served again within 20 s, and handovers are few.
+func TestVerdicts_FlappingLine(t *testing.T) {
+	for seconds, most := range map[time.Duration]int{5: 1, 15: 3, 30: 5, 60: 7, 600: 1} {
+		bubble.Test(t, func(t *testing.T) {
+			period := seconds * time.Second
+			r := play(world{
+				witness: "n3", moves: true, lasts: 10 * time.Minute,
+				cut: func(at time.Duration) bool { return at > 10*time.Second && (at-10*time.Second)/period%2 == 0 },
+			})
+			if len(r.verdicts) == 0 || len(r.verdicts) > most || r.apart > 10*time.Second {
+				t.Errorf("down for %v at a time: a room waits for %v, with %q; want 10 s, and 1 to %d handovers", period,
+					r.apart, r.verdicts, most)
+			}
+		})
+	}
+}
+
+// The ends of a line that is down have no measurements of each other, and learn from n3 that the other runs.
+func TestCauses_LineDown(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		for id, m := range play(world{blocked: []string{"n2→n1", "n1→n2"}}).nodes {
+			if got, apart := m.Causes(), m.Apart(); len(got) == 0 || fmt.Sprint(apart) != "map[n1:[n2] n2:[n1]]" {
+				t.Errorf("%s: got %v with the ends %v, want a cause, and n1 and n2", id, got, apart)
+			}
+		}
+	})
+}
+
+func TestCauses_Distance(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		if got := play(world{far: 30 * time.Millisecond}).nodes["n1"].Causes(); len(got) > 0 {
+			t.Errorf("30 ms: got %v, want no cause", got)
+		}
+		got := play(world{far: 80 * time.Millisecond}).nodes["n1"].Causes()
+		if len(got) != 1 || !got[0].Far || !strings.HasPrefix(got[0].Remedy, "set peer.round-trip: 80ms ") {
+			t.Errorf("80 ms: got %v, want the setting as the remedy", got)
+		}
+	})
+}
+
 func TestCauses_OnEveryNode(t *testing.T) {
 	for _, tt := range []struct {
 		world
-		want      string
-		connected int
+		want  string
+		apart int // the number of nodes at the ends of failing calls
 	}{
-		{world{}, "[]", 3},
-		{world{blocked: []string{"n2→n1", "n3→n1"}}, "[n2 and n3 cannot call n1 on port 6701]", 2},
+		{world{}, "[]", 0},
+		{world{blocked: []string{"n2→n1", "n3→n1"}}, "[n2 and n3 cannot call n1 on port 6701]", 3},
 		{world{blocked: []string{"n2→n3"}}, "[n2 cannot call n3 on port 6701]", 2},
-		{world{mtu: 1500}, "[large packets from n2 and n3 to n1 are lost]", 2},
+		{world{mtu: 1500}, "[large packets from n2 and n3 to n1 are lost]", 3},
 		{
 			world{mtu: 1500, lossy: true},
-			"[large packets from n3 to n1 are lost many calls from n2 to n1 are slow or fail]", 2,
+			"[large packets from n3 to n1 are lost many calls from n2 to n1 are slow or fail]", 3,
 		},
-		{world{writing: 4 * time.Second}, "[the disk of n3 takes 4000 ms for a sync]", 3},
+		{world{writing: 4 * time.Second}, "[the disk of n3 takes 4000 ms for a sync]", 0},
 		{
 			world{asks: true, syncs: [3]time.Duration{2: 700 * time.Millisecond}},
-			"[the disk of n3 takes 700 ms for a sync]", 3,
+			"[the disk of n3 takes 700 ms for a sync]", 0,
 		},
 	} {
 		bubble.Test(t, func(t *testing.T) {
@@ -211,9 +321,9 @@ func TestCauses_OnEveryNode(t *testing.T) {
 				for _, c := range m.Causes() {
 					texts = append(texts, c.Text)
 				}
-				connected := m.Connected([]storage.NodeID{"n1", "n2", "n3"})
-				if got := fmt.Sprint(texts); got != tt.want || connected != tt.connected {
-					t.Errorf("%s: got %s and %d connected nodes, want %s and %d", id, got, connected, tt.want, tt.connected)
+				apart := len(m.Apart())
+				if got := fmt.Sprint(texts); got != tt.want || apart != tt.apart {
+					t.Errorf("%s: got %s and %d nodes apart, want %s and %d", id, got, apart, tt.want, tt.apart)
 				}
 			}
 		})

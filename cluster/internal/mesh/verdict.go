@@ -2,7 +2,6 @@ package mesh
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -20,8 +19,6 @@ const (
 	// ledMemory is the time for which a former leader claims to be no faster than it was. So if all nodes
 	// are slow leaders for a cause that no node measures, each of them is tried once.
 	ledMemory = 10 * time.Minute
-	// handOverAgain is the minimum time between two attempts to hand over.
-	handOverAgain = 30 * time.Second
 )
 
 // judge holds the history on which verdicts depend.
@@ -43,17 +40,22 @@ type judge struct {
 	strikes int
 	struck  time.Time
 
-	probed     time.Time
-	slowSince  time.Time
-	handedOver time.Time
-	entry      time.Duration // the time of an entry when this node last led
-	entryAt    time.Time
+	probed  time.Time
+	entry   time.Duration // the time of an entry when this node last led
+	entryAt time.Time
+
+	// outranked is the time since which another voter would be a better leader, and outserved the time since
+	// which clients would notice the difference.
+	outranked, outserved time.Time
+	handedOver           time.Time
+	handOvers            int // in a row, each within handOverMemory of the one before
 }
 
 // verdict is the result of a round.
 type verdict struct {
 	reject   storage.NodeID // the leader that this node has just begun to refuse
 	handOver storage.NodeID // the node that should take over from this leader
+	calm     bool           // clients would not notice that it does
 	entry    time.Duration  // the usual time of this leader's entries
 	probe    bool           // the commit path has to be measured
 	urgent   bool           // the other members need this node's measurements now
@@ -81,7 +83,10 @@ func (m *Mesh) decide(now time.Time) (v verdict) {
 		if j.entry, j.entryAt = r.entry, now; r.entry < 2*r.sync {
 			j.entry = 0 // The disk explains the time, and is still measured when this node follows.
 		}
-		v.handOver, v.entry = cmp.Or(m.faster(r.entry, now), m.betterConnected(now)), r.entry
+		v.handOver, v.calm = m.successor(r.entry, now)
+		v.entry = r.entry
+	} else {
+		j.outranked, j.outserved = now, now
 	}
 	// An idle node has no results, so it measures as soon as any node suspects a fault.
 	suspects := r.slowest > m.o.Slow || j.strikes > 0
@@ -95,8 +100,9 @@ func (m *Mesh) decide(now time.Time) (v verdict) {
 	m.own = &peerv1.Vitals{
 		Leader: string(m.local.Leader), Doubts: doubts, Stalled: stalled, Rejected: string(j.rejected),
 		SyncMicros: r.sync.Microseconds(), AsLeaderMicros: m.asLeader(r.sync, now).Microseconds(),
-		SendingMicros: m.local.Sending.Microseconds(), Faults: m.faults(now), Reaches: m.reaches(now),
+		SendingMicros: m.local.Sending.Microseconds(), Faults: m.faults(now), Claim: m.local.Claim,
 	}
+	m.own.Running, m.own.Reaches = m.contacts(now)
 	return v
 }
 
@@ -155,69 +161,6 @@ func (m *Mesh) accused(now time.Time) storage.NodeID {
 		return leader
 	}
 	return ""
-}
-
-// faster returns the node that should take over from this leader, whose entries take the time entry. The
-// difference must last, because the measurements of the other nodes arrive a second late.
-func (m *Mesh) faster(entry time.Duration, now time.Time) (best storage.NodeID) {
-	j, least := &m.judge, entry/muchSlower
-	for id, p := range m.peers {
-		would := micros(p.vitals.GetAsLeaderMicros())
-		if m.local.Voters[id] && now.Sub(p.called) < fresh && would > 0 && would < least {
-			best, least = id, would
-		}
-	}
-	if best == "" || entry <= m.o.Slow || m.local.Busy {
-		j.slowSince = now
-	}
-	if now.Sub(later(j.slowSince, j.from)) < m.o.Patience || now.Sub(j.handedOver) < handOverAgain {
-		return ""
-	}
-	return best
-}
-
-// reaches returns the members that this node has just called successfully.
-func (m *Mesh) reaches(now time.Time) (ids []string) {
-	for id, p := range m.peers {
-		if now.Sub(p.called) < fresh && p.failingSince.IsZero() {
-			ids = append(ids, string(id))
-		}
-	}
-	return ids
-}
-
-// betterConnected returns the node that should take over from this leader because a follower is stalled: the
-// voter that can exchange calls with the most voters, if those are more than this node can. So the leadership
-// does not return while the faults stay the same.
-func (m *Mesh) betterConnected(now time.Time) (best storage.NodeID) {
-	calls, stalled := map[storage.NodeID][]string{m.o.Self: m.reaches(now)}, false
-	for id, v := range m.measurements(now) { // A node that has just returned is still connecting.
-		if id != m.o.Self && m.local.Voters[id] && now.Sub(m.peers[id].heard()) < fresh {
-			calls[id], stalled = v.GetReaches(), stalled || v.GetStalled()
-		}
-	}
-	if !stalled || m.local.Busy || now.Sub(m.judge.from) < m.o.Patience ||
-		now.Sub(m.judge.handedOver) < handOverAgain {
-		return ""
-	}
-	linked := func(a, b storage.NodeID) bool {
-		return slices.Contains(calls[a], string(b)) && slices.Contains(calls[b], string(a))
-	}
-	links := func(a storage.NodeID) (n int) {
-		for b := range calls {
-			if linked(a, b) {
-				n++
-			}
-		}
-		return n
-	}
-	most := links(m.o.Self)
-	for _, id := range slices.Sorted(maps.Keys(calls)) {
-		if n := links(id); n > most && linked(m.o.Self, id) {
-			best, most = id, n
-		}
-	}
-	return best
 }
 
 // asLeader estimates the time of an entry if this node led: its own sync, and in parallel the round trips

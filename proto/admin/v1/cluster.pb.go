@@ -168,7 +168,11 @@ type Node struct {
 	Answered *uint64 `protobuf:"varint,16,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
 	// trouble_kind classifies trouble for programs. It is unspecified if trouble is empty, or if the answering
 	// node runs an earlier release.
-	TroubleKind   TroubleKind `protobuf:"varint,17,opt,name=trouble_kind,json=troubleKind,proto3,enum=port67.admin.v1.TroubleKind" json:"trouble_kind,omitempty"`
+	TroubleKind TroubleKind `protobuf:"varint,17,opt,name=trouble_kind,json=troubleKind,proto3,enum=port67.admin.v1.TroubleKind" json:"trouble_kind,omitempty"`
+	// room names the nodes that can fail together. It is empty if the node file names none.
+	Room string `protobuf:"bytes,18,opt,name=room,proto3" json:"room,omitempty"`
+	// witness is true for a node that votes and stores the log, but serves no clients. It is always drained.
+	Witness       bool `protobuf:"varint,19,opt,name=witness,proto3" json:"witness,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -322,6 +326,20 @@ func (x *Node) GetTroubleKind() TroubleKind {
 	return TroubleKind_TROUBLE_KIND_UNSPECIFIED
 }
 
+func (x *Node) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Node) GetWitness() bool {
+	if x != nil {
+		return x.Witness
+	}
+	return false
+}
+
 type GetStatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// all_nodes, if true, adds the reports of the other running nodes to unserved_clients and
@@ -431,8 +449,16 @@ type GetStatusResponse struct {
 	// shared_addresses describes the addresses that several machines use at the same time. If there are many
 	// such addresses, an entry describes a group of them.
 	SharedAddresses []*SharedAddress `protobuf:"bytes,45,rep,name=shared_addresses,json=sharedAddresses,proto3" json:"shared_addresses,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// losses says for each running node and each room what clients would notice if it failed now. It is empty
+	// without a quorum.
+	Losses []*Loss `protobuf:"bytes,46,rep,name=losses,proto3" json:"losses,omitempty"`
+	// unjudged_subnets are the subnets that losses does not cover, because no node is attached to their link or
+	// has received a broadcast from there.
+	UnjudgedSubnets []string `protobuf:"bytes,47,rep,name=unjudged_subnets,json=unjudgedSubnets,proto3" json:"unjudged_subnets,omitempty"`
+	// can_take_over is true if the quorum is lost, and the running nodes are enough for TakeOver.
+	CanTakeOver   bool `protobuf:"varint,48,opt,name=can_take_over,json=canTakeOver,proto3" json:"can_take_over,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetStatusResponse) Reset() {
@@ -689,6 +715,532 @@ func (x *GetStatusResponse) GetSharedAddresses() []*SharedAddress {
 	return nil
 }
 
+func (x *GetStatusResponse) GetLosses() []*Loss {
+	if x != nil {
+		return x.Losses
+	}
+	return nil
+}
+
+func (x *GetStatusResponse) GetUnjudgedSubnets() []string {
+	if x != nil {
+		return x.UnjudgedSubnets
+	}
+	return nil
+}
+
+func (x *GetStatusResponse) GetCanTakeOver() bool {
+	if x != nil {
+		return x.CanTakeOver
+	}
+	return false
+}
+
+// Loss is the forecast for the failure of one node or of one room.
+type Loss struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Either node or room is set.
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Room string `protobuf:"bytes,2,opt,name=room,proto3" json:"room,omitempty"`
+	// quorum_lost is true if there would be no new leases anywhere.
+	QuorumLost bool `protobuf:"varint,3,opt,name=quorum_lost,json=quorumLost,proto3" json:"quorum_lost,omitempty"`
+	// subnets are the subnets with clients that are served now, and whose messages would reach no node that can
+	// give them an address.
+	Subnets []string `protobuf:"bytes,4,rep,name=subnets,proto3" json:"subnets,omitempty"`
+	// unproven_subnets are those for which no message has shown yet whether another node receives them.
+	UnprovenSubnets []string `protobuf:"bytes,5,rep,name=unproven_subnets,json=unprovenSubnets,proto3" json:"unproven_subnets,omitempty"`
+	// text says the same in words, such as "the subnet voice gets no answer".
+	Text          string `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Loss) Reset() {
+	*x = Loss{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Loss) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Loss) ProtoMessage() {}
+
+func (x *Loss) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Loss.ProtoReflect.Descriptor instead.
+func (*Loss) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Loss) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *Loss) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Loss) GetQuorumLost() bool {
+	if x != nil {
+		return x.QuorumLost
+	}
+	return false
+}
+
+func (x *Loss) GetSubnets() []string {
+	if x != nil {
+		return x.Subnets
+	}
+	return nil
+}
+
+func (x *Loss) GetUnprovenSubnets() []string {
+	if x != nil {
+		return x.UnprovenSubnets
+	}
+	return nil
+}
+
+func (x *Loss) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+type ListRelaysRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PageSize      int32                  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageToken     string                 `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRelaysRequest) Reset() {
+	*x = ListRelaysRequest{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRelaysRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRelaysRequest) ProtoMessage() {}
+
+func (x *ListRelaysRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRelaysRequest.ProtoReflect.Descriptor instead.
+func (*ListRelaysRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ListRelaysRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListRelaysRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+type ListRelaysResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Relays        []*Relay               `protobuf:"bytes,1,rep,name=relays,proto3" json:"relays,omitempty"`
+	NextPageToken string                 `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRelaysResponse) Reset() {
+	*x = ListRelaysResponse{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRelaysResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRelaysResponse) ProtoMessage() {}
+
+func (x *ListRelaysResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRelaysResponse.ProtoReflect.Descriptor instead.
+func (*ListRelaysResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ListRelaysResponse) GetRelays() []*Relay {
+	if x != nil {
+		return x.Relays
+	}
+	return nil
+}
+
+func (x *ListRelaysResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+// Relay is a way by which the broadcasts of clients reach the nodes.
+type Relay struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// addresses are the addresses of the relay agents that forward the same clients. direct is true if nodes
+	// are attached to the link of these clients.
+	Addresses []string `protobuf:"bytes,1,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	Direct    bool     `protobuf:"varint,2,opt,name=direct,proto3" json:"direct,omitempty"`
+	Subnets   []string `protobuf:"bytes,3,rep,name=subnets,proto3" json:"subnets,omitempty"`
+	// heard_by are the nodes that receive the messages, or would receive them through a shared address.
+	// missed_by are the nodes that do not, or cannot reply. For the nodes in unproven there is no evidence yet.
+	HeardBy  []string `protobuf:"bytes,4,rep,name=heard_by,json=heardBy,proto3" json:"heard_by,omitempty"`
+	MissedBy []string `protobuf:"bytes,5,rep,name=missed_by,json=missedBy,proto3" json:"missed_by,omitempty"`
+	Unproven []string `protobuf:"bytes,6,rep,name=unproven,proto3" json:"unproven,omitempty"`
+	// last_message is the age of the last broadcast. It is unset if there was none.
+	LastMessage *durationpb.Duration `protobuf:"bytes,7,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
+	// problem is empty unless the clients depend on one node or get no answer. remedy says what to do.
+	Problem       string `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
+	Remedy        string `protobuf:"bytes,9,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Relay) Reset() {
+	*x = Relay{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Relay) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Relay) ProtoMessage() {}
+
+func (x *Relay) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Relay.ProtoReflect.Descriptor instead.
+func (*Relay) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Relay) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *Relay) GetDirect() bool {
+	if x != nil {
+		return x.Direct
+	}
+	return false
+}
+
+func (x *Relay) GetSubnets() []string {
+	if x != nil {
+		return x.Subnets
+	}
+	return nil
+}
+
+func (x *Relay) GetHeardBy() []string {
+	if x != nil {
+		return x.HeardBy
+	}
+	return nil
+}
+
+func (x *Relay) GetMissedBy() []string {
+	if x != nil {
+		return x.MissedBy
+	}
+	return nil
+}
+
+func (x *Relay) GetUnproven() []string {
+	if x != nil {
+		return x.Unproven
+	}
+	return nil
+}
+
+func (x *Relay) GetLastMessage() *durationpb.Duration {
+	if x != nil {
+		return x.LastMessage
+	}
+	return nil
+}
+
+func (x *Relay) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *Relay) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+type ForgetRelayRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	ValidateOnly  bool                   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetRelayRequest) Reset() {
+	*x = ForgetRelayRequest{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetRelayRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetRelayRequest) ProtoMessage() {}
+
+func (x *ForgetRelayRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetRelayRequest.ProtoReflect.Descriptor instead.
+func (*ForgetRelayRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ForgetRelayRequest) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *ForgetRelayRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+type ForgetRelayResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetRelayResponse) Reset() {
+	*x = ForgetRelayResponse{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetRelayResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetRelayResponse) ProtoMessage() {}
+
+func (x *ForgetRelayResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetRelayResponse.ProtoReflect.Descriptor instead.
+func (*ForgetRelayResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
+}
+
+type TakeOverRequest struct {
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	ValidateOnly bool                   `protobuf:"varint,1,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// after_restart states that the absent nodes have not taken over while the answering node was down. It is
+	// required if that node has had no leader since it started.
+	AfterRestart  bool `protobuf:"varint,2,opt,name=after_restart,json=afterRestart,proto3" json:"after_restart,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeOverRequest) Reset() {
+	*x = TakeOverRequest{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeOverRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeOverRequest) ProtoMessage() {}
+
+func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeOverRequest.ProtoReflect.Descriptor instead.
+func (*TakeOverRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *TakeOverRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+func (x *TakeOverRequest) GetAfterRestart() bool {
+	if x != nil {
+		return x.AfterRestart
+	}
+	return false
+}
+
+type TakeOverResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// survivors are the names of the nodes that continue, and absent are those of the other members.
+	Survivors     []string `protobuf:"bytes,1,rep,name=survivors,proto3" json:"survivors,omitempty"`
+	Absent        []string `protobuf:"bytes,2,rep,name=absent,proto3" json:"absent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeOverResponse) Reset() {
+	*x = TakeOverResponse{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeOverResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeOverResponse) ProtoMessage() {}
+
+func (x *TakeOverResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeOverResponse.ProtoReflect.Descriptor instead.
+func (*TakeOverResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *TakeOverResponse) GetSurvivors() []string {
+	if x != nil {
+		return x.Survivors
+	}
+	return nil
+}
+
+func (x *TakeOverResponse) GetAbsent() []string {
+	if x != nil {
+		return x.Absent
+	}
+	return nil
+}
+
 // SharedAddress describes an address that several machines use at the same time, or a group of such addresses.
 type SharedAddress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -707,7 +1259,7 @@ type SharedAddress struct {
 
 func (x *SharedAddress) Reset() {
 	*x = SharedAddress{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_admin_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -719,7 +1271,7 @@ func (x *SharedAddress) String() string {
 func (*SharedAddress) ProtoMessage() {}
 
 func (x *SharedAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_admin_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -732,7 +1284,7 @@ func (x *SharedAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedAddress.ProtoReflect.Descriptor instead.
 func (*SharedAddress) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SharedAddress) GetKind() string {
@@ -805,7 +1357,7 @@ type UnservedClients struct {
 
 func (x *UnservedClients) Reset() {
 	*x = UnservedClients{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_admin_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -817,7 +1369,7 @@ func (x *UnservedClients) String() string {
 func (*UnservedClients) ProtoMessage() {}
 
 func (x *UnservedClients) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_admin_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -830,7 +1382,7 @@ func (x *UnservedClients) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnservedClients.ProtoReflect.Descriptor instead.
 func (*UnservedClients) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UnservedClients) GetOutcome() string {
@@ -930,8 +1482,9 @@ type Impairment struct {
 	// kind is commits (requests are waiting, but nothing is committed), log (the node cannot apply its log
 	// without a quorum), offers (clients do not accept the answering node's offers), subnet (no node serves the
 	// subnet's link), zone (a DNS zone cannot be updated), receiver (a receiver gets no events), predecessor (a
-	// node of the cluster that was restored runs again), calls (nodes cannot call a node) or disk (a node's disk
-	// is slow).
+	// node of the cluster that was restored runs again), calls (nodes cannot call a node), disk (a node's disk
+	// is slow), distance (a node is farther away than peer.round-trip says), relay (clients depend on one node),
+	// room (the quorum depends on one room) or level (a key of the node file needs a higher feature level).
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// subject names the affected object, text describes the problem, and remedy says what to do.
 	Subject       string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
@@ -943,7 +1496,7 @@ type Impairment struct {
 
 func (x *Impairment) Reset() {
 	*x = Impairment{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_admin_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -955,7 +1508,7 @@ func (x *Impairment) String() string {
 func (*Impairment) ProtoMessage() {}
 
 func (x *Impairment) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_admin_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -968,7 +1521,7 @@ func (x *Impairment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Impairment.ProtoReflect.Descriptor instead.
 func (*Impairment) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Impairment) GetKind() string {
@@ -1010,7 +1563,7 @@ type ListNodesRequest struct {
 
 func (x *ListNodesRequest) Reset() {
 	*x = ListNodesRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_admin_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1022,7 +1575,7 @@ func (x *ListNodesRequest) String() string {
 func (*ListNodesRequest) ProtoMessage() {}
 
 func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_admin_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1035,7 +1588,7 @@ func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesRequest.ProtoReflect.Descriptor instead.
 func (*ListNodesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListNodesRequest) GetPageSize() int32 {
@@ -1062,7 +1615,7 @@ type ListNodesResponse struct {
 
 func (x *ListNodesResponse) Reset() {
 	*x = ListNodesResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_admin_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1074,7 +1627,7 @@ func (x *ListNodesResponse) String() string {
 func (*ListNodesResponse) ProtoMessage() {}
 
 func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_admin_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1087,7 +1640,7 @@ func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesResponse.ProtoReflect.Descriptor instead.
 func (*ListNodesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListNodesResponse) GetNodes() []*Node {
@@ -1114,7 +1667,7 @@ type GetNodeRequest struct {
 
 func (x *GetNodeRequest) Reset() {
 	*x = GetNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_admin_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1126,7 +1679,7 @@ func (x *GetNodeRequest) String() string {
 func (*GetNodeRequest) ProtoMessage() {}
 
 func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_admin_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1139,7 +1692,7 @@ func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GetNodeRequest) GetNode() string {
@@ -1158,7 +1711,7 @@ type GetNodeResponse struct {
 
 func (x *GetNodeResponse) Reset() {
 	*x = GetNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_admin_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1170,7 +1723,7 @@ func (x *GetNodeResponse) String() string {
 func (*GetNodeResponse) ProtoMessage() {}
 
 func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_admin_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1183,7 +1736,7 @@ func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeResponse.ProtoReflect.Descriptor instead.
 func (*GetNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetNodeResponse) GetNode() *Node {
@@ -1201,7 +1754,7 @@ type ListForeignServersRequest struct {
 
 func (x *ListForeignServersRequest) Reset() {
 	*x = ListForeignServersRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_admin_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1213,7 +1766,7 @@ func (x *ListForeignServersRequest) String() string {
 func (*ListForeignServersRequest) ProtoMessage() {}
 
 func (x *ListForeignServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_admin_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1226,7 +1779,7 @@ func (x *ListForeignServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListForeignServersRequest.ProtoReflect.Descriptor instead.
 func (*ListForeignServersRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 type ListForeignServersResponse struct {
@@ -1240,7 +1793,7 @@ type ListForeignServersResponse struct {
 
 func (x *ListForeignServersResponse) Reset() {
 	*x = ListForeignServersResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_admin_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1252,7 +1805,7 @@ func (x *ListForeignServersResponse) String() string {
 func (*ListForeignServersResponse) ProtoMessage() {}
 
 func (x *ListForeignServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_admin_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1265,7 +1818,7 @@ func (x *ListForeignServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListForeignServersResponse.ProtoReflect.Descriptor instead.
 func (*ListForeignServersResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListForeignServersResponse) GetNodeName() string {
@@ -1311,7 +1864,7 @@ type ForeignServer struct {
 
 func (x *ForeignServer) Reset() {
 	*x = ForeignServer{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_admin_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1323,7 +1876,7 @@ func (x *ForeignServer) String() string {
 func (*ForeignServer) ProtoMessage() {}
 
 func (x *ForeignServer) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_admin_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1336,7 +1889,7 @@ func (x *ForeignServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForeignServer.ProtoReflect.Descriptor instead.
 func (*ForeignServer) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ForeignServer) GetAddress() string {
@@ -1431,7 +1984,7 @@ type ExamineNodeRequest struct {
 
 func (x *ExamineNodeRequest) Reset() {
 	*x = ExamineNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_admin_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1443,7 +1996,7 @@ func (x *ExamineNodeRequest) String() string {
 func (*ExamineNodeRequest) ProtoMessage() {}
 
 func (x *ExamineNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_admin_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1456,7 +2009,7 @@ func (x *ExamineNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExamineNodeRequest.ProtoReflect.Descriptor instead.
 func (*ExamineNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 type ExamineNodeResponse struct {
@@ -1482,7 +2035,7 @@ type ExamineNodeResponse struct {
 
 func (x *ExamineNodeResponse) Reset() {
 	*x = ExamineNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[14]
+	mi := &file_admin_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1494,7 +2047,7 @@ func (x *ExamineNodeResponse) String() string {
 func (*ExamineNodeResponse) ProtoMessage() {}
 
 func (x *ExamineNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[14]
+	mi := &file_admin_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1507,7 +2060,7 @@ func (x *ExamineNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExamineNodeResponse.ProtoReflect.Descriptor instead.
 func (*ExamineNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ExamineNodeResponse) GetNodeName() string {
@@ -1581,7 +2134,7 @@ type CompareNodesRequest struct {
 
 func (x *CompareNodesRequest) Reset() {
 	*x = CompareNodesRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[15]
+	mi := &file_admin_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1593,7 +2146,7 @@ func (x *CompareNodesRequest) String() string {
 func (*CompareNodesRequest) ProtoMessage() {}
 
 func (x *CompareNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[15]
+	mi := &file_admin_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1606,7 +2159,7 @@ func (x *CompareNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareNodesRequest.ProtoReflect.Descriptor instead.
 func (*CompareNodesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 type CompareNodesResponse struct {
@@ -1626,7 +2179,7 @@ type CompareNodesResponse struct {
 
 func (x *CompareNodesResponse) Reset() {
 	*x = CompareNodesResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[16]
+	mi := &file_admin_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1638,7 +2191,7 @@ func (x *CompareNodesResponse) String() string {
 func (*CompareNodesResponse) ProtoMessage() {}
 
 func (x *CompareNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[16]
+	mi := &file_admin_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1651,7 +2204,7 @@ func (x *CompareNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareNodesResponse.ProtoReflect.Descriptor instead.
 func (*CompareNodesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CompareNodesResponse) GetIndex() uint64 {
@@ -1690,7 +2243,7 @@ type GetTrafficRequest struct {
 
 func (x *GetTrafficRequest) Reset() {
 	*x = GetTrafficRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[17]
+	mi := &file_admin_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1702,7 +2255,7 @@ func (x *GetTrafficRequest) String() string {
 func (*GetTrafficRequest) ProtoMessage() {}
 
 func (x *GetTrafficRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[17]
+	mi := &file_admin_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1715,7 +2268,7 @@ func (x *GetTrafficRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrafficRequest.ProtoReflect.Descriptor instead.
 func (*GetTrafficRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 type GetTrafficResponse struct {
@@ -1728,7 +2281,7 @@ type GetTrafficResponse struct {
 
 func (x *GetTrafficResponse) Reset() {
 	*x = GetTrafficResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[18]
+	mi := &file_admin_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1740,7 +2293,7 @@ func (x *GetTrafficResponse) String() string {
 func (*GetTrafficResponse) ProtoMessage() {}
 
 func (x *GetTrafficResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[18]
+	mi := &file_admin_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1753,7 +2306,7 @@ func (x *GetTrafficResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrafficResponse.ProtoReflect.Descriptor instead.
 func (*GetTrafficResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetTrafficResponse) GetNodeName() string {
@@ -1783,7 +2336,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[19]
+	mi := &file_admin_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +2348,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[19]
+	mi := &file_admin_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +2361,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Traffic) GetType() string {
@@ -1845,7 +2398,7 @@ type ServedInterface struct {
 
 func (x *ServedInterface) Reset() {
 	*x = ServedInterface{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[20]
+	mi := &file_admin_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1857,7 +2410,7 @@ func (x *ServedInterface) String() string {
 func (*ServedInterface) ProtoMessage() {}
 
 func (x *ServedInterface) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[20]
+	mi := &file_admin_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1870,7 +2423,7 @@ func (x *ServedInterface) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServedInterface.ProtoReflect.Descriptor instead.
 func (*ServedInterface) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ServedInterface) GetName() string {
@@ -1904,7 +2457,7 @@ type DrainNodeRequest struct {
 
 func (x *DrainNodeRequest) Reset() {
 	*x = DrainNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[21]
+	mi := &file_admin_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1916,7 +2469,7 @@ func (x *DrainNodeRequest) String() string {
 func (*DrainNodeRequest) ProtoMessage() {}
 
 func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[21]
+	mi := &file_admin_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1929,7 +2482,7 @@ func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*DrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DrainNodeRequest) GetNode() string {
@@ -1947,15 +2500,17 @@ func (x *DrainNodeRequest) GetValidateOnly() bool {
 }
 
 type DrainNodeResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          *Node                  `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Node  *Node                  `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// warnings say what clients will notice if the node is stopped.
+	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DrainNodeResponse) Reset() {
 	*x = DrainNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[22]
+	mi := &file_admin_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1967,7 +2522,7 @@ func (x *DrainNodeResponse) String() string {
 func (*DrainNodeResponse) ProtoMessage() {}
 
 func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[22]
+	mi := &file_admin_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1980,12 +2535,19 @@ func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeResponse.ProtoReflect.Descriptor instead.
 func (*DrainNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DrainNodeResponse) GetNode() *Node {
 	if x != nil {
 		return x.Node
+	}
+	return nil
+}
+
+func (x *DrainNodeResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -2000,7 +2562,7 @@ type UndrainNodeRequest struct {
 
 func (x *UndrainNodeRequest) Reset() {
 	*x = UndrainNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[23]
+	mi := &file_admin_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2012,7 +2574,7 @@ func (x *UndrainNodeRequest) String() string {
 func (*UndrainNodeRequest) ProtoMessage() {}
 
 func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[23]
+	mi := &file_admin_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2025,7 +2587,7 @@ func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*UndrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UndrainNodeRequest) GetNode() string {
@@ -2051,7 +2613,7 @@ type UndrainNodeResponse struct {
 
 func (x *UndrainNodeResponse) Reset() {
 	*x = UndrainNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[24]
+	mi := &file_admin_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2625,7 @@ func (x *UndrainNodeResponse) String() string {
 func (*UndrainNodeResponse) ProtoMessage() {}
 
 func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[24]
+	mi := &file_admin_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2638,7 @@ func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainNodeResponse.ProtoReflect.Descriptor instead.
 func (*UndrainNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UndrainNodeResponse) GetNode() *Node {
@@ -2096,7 +2658,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[25]
+	mi := &file_admin_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2108,7 +2670,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[25]
+	mi := &file_admin_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2121,7 +2683,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RemoveNodeRequest) GetNode() string {
@@ -2141,14 +2703,16 @@ func (x *RemoveNodeRequest) GetValidateOnly() bool {
 type RemoveNodeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// node is the removed node.
-	Node          *Node `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Node *Node `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// warnings say what clients notice without the node, and which failures the remaining nodes do not survive.
+	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[26]
+	mi := &file_admin_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2160,7 +2724,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[26]
+	mi := &file_admin_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2173,12 +2737,19 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RemoveNodeResponse) GetNode() *Node {
 	if x != nil {
 		return x.Node
+	}
+	return nil
+}
+
+func (x *RemoveNodeResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -2194,7 +2765,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[27]
+	mi := &file_admin_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2206,7 +2777,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[27]
+	mi := &file_admin_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2219,7 +2790,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *TransferLeadershipRequest) GetNode() string {
@@ -2246,7 +2817,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[28]
+	mi := &file_admin_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2829,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[28]
+	mi := &file_admin_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2842,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *TransferLeadershipResponse) GetLeader() *Node {
@@ -2292,7 +2863,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[29]
+	mi := &file_admin_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2875,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[29]
+	mi := &file_admin_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2888,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CreateTokenRequest) GetValidFor() *durationpb.Duration {
@@ -2347,7 +2918,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[30]
+	mi := &file_admin_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2930,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[30]
+	mi := &file_admin_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2943,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -2408,7 +2979,7 @@ type AdvanceTimeRequest struct {
 
 func (x *AdvanceTimeRequest) Reset() {
 	*x = AdvanceTimeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[31]
+	mi := &file_admin_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2420,7 +2991,7 @@ func (x *AdvanceTimeRequest) String() string {
 func (*AdvanceTimeRequest) ProtoMessage() {}
 
 func (x *AdvanceTimeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[31]
+	mi := &file_admin_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2433,7 +3004,7 @@ func (x *AdvanceTimeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTimeRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceTimeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AdvanceTimeRequest) GetBy() *durationpb.Duration {
@@ -2460,7 +3031,7 @@ type AdvanceTimeResponse struct {
 
 func (x *AdvanceTimeResponse) Reset() {
 	*x = AdvanceTimeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[32]
+	mi := &file_admin_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2472,7 +3043,7 @@ func (x *AdvanceTimeResponse) String() string {
 func (*AdvanceTimeResponse) ProtoMessage() {}
 
 func (x *AdvanceTimeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[32]
+	mi := &file_admin_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +3056,7 @@ func (x *AdvanceTimeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTimeResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceTimeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AdvanceTimeResponse) GetExpiredLeases() uint64 {
@@ -2508,7 +3079,7 @@ type EndRecoveryRequest struct {
 
 func (x *EndRecoveryRequest) Reset() {
 	*x = EndRecoveryRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[33]
+	mi := &file_admin_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2520,7 +3091,7 @@ func (x *EndRecoveryRequest) String() string {
 func (*EndRecoveryRequest) ProtoMessage() {}
 
 func (x *EndRecoveryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[33]
+	mi := &file_admin_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2533,7 +3104,7 @@ func (x *EndRecoveryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecoveryRequest.ProtoReflect.Descriptor instead.
 func (*EndRecoveryRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *EndRecoveryRequest) GetValidateOnly() bool {
@@ -2558,7 +3129,7 @@ type EndRecoveryResponse struct {
 
 func (x *EndRecoveryResponse) Reset() {
 	*x = EndRecoveryResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[34]
+	mi := &file_admin_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2570,7 +3141,7 @@ func (x *EndRecoveryResponse) String() string {
 func (*EndRecoveryResponse) ProtoMessage() {}
 
 func (x *EndRecoveryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[34]
+	mi := &file_admin_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2583,7 +3154,7 @@ func (x *EndRecoveryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecoveryResponse.ProtoReflect.Descriptor instead.
 func (*EndRecoveryResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 type FinalizeUpgradeRequest struct {
@@ -2598,7 +3169,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[35]
+	mi := &file_admin_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2610,7 +3181,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[35]
+	mi := &file_admin_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2623,7 +3194,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FinalizeUpgradeRequest) GetLevel() uint32 {
@@ -2650,7 +3221,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[36]
+	mi := &file_admin_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2662,7 +3233,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[36]
+	mi := &file_admin_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2675,7 +3246,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FinalizeUpgradeResponse) GetPreviousLevel() uint32 {
@@ -2696,7 +3267,7 @@ var File_admin_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa0\x04\n" +
+	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xce\x04\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12-\n" +
@@ -2715,11 +3286,12 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\taddresses\x18\x0e \x03(\tR\taddresses\x12\x12\n" +
 	"\x04self\x18\x0f \x01(\bR\x04self\x12\x1f\n" +
 	"\banswered\x18\x10 \x01(\x04H\x00R\banswered\x88\x01\x01\x12?\n" +
-	"\ftrouble_kind\x18\x11 \x01(\x0e2\x1c.port67.admin.v1.TroubleKindR\vtroubleKindB\v\n" +
+	"\ftrouble_kind\x18\x11 \x01(\x0e2\x1c.port67.admin.v1.TroubleKindR\vtroubleKind\x12\x12\n" +
+	"\x04room\x18\x12 \x01(\tR\x04room\x12\x18\n" +
+	"\awitness\x18\x13 \x01(\bR\awitnessB\v\n" +
 	"\t_answered\"/\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
-	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xa9\n" +
-	"\n" +
+	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xa7\v\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -2757,8 +3329,46 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x10rebuild_commands\x18! \x03(\tR\x0frebuildCommands\x12\x19\n" +
 	"\bway_back\x18\x1f \x03(\tR\awayBack\x12K\n" +
 	"\x10unserved_clients\x18( \x03(\v2 .port67.admin.v1.UnservedClientsR\x0funservedClients\x12I\n" +
-	"\x10shared_addresses\x18- \x03(\v2\x1e.port67.admin.v1.SharedAddressR\x0fsharedAddressesB\x18\n" +
-	"\x16_recovery_closed_pools\"\x7f\n" +
+	"\x10shared_addresses\x18- \x03(\v2\x1e.port67.admin.v1.SharedAddressR\x0fsharedAddresses\x12-\n" +
+	"\x06losses\x18. \x03(\v2\x15.port67.admin.v1.LossR\x06losses\x12)\n" +
+	"\x10unjudged_subnets\x18/ \x03(\tR\x0funjudgedSubnets\x12\"\n" +
+	"\rcan_take_over\x180 \x01(\bR\vcanTakeOverB\x18\n" +
+	"\x16_recovery_closed_pools\"\xa8\x01\n" +
+	"\x04Loss\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
+	"\x04room\x18\x02 \x01(\tR\x04room\x12\x1f\n" +
+	"\vquorum_lost\x18\x03 \x01(\bR\n" +
+	"quorumLost\x12\x18\n" +
+	"\asubnets\x18\x04 \x03(\tR\asubnets\x12)\n" +
+	"\x10unproven_subnets\x18\x05 \x03(\tR\x0funprovenSubnets\x12\x12\n" +
+	"\x04text\x18\x06 \x01(\tR\x04text\"O\n" +
+	"\x11ListRelaysRequest\x12\x1b\n" +
+	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"l\n" +
+	"\x12ListRelaysResponse\x12.\n" +
+	"\x06relays\x18\x01 \x03(\v2\x16.port67.admin.v1.RelayR\x06relays\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x9b\x02\n" +
+	"\x05Relay\x12\x1c\n" +
+	"\taddresses\x18\x01 \x03(\tR\taddresses\x12\x16\n" +
+	"\x06direct\x18\x02 \x01(\bR\x06direct\x12\x18\n" +
+	"\asubnets\x18\x03 \x03(\tR\asubnets\x12\x19\n" +
+	"\bheard_by\x18\x04 \x03(\tR\aheardBy\x12\x1b\n" +
+	"\tmissed_by\x18\x05 \x03(\tR\bmissedBy\x12\x1a\n" +
+	"\bunproven\x18\x06 \x03(\tR\bunproven\x12<\n" +
+	"\flast_message\x18\a \x01(\v2\x19.google.protobuf.DurationR\vlastMessage\x12\x18\n" +
+	"\aproblem\x18\b \x01(\tR\aproblem\x12\x16\n" +
+	"\x06remedy\x18\t \x01(\tR\x06remedy\"S\n" +
+	"\x12ForgetRelayRequest\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12#\n" +
+	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"\x15\n" +
+	"\x13ForgetRelayResponse\"[\n" +
+	"\x0fTakeOverRequest\x12#\n" +
+	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\x12#\n" +
+	"\rafter_restart\x18\x02 \x01(\bR\fafterRestart\"H\n" +
+	"\x10TakeOverResponse\x12\x1c\n" +
+	"\tsurvivors\x18\x01 \x03(\tR\tsurvivors\x12\x16\n" +
+	"\x06absent\x18\x02 \x03(\tR\x06absent\"\x7f\n" +
 	"\rSharedAddress\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
@@ -2853,9 +3463,10 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\atrouble\x18\x03 \x01(\tR\atrouble\"K\n" +
 	"\x10DrainNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12#\n" +
-	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\">\n" +
+	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"Z\n" +
 	"\x11DrainNodeResponse\x12)\n" +
-	"\x04node\x18\x01 \x01(\v2\x15.port67.admin.v1.NodeR\x04node\"M\n" +
+	"\x04node\x18\x01 \x01(\v2\x15.port67.admin.v1.NodeR\x04node\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"M\n" +
 	"\x12UndrainNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"@\n" +
@@ -2863,9 +3474,10 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\v2\x15.port67.admin.v1.NodeR\x04node\"L\n" +
 	"\x11RemoveNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12#\n" +
-	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"?\n" +
+	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"[\n" +
 	"\x12RemoveNodeResponse\x12)\n" +
-	"\x04node\x18\x01 \x01(\v2\x15.port67.admin.v1.NodeR\x04node\"T\n" +
+	"\x04node\x18\x01 \x01(\v2\x15.port67.admin.v1.NodeR\x04node\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"T\n" +
 	"\x19TransferLeadershipRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"K\n" +
@@ -2903,8 +3515,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x18TROUBLE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18TROUBLE_KIND_NOT_SERVING\x10\x01\x12\x18\n" +
 	"\x14TROUBLE_KIND_LAGGING\x10\x02\x12\x1e\n" +
-	"\x1aTROUBLE_KIND_AWAITS_QUORUM\x10\x032\xeb\n" +
-	"\n" +
+	"\x1aTROUBLE_KIND_AWAITS_QUORUM\x10\x032\xed\f\n" +
 	"\x0eClusterService\x12R\n" +
 	"\tGetStatus\x12!.port67.admin.v1.GetStatusRequest\x1a\".port67.admin.v1.GetStatusResponse\x12R\n" +
 	"\tListNodes\x12!.port67.admin.v1.ListNodesRequest\x1a\".port67.admin.v1.ListNodesResponse\x12L\n" +
@@ -2913,7 +3524,11 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\vUndrainNode\x12#.port67.admin.v1.UndrainNodeRequest\x1a$.port67.admin.v1.UndrainNodeResponse\x12U\n" +
 	"\n" +
 	"RemoveNode\x12\".port67.admin.v1.RemoveNodeRequest\x1a#.port67.admin.v1.RemoveNodeResponse\x12m\n" +
-	"\x12TransferLeadership\x12*.port67.admin.v1.TransferLeadershipRequest\x1a+.port67.admin.v1.TransferLeadershipResponse\x12X\n" +
+	"\x12TransferLeadership\x12*.port67.admin.v1.TransferLeadershipRequest\x1a+.port67.admin.v1.TransferLeadershipResponse\x12O\n" +
+	"\bTakeOver\x12 .port67.admin.v1.TakeOverRequest\x1a!.port67.admin.v1.TakeOverResponse\x12U\n" +
+	"\n" +
+	"ListRelays\x12\".port67.admin.v1.ListRelaysRequest\x1a#.port67.admin.v1.ListRelaysResponse\x12X\n" +
+	"\vForgetRelay\x12#.port67.admin.v1.ForgetRelayRequest\x1a$.port67.admin.v1.ForgetRelayResponse\x12X\n" +
 	"\vCreateToken\x12#.port67.admin.v1.CreateTokenRequest\x1a$.port67.admin.v1.CreateTokenResponse\x12X\n" +
 	"\vAdvanceTime\x12#.port67.admin.v1.AdvanceTimeRequest\x1a$.port67.admin.v1.AdvanceTimeResponse\x12X\n" +
 	"\vEndRecovery\x12#.port67.admin.v1.EndRecoveryRequest\x1a$.port67.admin.v1.EndRecoveryResponse\x12d\n" +
@@ -2937,115 +3552,132 @@ func file_admin_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_admin_v1_cluster_proto_goTypes = []any{
 	(NodeRole)(0),                      // 0: port67.admin.v1.NodeRole
 	(TroubleKind)(0),                   // 1: port67.admin.v1.TroubleKind
 	(*Node)(nil),                       // 2: port67.admin.v1.Node
 	(*GetStatusRequest)(nil),           // 3: port67.admin.v1.GetStatusRequest
 	(*GetStatusResponse)(nil),          // 4: port67.admin.v1.GetStatusResponse
-	(*SharedAddress)(nil),              // 5: port67.admin.v1.SharedAddress
-	(*UnservedClients)(nil),            // 6: port67.admin.v1.UnservedClients
-	(*Impairment)(nil),                 // 7: port67.admin.v1.Impairment
-	(*ListNodesRequest)(nil),           // 8: port67.admin.v1.ListNodesRequest
-	(*ListNodesResponse)(nil),          // 9: port67.admin.v1.ListNodesResponse
-	(*GetNodeRequest)(nil),             // 10: port67.admin.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),            // 11: port67.admin.v1.GetNodeResponse
-	(*ListForeignServersRequest)(nil),  // 12: port67.admin.v1.ListForeignServersRequest
-	(*ListForeignServersResponse)(nil), // 13: port67.admin.v1.ListForeignServersResponse
-	(*ForeignServer)(nil),              // 14: port67.admin.v1.ForeignServer
-	(*ExamineNodeRequest)(nil),         // 15: port67.admin.v1.ExamineNodeRequest
-	(*ExamineNodeResponse)(nil),        // 16: port67.admin.v1.ExamineNodeResponse
-	(*CompareNodesRequest)(nil),        // 17: port67.admin.v1.CompareNodesRequest
-	(*CompareNodesResponse)(nil),       // 18: port67.admin.v1.CompareNodesResponse
-	(*GetTrafficRequest)(nil),          // 19: port67.admin.v1.GetTrafficRequest
-	(*GetTrafficResponse)(nil),         // 20: port67.admin.v1.GetTrafficResponse
-	(*Traffic)(nil),                    // 21: port67.admin.v1.Traffic
-	(*ServedInterface)(nil),            // 22: port67.admin.v1.ServedInterface
-	(*DrainNodeRequest)(nil),           // 23: port67.admin.v1.DrainNodeRequest
-	(*DrainNodeResponse)(nil),          // 24: port67.admin.v1.DrainNodeResponse
-	(*UndrainNodeRequest)(nil),         // 25: port67.admin.v1.UndrainNodeRequest
-	(*UndrainNodeResponse)(nil),        // 26: port67.admin.v1.UndrainNodeResponse
-	(*RemoveNodeRequest)(nil),          // 27: port67.admin.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),         // 28: port67.admin.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),  // 29: port67.admin.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 30: port67.admin.v1.TransferLeadershipResponse
-	(*CreateTokenRequest)(nil),         // 31: port67.admin.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),        // 32: port67.admin.v1.CreateTokenResponse
-	(*AdvanceTimeRequest)(nil),         // 33: port67.admin.v1.AdvanceTimeRequest
-	(*AdvanceTimeResponse)(nil),        // 34: port67.admin.v1.AdvanceTimeResponse
-	(*EndRecoveryRequest)(nil),         // 35: port67.admin.v1.EndRecoveryRequest
-	(*EndRecoveryResponse)(nil),        // 36: port67.admin.v1.EndRecoveryResponse
-	(*FinalizeUpgradeRequest)(nil),     // 37: port67.admin.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil),    // 38: port67.admin.v1.FinalizeUpgradeResponse
-	(*durationpb.Duration)(nil),        // 39: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 40: google.protobuf.Timestamp
+	(*Loss)(nil),                       // 5: port67.admin.v1.Loss
+	(*ListRelaysRequest)(nil),          // 6: port67.admin.v1.ListRelaysRequest
+	(*ListRelaysResponse)(nil),         // 7: port67.admin.v1.ListRelaysResponse
+	(*Relay)(nil),                      // 8: port67.admin.v1.Relay
+	(*ForgetRelayRequest)(nil),         // 9: port67.admin.v1.ForgetRelayRequest
+	(*ForgetRelayResponse)(nil),        // 10: port67.admin.v1.ForgetRelayResponse
+	(*TakeOverRequest)(nil),            // 11: port67.admin.v1.TakeOverRequest
+	(*TakeOverResponse)(nil),           // 12: port67.admin.v1.TakeOverResponse
+	(*SharedAddress)(nil),              // 13: port67.admin.v1.SharedAddress
+	(*UnservedClients)(nil),            // 14: port67.admin.v1.UnservedClients
+	(*Impairment)(nil),                 // 15: port67.admin.v1.Impairment
+	(*ListNodesRequest)(nil),           // 16: port67.admin.v1.ListNodesRequest
+	(*ListNodesResponse)(nil),          // 17: port67.admin.v1.ListNodesResponse
+	(*GetNodeRequest)(nil),             // 18: port67.admin.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),            // 19: port67.admin.v1.GetNodeResponse
+	(*ListForeignServersRequest)(nil),  // 20: port67.admin.v1.ListForeignServersRequest
+	(*ListForeignServersResponse)(nil), // 21: port67.admin.v1.ListForeignServersResponse
+	(*ForeignServer)(nil),              // 22: port67.admin.v1.ForeignServer
+	(*ExamineNodeRequest)(nil),         // 23: port67.admin.v1.ExamineNodeRequest
+	(*ExamineNodeResponse)(nil),        // 24: port67.admin.v1.ExamineNodeResponse
+	(*CompareNodesRequest)(nil),        // 25: port67.admin.v1.CompareNodesRequest
+	(*CompareNodesResponse)(nil),       // 26: port67.admin.v1.CompareNodesResponse
+	(*GetTrafficRequest)(nil),          // 27: port67.admin.v1.GetTrafficRequest
+	(*GetTrafficResponse)(nil),         // 28: port67.admin.v1.GetTrafficResponse
+	(*Traffic)(nil),                    // 29: port67.admin.v1.Traffic
+	(*ServedInterface)(nil),            // 30: port67.admin.v1.ServedInterface
+	(*DrainNodeRequest)(nil),           // 31: port67.admin.v1.DrainNodeRequest
+	(*DrainNodeResponse)(nil),          // 32: port67.admin.v1.DrainNodeResponse
+	(*UndrainNodeRequest)(nil),         // 33: port67.admin.v1.UndrainNodeRequest
+	(*UndrainNodeResponse)(nil),        // 34: port67.admin.v1.UndrainNodeResponse
+	(*RemoveNodeRequest)(nil),          // 35: port67.admin.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),         // 36: port67.admin.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),  // 37: port67.admin.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 38: port67.admin.v1.TransferLeadershipResponse
+	(*CreateTokenRequest)(nil),         // 39: port67.admin.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),        // 40: port67.admin.v1.CreateTokenResponse
+	(*AdvanceTimeRequest)(nil),         // 41: port67.admin.v1.AdvanceTimeRequest
+	(*AdvanceTimeResponse)(nil),        // 42: port67.admin.v1.AdvanceTimeResponse
+	(*EndRecoveryRequest)(nil),         // 43: port67.admin.v1.EndRecoveryRequest
+	(*EndRecoveryResponse)(nil),        // 44: port67.admin.v1.EndRecoveryResponse
+	(*FinalizeUpgradeRequest)(nil),     // 45: port67.admin.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil),    // 46: port67.admin.v1.FinalizeUpgradeResponse
+	(*durationpb.Duration)(nil),        // 47: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 48: google.protobuf.Timestamp
 }
 var file_admin_v1_cluster_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.Node.role:type_name -> port67.admin.v1.NodeRole
-	39, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
+	47, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
 	1,  // 2: port67.admin.v1.Node.trouble_kind:type_name -> port67.admin.v1.TroubleKind
 	2,  // 3: port67.admin.v1.GetStatusResponse.nodes:type_name -> port67.admin.v1.Node
-	40, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
-	39, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
-	7,  // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
-	22, // 7: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
-	6,  // 8: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	5,  // 9: port67.admin.v1.GetStatusResponse.shared_addresses:type_name -> port67.admin.v1.SharedAddress
-	39, // 10: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
-	2,  // 11: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
-	2,  // 12: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
-	14, // 13: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
-	40, // 14: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
-	40, // 15: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
-	40, // 16: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
-	22, // 17: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
-	39, // 18: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
-	40, // 19: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
-	6,  // 20: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	21, // 21: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
-	2,  // 22: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 23: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 24: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 25: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	39, // 26: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	40, // 27: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	39, // 28: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
-	3,  // 29: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
-	8,  // 30: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
-	10, // 31: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
-	23, // 32: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
-	25, // 33: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
-	27, // 34: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
-	29, // 35: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
-	31, // 36: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
-	33, // 37: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
-	35, // 38: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
-	37, // 39: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	17, // 40: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	12, // 41: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	15, // 42: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	19, // 43: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	4,  // 44: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	9,  // 45: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	11, // 46: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	24, // 47: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	26, // 48: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	28, // 49: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	30, // 50: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	32, // 51: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	34, // 52: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	36, // 53: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	38, // 54: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	18, // 55: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	13, // 56: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	16, // 57: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	20, // 58: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	44, // [44:59] is the sub-list for method output_type
-	29, // [29:44] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	48, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
+	47, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
+	15, // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
+	30, // 7: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
+	14, // 8: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	13, // 9: port67.admin.v1.GetStatusResponse.shared_addresses:type_name -> port67.admin.v1.SharedAddress
+	5,  // 10: port67.admin.v1.GetStatusResponse.losses:type_name -> port67.admin.v1.Loss
+	8,  // 11: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
+	47, // 12: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
+	47, // 13: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
+	2,  // 14: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
+	2,  // 15: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
+	22, // 16: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
+	48, // 17: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
+	48, // 18: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
+	48, // 19: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
+	30, // 20: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
+	47, // 21: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
+	48, // 22: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
+	14, // 23: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	29, // 24: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
+	2,  // 25: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 26: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 27: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 28: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
+	47, // 29: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	48, // 30: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	47, // 31: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	3,  // 32: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
+	16, // 33: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
+	18, // 34: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
+	31, // 35: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
+	33, // 36: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
+	35, // 37: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
+	37, // 38: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
+	11, // 39: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
+	6,  // 40: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
+	9,  // 41: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
+	39, // 42: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
+	41, // 43: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
+	43, // 44: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
+	45, // 45: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	25, // 46: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	20, // 47: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	23, // 48: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	27, // 49: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	4,  // 50: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	17, // 51: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	19, // 52: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	32, // 53: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	34, // 54: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	36, // 55: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	38, // 56: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	12, // 57: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	7,  // 58: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	10, // 59: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	40, // 60: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	42, // 61: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	44, // 62: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	46, // 63: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	26, // 64: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	21, // 65: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	24, // 66: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	28, // 67: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	50, // [50:68] is the sub-list for method output_type
+	32, // [32:50] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_cluster_proto_init() }
@@ -3061,7 +3693,7 @@ func file_admin_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_cluster_proto_rawDesc), len(file_admin_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   37,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

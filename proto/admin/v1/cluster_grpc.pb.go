@@ -26,6 +26,9 @@ const (
 	ClusterService_UndrainNode_FullMethodName        = "/port67.admin.v1.ClusterService/UndrainNode"
 	ClusterService_RemoveNode_FullMethodName         = "/port67.admin.v1.ClusterService/RemoveNode"
 	ClusterService_TransferLeadership_FullMethodName = "/port67.admin.v1.ClusterService/TransferLeadership"
+	ClusterService_TakeOver_FullMethodName           = "/port67.admin.v1.ClusterService/TakeOver"
+	ClusterService_ListRelays_FullMethodName         = "/port67.admin.v1.ClusterService/ListRelays"
+	ClusterService_ForgetRelay_FullMethodName        = "/port67.admin.v1.ClusterService/ForgetRelay"
 	ClusterService_CreateToken_FullMethodName        = "/port67.admin.v1.ClusterService/CreateToken"
 	ClusterService_AdvanceTime_FullMethodName        = "/port67.admin.v1.ClusterService/AdvanceTime"
 	ClusterService_EndRecovery_FullMethodName        = "/port67.admin.v1.ClusterService/EndRecovery"
@@ -55,6 +58,15 @@ type ClusterServiceClient interface {
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
 	// TransferLeadership transfers leadership to the given node, or to the most up-to-date follower.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
+	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. No lease
+	// is lost, and the missing nodes join again when they are back. Never call it on both halves. It needs no
+	// quorum, and is refused if a missing node answers or may have leases that the survivors lack.
+	TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverResponse, error)
+	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the last
+	// seven days, and the nodes that receive them.
+	ListRelays(ctx context.Context, in *ListRelaysRequest, opts ...grpc.CallOption) (*ListRelaysResponse, error)
+	// ForgetRelay makes the running nodes forget a relay agent, until it sends another message.
+	ForgetRelay(ctx context.Context, in *ForgetRelayRequest, opts ...grpc.CallOption) (*ForgetRelayResponse, error)
 	// CreateToken returns a single-use token with which a new node can join the cluster.
 	CreateToken(ctx context.Context, in *CreateTokenRequest, opts ...grpc.CallOption) (*CreateTokenResponse, error)
 	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. The
@@ -153,6 +165,36 @@ func (c *clusterServiceClient) TransferLeadership(ctx context.Context, in *Trans
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(TransferLeadershipResponse)
 	err := c.cc.Invoke(ctx, ClusterService_TransferLeadership_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TakeOverResponse)
+	err := c.cc.Invoke(ctx, ClusterService_TakeOver_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) ListRelays(ctx context.Context, in *ListRelaysRequest, opts ...grpc.CallOption) (*ListRelaysResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListRelaysResponse)
+	err := c.cc.Invoke(ctx, ClusterService_ListRelays_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) ForgetRelay(ctx context.Context, in *ForgetRelayRequest, opts ...grpc.CallOption) (*ForgetRelayResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForgetRelayResponse)
+	err := c.cc.Invoke(ctx, ClusterService_ForgetRelay_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -258,6 +300,15 @@ type ClusterServiceServer interface {
 	RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
 	// TransferLeadership transfers leadership to the given node, or to the most up-to-date follower.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
+	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. No lease
+	// is lost, and the missing nodes join again when they are back. Never call it on both halves. It needs no
+	// quorum, and is refused if a missing node answers or may have leases that the survivors lack.
+	TakeOver(context.Context, *TakeOverRequest) (*TakeOverResponse, error)
+	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the last
+	// seven days, and the nodes that receive them.
+	ListRelays(context.Context, *ListRelaysRequest) (*ListRelaysResponse, error)
+	// ForgetRelay makes the running nodes forget a relay agent, until it sends another message.
+	ForgetRelay(context.Context, *ForgetRelayRequest) (*ForgetRelayResponse, error)
 	// CreateToken returns a single-use token with which a new node can join the cluster.
 	CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error)
 	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. The
@@ -312,6 +363,15 @@ func (UnimplementedClusterServiceServer) RemoveNode(context.Context, *RemoveNode
 }
 func (UnimplementedClusterServiceServer) TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TransferLeadership not implemented")
+}
+func (UnimplementedClusterServiceServer) TakeOver(context.Context, *TakeOverRequest) (*TakeOverResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method TakeOver not implemented")
+}
+func (UnimplementedClusterServiceServer) ListRelays(context.Context, *ListRelaysRequest) (*ListRelaysResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListRelays not implemented")
+}
+func (UnimplementedClusterServiceServer) ForgetRelay(context.Context, *ForgetRelayRequest) (*ForgetRelayResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ForgetRelay not implemented")
 }
 func (UnimplementedClusterServiceServer) CreateToken(context.Context, *CreateTokenRequest) (*CreateTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateToken not implemented")
@@ -480,6 +540,60 @@ func _ClusterService_TransferLeadership_Handler(srv interface{}, ctx context.Con
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServiceServer).TransferLeadership(ctx, req.(*TransferLeadershipRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_TakeOver_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TakeOverRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).TakeOver(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_TakeOver_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).TakeOver(ctx, req.(*TakeOverRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_ListRelays_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListRelaysRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).ListRelays(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_ListRelays_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).ListRelays(ctx, req.(*ListRelaysRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_ForgetRelay_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForgetRelayRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).ForgetRelay(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_ForgetRelay_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).ForgetRelay(ctx, req.(*ForgetRelayRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -662,6 +776,18 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TransferLeadership",
 			Handler:    _ClusterService_TransferLeadership_Handler,
+		},
+		{
+			MethodName: "TakeOver",
+			Handler:    _ClusterService_TakeOver_Handler,
+		},
+		{
+			MethodName: "ListRelays",
+			Handler:    _ClusterService_ListRelays_Handler,
+		},
+		{
+			MethodName: "ForgetRelay",
+			Handler:    _ClusterService_ForgetRelay_Handler,
 		},
 		{
 			MethodName: "CreateToken",

@@ -153,6 +153,8 @@ type Member struct {
 	Version       string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
 	Drained       bool                   `protobuf:"varint,8,opt,name=drained,proto3" json:"drained,omitempty"`
 	Removed       bool                   `protobuf:"varint,9,opt,name=removed,proto3" json:"removed,omitempty"`
+	Room          string                 `protobuf:"bytes,10,opt,name=room,proto3" json:"room,omitempty"`
+	Witness       bool                   `protobuf:"varint,11,opt,name=witness,proto3" json:"witness,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -246,6 +248,20 @@ func (x *Member) GetDrained() bool {
 func (x *Member) GetRemoved() bool {
 	if x != nil {
 		return x.Removed
+	}
+	return false
+}
+
+func (x *Member) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Member) GetWitness() bool {
+	if x != nil {
+		return x.Witness
 	}
 	return false
 }
@@ -921,7 +937,9 @@ type Vitals struct {
 	SendingMicros  int64                  `protobuf:"varint,7,opt,name=sending_micros,json=sendingMicros,proto3" json:"sending_micros,omitempty"`                                                                      // (leader) the time that its current entries need on the slowest supported link
 	Faults         map[string]CallFault   `protobuf:"bytes,8,rep,name=faults,proto3" json:"faults,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value,enum=port67.peer.v1.CallFault"` // by member: why its calls to that member keep failing
 	Padding        []byte                 `protobuf:"bytes,9,opt,name=padding,proto3" json:"padding,omitempty"`                                                                                                        // makes the call larger than a packet
-	Reaches        []string               `protobuf:"bytes,10,rep,name=reaches,proto3" json:"reaches,omitempty"`                                                                                                       // the members that it has just called successfully
+	Reaches        []string               `protobuf:"bytes,10,rep,name=reaches,proto3" json:"reaches,omitempty"`                                                                                                       // the members in running with which it has calls in both directions
+	Running        []string               `protobuf:"bytes,11,rep,name=running,proto3" json:"running,omitempty"`                                                                                                       // the members with which it has been in contact for some seconds
+	Claim          *TakeOverClaim         `protobuf:"bytes,12,opt,name=claim,proto3" json:"claim,omitempty"`                                                                                                           // unset unless it has taken over from members that are not back yet
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1026,6 +1044,298 @@ func (x *Vitals) GetReaches() []string {
 	return nil
 }
 
+func (x *Vitals) GetRunning() []string {
+	if x != nil {
+		return x.Running
+	}
+	return nil
+}
+
+func (x *Vitals) GetClaim() *TakeOverClaim {
+	if x != nil {
+		return x.Claim
+	}
+	return nil
+}
+
+// TakeOverClaim says that some voters have continued the cluster without the others.
+type TakeOverClaim struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Absent        []string               `protobuf:"bytes,1,rep,name=absent,proto3" json:"absent,omitempty"`                   // the members that did not answer
+	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`                      // the highest term among the survivors before they continued
+	LogTerm       uint64                 `protobuf:"varint,3,opt,name=log_term,json=logTerm,proto3" json:"log_term,omitempty"` // the highest term of their last log entries at that time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeOverClaim) Reset() {
+	*x = TakeOverClaim{}
+	mi := &file_peer_v1_peer_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeOverClaim) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeOverClaim) ProtoMessage() {}
+
+func (x *TakeOverClaim) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeOverClaim.ProtoReflect.Descriptor instead.
+func (*TakeOverClaim) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *TakeOverClaim) GetAbsent() []string {
+	if x != nil {
+		return x.Absent
+	}
+	return nil
+}
+
+func (x *TakeOverClaim) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *TakeOverClaim) GetLogTerm() uint64 {
+	if x != nil {
+		return x.LogTerm
+	}
+	return 0
+}
+
+type TakeOverRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Voters        []string               `protobuf:"bytes,1,rep,name=voters,proto3" json:"voters,omitempty"` // according to the caller, sorted
+	Claim         *TakeOverClaim         `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`
+	ValidateOnly  bool                   `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"` // the reply has the terms of the answering node
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeOverRequest) Reset() {
+	*x = TakeOverRequest{}
+	mi := &file_peer_v1_peer_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeOverRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeOverRequest) ProtoMessage() {}
+
+func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeOverRequest.ProtoReflect.Descriptor instead.
+func (*TakeOverRequest) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *TakeOverRequest) GetVoters() []string {
+	if x != nil {
+		return x.Voters
+	}
+	return nil
+}
+
+func (x *TakeOverRequest) GetClaim() *TakeOverClaim {
+	if x != nil {
+		return x.Claim
+	}
+	return nil
+}
+
+func (x *TakeOverRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+type SourcesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`     // a member that the caller cannot reach; empty: the answering node
+	Forget        []byte                 `protobuf:"bytes,2,opt,name=forget,proto3" json:"forget,omitempty"` // the address of a relay agent that the node must first forget; may be empty
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SourcesRequest) Reset() {
+	*x = SourcesRequest{}
+	mi := &file_peer_v1_peer_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SourcesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SourcesRequest) ProtoMessage() {}
+
+func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SourcesRequest.ProtoReflect.Descriptor instead.
+func (*SourcesRequest) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *SourcesRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *SourcesRequest) GetForget() []byte {
+	if x != nil {
+		return x.Forget
+	}
+	return nil
+}
+
+type SourcesReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Report        []byte                 `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"` // a hearing.Report, in JSON
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SourcesReply) Reset() {
+	*x = SourcesReply{}
+	mi := &file_peer_v1_peer_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SourcesReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SourcesReply) ProtoMessage() {}
+
+func (x *SourcesReply) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SourcesReply.ProtoReflect.Descriptor instead.
+func (*SourcesReply) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *SourcesReply) GetReport() []byte {
+	if x != nil {
+		return x.Report
+	}
+	return nil
+}
+
+// TakeOverRecord is the content of the file "take-over" in a node's data folder.
+type TakeOverRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Committed     uint64                 `protobuf:"varint,1,opt,name=committed,proto3" json:"committed,omitempty"` // a log index that is committed, and covers the latest known change of the members
+	Claim         *TakeOverClaim         `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`
+	Rival         string                 `protobuf:"bytes,3,opt,name=rival,proto3" json:"rival,omitempty"` // the name of a member that has taken over too; empty: none
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeOverRecord) Reset() {
+	*x = TakeOverRecord{}
+	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeOverRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeOverRecord) ProtoMessage() {}
+
+func (x *TakeOverRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeOverRecord.ProtoReflect.Descriptor instead.
+func (*TakeOverRecord) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *TakeOverRecord) GetCommitted() uint64 {
+	if x != nil {
+		return x.Committed
+	}
+	return 0
+}
+
+func (x *TakeOverRecord) GetClaim() *TakeOverClaim {
+	if x != nil {
+		return x.Claim
+	}
+	return nil
+}
+
+func (x *TakeOverRecord) GetRival() string {
+	if x != nil {
+		return x.Rival
+	}
+	return ""
+}
+
 type ForwardRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Commands      [][]byte               `protobuf:"bytes,1,rep,name=commands,proto3" json:"commands,omitempty"`
@@ -1035,7 +1345,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1047,7 +1357,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1060,7 +1370,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ForwardRequest) GetCommands() [][]byte {
@@ -1079,7 +1389,7 @@ type ForwardReply struct {
 
 func (x *ForwardReply) Reset() {
 	*x = ForwardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1091,7 +1401,7 @@ func (x *ForwardReply) String() string {
 func (*ForwardReply) ProtoMessage() {}
 
 func (x *ForwardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1104,7 +1414,7 @@ func (x *ForwardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardReply.ProtoReflect.Descriptor instead.
 func (*ForwardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ForwardReply) GetResults() []*ForwardedResult {
@@ -1126,7 +1436,7 @@ type ForwardedResult struct {
 
 func (x *ForwardedResult) Reset() {
 	*x = ForwardedResult{}
-	mi := &file_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1138,7 +1448,7 @@ func (x *ForwardedResult) String() string {
 func (*ForwardedResult) ProtoMessage() {}
 
 func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1151,7 +1461,7 @@ func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardedResult.ProtoReflect.Descriptor instead.
 func (*ForwardedResult) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ForwardedResult) GetStatus() ForwardedStatus {
@@ -1187,7 +1497,7 @@ type ExchangesRequest struct {
 
 func (x *ExchangesRequest) Reset() {
 	*x = ExchangesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1199,7 +1509,7 @@ func (x *ExchangesRequest) String() string {
 func (*ExchangesRequest) ProtoMessage() {}
 
 func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1212,7 +1522,7 @@ func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesRequest.ProtoReflect.Descriptor instead.
 func (*ExchangesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ExchangesRequest) GetExchanges() []*Exchange {
@@ -1258,7 +1568,7 @@ type Exchange struct {
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1270,7 +1580,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1283,7 +1593,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Exchange) GetClient() uint64 {
@@ -1336,7 +1646,7 @@ type ExchangesReply struct {
 
 func (x *ExchangesReply) Reset() {
 	*x = ExchangesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1348,7 +1658,7 @@ func (x *ExchangesReply) String() string {
 func (*ExchangesReply) ProtoMessage() {}
 
 func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1361,7 +1671,7 @@ func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesReply.ProtoReflect.Descriptor instead.
 func (*ExchangesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 type HeardRequest struct {
@@ -1373,7 +1683,7 @@ type HeardRequest struct {
 
 func (x *HeardRequest) Reset() {
 	*x = HeardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1385,7 +1695,7 @@ func (x *HeardRequest) String() string {
 func (*HeardRequest) ProtoMessage() {}
 
 func (x *HeardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1398,7 +1708,7 @@ func (x *HeardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardRequest.ProtoReflect.Descriptor instead.
 func (*HeardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *HeardRequest) GetExchange() *Exchange {
@@ -1417,7 +1727,7 @@ type HeardReply struct {
 
 func (x *HeardReply) Reset() {
 	*x = HeardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1429,7 +1739,7 @@ func (x *HeardReply) String() string {
 func (*HeardReply) ProtoMessage() {}
 
 func (x *HeardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1442,7 +1752,7 @@ func (x *HeardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReply.ProtoReflect.Descriptor instead.
 func (*HeardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *HeardReply) GetHeard() bool {
@@ -1461,7 +1771,7 @@ type DigestAtRequest struct {
 
 func (x *DigestAtRequest) Reset() {
 	*x = DigestAtRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1473,7 +1783,7 @@ func (x *DigestAtRequest) String() string {
 func (*DigestAtRequest) ProtoMessage() {}
 
 func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1486,7 +1796,7 @@ func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtRequest.ProtoReflect.Descriptor instead.
 func (*DigestAtRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DigestAtRequest) GetIndex() uint64 {
@@ -1507,7 +1817,7 @@ type DigestAtReply struct {
 
 func (x *DigestAtReply) Reset() {
 	*x = DigestAtReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1519,7 +1829,7 @@ func (x *DigestAtReply) String() string {
 func (*DigestAtReply) ProtoMessage() {}
 
 func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1532,7 +1842,7 @@ func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtReply.ProtoReflect.Descriptor instead.
 func (*DigestAtReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DigestAtReply) GetKnown() bool {
@@ -1567,7 +1877,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1579,7 +1889,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1592,7 +1902,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *JoinRequest) GetSecret() []byte {
@@ -1631,7 +1941,7 @@ type JoinReply struct {
 
 func (x *JoinReply) Reset() {
 	*x = JoinReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1643,7 +1953,7 @@ func (x *JoinReply) String() string {
 func (*JoinReply) ProtoMessage() {}
 
 func (x *JoinReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1656,7 +1966,7 @@ func (x *JoinReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinReply.ProtoReflect.Descriptor instead.
 func (*JoinReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *JoinReply) GetCertificate() []byte {
@@ -1703,7 +2013,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1715,7 +2025,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1728,7 +2038,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RenewRequest) GetCsr() []byte {
@@ -1747,7 +2057,7 @@ type RenewReply struct {
 
 func (x *RenewReply) Reset() {
 	*x = RenewReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1759,7 +2069,7 @@ func (x *RenewReply) String() string {
 func (*RenewReply) ProtoMessage() {}
 
 func (x *RenewReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1772,7 +2082,7 @@ func (x *RenewReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewReply.ProtoReflect.Descriptor instead.
 func (*RenewReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RenewReply) GetCertificate() []byte {
@@ -1791,7 +2101,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1803,7 +2113,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1816,7 +2126,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1834,7 +2144,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +2156,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +2169,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 type TransferRequest struct {
@@ -1871,7 +2181,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1883,7 +2193,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1896,7 +2206,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -1914,7 +2224,7 @@ type TransferReply struct {
 
 func (x *TransferReply) Reset() {
 	*x = TransferReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1926,7 +2236,7 @@ func (x *TransferReply) String() string {
 func (*TransferReply) ProtoMessage() {}
 
 func (x *TransferReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1939,7 +2249,7 @@ func (x *TransferReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferReply.ProtoReflect.Descriptor instead.
 func (*TransferReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 type HistoryRequest struct {
@@ -1953,7 +2263,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +2275,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +2288,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *HistoryRequest) GetIndex() uint64 {
@@ -2012,7 +2322,7 @@ type HistoryReply struct {
 
 func (x *HistoryReply) Reset() {
 	*x = HistoryReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2024,7 +2334,7 @@ func (x *HistoryReply) String() string {
 func (*HistoryReply) ProtoMessage() {}
 
 func (x *HistoryReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2037,7 +2347,7 @@ func (x *HistoryReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryReply.ProtoReflect.Descriptor instead.
 func (*HistoryReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *HistoryReply) GetEvents() []*HistoryEvent {
@@ -2068,7 +2378,7 @@ type HistoryEvent struct {
 
 func (x *HistoryEvent) Reset() {
 	*x = HistoryEvent{}
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2080,7 +2390,7 @@ func (x *HistoryEvent) String() string {
 func (*HistoryEvent) ProtoMessage() {}
 
 func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2093,7 +2403,7 @@ func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEvent.ProtoReflect.Descriptor instead.
 func (*HistoryEvent) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HistoryEvent) GetIndex() uint64 {
@@ -2155,7 +2465,7 @@ type LastMessagesRequest struct {
 
 func (x *LastMessagesRequest) Reset() {
 	*x = LastMessagesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2167,7 +2477,7 @@ func (x *LastMessagesRequest) String() string {
 func (*LastMessagesRequest) ProtoMessage() {}
 
 func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2180,7 +2490,7 @@ func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesRequest.ProtoReflect.Descriptor instead.
 func (*LastMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *LastMessagesRequest) GetHolders() []*LeaseHolder {
@@ -2243,7 +2553,7 @@ type LeaseHolder struct {
 
 func (x *LeaseHolder) Reset() {
 	*x = LeaseHolder{}
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2255,7 +2565,7 @@ func (x *LeaseHolder) String() string {
 func (*LeaseHolder) ProtoMessage() {}
 
 func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2268,7 +2578,7 @@ func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseHolder.ProtoReflect.Descriptor instead.
 func (*LeaseHolder) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LeaseHolder) GetClient() []byte {
@@ -2296,7 +2606,7 @@ type LastMessagesReply struct {
 
 func (x *LastMessagesReply) Reset() {
 	*x = LastMessagesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2308,7 +2618,7 @@ func (x *LastMessagesReply) String() string {
 func (*LastMessagesReply) ProtoMessage() {}
 
 func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2321,7 +2631,7 @@ func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesReply.ProtoReflect.Descriptor instead.
 func (*LastMessagesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LastMessagesReply) GetMessages() []byte {
@@ -2346,7 +2656,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2358,7 +2668,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2371,7 +2681,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 type AlarmsReply struct {
@@ -2385,7 +2695,7 @@ type AlarmsReply struct {
 
 func (x *AlarmsReply) Reset() {
 	*x = AlarmsReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2397,7 +2707,7 @@ func (x *AlarmsReply) String() string {
 func (*AlarmsReply) ProtoMessage() {}
 
 func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2410,7 +2720,7 @@ func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsReply.ProtoReflect.Descriptor instead.
 func (*AlarmsReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AlarmsReply) GetAlarms() map[string]string {
@@ -2448,7 +2758,7 @@ type SeenShared struct {
 
 func (x *SeenShared) Reset() {
 	*x = SeenShared{}
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2460,7 +2770,7 @@ func (x *SeenShared) String() string {
 func (*SeenShared) ProtoMessage() {}
 
 func (x *SeenShared) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2473,7 +2783,7 @@ func (x *SeenShared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared.ProtoReflect.Descriptor instead.
 func (*SeenShared) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SeenShared) GetAddr() []byte {
@@ -2522,7 +2832,7 @@ type SeenShared_Machine struct {
 
 func (x *SeenShared_Machine) Reset() {
 	*x = SeenShared_Machine{}
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2534,7 +2844,7 @@ func (x *SeenShared_Machine) String() string {
 func (*SeenShared_Machine) ProtoMessage() {}
 
 func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2547,7 +2857,7 @@ func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared_Machine.ProtoReflect.Descriptor instead.
 func (*SeenShared_Machine) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42, 0}
 }
 
 func (x *SeenShared_Machine) GetHardware() []byte {
@@ -2575,7 +2885,7 @@ var File_peer_v1_peer_proto protoreflect.FileDescriptor
 
 const file_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x12peer/v1/peer.proto\x12\x0eport67.peer.v1\"\xea\x01\n" +
+	"\x12peer/v1/peer.proto\x12\x0eport67.peer.v1\"\x98\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -2586,7 +2896,10 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05level\x18\x06 \x01(\rR\x05level\x12\x18\n" +
 	"\aversion\x18\a \x01(\tR\aversion\x12\x18\n" +
 	"\adrained\x18\b \x01(\bR\adrained\x12\x18\n" +
-	"\aremoved\x18\t \x01(\bR\aremoved\"\xa8\x02\n" +
+	"\aremoved\x18\t \x01(\bR\aremoved\x12\x12\n" +
+	"\x04room\x18\n" +
+	" \x01(\tR\x04room\x12\x18\n" +
+	"\awitness\x18\v \x01(\bR\awitness\"\xa8\x02\n" +
 	"\x13HealthReportRequest\x12*\n" +
 	"\x04self\x18\x01 \x01(\v2\x16.port67.peer.v1.MemberR\x04self\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x1d\n" +
@@ -2644,7 +2957,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x04mark\x18\x06 \x01(\v2\x1d.port67.peer.v1.HighWaterMarkR\x04mark\x12\x1f\n" +
 	"\banswered\x18\a \x01(\x04H\x00R\banswered\x88\x01\x01\x12\x12\n" +
 	"\x04deaf\x18\b \x01(\bR\x04deafB\v\n" +
-	"\t_answered\"\xa6\x03\n" +
+	"\t_answered\"\xf5\x03\n" +
 	"\x06Vitals\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x16\n" +
 	"\x06doubts\x18\x02 \x01(\bR\x06doubts\x12\x18\n" +
@@ -2657,10 +2970,29 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x06faults\x18\b \x03(\v2\".port67.peer.v1.Vitals.FaultsEntryR\x06faults\x12\x18\n" +
 	"\apadding\x18\t \x01(\fR\apadding\x12\x18\n" +
 	"\areaches\x18\n" +
-	" \x03(\tR\areaches\x1aT\n" +
+	" \x03(\tR\areaches\x12\x18\n" +
+	"\arunning\x18\v \x03(\tR\arunning\x123\n" +
+	"\x05claim\x18\f \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x1aT\n" +
 	"\vFaultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
-	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01\",\n" +
+	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01\"V\n" +
+	"\rTakeOverClaim\x12\x16\n" +
+	"\x06absent\x18\x01 \x03(\tR\x06absent\x12\x12\n" +
+	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
+	"\blog_term\x18\x03 \x01(\x04R\alogTerm\"\x83\x01\n" +
+	"\x0fTakeOverRequest\x12\x16\n" +
+	"\x06voters\x18\x01 \x03(\tR\x06voters\x123\n" +
+	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12#\n" +
+	"\rvalidate_only\x18\x03 \x01(\bR\fvalidateOnly\"<\n" +
+	"\x0eSourcesRequest\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
+	"\x06forget\x18\x02 \x01(\fR\x06forget\"&\n" +
+	"\fSourcesReply\x12\x16\n" +
+	"\x06report\x18\x01 \x01(\fR\x06report\"y\n" +
+	"\x0eTakeOverRecord\x12\x1c\n" +
+	"\tcommitted\x18\x01 \x01(\x04R\tcommitted\x123\n" +
+	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x14\n" +
+	"\x05rival\x18\x03 \x01(\tR\x05rival\",\n" +
 	"\x0eForwardRequest\x12\x1a\n" +
 	"\bcommands\x18\x01 \x03(\fR\bcommands\"I\n" +
 	"\fForwardReply\x129\n" +
@@ -2779,7 +3111,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x1aFORWARDED_STATUS_COMMITTED\x10\x01\x12\x1e\n" +
 	"\x1aFORWARDED_STATUS_NO_LEADER\x10\x02\x12\x1f\n" +
 	"\x1bFORWARDED_STATUS_OVERLOADED\x10\x03\x12\x1c\n" +
-	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\xce\b\n" +
+	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\xe3\t\n" +
 	"\x04Peer\x12O\n" +
 	"\x05Pulse\x12#.port67.peer.v1.HealthReportRequest\x1a!.port67.peer.v1.HealthReportReply\x12G\n" +
 	"\aForward\x12\x1e.port67.peer.v1.ForwardRequest\x1a\x1c.port67.peer.v1.ForwardReply\x12J\n" +
@@ -2795,7 +3127,9 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\aHistory\x12\x1e.port67.peer.v1.HistoryRequest\x1a\x1c.port67.peer.v1.HistoryReply\x12V\n" +
 	"\fLastMessages\x12#.port67.peer.v1.LastMessagesRequest\x1a!.port67.peer.v1.LastMessagesReply\x12D\n" +
 	"\x06Alarms\x12\x1d.port67.peer.v1.AlarmsRequest\x1a\x1b.port67.peer.v1.AlarmsReply\x127\n" +
-	"\x05Check\x12\x16.port67.peer.v1.Vitals\x1a\x16.port67.peer.v1.Vitals2I\n" +
+	"\x05Check\x12\x16.port67.peer.v1.Vitals\x1a\x16.port67.peer.v1.Vitals\x12G\n" +
+	"\aSources\x12\x1e.port67.peer.v1.SourcesRequest\x1a\x1c.port67.peer.v1.SourcesReply\x12J\n" +
+	"\bTakeOver\x12\x1f.port67.peer.v1.TakeOverRequest\x1a\x1d.port67.peer.v1.TakeOverClaim2I\n" +
 	"\aJoining\x12>\n" +
 	"\x04Join\x12\x1b.port67.peer.v1.JoinRequest\x1a\x19.port67.peer.v1.JoinReplyB\x1dZ\x1bport67/proto/peer/v1;peerv1b\x06proto3"
 
@@ -2812,7 +3146,7 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_peer_v1_peer_proto_goTypes = []any{
 	(CallFault)(0),               // 0: port67.peer.v1.CallFault
 	(ForwardedStatus)(0),         // 1: port67.peer.v1.ForwardedStatus
@@ -2827,36 +3161,41 @@ var file_peer_v1_peer_proto_goTypes = []any{
 	(*ReplaceReply)(nil),         // 10: port67.peer.v1.ReplaceReply
 	(*MemberHealth)(nil),         // 11: port67.peer.v1.MemberHealth
 	(*Vitals)(nil),               // 12: port67.peer.v1.Vitals
-	(*ForwardRequest)(nil),       // 13: port67.peer.v1.ForwardRequest
-	(*ForwardReply)(nil),         // 14: port67.peer.v1.ForwardReply
-	(*ForwardedResult)(nil),      // 15: port67.peer.v1.ForwardedResult
-	(*ExchangesRequest)(nil),     // 16: port67.peer.v1.ExchangesRequest
-	(*Exchange)(nil),             // 17: port67.peer.v1.Exchange
-	(*ExchangesReply)(nil),       // 18: port67.peer.v1.ExchangesReply
-	(*HeardRequest)(nil),         // 19: port67.peer.v1.HeardRequest
-	(*HeardReply)(nil),           // 20: port67.peer.v1.HeardReply
-	(*DigestAtRequest)(nil),      // 21: port67.peer.v1.DigestAtRequest
-	(*DigestAtReply)(nil),        // 22: port67.peer.v1.DigestAtReply
-	(*JoinRequest)(nil),          // 23: port67.peer.v1.JoinRequest
-	(*JoinReply)(nil),            // 24: port67.peer.v1.JoinReply
-	(*RenewRequest)(nil),         // 25: port67.peer.v1.RenewRequest
-	(*RenewReply)(nil),           // 26: port67.peer.v1.RenewReply
-	(*RemoveRequest)(nil),        // 27: port67.peer.v1.RemoveRequest
-	(*RemoveReply)(nil),          // 28: port67.peer.v1.RemoveReply
-	(*TransferRequest)(nil),      // 29: port67.peer.v1.TransferRequest
-	(*TransferReply)(nil),        // 30: port67.peer.v1.TransferReply
-	(*HistoryRequest)(nil),       // 31: port67.peer.v1.HistoryRequest
-	(*HistoryReply)(nil),         // 32: port67.peer.v1.HistoryReply
-	(*HistoryEvent)(nil),         // 33: port67.peer.v1.HistoryEvent
-	(*LastMessagesRequest)(nil),  // 34: port67.peer.v1.LastMessagesRequest
-	(*LeaseHolder)(nil),          // 35: port67.peer.v1.LeaseHolder
-	(*LastMessagesReply)(nil),    // 36: port67.peer.v1.LastMessagesReply
-	(*AlarmsRequest)(nil),        // 37: port67.peer.v1.AlarmsRequest
-	(*AlarmsReply)(nil),          // 38: port67.peer.v1.AlarmsReply
-	(*SeenShared)(nil),           // 39: port67.peer.v1.SeenShared
-	nil,                          // 40: port67.peer.v1.Vitals.FaultsEntry
-	nil,                          // 41: port67.peer.v1.AlarmsReply.AlarmsEntry
-	(*SeenShared_Machine)(nil),   // 42: port67.peer.v1.SeenShared.Machine
+	(*TakeOverClaim)(nil),        // 13: port67.peer.v1.TakeOverClaim
+	(*TakeOverRequest)(nil),      // 14: port67.peer.v1.TakeOverRequest
+	(*SourcesRequest)(nil),       // 15: port67.peer.v1.SourcesRequest
+	(*SourcesReply)(nil),         // 16: port67.peer.v1.SourcesReply
+	(*TakeOverRecord)(nil),       // 17: port67.peer.v1.TakeOverRecord
+	(*ForwardRequest)(nil),       // 18: port67.peer.v1.ForwardRequest
+	(*ForwardReply)(nil),         // 19: port67.peer.v1.ForwardReply
+	(*ForwardedResult)(nil),      // 20: port67.peer.v1.ForwardedResult
+	(*ExchangesRequest)(nil),     // 21: port67.peer.v1.ExchangesRequest
+	(*Exchange)(nil),             // 22: port67.peer.v1.Exchange
+	(*ExchangesReply)(nil),       // 23: port67.peer.v1.ExchangesReply
+	(*HeardRequest)(nil),         // 24: port67.peer.v1.HeardRequest
+	(*HeardReply)(nil),           // 25: port67.peer.v1.HeardReply
+	(*DigestAtRequest)(nil),      // 26: port67.peer.v1.DigestAtRequest
+	(*DigestAtReply)(nil),        // 27: port67.peer.v1.DigestAtReply
+	(*JoinRequest)(nil),          // 28: port67.peer.v1.JoinRequest
+	(*JoinReply)(nil),            // 29: port67.peer.v1.JoinReply
+	(*RenewRequest)(nil),         // 30: port67.peer.v1.RenewRequest
+	(*RenewReply)(nil),           // 31: port67.peer.v1.RenewReply
+	(*RemoveRequest)(nil),        // 32: port67.peer.v1.RemoveRequest
+	(*RemoveReply)(nil),          // 33: port67.peer.v1.RemoveReply
+	(*TransferRequest)(nil),      // 34: port67.peer.v1.TransferRequest
+	(*TransferReply)(nil),        // 35: port67.peer.v1.TransferReply
+	(*HistoryRequest)(nil),       // 36: port67.peer.v1.HistoryRequest
+	(*HistoryReply)(nil),         // 37: port67.peer.v1.HistoryReply
+	(*HistoryEvent)(nil),         // 38: port67.peer.v1.HistoryEvent
+	(*LastMessagesRequest)(nil),  // 39: port67.peer.v1.LastMessagesRequest
+	(*LeaseHolder)(nil),          // 40: port67.peer.v1.LeaseHolder
+	(*LastMessagesReply)(nil),    // 41: port67.peer.v1.LastMessagesReply
+	(*AlarmsRequest)(nil),        // 42: port67.peer.v1.AlarmsRequest
+	(*AlarmsReply)(nil),          // 43: port67.peer.v1.AlarmsReply
+	(*SeenShared)(nil),           // 44: port67.peer.v1.SeenShared
+	nil,                          // 45: port67.peer.v1.Vitals.FaultsEntry
+	nil,                          // 46: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*SeenShared_Machine)(nil),   // 47: port67.peer.v1.SeenShared.Machine
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
 	2,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
@@ -2867,57 +3206,64 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	2,  // 5: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
 	2,  // 6: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
 	5,  // 7: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
-	40, // 8: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
-	15, // 9: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
-	1,  // 10: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
-	17, // 11: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
-	17, // 12: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
-	2,  // 13: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
-	2,  // 14: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
-	33, // 15: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
-	35, // 16: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	41, // 17: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	39, // 18: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	42, // 19: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	42, // 20: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 21: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	3,  // 22: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	13, // 23: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	16, // 24: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	19, // 25: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	21, // 26: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	23, // 27: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	25, // 28: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	27, // 29: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	29, // 30: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	7,  // 31: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	9,  // 32: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	31, // 33: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	34, // 34: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	37, // 35: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	12, // 36: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	23, // 37: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	4,  // 38: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	14, // 39: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	18, // 40: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	20, // 41: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	22, // 42: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	24, // 43: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	26, // 44: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	28, // 45: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	30, // 46: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	8,  // 47: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	10, // 48: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	32, // 49: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	36, // 50: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	38, // 51: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	12, // 52: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	24, // 53: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	38, // [38:54] is the sub-list for method output_type
-	22, // [22:38] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	45, // 8: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
+	13, // 9: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
+	13, // 10: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
+	13, // 11: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
+	20, // 12: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
+	1,  // 13: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
+	22, // 14: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
+	22, // 15: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
+	2,  // 16: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
+	2,  // 17: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
+	38, // 18: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
+	40, // 19: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
+	46, // 20: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	44, // 21: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	47, // 22: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	47, // 23: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 24: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	3,  // 25: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	18, // 26: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	21, // 27: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	24, // 28: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	26, // 29: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	28, // 30: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	30, // 31: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	32, // 32: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	34, // 33: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	7,  // 34: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	9,  // 35: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	36, // 36: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	39, // 37: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	42, // 38: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	12, // 39: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	15, // 40: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	14, // 41: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	28, // 42: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	4,  // 43: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	19, // 44: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	23, // 45: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	25, // 46: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	27, // 47: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	29, // 48: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	31, // 49: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	33, // 50: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	35, // 51: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	8,  // 52: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	10, // 53: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	37, // 54: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	41, // 55: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	43, // 56: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	12, // 57: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	16, // 58: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	13, // 59: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	29, // 60: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	43, // [43:61] is the sub-list for method output_type
+	25, // [25:43] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -2928,15 +3274,15 @@ func file_peer_v1_peer_proto_init() {
 	file_peer_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[2].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[9].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[32].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[34].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[37].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[39].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   41,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -36,6 +36,8 @@ const (
 	Peer_LastMessages_FullMethodName = "/port67.peer.v1.Peer/LastMessages"
 	Peer_Alarms_FullMethodName       = "/port67.peer.v1.Peer/Alarms"
 	Peer_Check_FullMethodName        = "/port67.peer.v1.Peer/Check"
+	Peer_Sources_FullMethodName      = "/port67.peer.v1.Peer/Sources"
+	Peer_TakeOver_FullMethodName     = "/port67.peer.v1.Peer/TakeOver"
 )
 
 // PeerClient is the client API for Peer service.
@@ -79,6 +81,10 @@ type PeerClient interface {
 	Alarms(ctx context.Context, in *AlarmsRequest, opts ...grpc.CallOption) (*AlarmsReply, error)
 	// Check proves that the caller can call this node, and exchanges their measurements.
 	Check(ctx context.Context, in *Vitals, opts ...grpc.CallOption) (*Vitals, error)
+	// Sources returns the relay agents and links from which a node receives broadcasts of clients.
+	Sources(ctx context.Context, in *SourcesRequest, opts ...grpc.CallOption) (*SourcesReply, error)
+	// TakeOver asks this node to continue the cluster without half of its voters.
+	TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverClaim, error)
 }
 
 type peerClient struct {
@@ -242,6 +248,26 @@ func (c *peerClient) Check(ctx context.Context, in *Vitals, opts ...grpc.CallOpt
 	return out, nil
 }
 
+func (c *peerClient) Sources(ctx context.Context, in *SourcesRequest, opts ...grpc.CallOption) (*SourcesReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SourcesReply)
+	err := c.cc.Invoke(ctx, Peer_Sources_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peerClient) TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverClaim, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TakeOverClaim)
+	err := c.cc.Invoke(ctx, Peer_TakeOver_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PeerServer is the server API for Peer service.
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
@@ -283,6 +309,10 @@ type PeerServer interface {
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsReply, error)
 	// Check proves that the caller can call this node, and exchanges their measurements.
 	Check(context.Context, *Vitals) (*Vitals, error)
+	// Sources returns the relay agents and links from which a node receives broadcasts of clients.
+	Sources(context.Context, *SourcesRequest) (*SourcesReply, error)
+	// TakeOver asks this node to continue the cluster without half of its voters.
+	TakeOver(context.Context, *TakeOverRequest) (*TakeOverClaim, error)
 	mustEmbedUnimplementedPeerServer()
 }
 
@@ -337,6 +367,12 @@ func (UnimplementedPeerServer) Alarms(context.Context, *AlarmsRequest) (*AlarmsR
 }
 func (UnimplementedPeerServer) Check(context.Context, *Vitals) (*Vitals, error) {
 	return nil, status.Error(codes.Unimplemented, "method Check not implemented")
+}
+func (UnimplementedPeerServer) Sources(context.Context, *SourcesRequest) (*SourcesReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Sources not implemented")
+}
+func (UnimplementedPeerServer) TakeOver(context.Context, *TakeOverRequest) (*TakeOverClaim, error) {
+	return nil, status.Error(codes.Unimplemented, "method TakeOver not implemented")
 }
 func (UnimplementedPeerServer) mustEmbedUnimplementedPeerServer() {}
 func (UnimplementedPeerServer) testEmbeddedByValue()              {}
@@ -618,6 +654,42 @@ func _Peer_Check_Handler(srv interface{}, ctx context.Context, dec func(interfac
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_Sources_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SourcesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).Sources(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_Sources_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).Sources(ctx, req.(*SourcesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Peer_TakeOver_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TakeOverRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).TakeOver(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_TakeOver_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).TakeOver(ctx, req.(*TakeOverRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Peer_ServiceDesc is the grpc.ServiceDesc for Peer service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -680,6 +752,14 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Check",
 			Handler:    _Peer_Check_Handler,
+		},
+		{
+			MethodName: "Sources",
+			Handler:    _Peer_Sources_Handler,
+		},
+		{
+			MethodName: "TakeOver",
+			Handler:    _Peer_TakeOver_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

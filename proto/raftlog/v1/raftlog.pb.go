@@ -3829,6 +3829,8 @@ type Node struct {
 	Removed       bool                   `protobuf:"varint,9,opt,name=removed,proto3" json:"removed,omitempty"`
 	Was           []byte                 `protobuf:"bytes,10,opt,name=was,proto3" json:"was,omitempty"`
 	Replaced      int64                  `protobuf:"varint,11,opt,name=replaced,proto3" json:"replaced,omitempty"` // cluster time in seconds
+	Room          []byte                 `protobuf:"bytes,12,opt,name=room,proto3" json:"room,omitempty"`
+	Witness       bool                   `protobuf:"varint,13,opt,name=witness,proto3" json:"witness,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3938,6 +3940,20 @@ func (x *Node) GetReplaced() int64 {
 		return x.Replaced
 	}
 	return 0
+}
+
+func (x *Node) GetRoom() []byte {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
+func (x *Node) GetWitness() bool {
+	if x != nil {
+		return x.Witness
+	}
+	return false
 }
 
 // Result is the result of a command. The leader sends it to the node that forwarded the command. It is not
@@ -4639,7 +4655,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x0eResumeReceiver\x12\x1a\n" +
 	"\breceiver\x18\x01 \x01(\fR\breceiver\"?\n" +
 	"\x05Joint\x126\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\x96\x02\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\xc4\x02\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12\x1b\n" +
@@ -4653,7 +4669,9 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\aremoved\x18\t \x01(\bR\aremoved\x12\x10\n" +
 	"\x03was\x18\n" +
 	" \x01(\fR\x03was\x12\x1a\n" +
-	"\breplaced\x18\v \x01(\x03R\breplaced\"\xc9\x02\n" +
+	"\breplaced\x18\v \x01(\x03R\breplaced\x12\x12\n" +
+	"\x04room\x18\f \x01(\fR\x04room\x12\x18\n" +
+	"\awitness\x18\r \x01(\bR\awitness\"\xc9\x02\n" +
 	"\x06Result\x12\x18\n" +
 	"\arefusal\x18\x01 \x01(\rR\arefusal\x12.\n" +
 	"\x05lease\x18\x02 \x01(\v2\x18.port67.raftlog.v1.LeaseR\x05lease\x12\x12\n" +

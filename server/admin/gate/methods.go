@@ -20,7 +20,6 @@ func NeedOf(method string) (Need, bool) {
 	switch method {
 	case adminv1.AccessService_Login_FullMethodName:
 		return Need{Role: access.Nobody}, true
-
 	case adminv1.AccessService_Logout_FullMethodName, adminv1.AccessService_GetAuditRecord_FullMethodName,
 		adminv1.AccessService_ListAudit_FullMethodName, // auditors need no write access
 		adminv1.AccessService_ExportAudit_FullMethodName, adminv1.AccessService_WhoAmI_FullMethodName,
@@ -40,6 +39,7 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.SubnetService_ListSubnets_FullMethodName, adminv1.SubnetService_GetSubnet_FullMethodName,
 		adminv1.SubnetService_GetSubnetUsage_FullMethodName, adminv1.DoctorService_ListFindings_FullMethodName,
 		adminv1.SubnetService_DraftSubnet_FullMethodName, adminv1.SubnetService_DraftPool_FullMethodName,
+		adminv1.ClusterService_ListRelays_FullMethodName,
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch",
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
 		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo":
@@ -53,7 +53,7 @@ func NeedOf(method string) (Need, bool) {
 		return Need{Role: access.Operator}, true
 
 	case adminv1.ClusterService_DrainNode_FullMethodName, adminv1.ClusterService_UndrainNode_FullMethodName,
-		adminv1.ClusterService_TransferLeadership_FullMethodName,
+		adminv1.ClusterService_TransferLeadership_FullMethodName, adminv1.ClusterService_ForgetRelay_FullMethodName,
 		adminv1.NameService_RetryNames_FullMethodName, adminv1.EventService_ResumeReceiver_FullMethodName,
 		adminv1.EventService_TestReceiver_FullMethodName, // this and the next method contact other servers
 		adminv1.NameService_CheckZone_FullMethodName:
@@ -77,7 +77,7 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.AccessService_RevokeAPIToken_FullMethodName,
 		adminv1.BackupService_CreateBackup_FullMethodName, // a backup contains the cluster's keys
 		adminv1.AccessService_CreateLoginLink_FullMethodName, adminv1.ClusterService_RemoveNode_FullMethodName,
-		adminv1.ClusterService_CreateToken_FullMethodName,
+		adminv1.ClusterService_CreateToken_FullMethodName, adminv1.ClusterService_TakeOver_FullMethodName,
 		adminv1.ClusterService_AdvanceTime_FullMethodName, adminv1.ClusterService_EndRecovery_FullMethodName,
 		adminv1.ClusterService_FinalizeUpgrade_FullMethodName,
 		adminv1.NameService_PutZoneKey_FullMethodName, adminv1.NameService_DeleteZoneKey_FullMethodName,

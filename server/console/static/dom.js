@@ -48,7 +48,8 @@ export function facts(pairs) {
 }
 
 /** quorumClass returns the CSS class for the quorum: bad without a quorum, warn if one more failure would lose it, otherwise good. */
-export const quorumClass = (status) => (!status.has_quorum ? "bad" : status.failure_tolerance > 0 ? "good" : "warn");
+export const quorumClass = (status) => (!status.has_quorum ? "bad" : status.failure_tolerance > 0 &&
+  !status.losses?.some((l) => l.node && l.subnets?.length > 0) ? "good" : "warn");
 
 /** problem creates an inline error message. */
 export const problem = (e) => el("p.problem", { role: "alert" }, e.message ?? String(e));

@@ -24,7 +24,7 @@ export async function nodes(place, id, _, left) {
 }
 
 const stateOf = (n) => (n.trouble ? el("span.bad", {}, n.trouble) : !n.alive ? el("span.bad", {}, "not heard from")
-  : n.drained ? el("span.warn", {}, "drained") : el("span.good", {}, "alive"));
+  : n.witness ? el("span.good", {}, "witness") : n.drained ? el("span.warn", {}, "drained") : el("span.good", {}, "alive"));
 
 const contactOf = (n) => (n.self ? "–" : n.alive && parseFloat(n.last_seen) < 1 ? "now" : parseFloat(n.last_seen) > 0 ? span(n.last_seen) + " ago" : "never");
 
@@ -53,17 +53,19 @@ export function nodeTable(options) {
 function actionsOf(n, status) {
   const operator = may("ROLE_OPERATOR", true);
   const others = status.nodes.filter((o) => o.id !== n.id);
+  const loss = status.losses?.find((l) => l.node === n.name && l.subnets?.length > 0);
+  const noticed = loss && el("p.warn", {}, `Without ${n.name}, ${loss.subnets.join(", ")} would get no answer.`);
   const alone = !others.some((o) => o.alive && !o.drained && !o.trouble);
   return [
     operator && !n.drained && ["Drain", () => ask(`Drain ${n.name}?`, [
       el("p", {}, `The other nodes take over the clients of ${n.name}. The node remains a member and keeps its vote. You need not drain a node before you restart it.`),
-      alone && el("p.warn", {}, "No other node is serving clients now.")], "Drain", () => post(at(n) + ":drain", {}))],
-    operator && n.drained && ["Undrain", () => ask(`Let ${n.name} serve clients again?`, [], "Undrain", () => post(at(n) + ":undrain", {}))],
+      alone && el("p.warn", {}, "No other node is serving clients now."), noticed], "Drain", () => post(at(n) + ":drain", {}))],
+    operator && n.drained && !n.witness && ["Undrain", () => ask(`Let ${n.name} serve clients again?`, [], "Undrain", () => post(at(n) + ":undrain", {}))],
     operator && n.alive && n.role === "NODE_ROLE_FOLLOWER" && ["Make leader", () => ask(`Make ${n.name} the leader?`,
       el("p", {}, "New leases pause for a moment during the transfer."), "Make leader", () => post("/v1/cluster:transfer", { node: n.id }))],
     may("ROLE_ADMINISTRATOR", true) && others.length > 0 && ["Remove", () => ask(`Remove ${n.name} permanently?`, [
       el("p", {}, `The cluster will have ${many(others.length, "node")}. This cannot be undone: the machine can come back only as a new node, with an empty data folder. ` +
-        "For maintenance, drain the node instead."),
+        "For maintenance, drain the node instead."), noticed,
       n.self && el("p.warn", {}, "You are connected to this node, so you will have to open the console of another node.")], "Remove", () => remove(at(n)), true)],
   ].filter(Boolean);
 }

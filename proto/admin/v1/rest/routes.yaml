@@ -26,6 +26,9 @@ http:
 
     - {selector: port67.admin.v1.ClusterService.GetStatus, get: /v1/cluster}
     - {selector: port67.admin.v1.ClusterService.TransferLeadership, post: "/v1/cluster:transfer", body: "*"}
+    - {selector: port67.admin.v1.ClusterService.TakeOver, post: "/v1/cluster:takeOver", body: "*"}
+    - {selector: port67.admin.v1.ClusterService.ListRelays, get: /v1/relays}
+    - {selector: port67.admin.v1.ClusterService.ForgetRelay, delete: "/v1/relays/{address}"}
     - {selector: port67.admin.v1.ClusterService.CreateToken, post: "/v1/cluster:token", body: "*"}
     - {selector: port67.admin.v1.ClusterService.AdvanceTime, post: "/v1/cluster:advanceTime", body: "*"}
     - {selector: port67.admin.v1.ClusterService.EndRecovery, post: "/v1/cluster:endRecovery", body: "*"}

@@ -86,3 +86,78 @@ func transferRefusal(members []MemberStatus, id storage.NodeID) string {
 	}
 	return cannot + why
 }
+
+// drain drains or undrains a node, and returns the node after the change.
+func (s *clusters) drain(ctx context.Context, name string, drained, validateOnly bool,
+) (*adminv1.Node, error) {
+	what, refusal := "undrain", refusalFunc(nil)
+	if drained {
+		what, refusal = "drain", handoverRefusal
+	}
+	n, err := s.change(ctx, name, what, validateOnly, refusal,
+		func(ctx context.Context, id storage.NodeID) error { return s.cluster.Drain(ctx, id, drained) })
+	if err != nil || validateOnly {
+		return n, err
+	}
+	return s.node(n.GetId())
+}
+
+// DrainNode moves a node's clients to the other nodes.
+func (s *clusters) DrainNode(ctx context.Context, req *adminv1.DrainNodeRequest,
+) (*adminv1.DrainNodeResponse, error) {
+	n, err := s.drain(ctx, req.GetNode(), true, req.GetValidateOnly())
+	if err != nil {
+		return nil, err
+	}
+	return &adminv1.DrainNodeResponse{Node: n, Warnings: s.warningsOfLoss(req.GetNode(), false)}, nil
+}
+
+// UndrainNode lets a drained node serve clients again.
+func (s *clusters) UndrainNode(ctx context.Context, req *adminv1.UndrainNodeRequest,
+) (*adminv1.UndrainNodeResponse, error) {
+	n, err := s.drain(ctx, req.GetNode(), false, req.GetValidateOnly())
+	if err != nil {
+		return nil, err
+	}
+	return &adminv1.UndrainNodeResponse{Node: n}, nil
+}
+
+// RemoveNode removes a member.
+func (s *clusters) RemoveNode(ctx context.Context, req *adminv1.RemoveNodeRequest,
+) (*adminv1.RemoveNodeResponse, error) {
+	warnings := s.warningsOfLoss(req.GetNode(), true)
+	n, err := s.change(ctx, req.GetNode(), "remove node", req.GetValidateOnly(), removalRefusal,
+		s.cluster.RemoveNode)
+	if err != nil {
+		return nil, err
+	}
+	return &adminv1.RemoveNodeResponse{Node: n, Warnings: warnings}, nil
+}
+
+// TransferLeadership transfers leadership to another node.
+func (s *clusters) TransferLeadership(ctx context.Context, req *adminv1.TransferLeadershipRequest,
+) (*adminv1.TransferLeadershipResponse, error) {
+	if req.GetNode() != "" {
+		_, err := s.change(ctx, req.GetNode(), "transfer leadership", req.GetValidateOnly(), transferRefusal,
+			s.cluster.Transfer)
+		if err != nil {
+			return nil, err
+		}
+	} else if !req.GetValidateOnly() {
+		ctx, cancel := context.WithTimeout(ctx, membershipTime)
+		defer cancel()
+		if err := s.cluster.Transfer(ctx, ""); err != nil {
+			return nil, err
+		}
+		s.noteChange(ctx, "leader", "transfer leadership")
+	} else if err := s.dryRun(ctx, "", transferRefusal); err != nil {
+		return nil, err
+	}
+	resp := &adminv1.TransferLeadershipResponse{}
+	for _, n := range nodesOf(s.cluster.Status()) {
+		if n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEADER {
+			resp.Leader = n
+		}
+	}
+	return resp, nil
+}

@@ -1,0 +1,361 @@
+// Package takeover lets exactly half of the voters continue without the others (design/rooms.md#take-over).
+//
+// For a few seconds, the survivors count one absent voter as present. They elect a leader by the rules of
+// Raft, and that leader takes the vote from the absent node. Half of the voters overlap every majority, so no
+// committed entry is lost, and the other half cannot commit anything, unless it takes over too.
+//
+//	takeover.go   the command, and the claim that exposes a take-over on both sides
+//	transport.go  the answers for the absent voter
+//
+// This package is a shell.
+package takeover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"port67/internal/beat"
+	"port67/internal/survival"
+	peerv1 "port67/proto/peer/v1"
+	"port67/storage"
+	"port67/storage/membership"
+)
+
+const (
+	// armedFor is the time in which the survivors must have a leader. It is shorter than the time after which
+	// the absent voter can have its vote again.
+	armedFor  = 8 * time.Second
+	pollEvery = 20 * time.Millisecond
+)
+
+// Options connect a Taker to its node.
+type Options struct {
+	Self   storage.NodeID
+	Logger *slog.Logger
+
+	// Members returns the members as this node sees them, or an error if it cannot judge them.
+	Members func(context.Context) ([]membership.Member, error)
+	// Voters returns the voters in the latest entry of the log that changes the members.
+	Voters func() map[storage.NodeID]bool
+	// Configuration returns that entry as a text, which differs after each change.
+	Configuration func() string
+	// Committed returns an index that is known to be committed, given that floor is. settled is true if no later
+	// entry changes the members.
+	Committed func(floor uint64) (index uint64, settled bool)
+	// Terms returns the current term, and the term of the last log entry.
+	Terms func() (term, logTerm uint64)
+	// Member returns the record of a member. ClaimOf returns its claim, and whether that is current.
+	Member  func(storage.NodeID) (storage.Node, bool)
+	ClaimOf func(storage.NodeID) (*peerv1.TakeOverClaim, bool)
+	// Ask calls Join on another member.
+	Ask func(context.Context, storage.NodeID, *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error)
+
+	Leads   func() bool // according to Raft
+	InTouch func() bool
+	Demote  func(context.Context, storage.NodeID) error
+	// Open lets this node vote, although the absent members have not confirmed its data.
+	Open func()
+	// Recheck closes the connections that Admits no longer allows.
+	Recheck func()
+	Halt    func(error)
+	Save    func([]byte) error
+}
+
+// Taker is one node's part in take-overs. It is safe for concurrent use.
+type Taker struct {
+	o      Options
+	record atomic.Pointer[peerv1.TakeOverRecord] // as on the disk; replaced, never modified
+	armed  atomic.Pointer[arming]                // nil unless a take-over is running
+	saved  atomic.Value                          // of string: the configuration that record covers
+	wake   chan struct{}                         // capacity 1
+	mu     sync.Mutex                            // held while record or armed change
+}
+
+// arming describes a running take-over.
+type arming struct {
+	standIn storage.NodeID
+	// configuration is the one for which the plan holds. If the absent nodes return and add a member, they can
+	// soon have a majority without the survivors, so any change ends the take-over.
+	configuration string
+	until         time.Time
+}
+
+// New returns a Taker with the content that Save has last received.
+func New(o Options, saved []byte) (*Taker, error) {
+	t, record := &Taker{o: o, wake: make(chan struct{}, 1)}, new(peerv1.TakeOverRecord)
+	err := proto.Unmarshal(saved, record)
+	if err != nil {
+		record.Reset()
+	}
+	if t.record.Store(record); record.GetRival() != "" {
+		t.split(record.GetRival())
+	}
+	return t, err
+}
+
+// Claim returns the claim that this node shows to the other members, or nil.
+func (t *Taker) Claim() *peerv1.TakeOverClaim { return t.record.Load().GetClaim() }
+
+// standsFor reports whether this node counts an absent voter as present now.
+func (t *Taker) standsFor(id storage.NodeID) bool {
+	a := t.armed.Load()
+	return a != nil && a.standIn == id && time.Now().Before(a.until) && a.configuration == t.o.Configuration()
+}
+
+// running reports whether this node counts any absent voter as present now.
+func (t *Taker) running() bool {
+	a := t.armed.Load()
+	return a != nil && t.standsFor(a.standIn)
+}
+
+// Admits reports whether this node may exchange Raft calls with a member. A member that was absent at a
+// take-over must first show that it has not taken over too, because one log would overwrite the other. While
+// the take-over runs, it is not admitted at all, so that the stand-in completes a quorum only with all
+// survivors.
+func (t *Taker) Admits(id storage.NodeID) bool {
+	own := t.Claim()
+	if !slices.Contains(own.GetAbsent(), string(id)) {
+		return true
+	}
+	if n, _ := t.o.Member(id); n.Removed { // The peer port refuses it anyway.
+		return true
+	}
+	theirs, current := t.o.ClaimOf(id)
+	return current && !t.conflicts(own, theirs) && !t.running()
+}
+
+// conflicts reports whether two claims come from halves that have each continued without the other. They do
+// not if one half had received entries from the other half after the other's take-over.
+func (t *Taker) conflicts(own, theirs *peerv1.TakeOverClaim) bool {
+	return slices.Contains(theirs.GetAbsent(), string(t.o.Self)) &&
+		theirs.GetLogTerm() <= own.GetTerm() && own.GetLogTerm() <= theirs.GetTerm()
+}
+
+// plan returns the take-over that is possible in this node's view, and the request that describes it.
+func (t *Taker) plan(ctx context.Context,
+) (*survival.Site, survival.TakeOver, *peerv1.TakeOverRequest, error) {
+	members, err := t.o.Members(ctx)
+	if err != nil {
+		return nil, survival.TakeOver{}, nil, fmt.Errorf("%w: %w", storage.ErrRefused, err)
+	}
+	site := survival.SiteOf(members)
+	plan, why := site.TakeOver()
+	if _, settled := t.o.Committed(t.record.Load().GetCommitted()); why == "" && !settled {
+		why = "the members were being changed when the quorum was lost, so the absent nodes may have a majority " +
+			"of their own: start more nodes, or restore the cluster as docs/operations/emergency.md describes"
+	}
+	if why == "" && t.o.Leads() {
+		why = "this node is the leader, so a majority answers, and the cluster needs no take-over"
+	}
+	if why != "" {
+		return nil, plan, nil, fmt.Errorf("%w: %s", storage.ErrRefused, why)
+	}
+	request := &peerv1.TakeOverRequest{Claim: &peerv1.TakeOverClaim{}}
+	request.Claim.Term, request.Claim.LogTerm = t.o.Terms()
+	for i := range site.Members {
+		id := string(site.Members[i].Node.ID)
+		if site.Members[i].Voter {
+			request.Voters = append(request.Voters, id)
+		}
+		if plan.Absent.Has(i) {
+			request.Claim.Absent = append(request.Claim.Absent, id)
+		}
+	}
+	slices.Sort(request.Voters)
+	slices.Sort(request.Claim.Absent)
+	// After an attempt that was interrupted, the log may end with entries of that attempt.
+	if old := t.Claim(); slices.Equal(old.GetAbsent(), request.Claim.GetAbsent()) {
+		request.Claim.LogTerm = old.GetLogTerm()
+	}
+	return site, plan, request, nil
+}
+
+// TakeOver makes the running members continue without the absent members, and returns the names of both.
+// Every running member must see the same voters and the same absent members.
+func (t *Taker) TakeOver(ctx context.Context, validateOnly bool) (survivors, absent []string, err error) {
+	site, plan, request, err := t.plan(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	survivors, absent = site.Names(plan.Survivors), site.Names(plan.Absent)
+	if err := t.askAll(ctx, site, plan, request, true); err != nil || validateOnly {
+		return survivors, absent, err
+	}
+	if err := t.askAll(ctx, site, plan, request, false); err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, armedFor)
+	defer cancel()
+	for !t.o.InTouch() { // Only real answers confirm a leader.
+		if !pause(ctx) {
+			return nil, nil, fmt.Errorf("%w: the survivors have elected no leader within %v: run dhcpctl cluster "+
+				"status, and repeat the command on this side only", storage.ErrRefused, armedFor)
+		}
+	}
+	return survivors, absent, nil
+}
+
+// askAll sends a request to the running members, and raises its terms to theirs.
+func (t *Taker) askAll(ctx context.Context, site *survival.Site, plan survival.TakeOver,
+	request *peerv1.TakeOverRequest, validateOnly bool,
+) (err error) {
+	request.ValidateOnly = validateOnly
+	for i := range site.Members {
+		var theirs *peerv1.TakeOverClaim
+		switch n := &site.Members[i].Node; {
+		case plan.Absent.Has(i):
+		case n.ID == t.o.Self:
+			theirs, err = t.Join(ctx, request)
+		default:
+			if theirs, err = t.o.Ask(ctx, n.ID, request); err != nil {
+				err = fmt.Errorf("%w: node %s does not agree: %s", storage.ErrRefused, n.Name, err.Error())
+			}
+		}
+		if err != nil {
+			return err
+		}
+		request.Claim.Term = max(request.Claim.GetTerm(), theirs.GetTerm())
+		request.Claim.LogTerm = max(request.Claim.GetLogTerm(), theirs.GetLogTerm())
+	}
+	return nil
+}
+
+// Join makes this node take part in a take-over, if it sees the cluster as the caller does. The claim is on
+// the disk before the node stands in for anybody.
+func (t *Taker) Join(ctx context.Context, in *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error) {
+	configuration := t.o.Configuration()
+	site, plan, own, err := t.plan(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case !slices.Equal(own.GetVoters(), in.GetVoters()),
+		!slices.Equal(own.GetClaim().GetAbsent(), in.GetClaim().GetAbsent()):
+		return nil, fmt.Errorf("%w: it sees other voters, or reaches other nodes: compare dhcpctl cluster status "+
+			"on both nodes", storage.ErrRefused)
+	case in.GetValidateOnly():
+		return own.GetClaim(), nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err := t.save(t.record.Load().GetCommitted(), proto.CloneOf(in.GetClaim())); err != nil {
+		return nil, err
+	}
+	t.armed.Store(&arming{plan.StandIn, configuration, time.Now().Add(armedFor)})
+	t.o.Recheck()
+	t.o.Open()
+	select {
+	case t.wake <- struct{}{}:
+	default:
+	}
+	t.o.Logger.Warn("taking over: this half of the voters continues alone",
+		"absent", survival.List(site.Names(plan.Absent), "and"),
+		"remedy", "never take over on the absent nodes as well; they join again when they are back")
+	return own.GetClaim(), nil
+}
+
+func (t *Taker) save(committed uint64, claim *peerv1.TakeOverClaim) error {
+	return t.write(&peerv1.TakeOverRecord{Committed: committed, Claim: claim, Rival: t.record.Load().GetRival()})
+}
+
+func (t *Taker) write(next *peerv1.TakeOverRecord) error {
+	b, err := proto.Marshal(next)
+	if err == nil {
+		err = t.o.Save(b)
+	}
+	if err == nil {
+		t.record.Store(next)
+	}
+	return err
+}
+
+// Run completes take-overs and keeps the record up to date, until ctx is done.
+func (t *Taker) Run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-t.wake:
+			t.complete(ctx)
+		case <-beat.After(time.Second):
+		}
+		now, saved := t.o.Configuration(), t.Saved()
+		if (!saved || t.Claim() != nil) && t.review(!saved) {
+			t.saved.Store(now)
+		}
+	}
+}
+
+// Saved reports whether the record covers the latest change of the members, so that this node could take over
+// after a restart.
+func (t *Taker) Saved() bool { return t.saved.Load() == t.o.Configuration() }
+
+// complete takes the vote from the absent voter as soon as this node leads.
+func (t *Taker) complete(ctx context.Context) {
+	for a := t.armed.Load(); a != nil && t.standsFor(a.standIn) && pause(ctx); a = t.armed.Load() {
+		if t.o.Leads() {
+			attempt, cancel := context.WithDeadline(ctx, a.until)
+			_ = t.o.Demote(attempt, a.standIn) // After an error, this or the next leader tries again.
+			cancel()
+		}
+	}
+}
+
+// review halts this node if the other half has taken over too. It ends the claim when the absent members have
+// their votes again, and with renew it saves what is committed. It reports whether the record is up to date.
+func (t *Taker) review(renew bool) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.running() {
+		return false
+	}
+	t.armed.Store(nil)
+	claim, voters := t.Claim(), t.o.Voters()
+	over := claim != nil && t.o.InTouch()
+	for _, word := range claim.GetAbsent() {
+		id := storage.NodeID(word)
+		theirs, current := t.o.ClaimOf(id)
+		n, known := t.o.Member(id)
+		if current && t.conflicts(claim, theirs) && !n.Removed {
+			t.split(cmp.Or(n.Name, word))
+		}
+		over = over && (known && n.Removed || voters[id] && t.Admits(id))
+	}
+	if claim != nil {
+		t.o.Recheck()
+	}
+	index, settled := t.o.Committed(t.record.Load().GetCommitted())
+	if over && settled {
+		claim = nil
+	} else if !renew || !settled {
+		return settled
+	}
+	return t.save(index, claim) == nil // After an error, the next round tries again.
+}
+
+// split halts this node because a rival has taken over too. A restart does not undo the damage, so the node
+// records the rival, and halts again at each start.
+func (t *Taker) split(rival string) {
+	t.o.Halt(fmt.Errorf("both sides have taken over, this node and %s", rival))
+	if record := proto.CloneOf(t.record.Load()); record.GetRival() == "" {
+		record.Rival = rival
+		_ = t.write(record) // After an error, the next round tries again.
+	}
+}
+
+// pause waits for the next poll. It returns false if ctx is done first.
+func pause(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(pollEvery):
+		return true
+	}
+}

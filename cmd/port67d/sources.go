@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"port67/internal/hearing"
+	"port67/server/admin"
+	"port67/server/answering"
+	"port67/server/metrics"
+	"port67/storage"
+	"port67/storage/config"
+)
+
+// sourcesFile is the name of the file in the data folder that lists the relay agents of this node.
+const sourcesFile = "relay-agents"
+
+// newSources creates the part that knows which relay agents and links the nodes receive.
+func (n *node) newSources() *hearing.Collector {
+	return &hearing.Collector{
+		Table: hearing.NewTable(n.config, time.Now()), Path: filepath.Join(n.settings.Data, sourcesFile), Log: n.log,
+		Host:   n.host,
+		Status: func() admin.ClusterStatus { return n.cluster.Status() },
+		Ask: func(ctx context.Context, id storage.NodeID, forget netip.Addr) ([]byte, error) {
+			return n.cluster.AskSources(ctx, id, forget)
+		},
+		DiskTight: func() bool { return n.cluster.DiskTight() },
+	}
+}
+
+// config returns the active configuration, or nil.
+func (n *node) config() (c *config.Compiled) {
+	n.cluster.Read(func(v storage.View) { c = v.Config() })
+	return c
+}
+
+// host returns the facts that say which sources this node can serve now.
+func (n *node) host() *hearing.Host {
+	h := &hearing.Host{
+		Config: n.config(), Routes: hearing.Routes,
+		Addresses: slices.Concat(n.listener.Reached(), n.listener.Addresses6()),
+	}
+	if l, ok := n.listener.(interface{ Attached() []answering.Ingress }); ok {
+		h.Attached = l.Attached()
+	} else {
+		h.Attached = n.listener.Served()
+	}
+	return h
+}
+
+// losses returns the forecast for the metrics.
+func (n *node) losses() (out []metrics.Loss) {
+	all, _ := n.admin.Losses()
+	for _, l := range all {
+		out = append(out, metrics.Loss{
+			Node: l.GetNode(), Room: l.GetRoom(), QuorumLost: l.GetQuorumLost(), Subnets: len(l.GetSubnets()),
+		})
+	}
+	return out
+}
+
+// impairments counts the problems that affect clients, by kind.
+func (n *node) impairments() map[string]int {
+	_, foreseen := n.admin.Losses()
+	return admin.CountImpairments(append(admin.Impairments(n.cluster, n.exchanges()), foreseen...))
+}

@@ -1,0 +1,198 @@
+package hearing
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"net"
+	"net/netip"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"port67/internal/survival"
+	"port67/storage"
+	"port67/storage/membership"
+)
+
+const (
+	// askEvery is the interval at which a node fetches the reports although nobody asks, so that it knows the
+	// sources of a member that fails. When another node asks, it fetches them if they are older than askSoon.
+	askEvery, askSoon = 30 * time.Second, 2 * time.Second
+	// savePause is the time per source for which a node waits before it writes its file again.
+	savePause = 10 * time.Millisecond
+	askMax    = time.Second
+)
+
+// Collector keeps a Table in a file, and collects the reports of all members. The fields are set before the
+// first use.
+type Collector struct {
+	Table  *Table
+	Path   string
+	Log    *slog.Logger
+	Host   func() *Host
+	Status func() membership.Status
+	// Ask returns the result of Encode on another member.
+	Ask func(ctx context.Context, id storage.NodeID, forget netip.Addr) ([]byte, error)
+	// DiskTight reports whether optional files must not grow.
+	DiskTight func() bool
+
+	wake   chan struct{} // capacity 1; signals that another node has fetched the reports
+	failed bool          // the last attempt to write the file has failed
+
+	mu      sync.Mutex
+	reports map[storage.NodeID]*Report // replaced, never modified
+	asked   time.Time
+}
+
+// Encode returns this node's Report for another node. It first forgets a relay agent, if that address is
+// valid.
+func (c *Collector) Encode(forget netip.Addr) []byte {
+	if c.Table.forget(forget); !forget.IsValid() {
+		select {
+		case c.wake <- struct{}{}:
+		default:
+		}
+	}
+	b, _ := json.Marshal(c.Table.Report(c.Host(), time.Now())) // All its fields can be encoded.
+	return b
+}
+
+// Reports returns the latest report of each member that has ever answered. It first asks the running members
+// if it has not done so within maxAge.
+func (c *Collector) Reports(st *membership.Status, maxAge time.Duration) map[storage.NodeID]*Report {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.asked) >= maxAge {
+		c.collect(st, netip.Addr{})
+	}
+	return c.reports
+}
+
+// Forget makes this node and the running members forget a relay agent.
+func (c *Collector) Forget(st *membership.Status, relay netip.Addr) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.Table.forget(relay)
+	c.collect(st, relay)
+}
+
+// collect asks the running members for their reports. c.mu is held.
+func (c *Collector) collect(st *membership.Status, forget netip.Addr) {
+	ctx, cancel := context.WithTimeout(context.Background(), askMax)
+	defer cancel()
+	got := make([]*Report, len(st.Members))
+	var calls sync.WaitGroup
+	for i := range st.Members {
+		if m := &st.Members[i]; m.Node.ID == st.Self {
+			got[i] = c.Table.Report(c.Host(), time.Now())
+		} else if m.Alive && !m.Node.Removed && !m.Node.Witness {
+			calls.Go(func() { got[i] = c.ask(ctx, m.Node.ID, forget) })
+		}
+	}
+	calls.Wait()
+	next := map[storage.NodeID]*Report{}
+	maps.Copy(next, c.reports)
+	for i, r := range got {
+		if m := &st.Members[i].Node; m.Removed || m.Witness {
+			delete(next, m.ID)
+		} else if r != nil {
+			next[m.ID] = r
+		}
+	}
+	c.reports, c.asked = next, time.Now()
+	if site, now := survival.SiteOf(st.Members), c.Table.config(); now != nil && site.Index(st.Self) >= 0 {
+		c.Table.learn(Segments(site, now, next), site.Index(st.Self))
+	}
+}
+
+func (c *Collector) ask(ctx context.Context, id storage.NodeID, forget netip.Addr) *Report {
+	b, err := c.Ask(ctx, id, forget)
+	r, arrived := new(Report), time.Now()
+	if err != nil || json.Unmarshal(b, r) != nil {
+		return nil
+	}
+	r.shift(arrived)
+	return r
+}
+
+// Load reads the file, and must be called first. A missing or damaged file does not keep a node from
+// starting.
+func (c *Collector) Load() {
+	c.wake = make(chan struct{}, 1)
+	var old saved
+	b, err := os.ReadFile(c.Path)
+	if err == nil {
+		err = json.Unmarshal(b, &old)
+	}
+	if err == nil {
+		c.Table.restore(&old)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		c.Log.Info("the list of relay agents is lost, and is learned again; leases are not affected",
+			"file", c.Path, "error", err)
+	}
+}
+
+// Run fetches the reports and writes the file until ctx is done, and then does both once more.
+func (c *Collector) Run(ctx context.Context) error {
+	var due time.Time
+	for last := false; !last; {
+		select {
+		case <-ctx.Done():
+			last = true
+		case <-c.wake:
+		case <-time.After(askEvery):
+		}
+		st := c.Status()
+		c.Reports(&st, askSoon)
+		if now := time.Now(); last || now.After(due) {
+			due = now.Add(time.Duration(c.save(now)) * savePause)
+		}
+	}
+	return nil
+}
+
+// save writes the file, and returns the number of sources. It does not sync, because the log would have to
+// wait.
+func (c *Collector) save(now time.Time) int {
+	content := saved{c.Table.list(time.Time{}, now), c.Table.misses(now)}
+	count := len(content.Entries) + len(content.Missed)
+	if count == 0 {
+		_ = os.Remove(c.Path) // It exists only if all sources were forgotten.
+	}
+	if count == 0 || c.DiskTight() {
+		return 0
+	}
+	b, err := json.Marshal(content)
+	if err == nil {
+		err = os.WriteFile(c.Path+".new", b, 0o600)
+	}
+	if err == nil {
+		err = os.Rename(c.Path+".new", c.Path)
+	}
+	if err != nil && !c.failed {
+		c.Log.Info("the list of relay agents cannot be saved; leases are not affected", "error", err)
+	}
+	c.failed = err != nil
+	return count
+}
+
+// Routes implements Host.Routes with the routing table. It sends nothing.
+func Routes(from, to netip.Addr) bool {
+	var local *net.UDPAddr
+	if from.IsValid() {
+		local = net.UDPAddrFromAddrPort(netip.AddrPortFrom(from, 0))
+	}
+	conn, err := net.DialUDP("udp", local, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, 67)))
+	if err == nil {
+		_ = conn.Close()
+	}
+	// EINVAL is the error of a black hole. Other errors, such as a lack of descriptors, say nothing about
+	// routes.
+	return !errors.Is(err, syscall.ENETUNREACH) && !errors.Is(err, syscall.EHOSTUNREACH) &&
+		!errors.Is(err, syscall.EINVAL)
+}

@@ -1,0 +1,174 @@
+package hearing
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"port67/server/answering"
+	"port67/storage/config"
+)
+
+// Report is one node's account of its sources. Nodes send it as JSON, so the names of its fields must not
+// change. Times are Unix time in milliseconds.
+type Report struct {
+	At, Started int64
+	Addresses   []netip.Addr // as in Host
+	Sources     []Source
+}
+
+// Source is a relay agent or an interface, for one link.
+type Source struct {
+	Link  string
+	Relay netip.Addr `json:",omitzero"` // invalid for an interface
+	Evidence
+	// Fault says why the node cannot serve these clients now; it is empty if the node can.
+	Fault string `json:",omitzero"`
+	// Missed is set if the node has not received these messages. Evidence is then that of another node.
+	Missed bool `json:",omitzero"`
+}
+
+// links returns the names of the links that the clients of e may be on. in is the interface of e.
+func (e *entry) links(c *config.Compiled, in *answering.Ingress) (names []string) {
+	if c == nil {
+		return nil
+	}
+	var near []*config.CompiledSubnet
+	around := func(a netip.Addr) {
+		if s, ok := c.SubnetOf(a); ok {
+			near = append(near, s)
+		}
+	}
+	switch r := c.Relay(e.Relay, e.From); {
+	case !e.Relay.IsValid():
+		near = onInterface(c, in)
+	case e.Selection.IsValid() && (r == nil || r.LinkSelection == nil || *r.LinkSelection):
+		around(e.Selection)
+	default:
+		around(e.Relay)
+		near = append(near, c.BehindRelay(e.Relay)...)
+	}
+	for _, s := range near {
+		admitted := !e.Relay.IsValid() || len(s.Relays) == 0 || slices.Contains(s.Relays, e.Relay) ||
+			slices.Contains(s.Relays, e.From)
+		if admitted && s.Prefix.Addr().Is6() == e.IPv6 && !slices.Contains(names, s.Link.Name) {
+			names = append(names, s.Link.Name)
+		}
+	}
+	return names
+}
+
+// onInterface returns the subnets of both IP versions whose clients may be on an interface.
+func onInterface(c *config.Compiled, in *answering.Ingress) []*config.CompiledSubnet {
+	out := slices.Clone(c.OnInterface(in.Interface))
+	for _, p := range slices.Concat(in.Prefixes, in.Prefixes6) {
+		if s, ok := c.SubnetOf(p.Addr()); ok {
+			out = append(out, s)
+		}
+	}
+	for _, s := range out {
+		if s.Prefix.Addr().Is4() && s.Link.Twin != nil {
+			out = append(out, s.Link.Twin.Subnets...)
+		}
+	}
+	return out
+}
+
+// lostAddress begins the fault of a node to whose former address a relay agent has sent.
+const lostAddress = "it no longer has the address "
+
+// examine returns the links of e, and the reason why this node cannot serve its clients now, if there is one.
+func (e *entry) examine(h *Host) (links []string, fault string) {
+	i := slices.IndexFunc(h.Attached, func(in answering.Ingress) bool { return in.Interface == e.Interface })
+	if i < 0 {
+		return e.Links, "its interface " + e.Interface + " is not served, or is down"
+	}
+	links = e.links(h.Config, &h.Attached[i])
+	if !e.Relay.IsValid() {
+		if len(links) == 0 {
+			return e.Links, "its interface " + e.Interface + " has no address in the subnet"
+		}
+		return links, ""
+	}
+	from, to := netip.Addr{}, e.Relay
+	if r := h.Config.Relay(e.Relay, e.From); e.IPv6 || r != nil && r.ReplyTo == config.RelaySource {
+		to = e.From
+	}
+	if slices.Contains(h.Addresses, e.To) {
+		from = e.To
+	} else if _, lent := h.Config.ServiceAddress(e.To); e.Own && !lent {
+		return links, lostAddress + e.To.String()
+	}
+	if !to.IsLinkLocalUnicast() && !h.Routes(from, to) {
+		return links, "it has no route to " + to.String()
+	}
+	return links, ""
+}
+
+// Report returns this node's Report. A link with addresses to give is a source of its interface even without
+// any message.
+func (t *Table) Report(h *Host, now time.Time) *Report {
+	r := &Report{At: now.UnixMilli(), Started: t.started.UnixMilli(), Addresses: h.Addresses}
+	if h.Config == nil {
+		return r
+	}
+	r.Sources = t.misses(now)
+	for _, e := range t.list(time.Time{}, now) {
+		links, fault := e.examine(h)
+		for _, link := range links {
+			r.Sources = append(r.Sources, Source{Link: link, Relay: e.Relay, Evidence: e.Evidence, Fault: fault})
+		}
+	}
+	for i := range h.Attached {
+		for _, s := range onInterface(h.Config, &h.Attached[i]) {
+			if HasAddresses(s.Link) {
+				r.Sources = append(r.Sources, Source{Link: s.Link.Name})
+			}
+		}
+	}
+	return r
+}
+
+// HasAddresses reports whether a link has a pool, or a reservation in the configuration.
+func HasAddresses(l *config.Link) bool {
+	return slices.ContainsFunc(l.Subnets, func(s *config.CompiledSubnet) bool {
+		return len(s.Pools)+len(s.Reserved) > 0
+	})
+}
+
+// recently is the age up to which a source counts for Useless.
+const recently = 10 * time.Minute
+
+// Useless returns the reason why this node can serve none of the clients that have recently asked it, or "".
+// Older sources do not count, so that a node that was moved to another network becomes ready.
+func (t *Table) Useless(h *Host, now time.Time) (why string) {
+	if h.Config == nil {
+		return ""
+	}
+	after := now.Add(-recently)
+	if t.started.After(after) {
+		after = t.started
+	}
+	for _, e := range t.list(after, now) {
+		links, fault := e.examine(h)
+		if len(links) > 0 && fault == "" {
+			return ""
+		}
+		why = max(why, fault)
+	}
+	return why
+}
+
+// shift moves all times by the difference between the clock of its node and now.
+func (r *Report) shift(now time.Time) {
+	by := now.UnixMilli() - r.At
+	r.At, r.Started = r.At+by, r.Started+by
+	for i := range r.Sources {
+		if s := &r.Sources[i]; s.Last != 0 {
+			s.Last += by
+			for k := range s.Bursts {
+				s.Bursts[k].At += by
+			}
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package hearing
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"port67/internal/survival"
+	"port67/storage"
+	"port67/storage/config"
+)
+
+const (
+	// missesMin is the number of messages in a row that a node must miss. One packet may simply be lost.
+	missesMin = 2
+	// slackMillis allows for the time that a message and a report are on their way.
+	slackMillis = 500
+)
+
+// Segment is a group of clients whose broadcasts take the same ways: through one relay agent, or through
+// several agents and interfaces that have forwarded the same clients.
+type Segment struct {
+	Link   *config.Link
+	Relays []netip.Addr // sorted
+	Direct bool         // some node is attached to the link
+	Last   int64        // the time of the last message; 0: none
+
+	// Hear are the members that receive its messages, or would receive them through a shared address. Unproven
+	// are those without evidence. The other members do not, or are witnesses.
+	Hear, Unproven survival.Set
+	// Faults holds by member why it cannot serve the segment, although it has received messages.
+	Faults map[int]string
+
+	sources []witnessed
+}
+
+// witnessed is a Source in the report of a member.
+type witnessed struct {
+	*Source
+	member int
+}
+
+// Segments compares the reports of the members, and returns the segments by link and relay agent.
+func Segments(site *survival.Site, c *config.Compiled, reports map[storage.NodeID]*Report) (out []*Segment) {
+	byLink := map[string][]witnessed{}
+	for i := range site.Members {
+		if r := reports[site.Members[i].Node.ID]; r != nil {
+			for k := range r.Sources {
+				byLink[r.Sources[k].Link] = append(byLink[r.Sources[k].Link], witnessed{&r.Sources[k], i})
+			}
+		}
+	}
+	for _, link := range c.Links {
+		for _, g := range group(link, byLink[link.Name]) {
+			for i := range site.Members {
+				if n := &site.Members[i].Node; !n.Witness {
+					g.judge(i, n, c, reports[n.ID])
+				}
+			}
+			out = append(out, g)
+		}
+	}
+	return out
+}
+
+// group joins the sources of a link that have the same relay agent or a common client.
+func group(link *config.Link, sources []witnessed) (out []*Segment) {
+	slices.SortStableFunc(sources, func(a, b witnessed) int { return a.Relay.Compare(b.Relay) })
+	parent := make([]int, len(sources))
+	root := func(i int) int {
+		for parent[i] != i {
+			i = parent[i]
+		}
+		return i
+	}
+	join := func(a, b int) { a, b = root(a), root(b); parent[max(a, b)] = min(a, b) }
+	first := map[uint32]int{}
+	for i, s := range sources {
+		if parent[i] = i; i > 0 && sources[i-1].Relay == s.Relay {
+			join(i-1, i)
+		}
+		for _, client := range s.Clients {
+			if k, seen := first[client]; seen && client != 0 {
+				join(k, i)
+			} else {
+				first[client] = i
+			}
+		}
+	}
+	segments := map[int]*Segment{}
+	for i, s := range sources {
+		g := segments[root(i)]
+		if g == nil {
+			g = &Segment{Link: link, Faults: map[int]string{}}
+			segments[i], out = g, append(out, g)
+		}
+		g.sources, g.Last = append(g.sources, s), max(g.Last, s.Last)
+		if !s.Relay.IsValid() {
+			g.Direct = g.Direct || !s.Missed
+		} else if !slices.Contains(g.Relays, s.Relay) {
+			g.Relays = append(g.Relays, s.Relay)
+		}
+	}
+	return out
+}
+
+// judge decides whether the member i, with the record n and the report r, receives the messages of g.
+func (g *Segment) judge(i int, n *storage.Node, c *config.Compiled, r *Report) {
+	if r == nil {
+		g.Unproven |= survival.Only(i)
+		return
+	}
+	var last, known int64 // the last message that the member has received, and is known to have missed
+	usable, shared, fault := false, false, ""
+	for _, s := range g.sources {
+		switch {
+		case s.member != i:
+			shared = shared || s.Fault == "" && s.Last+burstMillis >= g.Last && g.shares(i, n, c, r, s.To)
+		case s.Missed:
+			known = max(known, s.Last)
+		case s.Fault == "":
+			usable, last = true, max(last, s.Last)
+		default:
+			fault = cmp.Or(fault, s.Fault)
+		}
+	}
+	switch {
+	case shared && (fault == "" || strings.HasPrefix(fault, lostAddress)):
+		g.Hear |= survival.Only(i)
+	case !usable && fault != "":
+		g.Faults[i] = fault
+	case known > last+slackMillis, g.missed(i, max(last, r.Started), r.At) >= missesMin:
+	case !usable && len(g.Relays) == 0 && g.Last != 0: // The member is not attached.
+	case !usable || g.missed(i, last, r.At) >= missesMin: // It may have been down at the time.
+		g.Unproven |= survival.Only(i)
+	default:
+		g.Hear |= survival.Only(i)
+	}
+}
+
+// shares reports whether messages to an address reach the member i if their present receiver fails: the
+// address is an anycast address that the member has too, a service address that it can hold, or has moved
+// from it.
+func (g *Segment) shares(i int, n *storage.Node, c *config.Compiled, r *Report, to netip.Addr) bool {
+	if subnet, ok := c.ServiceAddress(to); ok {
+		return slices.ContainsFunc(n.Addresses, subnet.Prefix.Contains)
+	}
+	return slices.Contains(r.Addresses, to) || slices.ContainsFunc(g.sources, func(s witnessed) bool {
+		return s.member == i && s.To == to && strings.HasPrefix(s.Fault, lostAddress)
+	})
+}
+
+// missed returns the most messages that another member has received from one source between two times.
+func (g *Segment) missed(i int, from, until int64) (most int64) {
+	for _, s := range g.sources {
+		var count int64
+		for _, b := range s.Bursts {
+			if s.member != i && b.At > from+slackMillis && min(b.At+burstMillis, s.Last) < until-slackMillis {
+				count += b.Count
+			}
+		}
+		most = max(most, count)
+	}
+	return most
+}

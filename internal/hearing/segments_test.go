@@ -1,0 +1,253 @@
+package hearing
+
+import (
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"port67/internal/survival"
+	"port67/server/answering"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/configfile"
+	"port67/storage/membership"
+)
+
+const siteConfig = `subnets:
+  - {prefix: 10.67.0.0/24, service-address: 10.67.0.67}
+  - {prefix: 10.70.0.0/24, pools: [10.70.0.10-10.70.0.99]}
+  - {prefix: 10.71.0.0/24, pools: [10.71.0.10-10.71.0.99]}
+`
+
+var addr = netip.MustParseAddr
+
+// scene has the nodes 1 to 3, at 10.67.0.1 to 10.67.0.3.
+type scene struct {
+	config *config.Compiled
+	now    time.Time
+	tables [4]*Table
+	hosts  [4]*Host
+}
+
+func newScene(t *testing.T) *scene {
+	t.Helper()
+	parsed, problems := configfile.Decode("dhcp.yaml", []byte(siteConfig))
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	s := &scene{now: time.Unix(1_800_000_000, 0)}
+	s.config, _ = config.Compile(parsed)
+	for i := range s.tables {
+		own := netip.AddrFrom4([4]byte{10, 67, 0, byte(i)})
+		s.hosts[i] = &Host{
+			Config: s.config, Addresses: []netip.Addr{own}, Routes: func(_, _ netip.Addr) bool { return true },
+			Attached: []answering.Ingress{{Interface: "eth0", Prefixes: []netip.Prefix{netip.PrefixFrom(own, 24)}}},
+		}
+		s.tables[i] = NewTable(func() *config.Compiled { return s.config }, s.now)
+	}
+	return s
+}
+
+// send delivers one message of a client to some nodes, two seconds after the previous message. Without to, it
+// goes to their own addresses.
+func (s *scene) send(g answering.PacketSummary, to string, nodes ...int) {
+	s.now = s.now.Add(2 * time.Second)
+	for _, i := range nodes {
+		in := s.hosts[i].Attached[len(s.hosts[i].Attached)-1]
+		if in.Dst = s.hosts[i].Addresses[0]; to != "" {
+			in.Dst = addr(to)
+		}
+		s.tables[i].Note(in, g, s.now)
+	}
+}
+
+// arrive sends the two messages of a new client through a relay agent.
+func (s *scene) arrive(client, relay, to string, nodes ...int) {
+	for range 2 {
+		s.send(answering.PacketSummary{Client: []byte(client), Relay: addr(relay)}, to, nodes...)
+	}
+}
+
+func (s *scene) attach(i int, prefix string) {
+	in := answering.Ingress{Interface: "eth1", Prefixes: []netip.Prefix{netip.MustParsePrefix(prefix)}}
+	s.hosts[i].Attached = append(s.hosts[i].Attached, in)
+}
+
+// restart takes the table of a node through its file.
+func (s *scene) restart(t *testing.T, i int) {
+	t.Helper()
+	k := &Collector{
+		Table: s.tables[i], Path: filepath.Join(t.TempDir(), "file"), Log: slog.New(slog.DiscardHandler),
+		DiskTight: func() bool { return false },
+	}
+	k.save(s.now)
+	s.now = s.now.Add(2 * time.Second)
+	k.Table = NewTable(s.tables[i].config, s.now)
+	k.Load()
+	s.tables[i] = k.Table
+}
+
+// collect lets each node compare the reports.
+func (s *scene) collect() {
+	for i := 1; i <= 3; i++ {
+		_, segments := s.segments()
+		s.tables[i].learn(segments, i-1)
+	}
+}
+
+// replace gives a node a new identity, and an empty data folder.
+func (s *scene) replace(i int) {
+	s.now = s.now.Add(2 * time.Second)
+	s.tables[i] = NewTable(s.tables[i].config, s.now)
+}
+
+func (s *scene) segments() (*survival.Site, []*Segment) {
+	var members []membership.Member
+	reports := map[storage.NodeID]*Report{}
+	for i := 1; i <= 3; i++ {
+		n := storage.Node{ID: storage.NodeID(fmt.Sprint(i)), Name: fmt.Sprint(i), Addresses: s.hosts[i].Addresses[:1]}
+		members = append(members, membership.Member{Node: n})
+		reports[n.ID] = s.tables[i].Report(s.hosts[i], s.now.Add(2*time.Second))
+	}
+	site := survival.SiteOf(members)
+	return site, Segments(site, s.config, reports)
+}
+
+// String lists the segments, each as its relay agents, its nodes, and the nodes without evidence.
+func (s *scene) String() string {
+	site, segments := s.segments()
+	var rows []string
+	for _, g := range segments {
+		rows = append(rows, fmt.Sprint(g.Relays, site.Names(g.Hear), site.Names(g.Unproven)))
+	}
+	return strings.Join(rows, "; ")
+}
+
+func TestSegments(t *testing.T) {
+	const a, b, anycast, all = "10.70.0.1", "10.70.0.2", "192.0.2.67", "255.255.255.255"
+	for name, tt := range map[string]struct {
+		play func(*scene)
+		want string
+	}{
+		"to all nodes": {func(s *scene) { s.arrive("x", a, "", 1, 2, 3) }, "[10.70.0.1] [1 2 3] []"},
+		"to one node":  {func(s *scene) { s.arrive("x", a, "", 2) }, "[10.70.0.1] [2] []"},
+		"one packet is lost": {func(s *scene) {
+			s.arrive("x", a, "", 1, 2, 3)
+			s.send(answering.PacketSummary{Relay: addr(a)}, "", 1, 2)
+		}, "[10.70.0.1] [1 2 3] []"},
+		"a helper address is removed": {
+			func(s *scene) { s.arrive("x", a, "", 1, 2, 3); s.arrive("y", a, "", 1, 2) }, "[10.70.0.1] [1 2] []",
+		},
+		"a helper address is added": {
+			func(s *scene) { s.arrive("x", a, "", 1); s.arrive("y", a, "", 1, 2) }, "[10.70.0.1] [1 2] []",
+		},
+		"a restart on a quiet site": {
+			func(s *scene) { s.arrive("x", a, "", 1, 2, 3); s.restart(t, 3) }, "[10.70.0.1] [1 2 3] []",
+		},
+		"a node was down": {func(s *scene) {
+			s.arrive("x", a, "", 1, 2, 3)
+			s.arrive("y", a, "", 1, 2)
+			s.restart(t, 3)
+		}, "[10.70.0.1] [1 2] [3]"},
+		"a restart repairs nothing": {
+			func(s *scene) { s.arrive("x", a, "", 2); s.collect(); s.restart(t, 1) }, "[10.70.0.1] [2] []",
+		},
+		"a message does": {func(s *scene) {
+			s.arrive("x", a, "", 2)
+			s.collect()
+			s.arrive("y", a, "", 1, 2)
+		}, "[10.70.0.1] [1 2] []"},
+		"the only node in the VLAN is replaced": {func(s *scene) {
+			s.attach(1, "10.71.0.2/24")
+			s.attach(2, "10.71.0.3/24")
+			s.arrive("x", "0.0.0.0", all, 2)
+			s.collect()
+			s.replace(2)
+		}, "[] [] [2]"},
+		"two agents for the same clients": {
+			func(s *scene) { s.arrive("x", a, "", 1); s.arrive("x", b, "", 2); s.arrive("x", a, "", 1, 2) },
+			"[10.70.0.1 10.70.0.2] [1 2] []",
+		},
+		"two agents for other clients": {
+			func(s *scene) { s.arrive("x", a, "", 1); s.arrive("y", b, "", 2) }, "[10.70.0.1] [1] []; [10.70.0.2] [2] []",
+		},
+		"one agent selects two links": {func(s *scene) {
+			for range 2 {
+				s.send(answering.PacketSummary{Relay: addr("192.0.2.1"), Selection: addr(a)}, "", 1, 2)
+				s.send(answering.PacketSummary{Relay: addr("192.0.2.1"), Selection: addr("10.71.0.1")}, "", 3)
+			}
+		}, "[192.0.2.1] [1 2] []; [192.0.2.1] [3] []"},
+		"anycast": {func(s *scene) {
+			for _, h := range s.hosts[:3] {
+				h.Addresses = append(h.Addresses, addr(anycast))
+			}
+			s.arrive("x", a, anycast, 1)
+		}, "[10.70.0.1] [1 2] []"},
+		"a service address": {func(s *scene) { s.arrive("x", a, "10.67.0.67", 1) }, "[10.70.0.1] [1 2 3] []"},
+		"no route": {func(s *scene) {
+			s.arrive("x", a, "", 1, 2, 3)
+			s.hosts[2].Routes = func(_, _ netip.Addr) bool { return false }
+		}, "[10.70.0.1] [1 3] []"},
+		"another address": {
+			func(s *scene) { s.arrive("x", a, "", 1, 2, 3); s.hosts[2].Addresses[0] = addr("10.67.0.9") },
+			"[10.70.0.1] [1 3] []",
+		},
+		"no carrier":                {func(s *scene) { s.arrive("x", a, "", 1, 2, 3); s.hosts[1].Attached = nil }, "[10.70.0.1] [2 3] []"},
+		"an agent without a subnet": {func(s *scene) { s.arrive("x", "192.0.2.1", "", 1) }, ""},
+		"attached, without clients": {func(s *scene) { s.attach(1, "10.71.0.2/24") }, "[] [1] [2 3]"},
+		"attached, with clients": {
+			func(s *scene) { s.attach(1, "10.71.0.2/24"); s.arrive("x", "0.0.0.0", all, 1) }, "[] [1] []",
+		},
+		"attached to the wrong VLAN": {func(s *scene) {
+			s.attach(1, "10.71.0.2/24")
+			s.attach(2, "10.71.0.3/24")
+			s.arrive("x", "0.0.0.0", all, 1)
+		}, "[] [1] []"},
+		"unicasts prove nothing": {func(s *scene) {
+			s.attach(1, "10.71.0.2/24")
+			s.attach(2, "10.71.0.3/24")
+			s.arrive("x", "0.0.0.0", "10.71.0.2", 1)
+		}, "[] [1 2] [3]"},
+		"after a week": {func(s *scene) { s.arrive("x", a, "", 2); s.now = s.now.Add(keepFor) }, ""},
+	} {
+		s := newScene(t)
+		if tt.play(s); s.String() != tt.want {
+			t.Errorf("%s: got %q, want %q", name, s.String(), tt.want)
+		}
+	}
+}
+
+// Under a steady load, the newest messages are too recent to judge, so older ones must count.
+func TestSegments_SteadyLoad(t *testing.T) {
+	s := newScene(t)
+	for i := range 1000 {
+		s.now = s.now.Add(10*time.Millisecond - 2*time.Second)
+		s.send(answering.PacketSummary{Client: fmt.Append(nil, i), Relay: addr("10.70.0.1")}, "", 1, 2)
+	}
+	if s.now = s.now.Add(-2 * time.Second); s.String() != "[10.70.0.1] [1 2] []" {
+		t.Errorf("got %q, want the nodes 1 and 2", s.String())
+	}
+}
+
+func TestUseless(t *testing.T) {
+	s := newScene(t)
+	s.arrive("x", "10.70.0.1", "", 1)
+	s.arrive("y", "10.71.0.1", "", 1)
+	var lost []netip.Addr
+	s.hosts[1].Routes = func(_, to netip.Addr) bool { return !slices.Contains(lost, to) }
+	for _, step := range []struct {
+		lose  string
+		after time.Duration
+		want  string
+	}{{"10.70.0.1", 0, ""}, {"10.71.0.1", 0, "it has no route to 10.71.0.1"}, {"10.71.0.1", time.Hour, ""}} {
+		lost = append(lost, addr(step.lose))
+		if got := s.tables[1].Useless(s.hosts[1], s.now.Add(step.after)); got != step.want {
+			t.Errorf("without %v, after %v: got %q, want %q", lost, step.after, got, step.want)
+		}
+	}
+}

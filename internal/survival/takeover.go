@@ -1,0 +1,63 @@
+package survival
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"port67/storage"
+	"port67/storage/membership"
+)
+
+// TakeOver is the plan by which half of the voters continue without the others (design/rooms.md#take-over).
+type TakeOver struct {
+	Survivors, Absent Set
+	// StandIn is the absent voter that the survivors count as present, until it has lost its vote.
+	StandIn storage.NodeID
+}
+
+// TakeOver returns the plan, or the reason why the running members must not continue alone.
+//
+// Every committed entry is on a majority of the voters, so the survivors have it if they overlap every
+// majority. An absent member without a vote counts too, because it may have got its vote without their
+// knowledge.
+func (s *Site) TakeOver() (t TakeOver, refusal string) {
+	alive := s.Where(func(m *membership.Member) bool { return m.Alive })
+	t.Survivors, t.Absent = alive&s.voters, s.Where(func(m *membership.Member) bool { return !m.Alive })
+	switch {
+	case t.Survivors.Len() > s.voters.Len()/2:
+		return t, s.answer(t.Survivors) + ", which is a majority, so the cluster needs no take-over; if a node " +
+			"has failed just now, repeat the command"
+	case t.Survivors.Len() < t.Absent.Len() || 2*t.Survivors.Len() != s.voters.Len() || t.Survivors == 0:
+		return t, fmt.Sprintf("only %s, and %s may have acknowledged leases that are not here: start more nodes, "+
+			"or restore the cluster as dhcpctl doctor "+
+			"describes", s.answer(t.Survivors), List(s.Names(t.Absent), "and"))
+	case alive&s.regular == 0:
+		return t, "only witnesses are running, and they serve no clients: set witness: off in the node file, and " +
+			"restart the node"
+	}
+	var ids []storage.NodeID
+	for i := range s.Members {
+		if (t.Absent & s.voters).Has(i) {
+			ids = append(ids, s.Members[i].Node.ID)
+		}
+	}
+	t.StandIn = slices.Min(ids) // All survivors must choose the same, even if they know other names.
+	return t, ""
+}
+
+func (s *Site) answer(voters Set) string {
+	verb := "answer"
+	if voters.Len() == 1 {
+		verb = "answers"
+	}
+	return fmt.Sprintf("%d of %d voters %s", voters.Len(), s.voters.Len(), verb)
+}
+
+// List joins words with commas, and the last two with a conjunction.
+func List(words []string, conjunction string) string {
+	if n := len(words); n > 1 {
+		return strings.Join(words[:n-1], ", ") + " " + conjunction + " " + words[n-1]
+	}
+	return strings.Join(words, "")
+}

@@ -1,0 +1,125 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"port67/internal/hearing"
+	"port67/internal/survival"
+	adminv1 "port67/proto/admin/v1"
+	"port67/storage"
+	"port67/storage/membership"
+)
+
+// ListRelays returns the ways by which the broadcasts of clients reach the nodes. It needs no quorum.
+func (s *clusters) ListRelays(_ context.Context, req *adminv1.ListRelaysRequest,
+) (*adminv1.ListRelaysResponse, error) {
+	st := s.cluster.Status()
+	o := s.outlook(&st, freshForOperators)
+	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
+	var all []*adminv1.Relay
+	for _, g := range o.segments {
+		r := &adminv1.Relay{
+			Addresses: relayWords(g), Direct: g.Direct, Subnets: subnetsOn(g.Link), HeardBy: o.Names(g.Hear),
+			MissedBy: o.Names(regular &^ g.Hear &^ g.Unproven), Unproven: o.Names(g.Unproven),
+		}
+		if g.Last != 0 {
+			r.LastMessage = durationpb.New(max(0, time.Since(time.UnixMilli(g.Last))).Round(time.Millisecond))
+		}
+		if i := o.impairmentOf(g); i.Kind != "" {
+			r.Problem, r.Remedy = i.Text, i.Remedy
+		}
+		all = append(all, r)
+	}
+	page, next, err := pageOf(all, req.GetPageToken(), req.GetPageSize(), func(r *adminv1.Relay) string {
+		return strings.Join(slices.Concat(r.GetSubnets(), r.GetAddresses()), " ")
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &adminv1.ListRelaysResponse{Relays: page, NextPageToken: next}, nil
+}
+
+// ForgetRelay makes the running nodes forget a relay agent.
+func (s *clusters) ForgetRelay(ctx context.Context, req *adminv1.ForgetRelayRequest,
+) (*adminv1.ForgetRelayResponse, error) {
+	relay, err := netip.ParseAddr(req.GetAddress())
+	if err != nil {
+		return nil, errField("address", "%q is not an IP address: dhcpctl relay list shows the relay agents",
+			req.GetAddress())
+	}
+	st := s.cluster.Status()
+	if !slices.ContainsFunc(s.outlook(&st, freshForOperators).segments, func(g *hearing.Segment) bool {
+		return slices.Contains(g.Relays, relay)
+	}) {
+		return nil, errNotFound("relay agent", req.GetAddress(), "not found; dhcpctl relay list shows the relay "+
+			"agents")
+	}
+	if !req.GetValidateOnly() {
+		s.sources.Forget(&st, relay)
+		s.noteChange(ctx, relay.String(), "forget relay agent")
+	}
+	return &adminv1.ForgetRelayResponse{}, nil
+}
+
+// TakeOver continues the cluster with half of its voters.
+func (s *clusters) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
+) (*adminv1.TakeOverResponse, error) {
+	if s.takeOver == nil {
+		return nil, fmt.Errorf("%w: this node cannot take over", storage.ErrRefused)
+	}
+	ctx, cancel := context.WithTimeout(ctx, membershipTime)
+	defer cancel()
+	survivors, absent, err := s.takeOver(ctx, req.GetAfterRestart(), req.GetValidateOnly())
+	if err != nil {
+		return nil, err
+	}
+	if !req.GetValidateOnly() {
+		s.noteChange(ctx, survival.List(absent, "and"), "take over from")
+	}
+	return &adminv1.TakeOverResponse{Survivors: survivors, Absent: absent}, nil
+}
+
+// canTakeOver reports whether the quorum is lost, and the running members could continue alone.
+func canTakeOver(st *ClusterStatus) bool {
+	_, refusal := survival.SiteOf(st.Members).TakeOver()
+	return st.LossesBearable < 0 && refusal == ""
+}
+
+// warningsOfLoss says what clients notice when the member with a name stops. If it is to be removed, the
+// quorum is that of the remaining members.
+func (s *clusters) warningsOfLoss(name string, removed bool) (warnings []string) {
+	n, err := s.node(name)
+	if err != nil {
+		return nil // The change itself reports that.
+	}
+	st := s.cluster.Status()
+	o := s.outlook(&st, freshForOperators)
+	i := o.Index(storage.NodeID(n.GetId()))
+	if i < 0 || !o.quorate {
+		return nil
+	}
+	l := o.loss(survival.Only(i))
+	switch {
+	case !removed && n.GetAlive() && (l.GetQuorumLost() || len(l.GetSubnets())+len(l.GetUnprovenSubnets()) > 0):
+		return []string{"if " + n.GetName() + " is stopped: " + l.GetText()}
+	case !removed:
+		return nil
+	case len(l.GetSubnets()) > 0:
+		warnings = append(warnings, "without "+n.GetName()+", "+getNoAnswer(l.GetSubnets()))
+	}
+	rest := &outlook{Site: survival.SiteOf(slices.Delete(slices.Clone(o.Members), i, i+1))}
+	if o.Tolerance() > 0 && rest.Tolerance() == 0 {
+		warnings = append(warnings, "without "+n.GetName()+", the cluster can lose no more nodes")
+	}
+	for _, i := range rest.impairments() {
+		warnings = append(warnings, "without "+n.GetName()+", "+i.Subject+": "+i.Text)
+	}
+	return warnings
+}
