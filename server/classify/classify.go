@@ -56,6 +56,8 @@ type Options interface {
 // Set holds the compiled classes of one configuration. It is immutable.
 type Set struct {
 	used        []usedClass
+	named       map[string]bool // the names in used
+	index       *index
 	classes     []class
 	byName      map[string]int
 	definitions *option.Definitions
@@ -87,10 +89,11 @@ type usedClass struct {
 // class appears as undecided in the class lists of clients. This cannot happen if the same release has
 // checked the configuration.
 func New(c *config.Compiled) (*Set, []config.Problem) {
-	s := &Set{byName: make(map[string]int), definitions: c.Config.Definitions()}
+	s := &Set{byName: make(map[string]int), named: make(map[string]bool), definitions: c.Config.Definitions()}
 	var problems []config.Problem
+	var compiled *compiler
 	if len(c.Config.Classes) > 0 {
-		problems = s.compile(c.Config)
+		compiled, problems = s.compile(c.Config)
 	}
 	for _, name := range c.Named {
 		n := usedClass{name: name, index: -1}
@@ -103,9 +106,9 @@ func New(c *config.Compiled) (*Set, []config.Problem) {
 		n.values = n.index >= 0 && n.value == "" && c.Quotas.CountsValues(name)
 		n.at, n.before, n.dated = config.DatedClass(name)
 		n.readyMade = n.index < 0
-		s.used = append(s.used, n)
+		s.used, s.named[name] = append(s.used, n), true
 	}
-	s.reserved = c.ReservesClass
+	s.reserved, s.index = c.ReservesClass, newIndex(s, compiled)
 	for _, name := range c.ReservingTemplates {
 		s.templates = append(s.templates, s.byName[name])
 	}
@@ -118,7 +121,8 @@ func Check(c *config.Config) []config.Problem {
 	if len(c.Classes) == 0 {
 		return nil
 	}
-	return new(Set).compile(c)
+	_, problems := new(Set).compile(c)
+	return problems
 }
 
 // Accept returns all problems of a configuration that Validate does not find: expressions that do not
@@ -127,12 +131,12 @@ func Check(c *config.Config) []config.Problem {
 func Accept(c *config.Config) []config.Problem { return append(Check(c), c.Contradictions()...) }
 
 // compile compiles the classes of c into s and returns their problems.
-func (s *Set) compile(c *config.Config) []config.Problem {
+func (s *Set) compile(c *config.Config) (*compiler, []config.Problem) {
 	s.byName = make(map[string]int, len(c.Classes))
 	s.definitions = c.Definitions()
 	e, err := newCompiler(c, s)
 	if err != nil {
-		return []config.Problem{{Path: "classes", Text: err.Error()}}
+		return nil, []config.Problem{{Path: "classes", Text: err.Error()}}
 	}
 	var problems []config.Problem
 	for i := range c.Classes {
@@ -149,10 +153,10 @@ func (s *Set) compile(c *config.Config) []config.Problem {
 		problems = append(problems, found...)
 		s.classes = append(s.classes, one)
 		if _, taken := s.byName[from.Name]; !taken {
-			s.byName[from.Name] = i
+			s.byName[from.Name], e.above[from.Name] = i, from
 		}
 	}
-	return problems
+	return e, problems
 }
 
 // Of returns the classes of the sender of p, among those that the configuration uses and in its order. known
@@ -165,7 +169,7 @@ func (s *Set) Of(p *Packet, known bool) (names []string, errors []error) {
 		return nil, nil
 	}
 	e := evaluation{set: s, packet: p, known: known}
-	for i := range s.used {
+	for _, i := range s.index.candidates(&e) {
 		n := &s.used[i]
 		in := false
 		switch {
@@ -199,7 +203,7 @@ func (s *Set) Of(p *Packet, known bool) (names []string, errors []error) {
 // case Of appends it separately.
 func (s *Set) withValue(names []string, template, value string) []string {
 	name, ok := config.ClassOfValue(template, value)
-	if !ok || slices.ContainsFunc(s.used, func(n usedClass) bool { return n.name == name }) {
+	if !ok || s.named[name] {
 		return names
 	}
 	return append(names, name)
@@ -224,32 +228,32 @@ type evaluation struct {
 	packet  *Packet
 	packet6 *Packet6 // nil until an expression reads it
 	known   bool
-	done    []verdict // by class index; nil until the first class is evaluated
+	done    map[int]verdict // by class index; nil until the first class is evaluated
 	errors  []error
 	absent  bool // the current expression has read an option that the message lacks
 }
 
 // verdict is the result of one expression.
 type verdict struct {
-	judged bool
-	in     bool
-	value  string // the value of a template
+	in    bool
+	value string // the value of a template
 }
 
 // in reports whether the client is in class i. If i is a template and value is not empty, the template must
 // also yield that value.
 func (e *evaluation) in(i int, value string) bool {
 	if e.done == nil {
-		e.done = make([]verdict, len(e.set.classes))
+		e.done = map[int]verdict{}
 	}
-	v := &e.done[i]
-	if !v.judged {
-		v.judged = true // Set first, so that a class cannot recurse into itself.
+	v, judged := e.done[i]
+	if !judged {
+		e.done[i] = v // Set first, so that a class cannot recurse into itself.
 		in, made, err := e.judge(&e.set.classes[i])
 		if err != nil {
 			e.errors = append(e.errors, fmt.Errorf("class %s: %w", e.set.classes[i].name, err))
 		}
-		*v = verdict{judged: true, in: in, value: made}
+		v = verdict{in: in, value: made}
+		e.done[i] = v
 	}
 	return v.in && (value == "" || v.value == value)
 }

@@ -27,6 +27,13 @@ type compiler struct {
 	env         *cel.Env
 	config      *config.Config
 	definitions *option.Definitions
+	above       map[string]*config.Class // the classes that are compiled already
+
+	// The input of the index: the conditions by class, the subjects by their text, and how many tests have a
+	// key.
+	conditions map[int]condition
+	subjects   map[string]*subject
+	shared     map[key]int
 }
 
 func newCompiler(c *config.Config, s *Set) (*compiler, error) {
@@ -45,7 +52,10 @@ func newCompiler(c *config.Config, s *Set) (*compiler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("expressions: %w", err)
 	}
-	return &compiler{env: env, config: c, definitions: s.definitions}, nil
+	return &compiler{
+		env: env, config: c, definitions: s.definitions, above: map[string]*config.Class{},
+		conditions: map[int]condition{}, subjects: map[string]*subject{}, shared: map[key]int{},
+	}, nil
 }
 
 // compile returns the program for an expression of class i with the result type want, or its problems. It
@@ -94,6 +104,7 @@ func (c *compiler) compile(i int, path, text string, want *cel.Type,
 		report(1, 0, "%v", err)
 		return nil, problems
 	}
+	c.conditions[i] = c.conditionOf(tree, tree.Expr())
 	return p, nil
 }
 
@@ -156,19 +167,17 @@ func (c *compiler) noOption(of string, v ref.Val) string {
 // noMember returns the reason why class i cannot refer to the class name, or "".
 func (c *compiler) noMember(i int, name string) string {
 	above := config.ReadyMade()
-	for _, class := range c.config.Classes[:i] {
-		above = append(above, class.Name)
-	}
-	if slices.Contains(above, name) {
+	if c.above[name] != nil || slices.Contains(above, name) {
 		return ""
 	}
-	if template, ok := config.TemplateOf(name); ok {
-		for _, class := range c.config.Classes[:i] {
-			_, good := config.ClassOfValue(template, name[len(template)+1:])
-			if class.Name == template && class.Template != "" && good {
-				return ""
-			}
+	if template, ok := config.TemplateOf(name); ok && c.above[template] != nil {
+		_, good := config.ClassOfValue(template, name[len(template)+1:])
+		if good && c.above[template].Template != "" {
+			return ""
 		}
+	}
+	for j := range c.config.Classes[:i] {
+		above = append(above, c.config.Classes[j].Name)
 	}
 	hasName := func(class config.Class) bool { return class.Name == name }
 	if slices.ContainsFunc(c.config.Classes[i:], hasName) {

@@ -182,25 +182,23 @@ func (s *CompiledSubnet) Open(classes []string) bool {
 
 // Denies reports whether clients of these classes must not be answered.
 func (c *Compiled) Denies(classes []string) bool {
-	for _, name := range c.denied {
-		if slices.Contains(classes, name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(classes, func(name string) bool { return c.denied[name] })
 }
 
 // compileClasses determines which classes have any effect.
 func (c *Compiled) compileClasses() {
 	used := make(map[string]bool)
-	c.denied = slices.Clone(c.Config.Deny)
+	c.denied = make(map[string]bool)
+	for _, name := range c.Config.Deny {
+		c.denied[name], used[name] = true, true
+	}
 	for i := range c.Config.Classes {
 		class := &c.Config.Classes[i]
 		if class.Limit > 0 {
 			used[class.Name] = true
 		}
 		if class.Ignore {
-			c.denied = append(c.denied, class.Name)
+			c.denied[class.Name], used[class.Name] = true, true
 		}
 		if !class.Settings.empty() {
 			used[class.Name] = true
@@ -208,9 +206,6 @@ func (c *Compiled) compileClasses() {
 		}
 	}
 	c.order(valuesFirst(c.withSettings))
-	for _, name := range c.denied {
-		used[name] = true
-	}
 	for _, name := range c.Config.guards() {
 		used[strings.TrimPrefix(name, notPrefix)] = true
 	}

@@ -41,7 +41,7 @@ type Compiled struct {
 
 	probes       bool            // probing is enabled at some level
 	probed       []*CompiledPool // in file order
-	denied       []string        // the classes whose clients are not answered
+	denied       map[string]bool // the classes whose clients are not answered
 	withSettings []*Class        // in order of precedence
 	layers       []layer         // their settings
 	rank         map[string]int  // index into layers, by class name
