@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
@@ -61,6 +62,10 @@ func Decode(name string, src []byte, checks ...Check) (*config.Config, []Problem
 	if len(problems) > 0 {
 		return nil, problems
 	}
+	if len(text) > largeFrom {
+		decodingLarge.Lock()
+		defer decodingLarge.Unlock()
+	}
 	if root, ok := d.parse(text); ok {
 		d.root(root)
 		d.validate(checks)
@@ -74,10 +79,23 @@ func Decode(name string, src []byte, checks ...Check) (*config.Config, []Problem
 		slices.SortStableFunc(d.problems, func(a, b Problem) int {
 			return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 		})
+		if more := len(d.problems) - problemsMax; more > 1 {
+			d.problems = d.problems[:problemsMax]
+			d.report(position{}, "", "%d more problems: correct those above first", more)
+		}
 		return nil, d.problems
 	}
 	return d.config, nil
 }
+
+const (
+	// problemsMax is the number of problems after which the others are only counted.
+	problemsMax = 1000
+	// Texts of more than largeFrom bytes are decoded one at a time, because each takes a hundred times its size.
+	largeFrom = 256 << 10
+)
+
+var decodingLarge sync.Mutex
 
 // decoder reads one file.
 type decoder struct {

@@ -31,7 +31,24 @@ type Unfit = Rejection
 // Tokenize returns the tokens of a YAML text for the parser, or the reason why they must not be parsed. It
 // treats pasted no-break spaces as spaces.
 func Tokenize(text string) (token.Tokens, *Rejection) {
-	tokens := joined(lexer.Tokenize(PastedBlanks(text)))
+	text = PastedBlanks(text)
+	// The library reads all of a text before it returns a token, at some hundred bytes for each. So growing
+	// parts of a large text are checked first. They end before a string that the cut has left open.
+	for cut := 1 << 10; cut < len(text)/4; cut *= 8 {
+		part := lexer.Tokenize(text[:cut])
+		if i := slices.IndexFunc(part, func(t *token.Token) bool { return t.Type == token.InvalidType }); i >= 0 {
+			part = part[:i]
+		}
+		if _, rejection := checked(part[:max(0, len(part)-1)]); rejection != nil {
+			return nil, rejection
+		}
+	}
+	return checked(lexer.Tokenize(text))
+}
+
+// checked is Tokenize for the tokens of the library.
+func checked(tokens token.Tokens) (token.Tokens, *Rejection) {
+	tokens = joined(tokens)
 	out := make(token.Tokens, 0, len(tokens))
 	var o nestingState
 	for _, t := range tokens {
