@@ -21,6 +21,7 @@
 //	replica.go             replica: this node's copy of the state
 //	                       stateComparison: compares the state with those of the other nodes
 //	raft.go                raftNode: the Raft library and its settings; snapshotter: takes snapshots
+//	timeouts.go            changes to the timeouts of the running library
 //	lead.go                leaderLoop: the leader's periodic tasks
 //	transfer.go            leadership: transfers leadership, and stops a leader that commits nothing
 //	report.go              reporter: health reports to the leader; the replies contain cluster time
@@ -32,7 +33,7 @@
 //	halves.go              the take-over by half of the voters
 //	status.go              the cluster as this node sees it, and its lease history
 //
-// Comments cite the guards against weaknesses of hashicorp/raft by their numbers in safety.md §5 (G1 … G22).
+// Comments cite the guards against weaknesses of hashicorp/raft by their numbers in safety.md §5 (G1 … G24).
 //
 // This package is a shell.
 package cluster

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -159,20 +158,10 @@ func (s *service) Recall(ctx context.Context, _ *peerv1.HighWaterMarkRequest,
 
 // electAlone makes a node that is the only voter elect itself at once. Otherwise the Raft library would first
 // wait for a leader's heartbeats, and a single-node cluster would not answer for that long after each
-// restart. The library checks for a leader at once only when the heartbeat timeout is reduced, so electAlone
-// raises the timeout and then restores it.
+// restart.
 func (s *startupCheck) electAlone() {
-	if voters := s.members.Voters(); len(voters) != 1 || !voters[s.id] {
-		return
-	}
-	settings := s.raft.ReloadableConfig()
-	longer := settings
-	longer.HeartbeatTimeout++
-	longer.ElectionTimeout++
-	for _, c := range []raft.ReloadableConfig{longer, settings} {
-		if err := s.raft.ReloadConfig(c); err != nil {
-			s.logger.Info("the election starts a few seconds late", "error", err)
-		}
+	if voters := s.members.Voters(); len(voters) == 1 && voters[s.id] {
+		s.raft.checkLeader()
 	}
 }
 

@@ -75,7 +75,9 @@ func (n *Node) loadTaker() (err error) {
 // judgedMembers returns the members for a take-over. It first waits until this node has called them for long
 // enough to know which of them are absent.
 func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error) {
-	failing := func(m storage.Node) bool { return !n.mesh.Calls(m.ID) && time.Since(n.mesh.Heard(m.ID)) < aliveMax }
+	failing := func(m storage.Node) bool {
+		return !n.mesh.Calls(m.ID) && time.Since(n.mesh.Heard(m.ID)) < aliveMax
+	}
 	for began := time.Now(); !n.mesh.Settled(n.id) ||
 		time.Since(began) < aliveMax && slices.ContainsFunc(n.members.Others(), failing); {
 		if !sleep(ctx, 50*time.Millisecond) {

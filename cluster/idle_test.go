@@ -1,13 +1,13 @@
 package cluster
 
 import (
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"port67/internal/beat"
 	"port67/internal/bubble"
 	"port67/storage"
 )
@@ -31,30 +31,47 @@ func TestG11_IdleLeaderSendsLittle(t *testing.T) {
 	})
 }
 
-func TestG11_NextEntryOfABusyClusterCarriesTheCommitIndex(t *testing.T) {
-	const entries = 200
+// The pause that the manual states, at each moment between two heartbeats.
+func TestG24_LeaderSurvivesAPause(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()
-		calls := map[bool]int64{}
-		for _, busy := range []bool{false, true} {
-			c.busy.Store(busy)
-			before := leader.wire.appends.Load()
-			for range entries {
-				began := time.Now()
-				if err := leader.apply(storage.Tick{}); err != nil || time.Since(began) > 0 {
-					t.Fatalf("busy %v: a commit takes %v (%v), want no time", busy, time.Since(began), err)
-				}
-				pass(beat.Round)
-			}
-			calls[busy] = int64(leader.wire.appends.Load() - before)
+		term := leader.raft.CurrentTerm()
+		for i := range time.Duration(30) {
+			pass(time.Second + i*7*time.Millisecond)
+			c.mu.Lock()
+			c.late[raft.ServerID(others[0].id)], c.late[raft.ServerID(others[1].id)] = 300*time.Millisecond, 300*time.Millisecond
+			c.mu.Unlock()
+			pass(150 * time.Millisecond)
+			c.mu.Lock()
+			clear(c.late)
+			c.mu.Unlock()
 		}
-		if saved := calls[false] - calls[true]; saved < 2*entries*3/4 {
-			t.Errorf("%d calls instead of %d, want nearly one fewer per entry and follower", calls[true], calls[false])
-		}
-		if pass(beat.Round); others[0].digest() != leader.digest() || others[1].digest() != leader.digest() {
-			t.Error("the followers have not applied the last entry")
+		if leader.raft.State() != raft.Leader || leader.raft.CurrentTerm() != term {
+			t.Error("pauses of 300 ms deposed the leader")
 		}
 	})
+}
+
+func TestG24_DeadLeaderIsReplacedSoon(t *testing.T) {
+	var took []time.Duration
+	for range 15 {
+		inVirtualTime(t, func(t *testing.T, c *trio) {
+			leader, others := c.lead()
+			pass(time.Second)
+			for _, s := range others {
+				go func() { _ = s.raft.watchLeader(t.Context()) }()
+				c.sever(leader, s, false)
+			}
+			began := time.Now()
+			for others[0].raft.State() != raft.Leader && others[1].raft.State() != raft.Leader {
+				pass(10 * time.Millisecond)
+			}
+			took = append(took, time.Since(began))
+		})
+	}
+	if slices.Sort(took); took[len(took)/2] > 650*time.Millisecond {
+		t.Errorf("elections after %v, want a median of at most 650 ms", took)
+	}
 }
 
 func TestVerifier_ReportsShareARound(t *testing.T) {

@@ -31,11 +31,16 @@ func (n *Node) follow(ctx context.Context) error {
 	defer n.raft.DeregisterObserver(observer)
 	stop := func() {}
 	defer func() { stop() }()
-	var known raft.ServerID
+	// A node with a bad line loses and finds the same leader again and again, which counts only once.
+	var found, lost uint64 // the last terms whose leaders were counted as found and as lost
 	for {
+		term := n.raft.CurrentTerm()
 		_, leader := n.raft.LeaderWithID()
-		if leader != known {
-			known = leader
+		if leader != "" && found != term {
+			found = term
+			n.observer.LeaderChanged()
+		} else if leader == "" && lost != found {
+			lost = found
 			n.observer.LeaderChanged()
 		}
 		n.leader.setLeader(storage.NodeID(leader), n.id)

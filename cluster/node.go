@@ -254,6 +254,7 @@ func (n *Node) guards() transport.Guards {
 		Stuck:         n.data.store.Stuck,
 		SlowDisk:      n.timing.DiskSlow,
 		IdleHeartbeat: n.timing.idleHeartbeat(),
+		Slack:         n.mesh.Slack,
 		Stored:        n.data.store.Stored,
 		Fenced:        func() bool { return !n.fence.IsOpen() },
 		StillLeads:    n.raft.leadsIn,
@@ -282,10 +283,8 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	n.port = trust.NewPort(n.certificates.identity, listener, n.admit)
 	n.openJournal(historyMax)
 	n.addParts()
-	network := transport.NewNetwork(n.port.Raft(), n.dialer.Dial, n.fence.Opened(), n.members, logger)
-	guards := n.guards()
-	guards.Busy = o.Busy
-	n.raft.transport = transport.New(network, guards)
+	network := transport.NewNetwork(n.port.Raft(), n.mesh.DialRaft, n.fence.Opened(), n.members, logger)
+	n.raft.transport = transport.New(network, n.guards())
 	n.replica.stored = n.data.store.WaitStored
 	n.data.store.SendAhead(n.raft.leadsOthers)
 	if err := n.raft.start(settings, n.replica, watchedLog{n.data.store, n.raft.transport}, n.data.store,
@@ -331,7 +330,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.port.Run, n.follow, n.proposer.run, n.proposer.extend, n.data.snapshotter.run, n.journal.Run,
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
 		n.certificates.keepRenewed, n.endDrain, n.rejoiner.run, n.data.watch, n.states.watch,
-		n.leadership.watchCommits, n.mesh.Run, n.taker.Run, n.watchOld, n.awaitFatal,
+		n.leadership.watchCommits, n.raft.watchLeader, n.mesh.Run, n.taker.Run, n.watchOld, n.awaitFatal,
 	} {
 		group.Go(func() error { return f(ctx) })
 	}

@@ -185,8 +185,7 @@ func (noObserver) LeaderChanged()               {}
 
 // Timing holds the timeouts and intervals of a node. The zero value is right for a LAN with common disks.
 type Timing struct {
-	// ElectionTimeout is the time that a follower waits for its leader before it starts an election, and the
-	// time after which an election is repeated. It is also the leader's lease.
+	// ElectionTimeout is the longest pause of a leader that causes no election.
 	ElectionTimeout time.Duration
 	// ReportInterval is the interval at which a node reports its health to the leader, and gets cluster time.
 	ReportInterval time.Duration
@@ -222,6 +221,10 @@ const roundTrips = 6
 func (t Timing) idleHeartbeat() time.Duration {
 	return max(0, t.ElectionTimeout-roundTrips*t.RoundTrip) * 13 / 30
 }
+
+// silence returns the time without contact after which followers begin an election, and a leader steps down.
+// It counts from the last heartbeat, so it includes the interval between two of them.
+func (t Timing) silence() time.Duration { return t.ElectionTimeout + t.idleHeartbeat()*3/2 }
 
 func (t Timing) withDefaults() Timing {
 	or := func(d *time.Duration, normal time.Duration) {

@@ -21,7 +21,6 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
-	"port67/internal/beat"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -262,11 +261,7 @@ func (p *peers) tellOn(ctx context.Context, l *link, stream tellStream, bound fu
 			_, _ = stream.CloseAndRecv()
 			return
 		}
-		switch {
-		case len(l.tells) >= batchMax:
-		case p.busy():
-			sleep(ctx, beat.Forward.Until())
-		default:
+		if len(l.tells) < batchMax {
 			sleep(ctx, tellEvery)
 		}
 		message := p.newBatch(bound())

@@ -14,7 +14,6 @@ import (
 	"port67/cluster/internal/mesh"
 	"port67/cluster/logcodec"
 	"port67/cluster/policy"
-	"port67/internal/beat"
 	"port67/storage"
 )
 
@@ -181,15 +180,9 @@ const (
 )
 
 // waitNextEntry waits until the next entry may start. The previous entry started at last, and contained the
-// given number of commands. A busy cluster has one entry in each beat.Round, unless the last batch was full.
-func (pr *proposer) waitNextEntry(ctx context.Context, last time.Time, commands int) {
+// given number of commands.
+func waitNextEntry(ctx context.Context, last time.Time, commands int) {
 	pause := entryEvery*time.Duration(min(commands, crowd))/crowd - time.Since(last)
-	late := time.Since(last) > beat.Round*3/4 // The commands in the queue have already waited for a round.
-	if commands < batchMax && !late && pr.peers.busy() {
-		if pause = beat.Forward.Until(); pr.leader.current().ready {
-			pause = beat.Commit.Until()
-		}
-	}
 	if pause > 0 {
 		sleep(ctx, pause)
 	}
@@ -210,12 +203,12 @@ func (pr *proposer) run(ctx context.Context) error {
 		case leader.ready && pr.serving():
 			begun := time.Now()
 			again = pr.commit(ctx, batch)
-			pr.waitNextEntry(ctx, begun, len(batch))
+			waitNextEntry(ctx, begun, len(batch))
 		case leader.id != "" && leader.id != pr.self:
 			begun := time.Now()
 			pr.beginForward(ctx, batch, leader)
 			again = nil
-			pr.waitNextEntry(ctx, begun, len(batch))
+			waitNextEntry(ctx, begun, len(batch))
 		default:
 			pr.replica.progress.noteRequest()
 			again = giveBack(batch)

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,9 +39,7 @@ const (
 func raftConfig(id string, t Timing, logger hclog.Logger, leaderCh chan<- bool) *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(id)
-	c.HeartbeatTimeout = t.ElectionTimeout
-	c.ElectionTimeout = t.ElectionTimeout
-	c.LeaderLeaseTimeout = t.ElectionTimeout
+	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = t.silence(), t.silence(), t.silence()
 	c.CommitTimeout = 10 * time.Millisecond
 	c.MaxAppendEntries = transport.CallEntries
 	c.TrailingLogs = trailingLogs
@@ -59,7 +58,8 @@ type raftNode struct {
 	transport  *transport.Transport
 	leaderCh   chan bool // receives true when this node becomes leader, and false when it steps down
 	// started holds Raft for callbacks, which the library also makes during its start. It is nil until then.
-	started atomic.Pointer[raft.Raft]
+	started   atomic.Pointer[raft.Raft]
+	reloading sync.Mutex
 }
 
 // start starts the Raft instance.
@@ -244,12 +244,7 @@ func (s *snapshotter) trailing() uint64 {
 
 // keepEntries sets the number of entries that the Raft library keeps after a snapshot.
 func (s *snapshotter) keepEntries(count uint64) error {
-	settings := s.raft.ReloadableConfig()
-	if settings.TrailingLogs == count {
-		return nil
-	}
-	settings.TrailingLogs = count
-	if err := s.raft.ReloadConfig(settings); err != nil {
+	if err := s.raft.reload(false, func(c *raft.ReloadableConfig) { c.TrailingLogs = count }); err != nil {
 		return fmt.Errorf("log: keeping %d entries: %w", count, err)
 	}
 	return nil

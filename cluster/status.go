@@ -64,7 +64,7 @@ func (n *Node) Status() Status {
 	for _, node := range nodes {
 		m := n.memberStatus(node, leader, top)
 		m.Voter, m.Buckets = voters[node.ID], count[node.ID]
-		m.Deaf, m.Apart = !m.Alive || n.leadership.deaf(node.ID), apart[node.ID]
+		m.Deaf, m.Apart = !m.Alive || n.leadership.deaf(node.ID) || n.mesh.Astray(node.ID), apart[node.ID]
 		n.addContact(&m)
 		if m.Voter && m.Alive {
 			alive++
@@ -126,7 +126,7 @@ func (n *Node) addContact(m *MemberStatus) {
 	}
 	switch {
 	case !m.Alive || !m.Voter || m.Trouble != "" || !n.mesh.Settled(id):
-	case n.leadership.deaf(id):
+	case n.leadership.deaf(id), n.mesh.Astray(id):
 		m.Trouble = deafTrouble
 	case mute && !m.Leader:
 		m.Trouble = "gets no answers from the leader, so it only renews leases"

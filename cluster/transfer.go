@@ -138,7 +138,7 @@ func (l *leadership) transferTargets() (all []policy.Successor) {
 	asked, voters := time.Now(), l.members.Voters()
 	delete(voters, l.id)
 	l.raft.transport.Refresh()
-	for time.Since(asked) < l.timing.ElectionTimeout && !l.raft.transport.Acknowledged(asked, voters) {
+	for time.Since(asked) < l.timing.silence() && !l.raft.transport.Acknowledged(asked, voters) {
 		time.Sleep(l.timing.ElectionTimeout / 60)
 	}
 	last := l.raft.LastIndex()
@@ -195,12 +195,16 @@ func newMesh(n *Node) *mesh.Mesh {
 			return l
 		},
 		Probe: func(ctx context.Context) {
+			if n.Leader() == "" { // Nothing is written, so a disk that has recovered would still count as slow.
+				n.data.store.Measure(n.data.folder)
+			}
 			if n.Serving() {
 				_, _ = n.proposer.propose(ctx, storage.Tick{})
 			}
 		},
 		Rejected: func() { n.port.Recheck() },
 		HandOver: n.leadership.transfer,
+		Stretch:  func(silence, ballot time.Duration) { n.raft.stretch(n.timing.silence()+silence, ballot) },
 	})
 }
 

@@ -33,7 +33,6 @@ import (
 type trio struct {
 	t     *testing.T
 	seats [3]*seat
-	busy  atomic.Bool // the cluster is short of processor time
 
 	mu    sync.Mutex
 	lanes map[string]*lane                // by node ID; a restart replaces the lane while other nodes dial
@@ -112,7 +111,7 @@ func (s *seat) begin(id string) {
 	s.of.mu.Unlock()
 	logger := raftLogger(s.logger)
 	guards := s.guards()
-	guards.Stuck, guards.Busy = s.logs.waits, s.of.busy.Load
+	guards.Stuck = s.logs.waits
 	guards.OnAck = func(storage.NodeID, uint64, uint64) {}
 	guards.OnVote = func(storage.NodeID, uint64) error { return nil }
 	s.wire = &wire{Network: transport.NewNetwork(s.lane, s.of.dial, s.fence.Opened(), s.members, logger), seat: s}

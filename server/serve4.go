@@ -188,7 +188,7 @@ func (s *Server) look4(b *buffers4, offers *exchange.OffersAt) {
 				return
 			}
 			s.limits.Follow(v.Config())
-			s.canHandOver.Store(answering.CanHandOver(v))
+			s.noteServing(v)
 			if offers.Behind {
 				s.offers.Applied(v)
 			}

@@ -156,7 +156,7 @@ func (s *Server) look6(b *buffers6, offers *exchange.OffersAt) {
 				return
 			}
 			s.limits.Follow(v.Config())
-			s.canHandOver.Store(answering.CanHandOver(v))
+			s.noteServing(v)
 			if offers.Behind {
 				s.offers.Applied(v)
 			}

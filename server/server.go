@@ -29,8 +29,7 @@ type Datagram struct {
 	// Heard is the kernel's wall-clock time of receipt. It is used only for the packet's age (safety.md P11).
 	// The clock may step, so a packet with a time in the future counts as old.
 	Heard time.Time
-	// Paused is the time that the datagram has waited for the end of the listener's pause. The balancer does
-	// not count this time as queueing delay.
+	// Paused is a part of the time since Heard that the balancer does not count as queueing delay.
 	Paused time.Duration
 
 	stoodBy time.Duration // how long the message has already waited for other nodes; set by Sweep

@@ -234,6 +234,13 @@ func (s *Server) roles(now time.Time) roles {
 	return roles{leader, s.balancer.Handover(leader, now)}
 }
 
+// noteServing records among how many nodes a leader can share its clients.
+func (s *Server) noteServing(v storage.View) {
+	serving, _ := v.Serving()
+	s.balancer.SetServing(len(serving))
+	s.canHandOver.Store(answering.CanHandOver(v))
+}
+
 // observeDelay records how long a datagram has waited in this node's queues. StandBy has done so already for
 // a datagram that comes from Sweep.
 func (s *Server) observeDelay(in *Datagram, now time.Time) {
@@ -272,4 +279,5 @@ func (s *Server) Load() exchange.Load { return s.balancer.Load() }
 // LoadOf records the load that another node has sent.
 func (s *Server) LoadOf(from storage.NodeID, l exchange.Load) {
 	s.balancer.Reported(from, l, s.clock.Now())
+	s.peers.Queued(from, l.Delay)
 }

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"port67/internal/beat"
 )
 
 const (
@@ -99,40 +97,6 @@ func (t *Transport) hold(id raft.ServerID, args *raft.AppendEntriesRequest) (lea
 			return !t.guards.StillLeads(id, args.Term)
 		}
 	}
-}
-
-func (t *Transport) busy() bool { return t.guards.Busy != nil && t.guards.Busy() }
-
-// replaced delays a call without entries in a busy cluster until the next entry exists, and reports whether
-// the call can be left out. The call with that entry also carries the commit index.
-func (t *Transport) replaced(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
-	if !t.busy() || t.LastAck(id).Index != args.PrevLogEntry {
-		return false
-	}
-	timeout := time.NewTimer(beat.Round)
-	defer timeout.Stop()
-	for {
-		changed := t.repeats.endsAt(args.PrevLogEntry)
-		if changed == nil {
-			return time.Since(t.Contact(id)) < contactMax
-		}
-		select {
-		case <-changed:
-		case <-timeout.C:
-			return false
-		}
-	}
-}
-
-// endsAt returns nil if the log does not end at index, and otherwise a channel that is closed when that may
-// have changed.
-func (r *repeatFilter) endsAt(index uint64) chan struct{} {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.newest != index {
-		return nil
-	}
-	return r.changes()
 }
 
 // delayHeartbeat waits until Guards.IdleHeartbeat after the last contact, provided that the follower has the

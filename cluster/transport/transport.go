@@ -1,6 +1,6 @@
 // Package transport carries the calls of the Raft library between nodes. It wraps the library's network
-// transport in the guards of safety.md §5 against faults of the library: G1, G2, G3, G5, G9, G11, G17 and
-// G21.
+// transport in the guards of safety.md §5 against faults of the library: G1, G2, G3, G5, G9, G11, G17, G21,
+// G23 and G24.
 //
 // This package is a shell.
 package transport
@@ -8,6 +8,7 @@ package transport
 import (
 	"errors"
 	"io"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -27,6 +28,8 @@ const (
 	linkOctets = 32 << 10
 	// reachableEvery is the interval between two checks whether a node is reachable again.
 	reachableEvery = 20 * time.Millisecond
+	// askAgain is the pause after a refused pre-vote.
+	askAgain = 60 * time.Millisecond
 	// snapshotScale sets the time limit for sending a snapshot: one rpcTimeout per snapshotScale bytes. The
 	// limit includes writing and restoring the snapshot on the receiver. A node that has not answered by then
 	// is sent the snapshot again. Connections to dead nodes are closed earlier (trust.Port).
@@ -44,9 +47,10 @@ type Guards struct {
 	SlowDisk time.Duration
 	// IdleHeartbeat is the interval between two heartbeats while the log does not grow; 0: as in the library.
 	IdleHeartbeat time.Duration
-	// Busy reports whether the cluster is short of processor time, and so has one entry in each beat.Round; nil:
-	// never.
+	// Deprecated: Busy has no effect.
 	Busy func() bool
+	// Slack returns for how long a node is expected to leave a heartbeat unanswered (G23); nil: not at all.
+	Slack func(storage.NodeID) time.Duration
 	// Stored returns up to which index this node's own disk has the log (G22).
 	Stored func() uint64
 	// Fenced reports that this node must not ask for votes yet.
@@ -84,6 +88,8 @@ type Transport struct {
 	failed map[raft.ServerID]time.Time
 	// transferTimes holds the time that the entries of the latest call need on the slowest supported link.
 	transferTimes map[raft.ServerID]time.Duration
+	// beats holds the heartbeats whose answers the library has not waited for.
+	beats map[raft.ServerID]*heartbeat
 }
 
 // Ack is a node's acknowledgement of this node's log.
@@ -107,7 +113,7 @@ func New(n Network, g Guards) *Transport {
 		repeats:  repeatFilter{confirmed: map[raft.ServerID]confirmation{}},
 		installs: map[raft.ServerID]installCount{}, lastContact: map[raft.ServerID]time.Time{},
 		acks: map[raft.ServerID]Ack{}, failed: map[raft.ServerID]time.Time{},
-		transferTimes: map[raft.ServerID]time.Duration{},
+		transferTimes: map[raft.ServerID]time.Duration{}, beats: map[raft.ServerID]*heartbeat{},
 	}
 }
 
@@ -149,7 +155,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 		return err
 	}
 	if isHeartbeat(args) {
-		return t.append(id, to, args, reply)
+		return t.heartbeat(id, to, args, reply)
 	}
 	if err := t.waitReachable(id, args.Term); err != nil {
 		return err
@@ -160,7 +166,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, t.guards.Stored())
 	t.noteTransferTime(id, args.Entries)
 	if len(args.Entries) == 0 {
-		if t.replaced(id, args) || t.hold(id, args) {
+		if t.hold(id, args) {
 			*reply = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
 			return nil
 		}
@@ -173,7 +179,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	err := t.callNoted(id, to, args, reply)
 	answered := err == nil && reply.Success
 	t.pace.end(id, answered)
-	if answered && len(args.Entries) < CallEntries && !t.busy() { // A full call: the follower is catching up.
+	if answered && len(args.Entries) < CallEntries { // A full call: the follower is catching up.
 		t.pace.rest(id)
 	}
 	return err
@@ -346,14 +352,24 @@ func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress,
 	return err
 }
 
-// RequestPreVote is part of raft.WithPreVote.
+// RequestPreVote is part of raft.WithPreVote. A voter refuses until its own timeout for the old leader has
+// ended, so a refused call is repeated for a moment (G24). A node with a slow disk first gives the others
+// time to stand, because two candidates that are both writing split the vote.
 func (t *Transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress,
 	args *raft.RequestPreVoteRequest, reply *raft.RequestPreVoteResponse,
 ) error {
+	if own := t.slack(raft.ServerID(args.ID)); own > 0 {
+		time.Sleep(own/8 + rand.N(own/2))
+	}
 	if err := t.mayVote(); err != nil {
 		return err
 	}
-	return t.Network.RequestPreVote(id, to, args, reply)
+	for end := time.Now().Add(2*t.guards.IdleHeartbeat + t.slack(id)/4); ; time.Sleep(askAgain) {
+		err := t.Network.RequestPreVote(id, to, args, reply)
+		if err != nil || reply.Granted || reply.Term > args.Term || !time.Now().Before(end) {
+			return err
+		}
+	}
 }
 
 // TimeoutNow is part of raft.Transport.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"port67/internal/hearing"
+	"port67/internal/hearing/routes"
 	"port67/server/admin"
 	"port67/server/answering"
 	"port67/server/metrics"
@@ -40,7 +41,7 @@ func (n *node) config() (c *config.Compiled) {
 // host returns the facts that say which sources this node can serve now.
 func (n *node) host() *hearing.Host {
 	h := &hearing.Host{
-		Config: n.config(), Routes: hearing.Routes,
+		Config: n.config(), Obstacle: routes.Obstacles(),
 		Addresses: slices.Concat(n.listener.Reached(), n.listener.Addresses6()),
 	}
 	if l, ok := n.listener.(interface{ Attached() []answering.Ingress }); ok {

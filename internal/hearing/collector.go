@@ -7,11 +7,9 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"net"
 	"net/netip"
 	"os"
 	"sync"
-	"syscall"
 	"time"
 
 	"port67/internal/survival"
@@ -179,20 +177,4 @@ func (c *Collector) save(now time.Time) int {
 	}
 	c.failed = err != nil
 	return count
-}
-
-// Routes implements Host.Routes with the routing table. It sends nothing.
-func Routes(from, to netip.Addr) bool {
-	var local *net.UDPAddr
-	if from.IsValid() {
-		local = net.UDPAddrFromAddrPort(netip.AddrPortFrom(from, 0))
-	}
-	conn, err := net.DialUDP("udp", local, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, 67)))
-	if err == nil {
-		_ = conn.Close()
-	}
-	// EINVAL is the error of a black hole. Other errors, such as a lack of descriptors, say nothing about
-	// routes.
-	return !errors.Is(err, syscall.ENETUNREACH) && !errors.Is(err, syscall.EHOSTUNREACH) &&
-		!errors.Is(err, syscall.EINVAL)
 }

@@ -99,16 +99,16 @@ func (e *entry) examine(h *Host) (links []string, fault string) {
 	} else if _, lent := h.Config.ServiceAddress(e.To); e.Own && !lent {
 		return links, lostAddress + e.To.String()
 	}
-	if !to.IsLinkLocalUnicast() && !h.Routes(from, to) {
-		return links, "it has no route to " + to.String()
+	if to.IsLinkLocalUnicast() {
+		return links, ""
 	}
-	return links, ""
+	return links, h.Obstacle(from, to)
 }
 
 // Report returns this node's Report. A link with addresses to give is a source of its interface even without
 // any message.
 func (t *Table) Report(h *Host, now time.Time) *Report {
-	r := &Report{At: now.UnixMilli(), Started: t.started.UnixMilli(), Addresses: h.Addresses}
+	r := &Report{At: now.UnixMilli(), Started: t.since().UnixMilli(), Addresses: h.Addresses}
 	if h.Config == nil {
 		return r
 	}
@@ -146,8 +146,8 @@ func (t *Table) Useless(h *Host, now time.Time) (why string) {
 		return ""
 	}
 	after := now.Add(-recently)
-	if t.started.After(after) {
-		after = t.started
+	if started := t.since(); started.After(after) {
+		after = started
 	}
 	for _, e := range t.list(after, now) {
 		links, fault := e.examine(h)

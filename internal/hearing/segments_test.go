@@ -45,7 +45,7 @@ func newScene(t *testing.T) *scene {
 	for i := range s.tables {
 		own := netip.AddrFrom4([4]byte{10, 67, 0, byte(i)})
 		s.hosts[i] = &Host{
-			Config: s.config, Addresses: []netip.Addr{own}, Routes: func(_, _ netip.Addr) bool { return true },
+			Config: s.config, Addresses: []netip.Addr{own}, Obstacle: noRouteTo(),
 			Attached: []answering.Ingress{{Interface: "eth0", Prefixes: []netip.Prefix{netip.PrefixFrom(own, 24)}}},
 		}
 		s.tables[i] = NewTable(func() *config.Compiled { return s.config }, s.now)
@@ -191,7 +191,7 @@ func TestSegments(t *testing.T) {
 		"a service address": {func(s *scene) { s.arrive("x", a, "10.67.0.67", 1) }, "[10.70.0.1] [1 2 3] []"},
 		"no route": {func(s *scene) {
 			s.arrive("x", a, "", 1, 2, 3)
-			s.hosts[2].Routes = func(_, _ netip.Addr) bool { return false }
+			s.hosts[2].Obstacle = func(_, to netip.Addr) string { return noRouteTo(to)(to, to) }
 		}, "[10.70.0.1] [1 3] []"},
 		"another address": {
 			func(s *scene) { s.arrive("x", a, "", 1, 2, 3); s.hosts[2].Addresses[0] = addr("10.67.0.9") },
@@ -239,7 +239,7 @@ func TestUseless(t *testing.T) {
 	s.arrive("x", "10.70.0.1", "", 1)
 	s.arrive("y", "10.71.0.1", "", 1)
 	var lost []netip.Addr
-	s.hosts[1].Routes = func(_, to netip.Addr) bool { return !slices.Contains(lost, to) }
+	s.hosts[1].Obstacle = func(from, to netip.Addr) string { return noRouteTo(lost...)(from, to) }
 	for _, step := range []struct {
 		lose  string
 		after time.Duration
@@ -249,5 +249,24 @@ func TestUseless(t *testing.T) {
 		if got := s.tables[1].Useless(s.hosts[1], s.now.Add(step.after)); got != step.want {
 			t.Errorf("without %v, after %v: got %q, want %q", lost, step.after, got, step.want)
 		}
+	}
+}
+
+func noRouteTo(lost ...netip.Addr) func(_, to netip.Addr) string {
+	return func(_, to netip.Addr) string {
+		if slices.Contains(lost, to) {
+			return "it has no route to " + to.String()
+		}
+		return ""
+	}
+}
+
+// A node that has restarted without a leader receives messages before it has a configuration.
+func TestTable_StartsWithTheConfiguration(t *testing.T) {
+	began := time.Unix(1_000_000, 0)
+	table, heard := NewTable(func() *config.Compiled { return nil }, began), began.Add(5*time.Second)
+	table.Note(answering.Ingress{}, answering.PacketSummary{Relay: netip.MustParseAddr("10.70.0.1")}, heard)
+	if got := table.Report(&Host{}, heard).Started; got != heard.UnixMilli() {
+		t.Errorf("started at %d, want %d", got, heard.UnixMilli())
 	}
 }

@@ -81,16 +81,16 @@ type Host struct {
 	Attached []answering.Ingress // the interfaces that are served and have a carrier
 	// Addresses are those on which the node receives requests, shared addresses included.
 	Addresses []netip.Addr
-	// Routes reports whether the node has a route to an address. from may be invalid.
-	Routes func(from, to netip.Addr) bool
+	// Obstacle returns why the node cannot send to an address, or "". from may be invalid.
+	Obstacle func(from, to netip.Addr) string
 }
 
 // Table holds the sources from which this node has received broadcasts. It is safe for concurrent use.
 type Table struct {
-	config  func() *config.Compiled
-	started time.Time
+	config func() *config.Compiled
 
 	mu      sync.Mutex
+	started time.Time // since when the table can record new sources
 	entries map[key]*entry
 	// missed holds the sources of other nodes that this node has been found to miss. So the finding outlasts a
 	// restart of this node, and the removal of the other.
@@ -130,8 +130,12 @@ func (t *Table) Note(in answering.Ingress, g answering.PacketSummary, at time.Ti
 	defer t.mu.Unlock()
 	e := t.entries[k]
 	if e == nil {
+		c := t.config()
+		if c == nil { // The node has not applied its log yet, so it must not seem to miss this message.
+			t.started = at
+		}
 		e = &entry{key: k, From: in.Src.Addr()}
-		if e.Links = e.links(t.config(), &in); len(e.Links) == 0 || len(t.entries) >= sourcesMax {
+		if e.Links = e.links(c, &in); len(e.Links) == 0 || len(t.entries) >= sourcesMax {
 			return
 		}
 		t.entries[k] = e
@@ -141,6 +145,12 @@ func (t *Table) Note(in answering.Ingress, g answering.PacketSummary, at time.Ti
 	}
 	e.To, e.From, e.Interface = in.Dst, in.Src.Addr(), in.Interface
 	e.note(hash.Sum32()|1, at.UnixMilli())
+}
+
+func (t *Table) since() time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.started
 }
 
 func has(own []netip.Prefix, a netip.Addr) bool {

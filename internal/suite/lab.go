@@ -37,7 +37,8 @@ func first() []string {
 // starves the nodes under test, and then the test says nothing about their limits.
 // The same holds for a test that judges delays at a high rate of clients.
 func (t labTest) alone() bool {
-	return strings.HasPrefix(t.name, "TestFlood_") || strings.HasSuffix(t.name, "UnderLoad")
+	return strings.HasPrefix(t.name, "TestFlood_") || strings.HasPrefix(t.name, "TestStorm_") ||
+		strings.HasSuffix(t.name, "UnderLoad")
 }
 
 // rank orders the tests: the long ones first, and at the end the ones that run alone.

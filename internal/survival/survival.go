@@ -48,7 +48,8 @@ func SiteOf(all []membership.Member) *Site {
 	})
 	s.voters = s.Where(func(m *membership.Member) bool { return m.Voter })
 	leader := slices.IndexFunc(s.Members, func(m membership.Member) bool { return m.Leader })
-	s.up = s.Where(func(m *membership.Member) bool { // A member that is apart from this leader can follow another.
+	// A member that is apart from this leader can follow another.
+	s.up = s.Where(func(m *membership.Member) bool {
 		return m.Alive && !m.Deaf || leader >= 0 && slices.Contains(m.Apart, s.Members[leader].Node.ID)
 	})
 	s.regular = s.Where(func(m *membership.Member) bool { return !m.Node.Witness })

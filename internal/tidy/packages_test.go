@@ -72,6 +72,7 @@ var table = []row{
 	{"internal/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
 	{"internal/survival", pure, []string{"storage", "storage/membership"}, nil, ""},
 	{"internal/hearing", shell, []string{"internal/survival", "server/answering", "storage", "storage/config", "storage/membership"}, nil, ""},
+	{"internal/hearing/routes", shell, nil, []string{"github.com/vishvananda/netlink"}, "reads routes and neighbours from the kernel"},
 	{
 		"cluster/internal/takeover", shell,
 		[]string{"cluster/transport", "internal/beat", "internal/survival", "proto/peer/v1", "storage", "storage/membership"},
@@ -187,10 +188,11 @@ var table = []row{
 	{"server/clock", shell, nil, nil, "the real clock behind the spine's ports"},
 	{"server/tap", shell, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/wire4", "server/wire6"}, nil, "a buffer for each capture; starts no goroutines and never blocks"},
 	{"server/listen/quiet", shell, nil, []string{"golang.org/x/sys/unix"}, "sockets outside of Go's poller"},
+	{"server/listen/internal/door", shell, []string{"server/listen/quiet"}, []string{"golang.org/x/net/bpf", "golang.org/x/sys/unix"}, "socket filters"},
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
 	{
 		"server/listen", shell,
-		[]string{"internal/beat", "internal/recent", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/listen/quiet", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
+		[]string{"internal/beat", "internal/recent", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/listen/internal/door", "server/listen/quiet", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
 		[]string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix", "github.com/mdlayher/packet", "golang.org/x/net/..."},
 		"sockets and interfaces",
 	},
@@ -252,7 +254,7 @@ var table = []row{
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{
 		"cmd/port67d", shell,
-		[]string{"client", "cluster/...", "internal/beat", "internal/hearing", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
+		[]string{"client", "cluster/...", "internal/beat", "internal/hearing/...", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",

@@ -41,6 +41,7 @@ func (e *CtlError) Error() string {
 // Status is the part of a node's cluster status that the lab uses.
 type Status struct {
 	Leader  string // name of the leader; empty if no leader is known
+	Term    uint64
 	Members []Member
 }
 
@@ -66,6 +67,7 @@ func (l *Lab) Status(ctx context.Context, i int) (Status, error) {
 func parseStatus(b []byte) (Status, error) {
 	var raw struct {
 		LeaderName string `json:"leader_name"`
+		Term       uint64 `json:"term"`
 		Nodes      []struct {
 			Name    string `json:"name"`
 			Role    string `json:"role"`
@@ -78,7 +80,7 @@ func parseStatus(b []byte) (Status, error) {
 	if err := json.Unmarshal(b, &raw); err != nil {
 		return Status{}, fmt.Errorf("cluster status: %w: %s", err, b)
 	}
-	s := Status{Leader: raw.LeaderName}
+	s := Status{Leader: raw.LeaderName, Term: raw.Term}
 	for _, m := range raw.Nodes {
 		s.Members = append(s.Members, Member{
 			Name: m.Name, Voter: m.Role == "NODE_ROLE_LEADER" || m.Role == "NODE_ROLE_FOLLOWER",

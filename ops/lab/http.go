@@ -43,6 +43,12 @@ func (n *Node) Metrics(ctx context.Context) (string, error) {
 	return n.get(ctx, n.MetricsURL()+"/metrics")
 }
 
+// Ready returns an error unless the node's /readyz says that it is ready.
+func (n *Node) Ready(ctx context.Context) error {
+	_, err := n.get(ctx, n.MetricsURL()+"/readyz")
+	return err
+}
+
 // Profile returns a profile of the node for go tool pprof. Examples of name are "profile?seconds=5" and
 // "heap".
 func (n *Node) Profile(ctx context.Context, name string) (string, error) {

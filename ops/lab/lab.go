@@ -86,6 +86,7 @@ type Lab struct {
 	routers  []*Host      // one per rack
 	distance atomic.Int64 // one-way delay between racks, in nanoseconds; see Distance
 	detours  []*os.File
+	groups   []string // the folders of the cgroups of Limit
 
 	mu     sync.Mutex
 	spaces []string
@@ -318,6 +319,10 @@ func (l *Lab) Close() error {
 	}
 	for _, space := range slices.Backward(spaces) {
 		errs = append(errs, removeSpace(ctx, space))
+	}
+	for _, group := range l.groups {
+		errs = append(errs, Poll(ctx, "the end of the processes in "+group, 10*time.Second,
+			func(context.Context) error { return os.Remove(group) }))
 	}
 	unmountBelow(l.dir)
 	if !l.opts.Keep {

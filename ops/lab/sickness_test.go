@@ -59,6 +59,7 @@ func sickNetworks() []sickness {
 		},
 		{name: "the leader's replies to clients pass at 8 kbit/s", begin: (*sickNode).throttleReplies},
 		{name: "the leader has no route to the relay agents", begin: (*sickNode).loseRoute, unready: true},
+		{name: "the leader's gateway to the relay agents is dead", begin: (*sickNode).loseGateway, unready: true},
 		{name: "the leader's link flaps every second", begin: (*sickNode).flap},
 		{name: "a follower's link flaps every second", follower: true, begin: (*sickNode).flap},
 		{name: "a firewall forgets the leader's connections", begin: (*sickNode).forgetConnections},
@@ -249,6 +250,12 @@ func (p *sickNode) throttleReplies() error {
 func (p *sickNode) loseRoute() error {
 	p.later(func() error { return p.exec("ip route replace " + loadRoute) })
 	return p.exec("ip route replace unreachable 10.70.0.0/16")
+}
+
+// loseGateway routes the node's replies through an address that nobody has.
+func (p *sickNode) loseGateway() error {
+	p.later(func() error { return p.exec("ip route replace " + loadRoute) })
+	return p.exec("ip route replace 10.70.0.0/16 via 10.67.0.249")
 }
 
 // occupyPeerPorts opens connections that send nothing, as port scanners and health checks do.

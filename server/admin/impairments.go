@@ -59,7 +59,8 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 	st := c.Status()
 	out := partialFailures(st.Causes)
 	// A lost quorum is reported elsewhere, and so is a node that is cut off from a leader that may be working.
-	if st.LossesBearable >= 0 && st.CommitWait > commitWaitMax && !apartFromLeader(&st) {
+	if st.LossesBearable >= 0 && st.CommitWait > commitWaitMax && !apartFromLeader(&st) &&
+		st.LeaderOfOthers == "" {
 		out = append(out, Impairment{
 			ImpairedCommits, "commits",
 			fmt.Sprintf("nothing has been committed for %v, although requests are waiting: new clients get no address",
@@ -68,9 +69,13 @@ func Impairments(c Cluster, e Exchanges) []Impairment {
 		})
 	}
 	if st.Unapplied > 0 && st.Leader == "" {
+		remedy := "start nodes until a majority runs"
+		if st.LossesBearable >= 0 || st.LeaderOfOthers != "" {
+			remedy = "wait for the election, or repair the calls or disks that are named here"
+		}
 		out = append(out, Impairment{
 			ImpairedLog, "log", unappliedText + ", so it serves no client, and shows old data or none",
-			"start nodes until a majority runs; the leases and the configuration are still on the disk",
+			remedy + "; the leases and the configuration are still on the disk",
 		})
 	}
 	if st.Unplaced {

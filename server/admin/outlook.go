@@ -124,7 +124,7 @@ func getNoAnswer(subnets []string) string {
 
 // losses returns the forecast for each running member, and then for each room that has one.
 func (o *outlook) losses() (out []*adminv1.Loss) {
-	if !o.quorate {
+	if !o.quorate || !slices.ContainsFunc(o.Members, func(m membership.Member) bool { return m.Leader }) {
 		return nil
 	}
 	alive := o.Where(func(m *membership.Member) bool { return m.Alive })
@@ -225,6 +225,9 @@ func (o *outlook) impairmentOf(g *hearing.Segment) Impairment {
 		i.Kind, i.Text = ImpairedSubnet, "its clients get no answer: no node can reply to them"
 		if names := survival.List(o.Names(maybe), "and"); names != "" {
 			i.Text = "its clients get no answer: their messages reach only " + names
+			if len(g.Faults) > 0 {
+				i.Text += ", and nodes that cannot reply"
+			}
 			i.Remedy = strings.TrimSuffix("bring "+names+" back into service; or "+i.Remedy, "; or ")
 		}
 		return i
@@ -241,6 +244,13 @@ func (o *outlook) impairmentOf(g *hearing.Segment) Impairment {
 	}
 	if name != "" {
 		i.Kind, i.Text = impairedRelay, "depends on "+name+": if "+name+" fails, "+getNoAnswer(subnets)
+	} else if len(g.Relays) > 0 && len(g.Faults) > 0 {
+		var mute survival.Set
+		for member := range g.Faults {
+			mute |= survival.Only(member)
+		}
+		i.Kind, i.Text = impairedRelay, survival.List(o.Names(mute), "and")+" cannot reply to its clients"
+		i.Remedy = o.remedyFor(g, mute)
 	}
 	return i
 }

@@ -96,13 +96,13 @@ func (c *chooser) repeated(minSecs lease.Seconds) bool {
 func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Path, t answering.Turn,
 ) storage.NodeID {
 	key, identified := q.ClientKey()
-	if q.Type != Discover && q.Type != Request || !identified || q.secs() >= secsPatient ||
-		private(q, in) || view.Config() == nil {
+	if q.Type != Discover && q.Type != Request || !identified || private(q, in) || view.Config() == nil {
 		return ""
 	}
 	c := chooser{view: view, Sender: Sender{Key: key, Path: p, Config: view.Config(), query: q, ingress: in}}
 	first := c.responder(t)
-	if first == t.Node || q.Type == Request && c.otherServer() {
+	if first == t.Node || q.Type == Request && c.otherServer() ||
+		q.secs() >= secsPatient && !t.Peers.Busy(first) {
 		return ""
 	}
 	return first

@@ -238,11 +238,11 @@ func (c *chooser) ahead() []storage.NodeID {
 func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Path, t answering.Turn,
 ) storage.NodeID {
 	wantsLease := q.Type == Solicit || q.Type == Request || q.Type == Renew || q.Type == Rebind
-	if !wantsLease || q.ClientID == nil || q.Elapsed() >= patientFor || private(q, in) {
+	if !wantsLease || q.ClientID == nil || private(q, in) {
 		return ""
 	}
 	first, _ := answering.Responder(view, t.Leader, t.Handover, Machine(q).Bucket(), p, t.Peers)
-	if first == t.Node {
+	if first == t.Node || q.Elapsed() >= patientFor && !t.Peers.Busy(first) {
 		return ""
 	}
 	return first

@@ -1,11 +1,14 @@
 package exchange
 
 import (
+	"cmp"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"port67/server/answering"
 	"port67/storage"
+	"port67/storage/lease"
 )
 
 const (
@@ -17,13 +20,8 @@ const (
 
 	// A node is busy at a mean queueing delay of busyDelay or more, and has spare capacity below calmDelay.
 	busyDelay, calmDelay = 12 * time.Millisecond, 8 * time.Millisecond
-	// A leader that becomes busy hands over handoverFirst buckets, which balances three nodes, because the
-	// leader also commits every lease. Then it adjusts by handoverStep. It keeps some buckets, because the
-	// handover travels with its notices.
-	handoverFirst, handoverStep, handoverMax = 192, 8, 240
-	// calmIntervals is the number of calm intervals in a row after which the leader takes a step back. Each
-	// further step is twice as large.
-	calmIntervals = 5
+	// calmIntervals is the number of intervals in a row without a busy node after which a handover ends.
+	calmIntervals = 25
 	// reportIntervals is the number of intervals for which the Load of another node is valid.
 	reportIntervals = 5
 )
@@ -41,6 +39,7 @@ type Balancer struct {
 	self     storage.NodeID
 	interval time.Duration
 	minimum  int // messages in an interval
+	serving  atomic.Int32
 
 	mu       sync.Mutex
 	start    time.Time // of the current interval
@@ -89,23 +88,21 @@ func (b *Balancer) endInterval(leads bool, now time.Time) {
 	b.own, b.start, b.messages, b.delays = next, now, 0, 0
 }
 
-// nextHandover moves buckets towards the side with the shorter delay. A calm leader takes buckets back,
-// because its clients wait least.
+// nextHandover returns a fixed share or none, because a client whose node is in dispute gets no answer from
+// overloaded nodes. The leader keeps three quarters of an even share, since it also commits every lease.
 func (b *Balancer) nextHandover(own, followers time.Duration) answering.Handover {
-	h := int(b.own.Handover)
-	if b.calm++; own >= calmDelay {
+	if b.calm++; max(own, followers) >= calmDelay {
 		b.calm = 0
 	}
-	switch {
-	case own >= busyDelay && own >= followers:
-		h = max(h+handoverStep, handoverFirst)
-	case followers >= busyDelay && followers > 2*own:
-		h -= handoverStep
-	case h > 0 && b.calm > 0 && b.calm%calmIntervals == 0:
-		h -= handoverStep << min(b.calm/calmIntervals-1, 5)
+	if own < busyDelay && (b.own.Handover == 0 || b.calm >= calmIntervals) {
+		return 0
 	}
-	return answering.Handover(min(max(h, 0), handoverMax))
+	serving := cmp.Or(int(b.serving.Load()), 3)
+	return answering.Handover(lease.Buckets - max(1, lease.Buckets*3/4/serving))
 }
+
+// SetServing sets the number of nodes that serve clients; 0 means three.
+func (b *Balancer) SetServing(nodes int) { b.serving.Store(int32(nodes)) }
 
 // followersDelay returns the longest delay that another node has reported recently.
 func (b *Balancer) followersDelay(now time.Time) (longest time.Duration) {

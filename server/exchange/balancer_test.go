@@ -23,15 +23,11 @@ func TestBalancer_Handover(t *testing.T) {
 		"the leader keeps up":             {[]interval{calm, calm}, 0},
 		"a pause with few clients":        {[]interval{{BalanceMessages - 1, 200 * ms, 0}}, 0},
 		"the leader gets busy":            {[]interval{calm, busy}, 192},
-		"it stays busy":                   {[]interval{busy, busy}, 200},
-		"it keeps some buckets":           {slices.Repeat([]interval{busy}, 20), 240},
-		"followers are a little busier":   {[]interval{busy, {100, 30 * ms, 40 * ms}}, 192},
-		"followers are much busier":       {[]interval{busy, {100, 15 * ms, 40 * ms}}, 184},
-		"it is calm for a moment":         {calmFor(4), 192},
-		"it is calm for a second":         {calmFor(5), 184},
-		"it is calm for three seconds":    {calmFor(15), 136},
+		"it stays busy":                   {[]interval{busy, busy}, 192},
+		"only followers are busy":         {[]interval{calm, {100, ms, 40 * ms}}, 0},
+		"they still are":                  {append(calmFor(24), interval{100, ms, 40 * ms}, calm), 192},
+		"it is calm for a moment":         {calmFor(24), 192},
 		"it is calm for five seconds":     {calmFor(25), 0},
-		"it is busy again":                {append(calmFor(15), busy), 192},
 		"nearly no clients come any more": {[]interval{busy, {1, 0, 0}}, 0},
 	} {
 		b, now := NewBalancer("n1", BalanceInterval, BalanceMessages), time.Unix(1_000_000, 0)
@@ -45,6 +41,42 @@ func TestBalancer_Handover(t *testing.T) {
 		b.Observe("n1", now, now)
 		if got := b.Handover("n1", now); got != c.want || b.Load().Handover != c.want {
 			t.Errorf("%s: handover %d, reported %d, want %d", name, got, b.Load().Handover, c.want)
+		}
+	}
+}
+
+func TestBalancer_ShareFollowsTheNumberOfNodes(t *testing.T) {
+	for nodes, want := range map[int]answering.Handover{2: 160, 3: 192, 5: 218} {
+		b, now := NewBalancer("n1", BalanceInterval, 1), time.Unix(1_000_000, 0)
+		b.SetServing(nodes)
+		b.Observe("n1", now.Add(-time.Second), now)
+		if b.Observe("n1", now, now.Add(BalanceInterval)); b.Load().Handover != want {
+			t.Errorf("%d nodes: handover %d, want %d", nodes, b.Load().Handover, want)
+		}
+	}
+}
+
+// Nobody takes a client from an overloaded node, unless that node falls silent or misses the client's path.
+func TestPeers_OverloadedNodeKeepsItsClients(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Peers, *time.Time)
+		want   Progress
+	}{
+		"overloaded":       {func(*Peers, *time.Time) {}, Answered},
+		"no longer heard":  {func(_ *Peers, now *time.Time) { *now = now.Add(swampedFor) }, Due},
+		"its process ends": {func(n *Peers, _ *time.Time) { n.Connected("n2", false) }, Due},
+		"misses the path": {func(n *Peers, _ *time.Time) {
+			n.misses.Put(peerPath{n.path(relayPath), n.node("n2")}, silentAfter)
+		}, Due},
+	} {
+		n, clock := newTestNeighbours()
+		_, _, x := said("client", 1)
+		heard := clock.now.Add(-3 * time.Second)
+		n.Queued("n2", swampedFrom)
+		c.change(n, &clock.now)
+		if a, b := n.StandBy(x, heard, relayPath, "n2"), n.Progress(x, heard, relayPath, "n2", clock.now); a != c.want ||
+			b != c.want {
+			t.Errorf("%s: got %d at once and %d later, want %d", name, a, b, c.want)
 		}
 	}
 }

@@ -35,6 +35,9 @@ const (
 	// other nodes wait for a busy node, since they have capacity to help.
 	lateFrom = 50 * time.Millisecond
 	lateMax  = time.Second
+	// A node whose messages wait for swampedFrom keeps its clients for swampedFor, however late it answers.
+	// Otherwise all nodes would work on the same clients when none has time to spare.
+	swampedFrom, swampedFor = 100 * time.Millisecond, 1500 * time.Millisecond
 )
 
 // Clock is this machine's clock.
@@ -53,6 +56,7 @@ type Peers struct {
 	misses   *recent.Map[peerPath, int]        // consecutive misses; no entry means that nothing is known
 	gone     map[storage.NodeID]bool           // nodes whose connection to this one has ended
 	pace     map[uint64]delayStats             // by hash of the node's ID
+	swamped  map[storage.NodeID]int64          // when a node last reported a long queue
 	seed     maphash.Seed                      // of the hashes in peerPath
 	silences uint64                            // see Silences
 	clock    Clock
@@ -111,7 +115,8 @@ func NewPeers(limit int, clock Clock) *Peers {
 	return &Peers{
 		messages: make([][4]message, setsFor(limit)), waits: map[conversation]*pendingExchange{},
 		misses: recent.NewMap[peerPath, int](peerPathsMax), seed: maphash.MakeSeed(),
-		gone: map[storage.NodeID]bool{}, pace: map[uint64]delayStats{}, clock: clock,
+		gone: map[storage.NodeID]bool{}, pace: map[uint64]delayStats{}, swamped: map[storage.NodeID]int64{},
+		clock: clock,
 	}
 }
 
@@ -313,7 +318,7 @@ func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.
 	if n.waits[t] == w {
 		delete(n.waits, t)
 	}
-	if n.reported(x, heard) {
+	if n.reported(x, heard) || len(w.ahead) > 0 && n.overloaded(w.ahead[0]) {
 		return true
 	}
 	for _, id := range w.ahead {
@@ -339,7 +344,22 @@ func (n *Peers) late(id storage.NodeID) time.Duration {
 func (n *Peers) Busy(id storage.NodeID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.late(id) > 0
+	return n.late(id) > 0 || n.overloaded(id)
+}
+
+// Queued records for how long a node's messages wait in its queue.
+func (n *Peers) Queued(id storage.NodeID, delay time.Duration) {
+	if delay >= swampedFrom {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.swamped[id] = n.clock.Now().UnixNano()
+	}
+}
+
+// overloaded reports whether a node answers clients, but has a long queue.
+func (n *Peers) overloaded(id storage.NodeID) bool {
+	at, was := n.swamped[id]
+	return was && !n.gone[id] && time.Duration(n.clock.Now().UnixNano()-at).Abs() < swampedFor
 }
 
 // Overtaken reports whether another node has answered x while x was queued here. It returns false for a
@@ -436,6 +456,6 @@ func (n *Peers) Copy(x answering.Exchange, clock Clock) *Peers {
 	for e, misses := range n.misses.All() {
 		out.misses.Put(e, misses)
 	}
-	out.gone, out.pace = maps.Clone(n.gone), maps.Clone(n.pace)
+	out.gone, out.pace, out.swamped = maps.Clone(n.gone), maps.Clone(n.pace), maps.Clone(n.swamped)
 	return out
 }

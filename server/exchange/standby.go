@@ -14,7 +14,7 @@ type Progress uint8
 const (
 	// Pending means that the other node still has time to answer.
 	Pending Progress = iota
-	// Answered means that another node has answered.
+	// Answered means that another node has answered, or is overloaded and keeps the client.
 	Answered
 	// Due means that this node has to serve the message, with all steps.
 	Due
@@ -30,6 +30,9 @@ func (n *Peers) StandBy(x answering.Exchange, heard time.Time, p answering.Path,
 	t, path := conversationOf(x), n.path(p)
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.overloaded(first) && !n.silent(path, first) {
+		return Answered
+	}
 	if misses, known := n.misses.Get(peerPath{path, n.node(first)}); !known || misses > 0 || n.gone[first] {
 		return Due
 	}
@@ -59,6 +62,9 @@ func (n *Peers) Progress(x answering.Exchange, heard time.Time, p answering.Path
 	m, ok := n.find(conversationOf(x))
 	// A notice about a later transaction of the client may have replaced the notice about x.
 	if ok && (m.reportedFor(x.XID, heard) || m.xid != x.XID && m.reported >= heard.UnixNano()) {
+		return Answered
+	}
+	if n.overloaded(first) && !n.silent(n.path(p), first) {
 		return Answered
 	}
 	age := now.Sub(heard)

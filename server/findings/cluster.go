@@ -26,6 +26,10 @@ func checkCluster(f *Facts, r *Report) {
 		r.Add(Problem, "no data is lost: repair the calls or disks that are named below. Run dhcpctl cluster "+
 			"status on another node to see whether the other nodes have a leader",
 			"%s has no leader and serves no new clients, although a majority is running", s.GetNodeName())
+	case !s.GetHasQuorum() && s.GetLossesBearable() >= 0:
+		r.Add(Problem, "no data is lost: wait for the election. If that does not help, check that the other nodes "+
+			"can call the peer port of this node",
+			"%s has no leader and serves no new clients, although a majority is running", s.GetNodeName())
 	case !s.GetHasQuorum():
 		r.Add(Problem, cmp.Or(WayBack(s), "start nodes until a majority is running"),
 			"the quorum is lost: new clients get no address, and existing leases gradually expire")

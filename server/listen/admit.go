@@ -10,6 +10,8 @@ import (
 
 	"port67/internal/warnings"
 	"port67/server/answering"
+	"port67/server/listen/internal/door"
+	"port67/server/listen/quiet"
 	"port67/server/outcome"
 )
 
@@ -25,6 +27,10 @@ const (
 	// discoverMax is the maximum time that a DISCOVER stays queued. After that its client retransmits
 	// (RFC 2131 §4.1).
 	discoverMax = 3 * time.Second
+	// A reader is behind if a full batch has waited for behindFrom. That is more than the time for which a
+	// limit of processor time usually stops a process.
+	behindFrom = 200 * time.Millisecond
+	doorEvery  = 25 * time.Millisecond
 )
 
 // urgency is the priority of a datagram. Datagrams with the lowest priority are shed first.
@@ -54,12 +60,14 @@ func urgencyOf(p answering.Purpose) urgency {
 // exchanges are suspended while they wait for the log or for other nodes. Datagrams that get no slot are
 // queued by urgency.
 //
-// The low limit on active exchanges keeps the scheduling delay short for the rest of the process. Above all,
-// a flood must not make the consensus protocol miss its heartbeats.
+// Go has no priorities, and reads its connections promptly only while a processor is idle. So a DISCOVER
+// begins only if that leaves a processor for the consensus protocol, for operators and for exchanges that
+// have begun.
 type gate struct {
 	mu          sync.Mutex
 	active      int // exchanges that are not suspended
 	activeMax   int
+	reserved    int // the slots of activeMax in which no DISCOVER begins
 	running     int // exchanges in progress, including suspended ones
 	runningMax  int
 	committed   []chan struct{} // exchanges that wait for a slot after a commit, oldest first
@@ -76,18 +84,28 @@ func (g *gate) waiting() int {
 	return g.queued
 }
 
+// waitingNew returns the number of queued datagrams that would begin an exchange.
+func (g *gate) waitingNew() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.queue[discovers].waiting()
+}
+
 // enter reports whether p may be served at once, and queues p otherwise. If the queue is full, shed is the
 // datagram that was dropped: the oldest in the longest flow of the lowest urgency, because its client will
 // soon retransmit. shed may be p itself.
 func (g *gate) enter(p *packet) (now bool, shed *packet) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.active < g.activeMax && g.running < g.runningMax {
+	u, slots := p.urgency, g.activeMax
+	if u == discovers {
+		slots -= g.reserved
+	}
+	if g.active < slots && g.running < g.runningMax {
 		g.active++
 		g.running++
 		return true, nil
 	}
-	u := p.urgency
 	if g.queued == queueMax {
 		least := urgency(0)
 		for g.queue[least].waiting() == 0 {
@@ -142,7 +160,8 @@ func (g *gate) successor(begin bool) (p *packet, handed bool) {
 	if handOver(&g.committed) {
 		return nil, true
 	}
-	begin = begin && g.queued > 0
+	onlyNew := g.queued == g.queue[discovers].waiting()
+	begin = begin && g.queued > 0 && (!onlyNew || g.active <= g.activeMax-g.reserved)
 	if !(g.lastResumed && begin) && handOver(&g.resuming) {
 		g.lastResumed = true
 		return nil, true
@@ -204,6 +223,27 @@ func (l *Listener) admit(ctx context.Context, p *packet) {
 		l.shed(shed)
 		l.reuse(shed)
 	}
+}
+
+// refuseNew closes the door of a socket until the queued DISCOVERs are done. A reader that is behind would
+// otherwise use up the processor for messages that expire in the queue, and the full socket would also lose
+// requests and renewals.
+func (l *Listener) refuseNew(ctx context.Context, s *socket) {
+	if !s.refusing.CompareAndSwap(false, true) {
+		return
+	}
+	raw, _ := s.conn.SyscallConn()
+	// If this fails, the node only serves fewer clients.
+	_ = quiet.Control(raw, func(fd int) error { return door.Close(fd, s.addr.Is6()) })
+	l.workers.Go(func() {
+		defer s.refusing.Store(false)
+		for end := time.Now().Add(discoverMax); ctx.Err() == nil && time.Now().Before(end); {
+			if time.Sleep(doorEvery); l.gate.waitingNew() == 0 {
+				break
+			}
+		}
+		_ = quiet.Control(raw, door.Open) // It fails only if the socket is closed, or has no filter.
+	})
 }
 
 // shed drops p with the outcome Overloaded.

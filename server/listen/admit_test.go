@@ -294,3 +294,14 @@ func TestCompact(t *testing.T) {
 		}
 	}
 }
+
+func TestGate_DiscoversLeaveAProcessorFree(t *testing.T) {
+	g := gate{runningMax: 9, activeMax: 3, reserved: 2}
+	enter := func(u urgency) bool { now, _ := g.enter(&packet{urgency: u}); return now }
+	if got := []bool{enter(discovers), enter(discovers), enter(requests)}; !slices.Equal(got, []bool{true, false, true}) {
+		t.Fatalf("two DISCOVERs and a REQUEST begin: %v, want all but the second", got)
+	}
+	if first, second := g.next(), g.next(); first != nil || second == nil {
+		t.Errorf("the two workers got %v and %v, want the DISCOVER for the last one", first, second)
+	}
+}

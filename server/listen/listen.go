@@ -87,7 +87,7 @@ type Observer interface {
 	server.Observer
 	// Dropped counts a datagram that was dropped unparsed; reason is one of the Drop constants.
 	Dropped(reason string)
-	// Overflowed counts datagrams that the kernel dropped because the receive buffer was full.
+	// Overflowed counts datagrams that the kernel dropped because the reader was behind.
 	Overflowed(datagrams uint32)
 }
 
@@ -155,7 +155,9 @@ func Open(opt Options) (*Listener, error) {
 		holdings: map[netip.Addr]*serviceAddress{}, perMinute: warnings.Limit(opt.Log, slog.LevelWarn),
 		claims: map[netip.Addr]claim{},
 	}
-	l.gate = gate{runningMax: opt.ExchangesMax, activeMax: activePerCPU * runtime.GOMAXPROCS(0)}
+	cpus := runtime.GOMAXPROCS(0)
+	l.gate = gate{runningMax: opt.ExchangesMax, activeMax: activePerCPU * cpus}
+	l.gate.reserved = l.gate.activeMax - max(1, cpus-1)
 	l.buffers.New = func() any { return newPacket() }
 	l.frames.New = func() any { b := make([]byte, 0, frameBufferSize); return &b }
 	if err := l.open(); err != nil {

@@ -25,8 +25,9 @@ type socket struct {
 	overflows uint32       // the kernel's last drop count; only the socket's reader uses it
 	joined    map[int]bool // interfaces on which the socket has joined the IPv6 multicast groups
 
-	wasRead atomic.Bool // the reader has received datagrams since the last check
-	unread  int         // checks in a row that found datagrams but no read; guarded by sockets.mu
+	refusing atomic.Bool // the kernel drops messages that begin an exchange
+	wasRead  atomic.Bool // the reader has received datagrams since the last check
+	unread   int         // checks in a row that found datagrams but no read; guarded by sockets.mu
 }
 
 // binding is the interface and address to which a request socket is bound.

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/beat"
 	"port67/internal/bubble"
 	"port67/server"
 	"port67/server/outcome"
@@ -14,12 +13,11 @@ import (
 
 // fixedStandby returns its datagrams at the third sweep.
 type fixedStandby struct {
-	busy   bool
 	sweeps int
 	held   []server.Datagram
 }
 
-func (s *fixedStandby) Busy() bool { return s.busy }
+func (s *fixedStandby) Busy() bool { return false }
 
 func (s *fixedStandby) StandBy(in server.Datagram) bool {
 	s.held = append(s.held, in)
@@ -33,34 +31,26 @@ func (s *fixedStandby) Sweep() ([]server.Datagram, bool) {
 	return s.held, false
 }
 
-func TestPacer_PausesOnlyIfNoClientWaitsOrTheClusterIsBusy(t *testing.T) {
+func TestPacer_PausesOnlyIfNoClientWaits(t *testing.T) {
 	others := slices.Repeat([]bool{true}, pauseAfter)
 	for name, c := range map[string]struct {
 		standby []bool
 		apart   time.Duration
-		busy    bool
-		want    time.Duration
+		want    bool
 	}{
-		"messages for others":    {others, time.Millisecond, false, readPause},
-		"too few of them":        {others[1:], time.Millisecond, false, 0},
-		"then one for this node": {append(others, false), time.Millisecond, false, 0},
-		"far apart":              {others, readPause, true, 0},
-		"a busy cluster":         {[]bool{false, false}, time.Millisecond, true, beat.Round},
+		"messages for others":    {others, time.Millisecond, true},
+		"too few of them":        {others[1:], time.Millisecond, false},
+		"then one for this node": {append(others, false), time.Millisecond, false},
+		"far apart":              {others, readPause, false},
 	} {
-		bubble.Test(t, func(t *testing.T) {
-			var p pacer
-			began := time.Now()
-			for i, standby := range c.standby {
-				p.note(began.Add(time.Duration(i)*c.apart), standby)
-			}
-			if got := p.pause(&fixedStandby{busy: c.busy}); got != c.want {
-				t.Errorf("%s: pause of %v, want %v", name, got, c.want)
-			}
-			// Only the pause of a busy cluster is long enough to look like load.
-			if got := p.paused(began.Add(time.Millisecond)); (c.want == beat.Round) != (got == beat.Round-time.Millisecond) {
-				t.Errorf("%s: a datagram has waited %v for the end of the pause", name, got)
-			}
-		})
+		var p pacer
+		began := time.Now()
+		for i, standby := range c.standby {
+			p.note(began.Add(time.Duration(i)*c.apart), standby)
+		}
+		if got := p.pauses(); got != c.want {
+			t.Errorf("%s: pauses = %t, want %t", name, got, c.want)
+		}
 	}
 }
 

@@ -76,6 +76,7 @@ type batch struct {
 	packets  [batchMax]*packet // nil after take
 	messages [batchMax]ipv4.Message
 	pacer    pacer
+	heard    time.Time // the arrival of the last datagram on a served interface in this batch
 }
 
 func newBatch(from *socket) *batch {
@@ -128,10 +129,10 @@ func (l *Listener) read(ctx context.Context, from *socket) error {
 		l.reading.Lock()
 		l.dispatch(b, n, from)
 		l.reading.Unlock()
-		if n < batchMax {
-			if pause := b.pacer.pause(l.opt.Standby); pause > 0 {
-				from.conn.Sleep(pause)
-			}
+		if n < batchMax && b.pacer.pauses() {
+			from.conn.Sleep(readPause)
+		} else if n == batchMax && !b.heard.IsZero() && time.Since(b.heard) > behindFrom {
+			l.refuseNew(ctx, from)
 		}
 	}
 }
@@ -144,17 +145,18 @@ func (l *Listener) dispatch(b *batch, n int, from *socket) {
 		describe, sort = l.describe6, (*packet).classify6
 	}
 	waiting := l.gate.waiting()
+	b.heard = time.Time{}
 	for i := range b.messages[:n] {
 		if why := describe(b.packets[i], &b.messages[i], &from.overflows); why != "" {
 			l.opt.Observer.Dropped(why)
 			continue
 		}
 		l.showHeard(b.packets[i])
+		b.heard = b.packets[i].in.Heard
 		if l.opt.Admit != nil && !l.opt.Admit(b.packets[i].in) {
 			endExchange(b.packets[i].shown, outcome.RateLimited)
 			continue
 		}
-		b.packets[i].in.Paused = b.pacer.paused(b.packets[i].in.Heard)
 		standby := l.standBy(b.packets[i])
 		b.pacer.note(b.packets[i].in.Heard, standby)
 		if standby {

@@ -117,7 +117,7 @@ func New(o Options) *Metrics {
 	}, []string{"reason"})
 	m.overflows = prometheus.NewCounter(prometheus.CounterOpts{
 		Namespace: namespace, Name: "socket_overflows_total",
-		Help: "Datagrams that the kernel dropped because the receive buffer was full.",
+		Help: "Datagrams that the kernel dropped because the node could not read them in time.",
 	})
 	m.ignored = prometheus.NewCounter(prometheus.CounterOpts{
 		Namespace: namespace, Name: "options_ignored_total",

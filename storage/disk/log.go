@@ -152,6 +152,18 @@ func (l *Log) Stuck() time.Duration {
 	return longest
 }
 
+// Measure reports the time of one sync in the log's folder to OnWrite, without changing the log.
+func (l *Log) Measure(f *Folder) {
+	begun := time.Now()
+	if l.fault != nil {
+		_ = l.fault()
+	}
+	injected := time.Since(begun)
+	if took, err := f.MeasureSync(1, 0); err == nil && l.onWrite != nil {
+		l.onWrite(injected + took.Median)
+	}
+}
+
 // Failed returns a channel that is closed when a write has failed. From then on the log must not be trusted,
 // because entries that the library considers stored may be missing.
 func (l *Log) Failed() <-chan struct{} { return l.failed }
@@ -163,8 +175,14 @@ func (l *Log) Err() error {
 	return l.err
 }
 
-// watch runs one write, and records its duration and its error.
-func (l *Log) watch(write func() error) error {
+// watch runs a write with one sync, and records its duration and its error.
+func (l *Log) watch(write func() error) error { return l.watchSyncs(1, write) }
+
+// boltSyncs is the number of syncs for one change of a database.
+const boltSyncs = 2
+
+// watchSyncs is watch for a write with several syncs in a row. It records the time of one.
+func (l *Log) watchSyncs(syncs time.Duration, write func() error) error {
 	l.mu.Lock()
 	id := l.next
 	l.next++
@@ -185,7 +203,7 @@ func (l *Log) watch(write func() error) error {
 	delete(l.writes, id)
 	took := time.Since(begun)
 	if l.onWrite != nil {
-		l.onWrite(took)
+		l.onWrite(took / syncs)
 	}
 	if err != nil {
 		l.fail(err)
@@ -290,7 +308,7 @@ func (l *Log) Set(key, value []byte) error {
 	if err := l.ahead.settle(); err != nil {
 		return err
 	}
-	return l.watch(func() error { return l.store.Set(key, value) })
+	return l.watchSyncs(boltSyncs, func() error { return l.store.Set(key, value) })
 }
 
 // Get is part of raft.StableStore.
@@ -301,7 +319,7 @@ func (l *Log) SetUint64(key []byte, value uint64) error {
 	if err := l.ahead.settle(); err != nil {
 		return err
 	}
-	return l.watch(func() error { return l.store.SetUint64(key, value) })
+	return l.watchSyncs(boltSyncs, func() error { return l.store.SetUint64(key, value) })
 }
 
 // GetUint64 is part of raft.StableStore.

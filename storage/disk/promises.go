@@ -113,17 +113,23 @@ func (p *stableStore) get(key []byte) []byte {
 	return p.now.Kept[string(key)]
 }
 
-// set stores value in both databases before it returns.
+// set stores value in both databases before it returns. It writes them in parallel, because an election waits
+// for three such calls.
 func (p *stableStore) set(key, value []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := p.now
 	next.Kept = maps.Clone(next.Kept)
 	next.Kept[string(key)] = append([]byte{}, value...)
-	if err := p.write(next); err != nil {
-		return err
-	}
-	return p.second([]byte(keyPromises), p.now.encode())
+	return p.writeBoth(next)
+}
+
+// writeBoth is write for both databases. After a crash either may be the newer one.
+func (p *stableStore) writeBoth(next hardState) error {
+	second, copied := next, make(chan error, 1)
+	second.Count++
+	go func() { copied <- p.second([]byte(keyPromises), second.encode()) }()
+	return errors.Join(p.write(next), <-copied)
 }
 
 // write stores next as the current state. The caller holds mu.
@@ -174,10 +180,7 @@ func (p *stableStore) lowerReached(index uint64) error {
 	if next.Reached == p.now.Reached {
 		return nil
 	}
-	if err := p.write(next); err != nil {
-		return err
-	}
-	return p.second([]byte(keyPromises), p.now.encode())
+	return p.writeBoth(next)
 }
 
 // close records the end of the stored log, and closes the database.

@@ -21,7 +21,7 @@ func (m *Mesh) faults(now time.Time) map[string]peerv1.CallFault {
 		large := p.largeLost >= largeTries && recent
 		small := !p.failingSince.IsZero() && now.Sub(p.failingSince) > lasting
 		switch {
-		case (large || small) && recent && p.roundTrips.erratic():
+		case (large || small) && recent && p.roundTrips.erratic(), large && now.Sub(p.stumbled) < 3*lasting:
 			out[string(id)] = peerv1.CallFault_CALL_FAULT_LOSS
 		case large:
 			out[string(id)] = peerv1.CallFault_CALL_FAULT_LARGE_PACKETS
@@ -134,13 +134,8 @@ func (m *Mesh) Causes() (out []membership.Cause) {
 		for _, fault := range slices.Sorted(maps.Keys(callers)) {
 			out = append(out, causeOf(fault, callers[fault], to))
 		}
-		if sync := micros(all[to.ID].GetSyncMicros()); sync > m.o.Slow {
-			out = append(out, membership.Cause{
-				Node: to.Name, Disk: true,
-				Text: fmt.Sprintf("the disk of %s takes %d ms for a sync", to.Name,
-					sync.Round(10*time.Millisecond).Milliseconds()),
-				Remedy: "stop other programs that write to that disk, or move the data folder to a faster one",
-			})
+		if c := m.diskOf(to, all); c.Disk {
+			out = append(out, c)
 		}
 		if p := m.peers[to.ID]; p != nil && p.distance.value() > max(nearMax, m.o.RoundTrip*3/2) {
 			far := p.distance.value().Round(10 * time.Millisecond)
@@ -154,6 +149,30 @@ func (m *Mesh) Causes() (out []membership.Cause) {
 		}
 	}
 	return out
+}
+
+// diskOf describes the disk of a node if it is slow, or was hanging when the node fell silent.
+func (m *Mesh) diskOf(n storage.Node, all map[storage.NodeID]*peerv1.Vitals) membership.Cause {
+	c := membership.Cause{Node: n.Name}
+	if sync := micros(all[n.ID].GetSyncMicros()); sync > m.o.Slow {
+		c.Text = fmt.Sprintf("the disk of %s takes %d ms for a sync", n.Name,
+			sync.Round(10*time.Millisecond).Milliseconds())
+		c.Remedy = "stop other programs that write to that disk, or move the data folder to a faster one"
+	} else if p := m.peers[n.ID]; p != nil && micros(p.vitals.GetSyncMicros()) > lasting {
+		c.Text = fmt.Sprintf("the disk of %s was hanging when that node was last heard", n.Name)
+		c.Remedy = "check that disk, for instance with dmesg: the process cannot end or restart while it hangs"
+	}
+	c.Disk = c.Text != ""
+	return c
+}
+
+// Astray reports whether a member has no leader, while this node follows a leader of an earlier release. Such
+// a leader does not report which members it cannot call.
+func (m *Mesh) Astray(id storage.NodeID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	v, leader := m.measurements(time.Now())[id], m.peers[m.local.Leader]
+	return v != nil && v.GetLeader() == "" && leader != nil && leader.vitals == nil
 }
 
 // nearMax is the longest round trip that needs no setting.

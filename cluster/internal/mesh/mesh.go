@@ -78,6 +78,9 @@ type Options struct {
 	Rejected func()
 	// HandOver transfers this node's leadership.
 	HandOver func(to storage.NodeID) error
+	// Stretch is told after each judgement how much longer the leader may be silent, and how long an election of
+	// this node may take.
+	Stretch func(silence, ballot time.Duration)
 }
 
 // Mesh is one node's part of the measurements. It is safe for concurrent use.
@@ -107,6 +110,7 @@ type peer struct {
 	failingSince time.Time // zero if the last call succeeded
 	triedLarge   time.Time
 	largeLost    int
+	stumbled     time.Time // the last small call that waited for a retransmission
 }
 
 // heard returns the last contact in either direction.
@@ -151,6 +155,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 		for _, id := range due {
 			wg.Go(func() { m.call(ctx, id) })
 		}
+		m.o.Stretch(v.silence, v.ballot)
 		if v.reject != "" {
 			m.o.Logger.Warn("a majority cannot get commands committed through the leader, and elects another one",
 				"leader", m.name(v.reject), "remedy", "dhcpctl cluster status names the cause")
@@ -216,6 +221,9 @@ func (m *Mesh) call(ctx context.Context, id storage.NodeID) {
 	now := time.Now()
 	large := false
 	m.with(id, func(p *peer) {
+		if ok && now.Sub(began) >= p.distance.least+retransmitAfter {
+			p.stumbled = now
+		}
 		if !ok {
 			if p.calling = false; p.failingSince.IsZero() {
 				p.failingSince = began

@@ -51,9 +51,10 @@ type world struct {
 // trial is a running world.
 type trial struct {
 	world
-	calls atomic.Int64
-	nodes map[storage.NodeID]*Mesh
-	began time.Time
+	calls   atomic.Int64
+	ballots sync.Map // the last argument of Stretch, by node
+	nodes   map[storage.NodeID]*Mesh
+	began   time.Time
 
 	mu       sync.Mutex
 	verdicts []string
@@ -177,6 +178,7 @@ func play(w world) *trial {
 			Probe:    func(context.Context) { t.commit(id) },
 			Rejected: func() { t.note(string(id) + " rejects") },
 			HandOver: t.handOver,
+			Stretch:  func(_, ballot time.Duration) { t.ballots.Store(id, ballot) },
 		})
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(w.lasts, 2*time.Minute))
@@ -230,6 +232,9 @@ func TestVerdicts_L1(t *testing.T) {
 		"its disk is much slower": {
 			world{asks: true, syncs: [3]time.Duration{700 * ms, 2 * ms, 2 * ms}}, toN2, 10 * time.Second,
 		},
+		"the same, next to a node of an old release": {
+			world{asks: true, old: "n3", syncs: [3]time.Duration{700 * ms, 2 * ms, 2 * ms}}, toN2, 10 * time.Second,
+		},
 		"all disks are slow": {world: world{asks: true, syncs: [3]time.Duration{400 * ms, 400 * ms, 400 * ms}}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -240,6 +245,23 @@ func TestVerdicts_L1(t *testing.T) {
 					t.Errorf("got %q after %v, want %q within %v", got, r.first, tt.want, tt.within)
 				}
 			})
+		})
+	}
+}
+
+// An election gets the time that the disks of the candidate and of its fastest majority need.
+func TestBallot_G23(t *testing.T) {
+	const ms = time.Millisecond
+	for syncs, want := range map[[3]time.Duration]time.Duration{
+		{2 * ms, 2 * ms, 2 * ms}: 0, {200 * ms, 2 * ms, 2 * ms}: 0,
+		{2 * ms, 2 * ms, 400 * ms}: 3200 * ms, {400 * ms, 400 * ms, 400 * ms}: 6400 * ms,
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			r := play(world{asks: true, syncs: syncs, lasts: 20 * time.Second})
+			leader, _ := r.ballots.Load(storage.NodeID("n1"))
+			if got, _ := r.ballots.Load(storage.NodeID("n2")); got != want || leader != time.Duration(0) {
+				t.Errorf("syncs of %v: %v for n2 and %v for the leader, want %v and 0", syncs, got, leader, want)
+			}
 		})
 	}
 }

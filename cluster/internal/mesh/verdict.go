@@ -57,6 +57,8 @@ type verdict struct {
 	handOver storage.NodeID // the node that should take over from this leader
 	calm     bool           // clients would not notice that it does
 	entry    time.Duration  // the usual time of this leader's entries
+	ballot   time.Duration  // the time that an election of this node may take
+	silence  time.Duration  // how much longer than usual the leader may be silent
 	probe    bool           // the commit path has to be measured
 	urgent   bool           // the other members need this node's measurements now
 }
@@ -70,6 +72,10 @@ func (m *Mesh) decide(now time.Time) (v verdict) {
 	r := m.o.Gauge.read(now, leads, sending)
 	if m.local.Writing > calmEvery { // A write that hangs is never measured.
 		r.sync = max(r.sync, m.local.Writing)
+	}
+	if !leads { // No other leader would be faster than the disks of its majority.
+		v.ballot, v.silence = m.ballot(now), m.starved()
+		sending += v.ballot/2 + v.silence
 	}
 	doubts := r.failing > m.o.Patience/4+sending
 	j.observe(m.local, r, doubts, now, m.o.Patience)
@@ -164,11 +170,12 @@ func (m *Mesh) accused(now time.Time) storage.NodeID {
 }
 
 // asLeader estimates the time of an entry if this node led: its own sync, and in parallel the round trips
-// and syncs of the fastest majority. It returns 0 if this node cannot call a majority.
+// and syncs of the fastest majority. It returns 0 if this node cannot call a majority. The disk of a node of
+// an earlier release is assumed to be fast.
 func (m *Mesh) asLeader(sync time.Duration, now time.Time) time.Duration {
 	var acks []time.Duration
 	for id, p := range m.peers {
-		if m.local.Voters[id] && now.Sub(p.called) < fresh && p.vitals != nil {
+		if m.local.Voters[id] && now.Sub(p.called) < fresh {
 			acks = append(acks, p.roundTrips.median()+micros(p.vitals.GetSyncMicros()))
 		}
 	}

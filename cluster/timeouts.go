@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// reload changes the settings of the running library. With wake, a follower checks its timeout at once, and a
+// candidate restarts its timer if that has changed. The library does so only when the heartbeat timeout is
+// reduced, so reload raises it first.
+func (r *raftNode) reload(wake bool, change func(*raft.ReloadableConfig)) (err error) {
+	r.reloading.Lock()
+	defer r.reloading.Unlock()
+	settings := r.ReloadableConfig()
+	if change(&settings); wake {
+		longer := settings
+		longer.HeartbeatTimeout++
+		longer.ElectionTimeout = max(longer.ElectionTimeout, longer.HeartbeatTimeout)
+		err = r.ReloadConfig(longer)
+	}
+	return errors.Join(err, r.ReloadConfig(settings))
+}
+
+// checkLeader makes a follower begin an election now if its leader has been silent for long enough.
+func (r *raftNode) checkLeader() {
+	_ = r.reload(true, func(*raft.ReloadableConfig) {}) // The settings were valid before.
+}
+
+// stretch sets timeouts that allow for measured delays (G23). It ignores small changes, because each change
+// restarts the timer of a candidate.
+func (r *raftNode) stretch(heartbeat, election time.Duration) {
+	near := func(a, b time.Duration) bool { return (a - b).Abs() < b/4 }
+	election = max(heartbeat, election)
+	if c := r.ReloadableConfig(); !near(c.HeartbeatTimeout, heartbeat) || !near(c.ElectionTimeout, election) {
+		// The settings are valid, because neither timeout is below the lease.
+		_ = r.reload(true, func(c *raft.ReloadableConfig) {
+			c.HeartbeatTimeout, c.ElectionTimeout = heartbeat, election
+		})
+	}
+}
+
+// watchLeader is the goroutine that begins an election as soon as the leader has been silent for the timeout.
+// The library looks so rarely that it takes up to three times as long (G24).
+func (r *raftNode) watchLeader(ctx context.Context) error {
+	for {
+		timeout, last := r.ReloadableConfig().HeartbeatTimeout, r.LastContact()
+		wait := timeout - time.Since(last)
+		if wait < 0 {
+			wait = timeout
+		}
+		if !sleep(ctx, wait+rand.N(timeout/5)) { // The random part avoids split votes.
+			return ctx.Err()
+		}
+		if r.State() == raft.Follower && !last.IsZero() && r.LastContact().Equal(last) {
+			r.checkLeader()
+		}
+	}
+}
