@@ -16,7 +16,7 @@
 # make corpora    save the inputs that fuzzing has found, so that later runs on any machine start from them
 # make sim        run simulations with faults: make sim SEEDS=100000 FROM=1
 # make chaos      inject faults into real processes, and check the guarantees: make chaos TIME=10m SEED=67 (root)
-# make bench      run perfdhcp against Port67, Kea, a Kea pair and ISC dhcpd; writes docs/performance.md (root)
+# make bench      measure rates, delays and storms against a Kea pair and one Kea; writes docs/performance.md (root)
 # make stages     compare the processor time of each stage of an exchange with the last release
 # make conformance  send the same packets to Port67, Kea, ISC dhcpd and dnsmasq; writes docs/conformance.md (root)
 # make mutants    plant bugs, one at a time, and check that the simulator finds each

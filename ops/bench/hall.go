@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"port67/ops/load"
@@ -16,16 +15,9 @@ const (
 	hallMax = 150 * time.Second
 )
 
-// powerOnDelays holds the times from the first DISCOVER to the ACK when a whole site is powered on: the median, the
-// 99th percentile and the maximum.
+// powerOnDelays holds the times from the first DISCOVER to the ACK when a whole site is powered on: the
+// median, the 99th percentile and the maximum.
 type powerOnDelays struct{ P50, P99, Last time.Duration }
-
-func (h powerOnDelays) String() string {
-	if h.Last >= hallMax {
-		return fmt.Sprintf("%.1f, %.1f, over %.0f s", h.P50.Seconds(), h.P99.Seconds(), hallMax.Seconds())
-	}
-	return fmt.Sprintf("%.1f, %.1f, %.1f s", h.P50.Seconds(), h.P99.Seconds(), h.Last.Seconds())
-}
 
 // switchedOn measures the power-on of a site. The clients retransmit as real clients do, after 4, 8 and 16
 // seconds.
@@ -48,4 +40,28 @@ func switchedOn(ctx context.Context, b *testbed) (h powerOnDelays, err error) {
 		return nil
 	})
 	return h, err
+}
+
+// withClients calls do with clients of package load, numbered from first. perfdhcp is unsuitable, because it
+// never retransmits, and loses answers when very many arrive at once.
+// withClients does nothing for DHCPv6, which package load does not support.
+func withClients(ctx context.Context, b *testbed, first int, do func(context.Context, *load.Load) error) (err error) {
+	if b.six {
+		return nil
+	}
+	var l *load.Load
+	err = b.load.In(func() error {
+		l, err = load.Open(load.Options{NoUnicast: true, FirstClient: first, Relays: []load.Relay{{
+			GIAddr: b.addr, Servers: b.servers(),
+		}}})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	ran := make(chan error, 1)
+	go func() { ran <- l.Run(ctx) }()
+	defer func() { cancel(); err = errors.Join(err, <-ran) }()
+	return do(ctx, l)
 }

@@ -1,7 +1,7 @@
 // Command bench measures the DHCP exchanges per second of Port67, of other servers, and of a stateless
-// responder. All run on this machine, one after the other. perfdhcp generates the load: distinct relayed
-// clients, each with one complete DISCOVER-OFFER-REQUEST-ACK. The DHCPv6 clients are routers that request an
-// address and a prefix.
+// responder, and their behaviour in storms. All run on this machine, one after the other. perfdhcp generates
+// the load: distinct relayed clients, each with one complete DISCOVER-OFFER-REQUEST-ACK. The DHCPv6 clients
+// are routers that request an address and a prefix.
 //
 // The command needs root, and Debian's kea-admin (perfdhcp). Servers that are not installed are skipped.
 // Every run has a time limit, and no packet leaves the command's network namespaces.
@@ -28,7 +28,7 @@ import (
 
 func main() {
 	opts := options{}
-	flag.DurationVar(&opts.period, "period", 5*time.Second, "how long one rate is held")
+	flag.DurationVar(&opts.period, "period", 2*time.Second, "how long one rate is held")
 	flag.IntVar(&opts.first, "first", 2000, "the first rate, in exchanges per second")
 	flag.IntVar(&opts.last, "last", 60000, "the maximum rate")
 	flag.IntVar(&opts.rounds, "rounds", 1, "number of measurements per server; the median is reported")
@@ -36,13 +36,16 @@ func main() {
 		"measure only servers whose name matches one of these regular expressions, as in ^one node$,Kea single")
 	flag.StringVar(&opts.page, "page", "", "write the table into this page, between its marks")
 	flag.StringVar(&opts.keep, "keep", "", "add the results to this file, and report all results in it")
-	flag.IntVar(&opts.hold, "hold", 0, "only hold this rate, and write profiles of the nodes to the folder of -profiles")
-	flag.StringVar(&opts.profiles, "profiles", ".", "folder for the profiles NODE.cpu and NODE.allocs")
+	flag.IntVar(&opts.hold, "hold", 0, "only hold this rate, and write profiles of the nodes to the folder of "+
+		"-profiles")
+	flag.StringVar(&opts.profiles, "profiles", "", "folder for the profiles NODE.cpu and NODE.allocs, of "+
+		"-hold or of a storm")
 	flag.IntVar(&opts.leases, "leases", 0, "number of leases to import into Port67 before the measurement")
 	flag.StringVar(&opts.bin, "bin", "", "measure port67d and dhcpctl of this folder; empty: build them")
 	flag.BoolVar(&opts.rates, "rates", false, "look for the clean rate only")
 	flag.BoolVar(&opts.delays, "delays", false, "measure only how long clients wait, at equal rates")
-	flag.DurationVar(&opts.idle, "idle", 0, "measure only the processor time of our nodes without clients, for this duration")
+	flag.DurationVar(&opts.idle, "idle", 0, "measure only the processor time of our nodes without clients, "+
+		"for this duration")
 	flag.BoolVar(&opts.verbose, "v", false, "print every run")
 	flag.Parse()
 	if err := run(context.Background(), opts); err != nil {
@@ -71,9 +74,12 @@ type options struct {
 }
 
 // wants reports whether a subject is selected.
-func (o *options) wants(name string) bool {
+func (o *options) wants(s subject) bool {
+	if o.only == "" {
+		return !s.extra
+	}
 	for part := range strings.SplitSeq(o.only, ",") {
-		if matches, _ := regexp.MatchString(part, name); matches {
+		if matches, _ := regexp.MatchString(part, s.name); matches {
 			return true
 		}
 	}
@@ -86,6 +92,7 @@ type subject struct {
 	commit string // how a lease is stored when its ACK is sent
 	start  starterFunc
 	needs  string // a program that may be missing
+	extra  bool   // it is measured only if -only names it
 	waits  bool   // only its delays at equal rates are measured
 }
 
@@ -103,6 +110,19 @@ type testbed struct {
 	stop   func() error
 }
 
+// servers returns the addresses to which a relay agent sends each message.
+func (b *testbed) servers() (all []netip.Addr) {
+	if one, err := netip.ParseAddr(b.target[0]); err == nil && !one.IsMulticast() {
+		return []netip.Addr{one}
+	}
+	for _, n := range b.nodes {
+		if all = append(all, netip.MustParseAddr(n.Addr)); b.six {
+			all[len(all)-1] = addr6(n)
+		}
+	}
+	return all
+}
+
 // The subjects that others are compared with.
 const (
 	blind     = "blind responder"
@@ -115,30 +135,33 @@ const (
 // six is the name prefix of DHCPv6 subjects.
 const six = "DHCPv6: "
 
+// subjects returns all subjects. Those of the page come first, with the usual deployment at their head.
 func subjects() []subject {
+	pair, single := starter(2, false, startKea), starter(1, false, startKea)
 	return []subject{
-		{name: "three nodes, load to one", commit: "quorum, fsynced", start: startCluster(3, toOne)},
-		{name: "three nodes, load spread", commit: "quorum, fsynced", start: startCluster(3, spread)},
-		{name: "three nodes, broadcast", commit: "quorum, fsynced", start: startCluster(3, broadcast)},
-		{name: "one node", commit: "fsynced", start: startCluster(1, toOne)},
-		{name: "one node, " + limited, start: withQuota(startCluster(1, broadcast))},
-		{name: "three nodes, " + limited + " each", start: withQuota(startCluster(3, broadcast))},
-		{name: "five nodes, " + limited + " each", start: withQuota(startCluster(5, broadcast))},
-		{name: "three nodes, " + limited + " each, load spread", start: withQuota(startCluster(3, spread))},
-		{name: blind, commit: "forgotten", start: startBlind},
-		{name: syncing, start: startSyncing, waits: true},
-		{name: keaSingle, commit: "written, not fsynced", start: starter(1, false, startKea), needs: "kea-dhcp4"},
-		{name: keaPair, commit: "partner's memory", start: starter(2, false, startKea), needs: "kea-dhcp4"},
-		{name: dhcpd, commit: "fsynced", start: starter(1, false, startDhcpd), needs: "dhcpd"},
-		{name: six + "three nodes", commit: "quorum, fsynced", start: startCluster6(3, toOne6)},
-		{name: six + "three nodes, multicast", commit: "quorum, fsynced", start: startCluster6(3, multicast)},
-		{name: six + "one node", commit: "fsynced", start: startCluster6(1, toOne6)},
-		{name: six + "one node, " + limited, start: withQuota(startCluster6(1, multicast))},
-		{name: six + "three nodes, " + limited + " each", start: withQuota(startCluster6(3, multicast))},
-		{name: six + "five nodes, " + limited + " each", start: withQuota(startCluster6(5, multicast))},
-		{name: six + keaSingle, commit: "written, not fsynced", start: starter(1, true, startKea), needs: "kea-dhcp6"},
+		{name: "three nodes", commit: "majority, synced", start: startCluster(3, broadcast)},
+		{name: keaPair, commit: "partner's memory", start: pair, needs: "kea-dhcp4"},
+		{name: keaSingle, commit: "written, not synced", start: single, needs: "kea-dhcp4"},
+		{name: six + "three nodes", commit: "majority, synced", start: startCluster6(3, multicast)},
 		{name: six + keaPair, commit: "partner's memory", start: starter(2, true, startKea), needs: "kea-dhcp6"},
-		{name: six + dhcpd, commit: "fsynced", start: starter(1, true, startDhcpd), needs: "dhcpd"},
+		{name: "three nodes" + inStorm, start: startCluster(3, broadcast)},
+		{name: "one node" + inStorm, start: startCluster(1, broadcast)},
+		{name: six + "three nodes" + inStorm, start: startCluster6(3, multicast)},
+		{name: six + "one node" + inStorm, start: startCluster6(1, multicast)},
+
+		{extra: true, name: "three nodes, load to one", commit: "majority, synced", start: startCluster(3, toOne)},
+		{extra: true, name: "three nodes, load spread", commit: "majority, synced", start: startCluster(3, spread)},
+		{extra: true, name: "one node", commit: "synced", start: startCluster(1, toOne)},
+		{extra: true, name: "one node, " + limited, start: withQuota(startCluster(1, broadcast))},
+		{extra: true, name: "three nodes, " + limited + " each", start: withQuota(startCluster(3, broadcast))},
+		{extra: true, name: "five nodes, " + limited + " each", start: withQuota(startCluster(5, broadcast))},
+		{extra: true, name: blind, commit: "forgotten", start: startBlind},
+		{extra: true, name: syncing, start: startSyncing, waits: true},
+		{extra: true, name: dhcpd, commit: "synced", start: starter(1, false, startDhcpd), needs: "dhcpd"},
+		{extra: true, name: six + "one node", commit: "synced", start: startCluster6(1, toOne6)},
+		{extra: true, name: six + keaSingle, commit: "written, not " +
+			"synced", start: starter(1, true, startKea), needs: "kea-dhcp6"},
+		{extra: true, name: six + dhcpd, commit: "synced", start: starter(1, true, startDhcpd), needs: "dhcpd"},
 	}
 }
 
@@ -156,7 +179,7 @@ func run(ctx context.Context, opts options) (err error) {
 		var together []subject
 		for _, s := range subjects() {
 			isLimited := strings.Contains(s.name, limited)
-			if !opts.wants(s.name) || s.waits && opts.rates || isLimited && opts.delays {
+			if !opts.wants(s) || s.waits && opts.rates || isLimited && opts.delays {
 				continue
 			}
 			if isLimited && opts.hold == 0 && opts.idle == 0 {
@@ -237,6 +260,10 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 	if err != nil {
 		return figures{}, err
 	}
+	if strings.HasSuffix(s.name, inStorm) {
+		f, err := storms(ctx, s.name, b, opts)
+		return f, errors.Join(err, b.stop())
+	}
 	if opts.idle > 0 {
 		return figures{}, errors.Join(idle(ctx, s.name, b, opts.idle), b.stop())
 	}
@@ -251,8 +278,8 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 		return waited, errors.Join(err, b.stop())
 	}
 	f, err := ramp(s.name, opts.first, opts, func(rate int) (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
-	if err == nil && f.Clean > 0 && !opts.rates {
-		err = beyond(ctx, s.name, b, opts, &f)
+	if err == nil && f.Clean > 0 && !opts.rates && len(b.nodes) > 1 { // It kills a node.
+		f.Failover, err = failover(ctx, b, f.Clean*8/10)
 	}
 	f.Equal, f.Hall = waited.Equal, waited.Hall
 	return f, errors.Join(err, b.stop())
@@ -265,7 +292,7 @@ func waiting(ctx context.Context, s subject, b *testbed, opts options) (f figure
 	}
 	f.Hall, err = switchedOn(ctx, b)
 	if opts.verbose && f.Hall.Last > 0 {
-		fmt.Printf("%-26s power-on: %v\n", s.name, f.Hall)
+		fmt.Printf("%-26s power-on: %+v\n", s.name, f.Hall)
 	}
 	return f, err
 }

@@ -14,13 +14,11 @@ import (
 
 // figures are the results for a subject. Rates are completed exchanges per second.
 type figures struct {
-	Clean, Peak, Twice int
-	Offer, Ack         delays
-	Failover           time.Duration
-	Renewals           int // the clean rate
-	Renewal            delays
-	Equal              []rateDelays // for each of equalRates
-	Hall               powerOnDelays
+	Clean    int
+	Failover time.Duration
+	Storms   []stormResult // for each of stormRates
+	Equal    []rateDelays  // for each of equalRates
+	Hall     powerOnDelays
 }
 
 // runResult is the result of a run at one rate.
@@ -60,7 +58,6 @@ func ramp(name string, first int, opts options, hold func(rate int) (runResult, 
 		if opts.verbose {
 			fmt.Printf("%-26s rate %6d: %s\n", name, rate, o)
 		}
-		f.Peak = max(f.Peak, o.completed)
 		if clean {
 			f.Clean = max(f.Clean, o.completed)
 		}
@@ -110,31 +107,7 @@ func ramp(name string, first int, opts options, hold func(rate int) (runResult, 
 	return f, nil
 }
 
-// beyond measures the delays at half the clean rate, and the throughput at twice the clean rate.
-func beyond(ctx context.Context, name string, b *testbed, opts options, f *figures) error {
-	half, err := sampled(b, func() (runResult, error) { return perfdhcp(ctx, b, f.Clean/2, opts) })
-	if err != nil {
-		return err
-	}
-	twice, err := perfdhcp(ctx, b, 2*f.Clean, opts)
-	if err != nil {
-		return err
-	}
-	if opts.verbose {
-		fmt.Printf("%-26s half: %s\n%-26s twice: %s\n", name, half, name, twice)
-	}
-	f.Offer, f.Ack, f.Twice = delaysOf(half.offer), delaysOf(half.ack), twice.completed
-	err = renewing(ctx, name, b, opts, f)
-	if err == nil && len(b.nodes) > 1 { // This comes last, because it kills a node.
-		f.Failover, err = failover(ctx, b, f.Clean*8/10)
-	}
-	if opts.verbose {
-		fmt.Printf("%-26s failover: %v\n", name, f.Failover)
-	}
-	return err
-}
-
-// failover kills the leader under a load that goes to another node, and returns the longest time in which no
+// failover kills the leader under load, and returns the longest time in which no
 // client got an address.
 func failover(ctx context.Context, b *testbed, rate int) (time.Duration, error) {
 	const leader = 2

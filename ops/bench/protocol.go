@@ -34,6 +34,7 @@ const (
 	asks                 // DISCOVER, REQUEST, SOLICIT
 	offers               // OFFER, ADVERTISE
 	confirms             // ACK, REPLY
+	refuses              // NAK, or a REPLY without an address
 )
 
 // format describes a protocol for sampling.
@@ -95,7 +96,8 @@ func read6(b []byte) (xid uint32, is messageRole) {
 	return xid, nothing
 }
 
-// filter4 passes UDP datagrams over IPv4 from or to port 67 whose transaction id has none of the bits of mask.
+// filter4 passes UDP datagrams over IPv4 from or to port 67 whose transaction id has none of the bits of
+// mask.
 func filter4(mask uint32) []bpf.Instruction {
 	return []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 9, Size: 1},

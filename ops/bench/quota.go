@@ -5,21 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
-
-	"github.com/jedib0t/go-pretty/v6/table"
-
-	"port67/ops/lab"
 )
 
 const (
-	// A limited node may compute for quota in each quotaPeriod, as if it had a small machine of its own.
-	quota, quotaPeriod = 20 * time.Millisecond, 100 * time.Millisecond
+	// A limited node may compute for quota in each period, as if it had a small machine of its own.
+	quota = 20 * time.Millisecond
 	// A rate is within a cluster's capacity if 99 of 100 new clients have their address after inTime.
 	inTime = 500 * time.Millisecond
 	// limited is part of the names of subjects with limited nodes.
@@ -33,49 +25,11 @@ func withQuota(start starterFunc) starterFunc {
 		if err != nil {
 			return nil, err
 		}
-		var groups []string
-		stop := b.stop
-		b.stop = func() error {
-			err := stop()
-			for _, group := range groups {
-				err = errors.Join(err, os.Remove(group))
-			}
-			return err
-		}
-		for _, n := range b.nodes {
-			group, err := limit(n)
-			if group != "" {
-				groups = append(groups, group)
-			}
-			if err != nil {
-				return nil, errors.Join(fmt.Errorf("limit of %s by a cgroup: %w", n.Name, err), b.stop())
-			}
+		if err := b.lab.Limit(quota); err != nil {
+			return nil, errors.Join(err, b.stop())
 		}
 		return b, nil
 	}
-}
-
-// limit moves a node into a new cgroup with the quota, and returns the folder of the cgroup.
-func limit(n *lab.Node) (group string, err error) {
-	root := "/sys/fs/cgroup/cpu"
-	settings := [][2]string{
-		{"cpu.cfs_period_us", fmt.Sprint(quotaPeriod.Microseconds())},
-		{"cpu.cfs_quota_us", fmt.Sprint(quota.Microseconds())},
-	}
-	if _, err := os.Stat(root); err != nil { // cgroup v2
-		root = "/sys/fs/cgroup"
-		settings = [][2]string{{"cpu.max", fmt.Sprint(quota.Microseconds(), quotaPeriod.Microseconds())}}
-	}
-	group = filepath.Join(root, fmt.Sprintf("port67-bench-%d", n.PID()))
-	if err := os.Mkdir(group, 0o755); err != nil {
-		return "", err
-	}
-	for _, s := range append(settings, [2]string{"cgroup.procs", strconv.Itoa(n.PID())}) {
-		if err := os.WriteFile(filepath.Join(group, s[0]), []byte(s[1]), 0); err != nil {
-			return group, err
-		}
-	}
-	return group, nil
 }
 
 // trials is the number of rates that are tried for each limited subject.
@@ -161,21 +115,4 @@ func trial(ctx context.Context, name string, b *testbed, rate int, opts options)
 	// perfdhcp sends less than the requested rate if it lacks processor time.
 	sent := rate * int(opts.period/time.Second)
 	return 100*served >= 99*o.clients && 100*o.clients >= 97*sent, nil
-}
-
-// capacities compares limited clusters with one limited node.
-func capacities(found map[string][]figures, dhcp6 bool) table.Writer {
-	t := table.NewWriter()
-	t.AppendHeader(table.Row{"relay agent sends to all nodes, unless the load is spread", "new clients /s", "÷ one node"})
-	single := 0
-	each(found, dhcp6, func(s subject, f figures) {
-		if !strings.Contains(s.name, limited) {
-			return
-		}
-		if strings.Contains(s.name, "one node") {
-			single = f.Clean
-		}
-		t.AppendRow(table.Row{s.name, f.Clean, ratio(f.Clean, single)})
-	})
-	return t
 }

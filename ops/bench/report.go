@@ -16,31 +16,14 @@ const (
 	pageEnd   = "<!-- measured: end -->\n"
 )
 
-const legend = `New clients /s: the rate at which 99 of 100 clients have their address within half a second in half of the trials.
-Clean: the highest number of exchanges completed per second while at most 0.1 % of DISCOVERs and REQUESTs went
-unanswered for 1 s. Peak: the highest number regardless of losses. At twice: the number completed when the load is twice
-the clean rate. Renewals: the clean rate for clients that already have a lease. Delays: the 50th and 99th percentile at
-half the clean rate. Failover: how long no client gets an address after the leader is killed at 80 % of the clean rate.
-Power-on: how long clients wait when 50,000 of them are switched on within one second (median, 99th percentile, maximum).
-`
-
 // tell prints the results, and also writes them into a page if one is given.
 func tell(found map[string][]figures, opts options) error {
-	var tables []table.Writer
-	for _, dhcp6 := range []bool{false, true} {
-		for _, t := range []table.Writer{
-			capacities(found, dhcp6), rates(found, dhcp6), moments(found, dhcp6), waits(found, dhcp6),
-		} {
-			if t.Length() > 0 {
-				tables = append(tables, t)
-			}
-		}
-	}
+	tables := slices.DeleteFunc([]table.Writer{rates(found), waits(found), stormTable(found), capacities(found)},
+		func(t table.Writer) bool { return t.Length() == 0 })
 	for _, t := range tables {
 		t.SetStyle(table.StyleLight)
 		fmt.Println(t.Render())
 	}
-	fmt.Print(legend)
 	if opts.page == "" {
 		return nil
 	}
@@ -57,84 +40,140 @@ func tell(found map[string][]figures, opts options) error {
 	for _, t := range tables {
 		text += t.RenderMarkdown() + "\n\n"
 	}
-	return os.WriteFile(opts.page, []byte(text+legend+pageEnd+after), 0o644)
+	return os.WriteFile(opts.page, []byte(strings.TrimSuffix(text, "\n")+pageEnd+after), 0o644)
 }
 
-// rates returns the table of exchanges per second, if they were measured.
-func rates(found map[string][]figures, dhcp6 bool) table.Writer {
-	others, prefix, answer := []string{keaSingle, keaPair, dhcpd, blind}, "", "ACK"
-	if dhcp6 {
-		others, prefix, answer = others[:3], six, "REPLY"
+// series holds one figure of a subject, sorted, with a value for each round.
+type series []float64
+
+func seriesOf(rounds []figures, figure func(figures) float64) (s series) {
+	for _, f := range rounds {
+		s = append(s, figure(f))
 	}
-	t := table.NewWriter()
-	header := table.Row{"server", "clean /s", "peak /s", "at twice /s"}
-	for _, other := range others {
-		header = append(header, "÷ "+other)
-	}
-	t.AppendHeader(append(header, "lease storage at the "+answer))
-	each(found, dhcp6, func(s subject, f figures) {
-		if f.Peak == 0 {
-			return
-		}
-		row := table.Row{s.name, f.Clean, f.Peak, f.Twice}
-		for _, other := range others {
-			row = append(row, ratio(f.Clean, median(found[prefix+other]).Clean))
-		}
-		t.AppendRow(append(row, s.commit))
-	})
-	return t
+	slices.Sort(s)
+	return s
 }
 
-// moments returns the table of delays at half the clean rate, renewals and failover.
-func moments(found map[string][]figures, dhcp6 bool) table.Writer {
-	offer, answer := "OFFER", "ACK"
-	if dhcp6 {
-		offer, answer = "ADVERTISE", "REPLY"
+// median returns 0 if nothing was measured.
+func (s series) median() float64 {
+	if len(s) == 0 {
+		return 0
 	}
-	t := table.NewWriter()
-	t.AppendHeader(table.Row{"server", offer + " p50, p99", answer + " p50, p99", "renewals /s", "renewal p50, p99", "failover"})
-	each(found, dhcp6, func(s subject, f figures) {
-		if f.Peak == 0 {
-			return
-		}
-		t.AppendRow(table.Row{s.name, f.Offer, f.Ack, orNone(f.Renewals > 0, f.Renewals), orNone(f.Renewals > 0, f.Renewal),
-			orNone(f.Failover > 0, f.Failover.Round(10*time.Millisecond))})
-	})
-	return t
+	return s[len(s)/2]
 }
 
-// each calls do with the servers of one protocol that were measured.
-func each(found map[string][]figures, dhcp6 bool, do func(subject, figures)) {
+// text returns the median and the range, with the given number of decimals.
+func (s series) text(decimals int) string {
+	if len(s) == 0 || s[0] == s[len(s)-1] {
+		return fmt.Sprintf("%.*f", decimals, s.median())
+	}
+	return fmt.Sprintf("%.*f (%.*f–%.*f)", decimals, s.median(), decimals, s[0], decimals, s[len(s)-1])
+}
+
+// orNone is text for a figure that only some subjects have.
+func (s series) orNone(decimals int) string {
+	if s.median() == 0 {
+		return "-"
+	}
+	return s.text(decimals)
+}
+
+// ratio divides the medians.
+func (s series) ratio(by series) string {
+	if by.median() == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.2f", s.median()/by.median())
+}
+
+// each calls do with the subjects that were measured. protocol is the prefix of their names.
+func each(found map[string][]figures, do func(s subject, protocol string, rounds []figures)) {
 	for _, s := range subjects() {
-		if len(found[s.name]) > 0 && strings.HasPrefix(s.name, six) == dhcp6 {
-			do(s, median(found[s.name]))
+		protocol := ""
+		if strings.HasPrefix(s.name, six) {
+			protocol = six
+		}
+		if len(found[s.name]) > 0 {
+			do(s, protocol, found[s.name])
 		}
 	}
 }
 
-// orNone returns the figure if it was measured, and otherwise a dash.
-func orNone(measured bool, figure any) any {
-	if !measured {
-		return "-"
-	}
-	return figure
+func newTable(header ...any) table.Writer {
+	t := table.NewWriter()
+	t.AppendHeader(header)
+	return t
 }
 
-func ratio(a, b int) string {
-	if b == 0 {
-		return "-"
-	}
-	return fmt.Sprintf("%.2f", float64(a)/float64(b))
+func cleanRate(f figures) float64 { return float64(f.Clean) }
+
+// rates returns the table of clean rates, power-on times and failovers.
+func rates(found map[string][]figures) table.Writer {
+	t := newTable("server", "clean /s", "÷ Kea pair", "÷ Kea single", "power-on, s", "failover, s", "lease at "+
+		"the ACK")
+	each(found, func(s subject, protocol string, rounds []figures) {
+		if clean := seriesOf(rounds, cleanRate); s.commit != "" && clean.median() > 0 {
+			t.AppendRow(table.Row{
+				s.name, clean.text(0), clean.ratio(seriesOf(found[protocol+keaPair], cleanRate)),
+				clean.ratio(seriesOf(found[protocol+keaSingle], cleanRate)),
+				seriesOf(rounds, func(f figures) float64 { return f.Hall.Last.Seconds() }).orNone(1),
+				seriesOf(rounds, func(f figures) float64 { return f.Failover.Seconds() }).orNone(2), s.commit,
+			})
+		}
+	})
+	return t
 }
 
-// median returns the figures of the round whose clean rate is in the middle.
-func median(fs []figures) figures {
-	if len(fs) == 0 {
-		return figures{}
-	}
-	fs = slices.Clone(fs)
-	slices.SortFunc(fs, func(a, b figures) int { return a.Clean - b.Clean })
-	return fs[len(fs)/2]
+// waits returns the table of delays at equal rates.
+func waits(found map[string][]figures) table.Writer {
+	t := newTable("server", "clients /s", "offer p50, ms", "offer p99, ms", "ACK p50, ms", "ACK p99, ms")
+	each(found, func(s subject, _ string, rounds []figures) {
+		for i, rate := range equalRates()[:len(rounds[0].Equal)] {
+			row := table.Row{s.name, rate}
+			for column := range 4 {
+				row = append(row, seriesOf(rounds, func(f figures) float64 {
+					w := f.Equal[i]
+					return 1000 * []time.Duration{w.Offer.P50, w.Offer.P99, w.Ack.P50, w.Ack.P99}[column].Seconds()
+				}).text(2-column%2))
+			}
+			t.AppendRow(row)
+		}
+	})
+	return t
+}
+
+// stormTable returns the table of storms.
+func stormTable(found map[string][]figures) table.Writer {
+	t := newTable("storm", "clients /s", "bound", "÷ one node", "elections", "renewal p90, s", "/readyz, "+
+		"s", "dhcpctl, s")
+	each(found, func(s subject, protocol string, rounds []figures) {
+		for i, rate := range stormRates()[:len(rounds[0].Storms)] {
+			of := func(rounds []figures, figure func(stormResult) float64) series {
+				return seriesOf(rounds, func(f figures) float64 { return figure(f.Storms[i]) })
+			}
+			bound := func(r stormResult) float64 { return float64(r.Bound) }
+			t.AppendRow(table.Row{
+				strings.TrimSuffix(s.name, inStorm), rate, of(rounds, bound).text(0),
+				of(rounds, bound).ratio(of(found[protocol+"one node"+inStorm], bound)),
+				of(rounds, func(r stormResult) float64 { return float64(r.Elections) }).text(0),
+				of(rounds, func(r stormResult) float64 { return r.Renewal.Seconds() }).text(1),
+				of(rounds, func(r stormResult) float64 { return r.Ready.Seconds() }).text(1),
+				of(rounds, func(r stormResult) float64 { return r.Status.Seconds() }).text(1),
+			})
+		}
+	})
+	return t
+}
+
+// capacities compares limited clusters with one limited node.
+func capacities(found map[string][]figures) table.Writer {
+	t := newTable("capacity", "new clients /s", "÷ one node")
+	each(found, func(s subject, _ string, rounds []figures) {
+		if rate := seriesOf(rounds, cleanRate); strings.Contains(s.name, limited) {
+			t.AppendRow(table.Row{s.name, rate.text(0), rate.ratio(seriesOf(found["one node, "+limited], cleanRate))})
+		}
+	})
+	return t
 }
 
 // delays are the median and the 99th percentile of response times.
