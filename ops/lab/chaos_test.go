@@ -168,7 +168,7 @@ func TestChaos_P10_CutOff(t *testing.T) {
 		}
 		r.must(r.Heal(t.Context(), i))
 	}
-	r.steady(1)
+	r.steadyButDependent(1)
 }
 
 // TestChaos_HA012_NoQuorum kills two of three nodes. Clients still renew, and a device that reboots keeps its

@@ -137,5 +137,5 @@ func TestRacks_P1(t *testing.T) {
 			r.must(r.WaitVoters(ctx, i, 3))
 		}
 	}
-	r.steady(1)
+	r.steadyButDependent(1)
 }

@@ -237,6 +237,19 @@ func (r *rig) steady(i int) {
 	r.must(err)
 }
 
+// steadyButDependent is steady for a site in which a subnet depends on one node. The command names such a
+// subnet only if nothing else is wrong.
+func (r *rig) steadyButDependent(i int) {
+	r.t.Helper()
+	r.must(Poll(r.t.Context(), "only a dependent subnet is left", time.Minute, func(ctx context.Context) error {
+		_, err := r.Ctl(ctx, i, "cluster", "upgrade", "wait", "--steady", "1s", "--within", "3s")
+		if err != nil && strings.Contains(err.Error(), "no node should be stopped now: if node") {
+			return nil
+		}
+		return fmt.Errorf("want a refusal because of a subnet: %w", err)
+	}))
+}
+
 // removed waits until a removed node exits by itself, and checks that it logs the reason.
 func (r *rig) removed(i int) {
 	r.t.Helper()
