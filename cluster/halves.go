@@ -61,7 +61,7 @@ func (n *Node) loadTaker() (err error) {
 		Demote: func(ctx context.Context, id storage.NodeID) error {
 			return waitFuture(ctx, n.raft.DemoteVoter(raft.ServerID(id), 0, enqueueMax))
 		},
-		Configuration: func() string { return fmt.Sprint(n.raft.servers()) },
+		Configuration: func() string { return fmt.Sprint(n.raft.changed.Load(), n.raft.servers()) },
 		Recheck:       func() { n.port.Recheck() },
 		Save:          func(b []byte) error { return n.data.folder.WriteFile(fileTakeOver, b) },
 	}, saved)
@@ -100,13 +100,14 @@ func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error
 // committed implements takeover.Options.Committed.
 func (n *Node) committed(floor uint64) (index uint64, settled bool) {
 	index = max(floor, n.raft.CommitIndex(), n.raft.AppliedIndex())
-	for at := n.raft.LastIndex(); at > index; at-- {
+	last, err := n.data.store.LastIndex() // The library's own figure lags behind raftNode.changed.
+	for at := last; at > index; at-- {
 		var l raft.Log
 		if n.data.store.GetLog(at, &l) != nil || l.Type == raft.LogConfiguration {
 			return index, false
 		}
 	}
-	return index, true
+	return index, err == nil
 }
 
 func (n *Node) askTakeOver(ctx context.Context, id storage.NodeID, in *peerv1.TakeOverRequest,

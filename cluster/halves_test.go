@@ -34,8 +34,13 @@ func whole(t *testing.T, all []*member) {
 // takesOver repeats the command until the absent nodes have been silent for long enough.
 func (m *member) takesOver() {
 	m.t.Helper()
+	var last string
 	eventually(m.t, m.info.Name+" takes over", func() bool {
 		_, _, err := m.TakeOver(patient(m.t), true, false)
+		if refusal := fmt.Sprint(err); refusal != last {
+			m.t.Log("take-over:", refusal)
+			last = refusal
+		}
 		if err != nil && !strings.Contains(err.Error(), "majority") && !strings.Contains(err.Error(), "other nodes") {
 			m.t.Fatal(err)
 		}

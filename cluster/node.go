@@ -287,7 +287,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	n.raft.transport = transport.New(network, n.guards())
 	n.replica.stored = n.data.store.WaitStored
 	n.data.store.SendAhead(n.raft.leadsOthers)
-	if err := n.raft.start(settings, n.replica, watchedLog{n.data.store, n.raft.transport}, n.data.store,
+	if err := n.raft.start(settings, n.replica, watchedLog{n.data.store, n.raft}, n.data.store,
 		states, n.taker.Around(n.raft.transport)); err != nil {
 		_ = n.raft.transport.Close()
 		return fmt.Errorf("data folder %s: %w", n.data.folder.Dir(), err)

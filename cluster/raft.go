@@ -60,6 +60,9 @@ type raftNode struct {
 	// started holds Raft for callbacks, which the library also makes during its start. It is nil until then.
 	started   atomic.Pointer[raft.Raft]
 	reloading sync.Mutex
+	// changed is the index of the latest entry since the start that changes the members. The library does not
+	// report it.
+	changed atomic.Uint64
 }
 
 // start starts the Raft instance.
@@ -73,19 +76,24 @@ func (r *raftNode) start(c *raft.Config, state raft.FSM, logs raft.LogStore, sta
 	return err
 }
 
-// watchedLog is a log store that reports new entries to the transport.
+// watchedLog is a log store that reports new entries.
 type watchedLog struct {
 	*disk.Log
-	transport *transport.Transport
+	to *raftNode
 }
 
 // StoreLogs is part of raft.LogStore. The Raft library stores all entries through this method.
 func (l watchedLog) StoreLogs(entries []*raft.Log) error {
-	err := l.Log.StoreLogs(entries)
-	if err == nil && len(entries) > 0 {
-		l.transport.Appended(entries[len(entries)-1].Index)
+	if err := l.Log.StoreLogs(entries); err != nil || len(entries) == 0 {
+		return err
 	}
-	return err
+	for _, e := range entries {
+		if e.Type == raft.LogConfiguration {
+			l.to.changed.Store(e.Index)
+		}
+	}
+	l.to.transport.Appended(entries[len(entries)-1].Index)
+	return nil
 }
 
 // servers returns Raft's configuration, empty before Raft has started.

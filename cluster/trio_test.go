@@ -117,7 +117,7 @@ func (s *seat) begin(id string) {
 	s.wire = &wire{Network: transport.NewNetwork(s.lane, s.of.dial, s.fence.Opened(), s.members, logger), seat: s}
 	s.raft.transport = transport.New(s.wire, guards)
 	config := raftConfig(id, s.timing, logger, nil) // No channel for leadership changes: nothing would read it, and the library would block.
-	if err := s.raft.start(config, s.fsm, watchedLog{s.data.store, s.raft.transport}, s.data.store, s.snaps, s.raft.transport); err != nil {
+	if err := s.raft.start(config, s.fsm, watchedLog{s.data.store, s.raft}, s.data.store, s.snaps, s.raft.transport); err != nil {
 		s.of.t.Fatal(err)
 	}
 }
