@@ -55,8 +55,13 @@ func Reference() string { return reference }
 // Decode reads a configuration. name is the file name to use in problems. It returns either nil and the
 // problems, or a Config that passes Validate and all checks.
 func Decode(name string, src []byte, checks ...Check) (*config.Config, []Problem) {
+	return decodeInPieces(name, src, pieceLen, checks)
+}
+
+func decodeInPieces(name string, src []byte, pieceLen int, checks []Check) (*config.Config, []Problem) {
 	d := &decoder{
 		name: name, at: make(map[string]position), inside: make(map[string]position), config: new(config.Config),
+		cut: make(map[int]span), pieceLen: pieceLen,
 	}
 	text, problems := Text(name, src)
 	if len(problems) > 0 {
@@ -66,8 +71,12 @@ func Decode(name string, src []byte, checks ...Check) (*config.Config, []Problem
 		decodingLarge.Lock()
 		defer decodingLarge.Unlock()
 	}
-	if root, ok := d.parse(text); ok {
+	if root, ok := d.parse(span{text: d.outline(span{text: PastedBlanks(text)})}); ok {
 		d.root(root)
+	}
+	if d.broken != nil { // Nothing else that was found is reliable.
+		d.problems, d.ours = d.broken, false
+	} else {
 		d.validate(checks)
 	}
 	if len(d.problems) > 0 {
@@ -91,7 +100,8 @@ func Decode(name string, src []byte, checks ...Check) (*config.Config, []Problem
 const (
 	// problemsMax is the number of problems after which the others are only counted.
 	problemsMax = 1000
-	// Texts of more than largeFrom bytes are decoded one at a time, because each takes a hundred times its size.
+	// Texts of more than largeFrom bytes are decoded one at a time, because each can take a hundred times its
+	// size.
 	largeFrom = 256 << 10
 )
 
@@ -106,20 +116,35 @@ type decoder struct {
 	at          map[string]position // the position of every path in the file
 	inside      map[string]position // where the text of an expression begins
 	ours        bool                // the file has at least one Port67 key
+	broken      []Problem           // why the file is not valid YAML
+	cut         map[int]span        // the lists that outline has cut out, by their first line
+	pieceLen    int
 }
 
 type position struct{ line, column int }
 
 // parse returns the root mapping of the file, or nil if the file is empty. A panic in the YAML library is
 // reported as a problem of the file, because no file may crash a node.
-func (d *decoder) parse(src string) (root ast.Node, ok bool) {
+func (d *decoder) parse(src span) (root ast.Node, ok bool) {
+	earlier := len(d.problems)
 	defer func() {
 		if r := recover(); r != nil {
 			d.report(position{}, "", "not valid YAML: %v", r)
 			root, ok = nil, false
 		}
+		if !ok {
+			d.broken = slices.Clone(d.problems[earlier:])
+		}
 	}()
-	tokens, unfit := Tokenize(src)
+	tokens, unfit := Tokenize(src.text)
+	if unfit != nil {
+		tokens = token.Tokens{unfit.At}
+	}
+	for _, t := range tokens {
+		if t.Position != nil {
+			t.Position.Line += src.before
+		}
+	}
 	if unfit != nil {
 		d.report(positionOf(unfit.At), "", "%s", unfit.Text)
 		return nil, false

@@ -199,10 +199,13 @@ func valueOf[H any](e *config.Entry[H]) key[H] {
 func listOf[H, E any](at func(*H) *[]E, of *form[E], read func(*decoder, string, ast.Node, *E)) key[H] {
 	return key[H]{
 		take: func(d *decoder, path string, n ast.Node, h *H) {
+			if list, ok := n.(*ast.SequenceNode); ok && len(list.Values) > 0 { // An element can have a kilobyte.
+				*at(h) = slices.Grow(*at(h), len(list.Values))
+			}
 			d.sequence(path, n, func(_ int, path string, n ast.Node) {
 				var e E
-				read(d, path, n, &e)
 				*at(h) = append(*at(h), e)
+				read(d, path, n, &(*at(h))[len(*at(h))-1])
 			})
 		},
 		write: func(w *writer, name string, h *H) {

@@ -43,7 +43,9 @@ func (d *decoder) sequence(path string, n ast.Node, take func(i int, path string
 		d.wrong(path, n, "a list")
 		return
 	}
-	for i, v := range list.Values {
+	i := -1
+	for v := range d.elements(list) {
+		i++
 		here := path + "[" + strconv.Itoa(i) + "]"
 		d.at[here] = startOf(v)
 		if _, empty := v.(*ast.NullNode); empty {
@@ -197,7 +199,7 @@ func ReadNodes(name string, src []byte) (*Node, []Problem) {
 		return nil, problems
 	}
 	d, top := &decoder{name: name}, &Node{Line: 1, Column: 1, Value: ""}
-	if root, ok := d.parse(text); ok && root != nil {
+	if root, ok := d.parse(span{text: text}); ok && root != nil {
 		top = d.node(root)
 	}
 	return top, d.problems

@@ -122,7 +122,7 @@ func TestReference_HasEveryKeyThatIsTaken(t *testing.T) {
 func TestReference_HasTheTables(t *testing.T) {
 	paths := make(map[string]bool) // of the keys in the reference, without list indexes
 	d := &decoder{at: make(map[string]position), inside: make(map[string]position), config: new(config.Config)}
-	root, _ := d.parse(Reference())
+	root, _ := d.parse(span{text: Reference()})
 	d.root(root)
 	six := exampleOfIPv6(t)
 	maps.Copy(six.at, d.at)
@@ -155,7 +155,7 @@ func exampleOfIPv6(t *testing.T) *decoder {
 		}
 	}
 	d := &decoder{at: make(map[string]position), inside: make(map[string]position), config: new(config.Config)}
-	root, _ := d.parse(b.String())
+	root, _ := d.parse(span{text: b.String()})
 	d.root(root)
 	d.validate(nil)
 	if len(d.problems) > 0 {
@@ -163,7 +163,7 @@ func exampleOfIPv6(t *testing.T) *decoder {
 	}
 	again := &decoder{at: make(map[string]position), inside: make(map[string]position), config: new(config.Config)}
 	text := string(encode(d.config))
-	root, _ = again.parse(text)
+	root, _ = again.parse(span{text: text})
 	again.root(root)
 	if diff := cmp.Diff(d.config, again.config, comparer); diff != "" || len(again.problems) > 0 {
 		t.Errorf("written and read again: %v (-want +got)\n%s\n%s", again.problems, diff, text)
