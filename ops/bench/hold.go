@@ -15,57 +15,71 @@ import (
 // hold runs a constant rate, and prints the processor time per exchange for each node. It also writes CPU and
 // allocation profiles for go tool pprof to a folder.
 func hold(ctx context.Context, name string, b *testbed, opts options) error {
-	if _, err := perfdhcp(ctx, b, opts.hold, opts); err != nil { // Warm up.
-		return err
+	took, o, err := cpuPerExchange(ctx, b, opts.hold, opts)
+	if err == nil {
+		fmt.Printf("%s: rate %d: %s; processor time of an exchange, by node: %v\n", name, opts.hold, o, took)
+	}
+	return err
+}
+
+// cpuPerExchange returns each node's processor time per exchange at a rate.
+func cpuPerExchange(ctx context.Context, b *testbed, rate int, opts options,
+) (took []time.Duration, o runResult, err error) {
+	if _, err := perfdhcp(ctx, b, rate, opts); err != nil { // Warm up.
+		return nil, o, err
 	}
 	before, err := cpuTimes(b.nodes)
 	if err != nil {
-		return err
+		return nil, o, err
 	}
 	var wg sync.WaitGroup
 	errs := make([]error, len(b.nodes))
 	for i, n := range b.nodes {
-		wg.Go(func() { errs[i] = profile(ctx, n, opts) })
+		if opts.profiles != "" {
+			wg.Go(func() { errs[i] = profile(ctx, n, opts) })
+		}
 	}
-	o, err := sampled(b, func() (runResult, error) { return perfdhcp(ctx, b, opts.hold, opts) })
+	o, err = sampled(b, func() (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
 	wg.Wait()
 	after, errCPU := cpuTimes(b.nodes)
 	if err = errors.Join(append(errs, err, errCPU)...); err != nil {
-		return err
+		return nil, o, err
 	}
-	fmt.Printf("%s: rate %d: %s; processor time of an exchange:", name, opts.hold, o)
-	for i, n := range b.nodes {
-		took := (after[i] - before[i]) / time.Duration(max(1, o.completed*int(opts.period/time.Second)))
-		fmt.Printf(" %s %v", n.Name, took.Round(time.Microsecond))
+	exchanges := time.Duration(max(1, o.completed*int(opts.period/time.Second)))
+	for i := range after {
+		took = append(took, ((after[i] - before[i]) / exchanges).Round(time.Microsecond))
 	}
-	fmt.Println()
-	return nil
+	return took, o, nil
 }
 
-// idle prints the share of a core that each node uses without clients. It measures the second of two periods,
+// idle prints the share of a core that each node uses without clients.
+func idle(ctx context.Context, name string, b *testbed, period time.Duration) error {
+	shares, err := idleShares(ctx, b, period)
+	if err == nil {
+		fmt.Printf("%s: without clients, %% of a core by node: %.2f\n", name, shares)
+	}
+	return err
+}
+
+// idleShares returns the percentage of a core that each node uses. It measures the second of two periods,
 // because a new cluster is still busy with its start during the first.
-func idle(ctx context.Context, name string, b *testbed, period time.Duration) (err error) {
+func idleShares(ctx context.Context, b *testbed, period time.Duration) (shares []float64, err error) {
 	var before, after []time.Duration
 	for range 2 {
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
+			return nil, ctx.Err()
 		case <-time.After(period):
 		}
 		before = after
 		if after, err = cpuTimes(b.nodes); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	total := 0.0
-	fmt.Printf("%s: without clients:", name)
-	for i, n := range b.nodes {
-		share := 100 * (after[i] - before[i]).Seconds() / period.Seconds()
-		fmt.Printf(" %s %.2f %%,", n.Name, share)
-		total += share
+	for i := range after {
+		shares = append(shares, 100*(after[i]-before[i]).Seconds()/period.Seconds())
 	}
-	fmt.Printf(" together %.2f %% of a core\n", total)
-	return nil
+	return shares, nil
 }
 
 func cpuTimes(nodes []*lab.Node) (all []time.Duration, err error) {

@@ -148,6 +148,7 @@ func subjects() []subject {
 		{name: "one node" + inStorm, start: startCluster(1, broadcast)},
 		{name: six + "three nodes" + inStorm, start: startCluster6(3, multicast)},
 		{name: six + "one node" + inStorm, start: startCluster6(1, multicast)},
+		{name: costsSubject, start: startCluster(3, broadcast)},
 
 		{extra: true, name: "three nodes, load to one", commit: "majority, synced", start: startCluster(3, toOne)},
 		{extra: true, name: "three nodes, load spread", commit: "majority, synced", start: startCluster(3, spread)},
@@ -262,6 +263,10 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 	}
 	if strings.HasSuffix(s.name, inStorm) {
 		f, err := storms(ctx, s.name, b, opts)
+		return f, errors.Join(err, b.stop())
+	}
+	if s.name == costsSubject {
+		f, err := costs(ctx, b, opts)
 		return f, errors.Join(err, b.stop())
 	}
 	if opts.idle > 0 {

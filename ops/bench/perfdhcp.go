@@ -19,6 +19,7 @@ type figures struct {
 	Storms   []stormResult // for each of stormRates
 	Equal    []rateDelays  // for each of equalRates
 	Hall     powerOnDelays
+	Costs    []cost
 }
 
 // runResult is the result of a run at one rate.

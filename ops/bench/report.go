@@ -18,8 +18,8 @@ const (
 
 // tell prints the results, and also writes them into a page if one is given.
 func tell(found map[string][]figures, opts options) error {
-	tables := slices.DeleteFunc([]table.Writer{rates(found), waits(found), stormTable(found), capacities(found)},
-		func(t table.Writer) bool { return t.Length() == 0 })
+	tables := []table.Writer{rates(found), waits(found), stormTable(found), costTable(found), capacities(found)}
+	tables = slices.DeleteFunc(tables, func(t table.Writer) bool { return t.Length() == 0 })
 	for _, t := range tables {
 		t.SetStyle(table.StyleLight)
 		fmt.Println(t.Render())
@@ -162,6 +162,21 @@ func stormTable(found map[string][]figures) table.Writer {
 			})
 		}
 	})
+	return t
+}
+
+// costTable returns the table of costs.
+func costTable(found map[string][]figures) table.Writer {
+	t := newTable(costsSubject, "")
+	if rounds := found[costsSubject]; len(rounds) > 0 {
+		for i, c := range rounds[0].Costs {
+			values, decimals := seriesOf(rounds, func(f figures) float64 { return f.Costs[i].Value }), 0
+			if values.median() < 10 {
+				decimals = 1
+			}
+			t.AppendRow(table.Row{c.What, values.text(decimals)})
+		}
+	}
 	return t
 }
 
