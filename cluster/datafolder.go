@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"port67/cluster/logcodec"
 	"port67/cluster/policy"
 	"port67/internal/beat"
 	"port67/storage"
@@ -129,6 +128,7 @@ type spaceMonitor struct {
 	// reserve creates a placeholder file of the given size, or deletes it if the size is 0. Deleting it lets
 	// Raft still store its votes when other programs have filled the disk.
 	reserve func(size int64) error
+	encode  func(storage.Command) ([]byte, error)
 
 	mu    sync.Mutex
 	known bool       // the free space has been read at least once
@@ -276,7 +276,7 @@ func (s *spaceMonitor) admitConfig(c storage.SetConfig) error {
 	if !s.known {
 		return nil
 	}
-	b, err := logcodec.EncodeCommand(c)
+	b, err := s.encode(c)
 	if err != nil {
 		return nil //nolint:nilerr // A command that cannot be encoded is refused when its entry is built.
 	}

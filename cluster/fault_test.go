@@ -227,6 +227,7 @@ func TestG4_AConfigurationThatDoesNotFitIsRefusedBeforeItEndsTheNode(t *testing.
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := &spaceMonitor{
+				encode: logcodec.EncodeCommand,
 				ask:    func() (disk.Space, error) { return disk.Space{Free: c.free, Total: 2 << 30}, nil },
 				logger: slog.New(slog.DiscardHandler),
 			}
@@ -243,6 +244,7 @@ func TestG4_AConfigurationThatDoesNotFitIsRefusedBeforeItEndsTheNode(t *testing.
 	}
 	t.Run("two within one look", func(t *testing.T) {
 		s := &spaceMonitor{
+			encode: logcodec.EncodeCommand,
 			ask:    func() (disk.Space, error) { return disk.Space{Free: 4 << 20, Total: 2 << 30}, nil },
 			logger: slog.New(slog.DiscardHandler),
 		}
@@ -270,6 +272,7 @@ func TestSpace_Marks(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := &spaceMonitor{
+				encode: logcodec.EncodeCommand,
 				ask:    func() (disk.Space, error) { return disk.Space{Free: c.free, Total: c.total}, nil },
 				logger: slog.New(slog.DiscardHandler),
 			}
@@ -288,7 +291,8 @@ func TestSpace_NoInodes(t *testing.T) {
 	var said strings.Builder
 	got := disk.Space{Free: 20 << 30, Total: 1 << 40, NoFiles: true}
 	s := &spaceMonitor{
-		ask: func() (disk.Space, error) { return got, nil }, logger: slog.New(slog.NewTextHandler(&said, nil)),
+		encode: logcodec.EncodeCommand,
+		ask:    func() (disk.Space, error) { return got, nil }, logger: slog.New(slog.NewTextHandler(&said, nil)),
 	}
 	s.update()
 	if err := s.admit(storage.Bind{Mode: storage.Selecting}); !errors.Is(err, storage.ErrOverloaded) {

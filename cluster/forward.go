@@ -23,6 +23,8 @@ const (
 	forwardsMax = 8
 	// extensionsMax is the maximum number of queued booking extensions.
 	extensionsMax = 65_536
+	// A configuration of announceFrom bytes or more is announced. Nodes keep it compiled for announcedFor.
+	announceFrom, announcedFor = 64 << 10, time.Minute
 )
 
 // leaderInfo identifies the current leader, to which proposals are sent.
@@ -172,7 +174,7 @@ func (pr *proposer) forward(ctx context.Context, batch []*proposal, leader leade
 			p.end(storage.Result{}, err)
 			continue
 		}
-		b, err := logcodec.EncodeCommand(p.command)
+		b, err := pr.replica.codec.EncodeCommand(p.command)
 		if err != nil {
 			p.end(storage.Result{}, err)
 			continue
@@ -244,7 +246,7 @@ func (s *service) Forward(ctx context.Context, in *peerv1.ForwardRequest) (*peer
 	out := &peerv1.ForwardReply{Results: make([]*peerv1.ForwardedResult, len(in.GetCommands()))}
 	proposals := make([]*proposal, len(in.GetCommands()))
 	for i, b := range in.GetCommands() {
-		c, err := logcodec.DecodeCommand(b)
+		c, err := s.n.replica.codec.DecodeCommand(b)
 		if err == nil {
 			proposals[i], err = s.n.proposer.enqueue(ctx, c, true)
 		}
@@ -277,6 +279,48 @@ func forwardedResult(r storage.Result, err error) *peerv1.ForwardedResult {
 		status = peerv1.ForwardedStatus_FORWARDED_STATUS_UNKNOWN
 	}
 	return &peerv1.ForwardedResult{Status: status, Detail: err.Error()}
+}
+
+// announce lets all nodes compile a large configuration before it is proposed, because the log would wait for
+// that. It returns the command to propose. A node that misses the announcement compiles the entry instead.
+func (n *Node) announce(ctx context.Context, c storage.Command) storage.Command {
+	set, _ := storage.Bare(c).(storage.SetConfig)
+	if _, hopeless := set.Hopeless(); hopeless || len(set.Source) < announceFrom {
+		return c
+	}
+	b, err := logcodec.EncodeCommand(c)
+	if err != nil {
+		return c // The error occurs again when the entry is built.
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var others sync.WaitGroup
+	for _, m := range n.members.Others() {
+		if client, err := n.peers.client(m.ID); err == nil {
+			others.Go(func() { _, _ = client.Prepare(ctx, &peerv1.PrepareRequest{Command: b}) })
+		}
+	}
+	began := time.Now()
+	if prepared, err := n.prepare(b); err == nil {
+		c = prepared
+	}
+	defer time.AfterFunc(time.Since(began), cancel).Stop() // The others get twice this node's time.
+	others.Wait()
+	return c
+}
+
+func (n *Node) prepare(command []byte) (storage.Command, error) {
+	c, forget, err := n.replica.codec.Prepare(command, n.replica.level())
+	if err == nil {
+		time.AfterFunc(announcedFor, forget)
+	}
+	return c, err
+}
+
+// Prepare is part of peerv1.PeerServer.
+func (s *service) Prepare(_ context.Context, in *peerv1.PrepareRequest) (*peerv1.PrepareReply, error) {
+	_, err := s.n.prepare(in.GetCommand())
+	return &peerv1.PrepareReply{}, toStatus(err)
 }
 
 // extensionQueue collects booking extensions until they are proposed together.

@@ -104,6 +104,7 @@ func newNode(o Options) *Node {
 		health:  health.NewTable(timing.ContactTimeout),
 	}
 	n.setLogger(o.logger())
+	n.replica.codec.OnCompiled = o.OnConfig
 	if n.machineClock == nil {
 		n.machineClock = MachineClock{}
 	}
@@ -141,7 +142,8 @@ func Open(o Options) (n *Node, err error) {
 	}
 	n.setLogger(n.logger.With("node", n.info.Name))
 	n.data.space = &spaceMonitor{
-		ask: o.Space, logger: n.logger.With("folder", n.data.folder.Dir()),
+		encode: n.replica.codec.EncodeCommand,
+		ask:    o.Space, logger: n.logger.With("folder", n.data.folder.Dir()),
 		perMinute: n.perMinute.With("folder", n.data.folder.Dir()), reserve: n.data.folder.Reserve,
 	}
 	if n.data.space.ask == nil {

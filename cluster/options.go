@@ -12,6 +12,7 @@ import (
 	"port67/cluster/trust"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/disk"
 )
 
@@ -93,6 +94,9 @@ type Options struct {
 	// OnOffer returns the open offers of this node, each with Earlier set. They are sent to each node that has
 	// just connected. nil: nothing.
 	OnOffer func() []AnswerNotice
+	// OnConfig is called with a configuration that is about to become active, to prepare what is slow. Clients
+	// are served meanwhile. nil: nothing.
+	OnConfig func(*config.Compiled)
 	// Load returns this node's Load, and OnLoad receives the Load of another node. Neither may block; both may
 	// be nil.
 	Load   func() Load

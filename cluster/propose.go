@@ -117,7 +117,7 @@ func (n *Node) Propose(ctx context.Context, c storage.Command) (storage.Result, 
 			return r, nil
 		}
 	}
-	return n.proposer.propose(ctx, c)
+	return n.proposer.propose(ctx, n.announce(ctx, c))
 }
 
 // level returns the feature level in this node's copy of the state.
@@ -392,7 +392,7 @@ func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command)
 	if !leading {
 		return nil, storage.ErrNoLeader
 	}
-	data, err := logcodec.Encode(storage.Entry{At: now.Floor(), Commands: commands})
+	data, err := pr.replica.codec.Encode(storage.Entry{At: now.Floor(), Commands: commands})
 	if err != nil {
 		return nil, err
 	}

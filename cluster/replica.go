@@ -38,6 +38,7 @@ type replica struct {
 	feed     *feed.Feed
 	touched  []netip.Addr // leases changed by the entry being applied; the buffer is reused
 	progress commitProgress
+	codec    logcodec.Ahead
 	// onJump is called with the clock of the state if cluster time may have been advanced. It must not block.
 	onJump func(lease.Instant)
 	// stored waits until this node's own disk has the log up to index.
@@ -75,7 +76,7 @@ const feedMax = 65_536
 // Apply is part of raft.FSM: it returns []storage.Result, or the error that halted the replica. The library
 // may count a leader's entry as committed before the leader itself has stored it (safety.md G22).
 func (r *replica) Apply(l *raft.Log) any {
-	entry, err := logcodec.Decode(l.Data)
+	entry, err := r.codec.Decode(l.Data, r.level())
 	if failed := r.stored(l.Index); failed != nil {
 		err = failed
 	}

@@ -18,6 +18,8 @@ type classes struct {
 	log *slog.Logger
 	mu  sync.Mutex // held while compiling
 	now atomic.Pointer[classSet]
+	// next holds the classes of a configuration that is about to become active.
+	next atomic.Pointer[classSet]
 	// clock provides wall time, in which the ends of periods are expressed.
 	clock Clock
 }
@@ -39,21 +41,41 @@ func (c *classes) of(conf *config.Compiled) (dualClassifier, bool) {
 	return set, set != nil && set.config == conf
 }
 
-// compile compiles and caches the classes of conf. It logs each class that fails to compile, because the
-// clients of that class get less than they should. A validated configuration has no such class.
+// compile compiles and caches the classes of conf.
 func (c *classes) compile(conf *config.Compiled) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, ok := c.of(conf); ok {
 		return
 	}
+	if next := c.next.Load(); next != nil && next.config == conf {
+		c.now.Store(next)
+		c.next.CompareAndSwap(next, nil)
+		return
+	}
+	c.now.Store(c.newSet(conf))
+}
+
+// PrepareConfig compiles the classes of a configuration before it is active, so that no client waits for
+// them.
+func (s *Server) PrepareConfig(conf *config.Compiled) {
+	var next *classSet
+	if _, ready := s.classes.of(conf); !ready {
+		next = s.classes.newSet(conf)
+	}
+	s.classes.next.Store(next)
+}
+
+// newSet logs each class that fails to compile, because the clients of that class get less than they should.
+// A validated configuration has no such class.
+func (c *classes) newSet(conf *config.Compiled) *classSet {
 	set, problems := classify.New(conf)
 	for _, p := range problems {
 		c.log.Error("class test cannot be compiled: no client is in the class, and whatever excludes the class "+
 			"(not-NAME) is closed to all clients", "path", p.Path,
 			"problem", p.Text)
 	}
-	c.now.Store(&classSet{config: conf, set: set, clock: c.clock})
+	return &classSet{config: conf, set: set, clock: c.clock}
 }
 
 // dualClassifier finds the classes of clients of either protocol.

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -57,7 +58,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	if r, beyond := c.Beyond(s.level); beyond && !c.passedLevel4(s.level) {
 		return r
 	}
-	compiled, text, why := compile(c.Config, s.level)
+	compiled, text, why := c.compile(s.level)
 	if why != "" {
 		return refuse(InvalidConfig, why)
 	}
@@ -110,11 +111,51 @@ func compile(c *config.Config, level uint32) (out *config.Compiled, text []byte,
 	return out, text, ""
 }
 
+// CompiledAhead holds the slow results that Apply needs for a configuration.
+type CompiledAhead struct {
+	of       *config.Config
+	needs    requirement
+	level    uint32
+	compiled *config.Compiled
+	text     []byte
+}
+
+// Compiled returns c with the slow part of Apply done for a state at the given feature level, so that nobody
+// has to wait for the state meanwhile. The result of Apply stays the same. c.Config must be what
+// config.Unmarshal has returned for text, and must not be changed afterwards.
+func (c SetConfig) Compiled(text []byte, level uint32) SetConfig {
+	if c.Config == nil || level < config.DefaultsLevel { // Below that level, compiling changes the Config.
+		return c
+	}
+	if again, err := c.Config.Marshal(); err != nil || !bytes.Equal(again, text) {
+		return c
+	}
+	if compiled, err := compileConfig(c.Config, level); err == nil {
+		c.Ahead = &CompiledAhead{of: c.Config, level: level, compiled: compiled, text: text}
+		c.Ahead.needs.raise(c.Config.Level())
+	}
+	return c
+}
+
+// Config returns the configuration that will be active if the command is granted.
+func (a *CompiledAhead) Config() *config.Compiled { return a.compiled }
+
+func (c SetConfig) compile(level uint32) (out *config.Compiled, text []byte, why string) {
+	if a := c.Ahead; a != nil && a.of == c.Config && a.level == level {
+		return a.compiled, a.text, ""
+	}
+	return compile(c.Config, level)
+}
+
 func compileText(text []byte, level uint32) (*config.Compiled, error) {
 	c, err := config.Unmarshal(text)
 	if err != nil {
 		return nil, err
 	}
+	return compileConfig(c, level)
+}
+
+func compileConfig(c *config.Config, level uint32) (*config.Compiled, error) {
 	if level < config.DefaultsLevel {
 		c.PinFormerDefaults()
 	}

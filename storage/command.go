@@ -148,6 +148,8 @@ type (
 		Author   string
 		Comment  string
 		Wall     int64
+
+		Ahead *CompiledAhead // nil unless Compiled has set it; never encoded
 	}
 
 	// DeleteLease deletes a lease at an operator's request. Without Force, the address must be reusable. Force

@@ -159,7 +159,9 @@ func requirementOf(c Command) (n requirement) {
 	}
 	switch c := c.(type) {
 	case SetConfig:
-		if c.Config != nil {
+		if a := c.Ahead; a != nil && a.of == c.Config {
+			n.raise(a.needs.level, a.needs.what)
+		} else if c.Config != nil {
 			n.raise(c.Config.Level())
 		}
 	case ChangeReservations:

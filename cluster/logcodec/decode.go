@@ -18,8 +18,13 @@ import (
 // decoder keeps the first error, so that fields can be read in one expression. After an error its results
 // have no meaning.
 type decoder struct {
-	level uint32 // the feature level that the writer requires
-	err   error
+	level   uint32 // the feature level that the writer requires
+	err     error
+	known   *preparedConfig // may be nil
+	learned *preparedConfig // receives a decoded configuration; may be nil
+	// compileFor is the feature level for which configurations are compiled; 0: they are not compiled.
+	compileFor uint32
+	onCompiled func(*config.Compiled) // may be nil
 }
 
 func (d *decoder) corrupt(format string, args ...any) {
@@ -130,13 +135,7 @@ func (d *decoder) clientCommand(m *raftlogv1.Command) storage.Command {
 func (d *decoder) operatorCommand(m *raftlogv1.Command) storage.Command {
 	switch k := m.Kind.(type) {
 	case *raftlogv1.Command_SetConfig:
-		c := k.SetConfig
-		d.check("SetConfig", c)
-		d.unpack(c)
-		return storage.SetConfig{
-			Expected: c.Expected, Config: d.config(c.Config), Source: string(c.Source),
-			Author: string(c.Author), Comment: string(c.Comment), Wall: c.Wall,
-		}
+		return d.setConfig(k.SetConfig)
 	case *raftlogv1.Command_DeleteLease:
 		c := k.DeleteLease
 		d.check("DeleteLease", c)

@@ -9,8 +9,8 @@ import (
 )
 
 // encodeCommand has one case for each kind of command. A kind without a case cannot be proposed.
-func encodeCommand(c storage.Command) (*raftlogv1.Command, error) {
-	e := &encoder{}
+func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command, error) {
+	e := &encoder{known: known}
 	m := &raftlogv1.Command{}
 	switch c := c.(type) {
 	case storage.Offer, storage.Bind, storage.Extend, storage.Release, storage.Decline,
@@ -29,7 +29,10 @@ func encodeCommand(c storage.Command) (*raftlogv1.Command, error) {
 }
 
 // encoder remembers the first error, so that fields can be written in one expression.
-type encoder struct{ err error }
+type encoder struct {
+	err   error
+	known *preparedConfig // may be nil
+}
 
 func (e *encoder) fail(err error) {
 	if e.err == nil {
@@ -75,14 +78,7 @@ func (e *encoder) clientCommand(m *raftlogv1.Command, c storage.Command) {
 func (e *encoder) operatorCommand(m *raftlogv1.Command, c storage.Command) {
 	switch c := c.(type) {
 	case storage.SetConfig:
-		set := &raftlogv1.SetConfig{
-			Expected: c.Expected, Config: e.config(c), Source: []byte(c.Source),
-			Author: []byte(c.Author), Comment: []byte(c.Comment), Wall: c.Wall,
-		}
-		if storage.MinLevel(c) >= packedLevel {
-			e.pack(set)
-		}
-		m.Kind = &raftlogv1.Command_SetConfig{SetConfig: set}
+		m.Kind = &raftlogv1.Command_SetConfig{SetConfig: e.setConfig(c)}
 	case storage.DeleteLease:
 		m.Kind = &raftlogv1.Command_DeleteLease{DeleteLease: &raftlogv1.DeleteLease{
 			Addr: e.unit(c.Addr, c.Bits), Force: c.Force, Author: []byte(c.Author), Client: []byte(c.Client),
@@ -170,7 +166,7 @@ func (e *encoder) audited(m *raftlogv1.Command, c storage.Audited) {
 		e.fail(fmt.Errorf("command %T: must not be nested", c))
 		return
 	}
-	inner, err := encodeCommand(c.Command)
+	inner, err := encodeCommand(c.Command, e.known)
 	if err != nil {
 		e.fail(err)
 		return
@@ -190,7 +186,7 @@ func (e *encoder) joint(m *raftlogv1.Command, c storage.Batch) {
 			e.fail(fmt.Errorf("command %T: must not contain a %T", c, part))
 			return
 		}
-		inner, err := encodeCommand(part)
+		inner, err := encodeCommand(part, nil)
 		if err != nil {
 			e.fail(err)
 			return

@@ -13,14 +13,16 @@ import (
 // Encode returns e as it is stored in the log. The same entry always gives the same bytes. It fails only for
 // a command of an unknown kind, an address with a zone, or a configuration that cannot be encoded. Input from
 // clients never makes it fail.
-func Encode(e storage.Entry) ([]byte, error) {
+func Encode(e storage.Entry) ([]byte, error) { return encodeEntry(e, nil) }
+
+func encodeEntry(e storage.Entry, known *preparedConfig) ([]byte, error) {
 	m := &raftlogv1.Entry{At: int64(e.At)}
 	if len(e.Commands) > 0 {
 		m.Commands = make([]*raftlogv1.Command, len(e.Commands))
 	}
 	for i, c := range e.Commands {
 		var err error
-		if m.Commands[i], err = encodeCommand(c); err != nil {
+		if m.Commands[i], err = encodeCommand(c, known); err != nil {
 			return nil, fmt.Errorf("command %d of %d: %w", i+1, len(e.Commands), err)
 		}
 	}
@@ -29,7 +31,9 @@ func Encode(e storage.Entry) ([]byte, error) {
 
 // Decode reads what Encode wrote. It keeps no reference to b. Errors are ErrCorrupt and *UnknownKindError,
 // and come without a partial result.
-func Decode(b []byte) (storage.Entry, error) {
+func Decode(b []byte) (storage.Entry, error) { return decodeEntry(b, decoder{}) }
+
+func decodeEntry(b []byte, d decoder) (storage.Entry, error) {
 	m := &raftlogv1.Entry{}
 	level, err := read(b, entryContent, m)
 	if err != nil {
@@ -39,7 +43,7 @@ func Decode(b []byte) (storage.Entry, error) {
 	if len(m.Commands) > 0 {
 		e.Commands = make([]storage.Command, len(m.Commands))
 	}
-	d := decoder{level: level}
+	d.level = level
 	d.check("entry", m)
 	for i, c := range m.Commands {
 		e.Commands[i] = d.command(c)
@@ -51,8 +55,10 @@ func Decode(b []byte) (storage.Entry, error) {
 }
 
 // EncodeCommand returns c as a node forwards it to the leader. It fails where Encode does.
-func EncodeCommand(c storage.Command) ([]byte, error) {
-	m, err := encodeCommand(c)
+func EncodeCommand(c storage.Command) ([]byte, error) { return encodeForwarded(c, nil) }
+
+func encodeForwarded(c storage.Command, known *preparedConfig) ([]byte, error) {
+	m, err := encodeCommand(c, known)
 	if err != nil {
 		return nil, err
 	}
@@ -60,13 +66,15 @@ func EncodeCommand(c storage.Command) ([]byte, error) {
 }
 
 // DecodeCommand reads what EncodeCommand wrote, with the errors of Decode.
-func DecodeCommand(b []byte) (storage.Command, error) {
+func DecodeCommand(b []byte) (storage.Command, error) { return decodeForwarded(b, decoder{}) }
+
+func decodeForwarded(b []byte, d decoder) (storage.Command, error) {
 	m := &raftlogv1.Command{}
 	level, err := read(b, commandContent, m)
 	if err != nil {
 		return nil, err
 	}
-	d := decoder{level: level}
+	d.level = level
 	c := d.command(m)
 	if d.err != nil {
 		return nil, d.err

@@ -72,6 +72,8 @@ func fill(t *testing.T, v reflect.Value, seed *int) {
 	case *netip.Prefix:
 		*x = netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 67, byte(n), 0}), 24)
 		return
+	case **storage.CompiledAhead: // It does not travel.
+		return
 	case **config.Config:
 		*x = &config.Config{
 			Renewals: config.RenewalsCommitted,

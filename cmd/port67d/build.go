@@ -56,6 +56,9 @@ type node struct {
 	leaseLog  *leaselog.Log  // nil if the lease log is off
 	tracer    *traces.Tracer // nil if tracing is off
 
+	// built is server, for the replay of the log, which begins during build.
+	built atomic.Pointer[server.Server]
+
 	logDropped     func() uint64 // counts the lines that log has lost
 	serviceTrouble atomic.Value  // of string: why clients could not reach a service address on this node
 }
@@ -98,6 +101,7 @@ func (n *node) open() (err error) {
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard, LastMessages: n.seen.answer,
 		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms, Unfit: n.unfit,
 		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip},
+		OnConfig: n.prepareConfig,
 	}))
 	if err != nil {
 		return err
@@ -106,6 +110,7 @@ func (n *node) open() (err error) {
 	n.seen.open(n.cluster)
 	n.sources.Load()
 	n.server = n.newServer()
+	n.built.Store(n.server)
 	n.rarp = server.NewRARP(server.RARPOptions{
 		Self: n.cluster.Self(), Cluster: n.cluster.ClusterID(), Reader: n.cluster, Timekeeper: n.cluster,
 		Notifier: n.cluster, Sender: n.listener, Observer: n.counts, Clock: clock.System{}, Logger: log,
@@ -215,6 +220,12 @@ func (n *node) newServer() *server.Server {
 		Changes: changeFeed{n.cluster.Changes(), n.cluster},
 		Prober:  n.listener, LastMessages: n.seen.store, OnBroadcast: n.sources.Table.Note,
 	})
+}
+
+func (n *node) prepareConfig(c *config.Compiled) {
+	if s := n.built.Load(); s != nil && !n.settings.Witness {
+		s.PrepareConfig(c)
+	}
 }
 
 // newLeaseLog creates the lease log, or returns nil if it is off.

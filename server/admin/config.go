@@ -6,6 +6,7 @@ import (
 	"context"
 	"net/netip"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -34,6 +35,22 @@ type configs struct {
 	explainer Explainer // may be nil
 	// rehearsing is a semaphore that allows one rehearsal at a time.
 	rehearsing chan struct{}
+	// compared is the text of the latest diff. It is usually applied next, and a large text is slow to parse.
+	compared atomic.Pointer[parsedText]
+}
+
+// comparedFor is the longest time for which the text of a diff stays parsed.
+const comparedFor = time.Minute
+
+type parsedText struct {
+	text   string
+	parsed newConfig
+}
+
+// remember keeps a parsed text for ApplyConfig.
+func (s *configs) remember(text string, parsed newConfig) {
+	s.compared.Store(&parsedText{text, parsed})
+	time.AfterFunc(comparedFor, func() { s.compared.Store(nil) })
 }
 
 // newConfig is a configuration about to be proposed.
@@ -71,12 +88,10 @@ func (b backend) setConfig(ctx context.Context, expected *uint64, comment string
 			return 0, false, err
 		}
 		now.pinDefaults(next.config)
-		same, err := equalConfig(now.config, next.config)
-		if err != nil {
-			return 0, false, err
-		}
-		if same && next.source == now.source || validateOnly {
-			return now.revision, same, nil
+		if next.source == now.source || validateOnly {
+			if same, err := equalConfig(now.config, next.config); same || err != nil || validateOnly {
+				return now.revision, same, err
+			}
 		}
 		r, err := b.propose(ctx, "config", storage.SetConfig{
 			Expected: now.revision, Config: next.config, Source: next.source,
@@ -251,8 +266,11 @@ func (s *configs) ListRevisions(ctx context.Context, req *adminv1.ListRevisionsR
 // ApplyConfig applies a configuration text.
 func (s *configs) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigRequest,
 ) (*adminv1.ApplyConfigResponse, error) {
-	next, err := decodeSource(req.GetName(), req.GetSource(), classify.Accept)
-	if err != nil {
+	var next newConfig
+	var err error
+	if last := s.compared.Swap(nil); last != nil && last.text == req.GetSource() {
+		next = last.parsed
+	} else if next, err = decodeSource(req.GetName(), req.GetSource(), classify.Accept); err != nil {
 		return nil, err
 	}
 	revision, unchanged, err := s.setConfig(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
@@ -359,6 +377,9 @@ func (s *configs) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	from := baseOf(&now, &next, req.ExpectedRevision)
 	resp.BaseRevision = from.revision
 	resp.Overwritten = overwrittenByApply(&now, from, changes.Changes, authorOf(ctx))
+	if now.level >= config.DefaultsLevel { // Otherwise pinDefaults has changed it.
+		s.remember(req.GetSource(), next)
+	}
 	return resp, nil
 }
 

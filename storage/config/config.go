@@ -39,6 +39,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"port67/storage/lease"
@@ -280,6 +281,9 @@ func Unmarshal(b []byte) (*Config, error) {
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return nil, errors.New("configuration: unexpected text after the end")
+	}
+	for i := range c.Subnets { // The decoder leaves spare capacity, at a kilobyte per element.
+		c.Subnets[i].Reservations = slices.Clone(c.Subnets[i].Reservations)
 	}
 	return c, nil
 }

@@ -1,7 +1,11 @@
 package config
 
 import (
+	"bytes"
+	"encoding/json"
 	"iter"
+	"net/netip"
+	"slices"
 
 	"port67/storage/lease"
 )
@@ -54,7 +58,7 @@ func Diff(old, updated *Config, leases iter.Seq[lease.Lease]) Changes {
 	if old == nil {
 		old = new(Config)
 	}
-	out := Changes{Changes: diffItems(flatten(old), flatten(updated))}
+	out := Changes{Changes: diffItems(flattenUnlike(old, updated))}
 	if leases == nil {
 		return out
 	}
@@ -72,6 +76,32 @@ func Diff(old, updated *Config, leases iter.Seq[lease.Lease]) Changes {
 		}
 	}
 	return out
+}
+
+// flattenUnlike flattens two configurations without the subnets that are the same in both.
+func flattenUnlike(old, updated *Config) (was, is []item) {
+	a, b := *old, *updated
+	if sameStored(a.OptionDefinitions, b.OptionDefinitions) && sameStored(a.OptionSpaces, b.OptionSpaces) {
+		before, same := make(map[netip.Prefix]*Subnet, len(a.Subnets)), make(map[netip.Prefix]bool)
+		for i := range old.Subnets {
+			before[old.Subnets[i].Prefix] = &old.Subnets[i]
+		}
+		for i := range updated.Subnets {
+			s := &updated.Subnets[i]
+			same[s.Prefix] = before[s.Prefix] != nil && sameStored(before[s.Prefix], s)
+		}
+		for _, c := range []*Config{&a, &b} {
+			c.Subnets = slices.DeleteFunc(slices.Clone(c.Subnets), func(s Subnet) bool { return same[s.Prefix] })
+		}
+	}
+	return flatten(&a), flatten(&b)
+}
+
+// sameStored reports whether two parts of a Config are stored as the same text.
+func sameStored(a, b any) bool {
+	x, errA := json.Marshal(a)
+	y, errB := json.Marshal(b)
+	return errA == nil && errB == nil && bytes.Equal(x, y)
 }
 
 // stranded returns why the holder of l may not keep the lease under c, or "" if it may.

@@ -1336,6 +1336,86 @@ func (x *TakeOverRecord) GetRival() string {
 	return ""
 }
 
+type PrepareRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Command       []byte                 `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PrepareRequest) Reset() {
+	*x = PrepareRequest{}
+	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PrepareRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PrepareRequest) ProtoMessage() {}
+
+func (x *PrepareRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PrepareRequest.ProtoReflect.Descriptor instead.
+func (*PrepareRequest) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *PrepareRequest) GetCommand() []byte {
+	if x != nil {
+		return x.Command
+	}
+	return nil
+}
+
+type PrepareReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PrepareReply) Reset() {
+	*x = PrepareReply{}
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PrepareReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PrepareReply) ProtoMessage() {}
+
+func (x *PrepareReply) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PrepareReply.ProtoReflect.Descriptor instead.
+func (*PrepareReply) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+}
+
 type ForwardRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Commands      [][]byte               `protobuf:"bytes,1,rep,name=commands,proto3" json:"commands,omitempty"`
@@ -1345,7 +1425,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1437,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1450,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ForwardRequest) GetCommands() [][]byte {
@@ -1389,7 +1469,7 @@ type ForwardReply struct {
 
 func (x *ForwardReply) Reset() {
 	*x = ForwardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1401,7 +1481,7 @@ func (x *ForwardReply) String() string {
 func (*ForwardReply) ProtoMessage() {}
 
 func (x *ForwardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1414,7 +1494,7 @@ func (x *ForwardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardReply.ProtoReflect.Descriptor instead.
 func (*ForwardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ForwardReply) GetResults() []*ForwardedResult {
@@ -1436,7 +1516,7 @@ type ForwardedResult struct {
 
 func (x *ForwardedResult) Reset() {
 	*x = ForwardedResult{}
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1448,7 +1528,7 @@ func (x *ForwardedResult) String() string {
 func (*ForwardedResult) ProtoMessage() {}
 
 func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1461,7 +1541,7 @@ func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardedResult.ProtoReflect.Descriptor instead.
 func (*ForwardedResult) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ForwardedResult) GetStatus() ForwardedStatus {
@@ -1497,7 +1577,7 @@ type ExchangesRequest struct {
 
 func (x *ExchangesRequest) Reset() {
 	*x = ExchangesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1509,7 +1589,7 @@ func (x *ExchangesRequest) String() string {
 func (*ExchangesRequest) ProtoMessage() {}
 
 func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1522,7 +1602,7 @@ func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesRequest.ProtoReflect.Descriptor instead.
 func (*ExchangesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ExchangesRequest) GetExchanges() []*Exchange {
@@ -1568,7 +1648,7 @@ type Exchange struct {
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1580,7 +1660,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1593,7 +1673,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Exchange) GetClient() uint64 {
@@ -1646,7 +1726,7 @@ type ExchangesReply struct {
 
 func (x *ExchangesReply) Reset() {
 	*x = ExchangesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1738,7 @@ func (x *ExchangesReply) String() string {
 func (*ExchangesReply) ProtoMessage() {}
 
 func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1751,7 @@ func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesReply.ProtoReflect.Descriptor instead.
 func (*ExchangesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 type HeardRequest struct {
@@ -1683,7 +1763,7 @@ type HeardRequest struct {
 
 func (x *HeardRequest) Reset() {
 	*x = HeardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1695,7 +1775,7 @@ func (x *HeardRequest) String() string {
 func (*HeardRequest) ProtoMessage() {}
 
 func (x *HeardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1708,7 +1788,7 @@ func (x *HeardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardRequest.ProtoReflect.Descriptor instead.
 func (*HeardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *HeardRequest) GetExchange() *Exchange {
@@ -1727,7 +1807,7 @@ type HeardReply struct {
 
 func (x *HeardReply) Reset() {
 	*x = HeardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1739,7 +1819,7 @@ func (x *HeardReply) String() string {
 func (*HeardReply) ProtoMessage() {}
 
 func (x *HeardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1752,7 +1832,7 @@ func (x *HeardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReply.ProtoReflect.Descriptor instead.
 func (*HeardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *HeardReply) GetHeard() bool {
@@ -1771,7 +1851,7 @@ type DigestAtRequest struct {
 
 func (x *DigestAtRequest) Reset() {
 	*x = DigestAtRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1783,7 +1863,7 @@ func (x *DigestAtRequest) String() string {
 func (*DigestAtRequest) ProtoMessage() {}
 
 func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1796,7 +1876,7 @@ func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtRequest.ProtoReflect.Descriptor instead.
 func (*DigestAtRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DigestAtRequest) GetIndex() uint64 {
@@ -1817,7 +1897,7 @@ type DigestAtReply struct {
 
 func (x *DigestAtReply) Reset() {
 	*x = DigestAtReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1909,7 @@ func (x *DigestAtReply) String() string {
 func (*DigestAtReply) ProtoMessage() {}
 
 func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1922,7 @@ func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtReply.ProtoReflect.Descriptor instead.
 func (*DigestAtReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DigestAtReply) GetKnown() bool {
@@ -1877,7 +1957,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1889,7 +1969,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +1982,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *JoinRequest) GetSecret() []byte {
@@ -1941,7 +2021,7 @@ type JoinReply struct {
 
 func (x *JoinReply) Reset() {
 	*x = JoinReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1953,7 +2033,7 @@ func (x *JoinReply) String() string {
 func (*JoinReply) ProtoMessage() {}
 
 func (x *JoinReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1966,7 +2046,7 @@ func (x *JoinReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinReply.ProtoReflect.Descriptor instead.
 func (*JoinReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *JoinReply) GetCertificate() []byte {
@@ -2013,7 +2093,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2025,7 +2105,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2038,7 +2118,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RenewRequest) GetCsr() []byte {
@@ -2057,7 +2137,7 @@ type RenewReply struct {
 
 func (x *RenewReply) Reset() {
 	*x = RenewReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +2149,7 @@ func (x *RenewReply) String() string {
 func (*RenewReply) ProtoMessage() {}
 
 func (x *RenewReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +2162,7 @@ func (x *RenewReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewReply.ProtoReflect.Descriptor instead.
 func (*RenewReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RenewReply) GetCertificate() []byte {
@@ -2101,7 +2181,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2113,7 +2193,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2126,7 +2206,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -2144,7 +2224,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2156,7 +2236,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2169,7 +2249,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 type TransferRequest struct {
@@ -2181,7 +2261,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2273,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2286,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -2224,7 +2304,7 @@ type TransferReply struct {
 
 func (x *TransferReply) Reset() {
 	*x = TransferReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2236,7 +2316,7 @@ func (x *TransferReply) String() string {
 func (*TransferReply) ProtoMessage() {}
 
 func (x *TransferReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2249,7 +2329,7 @@ func (x *TransferReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferReply.ProtoReflect.Descriptor instead.
 func (*TransferReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 type HistoryRequest struct {
@@ -2263,7 +2343,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2275,7 +2355,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2288,7 +2368,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HistoryRequest) GetIndex() uint64 {
@@ -2322,7 +2402,7 @@ type HistoryReply struct {
 
 func (x *HistoryReply) Reset() {
 	*x = HistoryReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2334,7 +2414,7 @@ func (x *HistoryReply) String() string {
 func (*HistoryReply) ProtoMessage() {}
 
 func (x *HistoryReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2347,7 +2427,7 @@ func (x *HistoryReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryReply.ProtoReflect.Descriptor instead.
 func (*HistoryReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *HistoryReply) GetEvents() []*HistoryEvent {
@@ -2378,7 +2458,7 @@ type HistoryEvent struct {
 
 func (x *HistoryEvent) Reset() {
 	*x = HistoryEvent{}
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2390,7 +2470,7 @@ func (x *HistoryEvent) String() string {
 func (*HistoryEvent) ProtoMessage() {}
 
 func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2403,7 +2483,7 @@ func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEvent.ProtoReflect.Descriptor instead.
 func (*HistoryEvent) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HistoryEvent) GetIndex() uint64 {
@@ -2465,7 +2545,7 @@ type LastMessagesRequest struct {
 
 func (x *LastMessagesRequest) Reset() {
 	*x = LastMessagesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2557,7 @@ func (x *LastMessagesRequest) String() string {
 func (*LastMessagesRequest) ProtoMessage() {}
 
 func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2570,7 @@ func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesRequest.ProtoReflect.Descriptor instead.
 func (*LastMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LastMessagesRequest) GetHolders() []*LeaseHolder {
@@ -2553,7 +2633,7 @@ type LeaseHolder struct {
 
 func (x *LeaseHolder) Reset() {
 	*x = LeaseHolder{}
-	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2565,7 +2645,7 @@ func (x *LeaseHolder) String() string {
 func (*LeaseHolder) ProtoMessage() {}
 
 func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2578,7 +2658,7 @@ func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseHolder.ProtoReflect.Descriptor instead.
 func (*LeaseHolder) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LeaseHolder) GetClient() []byte {
@@ -2606,7 +2686,7 @@ type LastMessagesReply struct {
 
 func (x *LastMessagesReply) Reset() {
 	*x = LastMessagesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2618,7 +2698,7 @@ func (x *LastMessagesReply) String() string {
 func (*LastMessagesReply) ProtoMessage() {}
 
 func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2631,7 +2711,7 @@ func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesReply.ProtoReflect.Descriptor instead.
 func (*LastMessagesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LastMessagesReply) GetMessages() []byte {
@@ -2656,7 +2736,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2668,7 +2748,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2681,7 +2761,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 type AlarmsReply struct {
@@ -2695,7 +2775,7 @@ type AlarmsReply struct {
 
 func (x *AlarmsReply) Reset() {
 	*x = AlarmsReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2707,7 +2787,7 @@ func (x *AlarmsReply) String() string {
 func (*AlarmsReply) ProtoMessage() {}
 
 func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2720,7 +2800,7 @@ func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsReply.ProtoReflect.Descriptor instead.
 func (*AlarmsReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AlarmsReply) GetAlarms() map[string]string {
@@ -2758,7 +2838,7 @@ type SeenShared struct {
 
 func (x *SeenShared) Reset() {
 	*x = SeenShared{}
-	mi := &file_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2770,7 +2850,7 @@ func (x *SeenShared) String() string {
 func (*SeenShared) ProtoMessage() {}
 
 func (x *SeenShared) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2783,7 +2863,7 @@ func (x *SeenShared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared.ProtoReflect.Descriptor instead.
 func (*SeenShared) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SeenShared) GetAddr() []byte {
@@ -2832,7 +2912,7 @@ type SeenShared_Machine struct {
 
 func (x *SeenShared_Machine) Reset() {
 	*x = SeenShared_Machine{}
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2844,7 +2924,7 @@ func (x *SeenShared_Machine) String() string {
 func (*SeenShared_Machine) ProtoMessage() {}
 
 func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2857,7 +2937,7 @@ func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared_Machine.ProtoReflect.Descriptor instead.
 func (*SeenShared_Machine) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44, 0}
 }
 
 func (x *SeenShared_Machine) GetHardware() []byte {
@@ -2992,7 +3072,10 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x0eTakeOverRecord\x12\x1c\n" +
 	"\tcommitted\x18\x01 \x01(\x04R\tcommitted\x123\n" +
 	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x14\n" +
-	"\x05rival\x18\x03 \x01(\tR\x05rival\",\n" +
+	"\x05rival\x18\x03 \x01(\tR\x05rival\"*\n" +
+	"\x0ePrepareRequest\x12\x18\n" +
+	"\acommand\x18\x01 \x01(\fR\acommand\"\x0e\n" +
+	"\fPrepareReply\",\n" +
 	"\x0eForwardRequest\x12\x1a\n" +
 	"\bcommands\x18\x01 \x03(\fR\bcommands\"I\n" +
 	"\fForwardReply\x129\n" +
@@ -3111,10 +3194,12 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x1aFORWARDED_STATUS_COMMITTED\x10\x01\x12\x1e\n" +
 	"\x1aFORWARDED_STATUS_NO_LEADER\x10\x02\x12\x1f\n" +
 	"\x1bFORWARDED_STATUS_OVERLOADED\x10\x03\x12\x1c\n" +
-	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\xe3\t\n" +
+	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\xac\n" +
+	"\n" +
 	"\x04Peer\x12O\n" +
 	"\x05Pulse\x12#.port67.peer.v1.HealthReportRequest\x1a!.port67.peer.v1.HealthReportReply\x12G\n" +
-	"\aForward\x12\x1e.port67.peer.v1.ForwardRequest\x1a\x1c.port67.peer.v1.ForwardReply\x12J\n" +
+	"\aForward\x12\x1e.port67.peer.v1.ForwardRequest\x1a\x1c.port67.peer.v1.ForwardReply\x12G\n" +
+	"\aPrepare\x12\x1e.port67.peer.v1.PrepareRequest\x1a\x1c.port67.peer.v1.PrepareReply\x12J\n" +
 	"\x04Tell\x12 .port67.peer.v1.ExchangesRequest\x1a\x1e.port67.peer.v1.ExchangesReply(\x01\x12A\n" +
 	"\x05Heard\x12\x1c.port67.peer.v1.HeardRequest\x1a\x1a.port67.peer.v1.HeardReply\x12J\n" +
 	"\bDigestAt\x12\x1f.port67.peer.v1.DigestAtRequest\x1a\x1d.port67.peer.v1.DigestAtReply\x12?\n" +
@@ -3146,7 +3231,7 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_peer_v1_peer_proto_goTypes = []any{
 	(CallFault)(0),               // 0: port67.peer.v1.CallFault
 	(ForwardedStatus)(0),         // 1: port67.peer.v1.ForwardedStatus
@@ -3166,36 +3251,38 @@ var file_peer_v1_peer_proto_goTypes = []any{
 	(*SourcesRequest)(nil),       // 15: port67.peer.v1.SourcesRequest
 	(*SourcesReply)(nil),         // 16: port67.peer.v1.SourcesReply
 	(*TakeOverRecord)(nil),       // 17: port67.peer.v1.TakeOverRecord
-	(*ForwardRequest)(nil),       // 18: port67.peer.v1.ForwardRequest
-	(*ForwardReply)(nil),         // 19: port67.peer.v1.ForwardReply
-	(*ForwardedResult)(nil),      // 20: port67.peer.v1.ForwardedResult
-	(*ExchangesRequest)(nil),     // 21: port67.peer.v1.ExchangesRequest
-	(*Exchange)(nil),             // 22: port67.peer.v1.Exchange
-	(*ExchangesReply)(nil),       // 23: port67.peer.v1.ExchangesReply
-	(*HeardRequest)(nil),         // 24: port67.peer.v1.HeardRequest
-	(*HeardReply)(nil),           // 25: port67.peer.v1.HeardReply
-	(*DigestAtRequest)(nil),      // 26: port67.peer.v1.DigestAtRequest
-	(*DigestAtReply)(nil),        // 27: port67.peer.v1.DigestAtReply
-	(*JoinRequest)(nil),          // 28: port67.peer.v1.JoinRequest
-	(*JoinReply)(nil),            // 29: port67.peer.v1.JoinReply
-	(*RenewRequest)(nil),         // 30: port67.peer.v1.RenewRequest
-	(*RenewReply)(nil),           // 31: port67.peer.v1.RenewReply
-	(*RemoveRequest)(nil),        // 32: port67.peer.v1.RemoveRequest
-	(*RemoveReply)(nil),          // 33: port67.peer.v1.RemoveReply
-	(*TransferRequest)(nil),      // 34: port67.peer.v1.TransferRequest
-	(*TransferReply)(nil),        // 35: port67.peer.v1.TransferReply
-	(*HistoryRequest)(nil),       // 36: port67.peer.v1.HistoryRequest
-	(*HistoryReply)(nil),         // 37: port67.peer.v1.HistoryReply
-	(*HistoryEvent)(nil),         // 38: port67.peer.v1.HistoryEvent
-	(*LastMessagesRequest)(nil),  // 39: port67.peer.v1.LastMessagesRequest
-	(*LeaseHolder)(nil),          // 40: port67.peer.v1.LeaseHolder
-	(*LastMessagesReply)(nil),    // 41: port67.peer.v1.LastMessagesReply
-	(*AlarmsRequest)(nil),        // 42: port67.peer.v1.AlarmsRequest
-	(*AlarmsReply)(nil),          // 43: port67.peer.v1.AlarmsReply
-	(*SeenShared)(nil),           // 44: port67.peer.v1.SeenShared
-	nil,                          // 45: port67.peer.v1.Vitals.FaultsEntry
-	nil,                          // 46: port67.peer.v1.AlarmsReply.AlarmsEntry
-	(*SeenShared_Machine)(nil),   // 47: port67.peer.v1.SeenShared.Machine
+	(*PrepareRequest)(nil),       // 18: port67.peer.v1.PrepareRequest
+	(*PrepareReply)(nil),         // 19: port67.peer.v1.PrepareReply
+	(*ForwardRequest)(nil),       // 20: port67.peer.v1.ForwardRequest
+	(*ForwardReply)(nil),         // 21: port67.peer.v1.ForwardReply
+	(*ForwardedResult)(nil),      // 22: port67.peer.v1.ForwardedResult
+	(*ExchangesRequest)(nil),     // 23: port67.peer.v1.ExchangesRequest
+	(*Exchange)(nil),             // 24: port67.peer.v1.Exchange
+	(*ExchangesReply)(nil),       // 25: port67.peer.v1.ExchangesReply
+	(*HeardRequest)(nil),         // 26: port67.peer.v1.HeardRequest
+	(*HeardReply)(nil),           // 27: port67.peer.v1.HeardReply
+	(*DigestAtRequest)(nil),      // 28: port67.peer.v1.DigestAtRequest
+	(*DigestAtReply)(nil),        // 29: port67.peer.v1.DigestAtReply
+	(*JoinRequest)(nil),          // 30: port67.peer.v1.JoinRequest
+	(*JoinReply)(nil),            // 31: port67.peer.v1.JoinReply
+	(*RenewRequest)(nil),         // 32: port67.peer.v1.RenewRequest
+	(*RenewReply)(nil),           // 33: port67.peer.v1.RenewReply
+	(*RemoveRequest)(nil),        // 34: port67.peer.v1.RemoveRequest
+	(*RemoveReply)(nil),          // 35: port67.peer.v1.RemoveReply
+	(*TransferRequest)(nil),      // 36: port67.peer.v1.TransferRequest
+	(*TransferReply)(nil),        // 37: port67.peer.v1.TransferReply
+	(*HistoryRequest)(nil),       // 38: port67.peer.v1.HistoryRequest
+	(*HistoryReply)(nil),         // 39: port67.peer.v1.HistoryReply
+	(*HistoryEvent)(nil),         // 40: port67.peer.v1.HistoryEvent
+	(*LastMessagesRequest)(nil),  // 41: port67.peer.v1.LastMessagesRequest
+	(*LeaseHolder)(nil),          // 42: port67.peer.v1.LeaseHolder
+	(*LastMessagesReply)(nil),    // 43: port67.peer.v1.LastMessagesReply
+	(*AlarmsRequest)(nil),        // 44: port67.peer.v1.AlarmsRequest
+	(*AlarmsReply)(nil),          // 45: port67.peer.v1.AlarmsReply
+	(*SeenShared)(nil),           // 46: port67.peer.v1.SeenShared
+	nil,                          // 47: port67.peer.v1.Vitals.FaultsEntry
+	nil,                          // 48: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*SeenShared_Machine)(nil),   // 49: port67.peer.v1.SeenShared.Machine
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
 	2,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
@@ -3206,61 +3293,63 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	2,  // 5: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
 	2,  // 6: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
 	5,  // 7: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
-	45, // 8: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
+	47, // 8: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
 	13, // 9: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
 	13, // 10: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
 	13, // 11: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
-	20, // 12: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
+	22, // 12: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
 	1,  // 13: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
-	22, // 14: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
-	22, // 15: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
+	24, // 14: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
+	24, // 15: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
 	2,  // 16: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
 	2,  // 17: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
-	38, // 18: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
-	40, // 19: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	46, // 20: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	44, // 21: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	47, // 22: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	47, // 23: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	40, // 18: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
+	42, // 19: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
+	48, // 20: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	46, // 21: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	49, // 22: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	49, // 23: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
 	0,  // 24: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
 	3,  // 25: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	18, // 26: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	21, // 27: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	24, // 28: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	26, // 29: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	28, // 30: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	30, // 31: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	32, // 32: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	34, // 33: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	7,  // 34: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	9,  // 35: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	36, // 36: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	39, // 37: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	42, // 38: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	12, // 39: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	15, // 40: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	14, // 41: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	28, // 42: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	4,  // 43: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	19, // 44: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	23, // 45: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	25, // 46: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	27, // 47: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	29, // 48: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	31, // 49: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	33, // 50: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	35, // 51: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	8,  // 52: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	10, // 53: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	37, // 54: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	41, // 55: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	43, // 56: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	12, // 57: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	16, // 58: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	13, // 59: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	29, // 60: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	43, // [43:61] is the sub-list for method output_type
-	25, // [25:43] is the sub-list for method input_type
+	20, // 26: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	18, // 27: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	23, // 28: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	26, // 29: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	28, // 30: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	30, // 31: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	32, // 32: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	34, // 33: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	36, // 34: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	7,  // 35: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	9,  // 36: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	38, // 37: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	41, // 38: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	44, // 39: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	12, // 40: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	15, // 41: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	14, // 42: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	30, // 43: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	4,  // 44: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	21, // 45: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	19, // 46: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	25, // 47: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	27, // 48: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	29, // 49: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	31, // 50: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	33, // 51: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	35, // 52: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	37, // 53: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	8,  // 54: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	10, // 55: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	39, // 56: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	43, // 57: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	45, // 58: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	12, // 59: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	16, // 60: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	13, // 61: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	31, // 62: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	44, // [44:63] is the sub-list for method output_type
+	25, // [25:44] is the sub-list for method input_type
 	25, // [25:25] is the sub-list for extension type_name
 	25, // [25:25] is the sub-list for extension extendee
 	0,  // [0:25] is the sub-list for field type_name
@@ -3274,15 +3363,15 @@ func file_peer_v1_peer_proto_init() {
 	file_peer_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[2].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[9].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[37].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[39].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[41].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   46,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -23,6 +23,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Peer_Pulse_FullMethodName        = "/port67.peer.v1.Peer/Pulse"
 	Peer_Forward_FullMethodName      = "/port67.peer.v1.Peer/Forward"
+	Peer_Prepare_FullMethodName      = "/port67.peer.v1.Peer/Prepare"
 	Peer_Tell_FullMethodName         = "/port67.peer.v1.Peer/Tell"
 	Peer_Heard_FullMethodName        = "/port67.peer.v1.Peer/Heard"
 	Peer_DigestAt_FullMethodName     = "/port67.peer.v1.Peer/DigestAt"
@@ -54,6 +55,8 @@ type PeerClient interface {
 	Pulse(ctx context.Context, in *HealthReportRequest, opts ...grpc.CallOption) (*HealthReportReply, error)
 	// Forward asks the leader to propose commands in order. Each command has its own result.
 	Forward(ctx context.Context, in *ForwardRequest, opts ...grpc.CallOption) (*ForwardReply, error)
+	// Prepare announces a large configuration that is about to be proposed. It returns when the node has compiled it.
+	Prepare(ctx context.Context, in *PrepareRequest, opts ...grpc.CallOption) (*PrepareReply, error)
 	// Tell streams the exchanges that the caller has answered. Nothing is acknowledged.
 	Tell(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ExchangesRequest, ExchangesReply], error)
 	// Heard reports whether this node also received a message that the caller received.
@@ -109,6 +112,16 @@ func (c *peerClient) Forward(ctx context.Context, in *ForwardRequest, opts ...gr
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ForwardReply)
 	err := c.cc.Invoke(ctx, Peer_Forward_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peerClient) Prepare(ctx context.Context, in *PrepareRequest, opts ...grpc.CallOption) (*PrepareReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PrepareReply)
+	err := c.cc.Invoke(ctx, Peer_Prepare_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -282,6 +295,8 @@ type PeerServer interface {
 	Pulse(context.Context, *HealthReportRequest) (*HealthReportReply, error)
 	// Forward asks the leader to propose commands in order. Each command has its own result.
 	Forward(context.Context, *ForwardRequest) (*ForwardReply, error)
+	// Prepare announces a large configuration that is about to be proposed. It returns when the node has compiled it.
+	Prepare(context.Context, *PrepareRequest) (*PrepareReply, error)
 	// Tell streams the exchanges that the caller has answered. Nothing is acknowledged.
 	Tell(grpc.ClientStreamingServer[ExchangesRequest, ExchangesReply]) error
 	// Heard reports whether this node also received a message that the caller received.
@@ -328,6 +343,9 @@ func (UnimplementedPeerServer) Pulse(context.Context, *HealthReportRequest) (*He
 }
 func (UnimplementedPeerServer) Forward(context.Context, *ForwardRequest) (*ForwardReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Forward not implemented")
+}
+func (UnimplementedPeerServer) Prepare(context.Context, *PrepareRequest) (*PrepareReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Prepare not implemented")
 }
 func (UnimplementedPeerServer) Tell(grpc.ClientStreamingServer[ExchangesRequest, ExchangesReply]) error {
 	return status.Error(codes.Unimplemented, "method Tell not implemented")
@@ -427,6 +445,24 @@ func _Peer_Forward_Handler(srv interface{}, ctx context.Context, dec func(interf
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(PeerServer).Forward(ctx, req.(*ForwardRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Peer_Prepare_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PrepareRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).Prepare(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_Prepare_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).Prepare(ctx, req.(*PrepareRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -704,6 +740,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Forward",
 			Handler:    _Peer_Forward_Handler,
+		},
+		{
+			MethodName: "Prepare",
+			Handler:    _Peer_Prepare_Handler,
 		},
 		{
 			MethodName: "Heard",
