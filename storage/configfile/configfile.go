@@ -61,7 +61,7 @@ func Decode(name string, src []byte, checks ...Check) (*config.Config, []Problem
 func decodeInPieces(name string, src []byte, pieceLen int, checks []Check) (*config.Config, []Problem) {
 	d := &decoder{
 		name: name, at: make(map[string]position), inside: make(map[string]position), config: new(config.Config),
-		cut: make(map[int]span), pieceLen: pieceLen,
+		cut: make(map[string]span), pieceLen: pieceLen,
 	}
 	text, problems := Text(name, src)
 	if len(problems) > 0 {
@@ -71,12 +71,12 @@ func decodeInPieces(name string, src []byte, pieceLen int, checks []Check) (*con
 		decodingLarge.Lock()
 		defer decodingLarge.Unlock()
 	}
-	if root, ok := d.parse(span{text: d.outline(span{text: PastedBlanks(text)})}); ok {
+	if root, ok := d.parse(d.outline(span{text: PastedBlanks(text)})); ok {
 		d.root(root)
 	}
 	if d.broken != nil { // Nothing else that was found is reliable.
 		d.problems, d.ours = d.broken, false
-	} else {
+	} else if len(d.problems) <= problemsMax {
 		d.validate(checks)
 	}
 	if len(d.problems) > 0 {
@@ -88,9 +88,9 @@ func decodeInPieces(name string, src []byte, pieceLen int, checks []Check) (*con
 		slices.SortStableFunc(d.problems, func(a, b Problem) int {
 			return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 		})
-		if more := len(d.problems) - problemsMax; more > 1 {
+		if len(d.problems) > problemsMax {
 			d.problems = d.problems[:problemsMax]
-			d.report(position{}, "", "%d more problems: correct those above first", more)
+			d.report(position{}, "", "more than %d problems: correct those above first", problemsMax)
 		}
 		return nil, d.problems
 	}
@@ -98,10 +98,11 @@ func decodeInPieces(name string, src []byte, pieceLen int, checks []Check) (*con
 }
 
 const (
-	// problemsMax is the number of problems after which the others are only counted.
+	// problemsMax is the number of problems after which no more are sought.
 	problemsMax = 1000
-	// Texts of more than largeFrom bytes are decoded one at a time, because each can take a hundred times its
-	// size.
+	// problemLenMax limits the text of a problem, which may quote a value.
+	problemLenMax = 2000
+	// Texts of more than largeFrom bytes are decoded one at a time, because their results are large too.
 	largeFrom = 256 << 10
 )
 
@@ -117,8 +118,9 @@ type decoder struct {
 	inside      map[string]position // where the text of an expression begins
 	ours        bool                // the file has at least one Port67 key
 	broken      []Problem           // why the file is not valid YAML
-	cut         map[int]span        // the lists that outline has cut out, by their first line
-	pieceLen    int
+	cut         map[string]span     // the lists that outline has cut out, by their aliases
+	aliases     int
+	pieceLen    int // 0 if no lists are cut out
 }
 
 type position struct{ line, column int }
@@ -136,13 +138,25 @@ func (d *decoder) parse(src span) (root ast.Node, ok bool) {
 			d.broken = slices.Clone(d.problems[earlier:])
 		}
 	}()
+	tooLong := d.pieceLen > 0 && len(src.text) > uncutMax && contentLen(src.text) > uncutMax
+	if tooLong {
+		src.text = src.text[:pieceLen] // It may show a more exact reason.
+	}
 	tokens, unfit := Tokenize(src.text)
+	if tooLong && (unfit == nil || unfit.At.Type == token.InvalidType) {
+		d.report(position{src.lines + 1, src.columns + 1}, "", "more than %d MiB of text from here on is in no "+
+			"list: look for a missing bracket, dash or quote", uncutMax>>20)
+		return nil, false
+	}
 	if unfit != nil {
 		tokens = token.Tokens{unfit.At}
 	}
 	for _, t := range tokens {
+		if t.Position != nil && t.Position.Line == 1 {
+			t.Position.Column += src.columns
+		}
 		if t.Position != nil {
-			t.Position.Line += src.before
+			t.Position.Line += src.lines
 		}
 	}
 	if unfit != nil {
@@ -191,8 +205,17 @@ func positionOf(t *token.Token) position {
 
 func (d *decoder) report(at position, path, format string, args ...any) {
 	d.problems = append(d.problems, Problem{
-		File: d.name, Line: at.line, Column: at.column, Path: path, Text: fmt.Sprintf(format, args...),
+		File: d.name, Line: at.line, Column: at.column, Path: abridged(path),
+		Text: abridged(fmt.Sprintf(format, args...)),
 	})
+}
+
+// abridged leaves out the middle of a long text, because the remedy is at its end.
+func abridged(text string) string {
+	if len(text) <= problemLenMax {
+		return text
+	}
+	return strings.ToValidUTF8(text[:problemLenMax/10]+"…"+text[len(text)-problemLenMax/5:], "")
 }
 
 // validate adds the problems that Validate and the checks find, with their positions in the file.

@@ -107,28 +107,40 @@ var guardedForm = formOf(keysOf(tables.Guarded, map[string]key[config.GuardedOpt
 // …}, or a list of such mappings. The first value whose classes match applies. The last value may omit
 // classes, and then applies to all other clients.
 func (d *decoder) alternatives(path string, n ast.Node, read func(string, ast.Node, []string) bool) {
-	nodes := []ast.Node{n}
-	if list, ok := n.(*ast.SequenceNode); ok {
-		nodes = list.Values
+	list, ok := n.(*ast.SequenceNode)
+	if !ok {
+		list = &ast.SequenceNode{Values: []ast.Node{n}}
 	}
-	if len(nodes) == 0 || slices.ContainsFunc(nodes, func(n ast.Node) bool { return guardedValue(n) == nil }) {
+	unguarded := func(n ast.Node) bool { return guardedValue(n) == nil }
+	if d.cutOut(list) == "" && (len(list.Values) == 0 || slices.ContainsFunc(list.Values, unguarded)) {
 		read(path, n, nil)
 		return
 	}
-	for i, n := range nodes {
+	i, hiding := -1, ""
+	for n := range d.elements(list) {
+		i++
 		here := path + "[" + strconv.Itoa(i) + "]"
-		d.at[here] = startOf(n)
+		if unguarded(n) {
+			d.report(startOf(n), here, valueTooLong)
+			return
+		}
+		if hiding != "" {
+			d.report(d.at[hiding], hiding, "no classes: this value matches all clients and hides the values after "+
+				"it; put it last")
+		}
+		d.at[here], hiding = startOf(n), ""
 		var o config.GuardedOption
 		mapping(d, here, n, &o, guardedForm)
 		if _, guarded := d.at[here+".classes"]; guarded && o.Classes == nil {
 			o.Classes = []string{} // Validate reports the empty list.
 		}
-		if read(here+".value", guardedValue(n), o.Classes) && o.Classes == nil && i < len(nodes)-1 {
-			d.report(startOf(n), here, "no classes: this value matches all clients and hides the values after it; "+
-				"put it last")
+		if read(here+".value", guardedValue(n), o.Classes) && o.Classes == nil {
+			hiding = here
 		}
 	}
 }
+
+const valueTooLong = "the list is too long for an option: shorten it"
 
 // guardedValue returns the value in {value: …, classes: …}, or nil if n is not such a mapping.
 func guardedValue(n ast.Node) ast.Node {
@@ -151,6 +163,10 @@ func guardedValue(n ast.Node) ast.Node {
 func (d *decoder) optionValue(path string, n ast.Node) (any, bool) {
 	switch n := n.(type) {
 	case *ast.SequenceNode:
+		if d.cutOut(n) != "" {
+			d.report(startOf(n), path, valueTooLong)
+			return nil, false
+		}
 		items := make([]any, 0, len(n.Values))
 		for _, v := range n.Values {
 			item, ok := d.optionValue(path, v)

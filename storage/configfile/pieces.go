@@ -1,50 +1,77 @@
 package configfile
 
 import (
-	"regexp"
+	"iter"
+	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/goccy/go-yaml/ast"
 )
 
-// The YAML library needs a hundred times the size of a text. So a long list in block style is cut out of the
-// text, and parsed in pieces while it is read.
+// The YAML library needs up to 300 times the size of a text. So each long list is cut out of the text, and
+// parsed in pieces while it is read. An alias takes its place, which no reader can mistake for a value.
 
-// pieceLen is the size in bytes from which a list is cut out, and at which a piece ends with its element.
-const pieceLen = 32 << 10
+const (
+	// pieceLen is the size in bytes from which a list is cut out, and at which a piece ends with its element.
+	pieceLen = 32 << 10
+	// uncutMax limits the size of what is left. No configuration comes near it.
+	uncutMax = 1 << 20
+	// paddingMax limits the spaces that keep the columns after a list in flow style.
+	paddingMax = 1024
+)
 
-// longList matches the keys of lists that can be long.
-var longList = regexp.MustCompile(`^[ -]*(subnets|reservations|classes|pools|shared-networks): *(#.*)?\s*$`)
-
-// span is a run of whole lines.
+// span is a part of the file, with the lines above it and the columns before it.
 type span struct {
-	text   string
-	before int // the number of lines above it in the file
+	text           string
+	lines, columns int
 }
 
-// outline returns the text of s with one alias in place of each long list, so that no reader can mistake it
-// for a value. It adds the lists to d.cut. The lines keep their numbers.
-func (d *decoder) outline(s span) string {
-	if len(s.text) < d.pieceLen {
-		return s.text
+// after returns the rest of s after n bytes.
+func (s span) after(n int) span {
+	head := s.text[:n]
+	if last := strings.LastIndexByte(head, '\n'); last >= 0 {
+		s.lines, s.columns, head = s.lines+strings.Count(head, "\n"), 0, head[last+1:]
 	}
+	return span{s.text[n:], s.lines, s.columns + utf8.RuneCountInString(head)}
+}
+
+// first returns the first n bytes of s.
+func (s span) first(n int) span { return span{s.text[:n], s.lines, s.columns} }
+
+// outline returns s without its long lists, and adds those to d.cut. The lines keep their numbers.
+func (d *decoder) outline(s span) span {
+	if len(s.text) >= d.pieceLen {
+		s.text = d.withoutBlockLists(s)
+		s.text = d.withoutFlowLists(s)
+	}
+	return s
+}
+
+// alias records a list that is cut out, and returns its replacement.
+func (d *decoder) alias(list span) string {
+	d.aliases++
+	name := "-cut-" + strconv.Itoa(d.aliases)
+	d.cut[name] = list
+	return "*" + name
+}
+
+func (d *decoder) withoutBlockLists(s span) string {
 	var b strings.Builder
-	for rest, line := s.text, s.before; rest != ""; {
-		key, _, _ := strings.Cut(rest, "\n")
-		end := min(len(key)+1, len(rest))
-		b.WriteString(rest[:end])
-		rest, line = rest[end:], line+1
-		if !strings.Contains(key, "s:") || !longList.MatchString(key) { // The first test is only faster.
+	for s.text != "" {
+		key, _, _ := strings.Cut(s.text, "\n")
+		end := min(len(key)+1, len(s.text))
+		b.WriteString(s.text[:end])
+		s = s.after(end)
+		if key, _, _ = strings.Cut(key, " #"); !strings.HasSuffix(strings.TrimSpace(key), ":") {
 			continue
 		}
-		list, column := listAt(rest, len(key)-len(strings.TrimLeft(key, " -")))
-		if len(list) < d.pieceLen {
-			continue
+		if list, column := listAt(s.text, len(key)-len(strings.TrimLeft(key, " -"))); len(list) >= d.pieceLen {
+			b.WriteString(strings.Repeat(" ", column) + "- " + d.alias(s.first(len(list))))
+			b.WriteString(strings.Repeat("\n", strings.Count(list, "\n")))
+			s = s.after(len(list))
 		}
-		lines := strings.Count(list, "\n")
-		b.WriteString(strings.Repeat(" ", column) + "- *cut" + strings.Repeat("\n", lines))
-		d.cut[line+1] = span{list, line}
-		rest, line = rest[len(list):], line+lines
 	}
 	return b.String()
 }
@@ -78,47 +105,160 @@ func shapeOf(line string) (indent int, dash, empty bool) {
 	return len(line) - len(rest), dash, content == "" || content[0] == '#'
 }
 
-// elements yields the elements of a list, also if it was cut out.
-func (d *decoder) elements(list *ast.SequenceNode) func(yield func(ast.Node) bool) {
-	return func(yield func(ast.Node) bool) {
-		line := positionOf(list.GetToken()).line
-		rest, cut := d.cut[line]
-		if cut && len(list.Values) > 0 && list.Values[0].Type() == ast.AliasType {
-			delete(d.cut, line)
-			_, column := listAt(rest.text, 0)
-			for rest.text != "" && d.broken == nil {
-				piece := span{firstPiece(rest.text, column, d.pieceLen), rest.before}
-				rest = span{rest.text[len(piece.text):], rest.before + strings.Count(piece.text, "\n")}
-				root, _ := d.parse(span{d.outline(piece), piece.before})
-				if part, ok := root.(*ast.SequenceNode); ok {
-					for _, v := range part.Values {
-						if !yield(v) {
-							return
-						}
-					}
+func (d *decoder) withoutFlowLists(s span) string {
+	var b strings.Builder
+	done, open, depth, rest := 0, 0, 0, s
+	for at, previous := range indicators(s.text) {
+		switch c := s.text[at]; {
+		case c == '[' && depth == 0 && previous == ':':
+			open, depth = at, 1
+		case c == '[' && depth > 0:
+			depth++
+		case c == ']' && depth > 0:
+			if depth--; depth > 0 || at-open < d.pieceLen {
+				continue
+			}
+			list := rest.after(open - done)
+			rest = list.after(at - open)
+			b.WriteString(s.text[done:open] + "[" + d.alias(list.first(at+1-open)) + " ")
+			if done = at; rest.lines > list.lines {
+				b.WriteString(strings.Repeat("\n", rest.lines-list.lines))
+				b.WriteString(strings.Repeat(" ", min(rest.columns, paddingMax)))
+			}
+		}
+	}
+	return b.String() + s.text[done:]
+}
+
+// indicators yields the position of each bracket, brace and comma outside of quotes and comments, and the
+// last character before it that is not white space.
+func indicators(text string) iter.Seq2[int, byte] {
+	return func(yield func(int, byte) bool) {
+		previous := byte(',')
+		for i := 0; i < len(text); i++ {
+			switch c := text[i]; c {
+			case ' ', '\t', '\r', '\n':
+				continue
+			case '#':
+				if i == 0 || text[i-1] <= ' ' {
+					comment, _, _ := strings.Cut(text[i:], "\n")
+					i += len(comment)
+					continue
+				}
+			case '"', '\'':
+				if strings.IndexByte(",:-[{'", previous) >= 0 {
+					i += quotedLen(text[i:]) - 1
+				}
+			case '[', ']', '{', '}', ',':
+				if !yield(i, previous) {
+					return
 				}
 			}
-			return
+			previous = text[i]
 		}
-		for _, v := range list.Values {
-			if !yield(v) {
+	}
+}
+
+// quotedLen returns the length of the quoted text with which s begins. It ends with its line at the latest.
+func quotedLen(s string) int {
+	for i := 1; i < len(s); i++ {
+		switch {
+		case s[i] == s[0]:
+			return i + 1
+		case s[i] == '\n':
+			return i
+		case s[i] == '\\' && s[0] == '"':
+			i++
+		}
+	}
+	return len(s)
+}
+
+// cutOut returns the alias of a list that was cut out, or "".
+func (d *decoder) cutOut(list *ast.SequenceNode) string {
+	if len(list.Values) == 1 {
+		a, ok := list.Values[0].(*ast.AliasNode)
+		if ok && a.Value != nil && d.cut[a.Value.GetToken().Value].text != "" {
+			return a.Value.GetToken().Value
+		}
+	}
+	return ""
+}
+
+// elements yields the elements of a list, also if it was cut out. It ends early when no more problems would
+// be reported.
+func (d *decoder) elements(list *ast.SequenceNode) iter.Seq[ast.Node] {
+	name := d.cutOut(list)
+	if name == "" {
+		return slices.Values(list.Values)
+	}
+	return func(yield func(ast.Node) bool) {
+		whole, pieces := d.cut[name], blockPieces
+		if delete(d.cut, name); list.IsFlowStyle {
+			pieces = flowPieces
+		}
+		for piece := range pieces(whole, d.pieceLen) {
+			root, _ := d.parse(d.outline(piece))
+			part, ok := root.(*ast.SequenceNode)
+			if !ok || d.broken != nil || len(d.problems) > problemsMax {
 				return
+			}
+			for _, v := range part.Values {
+				if !yield(v) {
+					return
+				}
 			}
 		}
 	}
 }
 
-// firstPiece returns the first elements of a list that have at least size bytes together.
-func firstPiece(list string, column, size int) string {
-	end, begun := 0, false
-	for line := range strings.Lines(list) {
-		if indent, dash, _ := shapeOf(line); dash && indent == column {
-			if begun && end >= size {
-				break
+// blockPieces divides a list in block style into lists of at least size bytes.
+func blockPieces(s span, size int) iter.Seq[span] {
+	return func(yield func(span) bool) {
+		end, column := 0, -1
+		for line := range strings.Lines(s.text) {
+			switch indent, dash, _ := shapeOf(line); {
+			case dash && column < 0:
+				column = indent
+			case dash && indent == column && end >= size:
+				if !yield(s.first(end)) {
+					return
+				}
+				s, end = s.after(end), 0
 			}
-			begun = true
+			end += len(line)
 		}
-		end += len(line)
+		yield(s)
 	}
-	return list[:end]
+}
+
+// flowPieces is blockPieces for flow style. The comma between two pieces becomes their brackets.
+func flowPieces(s span, size int) iter.Seq[span] {
+	return func(yield func(span) bool) {
+		text, begin, depth := s.text, 0, 0
+		for at := range indicators(text) {
+			switch text[at] {
+			case '[', '{':
+				depth++
+			case ']', '}':
+				depth = max(1, depth-1) // The library reports a brace too many.
+			}
+			if at == len(text)-1 || text[at] == ',' && depth == 1 && at-begin >= size {
+				if !yield(span{"[" + text[begin+1:at] + "]", s.lines, s.columns}) {
+					return
+				}
+				s, begin = s.after(at-begin), at
+			}
+		}
+	}
+}
+
+// contentLen returns the size of a text without its comment lines and its indentation.
+func contentLen(text string) (size int) {
+	for line := range strings.Lines(text) {
+		if indent, _, empty := shapeOf(line); !empty {
+			size += len(line) - indent
+		}
+	}
+	return size
 }
