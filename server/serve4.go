@@ -88,9 +88,6 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if s.peers.Overtaken(b.exchange, in.Heard) {
 		return outcome.HandledElsewhere, nil
 	}
-	if query.Type == dhcp4.Discover && s.shed(b.exchange) {
-		return outcome.Overloaded, nil
-	}
 	s.decide4(b, false)
 	s.watchClones(decision, query, in)
 	if decision.Irregular != 0 {

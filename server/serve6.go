@@ -70,9 +70,6 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 	if s.peers.Overtaken(b.exchange, in.Heard) {
 		return outcome.HandledElsewhere, nil
 	}
-	if query.Type == dhcp6.Solicit && s.shed(b.exchange) {
-		return outcome.Overloaded, nil
-	}
 	s.decide6(b, false, false)
 	if !decision.Private && (decision.Silence == 0 || decision.Silence == outcome.OutOfTouch) {
 		s.peers.Note(b.exchange, in.Heard, decision.Path)

@@ -259,19 +259,12 @@ func (s *Server) observeDelay(in *Datagram, now time.Time) {
 // Busy reports whether the leader is so busy that it hands clients over.
 func (s *Server) Busy() bool { return s.roles(s.clock.Now()).handover > 0 }
 
-// backlogMax is the wait for the log beyond which a busy cluster makes no more offers.
-const backlogMax = 500 * time.Millisecond
+// backlogMax is the wait for the log beyond which a busy cluster begins no more exchanges.
+const backlogMax = 300 * time.Millisecond
 
-// shed reports whether the new client of x gets no offer. Each offer causes a proposal. If proposals wait for
-// more than a second, the other nodes make the same proposals, and soon none is committed in time. The other
-// nodes wait for the same log, so a notice keeps them from taking x over.
-func (s *Server) shed(x answering.Exchange) bool {
-	if s.backlog.Age(s.clock.Now()) <= backlogMax || !s.Busy() {
-		return false
-	}
-	s.notifier.Handled(x, netip.Addr{})
-	return true
-}
+// Congested reports whether new exchanges should stay queued. If proposals wait for more than a second, the
+// other nodes make the same proposals, and soon none is committed in time.
+func (s *Server) Congested() bool { return s.backlog.Age(s.clock.Now()) > backlogMax && s.Busy() }
 
 // Load returns this node's load, which is sent with each batch of notices.
 func (s *Server) Load() exchange.Load { return s.balancer.Load() }

@@ -223,24 +223,17 @@ func TestStandBy_DoesNotWaitForATimeout(t *testing.T) {
 	}
 }
 
-func TestServe_BusyClusterShedsNewClientsWhileTheLogIsBehind(t *testing.T) {
+func TestCongested_OnlyIfBusyAndTheLogIsBehind(t *testing.T) {
 	for _, c := range []struct {
 		handover answering.Handover
 		waits    time.Duration
-		want     outcome.Outcome
-	}{{160, backlogMax, outcome.Offered}, {0, time.Second, outcome.Offered}, {160, time.Second, outcome.Overloaded}} {
+		want     bool
+	}{{160, backlogMax, false}, {0, time.Second, false}, {160, time.Second, true}} {
 		w := newWatcher(t)
 		w.server.LoadOf("n2", exchange.Load{Handover: c.handover})
 		w.server.backlog.Enter(w.now.Add(-c.waits))
-		for _, in := range []Datagram{w.datagram("DISCOVER xid=2"), w.solicit(2)} {
-			notices := w.notices
-			if o := w.serve(in); o != c.want || w.notices != notices+1 {
-				t.Errorf("handover %d, a proposal has waited %v: %v and %d notices, want %v and one", c.handover,
-					c.waits, o, w.notices-notices, c.want)
-			}
-		}
-		if o := w.serve(w.datagram("REQUEST xid=2 sid=10.67.0.2 ip=10.67.1.9")); o != outcome.Acknowledged {
-			t.Errorf("handover %d, a proposal has waited %v: REQUEST ends as %v", c.handover, c.waits, o)
+		if got := w.server.Congested(); got != c.want {
+			t.Errorf("handover %d, a proposal has waited %v: %v", c.handover, c.waits, got)
 		}
 	}
 }

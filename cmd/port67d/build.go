@@ -176,6 +176,7 @@ func (n *node) listen(messages *tap.Tap) (err error) {
 		Overhear: func(r server.OverheardReply) { n.server.Overhear(r) },
 		Admit:    func(in server.Datagram) bool { return n.server.Admit(in) },
 		Observer: n.counts, LinksOf: n.linksOf, Standby: standby{n},
+		Congested: func() bool { return n.server.Congested() },
 		RARP: listen.RARPOptions{
 			Wanted: func() bool { return n.rarp.Wanted() },
 			Serve:  func(ctx context.Context, in server.RARPFrame) outcome.Outcome { return n.rarp.Serve(ctx, in) },

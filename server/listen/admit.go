@@ -24,9 +24,10 @@ const (
 	// compactFrom is the queue length from which datagrams are copied into buffers of their exact size.
 	compactFrom = 1024
 	frameMax    = 1500
-	// discoverMax is the maximum time that a DISCOVER stays queued. After that its client retransmits
-	// (RFC 2131 §4.1).
-	discoverMax = 3 * time.Second
+	// After discoverMax, the client of a queued DISCOVER may soon retransmit (RFC 2131 §4.1), so it yields to
+	// freshLeast newer ones. Otherwise it is served until staleMax, because the client may wait for a minute.
+	discoverMax, staleMax = 3 * time.Second, 9 * time.Second
+	freshLeast            = 256
 	// A reader is behind if a full batch has waited for behindFrom. That is more than the time for which a
 	// limit of processor time usually stops a process.
 	behindFrom = 200 * time.Millisecond
@@ -60,19 +61,20 @@ func urgencyOf(p answering.Purpose) urgency {
 // exchanges are suspended while they wait for the log or for other nodes. Datagrams that get no slot are
 // queued by urgency.
 //
-// Go has no priorities, and reads its connections promptly only while a processor is idle. So a DISCOVER
-// begins only if that leaves a processor for the consensus protocol, for operators and for exchanges that
-// have begun.
+// Go has no priorities, and reads its connections promptly only while a processor is idle. So an exchange
+// other than a renewal begins only if that leaves a processor for the consensus protocol, for operators and
+// for exchanges that have begun.
 type gate struct {
 	mu          sync.Mutex
 	active      int // exchanges that are not suspended
 	activeMax   int
-	reserved    int // the slots of activeMax in which no DISCOVER begins
+	reserved    int // the slots of activeMax in which only renewals begin
 	running     int // exchanges in progress, including suspended ones
 	runningMax  int
 	committed   []chan struct{} // exchanges that wait for a slot after a commit, oldest first
 	resuming    []chan struct{} // other exchanges that wait for a slot
 	lastResumed bool            // the last slot went to an exchange in resuming
+	congested   func() bool     // Options.Congested; may be nil
 	queued      int
 	queue       [urgencies]fairQueue
 }
@@ -91,17 +93,34 @@ func (g *gate) waitingNew() int {
 	return g.queue[discovers].waiting()
 }
 
+// admits reports whether an exchange may begin beside the given number of active ones. While the log is
+// congested, only renewals begin. The end of a proposal then frees a slot, and that starts the queue again.
+func (g *gate) admits(u urgency, active int) bool {
+	if u == renews {
+		return active < g.activeMax
+	}
+	return active < g.activeMax-g.reserved && (g.congested == nil || !g.congested())
+}
+
+// stale reports whether a DISCOVER has waited too long to be served.
+func (g *gate) stale(p *packet, now time.Time) bool {
+	if age := now.Sub(p.in.Heard); age <= discoverMax || age > staleMax {
+		return age > staleMax
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	behind := g.queue[discovers].flows[p.flow]
+	return len(behind) >= freshLeast && now.Sub(behind[len(behind)-freshLeast].in.Heard) <= discoverMax
+}
+
 // enter reports whether p may be served at once, and queues p otherwise. If the queue is full, shed is the
 // datagram that was dropped: the oldest in the longest flow of the lowest urgency, because its client will
 // soon retransmit. shed may be p itself.
 func (g *gate) enter(p *packet) (now bool, shed *packet) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	u, slots := p.urgency, g.activeMax
-	if u == discovers {
-		slots -= g.reserved
-	}
-	if g.active < slots && g.running < g.runningMax {
+	u := p.urgency
+	if g.running < g.runningMax && g.admits(u, g.active) {
 		g.active++
 		g.running++
 		return true, nil
@@ -160,8 +179,7 @@ func (g *gate) successor(begin bool) (p *packet, handed bool) {
 	if handOver(&g.committed) {
 		return nil, true
 	}
-	onlyNew := g.queued == g.queue[discovers].waiting()
-	begin = begin && g.queued > 0 && (!onlyNew || g.active <= g.activeMax-g.reserved)
+	begin = begin && g.queued > 0 && g.admits(g.mostUrgent(), g.active-1)
 	if !(g.lastResumed && begin) && handOver(&g.resuming) {
 		g.lastResumed = true
 		return nil, true
@@ -204,13 +222,21 @@ func (g *gate) resume(committed bool) {
 // pop removes and returns the next datagram to serve, or nil if the queue is empty. The highest urgency comes
 // first. Within one urgency the flows take turns, and each flow is served oldest first.
 func (g *gate) pop() *packet {
-	for u := urgencies - 1; u >= 0; u-- {
-		if g.queue[u].waiting() > 0 {
-			g.queued--
-			return g.queue[u].next()
-		}
+	if g.queued == 0 {
+		return nil
 	}
-	return nil
+	u := g.mostUrgent()
+	g.queued--
+	return g.queue[u].next()
+}
+
+// mostUrgent returns the highest urgency in the queue, which must not be empty.
+func (g *gate) mostUrgent() urgency {
+	u := renews
+	for g.queue[u].waiting() == 0 {
+		u--
+	}
+	return u
 }
 
 // admit starts a worker for p if a slot is free. Otherwise p is queued or shed.
@@ -298,7 +324,7 @@ func (l *Listener) exchange(ctx context.Context, p *packet) (done bool) {
 			l.panicked(cause, p, began)
 		}
 	}()
-	if p.urgency == discovers && began.Sub(p.in.Heard) > discoverMax {
+	if p.urgency == discovers && l.gate.stale(p, began) {
 		l.shed(p)
 		return true
 	}

@@ -254,7 +254,7 @@ func TestExchange_DropsDiscoversThatHaveWaitedTooLong(t *testing.T) {
 	for xid, m := range []struct {
 		kind   byte
 		waited time.Duration
-	}{{1, 0}, {1, discoverMax - time.Second}, {1, discoverMax + time.Second}, {3, discoverMax + time.Second}} {
+	}{{1, 0}, {1, discoverMax + time.Second}, {1, staleMax + time.Second}, {3, staleMax + time.Second}} {
 		p := message(m.kind, false, byte(xid))
 		p.in.Heard = time.Now().Add(-m.waited)
 		if !l.exchange(t.Context(), p) {
@@ -295,13 +295,49 @@ func TestCompact(t *testing.T) {
 	}
 }
 
-func TestGate_DiscoversLeaveAProcessorFree(t *testing.T) {
+func TestGate_OnlyRenewalsUseTheReservedSlots(t *testing.T) {
 	g := gate{runningMax: 9, activeMax: 3, reserved: 2}
 	enter := func(u urgency) bool { now, _ := g.enter(&packet{urgency: u}); return now }
-	if got := []bool{enter(discovers), enter(discovers), enter(requests)}; !slices.Equal(got, []bool{true, false, true}) {
-		t.Fatalf("two DISCOVERs and a REQUEST begin: %v, want all but the second", got)
+	got := []bool{enter(discovers), enter(discovers), enter(requests), enter(renews)}
+	if !slices.Equal(got, []bool{true, false, false, true}) {
+		t.Fatalf("two DISCOVERs, a REQUEST and a renewal begin: %v, want the first and the last", got)
 	}
 	if first, second := g.next(), g.next(); first != nil || second == nil {
-		t.Errorf("the two workers got %v and %v, want the DISCOVER for the last one", first, second)
+		t.Errorf("the two workers got %v and %v, want a datagram for the last one", first, second)
+	}
+}
+
+// An old DISCOVER yields only to many newer ones of its path, because its client may not repeat it soon.
+func TestGate_OldDiscoverYieldsToFreshOnes(t *testing.T) {
+	g, now := &gate{}, time.Now()
+	old := message(1, false, 0)
+	old.in.Heard = now.Add(-discoverMax - time.Second)
+	for i := range freshLeast {
+		if g.stale(old, now) {
+			t.Fatalf("dropped for %d fresh DISCOVERs", i)
+		}
+		fresh := message(1, false, 1)
+		fresh.in.Heard = now
+		g.enter(fresh)
+	}
+	if !g.stale(old, now) {
+		t.Error("served before many fresh DISCOVERs")
+	}
+}
+
+func TestGate_OnlyRenewalsBeginWhileTheLogIsCongested(t *testing.T) {
+	congested := true
+	g := &gate{runningMax: 10, activeMax: 4, congested: func() bool { return congested }}
+	request := &packet{urgency: requests}
+	for _, p := range []*packet{{urgency: discovers}, request, {urgency: renews}, {urgency: renews}} {
+		if now, shed := g.enter(p); now != (p.urgency == renews) || shed != nil {
+			t.Errorf("urgency %d: begins %v, shed %v", p.urgency, now, shed)
+		}
+	}
+	if g.next() != nil {
+		t.Error("a queued datagram begins while the log is congested")
+	}
+	if congested = false; g.next() != request {
+		t.Error("the REQUEST does not begin afterwards")
 	}
 }

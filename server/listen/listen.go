@@ -64,6 +64,9 @@ type Options struct {
 	Admit func(server.Datagram) bool
 	// Standby takes the datagrams that other nodes should answer; nil: all datagrams are served.
 	Standby Standby
+	// Congested reports whether an exchange in progress has waited so long for the log that others should stay
+	// queued; nil: never. It must not block.
+	Congested func() bool
 	// LinksOf returns the names of the interfaces on whose links an address lies, for subnets in which this
 	// node has no address. It may be nil.
 	LinksOf func(netip.Addr) []string
@@ -156,7 +159,7 @@ func Open(opt Options) (*Listener, error) {
 		claims: map[netip.Addr]claim{},
 	}
 	cpus := runtime.GOMAXPROCS(0)
-	l.gate = gate{runningMax: opt.ExchangesMax, activeMax: activePerCPU * cpus}
+	l.gate = gate{runningMax: opt.ExchangesMax, activeMax: activePerCPU * cpus, congested: opt.Congested}
 	l.gate.reserved = l.gate.activeMax - max(1, cpus-1)
 	l.buffers.New = func() any { return newPacket() }
 	l.frames.New = func() any { b := make([]byte, 0, frameBufferSize); return &b }
