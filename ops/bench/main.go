@@ -292,12 +292,13 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 
 // waiting measures the delays in normal operation, and when a whole site is powered on.
 func waiting(ctx context.Context, s subject, b *testbed, opts options) (f figures, err error) {
-	if f.Equal, err = atEqualRates(ctx, s.name, b, opts); err != nil || strings.HasPrefix(s.name, blind) {
+	f.Equal, err = atEqualRates(ctx, s.name, b, opts)
+	if err != nil || b.six || strings.HasPrefix(s.name, blind) {
 		return f, err
 	}
 	f.Hall, err = switchedOn(ctx, b)
-	if opts.verbose && f.Hall.Last > 0 {
-		fmt.Printf("%-26s power-on: %+v\n", s.name, f.Hall)
+	if opts.verbose && err == nil {
+		fmt.Printf("%-26s power-on: %v\n", s.name, f.Hall)
 	}
 	return f, err
 }

@@ -18,7 +18,7 @@ type figures struct {
 	Failover time.Duration
 	Storms   []stormResult // for each of stormRates
 	Equal    []rateDelays  // for each of equalRates
-	Hall     powerOnDelays
+	Hall     time.Duration // the longest wait after a power-on
 	Costs    []cost
 }
 

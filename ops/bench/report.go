@@ -109,14 +109,15 @@ func cleanRate(f figures) float64 { return float64(f.Clean) }
 
 // rates returns the table of clean rates, power-on times and failovers.
 func rates(found map[string][]figures) table.Writer {
-	t := newTable("server", "clean /s", "÷ Kea pair", "÷ Kea single", "power-on, s", "failover, s", "lease at "+
-		"the ACK")
+	t := newTable("server", "clean /s", "÷ Kea pair", "÷ Kea single", "power-on, s", "failover, s",
+		"lease at the ACK")
 	each(found, func(s subject, protocol string, rounds []figures) {
 		if clean := seriesOf(rounds, cleanRate); s.commit != "" && clean.median() > 0 {
 			t.AppendRow(table.Row{
 				s.name, clean.text(0), clean.ratio(seriesOf(found[protocol+keaPair], cleanRate)),
 				clean.ratio(seriesOf(found[protocol+keaSingle], cleanRate)),
-				seriesOf(rounds, func(f figures) float64 { return f.Hall.Last.Seconds() }).orNone(1),
+				strings.ReplaceAll(seriesOf(rounds, func(f figures) float64 { return f.Hall.Seconds() }).orNone(1),
+					fmt.Sprintf("%.1f", hallMax.Seconds()), fmt.Sprint("over ", hallMax.Seconds())),
 				seriesOf(rounds, func(f figures) float64 { return f.Failover.Seconds() }).orNone(2), s.commit,
 			})
 		}
@@ -144,8 +145,8 @@ func waits(found map[string][]figures) table.Writer {
 
 // stormTable returns the table of storms.
 func stormTable(found map[string][]figures) table.Writer {
-	t := newTable("storm", "clients /s", "bound", "÷ one node", "elections", "renewal p90, s", "/readyz, "+
-		"s", "dhcpctl, s")
+	t := newTable("storm", "clients /s", "bound", "÷ one node", "elections", "renewal p90, s",
+		"/readyz, s", "dhcpctl, s")
 	each(found, func(s subject, protocol string, rounds []figures) {
 		for i, rate := range stormRates()[:len(rounds[0].Storms)] {
 			of := func(rounds []figures, figure func(stormResult) float64) series {
