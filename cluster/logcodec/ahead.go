@@ -2,6 +2,7 @@ package logcodec
 
 import (
 	"sync/atomic"
+	"weak"
 
 	"google.golang.org/protobuf/proto"
 
@@ -35,7 +36,8 @@ func (a *Ahead) Prepare(b []byte, level uint32) (c storage.Command, forget func(
 		return nil, nil, err
 	}
 	a.last.Store(p)
-	return c, func() { a.last.CompareAndSwap(p, nil) }, nil
+	own := weak.Make(p) // forget must not keep a configuration that another one has replaced.
+	return c, func() { a.last.CompareAndSwap(own.Value(), nil) }, nil
 }
 
 // Encode is the function Encode.
