@@ -15,7 +15,7 @@ import (
 	"port67/storage/lease"
 )
 
-// The benchmarks in this file measure the cost of a large table. docs/performance.md has the results.
+// The benchmarks in this file measure the cost of a large table. docs/design/storage.md has the results.
 
 // sizes are the tables that are compared, by their number of leases. The last needs several GiB of memory.
 var sizes = []int{10_000, 1_000_000, 10_000_000}
