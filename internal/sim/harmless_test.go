@@ -7,6 +7,7 @@ var harmless = []struct{ why, names string }{
 		"accounts and their tokens decide who may send a command, not what the command does",
 		"PutAccount DeleteAccount AddAPIToken RevokeAPIToken",
 	},
+	{"it is in no log; the simulated nodes apply with it, and the judge without it", "SetConfig.Ahead"},
 	{"Apply records the origin, and applies the command inside unchanged", "Audited"},
 	{
 		"names in the DNS follow the leases",

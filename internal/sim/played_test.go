@@ -197,3 +197,11 @@ func countKeys[H any](c census, table string, keys []config.Entry[H], mappings [
 		}
 	}
 }
+
+// In this world, the proposal of a node without a quorum fails at once. The node must still answer last.
+func TestWorlds_P10_FallbackAfterAQuickFailure(t *testing.T) {
+	o := Options{Seed: 1407, Nodes: 3, Devices: 6, Lasts: 3 * time.Minute, faultPace: 2 * time.Second}
+	if v := play(o, false); len(v.Failures) > 0 {
+		t.Error(v.Failures[0])
+	}
+}

@@ -441,7 +441,7 @@ func (n *node) applyNext() {
 		}
 		return
 	}
-	entry, err := logcodec.Decode(r.data)
+	entry, err := new(logcodec.Ahead).Decode(r.data, storage.ViewOf(n.state).Level())
 	if err != nil {
 		n.c.judge.broken("%s cannot read entry %d: %v", n.id, index, err)
 		return

@@ -67,6 +67,7 @@ var played = map[string]string{
 	"cluster/salvage/salvage.go":        fromFolder,
 	"cluster/found.go":                  "cluster.prepare",
 	"server/rehearsal/change/change.go": "a copy of the state for a dry run",
+	"cluster/forward.go":                "prepares only a configuration",
 	"cluster/replica.go":                "a node's own snapshot, as in node.restore",
 }
 

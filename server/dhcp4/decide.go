@@ -90,7 +90,7 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 	if d.Reply != 0 {
 		c.dnsName = c.prospect()
 	}
-	d.Sender, d.Last = c.Sender, d.Proposal.Command == nil && d.Silence == 0 && c.last()
+	d.Sender, d.Last = c.Sender, (d.Proposal.Command == nil || d.Proposal.Fallback) && d.Silence == 0 && c.last()
 	self.Trace.decided(&c, &d)
 	return d
 }

@@ -74,8 +74,8 @@ func (c *chooser) namedNode(self storage.NodeID) (storage.NodeID, bool) {
 	return c.view.OwnerOfAddress(sid)
 }
 
-// last reports whether this node must let all other nodes answer first: it has no quorum, so its answer needs
-// no commit and may have outdated settings, and the client has not turned to this node alone.
+// last reports whether this node must let all other nodes answer first: it has no quorum, so its answer may
+// need no commit and may have outdated settings, and the client has not turned to this node alone.
 func (c *chooser) last() bool {
 	if c.self.InTouch || c.Private {
 		return false

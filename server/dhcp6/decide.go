@@ -61,7 +61,7 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 	if o == 0 {
 		d = c.decide()
 		d.propose()
-		d.Last = d.Command == nil && d.Reply != 0 && !self.InTouch && !c.Private
+		d.Last = d.Reply != 0 && !self.InTouch && !c.Private
 	}
 	if d.Reply != 0 {
 		c.dnsName = c.prospect()
