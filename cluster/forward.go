@@ -304,7 +304,8 @@ func (n *Node) announce(ctx context.Context, c storage.Command) storage.Command 
 	if prepared, err := n.prepare(b); err == nil {
 		c = prepared
 	}
-	defer time.AfterFunc(time.Since(began), cancel).Stop() // The others get twice this node's time.
+	patience := time.AfterFunc(time.Since(began), cancel) // The others get twice this node's time.
+	defer patience.Stop()
 	others.Wait()
 	return c
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/hashicorp/raft"
 
 	"port67/cluster/members"
 	"port67/cluster/policy"
@@ -341,7 +342,7 @@ func TestLeave_GivesUpBucketsAndLeadershipAndComesBack(t *testing.T) {
 	if err := leader.Leave(patient(t)); err != nil {
 		t.Fatal(err)
 	}
-	if !leader.Drained() || leader.leader.current().ready {
+	if !leader.Drained() || leader.raft.State() == raft.Leader {
 		t.Error("still there after Leave")
 	}
 	if err := others[0].Barrier(patient(t)); err != nil {
