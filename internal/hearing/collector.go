@@ -109,12 +109,13 @@ func (c *Collector) collect(st *membership.Status, forget netip.Addr) {
 }
 
 func (c *Collector) ask(ctx context.Context, id storage.NodeID, forget netip.Addr) *Report {
+	asked := time.Now()
 	b, err := c.Ask(ctx, id, forget)
 	r, arrived := new(Report), time.Now()
 	if err != nil || json.Unmarshal(b, r) != nil {
 		return nil
 	}
-	r.shift(arrived)
+	r.shift(asked, arrived)
 	return r
 }
 

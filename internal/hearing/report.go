@@ -15,6 +15,8 @@ type Report struct {
 	At, Started int64
 	Addresses   []netip.Addr // as in Host
 	Sources     []Source
+
+	unsure int64 // each time may really have been later by this much
 }
 
 // Source is a relay agent or an interface, for one link.
@@ -159,9 +161,11 @@ func (t *Table) Useless(h *Host, now time.Time) (why string) {
 	return why
 }
 
-// shift moves all times by the difference between the clock of its node and now.
-func (r *Report) shift(now time.Time) {
-	by := now.UnixMilli() - r.At
+// shift moves all times to the clock of this node. The report was made at an unknown moment between asked and
+// arrived, so the times become the earliest possible ones.
+func (r *Report) shift(asked, arrived time.Time) {
+	by := asked.UnixMilli() - r.At
+	r.unsure = arrived.Sub(asked).Milliseconds()
 	r.At, r.Started = r.At+by, r.Started+by
 	for i := range r.Sources {
 		if s := &r.Sources[i]; s.Last != 0 {

@@ -14,7 +14,7 @@ import (
 const (
 	// missesMin is the number of messages in a row that a node must miss. One packet may simply be lost.
 	missesMin = 2
-	// slackMillis allows for the time that a message and a report are on their way.
+	// slackMillis allows for the time that a message is on its way.
 	slackMillis = 500
 )
 
@@ -130,9 +130,9 @@ func (g *Segment) judge(i int, n *storage.Node, c *config.Compiled, r *Report) {
 		g.Hear |= survival.Only(i)
 	case !usable && fault != "":
 		g.Faults[i] = fault
-	case known > last+slackMillis, g.missed(i, max(last, r.Started), r.At) >= missesMin:
+	case known > last+slackMillis, g.missed(i, max(last, r.Started)+r.unsure, r.At) >= missesMin:
 	case !usable && len(g.Relays) == 0 && g.Last != 0: // The member is not attached.
-	case !usable || g.missed(i, last, r.At) >= missesMin: // It may have been down at the time.
+	case !usable || g.missed(i, last+r.unsure, r.At) >= missesMin: // It may have been down at the time.
 		g.Unproven |= survival.Only(i)
 	default:
 		g.Hear |= survival.Only(i)

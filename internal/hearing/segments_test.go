@@ -234,6 +234,25 @@ func TestSegments_SteadyLoad(t *testing.T) {
 	}
 }
 
+// A report whose question or answer was delayed makes no node seem to miss what all nodes have received.
+func TestSegments_SlowReport(t *testing.T) {
+	for _, late := range [][2]time.Duration{{900 * time.Millisecond, 0}, {0, 900 * time.Millisecond}} {
+		s := newScene(t)
+		s.arrive("a", "10.70.0.1", "", 1, 2, 3)
+		s.now = s.now.Add(-2 * time.Second) // The next message is in the same burst.
+		s.send(answering.PacketSummary{Client: []byte("b"), Relay: addr("10.70.0.1")}, "", 1, 2, 3)
+		site, _ := s.segments()
+		reports, made := map[storage.NodeID]*Report{}, s.now.Add(time.Minute)
+		for i, m := range site.Members {
+			reports[m.Node.ID] = s.tables[i+1].Report(s.hosts[i+1], made)
+		}
+		reports["2"].shift(made.Add(-late[0]), made.Add(late[1]))
+		if got := site.Names(Segments(site, s.config, reports)[0].Hear); len(got) != 3 {
+			t.Errorf("delays of %v: only the nodes %v receive the messages", late, got)
+		}
+	}
+}
+
 func TestUseless(t *testing.T) {
 	s := newScene(t)
 	s.arrive("x", "10.70.0.1", "", 1)
