@@ -88,11 +88,29 @@ func (l *leadership) transferHere(id storage.NodeID) error {
 	case len(voters) < 2:
 		return fmt.Errorf("%w: there is no other voter", storage.ErrRefused)
 	}
-	err := l.transfer(id)
+	err := l.insist(id)
 	if err != nil && !errors.Is(err, errNotLeader) {
 		return fmt.Errorf("%w: leadership not handed over: %w", storage.ErrRefused, err)
 	}
 	return err
+}
+
+var errNotTakenOver = errors.New("did not take over")
+
+// insist is transfer for a caller who waits for the result. The library allows a transfer one election
+// timeout, which a short stall of either node uses up. So insist tries once more, and judges by who leads.
+func (l *leadership) insist(id storage.NodeID) error {
+	err := l.transfer(id)
+	if !errors.Is(err, errNotTakenOver) {
+		return err
+	}
+	if err = l.transfer(id); err == nil || l.raft.State() == raft.Leader {
+		return err
+	}
+	if id == "" {
+		return nil
+	}
+	return errNotLeader // The caller asks the next leader, which is probably id.
 }
 
 // transfer transfers leadership to id, or to the node that policy.NextLeader chooses if id is empty. All
@@ -118,7 +136,7 @@ func (l *leadership) transfer(id storage.NodeID) error {
 	case errors.Is(err, raft.ErrNotLeader):
 		return errNotLeader
 	case err != nil:
-		return fmt.Errorf("node %s did not take over: %w", l.members.Name(id), err)
+		return fmt.Errorf("node %s %w: %w", l.members.Name(id), errNotTakenOver, err)
 	}
 	return nil
 }

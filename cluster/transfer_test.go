@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -75,6 +76,29 @@ func TestTransfer_ToNodesThatDoNotTakeOver_G15(t *testing.T) {
 				next.must(bind(7))
 				c.alike()
 			})
+		})
+	}
+}
+
+// A short stall during a requested transfer does not fail the request.
+func TestTransfer_SurvivesAStall(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		inVirtualTime(t, func(t *testing.T, c *trio) {
+			leader, others := c.lead()
+			leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+			c.alike()
+			leader.wire.onTimeoutNow = sync.OnceFunc(func() {
+				if lost {
+					c.sever(leader, others[0], false)
+					time.AfterFunc(time.Millisecond, c.heal)
+					return
+				}
+				<-time.After(leader.leadership.timing.silence() + time.Millisecond)
+			})
+			if err := leader.leadership.insist(others[0].id); err != nil && !errors.Is(err, errNotLeader) {
+				t.Errorf("the first call was lost: %t; not handed over: %v", lost, err)
+			}
+			eventually(t, "the chosen one leads", func() bool { return others[0].raft.State() == raft.Leader })
 		})
 	}
 }
