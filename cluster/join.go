@@ -207,7 +207,7 @@ func auditedJoin(method string, node storage.Node, c storage.Command) storage.Co
 	host, _, _ := net.SplitHostPort(node.PeerAddr) // checkMember has accepted the address.
 	return storage.Audited{Command: c, Origin: access.Origin{
 		Author: "node " + node.Name, Source: host, Method: "Cluster/" + method, Wall: time.Now().Unix(),
-		Subject: fmt.Sprintf("node %s: peer address %s, ID %s", node.Name, node.PeerAddr, node.ID),
+		Subject: fmt.Sprintf("node %s (peer address %s, ID %s)", node.Name, node.PeerAddr, node.ID),
 	}}
 }
 

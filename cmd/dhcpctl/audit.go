@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -77,15 +78,13 @@ func (t *tool) auditList() *cobra.Command {
 // auditSubject returns the SUBJECT column. The subject of a reservation or of the configuration does not say
 // what happened, so the column continues in the words of the console's history.
 func auditSubject(r *adminv1.AuditRecord) string {
-	words := r.GetDescription()
-	if strings.HasPrefix(words, "reservation ") {
-		return words
-	}
-	if _, changes, ok := strings.Cut(words, ": "); ok && r.GetSubject() == "config" {
-		if first, _, more := strings.Cut(changes, "; "); more {
-			changes = first + "; …"
-		}
-		return "config: " + changes
+	switch changes := r.GetChanges(); {
+	case len(changes) > 1:
+		return r.GetSubject() + ": " + changes[0] + "; …"
+	case len(changes) == 1:
+		return r.GetSubject() + ": " + changes[0]
+	case strings.HasPrefix(r.GetMethod(), "ReservationService/") && r.GetOutcome() == "granted":
+		return cmp.Or(r.GetDescription(), r.GetSubject())
 	}
 	return orNone(r.GetSubject())
 }

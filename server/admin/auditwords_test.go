@@ -25,7 +25,7 @@ func TestAudit_Descriptions(t *testing.T) {
 		second(configs.ApplyConfig(ctx, &adminv1.ApplyConfigRequest{Source: strings.Replace(admintest.Source, "24h", "12h", 1)})),
 		second(configs.RollbackConfig(ctx, &adminv1.RollbackConfigRequest{Revision: 1})),
 		second(adminv1.NewReservationServiceClient(conn).CreateReservation(ctx, &adminv1.CreateReservationRequest{
-			Reservation: &adminv1.Reservation{Address: "10.67.0.7", Hardware: []string{"02:67:00:00:00:77"}, Hostname: "fax"},
+			Reservation: &adminv1.Reservation{Address: "10.67.0.7", Hardware: []string{"02:67:00:00:00:77"}, Name: "room 3: fax"},
 		})),
 		second(configs.ApplyConfig(ctx, &adminv1.ApplyConfigRequest{Source: many})),
 	} {
@@ -43,7 +43,7 @@ func TestAudit_Descriptions(t *testing.T) {
 		got = append(got, r.GetDescription())
 	}
 	want := []string{
-		"reservation 10.67.0.7 for fax added", "revision 3, a rollback: lease.max changed from 12h to 24h",
+		"reservation 10.67.0.7 for room 3: fax added", "revision 3, a rollback: lease.max changed from 12h to 24h",
 		"revision 2: lease.max changed from 24h to 12h",
 	}
 	if !slices.Equal(got[1:], want) || !strings.HasSuffix(got[0], "subnet 10.70.9.0/24 added; 10 more") {

@@ -115,7 +115,10 @@ type AuditRecord struct {
 	// description describes the change in a sentence, such as "lease 10.67.1.5 released". For a revision that
 	// is still stored, the sentence names the changes. The hash does not cover the field, and ExportAudit omits
 	// it.
-	Description   *string `protobuf:"bytes,13,opt,name=description,proto3,oneof" json:"description,omitempty"`
+	Description *string `protobuf:"bytes,13,opt,name=description,proto3,oneof" json:"description,omitempty"`
+	// changes lists the changes of the revision that description names. A long list ends with the number of the
+	// others. The hash does not cover the field, and ExportAudit omits it.
+	Changes       []string `protobuf:"bytes,14,rep,name=changes,proto3" json:"changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -239,6 +242,13 @@ func (x *AuditRecord) GetDescription() string {
 		return *x.Description
 	}
 	return ""
+}
+
+func (x *AuditRecord) GetChanges() []string {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
 }
 
 type ListAuditRequest struct {
@@ -2116,7 +2126,7 @@ var File_admin_v1_access_proto protoreflect.FileDescriptor
 
 const file_admin_v1_access_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/access.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x95\x03\n" +
+	"\x15admin/v1/access.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaf\x03\n" +
 	"\vAuditRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x14\n" +
@@ -2131,7 +2141,8 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	" \x01(\x04R\brevision\x12\x1a\n" +
 	"\bprevious\x18\v \x01(\tR\bprevious\x12\x12\n" +
 	"\x04hash\x18\f \x01(\tR\x04hash\x12%\n" +
-	"\vdescription\x18\r \x01(\tH\x00R\vdescription\x88\x01\x01B\x0e\n" +
+	"\vdescription\x18\r \x01(\tH\x00R\vdescription\x88\x01\x01\x12\x18\n" +
+	"\achanges\x18\x0e \x03(\tR\achangesB\x0e\n" +
 	"\f_description\"\xf8\x01\n" +
 	"\x10ListAuditRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +

@@ -49,7 +49,7 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 	if err := s.Read(ctx, req.GetStale(), func(v storage.View) { trail = v.Trail() }); err != nil {
 		return nil, err
 	}
-	resp, words := &adminv1.ListAuditResponse{}, s.describer()
+	resp, describe := &adminv1.ListAuditResponse{}, s.describer()
 	records := trail.Records()
 	ended := map[access.Origin]int{} // The record of an action's end takes the place of its first record.
 	for i := len(records) - 1; i >= 0; i-- {
@@ -60,14 +60,14 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 			ended[r.Origin]--
 			continue
 		}
-		if r.Number >= before || !wanted(req, r, words) {
+		if r.Number >= before || !wanted(req, r, describe) {
 			continue
 		}
 		if len(resp.Records) == size {
 			resp.NextPageToken = api.EncodePage(strconv.FormatUint(resp.Records[size-1].GetNumber(), 10))
 			break
 		}
-		resp.Records = append(resp.Records, describedRecord(r, words(r)))
+		resp.Records = append(resp.Records, describe(r))
 	}
 	return resp, nil
 }
@@ -90,7 +90,7 @@ func (s *Service) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditRecor
 			"not found: dhcpctl audit list shows the available records")
 	}
 	r := &records[i]
-	resp := &adminv1.GetAuditRecordResponse{Record: describedRecord(r, s.describer()(r))}
+	resp := &adminv1.GetAuditRecordResponse{Record: s.describer()(r)}
 	if r.Outcome != storage.Granted.String() || !strings.HasPrefix(r.Method, "ReservationService/") {
 		return resp, nil
 	}
@@ -116,8 +116,10 @@ func (s *Service) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditRecor
 	return resp, nil
 }
 
-// wanted reports whether a record matches the request. words describes a record.
-func wanted(req *adminv1.ListAuditRequest, r *access.Record, words func(*access.Record) string) bool {
+// wanted reports whether a record matches the request.
+func wanted(req *adminv1.ListAuditRequest, r *access.Record,
+	describe func(*access.Record) *adminv1.AuditRecord,
+) bool {
 	switch {
 	case req.GetAuthor() != "" && req.GetAuthor() != r.Author,
 		req.GetSince() != nil && r.Wall < req.GetSince().GetSeconds(),
@@ -125,7 +127,8 @@ func wanted(req *adminv1.ListAuditRequest, r *access.Record, words func(*access.
 		return false
 	}
 	search := api.SearchFor(req.GetSearch())
-	return search.In(r.Author, r.Source, r.Method, r.Subject, r.Outcome) || search.In(words(r))
+	return search.In(r.Author, r.Source, r.Method, r.Subject, r.Outcome) ||
+		search.In(describe(r).GetDescription())
 }
 
 // ExportAudit streams the stored audit records, oldest first.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
 	"port67/storage"
 	"port67/storage/access"
@@ -71,42 +72,38 @@ func auditVerbs(method string) (verb, done string) {
 	return "change", "changed"
 }
 
-// auditWords describes an audit record in the words of the configuration's history, as in "reservation
-// 10.67.0.100 for printer-3 changed: hostname printer-4 instead of printer-3". changes describes the
-// record's revision, if the record has created one.
-func auditWords(r *access.Record, changes string) string {
+// auditWords describes an audit record in the words of the configuration's history, as in "lease 10.67.1.5
+// released". changes lists the changes of the record's revision, if the record has created one. The subject
+// contains names that users chose, so it is never taken apart: the verb precedes a subject that may end in
+// details.
+func auditWords(r *access.Record, changes []string) string {
 	_, method, _ := strings.Cut(r.Method, "/")
 	verb, done := auditVerbs(method)
-	what, details, _ := strings.Cut(cmp.Or(r.Subject, "the cluster"), ": ")
-	if details = cmp.Or(details, changes); details != "" {
-		details = ": " + details
+	what, details := cmp.Or(r.Subject, "the cluster"), ""
+	if len(changes) > 0 {
+		details = ": " + strings.Join(changes, "; ")
 	}
 	switch {
 	case method == "SetPassword":
 		what = "password of " + what
-	case what == "config":
+	case r.Subject == api.SubjectConfig:
 		what = "configuration"
 	}
 	switch {
 	case r.Outcome == "begun":
-		return "began to " + verb + " " + what + details
+		return "began to " + verb + " " + what
 	case r.Outcome != storage.Granted.String():
-		return "tried to " + verb + " " + what + details
-	case what == "configuration" && method == "RollbackConfig":
+		return "tried to " + verb + " " + what
+	case r.Subject == api.SubjectConfig && method == "RollbackConfig":
 		return fmt.Sprintf("revision %d, a rollback%s", r.Revision, details)
-	case what == "configuration":
+	case r.Subject == api.SubjectConfig:
 		return fmt.Sprintf("revision %d%s", r.Revision, cmp.Or(details, " applied"))
-	case strings.HasSuffix(what, " reservations"): // The details already say what happened to them.
-		return what + details
 	}
-	return what + " " + done + details
-}
-
-// describedRecord converts a record for the API, with its description.
-func describedRecord(r *access.Record, words string) *adminv1.AuditRecord {
-	out := recordOf(r)
-	out.Description = &words
-	return out
+	switch method {
+	case "UpdateReservation", "ChangeReservations", "ImportReservations":
+		return done + " " + what
+	}
+	return what + " " + done
 }
 
 // Comparing revisions means parsing them, which must not keep an operator from reading the audit log.
@@ -120,28 +117,31 @@ const (
 // revisionChanges caches the descriptions of the stored revisions.
 type revisionChanges struct {
 	mu    sync.Mutex
-	words map[uint64]string
+	words map[uint64][]string
 }
 
-// describer returns a function that describes audit records during one call.
-func (s *Service) describer() func(*access.Record) string {
+// describer returns a function that converts audit records for the API during one call, with their
+// descriptions.
+func (s *Service) describer() func(*access.Record) *adminv1.AuditRecord {
 	var history []storage.Revision
 	s.Cluster.Read(func(v storage.View) { history = v.History() })
 	deadline := time.Now().Add(compareTime)
-	return func(r *access.Record) string {
-		if r.Subject != "config" || r.Outcome != storage.Granted.String() {
-			return auditWords(r, "")
+	return func(r *access.Record) *adminv1.AuditRecord {
+		out := recordOf(r)
+		if r.Subject == api.SubjectConfig && r.Outcome == storage.Granted.String() {
+			out.Changes = s.changes.of(r.Revision, history, deadline)
 		}
-		return auditWords(r, s.changes.of(r.Revision, history, deadline))
+		out.Description = new(auditWords(r, out.GetChanges()))
+		return out
 	}
 }
 
-// of describes the changes of a revision. It returns "" if the revision is no longer stored or is too large,
-// or if the deadline has passed.
-func (c *revisionChanges) of(revision uint64, history []storage.Revision, deadline time.Time) string {
+// of lists the changes of a revision. It returns nil if the revision is no longer stored or is too large, or
+// if the deadline has passed.
+func (c *revisionChanges) of(revision uint64, history []storage.Revision, deadline time.Time) []string {
 	h, stored := configs.RevisionIn(history, revision)
 	if !stored {
-		return ""
+		return nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -153,14 +153,14 @@ func (c *revisionChanges) of(revision uint64, history []storage.Revision, deadli
 		len(before.Source)) <= comparedLenMax {
 		configs.DescribeChanges([]*adminv1.Revision{r}, history)
 	}
-	words := strings.Join(r.GetChanges(), "; ")
+	words := r.GetChanges()
 	if rest := int(r.GetChangeCount()) - len(r.GetChanges()); rest > 0 {
-		words += fmt.Sprintf("; %d more", rest)
+		words = append(words, fmt.Sprintf("%d more", rest))
 	}
 	if c.words == nil {
-		c.words = make(map[uint64]string)
+		c.words = make(map[uint64][]string)
 	}
-	maps.DeleteFunc(c.words, func(n uint64, _ string) bool { return n < history[0].Revision })
+	maps.DeleteFunc(c.words, func(n uint64, _ []string) bool { return n < history[0].Revision })
 	c.words[revision] = words
 	return words
 }

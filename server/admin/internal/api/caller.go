@@ -11,6 +11,10 @@ import (
 	"port67/storage/access"
 )
 
+// SubjectConfig is the audit subject of every change that creates a revision. It is stored, so it never
+// changes.
+const SubjectConfig = "config"
+
 // AuditedCluster writes an audit record for every command. A change that is no single command must use Act.
 type AuditedCluster struct{ Cluster }
 

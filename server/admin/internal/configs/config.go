@@ -97,7 +97,7 @@ func Set(ctx context.Context, b api.Backend, expected *uint64, comment string, v
 				return now.Revision, same, err
 			}
 		}
-		r, err := b.Propose(ctx, "config", storage.SetConfig{
+		r, err := b.Propose(ctx, api.SubjectConfig, storage.SetConfig{
 			Expected: now.Revision, Config: next.Config, Source: next.Source,
 			Author: api.AuthorOf(ctx), Comment: comment, Wall: time.Now().Unix(),
 		})

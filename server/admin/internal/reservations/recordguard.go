@@ -72,7 +72,7 @@ func (s *Service) changedSince(now *configs.State, r *reservation.Record) bool {
 	var trail access.Trail
 	s.Cluster.Read(func(v storage.View) { trail = v.Trail() })
 	for _, a := range slices.Backward(trail.Records()) {
-		if a.At < at || a.Outcome == storage.Granted.String() && a.Subject == "config" {
+		if a.At < at || a.Outcome == storage.Granted.String() && a.Subject == api.SubjectConfig {
 			break
 		}
 		method, ok := strings.CutPrefix(a.Method, "ReservationService/")
@@ -88,7 +88,7 @@ func (s *Service) changedSince(now *configs.State, r *reservation.Record) bool {
 // repeatRevision writes the current configuration as a new revision, and returns the revision afterwards. A
 // failure is harmless, because the next guarded change is then refused and writes the revision.
 func (s *Service) repeatRevision(ctx context.Context, now *configs.State, comment string) uint64 {
-	r, err := s.Propose(ctx, "config", storage.SetConfig{
+	r, err := s.Propose(ctx, api.SubjectConfig, storage.SetConfig{
 		Expected: now.Revision, Config: now.Config, Source: now.Source,
 		Author: api.AuthorOf(ctx), Comment: comment, Wall: time.Now().Unix(),
 	})
