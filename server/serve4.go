@@ -156,8 +156,9 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.balancer.Handover(self.Leader, now)
 		offers := s.offers.At(now, b.exchange)
 		self.Offers = offers
-		s.look4(b, offers)
+		s.look(b, offers)
 		offers.Return()
+		s.reportClassErrors(d.Key, d.ClassErrors)
 		client := exchange.Client{Key: d.Holder, Link: d.Path.Link}
 		switch {
 		case d.Silence == outcome.OtherServer && d.Drop:
@@ -173,9 +174,19 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 	}
 }
 
-// look4 makes the decision on the current state. If the configuration is new to this node, look4 compiles its
-// class expressions first.
-func (s *Server) look4(b *buffers4, offers *exchange.OffersAt) {
+// decider is the working memory of an exchange of either protocol. Unlike a closure, it costs no allocation.
+type decider interface {
+	decide(v storage.View, classes dualClassifier)
+}
+
+func (b *buffers4) decide(v storage.View, classes dualClassifier) {
+	b.self.Classes = classes
+	b.decision = dhcp4.Decide(v, &b.query, &b.in.Ingress, &b.self)
+}
+
+// look lets b decide on the current state. If the configuration is new to this node, look compiles its class
+// expressions first.
+func (s *Server) look(b decider, offers *exchange.OffersAt) {
 	for {
 		var missing *config.Compiled
 		s.reader.Read(func(v storage.View) {
@@ -189,17 +200,20 @@ func (s *Server) look4(b *buffers4, offers *exchange.OffersAt) {
 			if offers.Behind {
 				s.offers.Applied(v)
 			}
-			b.self.Classes = classes
-			b.decision = dhcp4.Decide(v, &b.query, &b.in.Ingress, &b.self)
+			b.decide(v, classes)
 		})
 		if missing == nil {
-			break
+			return
 		}
 		s.classes.compile(missing)
 	}
-	if errs := b.decision.ClassErrors; len(errs) > 0 {
+}
+
+// reportClassErrors counts and logs the class tests that failed for a client.
+func (s *Server) reportClassErrors(client lease.Key, errs []error) {
+	if len(errs) > 0 {
 		s.observer.ClassErrors(len(errs))
-		s.log.Debug("class tests failed", "client", b.decision.Key.String(), "errors", errors.Join(errs...))
+		s.log.Debug("class tests failed", "client", client.String(), "errors", errors.Join(errs...))
 	}
 }
 

@@ -1,8 +1,8 @@
 package server
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"net/netip"
 	"time"
 
@@ -13,7 +13,6 @@ import (
 	"port67/server/outcome"
 	"port67/server/wire6"
 	"port67/storage"
-	"port67/storage/config"
 )
 
 // The ports of DHCPv6 (RFC 9915 §7.2).
@@ -133,8 +132,9 @@ func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.balancer.Handover(self.Leader, now)
 		offers := s.offers.At(now, b.exchange)
 		self.Offers = offers
-		s.look6(b, offers)
+		s.look(b, offers)
 		offers.Return()
+		s.reportClassErrors(b.decision.Key, b.decision.ClassErrors)
 		if s.hold6(&b.decision, now) {
 			return
 		}
@@ -142,33 +142,9 @@ func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 	b.decision = dhcp6.Decision{Silence: outcome.Exhausted}
 }
 
-// look6 makes the decision on the current state, like look4.
-func (s *Server) look6(b *buffers6, offers *exchange.OffersAt) {
-	for {
-		var missing *config.Compiled
-		s.reader.Read(func(v storage.View) {
-			classes, ok := s.classes.of(v.Config())
-			if !ok {
-				missing = v.Config()
-				return
-			}
-			s.limits.Follow(v.Config())
-			s.noteServing(v)
-			if offers.Behind {
-				s.offers.Applied(v)
-			}
-			b.self.Classes = classes
-			b.decision = dhcp6.Decide(v, &b.query, &b.in.Ingress, &b.self)
-		})
-		if missing == nil {
-			break
-		}
-		s.classes.compile(missing)
-	}
-	if errs := b.decision.ClassErrors; len(errs) > 0 {
-		s.observer.ClassErrors(len(errs))
-		s.log.Debug("class tests failed", "client", b.decision.Key.String(), "errors", errors.Join(errs...))
-	}
+func (b *buffers6) decide(v storage.View, classes dualClassifier) {
+	b.self.Classes = classes
+	b.decision = dhcp6.Decide(v, &b.query, &b.in.Ingress, &b.self)
 }
 
 // hold6 holds the addresses that d offers from this node's share. It returns false if another exchange took
@@ -225,9 +201,7 @@ func (s *Server) commit6(ctx context.Context, d *dhcp6.Decision) (*storage.Resul
 func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result, o outcome.Outcome,
 ) (outcome.Outcome, error) {
 	m := dhcp6.MakeReply(&b.decision, result)
-	if o == 0 {
-		o = m.Outcome
-	}
+	o = cmp.Or(o, m.Outcome)
 	if m.Type != 0 {
 		b.payload = wire6.Encode(&m.Message, b.payload[:0])
 		if err := s.sender6.Send6(ctx, b.payload, destination6(&b.query, &b.in.Ingress)); err != nil {
