@@ -2,6 +2,8 @@ package dhcp4
 
 import (
 	"net/netip"
+	"slices"
+
 	"port67/server/answering"
 )
 
@@ -100,20 +102,10 @@ func local(in *answering.Ingress, a netip.Addr) bool {
 	if a == in.Own() || a == in.Dst {
 		return true
 	}
-	for _, p := range in.Prefixes {
-		if p.Addr() == a {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(in.Prefixes, func(p netip.Prefix) bool { return p.Addr() == a })
 }
 
 // onLink reports whether a belongs to the link on which the message arrived.
 func onLink(in *answering.Ingress, a netip.Addr) bool {
-	for _, p := range in.Prefixes {
-		if unicast(a) && p.Contains(a) {
-			return true
-		}
-	}
-	return false
+	return unicast(a) && slices.ContainsFunc(in.Prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 }

@@ -159,12 +159,7 @@ func (c *chooser) request() Decision {
 
 // onLink reports whether any address of ia belongs to the client's link.
 func (ia *IA) onLink(c *chooser) bool {
-	for _, l := range ia.Leases {
-		if c.link.Contains(l.Addr) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(ia.Leases, func(l Lease) bool { return c.link.Contains(l.Addr) })
 }
 
 // bind returns the command that gives an IA the address that it names, or another one.

@@ -12,6 +12,7 @@
 package explanation
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"port67/server/answering"
@@ -128,10 +129,7 @@ func (x *Explanation) lookAtPools(v storage.View, link *config.Link, classes []s
 
 // node returns the name of a node, or its ID if it has no name.
 func (x *Explanation) node(id storage.NodeID) string {
-	if name := x.Names[id]; name != "" {
-		return name
-	}
-	return string(id)
+	return cmp.Or(x.Names[id], string(id))
 }
 
 // Address returns the address that the reply assigns to the client, or the zero Addr.
