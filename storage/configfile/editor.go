@@ -3,6 +3,8 @@ package configfile
 import (
 	"slices"
 	"strings"
+
+	"port67/internal/prose"
 )
 
 // path leads from the top of a text to a value. Each step is a key, or the index of a list element in digits.
@@ -200,11 +202,7 @@ func elements(value string) []string {
 	if p.kind == aScalar {
 		return []string{value}
 	}
-	out := make([]string, 0, len(p.parts))
-	for _, e := range p.parts {
-		out = append(out, value[e.value.from:e.value.to])
-	}
-	return out
+	return prose.Each(p.parts, func(e part) string { return value[e.value.from:e.value.to] })
 }
 
 // sameQuotes gives a new value the quotes of the old value, unless the new value needs its own.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
+	"port67/internal/prose"
 	"port67/storage/config"
 )
 
@@ -50,11 +51,7 @@ func formOf[H any](keys ...key[H]) *form[H] {
 
 // order returns the names of the keys in file order.
 func (f *form[H]) order() []string {
-	out := make([]string, len(f.keys))
-	for i := range f.keys {
-		out[i] = f.keys[i].name
-	}
-	return out
+	return prose.Each(f.keys, func(k key[H]) string { return k.name })
 }
 
 // usable lists the keys that may be used.

@@ -97,16 +97,8 @@ func scalarText(n ast.Node) (string, bool) {
 		return strings.TrimRight(n.Value.Value, "\n"), true // After | and >, the final line ending is only layout.
 	case *ast.NullNode:
 		return "", true
-	case *ast.IntegerNode:
-		return n.Token.Value, true
-	case *ast.FloatNode:
-		return n.Token.Value, true
-	case *ast.BoolNode:
-		return n.Token.Value, true
-	case *ast.InfinityNode:
-		return n.Token.Value, true
-	case *ast.NanNode:
-		return n.Token.Value, true
+	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode, *ast.InfinityNode, *ast.NanNode:
+		return n.GetToken().Value, true
 	}
 	return "", false
 }

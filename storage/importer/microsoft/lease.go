@@ -1,6 +1,7 @@
 package microsoft
 
 import (
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -207,10 +208,7 @@ func xmlRows(name, src string) ([]row, error) {
 
 // endOf returns the end time of a lease as written in the file, or "" if there is none.
 func (r *row) endOf() string {
-	if end := r.fields[columnEnd]; end != "" {
-		return end
-	}
-	return r.fields[columnLocal]
+	return cmp.Or(r.fields[columnEnd], r.fields[columnLocal])
 }
 
 // orderOfAll determines from the unambiguous dates of a file whether the day or the month comes first. It
