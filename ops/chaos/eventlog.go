@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -41,10 +42,8 @@ func (d *eventLog) fail(format string, args ...any) (isNew bool) {
 	text := fmt.Sprintf(format, args...)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, w := range d.wrong {
-		if w == text {
-			return false
-		}
+	if slices.Contains(d.wrong, text) {
+		return false
 	}
 	d.wrong = append(d.wrong, text)
 	d.write("WRONG: " + text)

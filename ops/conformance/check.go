@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"port67/internal/prose"
 )
 
 // This file has the checks that the table uses. All checks except silence fail if there is no reply.
@@ -254,11 +256,7 @@ func said(what string, codes []byte) string {
 	if len(codes) == 0 {
 		return ""
 	}
-	var words []string
-	for _, c := range codes {
-		words = append(words, fmt.Sprint(c))
-	}
-	return what + strings.Join(words, " ")
+	return what + strings.Join(prose.Each(codes, func(c byte) string { return fmt.Sprint(c) }), " ")
 }
 
 // value expects the value of an option.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"github.com/insomniacslk/dhcp/rfc1035label"
+
+	"port67/internal/prose"
 )
 
 // Words formats the value of an option as in a configuration file, using the clients' library. It returns ""
@@ -50,10 +52,7 @@ func Words(code uint8, data []byte) string {
 
 // joined formats the elements of list in one line. It returns "" if any element cannot be formatted.
 func joined[T any](list []T, word func(T) string) string {
-	words := make([]string, 0, len(list))
-	for _, x := range list {
-		words = append(words, word(x))
-	}
+	words := prose.Each(list, word)
 	if slices.Contains(words, "") {
 		return ""
 	}
