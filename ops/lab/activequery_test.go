@@ -166,15 +166,9 @@ func isAbout(a string, kind, state byte) func(update) bool {
 // (LQ-012).
 func TestActiveLeaseQuery(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Config: "renewals: committed\nleasequery: {requesters: [10.67.0.201], tls: allow}\n" + DefaultConfig, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Config: "renewals: committed\nleasequery: {requesters: [10.67.0.201], tls: allow}\n" + DefaultConfig, Log: t.Output()})
 	defer closeLab(t, l)
-	requester, err := l.AddHost(ctx, "requester", LAN, "10.67.0.201/16")
-	if err != nil {
-		t.Fatal(err)
-	}
+	requester := addHost(t, l, "requester", LAN, "10.67.0.201/16")
 	var all []*follower
 	for _, n := range l.Nodes() {
 		f, err := follow(requester, n, 0)
@@ -254,14 +248,8 @@ func TestActiveLeaseQuery(t *testing.T) {
 // bindUdhcpc starts a client on a new host and waits until it has an address.
 func (l *Lab) bindUdhcpc(t *testing.T, seconds int) (*Client, Event) {
 	t.Helper()
-	host, err := l.AddHost(t.Context(), "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := l.StartClient(host, Udhcpc, seconds)
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "")
+	c := startClient(t, l, host, Udhcpc, seconds)
 	bound, err := c.Await(t.Context(), "bound", 40*time.Second)
 	if err != nil {
 		t.Fatal(err)

@@ -172,10 +172,7 @@ func TestBackup_FromTheSurvivor(t *testing.T) {
 // which it existed. Only the backup of the changes contains the creation and the deletion.
 func TestBackup_ToAMoment(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 1, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 1, Log: t.Output()})
 	defer closeLab(t, l)
 	must := func(out string, err error) string {
 		t.Helper()

@@ -24,10 +24,7 @@ import (
 // what is wrong.
 func TestBadInput(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 2, Members: 1, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 2, Members: 1, Log: t.Output()})
 	defer func() { closeLab(t, l) }()
 	before := l.shown(ctx, t)
 	t.Run("tokens", func(t *testing.T) { testBadTokens(t, l) })
@@ -214,10 +211,7 @@ func testBadPackets(t *testing.T, l *Lab) {
 	if err != nil {
 		t.Error(err)
 	}
-	client, err := l.StartClient(host, Udhcpc, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := startClient(t, l, host, Udhcpc, 0)
 	defer client.End()
 	if _, err := client.Await(ctx, "bound", 20*time.Second); err != nil {
 		t.Error(err)

@@ -78,10 +78,7 @@ var yamlBlocks = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 // loss of one machine and of all machines.
 func TestBook(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Members: -1, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Members: -1, Log: t.Output()})
 	t.Cleanup(func() { closeLab(t, l) })
 	if err := l.build(ctx); err != nil {
 		t.Fatal(err)

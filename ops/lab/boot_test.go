@@ -39,10 +39,7 @@ subnets:
 // also runs the firmware of an emulated PC until the firmware has fetched its boot file.
 func TestBoot(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 2, Relay: true, Config: bootConfig, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 2, Relay: true, Config: bootConfig, Log: t.Output()})
 	defer closeLab(t, l)
 	lan, err := l.CaptureLink(ctx, LAN)
 	if err != nil {

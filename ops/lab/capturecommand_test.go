@@ -19,15 +19,9 @@ import (
 // correctly, including the checksums, and finds the outcome of each exchange in the packet comments.
 func TestCaptureCommand(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 1, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 1, Log: t.Output()})
 	defer closeLab(t, l)
-	host, err := l.AddHost(ctx, "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "")
 	file := filepath.Join(l.Dir(), "capture.pcapng")
 	capturing, err := l.Node(1).Host.StartBackground(l.opts.Ctl, "--socket", l.Node(1).Socket(), "capture", "-w", file,
 		"--count", "4")
@@ -35,10 +29,7 @@ func TestCaptureCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitOutput(t, capturing, "capturing on n1")
-	client, err := l.StartClient(host, Udhcpc, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := startClient(t, l, host, Udhcpc, 0)
 	defer client.End()
 	bound, err := client.Await(ctx, "bound", 40*time.Second)
 	if err != nil {
@@ -79,10 +70,7 @@ func TestCaptureCommand(t *testing.T) {
 // file, in chronological order. Both nodes received the client's messages, and one node answered.
 func TestCaptureCommand_AllNodes(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 3, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 3, Log: t.Output()})
 	defer closeLab(t, l)
 	n1, data := l.Node(1), func(name string) string { return filepath.Join(l.Node(1).Data(), name) }
 	dhcpctl := func(args ...string) *Background {
@@ -109,14 +97,8 @@ func TestCaptureCommand_AllNodes(t *testing.T) {
 	if out := all.Output(); !strings.Contains(out, "not captured: node n3: no answer in time") {
 		t.Errorf("of a frozen node dhcpctl says %s", out)
 	}
-	host, err := l.AddHost(ctx, "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	client, err := l.StartClient(host, Udhcpc, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "")
+	client := startClient(t, l, host, Udhcpc, 0)
 	defer client.End()
 	if _, err := client.Await(ctx, "bound", 40*time.Second); err != nil {
 		t.Fatal(err)

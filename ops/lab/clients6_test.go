@@ -32,10 +32,7 @@ subnets:
 // behind a real relay agent. tshark finds no errors in any packet from the servers.
 func TestClients6(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{IPv6: true, Config: clients6Config, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{IPv6: true, Config: clients6Config, Log: t.Output()})
 	defer closeLab(t, l)
 	if _, err := l.StartRelay6(ctx); err != nil {
 		t.Fatal(err)
@@ -155,10 +152,7 @@ func (c *tested6) bound(t *testing.T) {
 // listenFar creates a host on the link Far that listens on a TCP port.
 func listenFar(t *testing.T, l *Lab) net.Listener {
 	t.Helper()
-	host, err := l.AddHost(t.Context(), "other", Far, "10.68.0.9/24")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "other", Far, "10.68.0.9/24")
 	var far net.Listener
 	if err := host.In(func() (err error) {
 		far, err = net.Listen("tcp6", "[2001:db8:68::9]:80")

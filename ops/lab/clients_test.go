@@ -17,10 +17,7 @@ import (
 // tshark finds no errors in any packet from the servers.
 func TestClients(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Relay: true, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Relay: true, Log: t.Output()})
 	defer closeLab(t, l)
 	lan, err := l.CaptureLink(ctx, LAN)
 	if err != nil {
@@ -62,14 +59,8 @@ func TestClients(t *testing.T) {
 
 func testClient(t *testing.T, l *Lab, kind ClientKind, link Link, prefix netip.Prefix) {
 	ctx := t.Context()
-	host, err := l.AddHost(ctx, "", link, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	client, err := l.StartClient(host, kind, 20)
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", link, "")
+	client := startClient(t, l, host, kind, 20)
 	defer client.End()
 	defer func() {
 		if t.Failed() {
@@ -109,10 +100,7 @@ func testClient(t *testing.T, l *Lab, kind ClientKind, link Link, prefix netip.P
 // A client that comes from another network gets a NAK (V4-142; V4-027 behind a relay agent), and then an
 // address on the new network.
 func testRoamer(t *testing.T, l *Lab, link Link, prefix netip.Prefix) {
-	host, err := l.AddHost(t.Context(), "", link, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", link, "")
 	client, err := l.StartRoamer(host, netip.MustParseAddr("192.0.2.7"))
 	if err != nil {
 		t.Fatal(err)
@@ -132,10 +120,7 @@ func testRoamer(t *testing.T, l *Lab, link Link, prefix netip.Prefix) {
 
 // A client with a static address gets the options but no lease (V4-190; V4-191 behind a relay agent).
 func testInformer(t *testing.T, l *Lab, link Link, static netip.Prefix) {
-	host, err := l.AddHost(t.Context(), "", link, static.String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", link, static.String())
 	client, err := l.StartInformer(host)
 	if err != nil {
 		t.Fatal(err)
@@ -213,6 +198,37 @@ func checkForm(t *testing.T, c *Capture) {
 	if len(bad) > 0 {
 		t.Errorf("%s: tshark warns of %d replies:\n%s", c.File, len(bad), strings.Join(bad, "\n"))
 	}
+}
+
+// newLab is New for a test, which fails on an error. The caller defers closeLab.
+func newLab(t *testing.T, o Options) *Lab {
+	t.Helper()
+	l, err := New(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// addHost is AddHost for a test, which fails on an error.
+func addHost(t *testing.T, l *Lab, name string, link Link, addr string) *Host {
+	t.Helper()
+	h, err := l.AddHost(t.Context(), name, link, addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+// startClient is StartClient for a test, which fails on an error.
+func startClient(t *testing.T, l *Lab, h *Host, kind ClientKind, leaseSeconds int, words ...string,
+) *Client {
+	t.Helper()
+	c, err := l.StartClient(h, kind, leaseSeconds, words...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }
 
 // closeLab closes the lab, and shows the nodes' logs if the test failed.

@@ -52,10 +52,7 @@ func TestConflict_V4_108_Squatters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := l.StartClient(host, Udhcpc, 600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := startClient(t, l, host, Udhcpc, 600)
 	defer c.End()
 	bound, err := c.Await(ctx, "bound", 30*time.Second)
 	if err != nil {
@@ -86,10 +83,7 @@ func TestConflict_V4_108_Squatters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	behind, err := l.StartClient(far, Dhclient, 600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	behind := startClient(t, l, far, Dhclient, 600)
 	defer behind.End()
 	if _, err := behind.Await(ctx, "bound", 30*time.Second); err != nil {
 		t.Fatal(err)
@@ -126,10 +120,7 @@ func TestConflict_ForeignServer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := l.StartClient(host, Udhcpc, 600)
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := startClient(t, l, host, Udhcpc, 600)
 		defer c.End()
 	}
 	var listed string

@@ -265,10 +265,7 @@ func forward(t *testing.T, n *Node, to string) string {
 // apply a configuration and roll it back, read the audit log, watch a node fail, and continue following the
 // events on another node.
 func TestConsole(t *testing.T) {
-	l, err := New(t.Context(), Options{Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Log: t.Output()})
 	defer l.Close()
 	must := func(err error) {
 		t.Helper()

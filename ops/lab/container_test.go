@@ -108,10 +108,7 @@ func TestContainer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := l.StartClient(host, Udhcpc, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := startClient(t, l, host, Udhcpc, 0)
 	defer client.End()
 	if _, err := client.Await(ctx, "bound", 30*time.Second); err != nil {
 		t.Error(err)

@@ -58,10 +58,7 @@ const renewEvery = 2 * time.Second
 // newCrowd6 connects the relay agent of a new crowd6 to the servers' link.
 func newCrowd6(t *testing.T, l *Lab) *crowd6 {
 	t.Helper()
-	host, err := l.AddHost(t.Context(), "crowd", LAN, "10.67.0.20/16")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "crowd", LAN, "10.67.0.20/16")
 	conn, zone, err := host.ListenUDP("udp6", &net.UDPAddr{Port: dhcpv6.DefaultServerPort})
 	if err != nil {
 		t.Fatal(err)

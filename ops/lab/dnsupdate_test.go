@@ -181,10 +181,7 @@ type crowd4 struct {
 
 func newCrowd4(t *testing.T, l *Lab) *crowd4 {
 	t.Helper()
-	host, err := l.AddHost(t.Context(), "crowd", LAN, "10.67.0.20/16")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "crowd", LAN, "10.67.0.20/16")
 	c := &crowd4{
 		host: host, self: net.IPv4(10, 67, 0, 20), names: map[int]string{},
 		addrs: map[int]netip.Addr{}, server: map[int]*dhcpv4.DHCPv4{},
@@ -196,6 +193,7 @@ func newCrowd4(t *testing.T, l *Lab) *crowd4 {
 	for _, n := range l.Nodes() {
 		c.nodes = append(c.nodes, &net.UDPAddr{IP: net.ParseIP(n.Addr), Port: 67})
 	}
+	var err error
 	if c.conn, _, err = host.ListenUDP("udp4", &net.UDPAddr{IP: c.self, Port: 67}); err != nil {
 		t.Fatal(err)
 	}

@@ -33,10 +33,7 @@ func (e *explained) step(topic string) string {
 // is also explained correctly.
 func TestExplain(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Relay: true, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Relay: true, Log: t.Output()})
 	defer closeLab(t, l)
 	explain := func(i int, args ...string) explained {
 		out, err := l.Ctl(ctx, i, append([]string{"explain", "-o", "json"}, args...)...)
@@ -59,10 +56,7 @@ func TestExplain(t *testing.T) {
 		}
 	}
 	for link, where := range map[Link]string{LAN: "10.67.0.0/16", Far: "10.68.0.0/24"} {
-		host, err := l.AddHost(ctx, "", link, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		host := addHost(t, l, "", link, "")
 		var mac net.HardwareAddr
 		if err := host.In(func() error {
 			eth0, err := net.InterfaceByName("eth0")
@@ -84,10 +78,7 @@ func TestExplain(t *testing.T) {
 				first = e
 			}
 		}
-		client, err := l.StartClient(host, Udhcpc, 20)
-		if err != nil {
-			t.Fatal(err)
-		}
+		client := startClient(t, l, host, Udhcpc, 20)
 		defer client.End()
 		bound, err := client.Await(ctx, "bound", 40*time.Second)
 		if err != nil {

@@ -18,10 +18,7 @@ import (
 // rejects a message that is not authenticated with its nonce (RFC 6704 §3.1.4, W-055).
 func TestForceRenew(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Relay: true, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Relay: true, Log: t.Output()})
 	defer closeLab(t, l)
 	must := func(err error) {
 		t.Helper()
@@ -88,10 +85,7 @@ func forge(t *testing.T, l *Lab, c *Client, address, told, ack string) {
 	copy(message[4:8], last[4:8])
 	const counter = 240 + 3 + 6 + 2 + 3 // after the cookie, options 53 and 54, and the header of option 90
 	message[counter+4]++
-	host, err := l.AddHost(t.Context(), "", LAN, "10.67.0.77/16")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "10.67.0.77/16")
 	if err := host.In(func() error {
 		conn, err := net.DialUDP("udp4", &net.UDPAddr{Port: 67}, &net.UDPAddr{IP: net.ParseIP(address), Port: 68})
 		if err != nil {

@@ -65,10 +65,7 @@ func (b *browser) fill(field, value string) {
 // TestForms enters typical user mistakes into each form of the console, and checks that the error message
 // appears next to the field. It then checks that the forms save valid input.
 func TestForms(t *testing.T) {
-	l, err := New(t.Context(), Options{Log: t.Output(), Nodes: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Log: t.Output(), Nodes: 1})
 	defer l.Close()
 	addAdministrator(t, l, "ada", "correct horse")
 	b := newBrowser(t, func(any) {})

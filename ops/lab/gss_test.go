@@ -68,10 +68,7 @@ type domain struct {
 // startDomain starts the MIT KDC and BIND.
 func startDomain(t *testing.T, l *Lab) *domain {
 	t.Helper()
-	host, err := l.AddHost(t.Context(), "dc1", LAN, "10.67.0.10/16")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "dc1", LAN, "10.67.0.10/16")
 	d := &domain{host, t, filepath.Join(l.Dir(), "dc1")}
 	if err := os.Mkdir(d.dir, 0o700); err != nil {
 		t.Fatal(err)

@@ -26,10 +26,7 @@ func (n *Node) keaShell(t *testing.T, command, arguments string, flags ...string
 // keaLab returns a lab with two nodes that answer Kea's commands, and with an account for keaShell.
 func keaLab(t *testing.T) *Lab {
 	t.Helper()
-	l, err := New(t.Context(), Options{Nodes: 2, Log: t.Output(), NodeFile: "kea: {listen: \":8000\"}\n"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 2, Log: t.Output(), NodeFile: "kea: {listen: \":8000\"}\n"})
 	t.Cleanup(func() { closeLab(t, l) })
 	secret := filepath.Join(l.Dir(), "password")
 	if err := os.WriteFile(secret, []byte("correct-horse\n"), 0o600); err != nil {

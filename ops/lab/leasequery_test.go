@@ -35,37 +35,22 @@ func leaseQuery(xid byte, about netip.Addr) []byte {
 // (LQ-003, LQ-005, LQ-006, LQ-008). A connection from any other host is closed (LQ-002).
 func TestLeaseQuery(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Config: leaseQueryConfig, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Config: leaseQueryConfig, Log: t.Output()})
 	defer closeLab(t, l)
 	lan, err := l.CaptureLink(ctx, LAN)
 	if err != nil {
 		t.Fatal(err)
 	}
-	host, err := l.AddHost(ctx, "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	client, err := l.StartClient(host, Udhcpc, 600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "")
+	client := startClient(t, l, host, Udhcpc, 600)
 	defer client.End()
 	bound, err := client.Await(ctx, "bound", 40*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
 	about := netip.MustParseAddr(bound.Address)
-	requester, err := l.AddHost(ctx, "requester", LAN, "10.67.0.201/16")
-	if err != nil {
-		t.Fatal(err)
-	}
-	stranger, err := l.AddHost(ctx, "stranger", LAN, "10.67.0.202/16")
-	if err != nil {
-		t.Fatal(err)
-	}
+	requester := addHost(t, l, "requester", LAN, "10.67.0.201/16")
+	stranger := addHost(t, l, "stranger", LAN, "10.67.0.202/16")
 	askByDatagram(t, l, requester, about)
 	for _, n := range l.Nodes() {
 		types, err := askByConnection(requester, n.Addr)

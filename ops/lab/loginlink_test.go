@@ -16,10 +16,7 @@ import (
 // the one that created it, and the session stays valid on the other nodes after the creating node fails. The
 // test also checks that the history lists the changes of an import.
 func TestLoginLink(t *testing.T) {
-	l, err := New(t.Context(), Options{Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Log: t.Output()})
 	defer closeLab(t, l)
 	must := func(err error) {
 		t.Helper()

@@ -101,19 +101,10 @@ func panels(t *testing.T) (queries []string) {
 // and every alert rule can be evaluated. There are no false alerts, and a node failure raises the expected
 // alerts.
 func TestMonitor(t *testing.T) {
-	l, err := New(t.Context(), Options{Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Log: t.Output()})
 	defer closeLab(t, l)
-	host, err := l.AddHost(t.Context(), "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	client, err := l.StartClient(host, Udhcpc, 3600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "")
+	client := startClient(t, l, host, Udhcpc, 3600)
 	defer client.End()
 	if _, err := client.Await(t.Context(), "bound", pageTime); err != nil {
 		t.Fatal(err)

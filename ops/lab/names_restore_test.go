@@ -30,10 +30,7 @@ func (c *crowd4) renew(ctx context.Context, n int) error {
 // backup. Otherwise the commands in docs/operations/backup.md remove the name.
 func TestDNSUpdates_AfterARestore(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 1, Config: updateConfig + DefaultConfig, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 1, Config: updateConfig + DefaultConfig, Log: t.Output()})
 	defer closeLab(t, l)
 	s, n1, c := startZoneServers(t, l), l.Node(1), newCrowd4(t, l)
 	sh := func(line string) {

@@ -134,10 +134,7 @@ func (s *nameServer) start(t *testing.T, l *Lab) *Background {
 	if err := os.WriteFile(filepath.Join(dir, "conf"), []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	host, err := l.AddHost(t.Context(), s.name, LAN, s.addr+"/16")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, s.name, LAN, s.addr+"/16")
 	args := strings.Fields(strings.ReplaceAll(strings.Join(s.command, " "), "DIR", dir))
 	server, err := host.StartBackground(args[0], args[1:]...)
 	if err != nil {
@@ -168,10 +165,7 @@ func TestNames_OtherServers(t *testing.T) {
 			}
 		}()
 	}
-	host, err := l.AddHost(ctx, "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "")
 	dig := func(args ...string) (string, error) {
 		return host.Exec(ctx, "dig", append([]string{"+short", "+time=1", "+tries=1"}, args...)...)
 	}
@@ -192,10 +186,7 @@ func TestNames_OtherServers(t *testing.T) {
 			}
 		}
 	}
-	client, err := l.StartClient(host, Udhcpc, 600, "hostname:Laptop")
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := startClient(t, l, host, Udhcpc, 600, "hostname:Laptop")
 	bound, err := client.Await(ctx, "bound", 40*time.Second)
 	if err != nil {
 		t.Fatal(err)
@@ -206,14 +197,8 @@ func TestNames_OtherServers(t *testing.T) {
 	if err := l.Node(1).Kill(); err != nil {
 		t.Fatal(err)
 	}
-	second, err := l.AddHost(ctx, "second", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	next, err := l.StartClient(second, Udhcpc, 600, "hostname:printer")
-	if err != nil {
-		t.Fatal(err)
-	}
+	second := addHost(t, l, "second", LAN, "")
+	next := startClient(t, l, second, Udhcpc, 600, "hostname:printer")
 	defer next.End()
 	if bound, err = next.Await(ctx, "bound", 40*time.Second); err != nil {
 		t.Fatal(err)

@@ -37,10 +37,7 @@ func TestNames_Resolve(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := l.StartClient(host, Udhcpc, 600, "hostname:Laptop")
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := startClient(t, l, host, Udhcpc, 600, "hostname:Laptop")
 	defer client.End()
 	bound, err := client.Await(ctx, "bound", 40*time.Second)
 	if err != nil {

@@ -15,15 +15,9 @@ import (
 // other, only the relay host connects the links, and Close leaves nothing behind.
 func TestNetwork(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Members: -1, Relay: true, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Members: -1, Relay: true, Log: t.Output()})
 	defer l.Close()
-	client, err := l.AddHost(ctx, "", Far, "10.68.0.9/24")
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := addHost(t, l, "", Far, "10.68.0.9/24")
 	if _, err := client.Exec(ctx, "ip", "route", "add", "default", "via", "10.68.0.1"); err != nil {
 		t.Fatal(err)
 	}

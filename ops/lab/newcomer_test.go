@@ -27,10 +27,7 @@ const (
 // TestNewcomer follows the documentation for operators who migrate from Windows. It then finds the devices in
 // the console by each name and address in the imported files.
 func TestNewcomer(t *testing.T) {
-	l, err := New(t.Context(), Options{Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Log: t.Output()})
 	defer closeLab(t, l)
 	for name, text := range map[string]string{
 		"dhcp.xml": newcomerExport, "leases.csv": newcomerLeases, "devices.csv": newcomerDevices,
@@ -55,6 +52,7 @@ func TestNewcomer(t *testing.T) {
 				args[i] = filepath.Join(l.Dir(), arg)
 			}
 		}
+		var err error
 		if out, err = l.Ctl(t.Context(), 1, args...); err != nil {
 			t.Fatalf("dhcpctl %s: %v\n%s", line, err, out)
 		}

@@ -86,10 +86,7 @@ var crowdedPages = []struct{ name, act, text string }{
 // 50,000 leases. Each page must load within a second, be readable and usable, and cause no script or request
 // errors.
 func TestPages(t *testing.T) {
-	l, err := New(t.Context(), Options{Nodes: 1, Config: crowdedConfig(), Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 1, Config: crowdedConfig(), Log: t.Output()})
 	defer closeLab(t, l)
 	fillCrowded(t, l.Node(1))
 	must := func(err error) {

@@ -39,10 +39,7 @@ func TestQuota(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := l.StartClient(host, Udhcpc, 600)
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := startClient(t, l, host, Udhcpc, 600)
 		defer c.End()
 		clients = append(clients, c)
 	}

@@ -11,20 +11,14 @@ import (
 // behind a relay agent (V4-111). All three nodes receive the DISCOVER, but only one lease is committed.
 func TestRapidCommit(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Relay: true, Config: "rapid-commit: on\n" + DefaultConfig, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Relay: true, Config: "rapid-commit: on\n" + DefaultConfig, Log: t.Output()})
 	defer closeLab(t, l)
 	for _, link := range []Link{LAN, Far} {
 		capture, err := l.CaptureLink(ctx, link)
 		if err != nil {
 			t.Fatal(err)
 		}
-		host, err := l.AddHost(ctx, "", link, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		host := addHost(t, l, "", link, "")
 		client, err := l.StartRapid(host)
 		if err != nil {
 			t.Fatal(err)

@@ -139,10 +139,7 @@ func (c *rarpClient) ask(ctx context.Context, device int, most int) (rarpReply, 
 // another node answers the device's retransmission. RARP creates no leases (RP-012).
 func TestRARP(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Config: rarpConfig(), LogLevel: "debug", Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Config: rarpConfig(), LogLevel: "debug", Log: t.Output()})
 	defer closeLab(t, l)
 	for _, n := range l.Nodes() {
 		if err := Poll(ctx, n.Name+" hears RARP", 20*time.Second, func(context.Context) error {
@@ -154,10 +151,7 @@ func TestRARP(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	host, err := l.AddHost(ctx, "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "")
 	c := newRARPClient(t, host)
 	c.ask(ctx, 1, 10) // The nodes own their buckets by now, but may not all know that yet.
 	c.replies(time.Second, 100)

@@ -14,15 +14,9 @@ import (
 // remaining node, and no other client gets it.
 func TestReservationRecord(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 3, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 3, Log: t.Output()})
 	defer closeLab(t, l)
-	host, err := l.AddHost(ctx, "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "")
 	link, err := host.Exec(ctx, "ip", "-br", "link", "show", "eth0")
 	if err != nil {
 		t.Fatal(err, link)
@@ -39,15 +33,9 @@ func TestReservationRecord(t *testing.T) {
 	if err := l.Nodes()[0].Kill(); err != nil {
 		t.Fatal(err)
 	}
-	another, err := l.AddHost(ctx, "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	another := addHost(t, l, "", LAN, "")
 	for _, h := range []*Host{another, host} {
-		client, err := l.StartClient(h, Udhcpc, 60)
-		if err != nil {
-			t.Fatal(err)
-		}
+		client := startClient(t, l, h, Udhcpc, 60)
 		bound, err := client.Await(ctx, "bound", 40*time.Second)
 		if err != nil || (bound.Address == address) != (h == host) {
 			t.Errorf("%s has %s, %v; for the first is reserved %s", h.Name, bound.Address, err, address)

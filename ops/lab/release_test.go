@@ -27,15 +27,7 @@ subnets:
 	defer closeLab(t, l)
 	begin := func(name string, kind ClientKind) *Client {
 		t.Helper()
-		h, err := l.AddHost(ctx, name, LAN, "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		c, err := l.StartClient(h, kind, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return c
+		return startClient(t, l, addHost(t, l, name, LAN, ""), kind, 0)
 	}
 	user := begin("user", Dhclient)
 	first, err := user.Await(ctx, "bound", 20*time.Second)
@@ -54,10 +46,7 @@ subnets:
 	if err := user.Release(ctx); err != nil {
 		t.Fatal(err)
 	}
-	again, err := l.StartClient(user.Host, Dhclient, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	again := startClient(t, l, user.Host, Dhclient, 0)
 	again.passed = len(again.Events())
 	if e, err := again.Await(ctx, "bound", 20*time.Second); err != nil || e.Address != first.Address || e.Server == first.Server {
 		t.Fatalf("%+v, %v: want %s of another node than before", e, err, first.Address)

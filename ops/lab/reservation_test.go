@@ -26,10 +26,7 @@ subnets:
 // the first may still use it, unless the first got it with one-device set (V4-087, V4-155).
 func TestReservedCircuit(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 2, Config: placeConfig, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 2, Config: placeConfig, Log: t.Output()})
 	defer closeLab(t, l)
 	args := []string{"-4", "-d", "--no-pid", "-a", "-id", "eth1", "-iu", "eth0"}
 	for _, n := range l.Nodes() {
@@ -72,14 +69,8 @@ func TestReservedCircuit(t *testing.T) {
 // different address otherwise.
 func bindFar(t *testing.T, l *Lab, a string, same bool) *Client {
 	t.Helper()
-	host, err := l.AddHost(t.Context(), "", Far, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	client, err := l.StartClient(host, Udhcpc, 60)
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", Far, "")
+	client := startClient(t, l, host, Udhcpc, 60)
 	bound, err := client.Await(t.Context(), "bound", 40*time.Second)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, client.Output())

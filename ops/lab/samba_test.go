@@ -25,10 +25,7 @@ const sambaPassword = "Lab-67-lab" // the administrator's password
 // startSamba provisions and starts the domain ad.example.org. All its files are in the lab's folder.
 func startSamba(t *testing.T, l *Lab) *samba {
 	t.Helper()
-	host, err := l.AddHost(t.Context(), "dc1", LAN, "10.67.0.10/16")
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "dc1", LAN, "10.67.0.10/16")
 	s := &samba{host, t, filepath.Join(l.Dir(), "samba")}
 	if err := os.Mkdir(s.dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -109,10 +106,7 @@ func TestActiveDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := l.StartClient(host, Udhcpc, 600, "hostname:Laptop")
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := startClient(t, l, host, Udhcpc, 600, "hostname:Laptop")
 	defer client.End()
 	bound, err := client.Await(ctx, "bound", 40*time.Second)
 	if err != nil {

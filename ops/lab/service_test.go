@@ -30,10 +30,7 @@ func TestServiceAddress_HA_001(t *testing.T) {
 		t.Fatal(err)
 	}
 	holder := awaitHolder(t, l, address, 0)
-	client, err := l.StartClient(host, Udhcpc, 600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := startClient(t, l, host, Udhcpc, 600)
 	defer client.End()
 	bound, err := client.Await(ctx, "bound", 40*time.Second)
 	if err != nil {

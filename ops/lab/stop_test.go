@@ -44,10 +44,7 @@ func TestStop_Drains(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := l.StartClient(host, Udhcpc, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := startClient(t, l, host, Udhcpc, 0)
 	defer client.End()
 	if _, err := client.Await(ctx, "bound", 20*time.Second); err != nil {
 		t.Error(err)
@@ -65,10 +62,7 @@ func TestStop_Drains(t *testing.T) {
 // port67d dev serves a real link unless another server answers there, and leaves nothing behind.
 func TestDev(t *testing.T) {
 	ctx := t.Context()
-	l, err := New(ctx, Options{Nodes: 2, Members: -1, Log: t.Output()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := newLab(t, Options{Nodes: 2, Members: -1, Log: t.Output()})
 	defer func() { closeLab(t, l) }()
 	if err := l.build(ctx); err != nil {
 		t.Fatal(err)
@@ -87,14 +81,8 @@ func TestDev(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	host, err := l.AddHost(ctx, "", LAN, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	client, err := l.StartClient(host, Udhcpc, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	host := addHost(t, l, "", LAN, "")
+	client := startClient(t, l, host, Udhcpc, 0)
 	defer client.End()
 	bound, err := client.Await(ctx, "bound", 30*time.Second)
 	if err != nil {
