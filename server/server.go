@@ -206,6 +206,7 @@ type Server struct {
 	probes     *probeCache
 	foreign    foreignTable
 	unserved   unservedTable
+	waiting    waitingTable
 	untaken    untakenOffers
 	clones     *exchange.Clones
 	sightings  sightings

@@ -72,6 +72,8 @@ type UnservedClients struct {
 	// Messages counts the attempts. Confirming is the attempt that confirmed the cause, and Last is the latest.
 	Messages         uint64
 	Confirming, Last Attempt
+	// Devices is the number of clients that have got no lease since their attempt.
+	Devices int
 	// Subnets are the subnets of the link, if it is known.
 	Subnets []*config.CompiledSubnet
 	// Shortage describes the pools for the last client. It is set only if the outcome LacksAddress.
@@ -178,10 +180,16 @@ func causeOf(o outcome.Outcome) outcome.Outcome {
 // countUnserved4 counts a DHCPv4 exchange that ended in o, if its client needs an address and got none.
 func (s *Server) countUnserved4(b *buffers4, o outcome.Outcome) {
 	q, d := &b.query, &b.decision
+	if q.Type != dhcp4.Discover && q.Type != dhcp4.Request && q.Type != 0 {
+		return
+	}
+	if failsInCluster(o) && d.Path.Link != "" && q.CIAddr.IsUnspecified() {
+		s.noteWaiting(d.Key, UnservedCause{Outcome: o})
+	}
 	if o != outcome.Offered || q.Secs < retryingSecs {
 		o = causeOf(o)
 	}
-	if o == 0 || q.Type != dhcp4.Discover && q.Type != dhcp4.Request && q.Type != 0 {
+	if o == 0 {
 		return
 	}
 	cause := UnservedCause{Outcome: o, Link: d.Path.Link}
@@ -211,6 +219,9 @@ func (s *Server) countUnserved6(b *buffers6, o outcome.Outcome) {
 	// Clients send their REQUEST to other servers as a matter of course, for example for prefixes.
 	if o == outcome.OtherServer || q.Type != dhcp6.Solicit && q.Type != dhcp6.Request {
 		return
+	}
+	if failsInCluster(o) && q.Has(dhcp6.IANA) {
+		s.noteWaiting(dhcp6.Machine(q), UnservedCause{Outcome: o})
 	}
 	count := func(o outcome.Outcome, prefixes bool) {
 		cause := UnservedCause{Outcome: o, Link: d.Path.Link, Prefixes: prefixes}
@@ -250,6 +261,7 @@ func (s *Server) countUnserved(cause UnservedCause, a *Attempt, in *answering.In
 	}
 	a.Time, a.Interface = s.clock.Now(), in.Interface
 	a.upper, _ = s.time.Upper()
+	s.noteWaiting(a.key, cause)
 	if !s.unserved.count(cause, a) || cause.Outcome != outcome.OtherServer {
 		return // The other outcomes are logged for each exchange.
 	}
@@ -275,6 +287,13 @@ func (s *Server) UnservedClients() (out []UnservedClients) {
 			}
 		})
 		offers.Return()
+	}
+	if len(out) > 0 {
+		devices := map[UnservedCause]int{}
+		s.stillWaiting(func(_ lease.Key, cause UnservedCause) { devices[cause]++ })
+		for i := range out {
+			out[i].Devices = devices[out[i].UnservedCause]
+		}
 	}
 	return out
 }
