@@ -204,7 +204,7 @@ func (n *Node) loadIdentity(o Options) error {
 	n.peers.onHandled, n.peers.onConnected, n.peers.hasHeard = o.OnHandled, o.OnConnected, o.HasHeard
 	n.restarts.program = o.Program
 	n.peers.load, n.peers.onLoad, n.peers.lastSeen, n.peers.alarms = o.Load, o.OnLoad, o.LastMessages, o.Alarms
-	n.peers.sources = o.Sources
+	n.peers.sources, n.peers.report = o.Sources, o.Report
 	if o.OnOffer != nil {
 		n.peers.onOffer = o.OnOffer
 	}

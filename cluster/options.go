@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -90,6 +91,8 @@ type Options struct {
 	LastMessages func(*peerv1.LastMessagesRequest) *peerv1.LastMessagesReply
 	// Alarms returns the problems that only this node can see, for another node; nil: none.
 	Alarms func() *peerv1.AlarmsReply
+	// Report returns data of this node for the admin API of another node; nil: none.
+	Report func(context.Context, *peerv1.ReportRequest) (*peerv1.ReportReply, error)
 	// Program checks the installed program, and restarts this node; nil: the node cannot be restarted.
 	Program Program
 	// Sources returns the relay agents and links that this node receives, encoded for another node; nil: none.

@@ -56,6 +56,7 @@ type peers struct {
 	hasHeard    func(h AnswerNotice) bool
 	lastSeen    func(*peerv1.LastMessagesRequest) *peerv1.LastMessagesReply
 	alarms      func() *peerv1.AlarmsReply
+	report      func(context.Context, *peerv1.ReportRequest) (*peerv1.ReportReply, error)
 	sources     func(forget netip.Addr) []byte
 	asking      chan struct{} // semaphore for the Heard calls in flight
 

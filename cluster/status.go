@@ -351,6 +351,24 @@ func (s *service) Alarms(context.Context, *peerv1.AlarmsRequest) (*peerv1.Alarms
 	return s.n.peers.alarms(), nil
 }
 
+// AskReport returns the result of Options.Report on another node.
+func (n *Node) AskReport(ctx context.Context, id storage.NodeID, in *peerv1.ReportRequest,
+) (*peerv1.ReportReply, error) {
+	client, err := n.peers.client(id)
+	if err != nil {
+		return nil, err
+	}
+	return client.Report(ctx, in)
+}
+
+// Report is part of peerv1.PeerServer.
+func (s *service) Report(ctx context.Context, in *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
+	if s.n.peers.report == nil {
+		return nil, status.Error(codes.Unimplemented, "this node has no reports")
+	}
+	return s.n.peers.report(ctx, in)
+}
+
 // AskSources returns the result of Options.Sources on another node. If this node cannot reach that node, it
 // asks through the leader.
 func (n *Node) AskSources(ctx context.Context, id storage.NodeID, forget netip.Addr) ([]byte, error) {

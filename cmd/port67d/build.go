@@ -102,7 +102,7 @@ func (n *node) open() (err error) {
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard, LastMessages: n.seen.answer,
 		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms, Unfit: n.unfit,
 		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip},
-		OnConfig: n.prepareConfig, Program: installedProgram(),
+		OnConfig: n.prepareConfig, Program: installedProgram(), Report: n.report,
 	}))
 	if err != nil {
 		return err
@@ -148,6 +148,7 @@ func (n *node) openForOperators(messages *tap.Tap) (err error) {
 		TestReceiver: n.testReceiver, LastMessages: n.seen.ask, UnservedClients: n.server.UnservedClients,
 		Foreign: func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
 		AskNode: n.askAlarms, SeenShared: n.server.SeenShared, Sources: n.sources, TakeOver: n.cluster.TakeOver,
+		AskReport: n.cluster.AskReport, Work: n.work,
 	})
 	if err != nil || s.MetricsListen == "" {
 		return err

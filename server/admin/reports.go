@@ -1,12 +1,43 @@
 package admin
 
 import (
+	"context"
+	"errors"
+
 	adminv1 "port67/proto/admin/v1"
+	peerv1 "port67/proto/peer/v1"
+	"port67/server/admin/internal/activity"
+	"port67/server/admin/internal/members"
 	"port67/server/admin/internal/problems"
+	"port67/storage"
 )
 
 // NodeReport returns the report of this node. It calls no other node.
 func (s *Server) NodeReport() NodeReport { return s.finder.Report() }
+
+// Work is the work of a node since it started.
+type Work = activity.Work
+
+// Report answers the Options.AskReport of another node.
+func (s *Server) Report(ctx context.Context, req *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
+	return s.members.Report(ctx, req)
+}
+
+// newMembers returns the service for the cluster and its members.
+func (s *Server) newMembers() *members.Service {
+	o := &s.opt
+	if o.AskReport == nil {
+		o.AskReport = func(context.Context, storage.NodeID, *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
+			return nil, errors.New("this node cannot call other nodes")
+		}
+	}
+	return &members.Service{
+		Backend: s.backend, Finder: s.finder, Members: o.Cluster, Examine: o.Examine, Traffic: o.Traffic,
+		Explainer: o.Explainer, WayBack: o.WayBack, Continue: o.TakeOver, Restarter: o.Restarter,
+		Certificates: o.Certificates, Site: o.Site, AskReport: o.AskReport,
+		Activity: &activity.Recorder{Cluster: o.Cluster, Measure: o.Work, Ask: o.AskReport},
+	}
+}
 
 // Losses returns what clients would notice after the failure of each node and of each room, and the
 // impairments that follow from it. It is for metrics, so it may use reports that are some seconds old.

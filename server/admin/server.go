@@ -95,6 +95,10 @@ type Options struct {
 	UnservedClients func() []server.UnservedClients
 	// AskNode returns the problems that only another node can see. It may be nil.
 	AskNode AskNode
+	// AskReport returns the result of Server.Report on another node. It may be nil.
+	AskReport members.AskReport
+	// Work measures this node's work for the graphs. It may be nil.
+	Work func() Work
 	// Sources knows the relay agents and links that each node receives. It may be nil.
 	Sources Sources
 	// TakeOver continues the cluster with half of its voters, and returns the names of both halves. It may be
@@ -147,6 +151,7 @@ type Server struct {
 	followers chan struct{}
 	backend   api.Backend
 	finder    *problems.Finder
+	members   *members.Service
 	uses      *subnets.UsageHistory
 	logins    accounts.Logins
 	// rehearsing is a semaphore that allows one rehearsal at a time.
@@ -183,6 +188,8 @@ func NewServer(opt Options) (*Server, error) {
 		Identity: opt.Identity, Exchanges: opt.Exchanges, SeenShared: opt.SeenShared, Unserved: opt.Unserved,
 		UnservedClients: opt.UnservedClients,
 	}
+	s.members = s.newMembers()
+	s.finder.Waiting = s.members.Activity.Waiting
 	if opt.Socket != "" {
 		if err := s.openSocket(); err != nil {
 			return nil, err
@@ -311,6 +318,9 @@ func (s *Server) Run(ctx context.Context) error {
 		}
 	}
 	group.Go(func() error { return s.uses.Run(ctx, s.opt.Cluster) })
+	if s.opt.Work != nil {
+		group.Go(func() error { return s.members.Activity.Run(ctx) })
+	}
 	group.Go(func() error {
 		<-ctx.Done()
 		s.health.Shutdown()
@@ -371,15 +381,10 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	networks := &subnets.Service{Backend: b, Uses: s.uses}
 	forecasts := &devices.Explanations{Backend: b, Explainer: o.Explainer}
 	messages := &devices.Captures{Backend: b, Stopping: ctx.Done(), Tap: o.Tap, Explainer: o.Explainer}
-	cluster := &members.Service{
-		Backend: b, Finder: s.finder, Members: o.Cluster, Examine: o.Examine, Traffic: o.Traffic,
-		Explainer: o.Explainer, WayBack: o.WayBack, Continue: o.TakeOver, Restarter: o.Restarter,
-		Certificates: o.Certificates, Site: o.Site,
-	}
 	adminv1.RegisterSubnetServiceServer(g, networks)
 	adminv1.RegisterExplainServiceServer(g, forecasts)
 	adminv1.RegisterCaptureServiceServer(g, messages)
-	adminv1.RegisterClusterServiceServer(g, cluster)
+	adminv1.RegisterClusterServiceServer(g, s.members)
 	adminv1.RegisterLeaseServiceServer(g, &leases.Service{
 		Backend: b, Journal: o.Cluster, Stopping: ctx.Done(), Watches: s.watches, Recaller: o.Recaller,
 	})
@@ -394,7 +399,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterDeviceServiceServer(g, &devices.Service{
 		Backend: b, Finder: s.finder, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
 	})
-	adminv1.RegisterDoctorServiceServer(g, &members.Doctor{Backend: b, Clusters: cluster, Subnets: networks,
+	adminv1.RegisterDoctorServiceServer(g, &members.Doctor{Backend: b, Clusters: s.members, Subnets: networks,
 		Others: far})
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))
 	adminv1.RegisterNameServiceServer(g, &dnsnames.Service{Backend: b, Check: o.CheckZone, CheckKey: o.CheckKey})

@@ -69,6 +69,7 @@ type Metrics struct {
 	exchanges   atomic.Uint64
 	answers     atomic.Uint64                  // exchanges that ended with an offer, an ACK or a NAK
 	answerTime  atomic.Int64                   // total duration of those exchanges, in nanoseconds
+	longest     atomic.Int64                   // see TakeLongest
 	leases      atomic.Uint64                  // granted or renewed
 	untaken     func() (uint64, time.Duration) // may be nil
 	packets     *prometheus.CounterVec
@@ -218,9 +219,13 @@ func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Durati
 		return
 	}
 	m.exchanges.Add(1)
-	if outcome.ReplyOf(o.String()) != "" {
+	answered := outcome.ReplyOf(o.String()) != ""
+	if answered {
 		m.answers.Add(1)
 		m.answerTime.Add(int64(took))
+	}
+	for old := m.longest.Load(); int64(took) > old && (answered || withoutAddress(o)); old = m.longest.Load() {
+		m.longest.CompareAndSwap(old, int64(took))
 	}
 	switch o {
 	case outcome.Acknowledged, outcome.Renewed, outcome.RenewedWithoutQuorum, outcome.AnsweredByBOOTP:
@@ -241,6 +246,10 @@ func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Durati
 func (m *Metrics) Exchanges() (ended, answers uint64, took time.Duration) {
 	return m.exchanges.Load(), m.answers.Load(), time.Duration(m.answerTime.Load())
 }
+
+// TakeLongest returns the duration of the longest exchange since the previous call, among the exchanges that
+// ended with a reply or without an address.
+func (m *Metrics) TakeLongest() time.Duration { return time.Duration(m.longest.Swap(0)) }
 
 // Leases returns the number of replies that have granted or renewed a lease.
 func (m *Metrics) Leases() uint64 { return m.leases.Load() }

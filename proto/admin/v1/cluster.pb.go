@@ -174,7 +174,9 @@ type Node struct {
 	// witness is true for a node that votes and stores the log, but serves no clients. It is always drained.
 	Witness bool `protobuf:"varint,19,opt,name=witness,proto3" json:"witness,omitempty"`
 	// split is true if the node has stopped serving because both sides of the cluster have taken over.
-	Split         bool `protobuf:"varint,20,opt,name=split,proto3" json:"split,omitempty"`
+	Split bool `protobuf:"varint,20,opt,name=split,proto3" json:"split,omitempty"`
+	// apart holds the IDs of the running nodes that this node cannot call, or that cannot call it.
+	Apart         []string `protobuf:"bytes,21,rep,name=apart,proto3" json:"apart,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -347,6 +349,13 @@ func (x *Node) GetSplit() bool {
 		return x.Split
 	}
 	return false
+}
+
+func (x *Node) GetApart() []string {
+	if x != nil {
+		return x.Apart
+	}
+	return nil
 }
 
 type GetStatusRequest struct {
@@ -1765,7 +1774,9 @@ func (x *GetNodeResponse) GetNode() *Node {
 }
 
 type ListForeignServersRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// node is the name or the ID of the node that is to answer. Default: the called node.
+	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1798,6 +1809,13 @@ func (x *ListForeignServersRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ListForeignServersRequest.ProtoReflect.Descriptor instead.
 func (*ListForeignServersRequest) Descriptor() ([]byte, []int) {
 	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ListForeignServersRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
 }
 
 type ListForeignServersResponse struct {
@@ -1995,7 +2013,9 @@ func (x *ForeignServer) GetStray() bool {
 }
 
 type ExamineNodeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// node is the name or the ID of the node that is to answer. Default: the called node.
+	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2028,6 +2048,13 @@ func (x *ExamineNodeRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ExamineNodeRequest.ProtoReflect.Descriptor instead.
 func (*ExamineNodeRequest) Descriptor() ([]byte, []int) {
 	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ExamineNodeRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
 }
 
 type ExamineNodeResponse struct {
@@ -2723,7 +2750,9 @@ func (x *CompareNodesResponse) GetDiverged() bool {
 }
 
 type GetTrafficRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// node is the name or the ID of the node that is to answer. Default: the called node.
+	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2756,6 +2785,13 @@ func (x *GetTrafficRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use GetTrafficRequest.ProtoReflect.Descriptor instead.
 func (*GetTrafficRequest) Descriptor() ([]byte, []int) {
 	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *GetTrafficRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
 }
 
 type GetTrafficResponse struct {
@@ -4011,7 +4047,7 @@ var File_admin_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe4\x04\n" +
+	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x17admin/v1/activity.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfa\x04\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12-\n" +
@@ -4033,7 +4069,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\ftrouble_kind\x18\x11 \x01(\x0e2\x1c.port67.admin.v1.TroubleKindR\vtroubleKind\x12\x12\n" +
 	"\x04room\x18\x12 \x01(\tR\x04room\x12\x18\n" +
 	"\awitness\x18\x13 \x01(\bR\awitness\x12\x14\n" +
-	"\x05split\x18\x14 \x01(\bR\x05splitB\v\n" +
+	"\x05split\x18\x14 \x01(\bR\x05split\x12\x14\n" +
+	"\x05apart\x18\x15 \x03(\tR\x05apartB\v\n" +
 	"\t_answered\"/\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
 	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xa7\v\n" +
@@ -4152,8 +4189,9 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x0eGetNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\"<\n" +
 	"\x0fGetNodeResponse\x12)\n" +
-	"\x04node\x18\x01 \x01(\v2\x15.port67.admin.v1.NodeR\x04node\"\x1b\n" +
-	"\x19ListForeignServersRequest\"s\n" +
+	"\x04node\x18\x01 \x01(\v2\x15.port67.admin.v1.NodeR\x04node\"/\n" +
+	"\x19ListForeignServersRequest\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\"s\n" +
 	"\x1aListForeignServersResponse\x12\x1b\n" +
 	"\tnode_name\x18\x01 \x01(\tR\bnodeName\x128\n" +
 	"\aservers\x18\x02 \x03(\v2\x1e.port67.admin.v1.ForeignServerR\aservers\"\x9e\x03\n" +
@@ -4172,8 +4210,9 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\tlast_seen\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\blastSeen\x12\x14\n" +
 	"\x05known\x18\v \x01(\bR\x05known\x12\x14\n" +
-	"\x05stray\x18\f \x01(\bR\x05stray\"\x14\n" +
-	"\x12ExamineNodeRequest\"\xa6\x05\n" +
+	"\x05stray\x18\f \x01(\bR\x05stray\"(\n" +
+	"\x12ExamineNodeRequest\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\"\xa6\x05\n" +
 	"\x13ExamineNodeResponse\x12\x1b\n" +
 	"\tnode_name\x18\x01 \x01(\tR\bnodeName\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12@\n" +
@@ -4222,8 +4261,9 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12 \n" +
 	"\vdifferences\x18\x03 \x03(\tR\vdifferences\x12\x1a\n" +
-	"\bdiverged\x18\x04 \x01(\bR\bdiverged\"\x13\n" +
-	"\x11GetTrafficRequest\"e\n" +
+	"\bdiverged\x18\x04 \x01(\bR\bdiverged\"'\n" +
+	"\x11GetTrafficRequest\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\"e\n" +
 	"\x12GetTrafficResponse\x12\x1b\n" +
 	"\tnode_name\x18\x01 \x01(\tR\bnodeName\x122\n" +
 	"\atraffic\x18\x02 \x03(\v2\x18.port67.admin.v1.TrafficR\atraffic\"S\n" +
@@ -4303,7 +4343,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x18TROUBLE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18TROUBLE_KIND_NOT_SERVING\x10\x01\x12\x18\n" +
 	"\x14TROUBLE_KIND_LAGGING\x10\x02\x12\x1e\n" +
-	"\x1aTROUBLE_KIND_AWAITS_QUORUM\x10\x032\xb3\x11\n" +
+	"\x1aTROUBLE_KIND_AWAITS_QUORUM\x10\x032\x8d\x12\n" +
 	"\x0eClusterService\x12R\n" +
 	"\tGetStatus\x12!.port67.admin.v1.GetStatusRequest\x1a\".port67.admin.v1.GetStatusResponse\x12R\n" +
 	"\tListNodes\x12!.port67.admin.v1.ListNodesRequest\x1a\".port67.admin.v1.ListNodesResponse\x12L\n" +
@@ -4331,7 +4371,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x12ListForeignServers\x12*.port67.admin.v1.ListForeignServersRequest\x1a+.port67.admin.v1.ListForeignServersResponse\x12X\n" +
 	"\vExamineNode\x12#.port67.admin.v1.ExamineNodeRequest\x1a$.port67.admin.v1.ExamineNodeResponse\x12U\n" +
 	"\n" +
-	"GetTraffic\x12\".port67.admin.v1.GetTrafficRequest\x1a#.port67.admin.v1.GetTrafficResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
+	"GetTraffic\x12\".port67.admin.v1.GetTrafficRequest\x1a#.port67.admin.v1.GetTrafficResponse\x12X\n" +
+	"\vGetActivity\x12#.port67.admin.v1.GetActivityRequest\x1a$.port67.admin.v1.GetActivityResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
 
 var (
 	file_admin_v1_cluster_proto_rawDescOnce sync.Once
@@ -4411,6 +4452,8 @@ var file_admin_v1_cluster_proto_goTypes = []any{
 	(*RestartNodeResponse)(nil),        // 60: port67.admin.v1.RestartNodeResponse
 	(*durationpb.Duration)(nil),        // 61: google.protobuf.Duration
 	(*timestamppb.Timestamp)(nil),      // 62: google.protobuf.Timestamp
+	(*GetActivityRequest)(nil),         // 63: port67.admin.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),        // 64: port67.admin.v1.GetActivityResponse
 }
 var file_admin_v1_cluster_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.Node.role:type_name -> port67.admin.v1.NodeRole
@@ -4476,32 +4519,34 @@ var file_admin_v1_cluster_proto_depIdxs = []int32{
 	20, // 60: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
 	23, // 61: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
 	36, // 62: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	4,  // 63: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	17, // 64: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	19, // 65: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	41, // 66: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	43, // 67: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	45, // 68: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	47, // 69: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	12, // 70: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
-	7,  // 71: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
-	10, // 72: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
-	49, // 73: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	26, // 74: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
-	29, // 75: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
-	31, // 76: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
-	33, // 77: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
-	51, // 78: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	53, // 79: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	55, // 80: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	57, // 81: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
-	60, // 82: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
-	35, // 83: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	21, // 84: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	24, // 85: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	37, // 86: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	63, // [63:87] is the sub-list for method output_type
-	39, // [39:63] is the sub-list for method input_type
+	63, // 63: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
+	4,  // 64: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	17, // 65: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	19, // 66: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	41, // 67: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	43, // 68: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	45, // 69: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	47, // 70: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	12, // 71: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	7,  // 72: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	10, // 73: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	49, // 74: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	26, // 75: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
+	29, // 76: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
+	31, // 77: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
+	33, // 78: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
+	51, // 79: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	53, // 80: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	55, // 81: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	57, // 82: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
+	60, // 83: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
+	35, // 84: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	21, // 85: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	24, // 86: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	37, // 87: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	64, // 88: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
+	64, // [64:89] is the sub-list for method output_type
+	39, // [39:64] is the sub-list for method input_type
 	39, // [39:39] is the sub-list for extension type_name
 	39, // [39:39] is the sub-list for extension extendee
 	0,  // [0:39] is the sub-list for field type_name
@@ -4512,6 +4557,7 @@ func file_admin_v1_cluster_proto_init() {
 	if File_admin_v1_cluster_proto != nil {
 		return
 	}
+	file_admin_v1_activity_proto_init()
 	file_admin_v1_cluster_proto_msgTypes[0].OneofWrappers = []any{}
 	file_admin_v1_cluster_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}

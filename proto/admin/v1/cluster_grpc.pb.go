@@ -43,6 +43,7 @@ const (
 	ClusterService_ListForeignServers_FullMethodName = "/port67.admin.v1.ClusterService/ListForeignServers"
 	ClusterService_ExamineNode_FullMethodName        = "/port67.admin.v1.ClusterService/ExamineNode"
 	ClusterService_GetTraffic_FullMethodName         = "/port67.admin.v1.ClusterService/GetTraffic"
+	ClusterService_GetActivity_FullMethodName        = "/port67.admin.v1.ClusterService/GetActivity"
 )
 
 // ClusterServiceClient is the client API for ClusterService service.
@@ -115,6 +116,9 @@ type ClusterServiceClient interface {
 	// GetTraffic returns the number of messages that the answering node has received since it started, by
 	// outcome.
 	GetTraffic(ctx context.Context, in *GetTrafficRequest, opts ...grpc.CallOption) (*GetTrafficResponse, error)
+	// GetActivity returns the work of all nodes in the last hour. The nodes keep it in memory, so it survives
+	// while at least one node runs. Nodes of release 0.4.0 report nothing.
+	GetActivity(ctx context.Context, in *GetActivityRequest, opts ...grpc.CallOption) (*GetActivityResponse, error)
 }
 
 type clusterServiceClient struct {
@@ -365,6 +369,16 @@ func (c *clusterServiceClient) GetTraffic(ctx context.Context, in *GetTrafficReq
 	return out, nil
 }
 
+func (c *clusterServiceClient) GetActivity(ctx context.Context, in *GetActivityRequest, opts ...grpc.CallOption) (*GetActivityResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetActivityResponse)
+	err := c.cc.Invoke(ctx, ClusterService_GetActivity_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServiceServer is the server API for ClusterService service.
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
@@ -435,6 +449,9 @@ type ClusterServiceServer interface {
 	// GetTraffic returns the number of messages that the answering node has received since it started, by
 	// outcome.
 	GetTraffic(context.Context, *GetTrafficRequest) (*GetTrafficResponse, error)
+	// GetActivity returns the work of all nodes in the last hour. The nodes keep it in memory, so it survives
+	// while at least one node runs. Nodes of release 0.4.0 report nothing.
+	GetActivity(context.Context, *GetActivityRequest) (*GetActivityResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }
 
@@ -516,6 +533,9 @@ func (UnimplementedClusterServiceServer) ExamineNode(context.Context, *ExamineNo
 }
 func (UnimplementedClusterServiceServer) GetTraffic(context.Context, *GetTrafficRequest) (*GetTrafficResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetTraffic not implemented")
+}
+func (UnimplementedClusterServiceServer) GetActivity(context.Context, *GetActivityRequest) (*GetActivityResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetActivity not implemented")
 }
 func (UnimplementedClusterServiceServer) mustEmbedUnimplementedClusterServiceServer() {}
 func (UnimplementedClusterServiceServer) testEmbeddedByValue()                        {}
@@ -970,6 +990,24 @@ func _ClusterService_GetTraffic_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_GetActivity_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetActivityRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).GetActivity(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_GetActivity_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).GetActivity(ctx, req.(*GetActivityRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ClusterService_ServiceDesc is the grpc.ServiceDesc for ClusterService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1072,6 +1110,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetTraffic",
 			Handler:    _ClusterService_GetTraffic_Handler,
+		},
+		{
+			MethodName: "GetActivity",
+			Handler:    _ClusterService_GetActivity_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

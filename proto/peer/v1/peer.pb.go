@@ -141,6 +141,58 @@ func (ForwardedStatus) EnumDescriptor() ([]byte, []int) {
 	return file_peer_v1_peer_proto_rawDescGZIP(), []int{1}
 }
 
+type ReportRequest_Kind int32
+
+const (
+	ReportRequest_ACTIVITY        ReportRequest_Kind = 0
+	ReportRequest_EXAMINATION     ReportRequest_Kind = 1
+	ReportRequest_TRAFFIC         ReportRequest_Kind = 2
+	ReportRequest_FOREIGN_SERVERS ReportRequest_Kind = 3
+)
+
+// Enum value maps for ReportRequest_Kind.
+var (
+	ReportRequest_Kind_name = map[int32]string{
+		0: "ACTIVITY",
+		1: "EXAMINATION",
+		2: "TRAFFIC",
+		3: "FOREIGN_SERVERS",
+	}
+	ReportRequest_Kind_value = map[string]int32{
+		"ACTIVITY":        0,
+		"EXAMINATION":     1,
+		"TRAFFIC":         2,
+		"FOREIGN_SERVERS": 3,
+	}
+)
+
+func (x ReportRequest_Kind) Enum() *ReportRequest_Kind {
+	p := new(ReportRequest_Kind)
+	*p = x
+	return p
+}
+
+func (x ReportRequest_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ReportRequest_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_peer_v1_peer_proto_enumTypes[2].Descriptor()
+}
+
+func (ReportRequest_Kind) Type() protoreflect.EnumType {
+	return &file_peer_v1_peer_proto_enumTypes[2]
+}
+
+func (x ReportRequest_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ReportRequest_Kind.Descriptor instead.
+func (ReportRequest_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44, 0}
+}
+
 // Member is the replicated record of a node.
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2840,6 +2892,219 @@ func (x *LastMessagesReply) GetNextPage() uint32 {
 	return 0
 }
 
+type ReportRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          ReportRequest_Kind     `protobuf:"varint,1,opt,name=kind,proto3,enum=port67.peer.v1.ReportRequest_Kind" json:"kind,omitempty"`
+	Since         int64                  `protobuf:"varint,2,opt,name=since,proto3" json:"since,omitempty"` // (activity) the first period
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportRequest) Reset() {
+	*x = ReportRequest{}
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportRequest) ProtoMessage() {}
+
+func (x *ReportRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
+func (*ReportRequest) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *ReportRequest) GetKind() ReportRequest_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return ReportRequest_ACTIVITY
+}
+
+func (x *ReportRequest) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+type ReportReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Response      []byte                 `protobuf:"bytes,1,opt,name=response,proto3" json:"response,omitempty"`        // (other kinds) the response of the admin API
+	Samples       []*ActivitySample      `protobuf:"bytes,2,rep,name=samples,proto3" json:"samples,omitempty"`          // (activity) of all nodes
+	Latest        int64                  `protobuf:"varint,3,opt,name=latest,proto3" json:"latest,omitempty"`           // (activity) the newest period of the answering node
+	Waiting       []uint32               `protobuf:"fixed32,4,rep,packed,name=waiting,proto3" json:"waiting,omitempty"` // (activity) hashes of the clients to which it gave no address
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportReply) Reset() {
+	*x = ReportReply{}
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportReply) ProtoMessage() {}
+
+func (x *ReportReply) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
+func (*ReportReply) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *ReportReply) GetResponse() []byte {
+	if x != nil {
+		return x.Response
+	}
+	return nil
+}
+
+func (x *ReportReply) GetSamples() []*ActivitySample {
+	if x != nil {
+		return x.Samples
+	}
+	return nil
+}
+
+func (x *ReportReply) GetLatest() int64 {
+	if x != nil {
+		return x.Latest
+	}
+	return 0
+}
+
+func (x *ReportReply) GetWaiting() []uint32 {
+	if x != nil {
+		return x.Waiting
+	}
+	return nil
+}
+
+// ActivitySample is the work of one node in one period of two seconds.
+type ActivitySample struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Period        int64                  `protobuf:"varint,2,opt,name=period,proto3" json:"period,omitempty"` // the end of the period in seconds since 1970, divided by two
+	Leases        uint64                 `protobuf:"varint,3,opt,name=leases,proto3" json:"leases,omitempty"`
+	Answers       uint64                 `protobuf:"varint,4,opt,name=answers,proto3" json:"answers,omitempty"`
+	AnswerNanos   int64                  `protobuf:"varint,5,opt,name=answer_nanos,json=answerNanos,proto3" json:"answer_nanos,omitempty"` // the sum for all answers
+	LongestNanos  int64                  `protobuf:"varint,6,opt,name=longest_nanos,json=longestNanos,proto3" json:"longest_nanos,omitempty"`
+	Waiting       uint32                 `protobuf:"varint,7,opt,name=waiting,proto3" json:"waiting,omitempty"` // clients without an address, in the whole cluster as this node knows it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivitySample) Reset() {
+	*x = ActivitySample{}
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivitySample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivitySample) ProtoMessage() {}
+
+func (x *ActivitySample) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivitySample.ProtoReflect.Descriptor instead.
+func (*ActivitySample) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *ActivitySample) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *ActivitySample) GetPeriod() int64 {
+	if x != nil {
+		return x.Period
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetLeases() uint64 {
+	if x != nil {
+		return x.Leases
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetAnswers() uint64 {
+	if x != nil {
+		return x.Answers
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetAnswerNanos() int64 {
+	if x != nil {
+		return x.AnswerNanos
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetLongestNanos() int64 {
+	if x != nil {
+		return x.LongestNanos
+	}
+	return 0
+}
+
+func (x *ActivitySample) GetWaiting() uint32 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
 type AlarmsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2848,7 +3113,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2860,7 +3125,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2873,7 +3138,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 type AlarmsReply struct {
@@ -2887,7 +3152,7 @@ type AlarmsReply struct {
 
 func (x *AlarmsReply) Reset() {
 	*x = AlarmsReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2899,7 +3164,7 @@ func (x *AlarmsReply) String() string {
 func (*AlarmsReply) ProtoMessage() {}
 
 func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2912,7 +3177,7 @@ func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsReply.ProtoReflect.Descriptor instead.
 func (*AlarmsReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *AlarmsReply) GetAlarms() map[string]string {
@@ -2950,7 +3215,7 @@ type SeenShared struct {
 
 func (x *SeenShared) Reset() {
 	*x = SeenShared{}
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2962,7 +3227,7 @@ func (x *SeenShared) String() string {
 func (*SeenShared) ProtoMessage() {}
 
 func (x *SeenShared) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2975,7 +3240,7 @@ func (x *SeenShared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared.ProtoReflect.Descriptor instead.
 func (*SeenShared) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SeenShared) GetAddr() []byte {
@@ -3023,7 +3288,7 @@ type ProgramRequest struct {
 
 func (x *ProgramRequest) Reset() {
 	*x = ProgramRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3035,7 +3300,7 @@ func (x *ProgramRequest) String() string {
 func (*ProgramRequest) ProtoMessage() {}
 
 func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3048,7 +3313,7 @@ func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramRequest.ProtoReflect.Descriptor instead.
 func (*ProgramRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ProgramRequest) GetCheck() bool {
@@ -3077,7 +3342,7 @@ type ProgramReply struct {
 
 func (x *ProgramReply) Reset() {
 	*x = ProgramReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3089,7 +3354,7 @@ func (x *ProgramReply) String() string {
 func (*ProgramReply) ProtoMessage() {}
 
 func (x *ProgramReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3102,7 +3367,7 @@ func (x *ProgramReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramReply.ProtoReflect.Descriptor instead.
 func (*ProgramReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ProgramReply) GetStopping() bool {
@@ -3143,7 +3408,7 @@ type RestartRequest struct {
 
 func (x *RestartRequest) Reset() {
 	*x = RestartRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3155,7 +3420,7 @@ func (x *RestartRequest) String() string {
 func (*RestartRequest) ProtoMessage() {}
 
 func (x *RestartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3168,7 +3433,7 @@ func (x *RestartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRequest.ProtoReflect.Descriptor instead.
 func (*RestartRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RestartRequest) GetId() string {
@@ -3193,7 +3458,7 @@ type RestartReply struct {
 
 func (x *RestartReply) Reset() {
 	*x = RestartReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3205,7 +3470,7 @@ func (x *RestartReply) String() string {
 func (*RestartReply) ProtoMessage() {}
 
 func (x *RestartReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3218,7 +3483,7 @@ func (x *RestartReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartReply.ProtoReflect.Descriptor instead.
 func (*RestartReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 type SeenShared_Machine struct {
@@ -3232,7 +3497,7 @@ type SeenShared_Machine struct {
 
 func (x *SeenShared_Machine) Reset() {
 	*x = SeenShared_Machine{}
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3244,7 +3509,7 @@ func (x *SeenShared_Machine) String() string {
 func (*SeenShared_Machine) ProtoMessage() {}
 
 func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3257,7 +3522,7 @@ func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared_Machine.ProtoReflect.Descriptor instead.
 func (*SeenShared_Machine) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49, 0}
 }
 
 func (x *SeenShared_Machine) GetHardware() []byte {
@@ -3487,7 +3752,28 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\bmessages\x18\x01 \x01(\fR\bmessages\x12 \n" +
 	"\tnext_page\x18\x02 \x01(\rH\x00R\bnextPage\x88\x01\x01B\f\n" +
 	"\n" +
-	"_next_page\"\x0f\n" +
+	"_next_page\"\xa6\x01\n" +
+	"\rReportRequest\x126\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\".port67.peer.v1.ReportRequest.KindR\x04kind\x12\x14\n" +
+	"\x05since\x18\x02 \x01(\x03R\x05since\"G\n" +
+	"\x04Kind\x12\f\n" +
+	"\bACTIVITY\x10\x00\x12\x0f\n" +
+	"\vEXAMINATION\x10\x01\x12\v\n" +
+	"\aTRAFFIC\x10\x02\x12\x13\n" +
+	"\x0fFOREIGN_SERVERS\x10\x03\"\x95\x01\n" +
+	"\vReportReply\x12\x1a\n" +
+	"\bresponse\x18\x01 \x01(\fR\bresponse\x128\n" +
+	"\asamples\x18\x02 \x03(\v2\x1e.port67.peer.v1.ActivitySampleR\asamples\x12\x16\n" +
+	"\x06latest\x18\x03 \x01(\x03R\x06latest\x12\x18\n" +
+	"\awaiting\x18\x04 \x03(\aR\awaiting\"\xd0\x01\n" +
+	"\x0eActivitySample\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
+	"\x06period\x18\x02 \x01(\x03R\x06period\x12\x16\n" +
+	"\x06leases\x18\x03 \x01(\x04R\x06leases\x12\x18\n" +
+	"\aanswers\x18\x04 \x01(\x04R\aanswers\x12!\n" +
+	"\fanswer_nanos\x18\x05 \x01(\x03R\vanswerNanos\x12#\n" +
+	"\rlongest_nanos\x18\x06 \x01(\x03R\flongestNanos\x12\x18\n" +
+	"\awaiting\x18\a \x01(\rR\awaiting\"\x0f\n" +
 	"\rAlarmsRequest\"\xe8\x01\n" +
 	"\vAlarmsReply\x12?\n" +
 	"\x06alarms\x18\x01 \x03(\v2'.port67.peer.v1.AlarmsReply.AlarmsEntryR\x06alarms\x12)\n" +
@@ -3533,7 +3819,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x1aFORWARDED_STATUS_COMMITTED\x10\x01\x12\x1e\n" +
 	"\x1aFORWARDED_STATUS_NO_LEADER\x10\x02\x12\x1f\n" +
 	"\x1bFORWARDED_STATUS_OVERLOADED\x10\x03\x12\x1c\n" +
-	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\x93\f\n" +
+	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\xd9\f\n" +
 	"\x04Peer\x12O\n" +
 	"\x05Pulse\x12#.port67.peer.v1.HealthReportRequest\x1a!.port67.peer.v1.HealthReportReply\x12G\n" +
 	"\aForward\x12\x1e.port67.peer.v1.ForwardRequest\x1a\x1c.port67.peer.v1.ForwardReply\x12G\n" +
@@ -3550,7 +3836,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\aReplace\x12\x1e.port67.peer.v1.ReplaceRequest\x1a\x1c.port67.peer.v1.ReplaceReply\x12G\n" +
 	"\aHistory\x12\x1e.port67.peer.v1.HistoryRequest\x1a\x1c.port67.peer.v1.HistoryReply\x12V\n" +
 	"\fLastMessages\x12#.port67.peer.v1.LastMessagesRequest\x1a!.port67.peer.v1.LastMessagesReply\x12D\n" +
-	"\x06Alarms\x12\x1d.port67.peer.v1.AlarmsRequest\x1a\x1b.port67.peer.v1.AlarmsReply\x127\n" +
+	"\x06Alarms\x12\x1d.port67.peer.v1.AlarmsRequest\x1a\x1b.port67.peer.v1.AlarmsReply\x12D\n" +
+	"\x06Report\x12\x1d.port67.peer.v1.ReportRequest\x1a\x1b.port67.peer.v1.ReportReply\x127\n" +
 	"\x05Check\x12\x16.port67.peer.v1.Vitals\x1a\x16.port67.peer.v1.Vitals\x12G\n" +
 	"\aSources\x12\x1e.port67.peer.v1.SourcesRequest\x1a\x1c.port67.peer.v1.SourcesReply\x12J\n" +
 	"\bTakeOver\x12\x1f.port67.peer.v1.TakeOverRequest\x1a\x1d.port67.peer.v1.TakeOverClaim\x12G\n" +
@@ -3571,141 +3858,149 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_peer_v1_peer_proto_rawDescData
 }
 
-var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_peer_v1_peer_proto_goTypes = []any{
 	(CallFault)(0),               // 0: port67.peer.v1.CallFault
 	(ForwardedStatus)(0),         // 1: port67.peer.v1.ForwardedStatus
-	(*Member)(nil),               // 2: port67.peer.v1.Member
-	(*HealthReportRequest)(nil),  // 3: port67.peer.v1.HealthReportRequest
-	(*HealthReportReply)(nil),    // 4: port67.peer.v1.HealthReportReply
-	(*HighWaterMark)(nil),        // 5: port67.peer.v1.HighWaterMark
-	(*HighWaterMarks)(nil),       // 6: port67.peer.v1.HighWaterMarks
-	(*HighWaterMarkRequest)(nil), // 7: port67.peer.v1.HighWaterMarkRequest
-	(*HighWaterMarkReply)(nil),   // 8: port67.peer.v1.HighWaterMarkReply
-	(*ReplaceRequest)(nil),       // 9: port67.peer.v1.ReplaceRequest
-	(*ReplaceReply)(nil),         // 10: port67.peer.v1.ReplaceReply
-	(*MemberHealth)(nil),         // 11: port67.peer.v1.MemberHealth
-	(*Vitals)(nil),               // 12: port67.peer.v1.Vitals
-	(*TakeOverClaim)(nil),        // 13: port67.peer.v1.TakeOverClaim
-	(*TakeOverRequest)(nil),      // 14: port67.peer.v1.TakeOverRequest
-	(*SourcesRequest)(nil),       // 15: port67.peer.v1.SourcesRequest
-	(*SourcesReply)(nil),         // 16: port67.peer.v1.SourcesReply
-	(*TakeOverRecord)(nil),       // 17: port67.peer.v1.TakeOverRecord
-	(*PrepareRequest)(nil),       // 18: port67.peer.v1.PrepareRequest
-	(*PrepareReply)(nil),         // 19: port67.peer.v1.PrepareReply
-	(*ForwardRequest)(nil),       // 20: port67.peer.v1.ForwardRequest
-	(*ForwardReply)(nil),         // 21: port67.peer.v1.ForwardReply
-	(*ForwardedResult)(nil),      // 22: port67.peer.v1.ForwardedResult
-	(*ExchangesRequest)(nil),     // 23: port67.peer.v1.ExchangesRequest
-	(*Exchange)(nil),             // 24: port67.peer.v1.Exchange
-	(*ExchangesReply)(nil),       // 25: port67.peer.v1.ExchangesReply
-	(*HeardRequest)(nil),         // 26: port67.peer.v1.HeardRequest
-	(*HeardReply)(nil),           // 27: port67.peer.v1.HeardReply
-	(*DigestAtRequest)(nil),      // 28: port67.peer.v1.DigestAtRequest
-	(*DigestAtReply)(nil),        // 29: port67.peer.v1.DigestAtReply
-	(*JoinRequest)(nil),          // 30: port67.peer.v1.JoinRequest
-	(*JoinReply)(nil),            // 31: port67.peer.v1.JoinReply
-	(*UpdateTrustRequest)(nil),   // 32: port67.peer.v1.UpdateTrustRequest
-	(*UpdateTrustReply)(nil),     // 33: port67.peer.v1.UpdateTrustReply
-	(*RenewRequest)(nil),         // 34: port67.peer.v1.RenewRequest
-	(*RenewReply)(nil),           // 35: port67.peer.v1.RenewReply
-	(*RemoveRequest)(nil),        // 36: port67.peer.v1.RemoveRequest
-	(*RemoveReply)(nil),          // 37: port67.peer.v1.RemoveReply
-	(*TransferRequest)(nil),      // 38: port67.peer.v1.TransferRequest
-	(*TransferReply)(nil),        // 39: port67.peer.v1.TransferReply
-	(*HistoryRequest)(nil),       // 40: port67.peer.v1.HistoryRequest
-	(*HistoryReply)(nil),         // 41: port67.peer.v1.HistoryReply
-	(*HistoryEvent)(nil),         // 42: port67.peer.v1.HistoryEvent
-	(*LastMessagesRequest)(nil),  // 43: port67.peer.v1.LastMessagesRequest
-	(*LeaseHolder)(nil),          // 44: port67.peer.v1.LeaseHolder
-	(*LastMessagesReply)(nil),    // 45: port67.peer.v1.LastMessagesReply
-	(*AlarmsRequest)(nil),        // 46: port67.peer.v1.AlarmsRequest
-	(*AlarmsReply)(nil),          // 47: port67.peer.v1.AlarmsReply
-	(*SeenShared)(nil),           // 48: port67.peer.v1.SeenShared
-	(*ProgramRequest)(nil),       // 49: port67.peer.v1.ProgramRequest
-	(*ProgramReply)(nil),         // 50: port67.peer.v1.ProgramReply
-	(*RestartRequest)(nil),       // 51: port67.peer.v1.RestartRequest
-	(*RestartReply)(nil),         // 52: port67.peer.v1.RestartReply
-	nil,                          // 53: port67.peer.v1.Vitals.FaultsEntry
-	nil,                          // 54: port67.peer.v1.AlarmsReply.AlarmsEntry
-	(*SeenShared_Machine)(nil),   // 55: port67.peer.v1.SeenShared.Machine
+	(ReportRequest_Kind)(0),      // 2: port67.peer.v1.ReportRequest.Kind
+	(*Member)(nil),               // 3: port67.peer.v1.Member
+	(*HealthReportRequest)(nil),  // 4: port67.peer.v1.HealthReportRequest
+	(*HealthReportReply)(nil),    // 5: port67.peer.v1.HealthReportReply
+	(*HighWaterMark)(nil),        // 6: port67.peer.v1.HighWaterMark
+	(*HighWaterMarks)(nil),       // 7: port67.peer.v1.HighWaterMarks
+	(*HighWaterMarkRequest)(nil), // 8: port67.peer.v1.HighWaterMarkRequest
+	(*HighWaterMarkReply)(nil),   // 9: port67.peer.v1.HighWaterMarkReply
+	(*ReplaceRequest)(nil),       // 10: port67.peer.v1.ReplaceRequest
+	(*ReplaceReply)(nil),         // 11: port67.peer.v1.ReplaceReply
+	(*MemberHealth)(nil),         // 12: port67.peer.v1.MemberHealth
+	(*Vitals)(nil),               // 13: port67.peer.v1.Vitals
+	(*TakeOverClaim)(nil),        // 14: port67.peer.v1.TakeOverClaim
+	(*TakeOverRequest)(nil),      // 15: port67.peer.v1.TakeOverRequest
+	(*SourcesRequest)(nil),       // 16: port67.peer.v1.SourcesRequest
+	(*SourcesReply)(nil),         // 17: port67.peer.v1.SourcesReply
+	(*TakeOverRecord)(nil),       // 18: port67.peer.v1.TakeOverRecord
+	(*PrepareRequest)(nil),       // 19: port67.peer.v1.PrepareRequest
+	(*PrepareReply)(nil),         // 20: port67.peer.v1.PrepareReply
+	(*ForwardRequest)(nil),       // 21: port67.peer.v1.ForwardRequest
+	(*ForwardReply)(nil),         // 22: port67.peer.v1.ForwardReply
+	(*ForwardedResult)(nil),      // 23: port67.peer.v1.ForwardedResult
+	(*ExchangesRequest)(nil),     // 24: port67.peer.v1.ExchangesRequest
+	(*Exchange)(nil),             // 25: port67.peer.v1.Exchange
+	(*ExchangesReply)(nil),       // 26: port67.peer.v1.ExchangesReply
+	(*HeardRequest)(nil),         // 27: port67.peer.v1.HeardRequest
+	(*HeardReply)(nil),           // 28: port67.peer.v1.HeardReply
+	(*DigestAtRequest)(nil),      // 29: port67.peer.v1.DigestAtRequest
+	(*DigestAtReply)(nil),        // 30: port67.peer.v1.DigestAtReply
+	(*JoinRequest)(nil),          // 31: port67.peer.v1.JoinRequest
+	(*JoinReply)(nil),            // 32: port67.peer.v1.JoinReply
+	(*UpdateTrustRequest)(nil),   // 33: port67.peer.v1.UpdateTrustRequest
+	(*UpdateTrustReply)(nil),     // 34: port67.peer.v1.UpdateTrustReply
+	(*RenewRequest)(nil),         // 35: port67.peer.v1.RenewRequest
+	(*RenewReply)(nil),           // 36: port67.peer.v1.RenewReply
+	(*RemoveRequest)(nil),        // 37: port67.peer.v1.RemoveRequest
+	(*RemoveReply)(nil),          // 38: port67.peer.v1.RemoveReply
+	(*TransferRequest)(nil),      // 39: port67.peer.v1.TransferRequest
+	(*TransferReply)(nil),        // 40: port67.peer.v1.TransferReply
+	(*HistoryRequest)(nil),       // 41: port67.peer.v1.HistoryRequest
+	(*HistoryReply)(nil),         // 42: port67.peer.v1.HistoryReply
+	(*HistoryEvent)(nil),         // 43: port67.peer.v1.HistoryEvent
+	(*LastMessagesRequest)(nil),  // 44: port67.peer.v1.LastMessagesRequest
+	(*LeaseHolder)(nil),          // 45: port67.peer.v1.LeaseHolder
+	(*LastMessagesReply)(nil),    // 46: port67.peer.v1.LastMessagesReply
+	(*ReportRequest)(nil),        // 47: port67.peer.v1.ReportRequest
+	(*ReportReply)(nil),          // 48: port67.peer.v1.ReportReply
+	(*ActivitySample)(nil),       // 49: port67.peer.v1.ActivitySample
+	(*AlarmsRequest)(nil),        // 50: port67.peer.v1.AlarmsRequest
+	(*AlarmsReply)(nil),          // 51: port67.peer.v1.AlarmsReply
+	(*SeenShared)(nil),           // 52: port67.peer.v1.SeenShared
+	(*ProgramRequest)(nil),       // 53: port67.peer.v1.ProgramRequest
+	(*ProgramReply)(nil),         // 54: port67.peer.v1.ProgramReply
+	(*RestartRequest)(nil),       // 55: port67.peer.v1.RestartRequest
+	(*RestartReply)(nil),         // 56: port67.peer.v1.RestartReply
+	nil,                          // 57: port67.peer.v1.Vitals.FaultsEntry
+	nil,                          // 58: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*SeenShared_Machine)(nil),   // 59: port67.peer.v1.SeenShared.Machine
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
-	2,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
-	2,  // 1: port67.peer.v1.HealthReportReply.members:type_name -> port67.peer.v1.Member
-	11, // 2: port67.peer.v1.HealthReportReply.health:type_name -> port67.peer.v1.MemberHealth
-	5,  // 3: port67.peer.v1.HighWaterMarks.marks:type_name -> port67.peer.v1.HighWaterMark
-	5,  // 4: port67.peer.v1.HighWaterMarkReply.mark:type_name -> port67.peer.v1.HighWaterMark
-	2,  // 5: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
-	2,  // 6: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
-	5,  // 7: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
-	53, // 8: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
-	13, // 9: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
-	13, // 10: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
-	13, // 11: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
-	22, // 12: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
+	3,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
+	3,  // 1: port67.peer.v1.HealthReportReply.members:type_name -> port67.peer.v1.Member
+	12, // 2: port67.peer.v1.HealthReportReply.health:type_name -> port67.peer.v1.MemberHealth
+	6,  // 3: port67.peer.v1.HighWaterMarks.marks:type_name -> port67.peer.v1.HighWaterMark
+	6,  // 4: port67.peer.v1.HighWaterMarkReply.mark:type_name -> port67.peer.v1.HighWaterMark
+	3,  // 5: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
+	3,  // 6: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
+	6,  // 7: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
+	57, // 8: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
+	14, // 9: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
+	14, // 10: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
+	14, // 11: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
+	23, // 12: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
 	1,  // 13: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
-	24, // 14: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
-	24, // 15: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
-	2,  // 16: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
-	2,  // 17: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
-	42, // 18: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
-	44, // 19: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	54, // 20: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	48, // 21: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	55, // 22: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	55, // 23: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 24: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	3,  // 25: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	20, // 26: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	18, // 27: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
-	23, // 28: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	26, // 29: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	28, // 30: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	30, // 31: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	34, // 32: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	32, // 33: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
-	36, // 34: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	38, // 35: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	7,  // 36: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	9,  // 37: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	40, // 38: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	43, // 39: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	46, // 40: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	12, // 41: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	15, // 42: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	14, // 43: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	49, // 44: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
-	51, // 45: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
-	30, // 46: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	4,  // 47: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	21, // 48: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	19, // 49: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
-	25, // 50: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	27, // 51: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	29, // 52: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	31, // 53: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	35, // 54: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	33, // 55: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
-	37, // 56: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	39, // 57: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	8,  // 58: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	10, // 59: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	41, // 60: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	45, // 61: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	47, // 62: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	12, // 63: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	16, // 64: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	13, // 65: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	50, // 66: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
-	52, // 67: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
-	31, // 68: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	47, // [47:69] is the sub-list for method output_type
-	25, // [25:47] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	25, // 14: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
+	25, // 15: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
+	3,  // 16: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
+	3,  // 17: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
+	43, // 18: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
+	45, // 19: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
+	2,  // 20: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
+	49, // 21: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
+	58, // 22: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	52, // 23: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	59, // 24: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	59, // 25: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 26: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	4,  // 27: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	21, // 28: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	19, // 29: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	24, // 30: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	27, // 31: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	29, // 32: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	31, // 33: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	35, // 34: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	33, // 35: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
+	37, // 36: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	39, // 37: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	8,  // 38: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	10, // 39: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	41, // 40: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	44, // 41: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	50, // 42: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	47, // 43: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
+	13, // 44: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	16, // 45: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	15, // 46: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	53, // 47: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
+	55, // 48: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
+	31, // 49: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	5,  // 50: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	22, // 51: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	20, // 52: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	26, // 53: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	28, // 54: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	30, // 55: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	32, // 56: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	36, // 57: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	34, // 58: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
+	38, // 59: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	40, // 60: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	9,  // 61: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	11, // 62: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	42, // 63: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	46, // 64: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	51, // 65: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	48, // 66: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
+	13, // 67: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	17, // 68: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	14, // 69: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	54, // 70: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
+	56, // 71: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
+	32, // 72: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	50, // [50:73] is the sub-list for method output_type
+	27, // [27:50] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -3723,8 +4018,8 @@ func file_peer_v1_peer_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   54,
+			NumEnums:      3,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

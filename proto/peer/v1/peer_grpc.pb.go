@@ -37,6 +37,7 @@ const (
 	Peer_History_FullMethodName      = "/port67.peer.v1.Peer/History"
 	Peer_LastMessages_FullMethodName = "/port67.peer.v1.Peer/LastMessages"
 	Peer_Alarms_FullMethodName       = "/port67.peer.v1.Peer/Alarms"
+	Peer_Report_FullMethodName       = "/port67.peer.v1.Peer/Report"
 	Peer_Check_FullMethodName        = "/port67.peer.v1.Peer/Check"
 	Peer_Sources_FullMethodName      = "/port67.peer.v1.Peer/Sources"
 	Peer_TakeOver_FullMethodName     = "/port67.peer.v1.Peer/TakeOver"
@@ -88,6 +89,8 @@ type PeerClient interface {
 	LastMessages(ctx context.Context, in *LastMessagesRequest, opts ...grpc.CallOption) (*LastMessagesReply, error)
 	// Alarms returns the problems that only this node can see, such as clients that ask only this node.
 	Alarms(ctx context.Context, in *AlarmsRequest, opts ...grpc.CallOption) (*AlarmsReply, error)
+	// Report returns data of this node for the admin API of the caller.
+	Report(ctx context.Context, in *ReportRequest, opts ...grpc.CallOption) (*ReportReply, error)
 	// Check proves that the caller can call this node, and exchanges their measurements.
 	Check(ctx context.Context, in *Vitals, opts ...grpc.CallOption) (*Vitals, error)
 	// Sources returns the relay agents and links from which a node receives broadcasts of clients.
@@ -271,6 +274,16 @@ func (c *peerClient) Alarms(ctx context.Context, in *AlarmsRequest, opts ...grpc
 	return out, nil
 }
 
+func (c *peerClient) Report(ctx context.Context, in *ReportRequest, opts ...grpc.CallOption) (*ReportReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportReply)
+	err := c.cc.Invoke(ctx, Peer_Report_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerClient) Check(ctx context.Context, in *Vitals, opts ...grpc.CallOption) (*Vitals, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Vitals)
@@ -365,6 +378,8 @@ type PeerServer interface {
 	LastMessages(context.Context, *LastMessagesRequest) (*LastMessagesReply, error)
 	// Alarms returns the problems that only this node can see, such as clients that ask only this node.
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsReply, error)
+	// Report returns data of this node for the admin API of the caller.
+	Report(context.Context, *ReportRequest) (*ReportReply, error)
 	// Check proves that the caller can call this node, and exchanges their measurements.
 	Check(context.Context, *Vitals) (*Vitals, error)
 	// Sources returns the relay agents and links from which a node receives broadcasts of clients.
@@ -432,6 +447,9 @@ func (UnimplementedPeerServer) LastMessages(context.Context, *LastMessagesReques
 }
 func (UnimplementedPeerServer) Alarms(context.Context, *AlarmsRequest) (*AlarmsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Alarms not implemented")
+}
+func (UnimplementedPeerServer) Report(context.Context, *ReportRequest) (*ReportReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Report not implemented")
 }
 func (UnimplementedPeerServer) Check(context.Context, *Vitals) (*Vitals, error) {
 	return nil, status.Error(codes.Unimplemented, "method Check not implemented")
@@ -746,6 +764,24 @@ func _Peer_Alarms_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_Report_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).Report(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_Report_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).Report(ctx, req.(*ReportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Peer_Check_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(Vitals)
 	if err := dec(in); err != nil {
@@ -902,6 +938,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Alarms",
 			Handler:    _Peer_Alarms_Handler,
+		},
+		{
+			MethodName: "Report",
+			Handler:    _Peer_Report_Handler,
 		},
 		{
 			MethodName: "Check",

@@ -27,6 +27,7 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.ClusterService_GetStatus_FullMethodName, adminv1.ClusterService_CompareNodes_FullMethodName,
 		adminv1.ClusterService_ListNodes_FullMethodName, adminv1.ClusterService_GetNode_FullMethodName,
 		adminv1.ClusterService_ListForeignServers_FullMethodName, adminv1.ClusterService_GetTraffic_FullMethodName,
+		adminv1.ClusterService_GetActivity_FullMethodName,
 		adminv1.ConfigService_GetConfig_FullMethodName, adminv1.ConfigService_ListRevisions_FullMethodName,
 		adminv1.ConfigService_DiffConfig_FullMethodName, adminv1.DeviceService_FindDevices_FullMethodName,
 		adminv1.EventService_WatchEvents_FullMethodName, adminv1.ExplainService_Explain_FullMethodName,

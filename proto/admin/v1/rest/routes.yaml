@@ -48,6 +48,7 @@ http:
     - {selector: port67.admin.v1.ClusterService.ListForeignServers, get: /v1/foreign-servers}
     - {selector: port67.admin.v1.ClusterService.ExamineNode, post: /v1/examine, body: "*"}
     - {selector: port67.admin.v1.ClusterService.GetTraffic, get: /v1/traffic}
+    - {selector: port67.admin.v1.ClusterService.GetActivity, get: /v1/activity}
 
     - {selector: port67.admin.v1.ConfigService.GetConfig, get: /v1/config}
     - {selector: port67.admin.v1.ConfigService.ListRevisions, get: /v1/config/revisions}

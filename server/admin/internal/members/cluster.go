@@ -17,7 +17,9 @@ import (
 
 	"port67/internal/storage/consent"
 	adminv1 "port67/proto/admin/v1"
+	peerv1 "port67/proto/peer/v1"
 	"port67/server"
+	"port67/server/admin/internal/activity"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/problems"
 	"port67/storage"
@@ -44,6 +46,8 @@ type Service struct {
 	Traffic   func() []Traffic
 	Explainer api.Explainer
 	WayBack   func() []string
+	Activity  *activity.Recorder
+	AskReport AskReport
 	Restarter Restarter // may be nil
 	Continue  func(ctx context.Context, afterRestart, validateOnly bool) (here, absent []string, _ error)
 
@@ -130,10 +134,13 @@ func (s *Service) GetNode(_ context.Context, req *adminv1.GetNodeRequest) (*admi
 	return &adminv1.GetNodeResponse{Node: n}, nil
 }
 
-// ListForeignServers returns the other DHCP servers that this node has detected.
-func (s *Service) ListForeignServers(context.Context, *adminv1.ListForeignServersRequest,
+// ListForeignServers returns the other DHCP servers that a node has detected.
+func (s *Service) ListForeignServers(ctx context.Context, req *adminv1.ListForeignServersRequest,
 ) (*adminv1.ListForeignServersResponse, error) {
 	resp := &adminv1.ListForeignServersResponse{NodeName: string(s.Cluster.Self())}
+	if finished, err := s.fromOther(ctx, req.GetNode(), peerv1.ReportRequest_FOREIGN_SERVERS, resp); finished {
+		return resp, err
+	}
 	if n, err := s.node(resp.NodeName); err == nil {
 		resp.NodeName = n.GetName()
 	}
@@ -160,10 +167,13 @@ func (s *Service) ListForeignServers(context.Context, *adminv1.ListForeignServer
 	return resp, nil
 }
 
-// GetTraffic returns the counts of messages that this node has received since it started.
-func (s *Service) GetTraffic(context.Context, *adminv1.GetTrafficRequest,
+// GetTraffic returns the counts of messages that a node has received since it started.
+func (s *Service) GetTraffic(ctx context.Context, req *adminv1.GetTrafficRequest,
 ) (*adminv1.GetTrafficResponse, error) {
 	resp := &adminv1.GetTrafficResponse{NodeName: s.SelfName()}
+	if finished, err := s.fromOther(ctx, req.GetNode(), peerv1.ReportRequest_TRAFFIC, resp); finished {
+		return resp, err
+	}
 	if s.Traffic == nil {
 		return resp, nil
 	}
@@ -175,10 +185,13 @@ func (s *Service) GetTraffic(context.Context, *adminv1.GetTrafficRequest,
 	return resp, nil
 }
 
-// ExamineNode returns the condition of this node's machine.
-func (s *Service) ExamineNode(context.Context, *adminv1.ExamineNodeRequest,
+// ExamineNode returns the condition of a node's machine.
+func (s *Service) ExamineNode(ctx context.Context, req *adminv1.ExamineNodeRequest,
 ) (*adminv1.ExamineNodeResponse, error) {
 	resp := &adminv1.ExamineNodeResponse{NodeName: s.SelfName(), Time: timestamppb.Now()}
+	if finished, err := s.fromOther(ctx, req.GetNode(), peerv1.ReportRequest_EXAMINATION, resp); finished {
+		return resp, err
+	}
 	resp.Interfaces = s.unservedInterfaces()
 	resp.UnservedClients = problems.UnservedClientsOf(s.Finder.UnservedReports())
 	if s.Explainer != nil {

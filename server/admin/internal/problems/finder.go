@@ -37,6 +37,7 @@ type Finder struct {
 	SeenShared      func() []storage.SharedAddress
 	Unserved        func() map[string]string
 	UnservedClients func() []server.UnservedClients
+	Waiting         func() int // the number of devices without an address in the whole cluster
 
 	alarms alarms
 }

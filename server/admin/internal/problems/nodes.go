@@ -50,6 +50,7 @@ func nodeOf(m *api.MemberStatus, self storage.NodeID) *adminv1.Node {
 		n.TroubleKind = adminv1.TroubleKind_TROUBLE_KIND_NOT_SERVING
 	}
 	n.Addresses = prose.Each(m.Node.Addresses, netip.Addr.String)
+	n.Apart = prose.Each(m.Apart, func(id storage.NodeID) string { return string(id) })
 	return n
 }
 
