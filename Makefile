@@ -6,6 +6,7 @@
 # make build      build bin/port67d, bin/dhcpctl, and the manual pages in build/man
 # make install    install the programs, the systemd unit and the documentation under PREFIX, by default /usr/local (root)
 # make lint       run golangci-lint, without changing files
+# make scripts    lint the JavaScript files and check their types; installs eslint and typescript from npm
 # make compat     check that programs written for earlier releases still compile, and that the protocols are compatible
 # make alerts     check the Prometheus alert rules with promtool
 # make format     run gofmt
@@ -45,7 +46,7 @@ LAB   ?= .
 TIME  ?= 1m
 FUZZ  ?= .
 
-.PHONY: help run check test verify race race-build build install lint compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
+.PHONY: help run check test verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
 	stages conformance mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
 	vulnerabilities proto docs clauses clean packages-run packages-test packages-verify
 
@@ -96,6 +97,9 @@ race-build:
 lint:
 	$(GO) tool -modfile=.ci/tools.mod golangci-lint run --config .ci/golangci.yml ./...
 	cd ops/terraform && "$$($(GO) -C ../.. tool -modfile=.ci/tools.mod -n golangci-lint)" run --config ../../.ci/golangci.yml ./...
+
+scripts:
+	@.ci/scripts
 
 compat:
 	$(GO) run ./internal/test/compat
@@ -228,3 +232,4 @@ packages-verify:
 		kea-dhcp4-server kea-dhcp6-server kea-ctrl-agent isc-dhcp-server prometheus ansible-core python3-apt bind9 krb5-kdc \
 		krb5-admin-server samba-ad-dc samba-ad-provision bind9-dnsutils knot rsyslog rsyslog-gnutls tinyproxy ansible-lint procps \
 		podman runc
+	@type node npm >/dev/null 2>&1 || .ci/packages nodejs npm

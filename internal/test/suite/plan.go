@@ -48,8 +48,8 @@ func (s *suite) verify(ctx context.Context) {
 	}, func() {
 		s.play(ctx, target("race-build"), target("tofu"))
 		close(compiled)
-		s.play(ctx, target("formatted"), target("lint"), target("compat"), target("alerts"), target("manifests"),
-			target("laptops"), target("mutants"), terraform(), vulnerabilities())
+		s.play(ctx, target("formatted"), target("lint"), target("scripts"), target("compat"), target("alerts"),
+			target("manifests"), target("laptops"), target("mutants"), terraform(), vulnerabilities())
 	})
 	// This part writes inputs into the source tree for a moment, where other parts would find them.
 	s.play(ctx, target("inputs"), host)

@@ -1,6 +1,9 @@
 // API calls to the node that served this page. A cookie that scripts cannot read identifies the caller.
 
-/** me is the current user, as reported by the node. */
+/**
+ * me is the current user, as reported by the node.
+ * @type {Record<string, any>}
+ */
 export const me = {};
 const roles = ["ROLE_VIEWER", "ROLE_OPERATOR", "ROLE_EDITOR", "ROLE_ADMINISTRATOR"];
 

@@ -1,6 +1,10 @@
 // Helpers that create elements and format values. Strings are always inserted as text, never as markup.
 
-/** el creates an element: el("a.mono", {href: "#/"}, "text", child). Attributes and children that are null or false are omitted. */
+/**
+ * el creates an element: el("a.mono", {href: "#/"}, "text", child). Attributes and children that are null or false are omitted.
+ * @type {<N extends string>(name: N, attributes?: Record<string, unknown>, ...children: unknown[]) =>
+ *   (N extends `${infer T}.${string}` ? T : N) extends infer T extends keyof HTMLElementTagNameMap ? HTMLElementTagNameMap[T] : HTMLElement}
+ */
 export function el(name, attributes, ...children) {
   const [tag, ...classes] = name.split(".");
   const e = document.createElement(tag);
@@ -14,7 +18,10 @@ export function el(name, attributes, ...children) {
   return e;
 }
 
-/** svg creates an SVG element. */
+/**
+ * svg creates an SVG element.
+ * @type {<N extends keyof SVGElementTagNameMap>(name: N, attributes: Record<string, unknown>, ...children: (Node | string)[]) => SVGElementTagNameMap[N]}
+ */
 export function svg(name, attributes, ...children) {
   const e = document.createElementNS("http://www.w3.org/2000/svg", name);
   for (const [key, value] of Object.entries(attributes)) e.setAttribute(key, value);

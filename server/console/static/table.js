@@ -22,6 +22,8 @@ const newest = new Map();
  *   words    a function that returns more text of an item for the filter
  *   rest     a function that fetches the rows which follow rows. It runs before the table is sorted, filtered, counted or exported
  *   size     the number of rows per page
+ *
+ * @returns {HTMLDivElement & {update(rows: any[]): void}}
  */
 export function table(caption, columns, rows, none = "Nothing here.", options = {}) {
   const before = newest.get(caption);
