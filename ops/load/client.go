@@ -15,6 +15,8 @@ type Plan struct {
 	// ReleaseAfter is the time after the first ACK at which the client releases its address and falls silent.
 	// 0 means never.
 	ReleaseAfter time.Duration
+	// ReturnAfter is the time after a release at which the client starts again. 0 means never.
+	ReturnAfter time.Duration
 	// RebootAfter is the time after the first ACK at which the client reboots once, and requests its address
 	// in INIT-REBOOT. 0 means never.
 	RebootAfter time.Duration
@@ -74,6 +76,8 @@ type client struct {
 	cut       bool
 	restarts  bool // the client loses power at its next wake
 	flickered bool
+	wants     bool          // the client is looking for an address
+	wanted    time.Duration // since when
 	declined  []declinedAddr
 
 	lastXID  uint32 // the previous exchange, and the time of its last message
@@ -148,8 +152,9 @@ func (c *client) wake(now time.Duration, w world) {
 		c.transmit(now, w)
 	case insisting:
 		c.transmit(now, w)
-	case gone:
-		c.due = never
+	case gone: // It is switched on again.
+		c.bound = 0
+		c.begin(now, w, selecting)
 	}
 }
 
@@ -164,6 +169,9 @@ func (c *client) wakeBound(now time.Duration, w world) {
 			kind: dhcpv4.MessageTypeRelease, xid: c.xid, hw: c.hw, ciaddr: c.addr, server: c.server,
 		}, true)
 		c.state, c.due = gone, never
+		if c.plan.ReturnAfter > 0 {
+			c.due = now + c.plan.ReturnAfter
+		}
 	case c.plan.RebootAfter > 0 && !c.rebooted && now >= c.bound+c.plan.RebootAfter:
 		c.rebooted = true
 		if !c.plan.Relies {
@@ -195,6 +203,9 @@ func (c *client) expire(now time.Duration, w world) {
 // begin starts a new exchange with its first message.
 func (c *client) begin(now time.Duration, w world, s state) {
 	c.state, c.xid, c.began, c.tries = s, w.nextXID(c), now, 0
+	if s == selecting && !c.wants {
+		c.wants, c.wanted = true, now
+	}
 	c.transmit(now, w)
 }
 

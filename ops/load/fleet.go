@@ -42,6 +42,7 @@ type fleet struct {
 type group struct {
 	clients []*client
 	tally   tally
+	longest time.Duration // of the waits for an address that have ended since Load.ForgetWaits
 }
 
 func newFleet(o Options) *fleet {
@@ -211,6 +212,9 @@ func (f *fleet) jitter() time.Duration {
 func (f *fleet) held(c *client, now time.Duration, r reply) {
 	f.checker.Hold(Claim{Addr: c.addr, Client: c.name, From: now, Until: c.until, Server: r.server})
 	c.group.tally.held(c, now, f.from)
+	if c.wants {
+		c.wants, c.group.longest = false, max(c.group.longest, now-c.wanted)
+	}
 }
 
 // dropped is part of world.

@@ -17,7 +17,8 @@ type Options struct {
 	// Interface is the interface of the direct clients. If it is empty, there are no direct clients.
 	Interface string
 	// Send replaces all sockets: it gets each message of a client, and Load.Deliver passes the replies back.
-	// For a broadcast, from and to are invalid. Send must not block. Relays and Interface must be empty.
+	// For a broadcast, from and to are invalid. For a relayed message, from is the agent's address, and Send
+	// is called once for each server. Send must not block. Interface must be empty.
 	Send func(from, to netip.Addr, payload []byte) error
 	// Heard, if it is not nil, is called with each datagram from a server, after the client has received it.
 	Heard func(payload []byte)

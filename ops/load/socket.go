@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -48,6 +49,9 @@ type sockets struct {
 
 func openSockets(o Options) (s *sockets, err error) {
 	s = &sockets{opts: o, turn: make([]int, len(o.Relays))}
+	if o.Send != nil {
+		return s, nil
+	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.close())
@@ -63,7 +67,7 @@ func openSockets(o Options) (s *sockets, err error) {
 			return s, fmt.Errorf("relay agent %v: %w", r.GIAddr, err)
 		}
 	}
-	if !o.NoUnicast && o.Send == nil {
+	if !o.NoUnicast {
 		if err := s.openUnicast(); err != nil {
 			return s, err
 		}
@@ -215,14 +219,14 @@ func (s *sockets) parseFrame(b []byte) (from netip.Addr, payload []byte, ok bool
 // send sends a message. If the kernel refuses it, the message is lost and send returns the error.
 func (s *sockets) send(p outgoing) error {
 	switch {
+	case p.relay >= 0 && !p.to.IsValid():
+		return s.relay(p)
 	case s.opts.Send != nil:
 		return s.opts.Send(p.from, p.to, p.payload)
 	case p.to.IsValid():
 		_, err := s.uni.WriteTo(p.payload, &ipv4.ControlMessage{Src: p.from.AsSlice()},
 			&net.UDPAddr{IP: p.to.AsSlice(), Port: serverPort})
 		return err
-	case p.relay >= 0:
-		return s.relay(p)
 	case s.raw != nil:
 		frame := broadcastFrame(p.hw, p.payload)
 		_, err := s.raw.WriteTo(frame, &packet.Addr{HardwareAddr: broadcastHW()})
@@ -241,10 +245,13 @@ func (s *sockets) relay(p outgoing) error {
 	}
 	var failed error
 	for _, a := range servers {
-		to := netip.AddrPortFrom(a, serverPort)
-		if _, err := s.relays[p.relay].WriteToUDPAddrPort(p.payload, to); err != nil {
-			failed = err
+		var err error
+		if s.opts.Send != nil {
+			err = s.opts.Send(r.GIAddr, a, p.payload)
+		} else {
+			_, err = s.relays[p.relay].WriteToUDPAddrPort(p.payload, netip.AddrPortFrom(a, serverPort))
 		}
+		failed = cmp.Or(err, failed)
 	}
 	return failed
 }
