@@ -62,7 +62,7 @@ type dataFolder struct {
 // allowed is set. A disk that was fast enough at an earlier start is accepted, because it is only busy: after
 // a power failure, everything starts at once and needs addresses.
 func (d *dataFolder) measureDisk(allowed bool) error {
-	took, err := d.folder.MeasureSync(200, 2*time.Second)
+	took, err := d.folder.MeasureSync(200, d.timing.DiskTest)
 	if err != nil {
 		d.logger.Warn("the speed of the disk could not be measured; a slow disk can cause elections",
 			"folder", d.folder.Dir(), "error", err, "remedy", "run dhcpctl doctor")

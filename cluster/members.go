@@ -17,6 +17,7 @@ import (
 	"port67/cluster/internal/mesh"
 	"port67/cluster/members"
 	"port67/cluster/policy"
+	"port67/cluster/transport"
 	"port67/cluster/trust"
 	"port67/internal/beat"
 	peerv1 "port67/proto/peer/v1"
@@ -360,8 +361,8 @@ func (n *Node) loadMembers() error {
 }
 
 // loadAddresses creates the dialer, with the addresses that it has saved.
-func (n *Node) loadAddresses(identity *trust.NodeIdentity) {
-	n.dialer = &mesh.Dialer{Connect: identity.Dial, LookUp: net.DefaultResolver.LookupNetIP, Logger: n.perMinute}
+func (n *Node) loadAddresses(connect transport.Dialer) {
+	n.dialer = &mesh.Dialer{Connect: connect, LookUp: net.DefaultResolver.LookupNetIP, Logger: n.perMinute}
 	if b, err := n.data.folder.ReadFile(fileAddresses); err == nil {
 		_ = n.dialer.Load(b) // The next connection to each member replaces a damaged file.
 	}

@@ -199,7 +199,7 @@ func (n *Node) loadIdentity(o Options) error {
 		Read: n.replica.read, Servers: n.raft.servers,
 		OnUnknown: func(id storage.NodeID) { n.fence.unknownMember(id) },
 	})
-	n.loadAddresses(identity)
+	n.loadAddresses(o.connect(identity))
 	n.peers = newPeers(n.id, n.dialer.Dial, n.members.Addr, n.leader)
 	n.peers.onHandled, n.peers.onConnected, n.peers.hasHeard = o.OnHandled, o.OnConnected, o.HasHeard
 	n.restarts.program = o.Program

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"port67/cluster/ctime"
+	"port67/cluster/transport"
 	"port67/cluster/trust"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -130,6 +131,9 @@ type Options struct {
 	Listener net.Listener
 	// Listen opens the peer port if there is no Listener; nil: net.Listen.
 	Listen func(network, address string) (net.Listener, error)
+	// Via returns the address to dial in order to reach the member at addr; nil: addr itself. It may block
+	// until ctx ends.
+	Via func(ctx context.Context, addr string) (string, error)
 	// Space returns the free space of the data folder.
 	Space func() (disk.Space, error)
 	// DiskFault injects disk faults.
@@ -173,6 +177,20 @@ func (o Options) listen(network, address string) (net.Listener, error) {
 	return o.Listen(network, address)
 }
 
+// connect returns the function that connects to members.
+func (o Options) connect(identity *trust.NodeIdentity) transport.Dialer {
+	if o.Via == nil {
+		return identity.Dial
+	}
+	return func(ctx context.Context, addr, want, proto string) (net.Conn, error) {
+		addr, err := o.Via(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		return identity.Dial(ctx, addr, want, proto)
+	}
+}
+
 func (o Options) logger() *slog.Logger {
 	if o.Logger == nil {
 		return slog.New(slog.DiscardHandler)
@@ -211,6 +229,8 @@ type Timing struct {
 	// DiskSlow is the duration of a write after which this node stops making calls, so that the other nodes
 	// elect a new leader. After DiskHung, the node exits (safety.md G3).
 	DiskSlow, DiskHung time.Duration
+	// DiskTest is the maximum time for which a starting node measures its disk.
+	DiskTest time.Duration
 	// StartupTimeout is the time that a starting node waits for all members to confirm that it has lost no data.
 	// After that, a majority is enough.
 	StartupTimeout time.Duration
@@ -251,6 +271,7 @@ func (t Timing) withDefaults() Timing {
 	or(&t.Checkpoint, 30*time.Second)
 	or(&t.DiskSlow, time.Second)
 	or(&t.DiskHung, 10*time.Second)
+	or(&t.DiskTest, 2*time.Second)
 	or(&t.StartupTimeout, 500*time.Millisecond)
 	or(&t.Extend, 50*time.Millisecond)
 	or(&t.CertificateLife, trust.LeafValid)
