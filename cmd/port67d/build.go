@@ -95,7 +95,7 @@ func (n *node) open() (err error) {
 	if err = n.listen(messages); err != nil {
 		return err
 	}
-	n.cluster.Node, err = cluster.Open(breakable(cluster.Options{
+	n.cluster.Node, err = cluster.Open(s.Virtual.adapt(breakable(cluster.Options{
 		Dir: s.Data, Node: info(s, n.listener.Addresses()), Logger: log, Observer: n.counts,
 		Listen: listenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
 		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
@@ -103,7 +103,7 @@ func (n *node) open() (err error) {
 		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms, Unfit: n.unfit,
 		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip},
 		OnConfig: n.prepareConfig, Program: installedProgram(), Report: n.report,
-	}))
+	})))
 	if err != nil {
 		return err
 	}

@@ -18,26 +18,34 @@ import (
 
 func devCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "dev [--interface IF]", Short: "Try out port67d with a temporary cluster",
-		Long: `Run a temporary cluster of one node with a sample configuration, and print a link that
-opens the web console on this machine. All data is removed when the command ends.
+		Use: "dev [--nodes 1|3] [--interface IF]", Short: "Try out port67d with a temporary cluster",
+		Long: `Run a temporary cluster with a sample configuration, and print a link that opens the web
+console on this machine. All data is removed when the command ends.
 
-Without --interface, the node serves simulated devices on a virtual link inside the
-process. This mode does not need root, and no DHCP message reaches a real network.
+Without --interface, three nodes serve a simulated site with relay agents and devices.
+This mode does not need root, and no DHCP message reaches a real network. In the console
+you can stop and start nodes, cut the lines between them, and switch on 2,000 devices at
+once. Some devices get no address on purpose, so that the console has alarms to show.
 
-With --interface, the node serves the real clients on that link, and needs root. It
+With --interface, one node serves the real clients on that link, and needs root. It
 first probes the link for 8 seconds. If another DHCP server answers, or if the link
 cannot be probed, the node serves no clients and the exit code is 1. The probe does not
 find a server that starts later, or one that ignores this machine.`,
 		Example: `  port67d dev
+  port67d dev --nodes 1
   port67d dev --interface eth1`,
 		Args: noArguments,
 	}
-	name := cmd.Flags().String("interface", "", "real interface to serve (default: a virtual link)")
+	name := cmd.Flags().String("interface", "", "real interface to serve (default: a simulated site)")
+	nodes := cmd.Flags().Int("nodes", 3, "number of nodes of the simulated site: 1 or 3")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if *name == "" {
-			return serveSample(cmd, nodeSettings{VirtualLink: true}, sandbox.Config,
-				"simulated devices on a virtual link; no DHCP message reaches a real network")
+		switch {
+		case *nodes != 1 && *nodes != 3:
+			return usage(fmt.Errorf("--nodes %d: use 1 or 3", *nodes))
+		case *name == "":
+			return serveSite(cmd, *nodes)
+		case *nodes != 1 && cmd.Flags().Changed("nodes"):
+			return usage(errors.New("only one node can serve a real interface: omit --nodes or --interface"))
 		}
 		link, err := findDevLink(*name)
 		if err != nil {
@@ -45,7 +53,7 @@ find a server that starts later, or one that ignores this machine.`,
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "Probing %s for other DHCP servers.\n", *name)
 		if err := sandbox.CheckNoServer(cmd.Context(), *name); err != nil {
-			return fmt.Errorf("%w\nnothing was served; to use a virtual link, run port67d dev without --interface",
+			return fmt.Errorf("%w\nnothing was served; to use a simulated site, run port67d dev without --interface",
 				err)
 		}
 		return serveSample(cmd, nodeSettings{Interfaces: []string{*name}}, link.sampleConfig(),
@@ -62,26 +70,10 @@ func serveSample(cmd *cobra.Command, s nodeSettings, sample, served string) (err
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	peer, err := freePort()
-	if err != nil {
+	if err := s.makeTemporary("dev", dir); err != nil {
 		return err
 	}
-	console, err := freePort()
-	if err != nil {
-		return err
-	}
-	s.Name, s.Data, s.HistorySize, s.AllowSlowDisk = "dev", filepath.Join(dir, "data"), sizeMin, true
-	s.PeerListen, s.PeerAdvertise, s.LastMessages = peer, peer.String(), lastseen.ClientsDefault
-	s.AdminSocket, s.AdminListen = filepath.Join(dir, "admin.sock"), console.String()
-	file := filepath.Join(dir, "dhcp.yaml")
-	if err := os.WriteFile(file, []byte(sample), 0o600); err != nil {
-		return err
-	}
-	source, conf, err := readConfig(file)
-	if err != nil {
-		return err
-	}
-	if _, err := createCluster(s, source, conf, nil); err != nil {
+	if err := createSample(s, dir, sample); err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "Serving %s. In another terminal:\n  dhcpctl%s lease list\n"+
@@ -98,6 +90,35 @@ func serveSample(cmd *cobra.Command, s nodeSettings, sample, served string) (err
 	select {
 	case <-told:
 	case <-time.After(logWait): // The reader of standard output hangs.
+	}
+	return err
+}
+
+// makeTemporary completes the settings of a node that listens on loopback, and has its files in dir.
+func (s *nodeSettings) makeTemporary(name, dir string) error {
+	peer, err := freePort()
+	if err != nil {
+		return err
+	}
+	console, err := freePort()
+	if err != nil {
+		return err
+	}
+	s.Name, s.Data, s.HistorySize, s.AllowSlowDisk = name, filepath.Join(dir, "data"), sizeMin, true
+	s.PeerListen, s.PeerAdvertise, s.LastMessages = peer, peer.String(), lastseen.ClientsDefault
+	s.AdminSocket, s.AdminListen = filepath.Join(dir, "admin.sock"), console.String()
+	return nil
+}
+
+// createSample writes the configuration text sample to dir, and creates a cluster with it on the node s.
+func createSample(s nodeSettings, dir, sample string) error {
+	file := filepath.Join(dir, "dhcp.yaml")
+	if err := os.WriteFile(file, []byte(sample), 0o600); err != nil {
+		return err
+	}
+	source, conf, err := readConfig(file)
+	if err == nil {
+		_, err = createCluster(s, source, conf, nil)
 	}
 	return err
 }

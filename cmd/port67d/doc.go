@@ -22,7 +22,9 @@
 //	witness.go                  the settings for rooms and witnesses; the listener of a witness
 //	sources.go                  which relay agents and links the nodes receive
 //	dev.go sample.go            port67d dev, and its configuration for a real link
-//	devconsole.go               the link to the console that port67d dev prints
+//	devconsole.go               the link to the console that port67d dev prints for a real link
+//	devcluster.go devnode.go    the cluster of port67d dev; its site, lines and console are below internal
+//	devcontrols.go              the HTTP calls that stop its nodes, cut its lines and switch on its devices
 //	sitecertificate.go          the site's own certificate
 //	kea.go                      Kea's command API, for programs written for Kea
 //	foreign.go                  port67d check, for a Kea configuration

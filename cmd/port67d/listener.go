@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"port67/internal/beat"
-	"port67/ops/sandbox"
 	"port67/server"
 	"port67/server/answering"
 	"port67/server/listen"
@@ -42,12 +41,10 @@ func (n *node) openListener(o listen.Options) (l clientListener, err error) {
 	if n.settings.Witness {
 		return noClients{}, nil
 	}
-	if n.settings.VirtualLink {
-		l, err = sandbox.Open(o, func() bool { return n.unready() == nil })
-	} else {
-		l, err = listen.Open(o)
+	if v := n.settings.Virtual; v != nil {
+		return v.attach(o), nil
 	}
-	if err != nil {
+	if l, err = listen.Open(o); err != nil {
 		return nil, err // l holds a nil pointer, which node.close would mistake for an open listener.
 	}
 	return l, nil

@@ -30,7 +30,7 @@ type nodeSettings struct {
 	Witness       bool
 	Data          string
 	Interfaces    []string // empty: all that are up and have an address
-	VirtualLink   bool     // replaces Interfaces; only port67d dev sets it
+	Virtual       *devNode // replaces Interfaces; only port67d dev sets it
 	PeerListen    netip.AddrPort
 	PeerAdvertise string // host:port
 	RoundTrip     time.Duration

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"port67/cmd/port67d/internal/site"
 )
 
 // stuckListener answers each call of Stuck with the next value of a channel.
@@ -27,9 +29,13 @@ func TestNode_Stuck(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	simulated, err := site.New(1)
+	if err != nil {
+		t.Fatal(err)
+	}
 	s := nodeSettings{
-		Name: "n1", Data: filepath.Join(dir, "data"), VirtualLink: true, AllowSlowDisk: true, PeerListen: peer,
-		PeerAdvertise: peer.String(), AdminSocket: filepath.Join(dir, "admin"),
+		Name: "n1", Data: filepath.Join(dir, "data"), AllowSlowDisk: true, PeerListen: peer,
+		PeerAdvertise: peer.String(), AdminSocket: filepath.Join(dir, "admin"), Virtual: &devNode{site: simulated},
 	}
 	if _, err := createCluster(s, "", nil, nil); err != nil {
 		t.Fatal(err)

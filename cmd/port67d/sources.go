@@ -44,6 +44,9 @@ func (n *node) host() *hearing.Host {
 		Config: n.config(), Obstacle: routes.Obstacles(),
 		Addresses: slices.Concat(n.listener.Reached(), n.listener.Addresses6()),
 	}
+	if n.settings.Virtual != nil { // The routes of this machine do not apply.
+		h.Obstacle = func(_, _ netip.Addr) string { return "" }
+	}
 	if l, ok := n.listener.(interface{ Attached() []answering.Ingress }); ok {
 		h.Attached = l.Attached()
 	} else {

@@ -9,7 +9,7 @@ import (
 	"port67/ops/load"
 )
 
-// Config is the cluster configuration for the virtual link. Its prefix is reserved for documentation
+// Config is the cluster configuration for the devices of Open. Its prefix is reserved for documentation
 // (RFC 5737), so nobody can mistake a simulated device for a real one.
 const Config = `# The virtual link of port67d dev. Change this text to see how the simulated devices react.
 lease: {default: 2m, min: 1m, max: 1h}
@@ -47,22 +47,21 @@ func permanentDevices() []string {
 
 // switchOnDevices starts the permanent devices, and then one guest after another until ctx ends. It first
 // waits until the node is ready, because a client whose DISCOVER is lost only retransmits after four seconds.
-func (l *Link) switchOnDevices(ctx context.Context) {
-	for !l.ready() {
+func switchOnDevices(ctx context.Context, devices *load.Load, ready func() bool) {
+	switchOn := func(hostname string, plan load.Plan) {
+		plan.Hostname = hostname
+		devices.Add(load.Group{Clients: 1, Plan: plan})
+	}
+	for !ready() {
 		if !beat.Sleep(ctx, readyPoll) {
 			return
 		}
 	}
 	for i, name := range permanentDevices() {
-		l.switchOn(name, load.Plan{RenewAfter: renewAfter + time.Duration(i)*time.Second})
+		switchOn(name, load.Plan{RenewAfter: renewAfter + time.Duration(i)*time.Second})
 	}
 	for guest := 1; ctx.Err() == nil; guest++ {
-		l.switchOn(fmt.Sprintf("guest-%d", guest), load.Plan{ReleaseAfter: guestStay})
+		switchOn(fmt.Sprintf("guest-%d", guest), load.Plan{ReleaseAfter: guestStay})
 		beat.Sleep(ctx, guestEvery)
 	}
-}
-
-func (l *Link) switchOn(hostname string, plan load.Plan) {
-	plan.Hostname = hostname
-	l.devices.Add(load.Group{Clients: 1, Plan: plan})
 }

@@ -259,9 +259,12 @@ var table = []row{
 
 	{"client", shell, nil, []string{"google.golang.org/..."}, "for third-party Go programs"},
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
+	{"cmd/port67d/internal/front", shell, []string{"server/admin"}, nil, ""},
+	{"cmd/port67d/internal/lines", shell, nil, nil, ""},
+	{"cmd/port67d/internal/site", shell, []string{"internal/thousands", "ops/load", "ops/sandbox", "server/listen"}, nil, ""},
 	{
 		"cmd/port67d", shell,
-		[]string{"client", "cluster/...", "internal/beat", "internal/server/hearing/...", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/..."},
+		[]string{"client", "cluster/...", "internal/beat", "internal/server/hearing/...", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/...", "cmd/port67d/internal/..."},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
@@ -345,7 +348,7 @@ var table = []row{
 	},
 	{
 		"ops/sandbox", shell, []string{"internal/beat", "ops/load", "server/..."},
-		[]string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"},
+		[]string{"github.com/vishvananda/netlink", "golang.org/x/sync/errgroup", "golang.org/x/sys/unix"},
 		"the standard library does not report the carrier of an interface",
 	},
 	{

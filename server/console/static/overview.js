@@ -1,5 +1,6 @@
 // The overview page: the cluster status, the active alarms, and the usage of the subnets.
 import { get, query } from "./api.js";
+import { devPanel } from "./dev.js";
 import { count, el, fill, quorumClass, svg } from "./dom.js";
 import { nodeTable } from "./nodes.js";
 import { allSubnets } from "./search.js";
@@ -10,6 +11,7 @@ const most = 10; // number of subnets per page
 const rest = 5000; // ms before the alarm stream is reopened
 
 export async function overview(place, _, __, left) {
+  devPanel(place.appendChild(el("div", {})), left);
   const figures = el("dl.figures", {});
   const trouble = el("ul.alarms", { "aria-label": "Alarms", "aria-live": "polite" });
   const nodes = nodeTable();

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"port67/client"
+	"port67/cluster"
+	"port67/cmd/port67d/internal/lines"
+	"port67/cmd/port67d/internal/site"
+	"port67/server/listen"
+)
+
+// devNode is a node of the simulated site. It is built like any other node, but runs in the process of port67d
+// dev.
+type devNode struct {
+	settings nodeSettings
+	log      *slog.Logger
+	site     *site.Site
+	index    int                // in site
+	lines    map[string]lineEnd // by the peer address of the other node
+
+	running atomic.Pointer[node] // nil while the node is stopped
+	failure atomic.Value         // of string: why the node has stopped by itself
+
+	// These fields belong to the last start. devCluster.acting guards them.
+	cancel context.CancelFunc
+	ended  chan struct{}
+}
+
+// lineEnd is a line, with the end at which a node is.
+type lineEnd struct {
+	*lines.Line
+	own int
+}
+
+// attach connects the node to the site.
+func (d *devNode) attach(o listen.Options) clientListener { return d.site.Attach(d.index, o) }
+
+// adapt routes the node's calls over its lines, and shortens two waits that only delay the start of the
+// cluster. The timeouts of a failover stay as they are. For a real node, d is nil and o is unchanged.
+func (d *devNode) adapt(o cluster.Options) cluster.Options {
+	if d == nil {
+		return o
+	}
+	o.Timing.PromoteAfter, o.Timing.DiskTest = 200*time.Millisecond, 100*time.Millisecond
+	o.Via = func(ctx context.Context, addr string) (string, error) {
+		if l, ok := d.lines[addr]; ok {
+			return l.To(ctx, 1-l.own)
+		}
+		return addr, nil // The user has added this member.
+	}
+	return o
+}
+
+// start starts the node from its data folder, unless it is running. The node runs until stop is called or ctx
+// ends.
+func (d *devNode) start(ctx context.Context) error {
+	if d.running.Load() != nil {
+		return nil
+	}
+	d.wait()
+	n, err := d.build()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	d.cancel, d.ended = cancel, ended
+	go func() {
+		defer close(ended)
+		defer cancel()
+		defer d.disconnect()
+		for err == nil && ctx.Err() == nil {
+			if err = n.lifecycle(notifier{}).run(ctx, nil); errors.Is(err, cluster.ErrReplaced) {
+				n, err = d.build() // As in serve.
+			}
+		}
+		if err != nil {
+			d.failure.Store(err.Error())
+		}
+	}()
+	return nil
+}
+
+// build builds the node, and connects it.
+func (d *devNode) build() (*node, error) {
+	n, err := build(d.settings, d.log, func() uint64 { return 0 })
+	if err != nil {
+		d.disconnect()
+		return nil, err
+	}
+	d.log.Info("node starting", "name", d.settings.Name, "id", n.cluster.Self(), "version", version())
+	for _, l := range d.lines {
+		l.SetStopped(l.own, false)
+	}
+	d.failure.Store("")
+	d.running.Store(n)
+	return n, nil
+}
+
+// disconnect separates the node from the devices and from the other nodes.
+func (d *devNode) disconnect() {
+	d.running.Store(nil)
+	d.site.Detach(d.index)
+	for _, l := range d.lines {
+		l.SetStopped(l.own, true)
+	}
+}
+
+// stop makes the node crash. It is disconnected first, so it hands nothing over and completes no exchange.
+func (d *devNode) stop() {
+	if d.disconnect(); d.cancel != nil {
+		d.cancel()
+	}
+}
+
+// wait returns when a stopped node has closed its ports and its data folder.
+func (d *devNode) wait() {
+	if d.ended != nil {
+		<-d.ended
+	}
+}
+
+// adminTransport returns a transport that connects to the admin port of n, and verifies the node.
+func adminTransport(n *node) *http.Transport {
+	return &http.Transport{
+		IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: 8,
+		DialTLSContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			return (&tls.Dialer{Config: client.TLS(n.cluster.CAPool())}).DialContext(ctx, network, addr)
+		},
+	}
+}

@@ -1,0 +1,184 @@
+// Package site simulates the network that the nodes of port67d dev serve: relay agents, and the devices behind
+// them. The devices are clients of package load, so they retransmit like real clients, and check their
+// addresses against each other. Messages travel in memory, over one sandbox.Link for each node.
+//
+// This package is a shell.
+package site
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"port67/internal/thousands"
+	"port67/ops/load"
+	"port67/ops/sandbox"
+	"port67/server/listen"
+)
+
+//go:embed site.yaml
+var config string
+
+// Config returns the configuration of the cluster that serves the site.
+func Config() string { return config }
+
+const (
+	// Crowd is the number of devices that the console switches on at once. More devices start at this rate
+	// per second.
+	Crowd = 2000
+	// crowdMax is the maximum number of devices that SwitchOn ever creates. Their pool is larger.
+	crowdMax = 50_000
+	// crowdStay is the time after which these devices release their addresses.
+	crowdStay = 10 * time.Minute
+
+	relayPort, clientPort = 67, 68
+)
+
+// Site is the simulated network. It is safe for concurrent use.
+type Site struct {
+	devices *load.Load
+	relays  []netip.Addr
+	nodes   []netip.Addr
+	links   []atomic.Pointer[sandbox.Link] // by node; nil while the node is stopped
+
+	mu       sync.Mutex
+	served   []*load.Crowd // the devices that should get an address
+	unserved []*load.Crowd
+	crowds   []*load.Crowd // those of served that SwitchOn has created
+	created  int           // the devices in crowds
+}
+
+// New returns a site without devices, whose relay agents forward to all nodes.
+func New(nodes int) (s *Site, err error) {
+	s = &Site{relays: relayAgents(), links: make([]atomic.Pointer[sandbox.Link], nodes)}
+	for i := range nodes {
+		s.nodes = append(s.nodes, netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}))
+	}
+	o := load.Options{Send: s.send, FirstClient: firstDevice}
+	for _, a := range s.relays {
+		o.Relays = append(o.Relays, load.Relay{GIAddr: a, Servers: s.nodes})
+	}
+	s.devices, err = load.Open(o)
+	return s, err
+}
+
+// Run runs the devices until ctx ends.
+func (s *Site) Run(ctx context.Context) error { return s.devices.Run(ctx) }
+
+// Attach connects the node with the index i to the site.
+func (s *Site) Attach(i int, node listen.Options) (l *sandbox.Link) {
+	l = sandbox.Attach(node, s.nodes[i], func(from netip.Addr, payload []byte) {
+		if s.links[i].Load() == l {
+			s.devices.Deliver(from, payload)
+		}
+	})
+	s.links[i].Store(l)
+	return l
+}
+
+// Detach disconnects a node. Its messages in both directions are lost from now on.
+func (s *Site) Detach(i int) { s.links[i].Store(nil) }
+
+// send passes the message of a relay agent, or the unicast of a device, to a node.
+func (s *Site) send(from, to netip.Addr, payload []byte) error {
+	source := netip.AddrPortFrom(from, clientPort)
+	if slices.Contains(s.relays, from) {
+		source = netip.AddrPortFrom(from, relayPort)
+	}
+	if i := slices.Index(s.nodes, to); i >= 0 {
+		if l := s.links[i].Load(); l != nil {
+			l.Receive(source, to, slices.Clone(payload))
+		}
+	}
+	return nil
+}
+
+// Populate switches on the devices of the site, and returns when the residents have their addresses.
+func (s *Site) Populate(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range residents() {
+		for _, h := range m.habits() {
+			plan := load.Plan{RenewAfter: renewAfter + time.Duration(len(s.served))*time.Second, Habits: h}
+			s.served = append(s.served, s.devices.Add(load.Group{Clients: 1, Via: []int{m.relay}, Plan: plan}))
+		}
+	}
+	for _, resident := range s.served {
+		if err := resident.WaitBound(ctx, 1); err != nil {
+			return err
+		}
+	}
+	for _, m := range unserved() { // They come later, so that they find the small pool full.
+		g := load.Group{Clients: m.count, Via: []int{m.relay}, Habits: m.habits()}
+		s.unserved = append(s.unserved, s.devices.Add(g))
+	}
+	s.served = append(s.served, s.devices.Add(visitors(guests, 2, 1)), s.devices.Add(visitors(campus, 1, 501)))
+	return nil
+}
+
+// SwitchOn switches on n devices for ten minutes. It uses the devices that have left before it creates new
+// ones, so their pool never fills up.
+func (s *Site) SwitchOn(n int) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	off := crowdMax - s.created
+	for _, c := range s.crowds {
+		off += c.Gone()
+	}
+	if n < 1 || n > off {
+		return fmt.Errorf("cannot switch on %d devices: %s of %s are off, and each device stays on for ten minutes",
+			n, thousands.Format(off), thousands.Format(crowdMax))
+	}
+	for _, c := range s.crowds {
+		n -= c.Return(n)
+	}
+	if n > 0 {
+		g := mobiles(campus, 1001+s.created, n)
+		if g.Plan.ReleaseAfter = crowdStay; n > Crowd {
+			g.Rate = Crowd
+		}
+		c := s.devices.Add(g)
+		s.crowds, s.served, s.created = append(s.crowds, c), append(s.served, c), s.created+n
+	}
+	return nil
+}
+
+// Figures are the measurements of the devices themselves.
+type Figures struct {
+	// Holding is the number of devices that have an address.
+	Holding int `json:"with_address"`
+	// HeldTwice is the number of addresses that two devices have ever held at the same time.
+	HeldTwice int `json:"held_twice"`
+	// Waiting is the number of devices that are looking for an address. LongestWait is the longest time from a
+	// DISCOVER to an ACK since ForgetWaits, and includes these devices. Both omit the devices that get no
+	// address on purpose.
+	Waiting     int     `json:"waiting"`
+	LongestWait float64 `json:"longest_wait_seconds"`
+}
+
+// Figures returns the current measurements.
+func (s *Site) Figures() (f Figures) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range slices.Concat(s.served, s.unserved) {
+		f.Holding += c.Holding()
+	}
+	for _, c := range s.served {
+		waiting, longest := c.Waits()
+		f.Waiting, f.LongestWait = f.Waiting+waiting, max(f.LongestWait, longest.Seconds())
+	}
+	twice := map[netip.Addr]bool{}
+	for _, v := range s.devices.Checker().Violations() {
+		twice[v.Addr()] = true
+	}
+	f.HeldTwice = len(twice)
+	return f
+}
+
+// ForgetWaits restarts the measurement of Figures.LongestWait.
+func (s *Site) ForgetWaits() { s.devices.ForgetWaits() }

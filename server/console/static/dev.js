@@ -1,0 +1,129 @@
+// The controls of port67d dev, and the measurements of its simulated devices. A real node has neither.
+import { get, post } from "./api.js";
+import { count, el } from "./dom.js";
+import { simulated } from "./mode.js";
+
+/**
+ * @typedef {object} State
+ * @property {{name: string, running: boolean, leader: boolean, failure: string}[]} nodes
+ * @property {{between: string[], cut: boolean}[]} lines
+ * @property {{with_address: number, held_twice: number, waiting: number, longest_wait_seconds: number}} devices
+ */
+
+/**
+ * Control describes a button in one state. broken marks a button that undoes a fault.
+ * @typedef {{text: string, path: string, off?: boolean, broken?: boolean}} Control
+ */
+
+const every = 500; // ms between two updates
+
+/**
+ * controlsOf returns the groups of buttons for a state. Their number and order never change.
+ * @param {State} state
+ * @returns {Control[][]}
+ */
+function controlsOf({ nodes, lines }) {
+  const crowd = { text: "Switch on 2,000 devices", path: "devices" };
+  if (nodes.length === 1) return [[crowd]];
+  const last = nodes.filter((n) => n.running).length < 2; // The console needs one node.
+  return [
+    [{ text: "Stop the leader", path: "nodes/leader/stop", off: last || !nodes.some((n) => n.leader) }, crowd],
+    nodes.map(({ name, running }) => (running
+      ? { text: `Stop ${name}`, path: `nodes/${name}/stop`, off: last }
+      : { text: `Start ${name}`, path: `nodes/${name}/start`, broken: true })),
+    lines.map(({ between, cut }) => ({
+      text: `${cut ? "Mend" : "Cut"} ${between.join("–")}`, path: `lines/${between.join("/")}/${cut ? "mend" : "cut"}`, broken: cut,
+    })),
+  ];
+}
+
+/**
+ * write sets the text of an element if it differs, so that a selection survives and a screen reader does not repeat it.
+ * @param {Element} e
+ * @param {string} text
+ */
+function write(e, text) {
+  if (e.textContent !== text) e.textContent = text;
+}
+
+/** @param {number} seconds */
+const duration = (seconds) => (seconds < 1 ? `${Math.ceil(seconds * 1000)} ms` : `${seconds.toFixed(1)} s`);
+
+/**
+ * devPanel fills place with the controls, and keeps them current until left is aborted. It returns when the panel is shown. On a real node it does nothing.
+ * @param {HTMLElement} place
+ * @param {AbortSignal} left
+ */
+export async function devPanel(place, left) {
+  if (!simulated) return;
+  /** @type {State | undefined} */
+  const first = await get("/dev/state").catch(() => undefined); // Only the user of the printed link has the controls.
+  if (!first || left.aborted) return;
+
+  let state = first;
+  let actions = 0; // counts the beginnings and ends of actions, so that an older answer does not replace a newer one
+  let refusal = "";
+  let silent = false;
+  const trouble = el("p.bad", { role: "alert" });
+  const [holding, twice, wait] = ["with-address", "held-twice", "longest-wait"].map((name) => el("dd", { id: "dev-" + name }));
+  // The buttons are never replaced, and never disabled, so that they keep the keyboard focus.
+  const buttons = controlsOf(state).map((group, g) => group.map((_, i) =>
+    el(g + i ? "button" : "button.main", { type: "button", onclick: () => act(controlsOf(state)[g][i]) })));
+
+  function draw() {
+    controlsOf(state).forEach((group, g) => group.forEach(({ text, off, broken }, i) => {
+      const button = buttons[g][i];
+      write(button, text);
+      button.ariaDisabled = off || silent ? "true" : null;
+      button.classList.toggle("broken", Boolean(broken));
+    }));
+    const { with_address, held_twice, longest_wait_seconds: longest } = state.devices;
+    write(holding, count(with_address));
+    write(twice, count(held_twice));
+    twice.className = held_twice ? "bad" : "good";
+    write(wait, longest ? duration(longest) : "–");
+    write(trouble, silent ? "port67d dev does not answer. If you start it again, open its new link."
+      : refusal || state.nodes.filter((n) => n.failure).map((n) => `${n.name} has stopped: ${n.failure}`).join(" "));
+  }
+
+  /** @param {Control} control */
+  async function act({ path, off }) {
+    if (off || actions % 2) return;
+    actions++;
+    try {
+      state = await post("/dev/" + path);
+      refusal = "";
+    } catch (e) {
+      refusal = /** @type {Error} */ (e).message;
+    }
+    actions++;
+    draw();
+  }
+
+  async function update() {
+    if (left.aborted) return;
+    const before = actions;
+    const now = await get("/dev/state").catch(() => undefined);
+    silent = !now;
+    if (now && before === actions) state = now;
+    draw();
+    setTimeout(update, silent ? 10 * every : every);
+  }
+
+  /** @type {(value: Element, name: string, title: string) => Element} */
+  const figure = (value, name, title) => el("div", { title }, el("dt", {}, name), value);
+  draw();
+  place.replaceChildren(el("section.dev", { "aria-label": "Simulation" },
+    el("div", {},
+      el("p", {}, el("strong", {}, "This is a simulation: "), state.nodes.length > 1 ? "three real nodes serve" : "one real node serves",
+        " simulated devices, of which a few get no address on purpose."),
+      el("div.controls", {}, buttons.map((group, g) => el("div", { role: "group", "aria-label": ["Experiments", "Nodes", "Lines"][g] }, group))),
+      trouble),
+    el("div", {},
+      el("p.faint", {}, "Measured by the devices themselves"),
+      el("dl", {},
+        figure(holding, "with an address", "Devices that hold a lease now"),
+        figure(twice, "addresses held twice", "Addresses that two devices have ever held at the same time"),
+        figure(wait, "longest wait", "From DISCOVER to ACK, since your last action. It includes the devices that are still waiting.")))));
+  setTimeout(update, every);
+}
