@@ -34,6 +34,7 @@
 # make vulnerabilities  list known vulnerabilities in code that the programs call; queries vuln.go.dev, or DB=file:///FOLDER
 # make proto      generate Go code from proto/
 # make docs       generated documentation
+# make screenshot  take the picture of the README from a running port67d dev (root)
 # make clauses    list the RFC clauses that code and tests cite, in build/clauses.md
 # make clean      remove the output of the other targets
 
@@ -48,7 +49,7 @@ FUZZ  ?= .
 
 .PHONY: help run check test verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
 	stages conformance mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
-	vulnerabilities proto docs clauses clean packages-run packages-test packages-verify
+	vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-verify
 
 help:
 	@sed -n 's/^# make /make /p' Makefile
@@ -209,6 +210,11 @@ docs:
 	$(GO) test ./server ./server/outcome ./server/metrics ./storage/config ./internal/test/tidy -update
 	$(GO) test ./storage/configfile -run TestReference_Comments -update
 	$(GO) test ./cmd/... ./server/admin -run 'TestHelp|TestDocument' -update
+
+screenshot:
+	@.ci/packages chromium iproute2
+	$(GO) test -count 1 -tags lab,grpcnotrace ./ops/lab -run '^TestDemo$$'
+	cp build/console/failover-desk.png docs/failover.png
 
 clauses:
 	@mkdir -p build

@@ -18,7 +18,7 @@ ts.sys.write(await (await eslint.loadFormatter()).format(linted));
 
 const files = linted.map((result) => result.filePath);
 const program = ts.createProgram(files, { allowJs: true, checkJs: true, strict: true, noEmit: true, skipLibCheck: true, types: [],
-  target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext, moduleResolution: ts.ModuleResolutionKind.Bundler });
+  target: ts.ScriptTarget.ES2024, module: ts.ModuleKind.ESNext, moduleResolution: ts.ModuleResolutionKind.Bundler });
 const errors = ts.sortAndDeduplicateDiagnostics(files.flatMap((file) => ts.getPreEmitDiagnostics(program, program.getSourceFile(file))));
 ts.sys.write(ts.formatDiagnostics(errors, { getCanonicalFileName: (name) => name, getCurrentDirectory: ts.sys.getCurrentDirectory, getNewLine: () => "\n" }));
 

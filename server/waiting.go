@@ -17,6 +17,9 @@ const (
 	waitingMax = 16 << 10
 	// waitingAtOnce is the number of clients that are looked up per lock of the state.
 	waitingAtOnce = 256
+	// servedSlack is the time in seconds by which a lease may precede a failed attempt, and still end the wait.
+	// Another node may have served the client while the attempt waited for a leader.
+	servedSlack = 30
 )
 
 // waitingClient identifies a client and its wish. A router may get an address, but no prefix.
@@ -82,7 +85,7 @@ func (s *Server) stillWaiting(f func(lease.Key, UnservedCause)) {
 	for chunk := range slices.Chunk(list, waitingAtOnce) {
 		s.reader.Read(func(v storage.View) {
 			for _, e := range chunk {
-				if a := (Attempt{key: e.key, upper: e.upper}); a.servedSince(v, e.prefixes) {
+				if a := (Attempt{key: e.key, upper: e.upper - servedSlack}); a.servedSince(v, e.prefixes) {
 					served = append(served, e)
 				} else {
 					f(e.key, e.cause)

@@ -34,6 +34,8 @@ func TestWaitingClients(t *testing.T) {
 	say(cut, "REQUEST xid=2 sid=10.67.0.2 ip="+a, 1)
 	say(cut, "REQUEST xid=3 sid=10.67.0.2 ip="+a, 1)
 	say(other, "REQUEST xid=4 sid=10.67.0.2 ip="+a, 0)
+	s.alone.Pass(5 * time.Second)
+	say(cut, "REQUEST xid=7 sid=10.67.0.2 ip=10.67.1.77", 0) // An attempt may end after the other node's ACK.
 	say(other, "RELEASE xid=5 sid=10.67.0.2 ciaddr="+a+" src="+a+" dst=10.67.0.2", 0)
 
 	say(cut, "REQUEST xid=6 sid=10.67.0.2 ip="+a, 1)

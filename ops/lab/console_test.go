@@ -291,7 +291,7 @@ func TestConsole(t *testing.T) {
 	b := newBrowser(t, func(any) {})
 	b.logIn(l.Node(asked), "ada", "correct horse")
 	b.see("can lose 1 more node")
-	b.see("Response time of")
+	b.see("Leases per second")
 	b.picture("overview")
 
 	b.open("Leases")

@@ -49,5 +49,5 @@ func TestLoginLink(t *testing.T) {
 	must(l.Node(maker).Kill())
 	third := l.Node((maker+1)%3 + 1)
 	b.do("another node", chromedp.Navigate("https://"+forward(t, third, third.Addr+":6702")+"/"), chromedp.WaitVisible("nav a"))
-	b.see("Response time of")
+	b.see("Leases per second")
 }

@@ -101,7 +101,7 @@ func TestPages(t *testing.T) {
 	var faults faultList
 	b := newBrowser(t, faults.hear)
 	b.openLink(l.Node(1), link)
-	b.see("Response time of")
+	b.see("Leases per second")
 	faults.take() // Discard the errors of requests made before the login.
 	b.do("measure", chromedp.Evaluate[chromedp.Void](settle),
 		func(ctx context.Context, _ *chromedp.Target) (none chromedp.Void, err error) {

@@ -4,7 +4,7 @@ import { ask, count, el, facts, fill, many, problem, quorumClass, span, when, wo
 import { menu } from "./menu.js";
 import { table } from "./table.js";
 
-const pageOfNode = (n) => "#/nodes/" + n.id;
+export const pageOfNode = (n) => "#/nodes/" + n.id;
 const at = (n) => "/v1/nodes/" + encodeURIComponent(n.id);
 
 /** watch calls show with the cluster status now, and again every second until the page is left. */
@@ -24,8 +24,14 @@ export async function nodes(place, id, _, left) {
   });
 }
 
-const stateOf = (n) => (n.trouble ? el("span.bad", {}, n.trouble) : !n.alive ? el("span.bad", {}, "not heard from")
-  : n.witness ? el("span.good", {}, "witness") : n.drained ? el("span.warn", {}, "drained") : el("span.good", {}, "alive"));
+/** stateOfNode returns the condition of a node: its colour, a short word, and the word or the cause. */
+export function stateOfNode(n) {
+  const [tone, word] = !n.alive ? ["bad", "not responding"] : n.trouble_kind === "TROUBLE_KIND_LAGGING" ? ["bad", "lagging"] : n.trouble ? ["bad", "not serving"]
+    : n.witness ? ["good", "witness"] : n.drained ? ["warn", "drained"] : ["good", "alive"];
+  return { tone, word, detail: n.alive && n.trouble || word };
+}
+
+const stateOf = (n) => el("span", { class: stateOfNode(n).tone }, stateOfNode(n).detail);
 
 const contactOf = (n) => (n.self ? "–" : n.alive && parseFloat(n.last_seen) < 1 ? "now" : parseFloat(n.last_seen) > 0 ? span(n.last_seen) + " ago" : "never");
 
@@ -116,17 +122,15 @@ async function nodePage(place, id, left) {
       ["Version", `${n.version}, feature level ${n.level}`], ["ID", mono(n.id)],
     ]));
   });
-  if (node?.self) fill(local, await machine().catch(problem));
-  else if (node?.admin_address) {
-    fill(local, el("p", {}, "For its interfaces, disk and messages, open ", el("a", { href: `https://${node.admin_address}/${pageOfNode(node)}` }, `this page on ${node.name}`), "."));
-  }
+  if (node?.alive) fill(local, await machine(node.id).catch(problem));
 }
 
 const gibibytes = (bytes) => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 
-/** machine shows the data that only the answering node has: its interfaces, disk and messages, and the other DHCP servers on its links. */
-async function machine() {
-  const [x, { traffic }, { servers }] = await Promise.all([may("ROLE_OPERATOR") && post("/v1/examine", {}), get("/v1/traffic"), get("/v1/foreign-servers")]);
+/** machine shows the data that only the node itself has: its interfaces, disk and messages, and the other DHCP servers on its links. */
+async function machine(node) {
+  const [x, { traffic }, { servers }] = await Promise.all([may("ROLE_OPERATOR") && post("/v1/examine", { node }), get("/v1/traffic", { node }),
+    get("/v1/foreign-servers", { node })]);
   return [
     x && [el("h2", {}, "Interfaces"), table("Interfaces", ["Interface", "Addresses", "Status"], x.interfaces.map((i) => [
       i.name, el("span.mono", {}, i.prefixes.join(", ")), i.trouble ? el("span.bad", {}, i.trouble) : el("span.good", {}, "served")]), "The node serves no interface."),

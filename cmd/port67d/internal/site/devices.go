@@ -58,7 +58,7 @@ func residents() []model {
 		{office, 1, "打印机", "Canon iR-ADV C5535"},
 		{office, 1, "", "PXEClient:Arch:00007:UNDI:003016"},
 		{office, 1, "meeting-room-tv", android},
-		{office, 1, "Annas-MacBook", ""},
+		{office, 1, "design-macbook", ""},
 		{office, 1, "reception-pc", windows},
 		{office, 18, "laptop-%02d", windows},
 		{phones, 16, "deskphone-2%02d", "yealink"},
