@@ -25,6 +25,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"port67/internal/certs"
 )
 
 // Options specify how to reach a cluster: through the socket of the local node, or over the network.
@@ -78,7 +80,7 @@ func Dial(o Options, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	}
 	options = append(options, grpc.WithTransportCredentials(creds), grpc.WithContextDialer(dialer),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageLenMax)))
-	return grpc.NewClient("passthrough:///port67", append(options, more...)...)
+	return grpc.NewClient("passthrough:///"+certs.NodeServerName, append(options, more...)...)
 }
 
 // check validates the options for a network connection.

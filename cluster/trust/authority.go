@@ -6,13 +6,14 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"math/big"
 	"net"
 	"net/url"
 	"time"
+
+	"port67/internal/certs"
 )
 
 const (
@@ -148,18 +149,10 @@ func NewRequest() (csr, key []byte, err error) {
 }
 
 // CertPEM wraps certificates (DER) for a file.
-func CertPEM(certs ...[]byte) []byte {
-	var b []byte
-	for _, c := range certs {
-		b = append(b, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c})...)
-	}
-	return b
-}
+func CertPEM(der ...[]byte) []byte { return certs.PEM(der...) }
 
 // KeyPEM wraps a private key (PKCS #8 DER) for a file.
-func KeyPEM(key []byte) []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})
-}
+func KeyPEM(key []byte) []byte { return certs.KeyPEM(key) }
 
 func newSerial() (*big.Int, error) {
 	n, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))

@@ -2,10 +2,8 @@ package main
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +20,7 @@ import (
 
 	"port67/client"
 	"port67/client/contexts"
+	"port67/internal/certs"
 	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 )
@@ -181,9 +180,8 @@ func (l *login) authority() (ca []byte, err error) {
 	}
 	signs := func(ca []byte) bool { return client.TLS(poolOf(ca)).VerifyConnection(state) == nil }
 	root := state.PeerCertificates[len(state.PeerCertificates)-1].Raw
-	ca = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root})
-	sum := sha256.Sum256(root)
-	seen, at := strings.ReplaceAll(fmt.Sprintf("% X", sum[:]), " ", ":"), joinWords(l.saved.Servers)
+	ca = certs.PEM(root)
+	seen, at := certs.Fingerprint(root), joinWords(l.saved.Servers)
 	var given []byte
 	if l.link.ca != "" {
 		if given, err = readPEM(l.link.ca); err != nil {
@@ -202,7 +200,7 @@ func (l *login) authority() (ca []byte, err error) {
 		return nil, fmt.Errorf("%s: %w: check that the address is the admin.listen of a node", at, err)
 	}
 	if l.fingerprint != "" {
-		if strings.EqualFold(strings.ReplaceAll(l.fingerprint, ":", ""), fmt.Sprintf("%x", sum)) {
+		if strings.EqualFold(strings.ReplaceAll(l.fingerprint, ":", ""), strings.ReplaceAll(seen, ":", "")) {
 			return ca, nil
 		}
 		return nil, fmt.Errorf("%s: the fingerprint is %s, not %s: check the address", at, seen, l.fingerprint)
@@ -236,7 +234,7 @@ func (l *login) handshake() (state tls.ConnectionState, err error) {
 	}
 	defer raw.Close()
 	conf := client.TLS(nil)
-	conf.ServerName, conf.VerifyConnection = serverName, nil
+	conf.ServerName, conf.VerifyConnection = certs.NodeServerName, nil
 	conn := tls.Client(raw, conf)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return state, fmt.Errorf("%s: %w: check that the address is the admin.listen of a node",
@@ -244,9 +242,6 @@ func (l *login) handshake() (state tls.ConnectionState, err error) {
 	}
 	return conn.ConnectionState(), nil
 }
-
-// serverName is the server name with which dhcpctl asks for the node's own certificate.
-const serverName = "port67"
 
 // vouched fetches the cluster's authority as a browser would: from a node with a certificate for its host
 // name, which the authorities in roots have signed, or those of the system if roots is nil.
@@ -289,7 +284,7 @@ func (l *login) withPassword(conf *tls.Config) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	conn, err := grpc.NewClient("passthrough:///"+serverName,
+	conn, err := grpc.NewClient("passthrough:///"+certs.NodeServerName,
 		grpc.WithTransportCredentials(credentials.NewTLS(conf)),
 		grpc.WithContextDialer(l.link.dialServers))
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"time"
 
+	"port67/internal/certs"
 	"port67/internal/handback"
 )
 
@@ -18,7 +19,7 @@ const signInWait = 10 * time.Minute
 
 // withBrowser lets the user sign in with a browser, and returns the token that the browser hands back.
 func (l *login) withBrowser(conf *tls.Config) (string, error) {
-	conf.ServerName = serverName
+	conf.ServerName = certs.NodeServerName
 	page, err := l.get(&http.Transport{
 		TLSClientConfig: conf,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -80,7 +81,7 @@ func (r *rollout) run(ctx context.Context) error {
 		programs, err = r.programs(r.c)
 	}
 	if status.Code(err) == codes.Unimplemented {
-		return fmt.Errorf(restartLoop, nodeNames(r.outdated(st), " "))
+		return fmt.Errorf(restartLoop, strings.Join(prose.Each(r.outdated(st), (*adminv1.Node).GetName), " "))
 	}
 	if err := cmp.Or(err, r.check(programs)); err != nil {
 		return err
@@ -93,7 +94,8 @@ func (r *rollout) run(ctx context.Context) error {
 		if why := obstaclesIn(st); len(why) > 0 {
 			fmt.Fprintln(r.err, "would wait:", strings.Join(why, "; "))
 		}
-		return r.report(st, "would restart %s with %s, in this order", nodeNames(left, ", "), version)
+		return r.report(st, "would restart %s with %s, in this order",
+			prose.Commas(left, (*adminv1.Node).GetName), version)
 	}
 	if st, err = r.await(ctx, obstaclesNone); err != nil {
 		return err
@@ -179,14 +181,6 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 	}
 	fmt.Fprintf(r.err, "%s: restarted, runs %s; steady for %s\n", name, version, shortSpan(r.steady))
 	return st, nil
-}
-
-func nodeNames(nodes []*adminv1.Node, separator string) string {
-	var names []string
-	for _, n := range nodes {
-		names = append(names, n.GetName())
-	}
-	return strings.Join(names, separator)
 }
 
 // programs returns the installed programs of all nodes.

@@ -6,7 +6,6 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/internal/certs"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/text"
 )
@@ -346,7 +346,7 @@ func newRequest() (csr, key []byte, err error) {
 		return nil, nil, err
 	}
 	csr, err = x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, k)
-	return csr, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
+	return csr, certs.KeyPEM(der), err
 }
 
 // writePair writes a certificate and its key to new files. It requests the certificate only after it has

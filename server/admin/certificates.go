@@ -6,7 +6,7 @@ import (
 	"net"
 	"strings"
 
-	"port67/server/admin/internal/api"
+	"port67/internal/certs"
 )
 
 // siteFunc is the type of Options.Site.
@@ -17,7 +17,7 @@ type siteFunc func() (*tls.Certificate, error)
 // trust the cluster's authority keep working.
 func (site siteFunc) certificateFor(hello *tls.ClientHelloInfo, own tls.Certificate) tls.Certificate {
 	host := hello.ServerName
-	if site == nil || host == api.NodeServerName {
+	if site == nil || host == certs.NodeServerName {
 		return own
 	}
 	if host == "" {

@@ -14,7 +14,6 @@ package backup
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
 	"errors"
@@ -25,7 +24,7 @@ import (
 
 	"filippo.io/age"
 
-	"port67/internal/prose"
+	"port67/internal/certs"
 	"port67/storage"
 )
 
@@ -64,11 +63,7 @@ func (m *Manifest) Describe(v storage.View) {
 }
 
 // Fingerprint returns the SHA-256 of the authority's certificate, as other tools print it.
-func (m *Manifest) Fingerprint() string {
-	sum := sha256.Sum256(m.Authority)
-	parts := prose.Each(sum[:], func(b byte) string { return fmt.Sprintf("%02X", b) })
-	return strings.Join(parts, ":")
-}
+func (m *Manifest) Fingerprint() string { return certs.Fingerprint(m.Authority) }
 
 // Recipients parses age public keys (age1…).
 func Recipients(texts []string) ([]age.Recipient, error) {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"port67/client"
+	"port67/internal/certs"
 	"port67/storage"
 )
 
@@ -62,11 +63,7 @@ func (o *PeerDialer) Connect(to *storage.Node) (*grpc.ClientConn, error) {
 		return nil, err
 	}
 	return grpc.NewClient("passthrough:///"+to.AdminAddr,
-		grpc.WithAuthority(NodeServerName),
+		grpc.WithAuthority(certs.NodeServerName),
 		grpc.WithNoProxy(), // A proxy in the environment is meant for event receivers.
 		grpc.WithTransportCredentials(credentials.NewTLS(client.TLS(authority))))
 }
-
-// NodeServerName is the TLS server name with which dhcpctl and package client of every release ask for the
-// node's own certificate.
-const NodeServerName = "port67"

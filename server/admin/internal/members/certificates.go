@@ -4,12 +4,12 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/pem"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/certs"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/storage"
@@ -75,17 +75,17 @@ func silenceRefusal(members []api.MemberStatus, id storage.NodeID) string {
 
 // authorities returns the authorities that this node's state trusts.
 func (s *Service) authorities() (out []*adminv1.Authority) {
-	var certs [][]byte
+	var trusted [][]byte
 	var step storage.AuthorityStep
-	s.Cluster.Read(func(v storage.View) { certs, step = v.Authorities() })
+	s.Cluster.Read(func(v storage.View) { trusted, step = v.Authorities() })
 	status := map[storage.AuthorityStep][]string{
 		storage.AuthorityAdded: {"old", "new"}, storage.AuthoritySwitched: {"new", "old"},
 		storage.AuthorityAlone: {"current"},
 	}[step]
-	for i, der := range certs {
+	for i, der := range trusted {
 		sum := sha256.Sum256(der)
 		out = append(out, &adminv1.Authority{
-			Certificate: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})),
+			Certificate: string(certs.PEM(der)),
 			Fingerprint: hex.EncodeToString(sum[:]), Status: status[i], SignsNodes: i == 0,
 		})
 	}
