@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -33,14 +34,23 @@ func (n *Node) RenewCertificate(ctx context.Context, id storage.NodeID) (time.Ti
 	return cert.NotAfter, nil
 }
 
-// AddAuthority begins a replacement of the certificate authority, unless one is under way. It returns when
-// all members trust both authorities (design/cluster.md#replacing-the-authority).
-func (n *Node) AddAuthority(ctx context.Context) error {
+// AddAuthority begins a replacement of the certificate authority. It returns when all members trust both
+// authorities (design/cluster.md#replacing-the-authority). It refuses during a replacement, because the
+// caller expects a key that no lost node has.
+func (n *Node) AddAuthority(ctx context.Context, validateOnly bool) error {
+	_, step, err := n.currentAuthority(ctx)
+	switch {
+	case err != nil:
+		return err
+	case step != storage.AuthorityAlone:
+		return fmt.Errorf("%w: a replacement is already under way: finish it with dhcpctl cluster authority "+
+			"retire. If a node was lost since it began, that node has the new key, so replace the authority "+
+			"once more", storage.ErrRefused)
+	case validateOnly:
+		return nil
+	}
 	if _, err := n.updateAll(ctx); err != nil {
 		return err
-	}
-	if _, step := n.newestAuthority(); step != storage.AuthorityAlone {
-		return nil
 	}
 	authority, err := trust.NewAuthority(n.cluster, n.Time())
 	if err != nil {
@@ -60,17 +70,26 @@ func (n *Node) AddAuthority(ctx context.Context) error {
 }
 
 // RetireAuthority finishes a replacement from the step that it has reached. It returns when all members have
-// a certificate of the new authority, and trust no other authority.
-func (n *Node) RetireAuthority(ctx context.Context) error {
-	if err := n.Barrier(ctx); err != nil {
+// a certificate of the new authority, and trust no other authority. It refuses without a replacement, so that
+// the caller does not take the only authority for retired.
+func (n *Node) RetireAuthority(ctx context.Context, validateOnly bool) error {
+	// The step is read before the members are asked, so that their answers cover it.
+	cert, step, err := n.currentAuthority(ctx)
+	if err != nil {
 		return err
 	}
-	// The step is read before the members are asked, so that their answers cover it.
-	cert, step := n.newestAuthority()
-	for {
+	var refusal error
+	if step == storage.AuthorityAlone {
+		refusal = fmt.Errorf("%w: no replacement is under way. If you have interrupted this command, it has "+
+			"finished: create a full backup. Otherwise begin with dhcpctl cluster authority add", storage.ErrRefused)
+	}
+	if validateOnly {
+		return refusal
+	}
+	for { // The members are also updated before a refusal, because a failed call may have missed some.
 		ready, err := n.updateAll(ctx)
 		if err != nil || step == storage.AuthorityAlone {
-			return err
+			return cmp.Or(err, refusal)
 		}
 		step++
 		err = n.changeAuthority(ctx, storage.ChangeAuthority{Step: step, Cert: cert, Ready: ready})
@@ -78,6 +97,18 @@ func (n *Node) RetireAuthority(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// currentAuthority is newestAuthority after a barrier. It refuses if the feature level allows no replacement.
+func (n *Node) currentAuthority(ctx context.Context) (cert []byte, step storage.AuthorityStep, err error) {
+	if err := n.Barrier(ctx); err != nil {
+		return nil, 0, err
+	}
+	if r, beyond := storage.Beyond(storage.ChangeAuthority{}, n.replica.level()); beyond {
+		return nil, 0, fmt.Errorf("%w: %s", storage.ErrRefused, r.Detail)
+	}
+	cert, step = n.newestAuthority()
+	return cert, step, nil
 }
 
 func (n *Node) newestAuthority() (cert []byte, step storage.AuthorityStep) {

@@ -52,12 +52,14 @@ func TestAuthority_IsReplacedInARunningCluster(t *testing.T) {
 	_, others := leaderOf(t, all)
 	caller := others[0]
 	old, _ := caller.newestAuthority()
-	if err := caller.AddAuthority(patient(t)); err != nil {
+	if err := caller.AddAuthority(patient(t), false); err != nil {
 		t.Fatal(err)
 	}
 	next, _ := caller.newestAuthority()
-	if err := caller.AddAuthority(patient(t)); err != nil || bytes.Equal(old, next) {
-		t.Fatalf("a repeated call: %v; a new authority: %t", err, !bytes.Equal(old, next))
+	for _, dry := range []bool{true, false} {
+		if err := caller.AddAuthority(patient(t), dry); !errors.Is(err, storage.ErrRefused) || bytes.Equal(old, next) {
+			t.Fatalf("a second call: %v, want a refusal; a new authority: %t", err, !bytes.Equal(old, next))
+		}
 	}
 	all = append(all, caller.grow("n4")) // It joins with the old authority alone.
 	former := copyOfIdentity(t, others[1], old, next)
@@ -67,8 +69,13 @@ func TestAuthority_IsReplacedInARunningCluster(t *testing.T) {
 	}
 	defer open.Close()
 
-	if err := caller.RetireAuthority(patient(t)); err != nil {
+	if err := caller.RetireAuthority(patient(t), false); err != nil {
 		t.Fatal(err)
+	}
+	for _, dry := range []bool{true, false} {
+		if err := caller.RetireAuthority(patient(t), dry); !errors.Is(err, storage.ErrRefused) {
+			t.Errorf("a second call: %v, want a refusal", err)
+		}
 	}
 	if !closedByPeer(t, open) {
 		t.Error("a connection with a certificate of the old authority stays open")
@@ -98,12 +105,12 @@ func TestAuthority_IsReplacedInARunningCluster(t *testing.T) {
 
 func TestAuthority_WaitsForEveryMember(t *testing.T) {
 	leader, others := leaderOf(t, three(t))
-	if err := leader.AddAuthority(patient(t)); err != nil {
+	if err := leader.AddAuthority(patient(t), false); err != nil {
 		t.Fatal(err)
 	}
 	away := others[0]
 	_ = away.kill()
-	err := leader.RetireAuthority(patient(t))
+	err := leader.RetireAuthority(patient(t), false)
 	if _, step := leader.newestAuthority(); err == nil || !strings.Contains(err.Error(), away.info.Name) ||
 		step != storage.AuthorityAdded {
 		t.Fatalf("step %d and %v, want no progress and an error that names %s", step, err, away.info.Name)
@@ -116,7 +123,7 @@ func TestAuthority_WaitsForEveryMember(t *testing.T) {
 	})
 	away.relisten()
 	away.start()
-	if err := leader.RetireAuthority(patient(t)); err != nil {
+	if err := leader.RetireAuthority(patient(t), false); err != nil {
 		t.Fatal(err)
 	}
 	if !away.certificates.identity.Trusts([][]byte{next}) {

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -20,8 +21,8 @@ type Certificates interface {
 	// RenewCertificate gives a member a new key and certificate, and returns when that expires.
 	RenewCertificate(ctx context.Context, id storage.NodeID) (time.Time, error)
 	// AddAuthority begins a replacement of the certificate authority, and RetireAuthority finishes it.
-	AddAuthority(ctx context.Context) error
-	RetireAuthority(ctx context.Context) error
+	AddAuthority(ctx context.Context, validateOnly bool) error
+	RetireAuthority(ctx context.Context, validateOnly bool) error
 }
 
 // describeSite adds the condition of the site's certificate to resp.
@@ -96,7 +97,7 @@ func (s *Service) authorities() (out []*adminv1.Authority) {
 // client trust a retired authority.
 func (s *Service) GetAuthorities(ctx context.Context, _ *adminv1.GetAuthoritiesRequest,
 ) (*adminv1.GetAuthoritiesResponse, error) {
-	if err := s.dryRun(ctx, "", nil); err != nil {
+	if err := s.Barrier(ctx); err != nil {
 		return nil, err
 	}
 	return &adminv1.GetAuthoritiesResponse{Authorities: s.authorities()}, nil
@@ -105,14 +106,6 @@ func (s *Service) GetAuthorities(ctx context.Context, _ *adminv1.GetAuthoritiesR
 // AddAuthority begins to replace the certificate authority.
 func (s *Service) AddAuthority(ctx context.Context, req *adminv1.AddAuthorityRequest,
 ) (*adminv1.AddAuthorityResponse, error) {
-	if err := s.dryRun(ctx, "", nil); err != nil {
-		return nil, err
-	}
-	if len(s.authorities()) > 1 {
-		return nil, api.ErrState("STATE", "authority", "a replacement is already under way: finish it with "+
-			"dhcpctl cluster authority retire. If a node was lost since it began, that node has the new key, so "+
-			"replace the authority once more")
-	}
 	err := s.changeAuthority(ctx, "new certificate authority", req.GetValidateOnly(), Certificates.AddAuthority)
 	if err != nil {
 		return nil, err
@@ -120,23 +113,9 @@ func (s *Service) AddAuthority(ctx context.Context, req *adminv1.AddAuthorityReq
 	return &adminv1.AddAuthorityResponse{Authorities: s.authorities()}, nil
 }
 
-// RetireAuthority finishes the replacement. Without a replacement, it refuses, so that nobody takes the old
-// authority for retired.
+// RetireAuthority finishes the replacement.
 func (s *Service) RetireAuthority(ctx context.Context, req *adminv1.RetireAuthorityRequest,
 ) (*adminv1.RetireAuthorityResponse, error) {
-	if err := s.dryRun(ctx, "", nil); err != nil {
-		return nil, err
-	}
-	if len(s.authorities()) == 1 {
-		if s.Certificates != nil && !req.GetValidateOnly() { // An interrupted call may have missed some members.
-			if err := s.Certificates.RetireAuthority(ctx); err != nil {
-				return nil, err
-			}
-		}
-		return nil, api.ErrState("STATE", "authority",
-			"the cluster trusts only one authority, so none is left: "+
-				"dhcpctl cluster authority add begins a replacement")
-	}
 	err := s.changeAuthority(ctx, "old certificate authority", req.GetValidateOnly(),
 		Certificates.RetireAuthority)
 	if err != nil {
@@ -147,18 +126,17 @@ func (s *Service) RetireAuthority(ctx context.Context, req *adminv1.RetireAuthor
 
 // changeAuthority makes an audited change of the authorities, or a dry run.
 func (s *Service) changeAuthority(ctx context.Context, subject string, validateOnly bool,
-	change func(Certificates, context.Context) error,
+	change func(Certificates, context.Context, bool) error,
 ) error {
 	if s.Certificates == nil {
 		return errNoCertificates()
 	}
-	if r, beyond := storage.Beyond(storage.ChangeAuthority{}, s.Cluster.Level()); beyond {
-		return api.ErrState("STATE", "authority", r.Detail)
-	}
 	if validateOnly {
-		return s.dryRun(ctx, "", silenceRefusal)
+		ctx, cancel := context.WithTimeout(ctx, api.BarrierTime)
+		defer cancel()
+		return cmp.Or(change(s.Certificates, ctx, true), s.judge("", silenceRefusal))
 	}
 	ctx, cancel := outlastCaller(ctx)
 	defer cancel()
-	return s.Cluster.Act(ctx, subject, func() error { return change(s.Certificates, ctx) })
+	return s.Cluster.Act(ctx, subject, func() error { return change(s.Certificates, ctx, false) })
 }

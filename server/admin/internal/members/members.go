@@ -53,6 +53,11 @@ func (s *Service) dryRun(ctx context.Context, id storage.NodeID, refusal refusal
 	if err := s.Barrier(ctx); err != nil || refusal == nil {
 		return err
 	}
+	return s.judge(id, refusal)
+}
+
+// judge applies refusal to the current members, and returns its result as an error.
+func (s *Service) judge(id storage.NodeID, refusal refusalFunc) error {
 	members := slices.DeleteFunc(slices.Clone(s.Cluster.Status().Members),
 		func(m api.MemberStatus) bool { return m.Node.Removed })
 	if why := refusal(members, id); why != "" {

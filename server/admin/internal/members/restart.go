@@ -47,18 +47,14 @@ func (s *Service) RestartNode(ctx context.Context, req *adminv1.RestartNodeReque
 	if s.Restarter == nil {
 		return s.UnimplementedClusterServiceServer.RestartNode(ctx, req)
 	}
-	n, err := s.node(req.GetNode())
-	if err != nil {
-		return nil, err
+	restart := func(ctx context.Context, id storage.NodeID) error {
+		return s.Restarter.RestartNode(ctx, id, req.GetValidateOnly())
 	}
-	ctx, cancel := context.WithTimeout(ctx, membershipTime)
-	defer cancel()
-	id := storage.NodeID(n.GetId())
-	if req.GetValidateOnly() {
-		err = s.Restarter.RestartNode(ctx, id, true)
-	} else {
-		_, err = s.change(ctx, n.GetId(), "restart node", false, nil,
-			func(ctx context.Context, id storage.NodeID) error { return s.Restarter.RestartNode(ctx, id, false) })
+	n, err := s.change(ctx, req.GetNode(), "restart node", req.GetValidateOnly(), nil, restart)
+	if err == nil && req.GetValidateOnly() { // Only the leader can judge a restart.
+		ctx, cancel := context.WithTimeout(ctx, membershipTime)
+		defer cancel()
+		err = restart(ctx, storage.NodeID(n.GetId()))
 	}
 	if err != nil {
 		return nil, err
