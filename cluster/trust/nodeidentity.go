@@ -61,7 +61,7 @@ func parseAuthorities(der []byte) (authorities, error) {
 	return all, nil
 }
 
-// signerOf returns the authority that has signed cert. If there is none, it returns an error and the first.
+// signerOf returns the authority that has signed cert. Otherwise it returns the first, with an error.
 func (all authorities) signerOf(cert *x509.Certificate) (_ *x509.Certificate, err error) {
 	for _, ca := range all {
 		if err = cert.CheckSignatureFrom(ca); err == nil {

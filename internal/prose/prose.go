@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Each returns the text of each item. It returns nil if there are no items.
+// Each returns the text of each item, or nil for an empty list.
 func Each[T any](items []T, text func(T) string) []string {
 	words := slices.Grow([]string(nil), len(items))
 	for _, item := range items {

@@ -55,7 +55,7 @@ func newSharedAddresses(count func() map[string]int) prometheus.Collector {
 func newInterfaces(why func() map[string]string) prometheus.Collector {
 	const help = "1 for an interface on which this node should serve clients, but cannot: it is missing, " +
 		"down or a bridge port, or another program uses port 67 (or port 547, if there is an IPv6 subnet). " +
-		"There is no series for interfaces that are served."
+		"Served interfaces have no series."
 	byName := func(unserved map[string]string) map[string]int {
 		count := map[string]int{}
 		for name := range unserved {
@@ -69,7 +69,7 @@ func newInterfaces(why func() map[string]string) prometheus.Collector {
 // newUnservedLinks collects the links on which clients ask in vain.
 func newUnservedLinks(list func() []server.UnservedClients) prometheus.Collector {
 	const help = "Links on which clients have repeatedly got no address from this node, by outcome. dhcpctl " +
-		"doctor names the links. There is no series for outcomes that do not occur."
+		"doctor names the links. Only outcomes that occur have a series."
 	byOutcome := func(links []server.UnservedClients) map[string]int {
 		count := map[string]int{}
 		for i := range links {

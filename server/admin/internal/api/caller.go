@@ -15,7 +15,8 @@ import (
 // changes.
 const SubjectConfig = "config"
 
-// AuditedCluster writes an audit record for every command. A change that is no single command must use Act.
+// AuditedCluster writes an audit record for every command. A change of several commands, or of none,
+// must use Act.
 type AuditedCluster struct{ Cluster }
 
 // audited wraps c with the caller's identity for the audit trail.
@@ -76,7 +77,7 @@ type Caller struct {
 	// Name identifies the caller in the audit trail.
 	Name string
 	Role access.Role
-	// Account is the name of the caller's account; empty if there is none.
+	// Account is the name of the caller's account. It is empty for a caller without an account.
 	Account string
 	Subnets []netip.Prefix // subnets in which the caller may make changes; empty: all
 	Source  netip.Addr     // zero: this machine

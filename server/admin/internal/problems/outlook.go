@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// The reports of the nodes may be this old for an operator who asks, and for alarms and metrics.
+	// The maximum age of the nodes' reports: for an operator's request, and for alarms and metrics.
 	FreshForOperators = 500 * time.Millisecond
 	FreshForAlarms    = 10 * time.Second
-	// desertedFor is the time after its last message for which a link is reported to which no node is attached
-	// any more. After that time, it was probably given up.
+	// desertedFor limits the reports about a link without an attached node. A link that has been silent for
+	// longer is probably out of use.
 	desertedFor = time.Hour
 	// wordsMax is the maximum number of subnets or relay agents in one text, and of findings about them.
 	wordsMax, findingsMax = 3, 10
@@ -34,13 +34,14 @@ const (
 	impairedLevel    = "level"
 )
 
-// Sources knows from where each member receives broadcasts. hearing.Collector documents the methods.
+// Sources reports the origins of the broadcasts that each member receives.
+// hearing.Collector documents the methods.
 type Sources interface {
 	Reports(st *api.ClusterStatus, maxAge time.Duration) map[storage.NodeID]*hearing.Report
 	Forget(st *api.ClusterStatus, relay netip.Addr)
 }
 
-// Outlook says which clients are served now, and which would be after a failure.
+// Outlook holds the clients that are served now, and forecasts the effect of failures on them.
 type Outlook struct {
 	*survival.Site
 	Quorate  bool
@@ -117,7 +118,7 @@ func some(words []string) string {
 	return prose.List(words, "and")
 }
 
-// GetNoAnswer returns the clause that says that the subnets are not served.
+// GetNoAnswer returns a clause such as "the subnet voice gets no answer".
 func GetNoAnswer(subnets []string) string {
 	if len(subnets) == 1 {
 		return "the subnet " + subnets[0] + " gets no answer"
@@ -258,7 +259,7 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	return i
 }
 
-// remedyFor says how the members in deaf come to serve a segment.
+// remedyFor returns the steps after which the members in deaf serve a segment.
 func (o *Outlook) remedyFor(g *hearing.Segment, deaf survival.Set) string {
 	var steps, others []string
 	for i := range o.Members {
