@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"slices"
 )
 
@@ -95,6 +96,8 @@ func (s *State) changeAuthority(c ChangeAuthority) Result {
 		s.tokens = nil // A join token names the old authority.
 		s.noteIdentity()
 	} else {
+		s.access.RevokeCertificates(sha256.Sum256(id.second.cert))
+		s.accessDigest.changed()
 		id.second = secondAuthority{}
 	}
 	s.settled.changed()

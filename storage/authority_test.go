@@ -2,12 +2,15 @@ package storage
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"port67/internal/feature"
+	"port67/internal/prose"
+	"port67/storage/access"
 )
 
 func TestChangeAuthority(t *testing.T) {
@@ -61,6 +64,33 @@ func TestChangeAuthority(t *testing.T) {
 		trusts(AuthorityAlone, next)
 	}
 	newWorldAt(t, feature.Authorities-1, nil).want(WrongLevel, add)
+}
+
+func TestChangeAuthority_RevokesTheCertificatesOfTheOldAuthority(t *testing.T) {
+	w := newWorld(t, office())
+	old, _ := w.view().CA()
+	change := ChangeAuthority{Step: AuthorityAdded, Cert: []byte("next"), Key: []byte("key")}
+	for _, n := range w.view().Nodes() {
+		change.Ready = append(change.Ready, n.ID)
+	}
+	w.must(PutAccount{Account: access.Account{Name: "ada", Role: access.Viewer}})
+	for name, authority := range map[string][32]byte{
+		"token": {}, "old": sha256.Sum256(old), "new": sha256.Sum256(change.Cert),
+	} {
+		w.must(AddAPIToken{access.Token{
+			Hash: [32]byte{name[0]}, Account: "ada", Name: name, Role: access.Viewer, Expires: w.s.clock + 9999,
+			Authority: authority,
+		}})
+	}
+	for _, want := range []string{"new, old, token", "new, old, token", "new, token"} {
+		w = w.restored()
+		w.must(change)
+		book := w.restored().view().Accounts()
+		if got := prose.Commas(book.Tokens(), func(t access.Token) string { return t.Name }); got != want {
+			t.Errorf("step %d: got %s, want %s", change.Step, got, want)
+		}
+		change.Step++
+	}
 }
 
 func TestHistory_RepeatsPushOutNoOtherRevision(t *testing.T) {

@@ -245,10 +245,16 @@ func writeAccess(s *State, b []byte) []byte {
 		b = append(b, t.Hash[:]...)
 		b = appendText(appendText(b, t.Account), t.Name)
 		b = appendBool(append(b, byte(t.Role)), t.Session)
+		if t.Authority != [32]byte{} {
+			b[len(b)-1] |= tokenHasAuthority
+			b = append(b, t.Authority[:]...)
+		}
 		b = binary.AppendVarint(binary.AppendVarint(b, int64(t.Created)), int64(t.Expires))
 	}
 	return b
 }
+
+const tokenHasAuthority = 2 // a flag in the byte of Token.Session: Token.Authority follows (level 5)
 
 func parseAccess(s *State, p *parser) {
 	var accounts []access.Account
@@ -264,7 +270,11 @@ func parseAccess(s *State, p *parser) {
 	for range p.count() {
 		var t access.Token
 		copy(t.Hash[:], p.take(uint64(len(t.Hash))))
-		t.Account, t.Name, t.Role, t.Session = p.text(), p.text(), access.Role(p.octet()), p.bool()
+		t.Account, t.Name, t.Role = p.text(), p.text(), access.Role(p.octet())
+		flags := p.octet()
+		if t.Session = flags&1 != 0; flags&tokenHasAuthority != 0 {
+			copy(t.Authority[:], p.take(uint64(len(t.Authority))))
+		}
 		t.Created, t.Expires = lease.Instant(p.varint()), lease.Instant(p.varint())
 		tokens = append(tokens, t)
 	}

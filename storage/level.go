@@ -71,6 +71,8 @@ var commandLevels = []levelRow{
 	when(feature.Restore, "the wall time of a checkpoint", func(c Checkpoint) bool { return c.Wall != 0 }),
 
 	kind[ChangeAuthority](feature.Authorities, "replacing the certificate authority"),
+	when(feature.Authorities, "the authority of a client certificate",
+		func(c AddAPIToken) bool { return c.Token.Authority != [32]byte{} }),
 	kind[Conclude](feature.Conclusions, "the end of an action in the audit trail"),
 	when(feature.Promise, "a conditional deletion", func(c DeleteLease) bool { return c.Seen != Stage{} }),
 	when(feature.Rooms, "a room or a witness", func(c Found) bool { return c.Node.placed() }),

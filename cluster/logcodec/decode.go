@@ -277,11 +277,15 @@ func (d *decoder) accessCommand(m *raftlogv1.Command) storage.Command {
 	case *raftlogv1.Command_AddApiToken:
 		c := k.AddApiToken
 		d.check("AddAPIToken", c)
-		return storage.AddAPIToken{Token: access.Token{
+		t := access.Token{
 			Hash: d.hash(c.Hash), Account: string(c.Account), Name: string(c.Name),
 			Role: access.Role(d.octet("role", c.Role)), Session: c.Session,
 			Created: lease.Instant(c.Created), Expires: lease.Instant(c.Expires),
-		}}
+		}
+		if len(c.Authority) > 0 {
+			t.Authority = d.hash(c.Authority)
+		}
+		return storage.AddAPIToken{Token: t}
 	case *raftlogv1.Command_RevokeApiToken:
 		d.check("RevokeAPIToken", k.RevokeApiToken)
 		return storage.RevokeAPIToken{Hash: d.hash(k.RevokeApiToken.Hash)}

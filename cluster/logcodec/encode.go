@@ -220,6 +220,9 @@ func (e *encoder) accessCommand(m *raftlogv1.Command, c storage.Command) {
 			Hash: t.Hash[:], Account: []byte(t.Account), Name: []byte(t.Name), Role: uint32(t.Role),
 			Session: t.Session, Created: int64(t.Created), Expires: int64(t.Expires),
 		}}
+		if t.Authority != [32]byte{} {
+			m.GetAddApiToken().Authority = t.Authority[:]
+		}
 	case storage.RevokeAPIToken:
 		m.Kind = &raftlogv1.Command_RevokeApiToken{RevokeApiToken: &raftlogv1.RevokeAPIToken{Hash: c.Hash[:]}}
 	}

@@ -40,18 +40,22 @@ func TestAuthority_ReplacedUnderLoad(t *testing.T) {
 	types(backup)
 
 	r.refused("dhcpctl cluster authority add", "cluster", "authority", "retire", "--yes")
+	types("user add ada --role administrator --no-password")
+	types("user certificate ada --for earlier --out " + ada + "-earlier")
 	types("cluster authority add")
 	r.refused("once more", "cluster", "authority", "add")
 	types(backup + " --changes")
 	r.says(2, "doctor", "dhcpctl cluster authority retire")
 	r.must(os.WriteFile(filepath.Join(dir, "both"), []byte(types("cluster authority show")), 0o600))
-	types("user add ada --role administrator --no-password")
-	types("user certificate ada --out " + ada)
+	types("user certificate ada --for later --out " + ada)
 	types("node renew-certificate n3")
 	types(as("old", admin))
 	types(as("both", ada))
 
 	types("cluster authority retire --yes")
+	if list := types("user token list"); strings.Contains(list, "earlier") || !strings.Contains(list, "later") {
+		t.Errorf("got\n%s\nwant only the certificate of the new authority", list)
+	}
 	types(as("both", ada))
 	for _, stale := range []string{as("both", admin), as("old", ada)} {
 		if _, err := r.Ctl(t.Context(), 2, strings.Fields(stale)...); err == nil {

@@ -103,6 +103,9 @@ type Token struct {
 	Session bool
 	Created lease.Instant
 	Expires lease.Instant
+	// Authority is the SHA-256 of the authority's certificate, if Hash is that of a client certificate. It is
+	// zero for other tokens, and for certificates from before level 5.
+	Authority [32]byte
 }
 
 // ID returns an identifier of the token that does not reveal its secret.

@@ -191,6 +191,11 @@ func (b *Book) Revoke(hash [32]byte) {
 	}
 }
 
+// RevokeCertificates removes the client certificates of an authority, which is given as in Token.
+func (b *Book) RevokeCertificates(authority [32]byte) {
+	b.end(func(t *Token) bool { return t.Authority == authority })
+}
+
 // Prune removes the expired tokens, and reports whether there were any.
 func (b *Book) Prune(now lease.Instant) bool {
 	if b.first > now {

@@ -2783,6 +2783,7 @@ type AddAPIToken struct {
 	Session       bool                   `protobuf:"varint,5,opt,name=session,proto3" json:"session,omitempty"`
 	Created       int64                  `protobuf:"varint,6,opt,name=created,proto3" json:"created,omitempty"`
 	Expires       int64                  `protobuf:"varint,7,opt,name=expires,proto3" json:"expires,omitempty"`
+	Authority     []byte                 `protobuf:"bytes,8,opt,name=authority,proto3" json:"authority,omitempty"` // level 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2864,6 +2865,13 @@ func (x *AddAPIToken) GetExpires() int64 {
 		return x.Expires
 	}
 	return 0
+}
+
+func (x *AddAPIToken) GetAuthority() []byte {
+	if x != nil {
+		return x.Authority
+	}
+	return nil
 }
 
 type RevokeAPIToken struct {
@@ -4722,7 +4730,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\rR\x04bits\"#\n" +
 	"\rDeleteAccount\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\fR\x04name\"\xb1\x01\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\"\xcf\x01\n" +
 	"\vAddAPIToken\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\fR\aaccount\x12\x12\n" +
@@ -4730,7 +4738,8 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04role\x18\x04 \x01(\rR\x04role\x12\x18\n" +
 	"\asession\x18\x05 \x01(\bR\asession\x12\x18\n" +
 	"\acreated\x18\x06 \x01(\x03R\acreated\x12\x18\n" +
-	"\aexpires\x18\a \x01(\x03R\aexpires\"$\n" +
+	"\aexpires\x18\a \x01(\x03R\aexpires\x12\x1c\n" +
+	"\tauthority\x18\b \x01(\fR\tauthority\"$\n" +
 	"\x0eRevokeAPIToken\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\"\xc9\x01\n" +
 	"\aAudited\x12\x16\n" +

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/storage"
@@ -70,6 +71,12 @@ func (s *Service) CreateAPIToken(ctx context.Context, req *adminv1.CreateAPIToke
 		if err != nil {
 			return nil, err
 		}
+		// The authority is read after the signing, so that a race cannot revoke a certificate of the new authority.
+		s.Cluster.Read(func(v storage.View) {
+			if ca, _ := v.NewestCA(); v.Level() >= feature.Authorities {
+				t.Authority = sha256.Sum256(ca)
+			}
+		})
 		block, _ := pem.Decode(cert)
 		t, err = s.addCredential(ctx, t, sha256.Sum256(block.Bytes), valid)
 		return &adminv1.CreateAPITokenResponse{Certificate: string(cert), ApiToken: s.tokenOf(&t)}, err
