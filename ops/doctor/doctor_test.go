@@ -155,6 +155,8 @@ func TestExamine_Broken(t *testing.T) {
 		"site certificate ends": {func(f *Facts) {
 			f.Nodes[0].SiteCertificateExpireTime = timestamppb.New(f.Now.Add(20 * 24 * time.Hour))
 		}, "certificates", findings.Warning, "the site's certificate on node"},
+		"site certificate incomplete": {func(f *Facts) { f.Nodes[0].SiteCertificateMissingIssuer = "CN=R3" },
+			"certificates", findings.Warning, "n1 lacks its intermediate certificate CN=R3"},
 		"certificate ended": {func(f *Facts) { f.Nodes[0].CertificateExpireTime = timestamppb.New(f.Now) }, "certificates", findings.Problem,
 			"n1 has expired"},
 		"own certificate": {func(f *Facts) { f.OwnCertificate = f.Now }, "certificates", findings.Warning, "your own"},

@@ -62,6 +62,11 @@ func checkSiteCertificate(n *adminv1.ExamineNodeResponse, now time.Time, r *Repo
 		r.Add(Warning, "correct the files, and let the user of port67d read them; no restart is needed",
 			"node %s cannot load the site's certificate: %s", n.GetNodeName(), why)
 	}
+	if issuer := n.GetSiteCertificateMissingIssuer(); issuer != "" {
+		r.Add(Warning, "append that certificate to the file in admin.tls-certificate; no restart is needed",
+			"the site's certificate on node %s lacks its intermediate certificate %s: clients may refuse it",
+			n.GetNodeName(), issuer)
+	}
 	switch end := n.GetSiteCertificateExpireTime(); {
 	case end == nil:
 	case !end.AsTime().After(now):

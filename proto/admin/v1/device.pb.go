@@ -26,7 +26,8 @@ type FindDevicesRequest struct {
 	// search is a name, an address or prefix, a hardware address, a client identifier, a DUID, or the circuit or remote
 	// ID of a relay agent.
 	Search string `protobuf:"bytes,1,opt,name=search,proto3" json:"search,omitempty"`
-	// link, if set, is the location that the forecasts assume, as in ExplainRequest. There is no advice then.
+	// link, if set, is the location that the forecasts assume, as in ExplainRequest. The response then
+	// contains no advice.
 	Link          string `protobuf:"bytes,2,opt,name=link,proto3" json:"link,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -287,15 +288,15 @@ func (x *Device) GetForecasts() []*DeviceForecast {
 	return nil
 }
 
-// DeviceForecast says what a device would get if it asked now.
+// DeviceForecast is the reply that a device would get if it asked now.
 type DeviceForecast struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Family AddressFamily          `protobuf:"varint,1,opt,name=family,proto3,enum=port67.admin.v1.AddressFamily" json:"family,omitempty"`
-	// subnet is the subnet of the device's last message, lease or reservation; empty if there is none.
+	// subnet is the subnet of the device's last message, lease or reservation. It may be empty.
 	Subnet string `protobuf:"bytes,2,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	// guessed is true if nothing is known about the device's location in this IP version.
 	Guessed bool `protobuf:"varint,3,opt,name=guessed,proto3" json:"guessed,omitempty"`
-	// explanation is the result, and error says why there is none. Both are unset if the device is only a
+	// explanation is the result, or error is the reason for its absence. Both are unset if the device is only a
 	// reservation for a place or a class.
 	Explanation   *ExplainResponse `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
 	Error         string           `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`

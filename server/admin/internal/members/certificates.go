@@ -1,10 +1,15 @@
 package members
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/hex"
+	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -33,10 +38,28 @@ func (s *Service) describeSite(resp *adminv1.ExamineNodeResponse) {
 	cert, err := s.Site()
 	if cert != nil {
 		resp.SiteCertificateExpireTime = timestamppb.New(cert.Leaf.NotAfter)
+		resp.SiteCertificateMissingIssuer = missingIssuer(cert)
 	}
 	if err != nil {
 		resp.SiteCertificateTrouble = err.Error()
 	}
+}
+
+// missingIssuer returns the name of the issuer of a certificate, if the chain needs that issuer and lacks it.
+// A single certificate of a private authority is not judged, because its issuer may be a root, which browsers
+// have and the node does not. A public authority never signs with its root.
+func missingIssuer(cert *tls.Certificate) string {
+	for _, der := range cert.Certificate {
+		if c, err := x509.ParseCertificate(der); err == nil && bytes.Equal(c.RawSubject, cert.Leaf.RawIssuer) {
+			return ""
+		}
+	}
+	const browserForum = "2.23.140.1." // the policies of public authorities
+	public := func(policy x509.OID) bool { return strings.HasPrefix(policy.String(), browserForum) }
+	if len(cert.Certificate) == 1 && !slices.ContainsFunc(cert.Leaf.Policies, public) {
+		return ""
+	}
+	return cert.Leaf.Issuer.String()
 }
 
 // errNoCertificates is the error of a server without Options.Certificates.
