@@ -98,10 +98,10 @@ func (l *login) run(addresses string) error {
 	if err != nil {
 		return err
 	}
-	// During a replacement there are two authorities, and the context must outlast the old one.
+	// The context trusts what the cluster trusts: both authorities during a replacement, and one afterwards.
 	trusted, _ := call(l.tool, l.c, waitDefault, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.GetAuthorities, &adminv1.GetAuthoritiesRequest{}) // 0.4.0 lacks the call.
-	if all := prose.Each(trusted.GetAuthorities(), (*adminv1.Authority).GetCertificate); len(all) > 1 {
+	if all := prose.Each(trusted.GetAuthorities(), (*adminv1.Authority).GetCertificate); len(all) > 0 {
 		if err := contexts.WritePrivate(l.saved.CA, []byte(strings.Join(all, ""))); err != nil {
 			return err
 		}

@@ -4,10 +4,12 @@ package main
 
 import (
 	"bytes"
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -21,6 +23,7 @@ import (
 	"google.golang.org/grpc"
 
 	"port67/client/contexts"
+	"port67/internal/certs"
 	"port67/internal/handback"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -40,6 +43,24 @@ func nodeChain(t *testing.T) *tls.Certificate {
 	}
 	own.Certificate = append(own.Certificate, chains[0][1].Raw)
 	return &own
+}
+
+// chainOf is like nodeChain, with the authority in the state of a cluster.
+func chainOf(t *testing.T, cluster *admintest.Cluster) *tls.Certificate {
+	t.Helper()
+	var ca, key []byte
+	cluster.Read(func(v storage.View) { ca, key = v.CA() })
+	own := nodeChain(t)
+	parent, errCA := x509.ParseCertificate(ca)
+	signer, errKey := x509.ParsePKCS8PrivateKey(key)
+	if err := errors.Join(errCA, errKey); err != nil {
+		t.Fatal(err)
+	}
+	der, err := x509.CreateCertificate(rand.Reader, own.Leaf, parent, own.Leaf.PublicKey, signer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &tls.Certificate{Certificate: [][]byte{der, ca}, PrivateKey: own.PrivateKey}
 }
 
 // laptop runs dhcpctl with one home folder, and checks the exit code and the output.
@@ -78,7 +99,7 @@ func TestLogin_Password(t *testing.T) {
 	}
 	cluster.Apply(storage.PutAccount{Account: access.Account{Name: "ada", Role: access.Viewer, Password: hash}})
 	var shown atomic.Pointer[tls.Certificate]
-	shown.Store(nodeChain(t))
+	shown.Store(chainOf(t, cluster))
 	at := admintest.Serve(t, admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0",
 		Web:      func(*grpc.ClientConn) (http.Handler, error) { return http.NotFoundHandler(), nil },
@@ -98,7 +119,11 @@ func TestLogin_Password(t *testing.T) {
 	types("", "login"+ada, exitDone, "logged in as ada")
 	types("", "login", exitUsage, "add --user")
 
-	shown.Store(nodeChain(t))
+	// A login drops an authority that the cluster no longer trusts.
+	retired := nodeChain(t)
+	both := fileWith(t, certs.PEM(shown.Load().Certificate[1], retired.Certificate[1]))
+	types("", "login --ca "+both+ada, exitDone, "logged in as ada")
+	shown.Store(retired)
 	types("y\n", "login"+ada, exitRefused, "has changed since the last login")
 	types("", "login --fingerprint "+sum()+ada, exitDone, "logged in as ada")
 
