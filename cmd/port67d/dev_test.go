@@ -103,11 +103,13 @@ func (d *devRun) await(what string, ok func(devState, *adminv1.GetStatusResponse
 	}
 }
 
-// awaitLeases waits until more devices have an address than in the state before.
-func (d *devRun) awaitLeases(before devState, more int) *adminv1.GetStatusResponse {
+// awaitLeases switches on 100 devices, and waits for their leases. A few visitors may leave meanwhile.
+func (d *devRun) awaitLeases() *adminv1.GetStatusResponse {
 	d.t.Helper()
+	before := d.control("GET", "state")
+	d.control("POST", "devices?count=100")
 	return d.await("new leases", func(s devState, status *adminv1.GetStatusResponse) bool {
-		return s.Devices.Holding >= before.Devices.Holding+more && status.GetHasQuorum()
+		return s.Devices.Holding >= before.Devices.Holding+90 && status.GetHasQuorum()
 	})
 }
 
@@ -137,7 +139,7 @@ func TestDev_OneNode(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	d := startDev(ctx, t, "--nodes", "1")
-	bound := awaitBound(ctx, t, d.socket, "printer", "laptop-01")
+	bound := awaitBound(ctx, t, d.socket, "printer", "laptop-01", "Pixel-1") // The last is a visitor.
 	if got := bound["printer"]; got.GetAddress() != "10.10.0.10" || !got.GetReserved() {
 		t.Errorf("the printer has %v, want its reservation 10.10.0.10", got)
 	}
@@ -177,14 +179,15 @@ func TestDev_Failover(t *testing.T) {
 
 	stopped := d.control("POST", "nodes/leader/stop")
 	old := stopped.Nodes[slices.IndexFunc(stopped.Nodes, func(n devNodeState) bool { return !n.Running })].Name
-	if s := d.awaitLeases(d.control("POST", "devices?count=100"), 100); s.GetLeaderName() == old {
+	if s := d.awaitLeases(); s.GetLeaderName() == old {
 		t.Errorf("the stopped node %s still leads", old)
 	}
 	d.awaitMargin(0)
 	d.control("POST", "nodes/"+old+"/start")
 
 	serving := d.awaitMargin(1).GetNodeName()
-	d.awaitLeases(d.control("POST", "nodes/"+serving+"/stop"), 3)
+	d.control("POST", "nodes/"+serving+"/stop")
+	d.awaitLeases()
 	awaitBound(ctx, t, d.socket, "printer")
 	d.control("POST", "nodes/"+serving+"/start")
 
@@ -196,7 +199,7 @@ func TestDev_Failover(t *testing.T) {
 	d.await("another leader", func(_ devState, s *adminv1.GetStatusResponse) bool {
 		return slices.Contains(others, s.GetLeaderName()) && s.GetFailureTolerance() == 0
 	})
-	d.awaitLeases(d.control("GET", "state"), 3)
+	d.awaitLeases()
 	for _, other := range others {
 		d.control("POST", "lines/"+leader+"/"+other+"/mend")
 	}

@@ -92,6 +92,9 @@ type localData struct {
 
 // rebuildCommands returns the commands that create a new cluster from this node's data folder.
 func (n *node) rebuildCommands() []string {
+	if n.settings.Virtual != nil { // The first command would end the simulation, and remove its data.
+		return nil
+	}
 	v := localData{cluster: n.cluster.ClusterID(), trouble: n.cluster.trouble()}
 	v.term, v.index = n.cluster.LogEnd()
 	p := thisProcess()

@@ -1,9 +1,9 @@
 // Package sandbox makes port67d dev safe to run on any network.
 //
 // Link is a virtual link in memory. It replaces the node's DHCP sockets, so it needs no privileges and no
-// kernel feature: many systems forbid network namespaces to ordinary users. The simulated devices on the link
-// are clients of package load. Their messages pass the same rate limits, decisions and Raft log as the
-// messages of real clients.
+// kernel feature: many systems forbid network namespaces to ordinary users. Attach connects it to the devices
+// of the caller, and Open to a few clients of package load. Their messages pass the same rate limits,
+// decisions and Raft log as the messages of real clients.
 //
 // CheckNoServer probes a real link for other DHCP servers.
 //

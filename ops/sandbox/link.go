@@ -53,9 +53,9 @@ type exchange struct {
 	end func(word, meaning string)
 }
 
-// Attach returns a virtual link without devices, on which the node has the address own in a /24. It passes the
-// messages from Receive to node.Admit, node.Standby and node.Serve, and shows them to node.Tap. It also needs
-// node.Observer. deliver gets the replies, and must not keep payload.
+// Attach returns a virtual link without devices, on which the node has the address own in a /24. It passes
+// the messages from Receive to node.Admit, node.Standby and node.Serve, and shows them to node.Tap. It also
+// needs node.Observer. deliver gets the replies, and must not keep payload.
 func Attach(node listen.Options, own netip.Addr, deliver func(from netip.Addr, payload []byte)) *Link {
 	return &Link{
 		node: node, own: own, deliver: deliver, turn: make(chan struct{}, 1),
@@ -63,16 +63,17 @@ func Attach(node listen.Options, own netip.Addr, deliver func(from netip.Addr, p
 	}
 }
 
-// Open is like Attach, but the link has a few devices for the subnet of Config. The devices are switched on as
-// soon as Run has been called and ready returns true.
+// Open is like Attach, but the link has a few devices for the subnet of Config. The devices are switched on
+// as soon as Run has been called and ready returns true.
 func Open(node listen.Options, ready func() bool) (l *Link, err error) {
-	devices, err := load.Open(load.Options{FirstClient: firstDevice, Send: func(from, to netip.Addr, b []byte) error {
+	send := func(from, to netip.Addr, b []byte) error {
 		if !to.IsValid() {
 			from, to = netip.IPv4Unspecified(), netip.AddrFrom4([4]byte{255, 255, 255, 255})
 		}
 		l.Receive(netip.AddrPortFrom(from, clientPort), to, b)
 		return nil
-	}})
+	}
+	devices, err := load.Open(load.Options{FirstClient: firstDevice, Send: send})
 	if err != nil {
 		return nil, err
 	}

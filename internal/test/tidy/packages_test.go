@@ -261,7 +261,7 @@ var table = []row{
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{"cmd/port67d/internal/front", shell, []string{"server/admin"}, nil, ""},
 	{"cmd/port67d/internal/lines", shell, nil, nil, ""},
-	{"cmd/port67d/internal/site", shell, []string{"internal/thousands", "ops/load", "ops/sandbox", "server/listen"}, nil, ""},
+	{"cmd/port67d/internal/site", shell, []string{"internal/beat", "internal/thousands", "ops/load", "ops/sandbox", "server/listen"}, nil, ""},
 	{
 		"cmd/port67d", shell,
 		[]string{"client", "cluster/...", "internal/beat", "internal/server/hearing/...", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/...", "cmd/port67d/internal/..."},

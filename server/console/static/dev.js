@@ -82,7 +82,7 @@ export async function devPanel(place, left) {
     write(twice, count(held_twice));
     twice.className = held_twice ? "bad" : "good";
     write(wait, longest ? duration(longest) : "–");
-    write(trouble, silent ? "port67d dev does not answer. If you start it again, open its new link."
+    write(trouble, silent ? "The simulation does not answer. If you start it again, open its new link."
       : refusal || state.nodes.filter((n) => n.failure).map((n) => `${n.name} has stopped: ${n.failure}`).join(" "));
   }
 

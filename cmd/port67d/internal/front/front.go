@@ -1,8 +1,8 @@
 // Package front is the fixed address of the console of port67d dev. It passes each request to a running node,
 // so a page outlives the node that served it. It also guards the controls of the simulation.
 //
-// It speaks plain HTTP on loopback, because a browser would warn about the certificate of a temporary cluster.
-// The nodes authenticate each call as usual: the front has no rights of its own.
+// It speaks plain HTTP on loopback, because a browser would warn about the certificate of a temporary
+// cluster. The nodes authenticate each call as usual: the front has no rights of its own.
 //
 // This package is a shell.
 package front
@@ -74,7 +74,7 @@ func New(o Options) http.Handler {
 	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Another site can make its own name resolve to loopback. Any port is accepted, for SSH tunnels.
 		if host, _, _ := net.SplitHostPort(r.Host); !slices.Contains([]string{"127.0.0.1", "localhost"}, host) {
-			http.Error(w, "open this console with the link that port67d dev has printed", http.StatusForbidden)
+			http.Error(w, "open this console with the link in your terminal", http.StatusForbidden)
 			return
 		}
 		if c, err := r.Cookie(f.cookie("", 0).Name); err == nil && r.Header.Get("Authorization") == "" {
@@ -110,7 +110,7 @@ func (f *front) logIn(w http.ResponseWriter, r *http.Request) {
 // control checks the token itself, so that the controls work without a quorum.
 func (f *front) control(w http.ResponseWriter, r *http.Request) {
 	if !f.isToken(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")) {
-		http.Error(w, "the controls need the link that port67d dev has printed", http.StatusForbidden)
+		http.Error(w, "the controls need the link in your terminal", http.StatusForbidden)
 		return
 	}
 	f.Controls.ServeHTTP(w, r)
@@ -155,8 +155,8 @@ func (f *front) adapt(resp *http.Response) error {
 	return nil
 }
 
-// events is a stream of server-sent events that ends without an error, so that the browser reconnects quietly.
-// Its first field shortens the browser's pause from seconds to 100 ms.
+// events is a stream of server-sent events that ends without an error, so that the browser reconnects
+// quietly. Its first field shortens the browser's pause from seconds to 100 ms.
 type events struct {
 	io.Reader
 	io.Closer

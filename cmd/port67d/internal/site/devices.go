@@ -21,7 +21,8 @@ const (
 
 // relayAgents returns the addresses of the relay agents, by index.
 func relayAgents() (all []netip.Addr) {
-	for _, second := range []byte{office: 10, phones: 20, guests: 30, lab: 40, warehouse: 50, campus: 64, annex: 99} {
+	octets := []byte{office: 10, phones: 20, guests: 30, lab: 40, warehouse: 50, campus: 64, annex: 99}
+	for _, second := range octets {
 		all = append(all, netip.AddrFrom4([4]byte{10, second, 0, 1}))
 	}
 	return all
@@ -43,8 +44,8 @@ const (
 	linux   = "dhcpcd-10.0.6:Linux-6.6.31:aarch64:BCM2835"
 )
 
-// model describes similar devices behind one relay agent. If there are several, name contains a verb for their
-// number.
+// model describes similar devices behind one relay agent. If there are several, name contains a verb for
+// their number.
 type model struct {
 	relay, count int
 	name, vendor string

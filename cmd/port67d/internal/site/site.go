@@ -1,5 +1,5 @@
-// Package site simulates the network that the nodes of port67d dev serve: relay agents, and the devices behind
-// them. The devices are clients of package load, so they retransmit like real clients, and check their
+// Package site simulates the network that the nodes of port67d dev serve: relay agents, and the devices
+// behind them. The devices are clients of package load, so they retransmit like real clients, and check their
 // addresses against each other. Messages travel in memory, over one sandbox.Link for each node.
 //
 // This package is a shell.
@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"port67/internal/beat"
 	"port67/internal/thousands"
 	"port67/ops/load"
 	"port67/ops/sandbox"
@@ -28,13 +29,14 @@ var config string
 func Config() string { return config }
 
 const (
-	// Crowd is the number of devices that the console switches on at once. More devices start at this rate
-	// per second.
+	// Crowd is the number of devices that the console switches on at once.
 	Crowd = 2000
 	// crowdMax is the maximum number of devices that SwitchOn ever creates. Their pool is larger.
 	crowdMax = 50_000
 	// crowdStay is the time after which these devices release their addresses.
 	crowdStay = 10 * time.Minute
+	// crowdPoll is the interval at which further devices of a larger crowd may start.
+	crowdPoll = 250 * time.Millisecond
 
 	relayPort, clientPort = 67, 68
 )
@@ -51,6 +53,7 @@ type Site struct {
 	unserved []*load.Crowd
 	crowds   []*load.Crowd // those of served that SwitchOn has created
 	created  int           // the devices in crowds
+	pending  int           // the devices that SwitchOn has accepted, and that have not started
 }
 
 // New returns a site without devices, whose relay agents forward to all nodes.
@@ -68,7 +71,16 @@ func New(nodes int) (s *Site, err error) {
 }
 
 // Run runs the devices until ctx ends.
-func (s *Site) Run(ctx context.Context) error { return s.devices.Run(ctx) }
+func (s *Site) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() {
+		for beat.Sleep(ctx, crowdPoll) {
+			s.continueCrowd()
+		}
+	})
+	return s.devices.Run(ctx)
+}
 
 // Attach connects the node with the index i to the site.
 func (s *Site) Attach(i int, node listen.Options) (l *sandbox.Link) {
@@ -121,12 +133,12 @@ func (s *Site) Populate(ctx context.Context) error {
 	return nil
 }
 
-// SwitchOn switches on n devices for ten minutes. It uses the devices that have left before it creates new
-// ones, so their pool never fills up.
+// SwitchOn switches on n devices for ten minutes. Crowd of them start at once, and the others as fast as the
+// nodes serve them.
 func (s *Site) SwitchOn(n int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	off := crowdMax - s.created
+	off := crowdMax - s.created - s.pending
 	for _, c := range s.crowds {
 		off += c.Gone()
 	}
@@ -134,18 +146,42 @@ func (s *Site) SwitchOn(n int) error {
 		return fmt.Errorf("cannot switch on %d devices: %s of %s are off, and each device stays on for ten minutes",
 			n, thousands.Format(off), thousands.Format(crowdMax))
 	}
+	s.pending += n
+	s.startPending(Crowd)
+	return nil
+}
+
+// startPending starts at most n pending devices. It uses the devices that have left before it creates new
+// ones, so their pool never fills up. s.mu is held.
+func (s *Site) startPending(n int) {
+	n = min(n, s.pending)
+	s.pending -= n
 	for _, c := range s.crowds {
 		n -= c.Return(n)
 	}
 	if n > 0 {
 		g := mobiles(campus, 1001+s.created, n)
-		if g.Plan.ReleaseAfter = crowdStay; n > Crowd {
-			g.Rate = Crowd
-		}
+		g.Plan.ReleaseAfter = crowdStay
 		c := s.devices.Add(g)
 		s.crowds, s.served, s.created = append(s.crowds, c), append(s.served, c), s.created+n
 	}
-	return nil
+}
+
+// continueCrowd starts more pending devices if few devices are waiting.
+func (s *Site) continueCrowd() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.pending == 0 {
+		return
+	}
+	room := Crowd
+	for _, c := range s.crowds {
+		waiting, _ := c.Waits()
+		room -= waiting
+	}
+	if room >= Crowd/2 {
+		s.startPending(room)
+	}
 }
 
 // Figures are the measurements of the devices themselves.

@@ -15,6 +15,7 @@ import (
 	"port67/server/answering"
 	"port67/server/listen"
 	"port67/server/outcome"
+	"port67/server/tap"
 )
 
 // runWith runs a site whose only node gives each client the address that choose returns for the end of its
@@ -26,7 +27,7 @@ func runWith(t *testing.T, choose func(last [2]byte) netip.Addr) (s *Site, stop 
 		t.Fatal(err)
 	}
 	link := s.Attach(0, listen.Options{
-		Admit: func(server.Datagram) bool { return true },
+		Tap: new(tap.Tap), Admit: func(server.Datagram) bool { return true },
 		Serve: func(ctx context.Context, in server.Datagram) outcome.Outcome {
 			const discover, offer, request, ack = 1, 2, 3, 5
 			var kind byte
@@ -52,6 +53,9 @@ func runWith(t *testing.T, choose func(last [2]byte) netip.Addr) (s *Site, stop 
 	return s, func() { cancel(); running.Wait() }
 }
 
+// advance advances the virtual time of the bubble.
+func advance(d time.Duration) { <-time.After(d) }
+
 func unique(last [2]byte) netip.Addr { return netip.AddrFrom4([4]byte{10, 64, last[0], last[1]}) }
 
 func switchOn(t *testing.T, s *Site, n int, wait time.Duration) Figures {
@@ -59,7 +63,7 @@ func switchOn(t *testing.T, s *Site, n int, wait time.Duration) Figures {
 	if err := s.SwitchOn(n); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(wait) // The time is virtual.
+	advance(wait)
 	return s.Figures()
 }
 
@@ -89,12 +93,12 @@ func TestFigures_LongestWait(t *testing.T) {
 		})
 		defer stop()
 		s.unserved = append(s.unserved, s.devices.Add(load.Group{Clients: 1}))
-		time.Sleep(time.Minute)
+		advance(time.Minute)
 		if got, want := switchOn(t, s, 2, 2*time.Second), (Figures{Waiting: 2, LongestWait: 2}); got != want {
 			t.Errorf("without an answer: got %+v, want %+v", got, want)
 		}
 		answers.Store(true)
-		time.Sleep(time.Minute)
+		advance(time.Minute)
 		if got := s.Figures(); got.Waiting != 0 || got.LongestWait < 3 || got.LongestWait > 5 {
 			t.Errorf("got %+v, want the 3 to 5 s of one retransmission", got)
 		}
@@ -120,7 +124,29 @@ func TestSwitchOn_Repeated(t *testing.T) {
 					t.Errorf("%d of 5 devices are on, and %d more were accepted", n, wrong)
 				}
 			}
-			time.Sleep(crowdStay)
+			advance(crowdStay)
+		}
+	})
+}
+
+// The rest of a large crowd starts when the first devices have their addresses.
+func TestSwitchOn_Large(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var answers atomic.Bool
+		s, stop := runWith(t, func(last [2]byte) (a netip.Addr) {
+			if answers.Load() {
+				return unique(last)
+			}
+			return a
+		})
+		defer stop()
+		if got := switchOn(t, s, 2*Crowd+1, 2*time.Second); got.Waiting != Crowd {
+			t.Errorf("without an answer: got %+v, want %d devices that wait", got, Crowd)
+		}
+		answers.Store(true)
+		advance(10 * time.Second)
+		if got := s.Figures(); got.Holding != 2*Crowd+1 {
+			t.Errorf("got %+v, want %d devices with an address", got, 2*Crowd+1)
 		}
 	})
 }
@@ -131,7 +157,7 @@ func TestVisitors(t *testing.T) {
 		s, stop := runWith(t, unique)
 		defer stop()
 		c := s.devices.Add(visitors(guests, 2, 1))
-		time.Sleep(5*time.Minute - time.Millisecond)
+		advance(5*time.Minute - time.Millisecond)
 		if r := c.Report(); r.Discovers != 600 || r.Holding != 90 {
 			t.Errorf("got %d DISCOVERs and %d leases after five minutes, want 600 and 90", r.Discovers, r.Holding)
 		}
