@@ -37,4 +37,7 @@ subnets:
     lease: {default: 1h}
     pools: [10.64.1.0-10.64.255.250]
     options: {routers: [10.64.0.1]}
+  - prefix: 192.0.2.0/24
+    name: Servers
+    note: The nodes are here. This subnet needs no pool.
   # The relay agent 10.99.0.1 has no subnet on purpose. Add 10.99.0.0/24, and the cameras get an address.
