@@ -1,4 +1,4 @@
-// The controls of port67d dev, and the measurements of its simulated devices. A real node has neither.
+// The controls of the simulated site, and the measurements of its devices. A real node has neither.
 import { get, post } from "./api.js";
 import { count, el } from "./dom.js";
 import { simulated } from "./mode.js";

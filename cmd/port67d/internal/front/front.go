@@ -71,7 +71,7 @@ func New(o Options) http.Handler {
 		w.Header().Set("Cache-Control", "no-store")
 		_, _ = io.WriteString(w, "export const simulated = true;\n") // The browser may have disconnected.
 	})
-	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	guarded := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Another site can make its own name resolve to loopback. Any port is accepted, for SSH tunnels.
 		if host, _, _ := net.SplitHostPort(r.Host); !slices.Contains([]string{"127.0.0.1", "localhost"}, host) {
 			http.Error(w, "open this console with the link in your terminal", http.StatusForbidden)
@@ -81,7 +81,8 @@ func New(o Options) http.Handler {
 			r.Header.Set("Authorization", "Bearer "+c.Value)
 		}
 		mux.ServeHTTP(w, r)
-	}))
+	})
+	return http.NewCrossOriginProtection().Handler(guarded)
 }
 
 // cookie is admin.LoginCookie for plain HTTP.
