@@ -1,9 +1,11 @@
 package lastseen
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"math"
 	"net/netip"
+	"strings"
 	"time"
 
 	"port67/server/answering"
@@ -17,9 +19,13 @@ import (
 // The DHCPv4 options that this package reads (RFC 2132, RFC 3046).
 const (
 	optRequestedAddress = 50
+	optVendorClass      = 60
 	optClientID         = 61
 	optRelayInfo        = 82
 )
+
+// optVendorClass6 is the DHCPv6 option with the vendor classes (RFC 9915 §21.16).
+const optVendorClass6 = 16
 
 // Client identifies the sender of a message. In DHCPv4 it consists of both the hardware address and the
 // client identifier, so that machines that share an identifier have a message each. It points into the
@@ -51,6 +57,8 @@ type Details struct {
 	Client   lease.Key
 	Hardware string // raw octets; empty if unknown
 	Hostname string
+	// VendorClass holds raw octets. Several classes of a DHCPv6 client are separated by commas.
+	VendorClass string
 	// Relay is the relay agent's address on the client's link. It is invalid for a direct message.
 	Relay     netip.Addr
 	RelayInfo string // as in lease.Lease
@@ -100,6 +108,8 @@ func details4(q *dhcp4.Query) Details {
 		Hostname: q.Hostname(), RelayInfo: string(info),
 	}
 	d.Client, _ = q.ClientKey()
+	class, _ := q.Options.Get(optVendorClass)
+	d.VendorClass = string(class)
 	if q.Relayed() {
 		d.Relay = q.GIAddr
 	}
@@ -121,7 +131,22 @@ func details6(q *dhcp6.Query, m *Message) Details {
 	d.Hardware, d.RelayInfo = q.Origin(&answering.Ingress{Src: m.Src, Hardware: m.Frame})
 	d.Relay = q.RelayAddress(m.Src.Addr())
 	d.WantsAddress, d.WantsPrefix, d.WantsTemporary = q.Has(dhcp6.IANA), q.Has(dhcp6.IAPD), q.Temporary
+	d.VendorClass = vendorClasses(q)
 	return d
+}
+
+// vendorClasses returns the complete classes that follow the enterprise number in the vendor class option.
+func vendorClasses(q *dhcp6.Query) string {
+	var classes []string
+	data, _ := q.Option(optVendorClass6)
+	for data = data[min(4, len(data)):]; len(data) >= 2; {
+		end := 2 + int(binary.BigEndian.Uint16(data))
+		if end > len(data) {
+			break
+		}
+		classes, data = append(classes, string(data[2:end])), data[end:]
+	}
+	return strings.Join(classes, ", ")
 }
 
 // sameTime is the maximum difference between the times at which nodes record one transaction.

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"math/bits"
+	"net/netip"
 	"slices"
 
 	"port67/storage/lease"
@@ -75,6 +76,18 @@ func (c *Compiled) EffectiveFor(sub *CompiledSubnet, pool *CompiledPool, res *Co
 		outer = outer.with(res.layer).resolved(classes)
 	}
 	return outer.forClasses(classes)
+}
+
+// Above returns the settings that the subnet with this prefix inherits, and the levels that set them,
+// outermost first. The subnet need not be configured. Settings for classes are left out.
+func (c *Config) Above(prefix netip.Prefix) (*Effective, []Level) {
+	e, levels := defaultSettings().under(&c.Settings), []Level{{"global", &c.Settings}}
+	for i := range c.SharedNetworks {
+		if n := &c.SharedNetworks[i]; slices.Contains(n.Subnets, prefix) {
+			e, levels = e.under(&n.Settings), append(levels, Level{"shared network " + n.Name, &n.Settings})
+		}
+	}
+	return e, levels
 }
 
 // forClasses returns e with the guarded options for these classes applied.

@@ -212,11 +212,11 @@ func RelayOption[T ~string | ~[]byte](info T, code uint8) (value T, ok bool) {
 func RelayIDs(info string) (circuit, remote string) {
 	circuit, _ = RelayOption(info, SubOptionCircuitID)
 	remote, _ = RelayOption(info, SubOptionRemoteID)
-	return octetsText(circuit), octetsText(remote)
+	return OctetsText(circuit), OctetsText(remote)
 }
 
-// octetsText returns octets as text if every one is printable ASCII, else as hex:….
-func octetsText(octets string) string {
+// OctetsText returns octets as text if every one is printable ASCII, else as hex:….
+func OctetsText(octets string) string {
 	for i := range len(octets) {
 		if octets[i] < ' ' || octets[i] > '~' {
 			return "hex:" + hex.EncodeToString([]byte(octets))

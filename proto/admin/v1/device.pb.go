@@ -298,8 +298,13 @@ type DeviceForecast struct {
 	Guessed bool `protobuf:"varint,3,opt,name=guessed,proto3" json:"guessed,omitempty"`
 	// explanation is the result, or error is the reason for its absence. Both are unset if the device is only a
 	// reservation for a place or a class.
-	Explanation   *ExplainResponse `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
-	Error         string           `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
+	Explanation *ExplainResponse `protobuf:"bytes,4,opt,name=explanation,proto3" json:"explanation,omitempty"`
+	Error       string           `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
+	// pool_subnet is the subnet of the address that the device has or, if it has none, would get. pool and
+	// pool_name describe the pool of that address. They are empty if the address is reserved or in no pool.
+	PoolSubnet    string `protobuf:"bytes,90,opt,name=pool_subnet,json=poolSubnet,proto3" json:"pool_subnet,omitempty"`
+	Pool          string `protobuf:"bytes,91,opt,name=pool,proto3" json:"pool,omitempty"`
+	PoolName      string `protobuf:"bytes,92,opt,name=pool_name,json=poolName,proto3" json:"pool_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -365,6 +370,27 @@ func (x *DeviceForecast) GetExplanation() *ExplainResponse {
 func (x *DeviceForecast) GetError() string {
 	if x != nil {
 		return x.Error
+	}
+	return ""
+}
+
+func (x *DeviceForecast) GetPoolSubnet() string {
+	if x != nil {
+		return x.PoolSubnet
+	}
+	return ""
+}
+
+func (x *DeviceForecast) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *DeviceForecast) GetPoolName() string {
+	if x != nil {
+		return x.PoolName
 	}
 	return ""
 }
@@ -513,13 +539,17 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\x06advice\x18\n" +
 	" \x03(\tR\x06advice\x12I\n" +
 	"\x10shared_addresses\x18\v \x03(\v2\x1e.port67.admin.v1.SharedAddressR\x0fsharedAddresses\x12=\n" +
-	"\tforecasts\x18\f \x03(\v2\x1f.port67.admin.v1.DeviceForecastR\tforecasts\"\xd4\x01\n" +
+	"\tforecasts\x18\f \x03(\v2\x1f.port67.admin.v1.DeviceForecastR\tforecasts\"\xa6\x02\n" +
 	"\x0eDeviceForecast\x126\n" +
 	"\x06family\x18\x01 \x01(\x0e2\x1e.port67.admin.v1.AddressFamilyR\x06family\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x12\x18\n" +
 	"\aguessed\x18\x03 \x01(\bR\aguessed\x12B\n" +
 	"\vexplanation\x18\x04 \x01(\v2 .port67.admin.v1.ExplainResponseR\vexplanation\x12\x14\n" +
-	"\x05error\x18\x05 \x01(\tR\x05error\"O\n" +
+	"\x05error\x18\x05 \x01(\tR\x05error\x12\x1f\n" +
+	"\vpool_subnet\x18Z \x01(\tR\n" +
+	"poolSubnet\x12\x12\n" +
+	"\x04pool\x18[ \x01(\tR\x04pool\x12\x1b\n" +
+	"\tpool_name\x18\\ \x01(\tR\bpoolName\"O\n" +
 	"\x14WatchMessagesRequest\x12\x1a\n" +
 	"\bhardware\x18\x01 \x01(\tR\bhardware\x12\x1b\n" +
 	"\tclient_id\x18\x02 \x01(\tR\bclientId\"\x8a\x01\n" +

@@ -377,7 +377,9 @@ type ExplainResponse struct {
 	// revision is the revision of the configuration.
 	Revision uint64 `protobuf:"varint,20,opt,name=revision,proto3" json:"revision,omitempty"`
 	// last_message is the last real message of the client; unset if no node remembers one.
-	LastMessage   *LastMessage `protobuf:"bytes,22,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
+	LastMessage *LastMessage `protobuf:"bytes,22,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
+	// boot_file is the boot file in the reply: the field file, option 67, or the DHCPv6 option 59.
+	BootFile      string `protobuf:"bytes,90,opt,name=boot_file,json=bootFile,proto3" json:"boot_file,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -571,6 +573,13 @@ func (x *ExplainResponse) GetLastMessage() *LastMessage {
 		return x.LastMessage
 	}
 	return nil
+}
+
+func (x *ExplainResponse) GetBootFile() string {
+	if x != nil {
+		return x.BootFile
+	}
+	return ""
 }
 
 // ExplainStep is one step of the decision.
@@ -1029,7 +1038,7 @@ const file_admin_v1_explain_proto_rawDesc = "" +
 	"\r_architecture\"9\n" +
 	"\rExplainOption\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xac\a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xc9\a\n" +
 	"\x0fExplainResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x18\n" +
@@ -1057,7 +1066,8 @@ const file_admin_v1_explain_proto_rawDesc = "" +
 	"\x06packet\x18\x12 \x01(\tR\x06packet\x12!\n" +
 	"\freply_packet\x18\x13 \x01(\tR\vreplyPacket\x12\x1a\n" +
 	"\brevision\x18\x14 \x01(\x04R\brevision\x12?\n" +
-	"\flast_message\x18\x16 \x01(\v2\x1c.port67.admin.v1.LastMessageR\vlastMessageB\x11\n" +
+	"\flast_message\x18\x16 \x01(\v2\x1c.port67.admin.v1.LastMessageR\vlastMessage\x12\x1b\n" +
+	"\tboot_file\x18Z \x01(\tR\bbootFileB\x11\n" +
 	"\x0f_outcome_advice\"7\n" +
 	"\vExplainStep\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n" +

@@ -658,8 +658,10 @@ type LastMessage struct {
 	Hostname        string `protobuf:"bytes,16,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	CircuitId       string `protobuf:"bytes,17,opt,name=circuit_id,json=circuitId,proto3" json:"circuit_id,omitempty"`
 	RemoteId        string `protobuf:"bytes,18,opt,name=remote_id,json=remoteId,proto3" json:"remote_id,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// vendor_class is option 60, or the classes in the DHCPv6 option 16. It has the same form as circuit_id.
+	VendorClass   string `protobuf:"bytes,90,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LastMessage) Reset() {
@@ -814,6 +816,13 @@ func (x *LastMessage) GetCircuitId() string {
 func (x *LastMessage) GetRemoteId() string {
 	if x != nil {
 		return x.RemoteId
+	}
+	return ""
+}
+
+func (x *LastMessage) GetVendorClass() string {
+	if x != nil {
+		return x.VendorClass
 	}
 	return ""
 }
@@ -2730,7 +2739,7 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"fromBackup\x125\n" +
 	"\bend_time\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12)\n" +
 	"\x10reservation_name\x18\x15 \x01(\tR\x0freservationNameB\a\n" +
-	"\x05_iaid\"\xba\x04\n" +
+	"\x05_iaid\"\xdd\x04\n" +
 	"\vLastMessage\x12\x18\n" +
 	"\asummary\x18\x01 \x01(\tR\asummary\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
@@ -2751,7 +2760,8 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\bhostname\x18\x10 \x01(\tR\bhostname\x12\x1d\n" +
 	"\n" +
 	"circuit_id\x18\x11 \x01(\tR\tcircuitId\x12\x1b\n" +
-	"\tremote_id\x18\x12 \x01(\tR\bremoteId\"\xba\x02\n" +
+	"\tremote_id\x18\x12 \x01(\tR\bremoteId\x12!\n" +
+	"\fvendor_class\x18Z \x01(\tR\vvendorClass\"\xba\x02\n" +
 	"\x11ListLeasesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +

@@ -2048,8 +2048,11 @@ func (x *ListOptionsRequest) GetPool() string {
 }
 
 type ListOptionsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Options       []*SettableOption      `protobuf:"bytes,1,rep,name=options,proto3" json:"options,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Options []*SettableOption      `protobuf:"bytes,1,rep,name=options,proto3" json:"options,omitempty"`
+	// inherited contains the settings and options that the subnet gets from the levels above it, whether or not
+	// the subnet is configured. A pool inherits the settings of its subnet instead: see GetSubnet.
+	Inherited     *EffectiveSettings `protobuf:"bytes,90,opt,name=inherited,proto3" json:"inherited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2087,6 +2090,13 @@ func (*ListOptionsResponse) Descriptor() ([]byte, []int) {
 func (x *ListOptionsResponse) GetOptions() []*SettableOption {
 	if x != nil {
 		return x.Options
+	}
+	return nil
+}
+
+func (x *ListOptionsResponse) GetInherited() *EffectiveSettings {
+	if x != nil {
+		return x.Inherited
 	}
 	return nil
 }
@@ -2367,9 +2377,10 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\"@\n" +
 	"\x12ListOptionsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
-	"\x04pool\x18\x02 \x01(\tR\x04pool\"P\n" +
+	"\x04pool\x18\x02 \x01(\tR\x04pool\"\x92\x01\n" +
 	"\x13ListOptionsResponse\x129\n" +
-	"\aoptions\x18\x01 \x03(\v2\x1f.port67.admin.v1.SettableOptionR\aoptions\"\x92\x01\n" +
+	"\aoptions\x18\x01 \x03(\v2\x1f.port67.admin.v1.SettableOptionR\aoptions\x12@\n" +
+	"\tinherited\x18Z \x01(\v2\".port67.admin.v1.EffectiveSettingsR\tinherited\"\x92\x01\n" +
 	"\x0eSettableOption\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2468,23 +2479,24 @@ var file_admin_v1_subnet_proto_depIdxs = []int32{
 	29, // 26: port67.admin.v1.DraftPoolRequest.update_mask:type_name -> google.protobuf.FieldMask
 	26, // 27: port67.admin.v1.DraftPoolRequest.options:type_name -> port67.admin.v1.DraftPoolRequest.OptionsEntry
 	24, // 28: port67.admin.v1.ListOptionsResponse.options:type_name -> port67.admin.v1.SettableOption
-	10, // 29: port67.admin.v1.SubnetService.ListSubnets:input_type -> port67.admin.v1.ListSubnetsRequest
-	12, // 30: port67.admin.v1.SubnetService.GetSubnet:input_type -> port67.admin.v1.GetSubnetRequest
-	14, // 31: port67.admin.v1.SubnetService.GetSubnetUsage:input_type -> port67.admin.v1.GetSubnetUsageRequest
-	18, // 32: port67.admin.v1.SubnetService.DraftSubnet:input_type -> port67.admin.v1.DraftSubnetRequest
-	20, // 33: port67.admin.v1.SubnetService.DraftPool:input_type -> port67.admin.v1.DraftPoolRequest
-	22, // 34: port67.admin.v1.SubnetService.ListOptions:input_type -> port67.admin.v1.ListOptionsRequest
-	11, // 35: port67.admin.v1.SubnetService.ListSubnets:output_type -> port67.admin.v1.ListSubnetsResponse
-	13, // 36: port67.admin.v1.SubnetService.GetSubnet:output_type -> port67.admin.v1.GetSubnetResponse
-	15, // 37: port67.admin.v1.SubnetService.GetSubnetUsage:output_type -> port67.admin.v1.GetSubnetUsageResponse
-	19, // 38: port67.admin.v1.SubnetService.DraftSubnet:output_type -> port67.admin.v1.DraftSubnetResponse
-	21, // 39: port67.admin.v1.SubnetService.DraftPool:output_type -> port67.admin.v1.DraftPoolResponse
-	23, // 40: port67.admin.v1.SubnetService.ListOptions:output_type -> port67.admin.v1.ListOptionsResponse
-	35, // [35:41] is the sub-list for method output_type
-	29, // [29:35] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	6,  // 29: port67.admin.v1.ListOptionsResponse.inherited:type_name -> port67.admin.v1.EffectiveSettings
+	10, // 30: port67.admin.v1.SubnetService.ListSubnets:input_type -> port67.admin.v1.ListSubnetsRequest
+	12, // 31: port67.admin.v1.SubnetService.GetSubnet:input_type -> port67.admin.v1.GetSubnetRequest
+	14, // 32: port67.admin.v1.SubnetService.GetSubnetUsage:input_type -> port67.admin.v1.GetSubnetUsageRequest
+	18, // 33: port67.admin.v1.SubnetService.DraftSubnet:input_type -> port67.admin.v1.DraftSubnetRequest
+	20, // 34: port67.admin.v1.SubnetService.DraftPool:input_type -> port67.admin.v1.DraftPoolRequest
+	22, // 35: port67.admin.v1.SubnetService.ListOptions:input_type -> port67.admin.v1.ListOptionsRequest
+	11, // 36: port67.admin.v1.SubnetService.ListSubnets:output_type -> port67.admin.v1.ListSubnetsResponse
+	13, // 37: port67.admin.v1.SubnetService.GetSubnet:output_type -> port67.admin.v1.GetSubnetResponse
+	15, // 38: port67.admin.v1.SubnetService.GetSubnetUsage:output_type -> port67.admin.v1.GetSubnetUsageResponse
+	19, // 39: port67.admin.v1.SubnetService.DraftSubnet:output_type -> port67.admin.v1.DraftSubnetResponse
+	21, // 40: port67.admin.v1.SubnetService.DraftPool:output_type -> port67.admin.v1.DraftPoolResponse
+	23, // 41: port67.admin.v1.SubnetService.ListOptions:output_type -> port67.admin.v1.ListOptionsResponse
+	36, // [36:42] is the sub-list for method output_type
+	30, // [30:36] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_subnet_proto_init() }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/protoadapt"
 
 	"port67/internal/prose"
+	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
@@ -107,17 +108,20 @@ func FieldOf(p storage.ReservationProblem, r *reservation.Record) string {
 }
 
 // ErrProblems returns the error for an invalid configuration text, with one field violation per problem. Each
-// description begins with the file, line and column.
+// description begins with the file, line and column. A second detail has the same problems as data.
 func ErrProblems(problems []configfile.Problem) error {
-	bad := &errdetails.BadRequest{}
+	bad, typed := &errdetails.BadRequest{}, &adminv1.ConfigProblems{}
 	for _, p := range problems {
+		typed.Problems = append(typed.Problems, &adminv1.ConfigProblem{
+			Line: uint32(p.Line), Column: uint32(p.Column), Path: p.Path, Text: p.Text,
+		})
 		bad.FieldViolations = append(bad.FieldViolations, &errdetails.BadRequest_FieldViolation{
 			Field: "source", Description: p.String(), Reason: "INVALID_CONFIG",
 		})
 	}
 	n := len(problems)
 	text := fmt.Sprintf("configuration: %d %s", n, prose.Plural(n, "problem", "problems"))
-	return &CallError{Code: codes.InvalidArgument, Text: text, Details: []protoadapt.MessageV1{bad}}
+	return &CallError{Code: codes.InvalidArgument, Text: text, Details: []protoadapt.MessageV1{bad, typed}}
 }
 
 // ErrRevision returns the error for a configuration that is not at the revision that the caller expects.

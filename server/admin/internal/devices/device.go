@@ -107,6 +107,7 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 		}
 		if now.Compiled != nil && link == "" {
 			d.out.Advice = d.advise(would, now.Compiled)
+			d.addPools(now.Compiled)
 		}
 	}
 	return resp, ctx.Err()

@@ -93,6 +93,7 @@ func explanationOf(x *explanation.Explanation) *adminv1.ExplainResponse {
 	if out.OutcomeAdvice = new(out.GetOutcomeRemedy()); x.Outcome.NeedsNothing() {
 		out.OutcomeAdvice = new(x.Outcome.Advice())
 	}
+	out.BootFile = bootFile(x)
 	if a := x.Address(); a.IsValid() {
 		out.Address = a.String()
 	}

@@ -144,6 +144,7 @@ func explanationOf6(x *explanation.OfIPv6) *adminv1.ExplainResponse {
 	for _, l := range x.Lines() {
 		out.Steps = append(out.Steps, &adminv1.ExplainStep{Topic: l.Topic, Text: l.Text})
 	}
+	out.BootFile = bootFile6(x)
 	var told lease.Seconds
 	if out.Address, told = x.Lease(); told != 0 && told != lease.Infinite {
 		out.LeaseTime = api.SecondsOf(told)

@@ -6,8 +6,10 @@ import (
 	"encoding/hex"
 	"net/netip"
 	"slices"
+	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/lastmessage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -71,6 +73,28 @@ func (d *device) question(ipv6 bool, link string) (*adminv1.ExplainRequest, *adm
 		req.CircuitId, req.RemoteId = hex.EncodeToString([]byte(circuit)), hex.EncodeToString([]byte(remote))
 	}
 	return req, f
+}
+
+// addPools adds to each forecast the pool of the address that the device has, or else would get.
+func (d *device) addPools(conf *config.Compiled) {
+	for _, f := range d.out.GetForecasts() {
+		address, ipv6 := f.GetExplanation().GetAddress(), f.GetFamily() == adminv1.AddressFamily_ADDRESS_FAMILY_IPV6
+		if i := slices.IndexFunc(d.out.GetLeases(), func(l *adminv1.Lease) bool {
+			return l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_BOUND &&
+				strings.Contains(l.GetAddress(), ":") == ipv6
+		}); i >= 0 {
+			address = d.out.GetLeases()[i].GetAddress()
+		} else if f.GetGuessed() {
+			continue
+		}
+		unit, _ := api.ParseUnit("address", address) // An invalid address is in no subnet.
+		if sub, ok := conf.SubnetOf(unit.Addr); ok {
+			f.PoolSubnet = sub.Home().Prefix.String()
+			if pool, ok := sub.PoolOf(unit.Addr); ok {
+				f.Pool, f.PoolName = pool.Range.String(), pool.Name
+			}
+		}
+	}
 }
 
 // identifier returns the device's first identifier of a kind, or "".

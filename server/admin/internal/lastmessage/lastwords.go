@@ -27,7 +27,7 @@ func (m *Message) Describe(conf *config.Compiled) *adminv1.LastMessage {
 		Family: adminv1.AddressFamily_ADDRESS_FAMILY_IPV4, Outcome: m.Outcome.String(),
 		OutcomeMeaning: m.Outcome.Meaning(), OutcomeRemedy: m.Outcome.Remedy(), Client: m.Client.String(),
 		HardwareAddress: config.FormatHardware([]byte(m.Hardware)), Hostname: m.Hostname,
-		CircuitId: circuit, RemoteId: remote,
+		CircuitId: circuit, RemoteId: remote, VendorClass: lease.OctetsText(m.VendorClass),
 	}
 	if m.IsIPv6() {
 		out.Family = adminv1.AddressFamily_ADDRESS_FAMILY_IPV6

@@ -65,16 +65,8 @@ func (s *Service) GetSubnet(ctx context.Context, req *adminv1.GetSubnetRequest,
 		resp.Revision = v.Revision()
 		if sub, ok := v.Config().Subnet(prefix); ok && !sub.Delegates {
 			resp.Subnet = s.subnetOf(v, sub)
-			if prefix.Addr().Is6() {
-				resp.Subnet.Settings = settings6Of(sub.Effective)
-			} else {
-				resp.Subnet.Settings = settingsOf(v.Config().Config, sub.Effective)
-			}
-			levels := v.Config().Levels(sub, nil, nil, nil)
-			resp.Subnet.Settings.Values = valuesOf(levels, sub)
-			for _, o := range resp.GetSubnet().GetSettings().GetOptions() {
-				o.Source = sourceOfOption(levels, o.GetCode(), prefix.Addr().Is6())
-			}
+			resp.Subnet.Settings = settingsWithSources(v.Config().Config, prefix, sub.Effective,
+				v.Config().Levels(sub, nil, nil, nil))
 		}
 	})
 	if err != nil {
@@ -156,6 +148,21 @@ func usageOfAll(v storage.View, sub *config.CompiledSubnet) *adminv1.Usage {
 	return out
 }
 
+// settingsWithSources converts the settings that result from the levels for a subnet's IP version.
+func settingsWithSources(c *config.Config, prefix netip.Prefix, e *config.Effective, levels []config.Level,
+) (out *adminv1.EffectiveSettings) {
+	if prefix.Addr().Is6() {
+		out = settings6Of(e)
+	} else {
+		out = settingsOf(c, e)
+	}
+	out.Values = valuesOf(levels, prefix, e)
+	for _, o := range out.GetOptions() {
+		o.Source = sourceOfOption(levels, o.GetCode(), prefix.Addr().Is6())
+	}
+	return out
+}
+
 // settingsOf converts effective settings for the API.
 func settingsOf(c *config.Config, e *config.Effective) *adminv1.EffectiveSettings {
 	out := &adminv1.EffectiveSettings{
@@ -215,9 +222,9 @@ func settings6Of(e *config.Effective) *adminv1.EffectiveSettings {
 }
 
 // valuesOf lists a subnet's effective settings, each with the level that sets it.
-func valuesOf(levels []config.Level, sub *config.CompiledSubnet) (out []*adminv1.SettingValue) {
-	for _, s := range config.Inherited(sub.Prefix) {
-		if value := s.InForce(sub.Effective); value != "" {
+func valuesOf(levels []config.Level, prefix netip.Prefix, e *config.Effective) (out []*adminv1.SettingValue) {
+	for _, s := range config.Inherited(prefix) {
+		if value := s.InForce(e); value != "" {
 			out = append(out, &adminv1.SettingValue{
 				Key: s.Name, Value: value, Source: config.Origin(levels, s.Said),
 			})

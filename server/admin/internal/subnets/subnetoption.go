@@ -92,7 +92,9 @@ func (s *Service) ListOptions(ctx context.Context, req *adminv1.ListOptionsReque
 			o.Value, byCode[o.GetCode()] = values[name], o
 		}
 	}
-	resp := &adminv1.ListOptionsResponse{}
+	conf := cmp.Or(d.now.Config, new(config.Config))
+	above, levels := conf.Above(d.prefix)
+	resp := &adminv1.ListOptionsResponse{Inherited: settingsWithSources(conf, d.prefix, above, levels)}
 	for _, code := range slices.Sorted(maps.Keys(byCode)) {
 		resp.Options = append(resp.Options, byCode[code])
 	}
