@@ -1,5 +1,5 @@
 // Package console serves HTTP on a node's admin port: the admin API as REST under /v1, its description in
-// openapi.json, and the web console, which is a client of that API.
+// openapi.json, the web console, which is a client of that API, and the manual.
 //
 // This package is a shell.
 package console
@@ -13,7 +13,10 @@ import (
 
 	"google.golang.org/grpc"
 
+	"port67/docs"
+	"port67/internal/origin"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/console/internal/manual"
 	"port67/server/reservationapi"
 )
 
@@ -43,6 +46,7 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 	mux.HandleFunc("POST /session", s.begin)
 	mux.HandleFunc("DELETE /session", s.end)
 	mux.Handle("GET /live", live{adminv1.NewClusterServiceClient(api)})
+	mux.Handle("GET "+manual.Path, manual.Handler{Pages: docs.Manual, Release: origin.Release})
 	mux.Handle("/", http.FileServerFS(pages))
 	return guarded(mux), nil
 }

@@ -74,7 +74,8 @@ func compare(old, now *surface) (out []string) {
 		}
 	}
 	for path := range now.packages {
-		if old.packages[path] == nil && !strings.HasPrefix(path, "port67/proto/") {
+		// The package docs must be next to the pages that it embeds.
+		if old.packages[path] == nil && !strings.HasPrefix(path, "port67/proto/") && path != "port67/docs" {
 			out = append(out, path+": a new package outside an internal folder")
 		}
 	}

@@ -230,9 +230,15 @@ var table = []row{
 	},
 	{"server/admin/inprocess", shell, nil, []string{"google.golang.org/..."}, "gRPC without a network"},
 	{
-		"server/console", shell, []string{"proto/admin/v1", "proto/admin/v1/rest", "server/admin", "server/reservationapi"},
+		"server/console", shell,
+		[]string{
+			"docs", "internal/origin", "proto/admin/v1", "proto/admin/v1/rest", "server/admin",
+			"server/console/internal/manual", "server/reservationapi",
+		},
 		[]string{"github.com/grpc-ecosystem/grpc-gateway/v2/runtime", "google.golang.org/..."}, "REST",
 	},
+	{"server/console/internal/manual", shell, nil, []string{"github.com/yuin/goldmark/..."}, "Markdown"},
+	{"docs", shell, nil, nil, ""},
 	{
 		"server/keaapi", shell,
 		[]string{

@@ -1,0 +1,70 @@
+// Package manual serves Markdown pages as HTML, so that the console's links to the manual work without
+// Internet access, and always lead to the text of the node's own release.
+//
+// This package is a shell.
+package manual
+
+import (
+	"bytes"
+	"fmt"
+	"html"
+	"io/fs"
+	"net/http"
+	"strings"
+)
+
+// Path is the prefix of the URLs. It is followed by the path of a page, such as operations/leases.md, so the
+// relative links of the pages need no change.
+const Path = "/manual/"
+
+// index is the first page.
+const index = Path + "operations/README.md"
+
+// frame surrounds each page. Its arguments are the title, the URL of the first page, the release, the links
+// to the sections, and the text.
+const frame = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<title>%s · Port67 manual</title>
+<link rel="icon" href="/icon.svg">
+<link rel="stylesheet" href="/style.css">
+<link rel="stylesheet" href="/manual.css">
+<a class="skip" href="#main">Skip to content</a>
+<header>
+<a class="brand" href="%[2]s"><img src="/icon.svg" alt="" width="18" height="18"> Port67 %[3]s manual</a>
+<a href="%[2]s">All pages</a> <a href="/">Console</a>
+</header>
+<main id="main" tabindex="-1"><nav aria-label="On this page">%[4]s</nav><article>%[5]s</article></main>
+</html>
+`
+
+// Handler serves the pages below Path.
+type Handler struct {
+	Pages   fs.FS
+	Release string
+}
+
+// ServeHTTP renders the requested page. For a page that does not exist, it shows a link to the first page.
+func (h Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	name := strings.TrimPrefix(r.URL.Path, Path)
+	if name == "" {
+		http.Redirect(w, r, index, http.StatusFound)
+		return
+	}
+	status := http.StatusOK
+	source, err := fs.ReadFile(h.Pages, name)
+	if err != nil {
+		status, source = http.StatusNotFound, []byte("# No such page\n\nSee the [list of pages]("+index+").")
+	}
+	p := page{all: h.Pages, name: name, source: source}
+	var text bytes.Buffer
+	if err := p.render(&text); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(status)
+	fmt.Fprintf(w, frame, html.EscapeString(p.title), index, html.EscapeString(h.Release), &p.sections, &text)
+}

@@ -1,0 +1,30 @@
+package manual
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+func TestHandler(t *testing.T) {
+	for _, c := range []struct{ source, want string }{
+		{"# A & B", "<title>A &amp; B · Port67 manual</title>"},
+		{"## The place (`one_device`)", `<h2 id="the-place-one_device">`},
+		{"## Größe\n## Größe", `<a href="#größe">Größe</a><a href="#größe-1">`},
+		{"[b](../b.md#c)", `<a href="../b.md#c">b</a>`},
+		{"[CEL](https://example.org/x)", `<a href="https://example.org/x">CEL</a>`},
+		{"see [the `x` role](../../ops/x).", "see the <code>x</code> role (in the source: ops/x)."},
+		{"| a |\n| --: |\n| b<br>c |", `<td align="right">b<br>c</td>`},
+		{"<!-- a -->\nb<!-- c -->", "<article><p>b</p>"},
+		{"type <name> here", "type &lt;name&gt; here"},
+	} {
+		h := Handler{Pages: fstest.MapFS{"guide/a.md": {Data: []byte(c.source)}, "b.md": {}}}
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, Path+"guide/a.md", nil))
+		if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), c.want) {
+			t.Errorf("%q: got %d,\n%s\nwant %s", c.source, w.Code, w.Body, c.want)
+		}
+	}
+}

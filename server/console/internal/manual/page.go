@@ -1,0 +1,110 @@
+package manual
+
+import (
+	"fmt"
+	"html"
+	"io"
+	"io/fs"
+	"net/url"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/extension"
+	"github.com/yuin/goldmark/text"
+)
+
+// page is a Markdown page while it is rendered.
+type page struct {
+	all    fs.FS
+	name   string
+	source []byte
+
+	title    string
+	sections strings.Builder // HTML links to the headings of the second level
+	anchors  map[string]int  // the number of headings so far with the same text
+}
+
+// render writes the page as HTML, and sets title and sections.
+func (p *page) render(w io.Writer) error {
+	// By default, a table is aligned with inline styles, which the Content-Security-Policy forbids.
+	tables := extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))
+	markdown := goldmark.New(goldmark.WithExtensions(tables))
+	root := markdown.Parser().Parse(text.NewReader(p.source))
+	p.anchors = map[string]int{}
+	for _, n := range below(root) {
+		switch n := n.(type) {
+		case *ast.Heading:
+			p.heading(n)
+		case *ast.Link:
+			p.link(n)
+		case *ast.RawHTML:
+			p.tag(n)
+		case *ast.HTMLBlock:
+			if n.HTMLBlockType == ast.HTMLBlockType2 { // a comment, such as an instruction for the tests
+				n.Parent().RemoveChild(n.Parent(), n)
+			}
+		}
+	}
+	return markdown.Renderer().Render(w, p.source, root)
+}
+
+// below returns all nodes below n in the order of the text.
+func below(n ast.Node) (all []ast.Node) {
+	for child := n.FirstChild(); child != nil; child = child.NextSibling() {
+		all = append(append(all, child), below(child)...)
+	}
+	return all
+}
+
+var punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
+
+// heading gives a heading the anchor that it has on GitHub and GitLab, because the links use that anchor.
+func (p *page) heading(h *ast.Heading) {
+	words := ""
+	for _, n := range below(h) {
+		if t, ok := n.(*ast.Text); ok {
+			words += string(t.Value(p.source))
+		}
+	}
+	anchor := strings.ReplaceAll(strings.ToLower(punctuation.ReplaceAllString(words, "")), " ", "-")
+	if p.anchors[anchor]++; p.anchors[anchor] > 1 {
+		anchor = fmt.Sprintf("%s-%d", anchor, p.anchors[anchor]-1)
+	}
+	h.SetAttributeString("id", anchor)
+	switch h.Level {
+	case 1:
+		p.title = words
+	case 2:
+		fmt.Fprintf(&p.sections, `<a href="#%s">%s</a>`, anchor, html.EscapeString(words))
+	}
+}
+
+// link replaces a link to a file that is not served, such as source code, with its text and the file's path.
+func (p *page) link(l *ast.Link) {
+	to, err := url.Parse(string(l.Destination))
+	if err != nil || to.IsAbs() || to.Path == "" || path.IsAbs(to.Path) {
+		return
+	}
+	file := path.Join(path.Dir(p.name), to.Path)
+	if _, err := fs.Stat(p.all, file); err == nil {
+		return
+	}
+	parent := l.Parent()
+	for l.HasChildren() {
+		parent.InsertBefore(parent, l, l.FirstChild())
+	}
+	parent.ReplaceChild(parent, l, ast.NewString([]byte(" (in the source: "+path.Join("docs", file)+")")))
+}
+
+// tag keeps a line break, which table cells need, removes a comment, and turns any other tag into text.
+func (p *page) tag(t *ast.RawHTML) {
+	s := ast.NewString(t.Segments.Value(p.source))
+	if strings.HasPrefix(string(s.Value), "<!--") {
+		s.Value = nil
+	}
+	s.SetCode(string(s.Value) == "<br>") // Code is written without escapes.
+	t.Parent().ReplaceChild(t.Parent(), t, s)
+}

@@ -1,0 +1,35 @@
+// Links to the manual, which the node serves itself. A test follows every quoted path of a page in the scripts.
+import { el } from "./dom.js";
+
+/**
+ * topics has the page of the manual for each page of the console.
+ * @type {Record<string, string>}
+ */
+const topics = {
+  doctor: "operations/diagnosis.md#doctor-what-is-wrong",
+  leases: "operations/leases.md",
+  reservations: "operations/reservations.md",
+  names: "operations/names.md",
+  explain: "operations/explain.md",
+  device: "operations/diagnosis.md#a-client-has-no-address",
+  subnets: "operations/links.md",
+  map: "operations/leases.md#status",
+  events: "operations/events.md",
+  audit: "operations/access.md#audit-trail",
+  configuration: "operations/configuration.md",
+  nodes: "operations/install.md#growing-shrinking-replacing",
+  accounts: "operations/access.md",
+};
+
+/**
+ * manual creates a link to a page below docs. The page opens in another tab, so that a form keeps its input.
+ * @param {string} page
+ * @param {string} words
+ */
+export const manual = (page, words) => el("a.manual", { href: "/manual/" + page, target: "_blank" }, words);
+
+/**
+ * helpOn returns the address of the manual for a page of the console.
+ * @param {string} name
+ */
+export const helpOn = (name) => "/manual/" + (topics[name] ?? "operations/README.md");
