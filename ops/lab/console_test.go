@@ -154,11 +154,13 @@ func (b *browser) wear(l look) {
 	}
 }
 
-// judge reports the accessibility problems of the page and saves a screenshot.
+// judge reports the accessibility problems and the layout faults of the page and saves a screenshot.
 func (b *browser) judge(name string, l look) {
 	b.t.Helper()
 	found, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](complaints))
-	for _, c := range found {
+	misplaced, wrong := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](layoutFaults))
+	err = errors.Join(err, wrong)
+	for _, c := range append(found, misplaced...) {
 		b.t.Errorf("%s on a %s: %s", name, l.name, c)
 	}
 	if err == nil && testing.Short() && name != "failed" {
@@ -298,6 +300,13 @@ func TestConsole(t *testing.T) {
 	b.do("search", chromedp.SendKeys("[name=search]", bound.Address),
 		chromedp.WaitVisible(`//td/a[text()="`+bound.Address+`"]`))
 	b.picture("leases")
+	b.do("its device", chromedp.Click(`//td/a[contains(@href, "#/device/")]`))
+	b.see("udhcp ") // The vendor class ends with the version.
+	b.press("Reserve…")
+	b.shows(`document.querySelector("dialog [name=address]").value`, bound.Address)
+	b.press("Cancel")
+	b.do("its pool", chromedp.Click(`//dd/a[text()="10.67.1.0-10.67.255.250"]`), chromedp.WaitVisible("td > [aria-current]"))
+	b.open("Leases")
 	b.choose(bound.Address, "Reserve")
 	b.do("an address elsewhere", chromedp.SetValue("dialog [name=address]", "192.0.2.1"))
 	b.press("Reserve")
@@ -363,23 +372,29 @@ func TestConsole(t *testing.T) {
 	text := chromedp.CSS(".editor textarea")
 	b.open("Configuration")
 	b.see("Revision 1, in force") // Reservations do not create revisions.
-	b.see("changed: hostname plotter instead of")
+	b.see(": hostname plotter instead of")
 	source, err := chromedp.Run(b.ctx, chromedp.Value(text))
 	must(err)
 	b.do("a mistake", chromedp.SetValue(text, "leese: {}\n"+source))
-	b.press("Check and compare")
+	b.press("Preview")
 	b.see("Line 1, column 1")
 	b.picture("mistake")
+	b.correctMistake()
+	b.highlights()
 	b.open("Accounts")
 	b.do("skip the navigation", chromedp.Focus(".skip"), chromedp.KeyEvent("\r"))
 	b.see("New account…")
 	b.open("Configuration")
 	b.see("Your changes")
 	b.do("a change", chromedp.SetValue(text, strings.Replace(source, "max: 24h", "max: 12h", 1)))
-	b.press("Apply…")
+	b.press("Preview")
+	b.do("see the verdict", chromedp.WaitVisible(".verdict.is-good, .verdict.is-warn"))
+	b.picture("apply")
 	b.press("Apply")
 	b.see("Revision 2 is in force.")
 	b.do("roll back", chromedp.Click(`//tr[td[1][text()="1"]]//button[text()="Roll back"]`))
+	b.do("see the verdict", chromedp.WaitVisible("dialog .verdict"))
+	b.picture("rollback")
 	b.press("Roll back")
 	b.see("as revision 3")
 	b.picture("configuration")
@@ -452,6 +467,10 @@ func (b *browser) changeSubnets() {
 	if got := b.typed("prefix") + " " + b.typed("routers"); got != "10.70.0.0/24 10.70.0.1" {
 		b.t.Errorf("the form has %q, want the prefix and the router of the link", got)
 	}
+	b.do("see inherited values", chromedp.WaitVisible(".inherited"))
+	b.shows(`document.querySelector("[name=dns_servers]").placeholder + " " + `+texts("[name=dns_servers] ~ .inherited"),
+		"10.67.0.53 Inherited from the global settings.")
+	b.picture("new-subnet")
 	b.press("Cancel")
 	b.do("a subnet", chromedp.Click(`//td/a[text()="10.67.0.0/16"]`))
 	b.press("New reservation…")

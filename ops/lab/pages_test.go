@@ -57,6 +57,24 @@ const settle = `(() => {
   });
 })()`
 
+// layoutFaults is a script that lists the violations of the rules for the layout of all pages.
+const layoutFaults = `(() => {
+  const found = [];
+  const visible = (selector) => [...document.querySelectorAll(selector)].filter((e) => e.checkVisibility());
+  const data = visible("main :is(tbody tr, dl, .map, .editor, .problem, .done, .empty, .alarms li, svg, article)")[0];
+  const top = Math.round(data?.getBoundingClientRect().top + scrollY);
+  if (innerWidth < 640 && top > 0.4 * innerHeight) found.push("the data begins at " + top + " pixels, below the first 40 % of the screen");
+  for (const e of visible("input:not([type=search])")) {
+    if (/\d/.test(e.placeholder) && !e.parentElement.querySelector(".inherited")) found.push("an example looks like a value: " + e.outerHTML);
+  }
+  if (location.hash.startsWith("#/device/") && visible("main :is(.empty, dl:empty)").length) found.push("an empty box");
+  if (visible("dialog .preview").length) {
+    const first = ["dialog button.main", "dialog .verdict"].map((selector) => visible(selector)[0]?.getBoundingClientRect().top);
+    if (!first.every((y) => y < innerHeight / 4)) found.push("the button and the verdict are not at the top: " + first);
+  }
+  return found;
+})()`
+
 // crowdedPages lists all pages, each with the script that opens it and a text that it must show. The overview
 // is not first, because it is already open after the login.
 var crowdedPages = []struct{ name, act, text string }{
@@ -65,7 +83,7 @@ var crowdedPages = []struct{ name, act, text string }{
 	{"lease", `location.hash = "#/leases/10.80.100.1"`, "Device details"},
 	{"reservations", `location.hash = "#/reservations"`, "4\u202f000 reservations"},
 	{"names", `location.hash = "#/names"`, ""},
-	{"subnets", `location.hash = "#/subnets"`, "301 subnets"},
+	{"subnets", `location.hash = "#/subnets"`, "302 subnets"},
 	{"subnet", `location.hash = "#/subnets/10.80.0.0/16"`, "Reservations: 4\u202f000"},
 	{"map", `location.hash = "#/map/10.80.0.0/16?from=10.80.1.0"`, "10.80.1.0 – 10.80.1.255"},
 	{"events", `location.hash = "#/events"`, "Live at"},
@@ -76,6 +94,9 @@ var crowdedPages = []struct{ name, act, text string }{
 	{"accounts", `location.hash = "#/accounts"`, "administrator"},
 	{"device", `document.querySelector("[name=device]").value = "device-299"; document.querySelector("#find").requestSubmit()`,
 		"Messages on all nodes"},
+	{"device-reserved", `location.hash = "#/device/printer-7"`, "Printer 7, second floor"},
+	{"device-unknown", `location.hash = "#/device/02:67:99:00:00:01"`, "No node remembers a message"},
+	{"device-ipv6", `location.hash = "#/device/2001:db8:80::7"`, "2001:db8:80::1-2001:db8:80::ff"},
 	{"devices", `document.querySelector("[name=device]").value = "vice-2"; document.querySelector("#find").requestSubmit()`,
 		"Choose one."},
 	{"nobody", `document.querySelector("[name=device]").value = "nobody"; document.querySelector("#find").requestSubmit()`,
@@ -134,6 +155,21 @@ func TestPages(t *testing.T) {
 			t.Errorf("%s is there after %v; want %v at most", p.name, least, openMax)
 		}
 	}
+
+	b.open("Leases")
+	b.wear(look{"phone", "light", 390, 844})
+	b.press("Filters")
+	b.do("a folded filter", chromedp.SendKeys("select[name=family]", "IPv6"))
+	b.see("1 lease")
+	b.see("Filters (1)")
+	b.shows(`document.querySelector("#help").pathname`, "/manual/operations/leases.md")
+	b.editLargeText()
+	b.press("Discard")
+	b.press("Discard")
+	b.see(", in force")
+	b.do("open the manual", chromedp.Evaluate[chromedp.Void](`location = document.querySelector("#help").href`),
+		chromedp.WaitVisible("#changing-the-configuration"))
+	b.picture("manual")
 }
 
 // timeToOpen opens a page and estimates how long that takes on an idle machine. The elapsed time alone
@@ -217,7 +253,7 @@ func crowdedConfig() string {
 	for i := 1; i < crowdedSubnets; i++ {
 		fmt.Fprintf(&text, "  - prefix: 10.%d.%d.0/24\n    pools: [10.%[1]d.%[2]d.10-10.%[1]d.%[2]d.199]\n", 81+i/256, i%256)
 	}
-	return text.String()
+	return text.String() + "  - prefix: 2001:db8:80::/64\n    pools: [2001:db8:80::1-2001:db8:80::ff]\n"
 }
 
 // fillCrowded imports leases into a node, as if from another server, and creates reservations.
@@ -242,6 +278,9 @@ func fillCrowded(t *testing.T, n *Node) {
 		if i%10 == 0 {
 			l.Hostname += "-in-the-laboratory-on-the-second-floor-of-the-east-wing"
 			l.RelayAgentInfo = []byte("\x01\x26access-switch-12.example.org:ge-0/0/47")
+		}
+		if i == crowdedLeases-1 {
+			l.Address, l.Client = "2001:db8:80::7", "duid:00030001"+strings.ReplaceAll(hardware, ":", "")+"/na:1"
 		}
 		leases = append(leases, l)
 	}

@@ -72,6 +72,8 @@ func TestUnserved_FourDevices(t *testing.T) {
 		b.do("find "+d.hardware, chromedp.SetValue("[name=device]", d.hardware), chromedp.Focus("[name=device]"),
 			chromedp.KeyEvent("\r"),
 			chromedp.WaitVisible(`//main//div[@class="problem"]/p[1]/strong[contains(text(), "`+line+`")]`))
+		b.see("Answered by")
+		b.shows(`String(document.querySelector("main").innerText.match(/What to do|Remedy/g))`, "What to do")
 	}
 	b.see("Find the DHCP server 192.168.1.1")
 	b.picture("unserved-device")

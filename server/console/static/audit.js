@@ -6,8 +6,8 @@ import { table } from "./table.js";
 
 export async function audit(place, _, parameters, left) {
   const given = (name) => ({ value: parameters.get(name) });
-  const form = el("form.fields", { role: "search" }, field("author", given("author"), "User"),
-    field("search", { type: "search", ...given("search") }, "Contains"),
+  const form = el("form.fields", { role: "search" }, field("search", { type: "search", ...given("search") }, "Contains"),
+    field("author", given("author"), "User"),
     field("since", { type: "datetime-local", ...given("since") }, "From"), field("until", { type: "datetime-local", ...given("until") }, "To"));
   const instant = (text) => text && new Date(text).toISOString();
   await search(place, form, left, "audit", async (wanted) =>

@@ -1,7 +1,9 @@
 // The configuration page: edit the configuration, compare it with the active revision, apply it, and roll it back.
 import { known, may, me, post } from "./api.js";
-import { ask, count, el, field, fill, many, problem, when, word } from "./dom.js";
-import { rehearsal } from "./rehearsal.js";
+import { ask, count, el, fill, many, problem, when, word } from "./dom.js";
+import { newEditor } from "./editor.js";
+import { manual } from "./manual.js";
+import { preview } from "./preview.js";
 import { table } from "./table.js";
 
 export const fileName = "dhcp.yaml";
@@ -27,7 +29,11 @@ export const forget = () => { draft = undefined; };
 export async function configuration(place) {
   const mayChange = may("ROLE_EDITOR", true);
   const state = el("p.faint", {});
-  const editor = newEditor((source) => { draft = { source, from }; });
+  const unapplied = () => fill(state, "Your changes", from && ` to revision ${from}`, " are not applied yet. ", el("button.plain", { onclick: actions.show({}) }, "Discard"));
+  const editor = newEditor((source) => {
+    if (!draft) unapplied();
+    draft = { source, from };
+  });
   const answer = el("div", { "aria-live": "polite" });
   const past = el("div", {});
   let inForce; // the latest revision that this page has seen
@@ -39,6 +45,7 @@ export async function configuration(place) {
       return {};
     });
     if (!r) {
+      forget();
       editor.set(example);
       state.textContent = "There is no configuration yet, so no client is served.";
       return;
@@ -50,14 +57,20 @@ export async function configuration(place) {
     state.textContent = `Revision ${r.revision}` + (revision && revision !== inForce ? ", not in force" : ", in force") +
       (r.author ? `, by ${r.author}` : "") + (r.create_time ? `, ${when(r.create_time)}` : "");
   };
-  const attempt = (act) => async () => {
-    fill(answer);
-    editor.mark([]);
+  const attempt = (act) => async ({ currentTarget: button }) => {
+    if (button.ariaBusy) return;
+    button.ariaBusy = "true";
     try {
       await act();
     } catch (e) {
-      fill(answer, complaints(e, editor));
+      complain(answer, e, editor);
     }
+    button.ariaBusy = null;
+  };
+  const compare = async (request) => {
+    const diff = await post("/v1/config:diff", request);
+    fill(answer);
+    return place.isConnected && { request, diff };
   };
   const anew = (act) => async (values) => {
     try {
@@ -71,6 +84,7 @@ export async function configuration(place) {
     await load();
     await list(); // The history marks the active revision.
     fill(answer, el("p.done", {}, words));
+    scrollTo(0, 0);
   };
   const list = async () => {
     const { revisions } = await known("/v1/config/revisions");
@@ -84,129 +98,58 @@ export async function configuration(place) {
   };
   const actions = {
     show: (r) => attempt(() => (draft ? ask("Discard your changes?", lost(), "Discard", () => load(r.revision), true) : load(r.revision))),
-    rollBack: mayChange && ((r) => attempt(() => {
-      const told = el("div", { "aria-live": "polite" });
-      const compared = post("/v1/config:diff", { rollback_revision: r.revision }).then((diff) => {
-        fill(told, undone(diff), losers(diff), rehearsal({ rollback_revision: r.revision }, diff));
-        return diff;
+    rollBack: mayChange && ((r) => attempt(async () => {
+      // The errors of an old revision are not marked, because the editor has another text.
+      const change = await compare({ rollback_revision: r.revision }).catch((e) => {
+        throw new Error([e.message, ...e.fields?.map((f) => f.description) ?? []].join("\n"));
       });
-      compared.catch(() => {}); // The error is shown when the result is awaited.
-      return ask(`Roll back to revision ${r.revision}?`,
-        [el("p", {}, "The old configuration is applied to all nodes at once, as a new revision."), draft && lost(), told], "Roll back", anew(async () => {
-          const read = told.hasChildNodes();
-          const diff = await compared;
-          if (!read && diff.overwritten.length) throw new Error("Other users have changed the configuration in the meantime. Check their changes, then try again.");
-          const { revision } = await post("/v1/config:rollback", { revision: r.revision, expected_revision: diff.revision, overwrite: true });
+      if (change) await preview({ ...change, title: `Roll back to revision ${r.revision}?`, action: "Roll back",
+        note: [el("p", {}, "The old configuration is applied to all nodes at once, as a new revision."), draft && lost()],
+        apply: anew(async (values) => {
+          const { revision } = await post("/v1/config:rollback", { revision: r.revision, expected_revision: change.diff.revision, overwrite: true, ...values });
           await finish(`Revision ${r.revision} is in force again, as revision ${revision}.`);
-        }));
+        }) });
     })),
   };
 
-  const compare = attempt(async () => {
-    const request = { source: editor.text(), name: fileName };
-    const diff = await post("/v1/config:diff", request);
-    fill(answer, differences(diff), rehearsal(request, diff));
-    answer.scrollIntoView({ block: "nearest" });
-  });
-  const apply = attempt(async () => {
-    const source = editor.text();
-    const diff = await post("/v1/config:diff", { source, name: fileName });
-    await ask("Apply this configuration?", [
-      el("p", {}, diff.changes.length ? `This applies ${many(diff.changes.length, "change")} to all nodes at once.` : "Nothing would change."),
-      undone(diff), losers(diff), rehearsal({ source, name: fileName }, diff),
-      field("comment", { maxlength: 200 }, "Comment"),
-    ], "Apply", anew(async (values) => {
-      const { revision, unchanged } = await post("/v1/config:apply", {
-        source, name: fileName, expected_revision: diff.revision, overwrite: diff.overwritten.length > 0, ...values });
-      await finish(unchanged ? "Nothing was changed." : `Revision ${revision} is in force.`);
-    }));
+  const check = attempt(async () => {
+    const change = await compare({ source: editor.text(), name: fileName });
+    editor.mark([]);
+    if (change) await preview({ ...change, title: mayChange ? "Apply this configuration to all nodes?" : "Preview", action: mayChange && "Apply",
+      note: !mayChange && el("p.faint", {}, `To apply a configuration, you need the editor role without a restriction to subnets. Your role is ${word(me.role, "ROLE_")}.`),
+      apply: anew(async (values) => {
+        const { revision, unchanged } = await post("/v1/config:apply", {
+          ...change.request, expected_revision: change.diff.revision, overwrite: change.diff.overwritten.length > 0, ...values });
+        await finish(unchanged ? "Nothing was changed." : `Revision ${revision} is in force.`);
+      }) });
   });
 
-  place.append(state, editor.element,
-    el("div.row", {}, el("button", { onclick: compare }, "Check and compare"), mayChange && el("button.main", { onclick: apply }, "Apply…"),
-      !mayChange && el("span.faint", {}, `To apply a configuration, you need the editor role without a restriction to subnets. Your role is ${word(me.role, "ROLE_")}.`)),
-    answer, el("h2", {}, "History"), past);
+  place.append(el("div.row.bar", {}, state, el("button.main", { onclick: check }, "Preview")), answer, editor.element,
+    el("p.faint", {}, "In the manual: ", manual("configuration.md", "all keys"), ", ", manual("options.md", "DHCP options"), ", ", manual("operations/classes.md", "classes"), "."),
+    el("h2", {}, "History"), past);
   const begun = draft;
   await load().finally(() => {
     if (!begun) return;
     draft = begun;
     from = begun.from;
     editor.set(begun.source);
-    fill(state, "Your changes", from && ` to revision ${from}`, " are not applied yet. ", el("button.plain", { onclick: attempt(load) }, "Discard"));
+    unapplied();
   });
   await list();
 }
 
-const warnings = (diff) => diff.warnings?.length > 0 && el("ul.warn", { "aria-label": "Warnings" }, diff.warnings.map((w) => el("li", {}, "Warning: " + w)));
-
-const losers = (diff) => [warnings(diff), Number(diff.stranded_count) > 0 && el("p.warn", {}, `Clients that lose their address: ${count(diff.stranded_count)}.`)];
-
-const named = 8; // maximum number of overwritten changes in a dialog; the comparison lists all
-
-/** undone lists the changes by other users since the base revision that the text would undo. */
-function undone({ overwritten: all, base_revision: base }) {
-  if (!all.length) return null;
-  return el("div.warn", {},
-    el("p", {}, (Number(base) ? `Other users have made changes since revision ${base}` : "This text is not based on a known revision, and other users have made changes") +
-      `. This would undo ${many(all.length, "change")}:`),
-    el("ul", {}, all.slice(0, named).map((o) => el("li", {}, whose(o))), all.length > named && el("li", {}, `and ${count(all.length - named)} more. To see all, cancel and choose Check and compare`)));
-}
-
-const whose = (o) => `${o.path}: ${o.text}` + (Number(o.revision) ? ` (${o.author || "unknown"}, revision ${o.revision})` : "");
-
 const lost = () => el("p.warn", {}, "Your changes are not applied, and will be lost.");
 
-/** newEditor returns a text editor with line numbers that can be highlighted. It calls written with the text after each edit. */
-function newEditor(written) {
-  const numbers = el("pre", { "aria-hidden": "true" });
-  const area = el("textarea", { "aria-label": "Configuration", spellcheck: "false", wrap: "off", autocapitalize: "off" });
-  let marked = [];
-  const draw = () => {
-    const lines = area.value.split("\n").length;
-    fill(numbers, Array.from({ length: lines }, (_, i) => [marked.includes(i + 1) ? el("b", {}, i + 1) : i + 1, "\n"]).flat());
-    numbers.scrollTop = area.scrollTop;
-  };
-  area.addEventListener("input", () => {
-    draw();
-    written(area.value);
-  });
-  area.addEventListener("scroll", () => { numbers.scrollTop = area.scrollTop; });
-  return {
-    element: el("div.editor", {}, numbers, area),
-    text: () => area.value,
-    set(text) { area.value = text; marked = []; draw(); },
-    mark(lines) { marked = lines; draw(); },
-    go(line, column) {
-      const at = area.value.split("\n").slice(0, line - 1).reduce((n, l) => n + l.length + 1, 0) + column - 1;
-      area.focus();
-      area.setSelectionRange(at, at);
-      area.scrollTop = Math.max(0, (line - 5) * parseFloat(getComputedStyle(area).lineHeight));
-    },
-  };
-}
-
-/** complaints lists the validation errors. An error with a position links to that position in the editor. */
-function complaints(e, editor) {
-  const places = (e.fields ?? []).map((f) => ({ text: f.description, at: f.description.match(/^[^:]*:(\d+):(\d+): (.*)$/s) }));
-  editor.mark(places.filter((p) => p.at).map((p) => Number(p.at[1])));
-  if (!places.some((p) => p.at)) return [problem(e)];
-  return [el("div.problem", { role: "alert" }, places.map(({ text, at }) => el("div", {}, at
-    ? [el("button.plain", { onclick: () => editor.go(Number(at[1]), Number(at[2])) }, `Line ${at[1]}, column ${at[2]}`), " ", at[3]] : text)))];
-}
-
-/** differences shows what a text would change, and which clients would lose their address. */
-export function differences(diff) {
-  const kinds = { added: "good", removed: "bad", changed: "warn" };
-  return [
-    el("h2", {}, Number(diff.revision) ? `Compared with revision ${diff.revision}` : "New configuration"),
-    table("Changes", ["Change", "Where", "Details"], diff.changes.map((c) => [el("span", { class: kinds[c.kind] }, c.kind), c.path, c.text !== c.kind && c.text]),
-      "No errors, and no changes."),
-    warnings(diff), undone(diff),
-    Number(diff.stranded_count) > 0 && [el("h2.warn", {}, `Clients that would lose their address: ${count(diff.stranded_count)}`),
-      table("Stranded leases", ["Address", "Client", "Reason"], diff.stranded.map((s) => [
-        el("a.mono", { href: "#/leases/" + s.lease.address }, s.lease.address), s.lease.hostname || s.lease.hardware_address, el("span.tight", {}, s.reason)]), "",
-      { summary: () => diff.stranded.length < diff.stranded_count && `only the first of ${count(diff.stranded_count)} clients` })],
-  ].flat().filter(Boolean);
+/** complain shows an error above the editor. It marks the lines of an invalid text, and puts the cursor on the first problem. */
+function complain(answer, e, editor) {
+  const problems = e.details?.find((d) => d["@type"]?.endsWith(".ConfigProblems"))?.problems ?? [];
+  const placed = problems.filter((p) => p.line);
+  fill(answer, !problems.length ? problem(e) : el("div.verdict.is-bad", { role: "alert" }, el("strong", {}, `The text has ${many(problems.length, "error")}, so it cannot be applied.`),
+    el("ul.errors", {}, problems.map((p) => el("li", {}, p.line > 0 && el("button.plain", { onclick: () => editor.go(p) }, `Line ${p.line}, column ${p.column}`),
+      " ", p.path && `${p.path}: `, p.text)))));
+  editor.mark(placed);
+  if (placed.length) editor.go(placed[0]);
+  scrollTo(0, 0);
 }
 
 /** changesRecords reports whether an audit record is about reservations outside the configuration file. Changes to the file have the subject "config". */

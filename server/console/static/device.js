@@ -1,10 +1,11 @@
 // The device page: whether a device has an address and why, its current and past leases, and the available actions.
 import { all, follow, get, may, me, query } from "./api.js";
 import { el, facts, field, fill, many, problem, span, when, word } from "./dom.js";
-import { capitalised, concerning, findingTable } from "./doctor.js";
+import { capitalised, concerning } from "./doctor.js";
 import { past, rowMenu, statusOf } from "./leases.js";
-import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
-import { reservationTable, reserve } from "./reservations.js";
+import { deviceOf, pageOf, pageOfPool, pageOfSubnet } from "./links.js";
+import { manual } from "./manual.js";
+import { reservationOf, reservationTable, reserve } from "./reservations.js";
 import { subnetTable, subnetsWith } from "./subnets.js";
 import { table } from "./table.js";
 
@@ -67,30 +68,61 @@ function nothing(what) {
   ];
 }
 
+/** pageOfDevice shows only the sections that have content. The remedy is in the verdict at the top, and no other section repeats it. */
 async function pageOfDevice(body, d, missing, again, left) {
   const trouble = el("div", {});
   const history = el("div", {}, el("p.faint", {}, "Loading…"));
-  fill(body, el("div", { "aria-live": "polite" }, shared([d]), verdict(d, missing)), facts([
-    ["Name", d.hostname], ["Hardware address", d.hardware_address && el("span.mono", {}, d.hardware_address)],
-    ["DUID", d.duid && el("span.mono", {}, d.duid)], ["Client", d.client && el("span.mono", {}, d.client)],
-    ["Circuit", latest(d, "circuit_id")], ["Remote ID", latest(d, "remote_id")],
-  ]),
-  el("h2", {}, "Leases"), leasesOf(d, again),
-  el("h2", {}, "Reservations"), reservationTable(d.reservations, again, "Nothing is reserved for this device."),
-  d.reservations.length === 0 && (d.hardware_address || d.duid) && may("ROLE_EDITOR") && el("div.row", {}, el("button", { onclick: () => reserve({ hostname: d.hostname,
-    hardware: [d.hardware_address].filter(Boolean), client_id: d.hardware_address ? [] : ["duid:" + d.duid] }, again) }, "Reserve an address…")),
-  !may("ROLE_EDITOR") && el("p.faint", {}, `Your role is ${word(me.role, "ROLE_")}. You need the operator role to release an address or end a quarantine, and the editor role to change reservations.`),
-  el("h2", {}, "What it would get now"), el("div", { "aria-live": "polite" }, d.forecasts.map((f) => forecast(d, f))), trouble,
-  el("h2", {}, "Messages on all nodes"), el("div", {}, messages(d, left)),
-  el("h2", {}, "History"), history);
+  const forecasts = d.forecasts.filter((f) => f.explanation || f.error);
+  const identified = Boolean(d.client || d.last_event || d.hardware_address);
+  fill(body, d.reservations.length === 0 && (d.hardware_address || d.duid) && may("ROLE_EDITOR") && reserveButton(d, again),
+    el("div", { "aria-live": "polite" }, shared([d]), verdict(d, missing)), trouble,
+    el("div.cards", {}, card("Identity", identity(d)), d.forecasts.map((f) => card(`${versionOf(f)} network`, network(d, f)))),
+    d.leases.length > 0 && [el("h2", {}, "Leases"), leasesOf(d, again)],
+    d.reservations.length > 0 && [el("h2", {}, "Reservations"), reservationTable(d.reservations, again)],
+    !may("ROLE_EDITOR") && el("p.faint", {}, `Your role is ${word(me.role, "ROLE_")}. You need the operator role to release an address or end a quarantine, and the editor role to change reservations.`),
+    forecasts.length > 0 && [el("h2", {}, "What it would get now"), el("div.cards", { "aria-live": "polite" }, forecasts.map((f) => forecast(d, f)))],
+    messages(d, left), history);
   await Promise.all([
-    concerning(d.forecasts.map((f) => f.subnet)).then((list) => list.length && fill(trouble, el("h2", {}, "Problems that affect this device"), findingTable(list))),
-    d.client || d.last_event || d.hardware_address ? past({ client: d.key }).then((h) => fill(history, h), (e) => fill(history, problem(e)))
-      : fill(history, forPlace()),
+    concerning(d.forecasts.map((f) => f.subnet)).then((list) => fill(trouble, findings(list, d.advice.length === 0))),
+    identified ? past({ client: d.key }).then((h) => fill(history, h), (e) => fill(history, problem(e)))
+      : fill(history, !d.duid && el("p.faint", {}, "This reservation is for a network location or a class, not for a specific device.")),
   ]);
 }
 
-const forPlace = () => el("p.faint", {}, "This reservation is for a network location or a class, not for a specific device.");
+const mono = (text) => text && el("span.mono", {}, text);
+
+const versionOf = (f) => (f.family === "ADDRESS_FAMILY_IPV6" ? "IPv6" : "IPv4");
+
+/** card shows facts below a title, or nothing if no fact has a value. */
+const card = (title, pairs) => pairs.some(([, value]) => value) && el("section", {}, el("h2", {}, title), facts(pairs));
+
+const identity = (d) => [["Name", d.hostname], ["Hardware address", mono(d.hardware_address)], ["DUID", mono(d.duid)], ["Client", mono(d.client)],
+  ["Vendor class", [...new Set(d.last_messages.map((m) => m.vendor_class).filter(Boolean))].join("; ")]];
+
+/** network says where the device is in the IP version of a forecast. Without an address, it lists the pools of the device's link. */
+function network(d, f) {
+  const m = d.last_messages.find((m) => m.family === f.family);
+  const sources = [m, ...d.leases.filter((l) => l.address.includes(":") === (versionOf(f) === "IPv6"))];
+  const subnet = f.pool_subnet || f.subnet;
+  const others = subnet && !f.pool_subnet && !f.guessed ? f.explanation?.pools ?? [] : [];
+  return [["Subnet", subnet && el("a.mono", { href: pageOfSubnet(subnet) }, subnet)], ["Pool", f.pool && [el("a.mono", { href: pageOfPool(subnet, f.pool) }, f.pool), f.pool_name && ` ${f.pool_name}`]],
+    ["Pools on its link", others.length > 0 && others.map((p) => el("div", {}, mono(p.range), " ",
+      el("span.faint", {}, !p.open ? "closed to this device" : Number(p.usage.free) ? "" : "full")))],
+    ["Relay agent", mono(m?.relay)], ["Circuit", sources.find((x) => x?.circuit_id)?.circuit_id], ["Remote ID", sources.find((x) => x?.remote_id)?.remote_id],
+    ["Boot file", !f.guessed && mono(f.explanation?.boot_file)]];
+}
+
+/** reserveButton proposes the address that the device has or has last had, or else a free address in the subnet of the device. */
+function reserveButton(d, again) {
+  const usable = d.leases.filter((l) => l.status !== "LEASE_STATUS_DECLINED" && !l.reserved);
+  const l = usable.find((l) => isBound(l) && !l.address.includes(":")) ?? usable[0];
+  const values = l ? reservationOf(l.address, l) : { hardware: [d.hardware_address].filter(Boolean), client_id: d.hardware_address ? [] : ["duid:" + d.duid] };
+  return el("div.row.end", {}, el("button", { onclick: () => reserve({ ...values, hostname: d.hostname }, again, d.forecasts.find((f) => f.subnet)?.subnet) }, "Reserve…"));
+}
+
+/** findings lists the problems of the cluster and of the device's subnets. Their remedies are on the doctor page. */
+const findings = (list, open) => list.length > 0 && el("details", { open }, el("summary", {}, `${many(list.length, "finding")} of the doctor may affect this device`),
+  el("ul", {}, list.map((f) => el("li", {}, f.text))), el("a", { href: "#/doctor" }, "Show the remedies"));
 
 const isBound = (l) => l.status === "LEASE_STATUS_BOUND";
 
@@ -102,7 +134,8 @@ function verdict(d, missing) {
   const heard = d.last_messages.length > 0;
   const asked = d.last_messages.map((m) => el("p", {}, el("strong", {}, m.summary)));
   const gaps = missing.length > 0 && el("p", {}, `Messages that other nodes have received may be missing: ${missing.join("; ")}.`);
-  const advice = d.advice.map((text) => el("p", {}, text));
+  const advice = d.advice.map((text, i) => el("p.advice", {}, !i && el("strong", {}, "What to do: "), text,
+    i === d.advice.length - 1 && [" ", manual("operations/diagnosis.md#a-client-has-no-address", "More in the manual")]));
   if (bound.length) {
     return el(advice.length ? "div.problem" : "div.done", {}, asked, el("p", {}, "It has ", bound.map((l, i) => [i ? "; " : "", el("span.mono", {}, l.address),
       l.end_time ? ` until ${when(l.end_time)}` : " permanently", l.booked_time && `, and the address stays booked for it until ${when(l.booked_time)}`]), "."), advice, gaps);
@@ -120,33 +153,33 @@ function leasesOf(d, again) {
     el("a.mono", { href: pageOf(l.address) }, l.address), statusOf(l), l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet),
     el("span.tight", {}, endOf(l)), el("span.tight", {}, l.permanent ? "permanent" : when(l.booked_time)),
     rowMenu(l, again),
-  ]), "No current or past lease of this device is known.");
+  ]));
 }
 
 /** forecast shows what the device would get in one IP version, with a form that asks for another subnet. */
 function forecast(d, f) {
-  if (!f.explanation && !f.error) return forPlace();
-  const [version, example] = f.family === "ADDRESS_FAMILY_IPV6" ? ["IPv6", "2001:db8::/64"] : ["IPv4", "10.67.0.0/16"];
+  const version = versionOf(f);
   const ofFamily = (x) => x.family === f.family;
   const answer = el("div", {});
   const show = ({ explanation: r, error, guessed }, link) => fill(answer, error ? problem(error) : [
     guessed && !link && el("p.warn", {}, `The location of the device is unknown, so this result is for the link of ${r.node}. If the device is elsewhere, enter its subnet.`),
-    summary(r, version === "IPv4" && d.hardware_address, link)]);
+    summary(r, version === "IPv4" && d.hardware_address, link, f.explanation === r && d.advice.length > 0)]);
   const form = el("form.row.low", { onsubmit: (event) => {
     event.preventDefault();
     const link = form.elements.link.value.trim();
     get("/v1/devices", { search: d.key, link })
       .then(({ devices }) => show(devices[0]?.forecasts.find(ofFamily) ?? { error: "The device has changed. Reload the page." }, link), (e) => fill(answer, problem(e)));
-  } }, field("link", d.last_messages.some(ofFamily) ? { placeholder: "as in its last message" } : { value: f.subnet, placeholder: example }, `Subnet for ${version}`),
+  } }, field("link", d.last_messages.some(ofFamily) ? { placeholder: "as in its last message" } : { value: f.subnet }, `Subnet for ${version}`),
   el("button", {}, "Explain"));
   show(f, form.elements.link.value);
-  return [form, answer];
+  return el("section", {}, answer, form);
 }
 
-const summary = (r, hardware, link) => [
+/** summary shows an explanation. advised is true if the verdict of the page already has its remedy. */
+const summary = (r, hardware, link, advised) => [
   facts([
     ["Reply", r.reply ? `${r.reply} ${r.address}` : el("span.bad", {}, "none")], ["Outcome", r.outcome_meaning],
-    ["Remedy", r.outcome_advice && r.outcome_remedy], ["Lease time", r.lease_time && span(r.lease_time)], ["Assumed", r.assumed], ["Answered by", r.node],
+    ["Remedy", !advised && r.outcome_advice && r.outcome_remedy], ["Lease time", r.lease_time && span(r.lease_time)], ["Assumed", r.assumed], ["Answered by", r.node],
   ]),
   el("details", {}, el("summary", {}, "Step by step"), table("Steps", ["Step", "Result"], r.steps.map((s) => [s.topic, s.text])),
     hardware && el("p", {}, el("a", { href: "#/explain" + query({ hardware, link }) }, "Explain another message of this device"))),
@@ -154,9 +187,10 @@ const summary = (r, hardware, link) => [
 
 /** messages shows the messages to and from the device, starting when the user presses the button. */
 function messages(d, left) {
-  if (!may("ROLE_OPERATOR")) return el("p.faint", {}, `To see messages, you need the operator role. Your role is ${word(me.role, "ROLE_")}.`);
   const id = d.duid || d.client.match(/^id:(.*)/)?.[1];
-  if (!d.hardware_address && !id) return el("p.faint", {}, "Messages can be shown only if the hardware address or client identifier of the device is known.");
+  if (!d.hardware_address && !id) return null;
+  const heading = el("h2", {}, "Messages on all nodes");
+  if (!may("ROLE_OPERATOR")) return [heading, el("p.faint", {}, "To see messages, you need the operator role.")];
   const state = el("p.faint", { role: "status" }, "Shows whether the messages of the device arrive, and what the nodes answer.");
   const found = el("div", {});
   const begin = el("button", { onclick: async () => {
@@ -183,5 +217,5 @@ function messages(d, left) {
     }
     begin.hidden = false;
   } }, "Show messages");
-  return [el("div.row", {}, begin, state), found];
+  return [heading, el("div.row", {}, begin, state), found];
 }

@@ -60,8 +60,14 @@ export const quorumClass = (status) => (!status.has_quorum ? "bad" : status.fail
 /** problem creates an inline error message. */
 export const problem = (e) => el("p.problem", { role: "alert" }, e.message ?? String(e));
 
-/** field creates an input with its label above it. */
-export const field = (name, attributes, title) => el("label", {}, title, el("input", { name, autocomplete: "off", ...attributes }));
+/**
+ * field creates an input with its label above it. The attribute example becomes a hint below the input. A placeholder is only for the value that applies
+ * if the input stays empty, because users take it for a value.
+ * @type {(name: string, attributes: Record<string, unknown>, title: string) => HTMLLabelElement}
+ */
+export const field = (name, { example, ...attributes }, title) => el("label", {}, title, el("input", { name, autocomplete: "off", ...attributes }), exampleHint(example));
+
+export const exampleHint = (example) => example && el("span.hint.example", {}, "Example: ", el("span", {}, example));
 
 /** lines creates a multi-line input with its label. */
 export const lines = (name, value, title) => el("label", {}, title, el("textarea", { name, rows: 2 }, value));
@@ -86,16 +92,18 @@ function markFields(form, complaints) {
 
 /**
  * ask shows a confirmation dialog. If the user confirms, it calls act with the form's data. Errors are shown in the dialog, which keeps the user's
- * input. ask returns whether act succeeded.
+ * input. ask returns whether act succeeded. Without an action, the dialog can only be closed. If top is true, the buttons stay in view above the content.
  */
-export function ask(title, content, action, act, grave = false) {
+export function ask(title, content, action, act, grave = false, top = false) {
   const answer = el("div", {});
-  const cancel = el("button", { type: "button", onclick: () => dialog.close() }, "Cancel");
+  const cancel = el("button", { type: "button", onclick: () => dialog.close() }, action ? "Cancel" : "Close");
+  const heading = el("h2", { id: "question" }, title);
   const yes = el(grave ? "button.main.grave-main" : "button.main", {}, action);
+  const buttons = el("div.row", {}, cancel, action && yes);
   let done = false;
   const form = el("form", { onsubmit: async (event) => {
     event.preventDefault();
-    if (yes.disabled) return;
+    if (yes.disabled || !action) return;
     const values = Object.fromEntries(new FormData(form));
     yes.disabled = true;
     try {
@@ -108,7 +116,7 @@ export function ask(title, content, action, act, grave = false) {
       yes.disabled = false;
       (form.querySelector("[aria-invalid]") ?? yes).focus();
     }
-  } }, el("h2", { id: "question" }, title), content, answer, el("div.row", {}, cancel, yes));
+  } }, top ? [el("div.top", {}, heading, buttons, answer), content] : [heading, content, answer, buttons]);
   const dialog = el("dialog", { "aria-labelledby": "question" }, form);
   document.body.append(dialog);
   dialog.showModal();

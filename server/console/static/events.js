@@ -1,6 +1,7 @@
 // The events page: a live stream of events. If this node fails, the stream can be resumed on another node.
 import { follow, get, query } from "./api.js";
 import { el, fill, problem, when, word } from "./dom.js";
+import { foldFilters } from "./fold.js";
 import { table } from "./table.js";
 
 const kinds = [["", "everything"], ["LEASE", "leases"], ["NODE", "nodes"], ["CONFIG", "configuration"], ["ALARM", "alarms"]];
@@ -13,10 +14,10 @@ const rest = 2000; // ms before the next attempt
 
 export async function events(place, _, parameters, left) {
   const form = el("form.row", { role: "search" },
-    el("select", { name: "kind", "aria-label": "Kind" }, kinds.map(([value, title]) =>
-      el("option", { value, selected: parameters.get("kind") === value }, title))),
     el("input.grow", { type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
       "aria-label": "Search lease events", placeholder: "Search lease events: address, MAC, client ID, name or circuit" }),
+    el("select", { name: "kind", "aria-label": "Kind" }, kinds.map(([value, title]) =>
+      el("option", { value, selected: parameters.get("kind") === value }, title))),
     el("button", { type: "button", "aria-pressed": "false", onclick: ({ target }) => {
       paused = !paused;
       target.ariaPressed = String(paused);
@@ -24,6 +25,7 @@ export async function events(place, _, parameters, left) {
     } }, "Pause"));
   const state = el("p.faint", { role: "status" }, "Connecting…");
   const found = el("div", {});
+  foldFilters(form);
   place.append(form, state, found);
 
   let paused = false;

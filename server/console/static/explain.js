@@ -1,20 +1,24 @@
 // The explain page: what a client would get, and why. Nothing is sent to clients, and nothing is changed.
 import { post } from "./api.js";
 import { el, facts, field, fill, problem, span } from "./dom.js";
+import { fold } from "./fold.js";
+import { manual } from "./manual.js";
 import { table } from "./table.js";
 
 export async function explain(place, _, parameters) {
   const given = (name) => ({ value: parameters.get(name) });
   const form = el("form", {}, el("div.fields", {},
-    field("hardware", { required: true, placeholder: "02:67:00:00:00:01", ...given("hardware") }, "Hardware address"),
+    field("hardware", { required: true, example: "02:67:00:00:00:01", ...given("hardware") }, "Hardware address"),
     el("label", {}, "Message", el("select", { name: "message" },
       ["discover", "request", "inform", "bootp"].map((m) => el("option", {}, m)))),
     field("link", { placeholder: "as in its last message", ...given("link") }, "Subnet or shared network"),
     field("relay", { placeholder: "none" }, "Relay agent"), field("requested_address", {}, "Requested address"),
-    field("circuit_id", { placeholder: "text:ge-0/0/1" }, "Circuit ID"), field("vendor_class", {}, "Vendor class"),
+    field("circuit_id", { example: "text:ge-0/0/1" }, "Circuit ID"), field("vendor_class", {}, "Vendor class"),
     field("user_class", {}, "User class")), el("div.row", {}, el("button.main", {}, "Explain")));
+  const [first, ...others] = form.querySelectorAll("label");
+  first.after(fold("More", others));
   const answer = el("div", { "aria-live": "polite" });
-  place.append(el("p.faint", {}, "What would this client get, and why? Nothing is sent or changed."), form, answer);
+  place.append(el("p.faint.intro", {}, "What would this client get, and why? Nothing is sent or changed."), form, answer);
   const submit = async () => {
     const values = Object.fromEntries([...new FormData(form)].filter(([, value]) => value));
     fill(answer, await post("/v1/explain", values).then(resultOf).catch(problem));
@@ -29,11 +33,11 @@ export async function explain(place, _, parameters) {
 function resultOf(r) {
   const verdict = { true: "good", error: "bad" };
   return [
-    r.last_message && el("p", {}, el("strong", {}, r.last_message.summary)),
     el("h2", {}, r.reply ? `${r.reply} ${r.address}` : "No reply"),
     facts([
-      ["Outcome", [el("code", {}, r.outcome), " ", r.outcome_meaning]], ["Remedy", r.outcome_advice && r.outcome_remedy], ["Message", r.message],
-      ["Assumed", r.assumed], ["Lease time", r.lease_time && span(r.lease_time)], ["Sent to", r.destination], ["Answered by", r.node],
+      ["Last message", r.last_message?.summary],
+      ["Outcome", [manual("outcomes.md#" + r.outcome, r.outcome), " ", r.outcome_meaning]], ["Remedy", r.outcome_advice && r.outcome_remedy], ["Message", r.message],
+      ["Assumed", r.assumed], ["Boot file", r.boot_file], ["Lease time", r.lease_time && span(r.lease_time)], ["Sent to", r.destination], ["Answered by", r.node],
     ]),
     el("h2", {}, "Step by step"),
     table("Steps", ["Step", "Result"], r.steps.map((s) => [s.topic, s.text])),

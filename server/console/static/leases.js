@@ -2,8 +2,9 @@
 import { all, get, known, may, post, remove } from "./api.js";
 import { ask, count, el, facts, fill, many, span, when, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
+import { manual } from "./manual.js";
 import { menu } from "./menu.js";
-import { change, clientOf, end, reserve } from "./reservations.js";
+import { change, clientOf, end, reservationOf, reserve } from "./reservations.js";
 import { allSubnets, begin, remember, search, subnetChoice } from "./search.js";
 import { remoteTable, table } from "./table.js";
 
@@ -95,7 +96,7 @@ export async function lease(place, what) {
       known("/v1/leases/" + encodeURIComponent(what)).catch(unlessMissing),
       known("/v1/reservations", { search: what }), past({ address: what })]);
     const r = reservations.find((r) => r.address === what || r.prefix === what);
-    fill(body, heard && el("p", {}, el("strong", {}, heard.summary)), l || r ? factsOf(what, l, r) : el("p.faint", {}, "No client has had this address."), actions(l?.address ?? what, l, r, show), el("h2", {}, "History"), history);
+    fill(body, heard && el("p", {}, el("strong", {}, heard.summary)), l || r ? factsOf(what, l, r) : el("p.faint", {}, "No client has had this address."), actions(l?.address ?? what, l, r, show), history);
   };
   await show();
 }
@@ -113,7 +114,7 @@ function factsOf(what, l, r) {
     ["Client", el("a.mono", { href: deviceOf(l.client) }, l.client)], reserved,
     ["Circuit", l.circuit_id], ["Remote ID", l.remote_id], ["Subnet", l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
     ["Since", when(l.start_time)], ["Last message", when(l.last_time)], ["Lease time", l.lease_time && span(l.lease_time)],
-    ["Lease ends", when(l.end_time)], ["Booked until", l.permanent ? "permanent" : when(l.booked_time)], ["Reusable from", when(l.reusable_time)],
+    ["Lease ends", when(l.end_time)], [manual("operations/leases.md#lease-time-and-booking", "Booked until"), l.permanent ? "permanent" : when(l.booked_time)], ["Reusable from", when(l.reusable_time)],
   ]);
 }
 
@@ -130,9 +131,7 @@ export function leaseActions(address, l, reserved, again) {
   const booked = l && !bound && !declined && new Date(l.reusable_time) > Date.now(); // still booked for its last client
   const action = (title, question, content, call, grave) => [title, async () => await ask(question, content, title, call, grave) && again(), grave];
   return [
-    may("ROLE_EDITOR") && !reserved && !declined && ["Reserve", () =>
-      reserve({ ...(prefix ? { prefix: address, subnet: l?.subnet } : { address }), hostname: l?.hostname,
-        hardware: [l?.hardware_address].filter(Boolean), client_id: l?.duid && !l.hardware_address ? ["duid:" + l.duid] : [] }, again)],
+    may("ROLE_EDITOR") && !reserved && !declined && ["Reserve", () => reserve(reservationOf(address, l), again)],
     may("ROLE_OPERATOR") && bound && action("Release", `Release ${address}?`,
       el("p", {}, `This has the same effect as a release by ${holder}. A device that is still on keeps using the address until it renews.`),
       () => post(at + ":release", { expected_client: l.client })),
@@ -158,10 +157,13 @@ function actions(address, l, r, show) {
     l?.client && el("a", { href: deviceOf(l.hardware_address || l.client) }, "Device details"));
 }
 
-/** past returns the history of an address or a client, from the answering node's journal. */
+/** past returns the history of an address or a client, from the answering node's journal, with a heading. Without events, it returns one sentence. */
 export async function past(whose) {
   const { items, rest, gaps, begin_time: since, node_name: node } = await begin("/v1/leases:history", "events", whose, 100);
+  const note = [since ? `The history of ${node} begins at ${when(since)}.` : `The history of ${node} is empty.`, gaps.length ? ` It has ${many(gaps.length, "gap")} in this period.` : ""];
+  if (!items.length) return el("p.faint", {}, "No past events are known. ", note);
   return [
+    el("h2", {}, "History"),
     table("History", ["Time", "Event", whose.address ? "Client" : "Address", "Name", "-Booked until", "-User"],
       items, "No events.", { rest, cellsOf: (e) => [
         el("span.tight", { "data-sort": Date.parse(e.time) }, when(e.time)), word(e.kind, "LEASE_EVENT_KIND_"),
@@ -169,7 +171,6 @@ export async function past(whose) {
           : el("a.mono", { href: pageOf(e.address) }, e.address),
         e.hostname, e.permanent ? "permanent" : when(e.booked_time), e.author,
       ] }),
-    el("p.faint", {}, since ? `The history of ${node} begins at ${when(since)}.` : `The history of ${node} is empty.`,
-      gaps.length ? ` It has ${many(gaps.length, "gap")} in this period.` : ""),
+    el("p.faint", {}, note),
   ];
 }

@@ -8,5 +8,8 @@ export const pageOf = (address) => "#/leases/" + encodeURIComponent(address);
 
 export const pageOfSubnet = (prefix) => "#/subnets/" + prefix;
 
+/** pageOfPool returns the link to a pool on the page of its subnet. */
+export const pageOfPool = (prefix, range) => `${pageOfSubnet(prefix)}?pool=${range}`;
+
 /** leasesOf returns the link to the leases of a subnet. */
 export const leasesOf = (prefix) => "#/leases?subnet=" + prefix;

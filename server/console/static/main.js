@@ -10,7 +10,9 @@ import { events as eventsPage } from "./events.js";
 import { explain } from "./explain.js";
 import { lease, leases } from "./leases.js";
 import { deviceOf } from "./links.js";
+import { helpOn } from "./manual.js";
 import { map } from "./map.js";
+import { menu } from "./menu.js";
 import { names } from "./names.js";
 import { nodes } from "./nodes.js";
 import { overview } from "./overview.js";
@@ -58,6 +60,7 @@ async function show() {
   document.title = `${current[0] ? title : tab} · Port67`;
   header.querySelector("[name=device]").value = name === "device" ? decodeURIComponent(rest.join("/")) : "";
   for (const a of header.querySelectorAll("nav a")) a.ariaCurrent = a.textContent === tab ? "page" : null;
+  header.querySelector("#help").href = helpOn(current[0]);
   const listed = pages.filter(([path, , , role]) => !unlisted.includes(path) && (!role || may(role)));
   const linked = listed.length > 1 && listed.includes(current) && !rest.join("");
   const place = el("div", {}, el(linked ? "h1.unseen" : "h1", {}, title)); // The current link already shows the title.
@@ -128,8 +131,7 @@ async function enter() {
   Object.assign(me, await get("/v1/whoami"));
   fill(header.querySelector("nav"), tabs.map(([title, [[path]]]) => el("a", { href: "#/" + path }, title)));
   fill(document.querySelector("#who"), me.auth_method === "login"
-    ? [el("button.plain", { onclick: () => ownPassword(login), "aria-label": `${me.name}: change your password` }, me.name),
-      el("button.plain", { onclick: logOut }, "Log out")]
+    ? menu(`the account ${me.name}`, () => [["Change password", () => ownPassword(login)], ["Log out", logOut]], [el("i", {}, [...me.name][0]), el("span", {}, me.name)])
     : el("span.faint", {}, me.name));
   header.hidden = false;
   listen();

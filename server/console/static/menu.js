@@ -5,10 +5,10 @@ import { el } from "./dom.js";
  * menu creates a button that opens a menu. name identifies the row. actions runs when the menu opens, and returns [title, function, destructive] for each
  * item. The menu is outside the table, so that the table neither clips it nor closes it when its rows are updated.
  */
-export function menu(name, actions) {
+export function menu(name, actions, face = "⋯") {
   const label = `Actions for ${name}`;
   return el("button.menu", { type: "button", "aria-label": label, "aria-haspopup": "menu", "aria-expanded": "false",
-    onclick: ({ currentTarget }) => open(currentTarget, label, actions()) }, "⋯");
+    onclick: ({ currentTarget }) => open(currentTarget, label, actions()) }, face);
 }
 
 function open(button, label, actions) {

@@ -1,6 +1,7 @@
 // The part of a form that sets DHCP options, with a search by name or code.
 import { get } from "./api.js";
-import { el, fill } from "./dom.js";
+import { el, exampleHint, fill } from "./dom.js";
+import { showInherited } from "./inherited.js";
 
 const most = 7; // maximum number of search results
 
@@ -8,8 +9,8 @@ const most = 7; // maximum number of search results
 const synonyms = { routers: "gateway", "domain-name-servers": "dns", "domain-search": "dns suffix", "domain-name": "dns suffix", "netbios-name-servers": "wins",
   "boot-file-name": "pxe", "tftp-server-name": "pxe", "ntp-servers": "time", "ntp-server": "time" };
 
-/** optionsOf fetches the options that a subnet or one of its pools can set, with their current values. */
-export const optionsOf = async (prefix, pool) => (await get("/v1/options", { prefix, pool })).options;
+/** optionsOf fetches the options that a subnet or one of its pools can set, with their current values, and the settings that it inherits. */
+export const optionsOf = (prefix, pool) => get("/v1/options", { prefix, pool });
 
 /** optionValues returns the form data for the options that have a value, except for those named in except. */
 export const optionValues = (known, except = []) => Object.fromEntries(known.filter((o) => o.value && !except.includes(o.name)).map((o) => ["options." + o.name, o.value]));
@@ -26,20 +27,24 @@ function matches(known, text) {
 }
 
 /**
- * optionFields creates one field for each option in the form data values, and a search that adds more fields. load returns the known options. The
+ * optionFields creates one field for each option in the form data values, and a search that adds more fields. load returns the result of optionsOf. The
  * options in fixed already have a field elsewhere in the form.
  */
 export function optionFields(values, load, fixed = []) {
   const rows = el("div.list", {});
-  const add = (name, value, known) => {
+  const add = (name, value, loaded) => {
     const input = el("input.mono", { name: "options." + name, value, autocomplete: "off", spellcheck: "false" });
     const about = el("span", {});
     const row = el("div.option", {}, el("label", {}, el("strong", {}, name), about, input), el("button.plain", { type: "button", "aria-label": `Remove ${name}`, onclick: () => {
       row.remove();
       search.focus();
     } }, "Remove"));
-    Promise.resolve(known).then((o) => {
-      if (o) [about.textContent, input.placeholder] = [` option ${o.code}, ${o.type}`, o.example];
+    loaded.then(({ options, inherited }) => {
+      const o = options.find((o) => o.name === name) ?? matches(options, name)[0];
+      if (!o) return;
+      about.textContent = ` option ${o.code}, ${o.type}`;
+      input.after(exampleHint(o.example));
+      showInherited(input, inherited.options.find((i) => i.code === Number(o.code)));
     }, () => {});
     rows.append(row);
     return input;
@@ -48,7 +53,7 @@ export function optionFields(values, load, fixed = []) {
     const name = fixed.includes(o.name) ? (o.name === "routers" ? "routers" : "dns_servers") : "options." + o.name;
     search.value = "";
     offer([]);
-    (search.form.elements[name] ?? add(o.name, "", o)).focus();
+    (search.form.elements[name] ?? add(o.name, "", loading ?? load())).focus();
   };
 
   let found = [];
@@ -71,7 +76,7 @@ export function optionFields(values, load, fixed = []) {
     onblur: () => { loading = null; }, // The IP version in the form may change.
     oninput: async () => {
       try {
-        const all = matches(await (loading ??= load()), search.value);
+        const all = matches((await (loading ??= load())).options, search.value);
         offer(all.slice(0, most));
         fill(state, all.length > most ? `${all.length - most} more options match.` : !all.length && search.value.trim() && "No option has this name. Type its code instead.");
       } catch (e) {
@@ -90,8 +95,7 @@ export function optionFields(values, load, fixed = []) {
     } });
   let known;
   for (const [field, value] of Object.entries(values).filter(([name]) => name.startsWith("options."))) {
-    const name = field.slice("options.".length);
-    add(name, value, (known ??= load()).then((list) => list.find((o) => o.name === name)));
+    add(field.slice("options.".length), value, known ??= load());
   }
   return el("fieldset.whole", {}, el("legend", {}, "DHCP options"), rows, el("label", {}, "Add an option", search), results, state);
 }

@@ -1,14 +1,15 @@
 // Shows which clients would notice a change of the configuration.
 import { post } from "./api.js";
-import { count, el, fill, many, problem } from "./dom.js";
+import { count, el, fill, many } from "./dom.js";
 
 /**
  * rehearsal returns an element that shows the affected clients as soon as the node has played their messages. request and diff are a call of
- * /v1/config:diff and its result. The rehearsal is cancelled if the element leaves the page first, so nobody has to wait for it.
+ * /v1/config:diff and its result. The rehearsal is cancelled if the element leaves the page first, so nobody has to wait for it. played is
+ * called with the result.
  */
-export function rehearsal(request, diff) {
+export function rehearsal(request, diff, played) {
   if (!diff.changes.length) return null;
-  const place = el("section.rehearsal", { "aria-label": "Affected clients", "aria-live": "polite" }, el("p.faint", {}, "Playing the last message of every client…"));
+  const place = el("section.rehearsal", { "aria-label": "Affected clients" });
   const gone = new AbortController();
   let shown = false;
   const watch = setInterval(() => {
@@ -16,10 +17,16 @@ export function rehearsal(request, diff) {
     shown ||= place.isConnected;
   }, 50);
   post("/v1/config:diff", { ...request, rehearse: true }, gone.signal)
-    .then((answer) => fill(place, answer.rehearsal && affected(answer.rehearsal)), (e) => fill(place, problem(e)))
+    .then((answer) => answer.rehearsal ?? failed("the configuration has changed in the meantime"), (e) => failed(e.message))
+    .then((r) => {
+      fill(place, affected(r));
+      played(r);
+    })
     .finally(() => clearInterval(watch));
   return place;
 }
+
+const failed = (why) => ({ failure: why.replace(/\.$/, ""), missing_nodes: [] });
 
 function affected(r) {
   if (r.failure) return el("p.warn", {}, `No client was played: ${r.failure}.`);
@@ -29,7 +36,7 @@ function affected(r) {
     ...(unserved ? [`${many(unserved, "client")} ${unserved === 1 ? "gets" : "get"} no address under either configuration.`] : []),
     ...r.not_played.map((n) => n.text), ...r.missing_nodes.map((node) => `Node ${node}, so its messages are missing.`)];
   return [
-    r.summary ? el(Number(r.affected_count) ? "p.warn" : "p", {}, r.summary) : !notes.length && el("p.faint", {}, "No client is known yet."),
+    r.groups.length > 0 && el("h2", {}, "Clients that would notice"),
     notes.map((text) => el("p.faint", {}, text)),
     r.groups.length > 0 && el("ul", { tabindex: 0, "aria-label": "Groups of affected clients" }, r.groups.map(group), more > 0 && el("li", {}, `and ${count(more)} more`)),
   ];

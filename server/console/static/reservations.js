@@ -13,8 +13,8 @@ export async function reservations(place, _, parameters, left) {
     "aria-label": "Search reservations", placeholder: "Address, MAC, client ID, name or circuit, or a part of it",
   }), subnetChoice(parameters.get("subnet"), allSubnets()));
   const again = () => form.dispatchEvent(new Event("input"));
-  if (may("ROLE_EDITOR")) form.append(el("button", { type: "button", onclick: () => importTable(again) }, "Import a table…"),
-    el("button.main", { type: "button", onclick: () => reserve({}, again, form.elements.subnet.value) }, "New reservation…"));
+  if (may("ROLE_EDITOR")) form.append(el("div.buttons.line", {}, el("button", { type: "button", onclick: () => importTable(again) }, "Import a table…"),
+    el("button.main", { type: "button", onclick: () => reserve({}, again, form.elements.subnet.value) }, "New reservation…")));
   await search(place, form, left, "reservations", async (wanted, look) => {
     const { items, rest } = await begin("/v1/reservations", "reservations", { ...wanted, stale: true });
     return reservationTable(items, look, wanted.search || wanted.subnet ? undefined : "No reservations yet.", { rest, noun: "reservation", filter: false });
@@ -75,14 +75,14 @@ const furtherTexts = columns.filter((c) => c.kind === "text" && !["hostname", "n
 const fieldsOf = (r) => el("div.fields", {},
   r.subnet && el("input", { type: "hidden", name: "subnet", value: r.subnet }),
   field("address", { value: r.address, required: !r.subnet || Boolean(r.address) }, "Address"),
-  field("prefix", { value: r.prefix, placeholder: "2001:db8:1000:ff00::/56" }, "Prefix for a router (IPv6)"),
+  field("prefix", { value: r.prefix, example: "2001:db8:1000:ff00::/56" }, "Prefix for a router (IPv6)"),
   field("hostname", { value: r.hostname }, "Host name"),
-  field("hardware", { value: r.hardware?.join(", "), placeholder: "02:67:00:00:00:01" }, "Hardware address"),
+  field("hardware", { value: r.hardware?.join(", "), example: "02:67:00:00:00:01" }, "Hardware address"),
   field("client_id", { value: r.client_id?.join(", ") }, "Client ID, or duid: and a DUID"),
   furtherTexts.map((name) => field(name, { value: r[name] }, name[0].toUpperCase() + name.slice(1).replaceAll("_", " "))),
   r.number !== "0" && [ // A reservation in the configuration file has comments instead of these fields.
-    field("name", { value: r.name, placeholder: "Printer, second floor" }, "Display name"),
-    field("labels", { value: labelsOf(r), placeholder: "rack=b12, owner=ada" }, "Labels"), el("div.whole", {}, lines("note", r.note, "Note"))]);
+    field("name", { value: r.name, example: "Printer, second floor" }, "Display name"),
+    field("labels", { value: labelsOf(r), example: "rack=b12, owner=ada" }, "Labels"), el("div.whole", {}, lines("note", r.note, "Note"))]);
 
 const labelsOf = (r) => Object.entries(r.labels ?? {}).map(([key, value]) => `${key}=${value}`).join(", ");
 
@@ -137,6 +137,10 @@ function suggestion(input, subnet) {
   }, () => {});
   return el("label.whole", {}, "Next free address in", select, state);
 }
+
+/** reservationOf returns the initial values of a reservation for an address or a prefix. l is its lease, if there is one. */
+export const reservationOf = (address, l) => ({ ...(address.includes("/") ? { prefix: address, subnet: l?.subnet } : { address }), hostname: l?.hostname,
+  hardware: [l?.hardware_address].filter(Boolean), client_id: l?.duid && !l.hardware_address ? ["duid:" + l.duid] : [] });
 
 /** reserve shows the dialog for a new reservation. r holds the initial values. If r has no address, the dialog suggests one, from subnet if it is given. */
 export async function reserve(r, again, subnet = "") {

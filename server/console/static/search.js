@@ -1,6 +1,7 @@
 // Lists that the node searches.
 import { all, get, query } from "./api.js";
 import { el, fill, problem } from "./dom.js";
+import { foldFilters } from "./fold.js";
 
 const pause = 200; // ms after the last keystroke before the search runs
 
@@ -10,6 +11,7 @@ const pause = 200; // ms after the last keystroke before the search runs
  */
 export async function search(place, form, left, page, list) {
   const found = el("div", {});
+  foldFilters(form);
   place.append(form, found);
   let latest = 0;
   const look = async () => {

@@ -1,18 +1,23 @@
 // Forms that add, change and delete subnets and pools by editing the text of the configuration.
 import { get, post } from "./api.js";
 import { ask, el, field, lines, listed, many, problem, revocable } from "./dom.js";
-import { differences, fileName } from "./configuration.js";
+import { fileName } from "./configuration.js";
+import { showSettings } from "./inherited.js";
 import { optionFields, optionsOf, optionValues } from "./options.js";
-import { rehearsal } from "./rehearsal.js";
+import { preview } from "./preview.js";
 
 const ownFields = ["routers", "domain-name-servers", "dns-servers"]; // options that the form for a subnet always shows
 
 /** addSubnet shows the dialog for a new subnet, and calls again with the form's data after the subnet is added. given holds initial values. */
 export const addSubnet = (place, again, given = {}) => propose(place, "New subnet", "/v1/subnets:draft", (values) => {
-  const prefix = field("prefix", { required: true, placeholder: "10.67.0.0/24", value: values.prefix }, "Prefix");
-  const known = () => optionsOf(prefix.lastChild.value.includes(":") ? "::/0" : "0.0.0.0/0");
-  return [prefix, field("pools", { placeholder: "10.67.0.100-10.67.0.199", value: values.pools, autofocus: Boolean(values.prefix) }, "Pools: ranges, separated by commas"),
-    ...settings(values), ...about(values), optionFields(values, known, ownFields)];
+  const prefix = field("prefix", { required: true, example: "10.67.0.0/24", value: values.prefix }, "Prefix");
+  const known = () => optionsOf(prefix.control.value.includes(":") ? "::/0" : "0.0.0.0/0");
+  const inheriting = settings(values);
+  const inherit = () => known().then(({ inherited }) => showSettings(inheriting, inherited), () => {}); // Preview reports errors.
+  prefix.addEventListener("change", inherit);
+  inherit();
+  return [prefix, field("pools", { example: "10.67.0.100-10.67.0.199", value: values.pools, autofocus: Boolean(values.prefix) }, "Pools: ranges, separated by commas"),
+    ...inheriting, ...about(values), optionFields(values, known, ownFields)];
 }, (values) => ({ ...settingsBody(values), pools: ranges(values.pools), options: changedOptions({}, values) }), again, given);
 
 /** changeSubnet shows the dialog for the subnet's own settings. Unchanged fields keep their text in the configuration. */
@@ -20,13 +25,16 @@ export const changeSubnet = (place, prefix, again) => reported(async () => {
   const [{ subnet: s }, known] = await Promise.all([get("/v1/subnets/" + prefix), optionsOf(prefix)]);
   const own = (list) => list.filter((v) => v.source === `subnet ${prefix}`);
   // An option whose value depends on classes does not fit into the field for a list of addresses.
-  const fixed = ownFields.filter((name) => !known.find((o) => o.name === name)?.value.includes("{"));
+  const fixed = ownFields.filter((name) => !known.options.find((o) => o.name === name)?.value.includes("{"));
   const option = (...names) => own(s.settings.options).find((o) => names.includes(o.name) && fixed.includes(o.name))?.value ?? "";
   const before = { name: s.name, note: s.note, relays: s.relays.join(", "), routers: option("routers"), dns_servers: option("domain-name-servers", "dns-servers"),
     lease_time: own(s.settings.values).find((v) => v.key === "lease.default")?.value ?? "" };
-  const options = optionValues(known, fixed);
-  await propose(place, `Change the subnet ${prefix}`, "/v1/subnets:draft", (values) => [...settings(values), ...about(values), optionFields(values, async () => known, fixed)],
-    (values) => ({ ...settingsBody(values), prefix, update_mask: changed(before, values), options: changedOptions(options, values) }), again, { ...before, ...options });
+  const options = optionValues(known.options, fixed);
+  await propose(place, `Change the subnet ${prefix}`, "/v1/subnets:draft", (values) => {
+    const inheriting = settings(values);
+    showSettings(inheriting, known.inherited);
+    return [...inheriting, ...about(values), optionFields(values, async () => known, fixed)];
+  }, (values) => ({ ...settingsBody(values), prefix, update_mask: changed(before, values), options: changedOptions(options, values) }), again, { ...before, ...options });
 });
 
 /** reported runs act, and shows its error at the top of the page. */
@@ -43,10 +51,10 @@ const changedOptions = (before, values) => Object.fromEntries(Object.keys({ ...b
   .map((name) => [name.slice("options.".length), values[name] ?? ""]));
 
 const settings = (values) => [
-  field("routers", { placeholder: "10.67.0.1", value: values.routers }, "Routers"),
-  field("dns_servers", { placeholder: "10.67.0.53", value: values.dns_servers }, "DNS servers"),
-  field("relays", { placeholder: "all", value: values.relays }, "Only these relay agents"),
-  field("lease_time", { placeholder: "8h", value: values.lease_time }, "Lease time"),
+  field("routers", { example: "10.67.0.1", value: values.routers }, "Routers"),
+  field("dns_servers", { example: "10.67.0.53", value: values.dns_servers }, "DNS servers"),
+  field("relays", { placeholder: "any relay agent", value: values.relays }, "Only these relay agents"),
+  field("lease_time", { example: "8h", value: values.lease_time }, "Lease time"),
 ];
 
 const settingsBody = (values) => ({ prefix: values.prefix, name: values.name, note: values.note, lease_time: values.lease_time.trim(),
@@ -58,11 +66,12 @@ const changed = (before, values) => Object.keys(before).filter((name) => values[
 
 /** changePool shows the dialog that changes a pool, or that adds a pool if pool is null. */
 export const changePool = (place, prefix, pool, again) => reported(async () => {
-  const known = await optionsOf(prefix, pool?.range);
+  const [own, { subnet }] = await Promise.all([optionsOf(prefix, pool?.range), get("/v1/subnets/" + prefix)]);
+  const known = { ...own, inherited: subnet.settings };
   const before = { range: pool?.range ?? "", name: pool?.name ?? "", note: pool?.note ?? "" };
-  const options = pool ? optionValues(known) : {};
+  const options = pool ? optionValues(known.options) : {};
   await propose(place, pool ? `Change the pool ${pool.range}` : `New pool in ${prefix}`, "/v1/subnets:draftPool",
-    (values) => [el("div.whole", {}, field("range", { required: true, placeholder: "10.67.0.100-10.67.0.199", value: values.range }, "Range")), ...about(values),
+    (values) => [el("div.whole", {}, field("range", { required: true, example: "10.67.0.100-10.67.0.199", value: values.range }, "Range")), ...about(values),
       optionFields(values, async () => known)],
     (values) => ({ prefix, range: values.range, name: values.name, note: values.note, options: changedOptions(options, values),
       ...(pool && { pool: pool.range, update_mask: changed(before, values) }) }), again, { ...before, ...options });
@@ -78,9 +87,10 @@ export const deletePool = (place, prefix, pool, again) => withdraw(place, `pool 
 /** withdraw shows the effect of a deletion, applies it after a confirmation, and offers to undo it. The undo is refused after any later revision. */
 const withdraw = (place, what, path, request, effect, deleted, restored) => reported(async () => {
   const draft = await post(path, { ...request, delete: true });
-  const preview = await previewOf(draft);
+  const change = await changeOf(draft);
   let made;
-  if (!place.isConnected || !await ask(`Delete the ${what}?`, el("div.preview", {}, el("p", {}, effect), preview), "Delete", async (more) => { made = await apply(draft, more); }, true)) return;
+  if (!place.isConnected || !await preview({ ...change, title: `Delete the ${what}?`, note: el("p", {}, effect), action: "Delete", grave: true,
+    apply: async (more) => { made = await change.apply(more); } })) return;
   await deleted();
   revocable(`The ${what} was deleted.`, async () => {
     const { revision: { revision: now } } = await get("/v1/config");
@@ -91,16 +101,14 @@ const withdraw = (place, what, path, request, effect, deleted, restored) => repo
   }, restored);
 });
 
-async function previewOf(draft) {
-  const [diff, { revision: now }] = await Promise.all([
-    post("/v1/config:diff", { source: draft.source, name: fileName, expected_revision: draft.revision }), get("/v1/config").catch(() => ({}))]);
-  return [linesOf(now?.source ?? "", draft.source), differences(diff), rehearsal({ source: draft.source, name: fileName }, diff),
-    field("comment", { maxlength: 200 }, "Comment")];
+/** changeOf compares a draft with the active configuration, and returns the argument for preview. */
+async function changeOf(draft) {
+  const request = { source: draft.source, name: fileName, expected_revision: draft.revision };
+  const [diff, { revision: now }] = await Promise.all([post("/v1/config:diff", request), get("/v1/config").catch(() => ({}))]);
+  return { request, diff, lines: linesOf(now?.source ?? "", draft.source), apply: (more) => post("/v1/config:apply", { ...request, ...more }) };
 }
 
-const apply = (draft, more) => post("/v1/config:apply", { source: draft.source, name: fileName, expected_revision: draft.revision, ...more });
-
-const about = (values) => [field("name", { placeholder: "Office, second floor", value: values.name }, "Display name"), lines("note", values.note, "Note")];
+const about = (values) => [field("name", { example: "Office, second floor", value: values.name }, "Display name"), lines("note", values.note, "Note")];
 
 const ranges = (text) => text.split(",").map((r) => r.trim()).filter(Boolean);
 
@@ -109,16 +117,13 @@ const ranges = (text) => text.split(",").map((r) => r.trim()).filter(Boolean);
  * invalid fields. Then the difference is shown. Cancelling this preview returns to the form.
  */
 async function propose(place, title, path, fieldsOf, bodyOf, again, values = {}) {
-  let draft;
-  let preview;
+  let change;
   const write = async (input) => {
     values = input;
-    draft = await post(path, bodyOf(input));
-    preview = await previewOf(draft);
+    change = await changeOf(await post(path, bodyOf(input)));
   };
   while (place.isConnected && await ask(title, el("div.fields", {}, fieldsOf(values)), "Preview", write)) {
-    const done = await ask("Apply this change to all nodes?", el("div.preview", {}, preview), "Apply", (more) => apply(draft, more));
-    if (done) {
+    if (await preview({ ...change, title: "Apply this change to all nodes?", action: "Apply" })) {
       again(values);
       return;
     }

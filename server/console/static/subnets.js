@@ -10,7 +10,7 @@ import { table } from "./table.js";
 
 const mayChange = () => may("ROLE_EDITOR", true);
 
-export const subnets = (place, prefix, parameters) => (prefix ? subnetPage(place, prefix) : subnetList(place, parameters));
+export const subnets = (place, prefix, parameters) => (prefix ? subnetPage(place, prefix, parameters.get("pool")) : subnetList(place, parameters));
 
 /** subnetList shows all subnets. The parameters new and router open the form for a new subnet with these values. */
 async function subnetList(place, parameters) {
@@ -36,7 +36,8 @@ export function totalsOf(list) {
   return [four.length && `${sum(four, "used")} of ${sum(four, "size")} IPv4 addresses in use`, six.length && `${sum(six, "used")} in use for IPv6`].filter(Boolean).join(", ");
 }
 
-async function subnetPage(place, prefix) {
+/** subnetPage shows a subnet. pool, if given, is the range of the pool to point out. */
+async function subnetPage(place, prefix, pool) {
   fill(place.querySelector("h1"), el("a", { href: "#/subnets" }, "Subnets"), " / ", el("span.mono", {}, prefix));
   document.title = `${prefix} · Port67`;
   const body = el("div", {});
@@ -51,7 +52,7 @@ async function subnetPage(place, prefix) {
         mayChange() && [el("button.apart", { onclick: () => changeSubnet(body, prefix, show) }, "Change subnet…"),
           menu(prefix, () => [["Delete subnet", () => deleteSubnet(body, subnet, gone, show), true]])]),
       factsOf(subnet),
-      heading("Pools", mayChange() && el("button", { onclick: () => changePool(body, prefix, null, show) }, "New pool…")), poolTable(body, subnet, show),
+      heading("Pools", mayChange() && el("button", { onclick: () => changePool(body, prefix, null, show) }, "New pool…")), poolTable(body, subnet, show, pool),
       el("h2", {}, "Addresses in use"), curves(usage),
       el("h2", {}, "Options for clients"), optionTable(subnet.settings.options),
       el("h2", {}, "Settings"), settingsOf(subnet.settings.values),
@@ -59,6 +60,7 @@ async function subnetPage(place, prefix) {
       reservationTable(reserved.items, show, "No reservations.", { rest: reserved.rest, noun: "reservation", size: 20 }));
   };
   await show();
+  body.querySelector("td > [aria-current]")?.scrollIntoView({ block: "center" });
 }
 
 /** subnetsWith returns the subnets that contain a text in their prefix, shared network, name or note, or in those of their pools. */
@@ -75,8 +77,8 @@ const factsOf = (s) => facts([
   ["New clients from", when(s.from)], ["New clients until", when(s.until)],
 ]);
 
-const poolTable = (place, s, again) => table("Pools", ["Pool", "Usage", "#Free", "#-Declined", "-Only for", "-Open", ""], s.pools.map((p) => [
-  [el("span.mono", {}, p.range, p.length ? ` in /${p.length}` : ""), p.name && el("div.faint", { title: p.note }, p.name)], use(p.usage), free(p.usage), count(p.usage.declined), p.classes.join(", "),
+const poolTable = (place, s, again, chosen) => table("Pools", ["Pool", "Usage", "#Free", "#-Declined", "-Only for", "-Open", ""], s.pools.map((p) => [
+  [el("span.mono", { "aria-current": p.range === chosen && "true" }, p.range, p.length ? ` in /${p.length}` : ""), p.name && el("div.faint", { title: p.note }, p.name)], use(p.usage), free(p.usage), count(p.usage.declined), p.classes.join(", "),
   [p.from && `from ${when(p.from)}`, p.until && `until ${when(p.until)}`].filter(Boolean).join(" ") || "always",
   mayChange() && menu(p.range, () => [["Change", () => changePool(place, s.prefix, p, again)], ["Delete", () => deletePool(place, s.prefix, p, again), true]]),
 ]), "No pools: clients only get reserved addresses.");

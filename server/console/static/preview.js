@@ -1,0 +1,81 @@
+// The preview of a change to the configuration, for the editor, the forms and rollbacks. The button and the verdict come first, then the details.
+import { ask, count, el, field, fill, many } from "./dom.js";
+import { pageOf } from "./links.js";
+import { manual } from "./manual.js";
+import { rehearsal } from "./rehearsal.js";
+import { table } from "./table.js";
+
+/**
+ * @typedef {object} Diff A DiffConfigResponse of the API.
+ * @property {string} revision
+ * @property {string} base_revision
+ * @property {{kind: string, path: string, text: string}[]} changes
+ * @property {{path: string, text: string, author: string, revision: string}[]} overwritten
+ * @property {string[]} warnings
+ * @property {{lease: {address: string, hostname: string, hardware_address: string}, reason: string}[]} stranded
+ * @property {string} stranded_count
+ */
+
+/** @typedef {{summary: string, affected_count: string, failure: string, missing_nodes: string[]}} Rehearsal A Rehearsal of the API. */
+
+/**
+ * preview shows the effects of a change in a dialog, and returns whether the change was applied.
+ * @param {object} change
+ * @param {string} change.title
+ * @param {object} change.request the request for /v1/config:diff
+ * @param {Diff} change.diff its response
+ * @param {string} [change.action] the label of the button; without it, the dialog can only be closed
+ * @param {(values: {comment: string}) => Promise<unknown>} change.apply
+ * @param {unknown} [change.note] is shown below the verdict
+ * @param {unknown} [change.lines] the changed lines of the text
+ * @param {boolean} [change.grave]
+ * @returns {Promise<boolean>}
+ */
+export function preview({ title, request, diff, action, apply, note, lines, grave }) {
+  const verdict = el("div", { role: "status" });
+  const clients = rehearsal(request, diff, (/** @type {Rehearsal} */ played) => judge(verdict, diff, played));
+  judge(verdict, diff);
+  return ask(title, el("div.preview", {}, verdict, note, action && field("comment", { maxlength: 200 }, "Comment"),
+    undone(diff), warnings(diff), clients, stranded(diff), changes(diff), lines && [el("h2", {}, "In the text"), lines],
+    el("p", {}, manual("operations/configuration-details.md#the-report-of-config-diff", "How to read this preview"))), action, apply, grave, true);
+}
+
+/**
+ * judge writes the verdict. It is green only after the messages of all nodes were played, and no client would notice the change.
+ * @param {HTMLElement} verdict
+ * @param {Diff} diff
+ * @param {Rehearsal} [played]
+ */
+function judge(verdict, diff, played) {
+  const lost = Number(diff.stranded_count);
+  const unsure = Boolean(played?.failure || played?.missing_nodes.length);
+  const harm = [lost && `${many(lost, "client")} would lose ${lost === 1 ? "its" : "their"} address`,
+    diff.overwritten.length && `${many(diff.overwritten.length, "change")} by other users would be undone`].filter(Boolean);
+  const doubt = diff.warnings.length > 0 || unsure || Number(played?.affected_count) > 0;
+  verdict.className = "verdict " + (harm.length ? "is-bad" : doubt ? "is-warn" : played ? "is-good" : "");
+  const size = !diff.changes.length ? "No errors, and no changes" : many(diff.changes.length, "change") + (diff.warnings.length ? ` with ${many(diff.warnings.length, "warning")}` : "");
+  fill(verdict, el("strong", {}, [size, harm.join(", and ")].filter(Boolean).join(": ") + "."), diff.changes.length > 0 && [
+    el("p", {}, played ? played.summary || (!unsure && "No client was compared.") : "Checking which clients would notice…"),
+    unsure && el("p", {}, "Not all clients could be checked.")]);
+}
+
+/** @param {Diff} diff */
+const undone = ({ overwritten, base_revision: base }) => overwritten.length > 0 && [
+  el("h2.bad", {}, Number(base) ? `Changes by other users since revision ${base}` : "Changes by other users; this text is not based on a known revision"),
+  table("Changes that would be undone", ["Where", "Details", "User", "#Revision"], overwritten.map((o) => [o.path, o.text, o.author || "unknown", Number(o.revision) || ""]))];
+
+/** @param {Diff} diff */
+const warnings = (diff) => diff.warnings.length > 0 && [el("h2.warn", {}, "Warnings"), el("ul", {}, diff.warnings.map((w) => el("li", {}, w)))];
+
+/** @param {Diff} diff */
+const stranded = ({ stranded: list, stranded_count: total }) => list.length > 0 && [el("h2.bad", {}, "Clients that would lose their address"),
+  table("Stranded leases", ["Address", "Client", "Reason"], list.map(({ lease, reason }) => [
+    el("a.mono", { href: pageOf(lease.address) }, lease.address), lease.hostname || lease.hardware_address, reason]), "",
+  { size: 10, summary: () => list.length < Number(total) && `only the first of ${count(total)} clients` })];
+
+/** @type {Record<string, string>} */
+const colours = { added: "good", removed: "bad", changed: "warn" };
+
+/** @param {Diff} diff */
+const changes = (diff) => diff.changes.length > 0 && [el("h2", {}, Number(diff.revision) ? `Compared with revision ${diff.revision}` : "New configuration"),
+  table("Changes", ["Change", "Where", "Details"], diff.changes.map((c) => [el("span", { class: colours[c.kind] }, c.kind), c.path, c.text !== c.kind && c.text]), "", { size: 20 })];
