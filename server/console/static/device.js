@@ -104,9 +104,11 @@ function network(d, f) {
   const m = d.last_messages.find((m) => m.family === f.family);
   const sources = [m, ...d.leases.filter((l) => l.address.includes(":") === (versionOf(f) === "IPv6"))];
   const subnet = f.pool_subnet || f.subnet;
+  // In a shared network, the other pools may belong to another subnet.
+  const pool = (range) => (range === f.pool || m?.link === subnet ? el("a.mono", { href: pageOfPool(subnet, range) }, range) : mono(range));
   const others = subnet && !f.pool_subnet && !f.guessed ? f.explanation?.pools ?? [] : [];
-  return [["Subnet", subnet && el("a.mono", { href: pageOfSubnet(subnet) }, subnet)], ["Pool", f.pool && [el("a.mono", { href: pageOfPool(subnet, f.pool) }, f.pool), f.pool_name && ` ${f.pool_name}`]],
-    ["Pools on its link", others.length > 0 && others.map((p) => el("div", {}, mono(p.range), " ",
+  return [["Subnet", subnet && el("a.mono", { href: pageOfSubnet(subnet) }, subnet)], ["Pool", f.pool && [pool(f.pool), f.pool_name && ` ${f.pool_name}`]],
+    ["Pools on its link", others.length > 0 && others.map((p) => el("div", {}, pool(p.range), " ",
       el("span.faint", {}, !p.open ? "closed to this device" : Number(p.usage.free) ? "" : "full")))],
     ["Relay agent", mono(m?.relay)], ["Circuit", sources.find((x) => x?.circuit_id)?.circuit_id], ["Remote ID", sources.find((x) => x?.remote_id)?.remote_id],
     ["Boot file", !f.guessed && mono(f.explanation?.boot_file)]];

@@ -16,7 +16,8 @@ import { table } from "./table.js";
  * @property {string} stranded_count
  */
 
-/** @typedef {{summary: string, affected_count: string, failure: string, missing_nodes: string[]}} Rehearsal A Rehearsal of the API. */
+/** @typedef {{what: string, after: string, client_count: string}} Group An AffectedClients of the API. */
+/** @typedef {{summary: string, affected_count: string, groups: Group[], failure: string, missing_nodes: string[]}} Rehearsal A Rehearsal of the API. */
 
 /**
  * preview shows the effects of a change in a dialog, and returns whether the change was applied.
@@ -49,7 +50,8 @@ export function preview({ title, request, diff, action, apply, note, lines, grav
 function judge(verdict, diff, played) {
   const lost = Number(diff.stranded_count);
   const unsure = Boolean(played?.failure || played?.missing_nodes.length);
-  const harm = [lost && `${many(lost, "client")} would lose ${lost === 1 ? "its" : "their"} address`,
+  const refused = played?.groups.filter((g) => g.what === "address" && !g.after).reduce((n, g) => n + Number(g.client_count), 0) ?? 0;
+  const harm = [refused > lost ? `${many(refused, "client")} would get no address` : lost && `${many(lost, "client")} would lose ${lost === 1 ? "its" : "their"} address`,
     diff.overwritten.length && `${many(diff.overwritten.length, "change")} by other users would be undone`].filter(Boolean);
   const doubt = diff.warnings.length > 0 || unsure || Number(played?.affected_count) > 0;
   verdict.className = "verdict " + (harm.length ? "is-bad" : doubt ? "is-warn" : played ? "is-good" : "");

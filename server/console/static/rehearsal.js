@@ -26,7 +26,7 @@ export function rehearsal(request, diff, played) {
   return place;
 }
 
-const failed = (why) => ({ failure: why.replace(/\.$/, ""), missing_nodes: [] });
+const failed = (why) => ({ failure: why.replace(/\.$/, ""), groups: [], missing_nodes: [] });
 
 function affected(r) {
   if (r.failure) return el("p.warn", {}, `No client was played: ${r.failure}.`);
