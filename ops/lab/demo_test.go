@@ -92,7 +92,7 @@ func TestDemo(t *testing.T) {
 	desk := look{"desk", "light", 1280, 850}
 	b.wear(desk)
 	b.do("open the link", chromedp.Navigate(link))
-	b.until(`text(".verdict").includes("can lose 1 more node, or any one room")`)
+	b.until(`text(".survival").includes("can lose 1 more node, or any one room")`)
 	b.until(`document.querySelectorAll(".topology .room").length === 3 && text(".topology").includes("10.10.0.1")`)
 	b.until(`number(".graph:nth-child(3) b") === 10`) // The site has ten devices that get no address.
 	if !testing.Short() {
@@ -103,7 +103,7 @@ func TestDemo(t *testing.T) {
 		`window.leader = document.querySelector(".topology .is-leader .name").textContent.slice(2)`))
 	b.pressByKeyboard("Stop the leader")
 	b.until(`text(".topology .node.is-bad").includes(leader) && text(".topology .is-leader")`)
-	b.until(`text(".verdict").includes("can lose no more nodes. 2 of 3 nodes running")`)
+	b.until(`text(".survival").includes("can lose no more nodes. 2 of 3 nodes running")`)
 	b.until(`text(".glance section").includes(leader + " is not responding")`)
 	b.until(`document.body.textContent.includes("now 2 of 3 nodes") && number(".graph b") > 0`)
 	if !testing.Short() {
@@ -120,7 +120,7 @@ func TestDemo(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.pressByKeyboard("Start " + leader)
-	b.until(`text(".verdict").includes("can lose 1 more node")`)
+	b.until(`text(".survival").includes("can lose 1 more node")`)
 	b.pressByKeyboard("Cut n1–n3")
 	b.until(`text(".topology .line.is-bad").includes("between n1 and n3 is cut")`)
 	b.pressByKeyboard("Mend n1–n3")

@@ -61,7 +61,7 @@ const settle = `(() => {
 const layoutFaults = `(() => {
   const found = [];
   const visible = (selector) => [...document.querySelectorAll(selector)].filter((e) => e.checkVisibility());
-  const data = visible("main :is(tbody tr, dl, .map, .editor, .problem, .done, .empty, .alarms li, svg, article)")[0];
+  const data = visible("main :is(tbody tr, dl, .map, .editor, .problem, .done, .empty, .dev, .survival, article)")[0];
   const top = Math.round(data?.getBoundingClientRect().top + scrollY);
   if (innerWidth < 640 && top > 0.4 * innerHeight) found.push("the data begins at " + top + " pixels, below the first 40 % of the screen");
   for (const e of visible("input:not([type=search])")) {

@@ -16,7 +16,7 @@ const most = 10; // number of subnets per page
 
 export async function overview(place, _, __, left) {
   const [dev, alarms, graphs] = [el("div", {}), el("div", {}), el("section", {})];
-  const verdict = el("p.verdict", { role: "status" });
+  const verdict = el("p.survival", { role: "status" });
   const picture = el("div.picture", {});
   const nodes = nodeTable();
   const subnets = Object.assign(subnetTable([], undefined, { size: most, summary: totalsOf, noun: "subnet" }), { hidden: true });
@@ -26,7 +26,7 @@ export async function overview(place, _, __, left) {
   let status = await get("/v1/cluster");
   let [relays, names, timer] = [[], new Map()];
   const say = (tone, headline, rest) => {
-    verdict.className = "verdict is-" + tone;
+    verdict.className = "survival is-" + tone;
     if (verdict.textContent !== `${headline} ${rest}`) fill(verdict, el("strong", {}, headline), " ", rest);
     picture.classList.toggle("stale", tone === "unknown");
   };
