@@ -365,12 +365,7 @@ func checkHost(s nodeSettings) error {
 	if err != nil {
 		return fmt.Errorf("addresses of this host: %w", err)
 	}
-	own := s.PeerListen.Addr().IsUnspecified()
-	for _, a := range addrs {
-		p, err := netip.ParsePrefix(a.String())
-		own = own || err == nil && p.Addr().Unmap() == s.PeerListen.Addr().Unmap()
-	}
-	if !own {
+	if !has(addrs, s.PeerListen.Addr()) {
 		wrong = append(wrong, fmt.Errorf("peer.listen: %v: not an address of this host; "+
 			"see: ip address", s.PeerListen))
 	}
