@@ -40,7 +40,9 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explanation.Explana
 	double.balancer = s.balancer
 	double.probes = s.probes.copied(r, r)
 	double.peers = s.peers.Copy(exchangeOf(s.cluster, &x.Query, key), r)
-	x.Outcome, x.Err = double.exchange4(ctx, &buffers4{in: in, query: x.Query})
+	b := &buffers4{in: in, query: x.Query}
+	x.Outcome, x.Err = double.exchange4(ctx, b)
+	x.Outcome = s.blameRecovery4(b, x.Outcome)
 	if x.Trace.Replied && x.Payload != nil {
 		_, x.Dropped = wire4.Encode(x.Trace.Message, nil)
 	}

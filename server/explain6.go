@@ -33,6 +33,7 @@ func (s *Server) Explain6(ctx context.Context, in Datagram) *explanation.OfIPv6 
 	double.peers = s.peers.Copy(answering.ExchangeOf(s.cluster, key, x.Query.Type.Kind(), x.Query.XID,
 		x.Query.Path()), r)
 	x.Outcome, x.Err = double.exchange6(ctx, b)
+	x.Outcome = s.blameRecovery6(b, x.Outcome)
 	if x.Decision = b.decision; x.Payload != nil {
 		result := &x.Result
 		if x.Command == nil {

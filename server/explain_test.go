@@ -292,7 +292,7 @@ func TestExplanation_Recovery(t *testing.T) {
 	x := s.server.Explain4(t.Context(), Datagram{Payload: payload, Ingress: in})
 	got := inWords(x) + x.Remedy()
 	for _, want := range []string{
-		"outcome exhausted", "recovery: the cluster was restored", "no new addresses are assigned while the pool recovers", "backup.md",
+		"outcome recovering", "recovery: the cluster was restored", "no new addresses are assigned while the pool recovers", "backup.md",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)

@@ -49,6 +49,7 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 		}
 		b.decision.Path.Link, b.given = "", lastseen.Lease{} // The exchange may end before it sets them.
 		o, err = s.exchange4(ctx, b)
+		o = s.blameRecovery4(b, o)
 		s.remember4(b, began, o)
 		s.untaken.note4(b, o, began)
 	}

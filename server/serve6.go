@@ -34,6 +34,7 @@ func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 			s.observer.Ignored(b.query.Broken)
 		}
 		o, err = s.exchange6(ctx, b)
+		o = s.blameRecovery6(b, o)
 		s.remember6(b, began, o)
 		s.untaken.note6(b, o, began)
 	}

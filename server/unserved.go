@@ -170,6 +170,8 @@ func causeOf(o outcome.Outcome) outcome.Outcome {
 		return outcome.Exhausted
 	case outcome.NoOpenPoolTold:
 		return outcome.NoOpenPool
+	case outcome.Recovering, outcome.RecoveringTold:
+		return outcome.Recovering
 	case outcome.Exhausted, outcome.NoOpenPool, outcome.AddressesInUse, outcome.UnknownLink,
 		outcome.UnknownRelay, outcome.UntrustedRelay, outcome.NoIdentifier, outcome.OtherServer, outcome.SendFailed:
 		return o
@@ -315,6 +317,14 @@ func (c *unservedCounter) persists(v storage.View, offers answering.Offers) bool
 		return c.confirmed && !member && !isKnown(v, c.Addr)
 	case outcome.Offered: // One client that ignores offers, such as a monitoring check, is not a broken link.
 		if len(c.clients) < messagesMin || c.overdue.Time.IsZero() || c.overdue.servedSince(v, c.Prefixes) {
+			return false
+		}
+	case outcome.Recovering:
+		if !linked {
+			return false
+		}
+		short := shortage.Of(v, link, shortage.Client{Classes: c.Last.Classes, Prefixes: c.Prefixes})
+		if c.Shortage = &short; !short.Waits() {
 			return false
 		}
 	case outcome.Exhausted, outcome.NoOpenPool:

@@ -133,7 +133,7 @@ func (t *tool) checkPools() *cobra.Command {
 		Short: "Check how full the pools are",
 		Long: `Check how full the IPv4, IPv6 and prefix pools are. The result names the fullest pools.
 An address counts as used if no other client can get it now. A pool counts as 100% full
-if its new clients get no address for any reason, such as a recovery after a restore.
+if its new clients get no address for any reason other than a recovery after a restore.
 
 The node that answers uses its local copy of the data, so the check works even without a
 quorum.`,
@@ -199,6 +199,7 @@ type poolUsage struct {
 const fullestMax = 3
 
 // emptyPools returns the ranges of the pools whose new clients get no address, whatever their usage says.
+// It omits pools that wait for the end of a recovery, which the check of the cluster reports.
 func emptyPools(subnets []*adminv1.Subnet, st *adminv1.GetStatusResponse) map[string]bool {
 	empty := map[string]bool{}
 	add := func(ranges []string) {
@@ -208,11 +209,15 @@ func emptyPools(subnets []*adminv1.Subnet, st *adminv1.GetStatusResponse) map[st
 	}
 	for _, s := range subnets {
 		for _, x := range s.GetShortages() {
-			add(x.GetPools())
+			if !x.GetRecovering() {
+				add(x.GetPools())
+			}
 		}
 	}
 	for _, u := range st.GetUnservedClients() {
-		add(u.GetPools())
+		if u.GetOutcome() != "recovering" {
+			add(u.GetPools())
+		}
 	}
 	return empty
 }

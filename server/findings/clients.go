@@ -10,6 +10,7 @@ import (
 // The outcomes of UnservedClients that the checks for pools and for other servers report.
 const (
 	exhausted   = "exhausted"
+	recovering  = "recovering"
 	otherServer = "other_server"
 )
 
@@ -47,7 +48,7 @@ func (r *Report) addUnserved(u *adminv1.UnservedClients) {
 func checkClients(f *Facts, r *Report) {
 	list := f.unserved()
 	for _, u := range list {
-		if u.GetOutcome() != exhausted && u.GetOutcome() != otherServer {
+		if o := u.GetOutcome(); o != exhausted && o != recovering && o != otherServer {
 			r.addUnserved(u)
 		}
 	}

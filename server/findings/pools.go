@@ -27,7 +27,7 @@ func OfPools(subnets []*adminv1.Subnet) []Finding {
 func checkPools(f *Facts, r *Report) {
 	var refused [][]string // the pools of each finding about real clients
 	for _, u := range f.unserved() {
-		if u.GetOutcome() == exhausted {
+		if u.GetOutcome() == exhausted || u.GetOutcome() == recovering {
 			r.addUnserved(u)
 			refused = append(refused, u.GetPools())
 		}

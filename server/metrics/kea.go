@@ -27,7 +27,7 @@ func (m *Metrics) serveKea(w http.ResponseWriter, r *http.Request) {
 	k := keaMetrics{
 		received: named("packets_received_total", "Messages from clients.", "operation"),
 		sent:     named("packets_sent_total", "Replies.", "operation"),
-		failed:   named("allocations_failed_total", "Clients that got no address.", "context"),
+		failed:   named("allocations_failed_total", "Clients that got no address outside a recovery.", "context"),
 		assigned: named("addresses_assigned_total", "Addresses bound to a client.", "subnet", "subnet_id", "pool"),
 		declined: named("addresses_declined_total", "Addresses found in use.", "subnet", "subnet_id", "pool"),
 		total: named("addresses_total",
@@ -87,6 +87,9 @@ func (k *keaMetrics) add(name string, labels map[string]string, value float64) {
 			k.sent.WithLabelValues(reply).Add(value)
 		}
 	case "allocation_failures_total":
+		if strings.HasPrefix(labels["reason"], outcome.Recovering.String()) {
+			return // Dashboards for Kea would show an exhausted subnet.
+		}
 		k.failed.WithLabelValues("subnet").Add(value)
 	case "subnet_leases":
 		k.total.WithLabelValues(subnet...).Add(0) // Creates the series even for a subnet without pools.

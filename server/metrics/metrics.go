@@ -325,7 +325,7 @@ func withoutAddress(o outcome.Outcome) bool {
 	case outcome.Exhausted, outcome.ExhaustedTold, outcome.AddressesInUse, outcome.UnknownLink,
 		outcome.UnknownRelay, outcome.NoConfig, outcome.NoIdentifier, outcome.OutOfTouch, outcome.NoQuorum,
 		outcome.Uncertain, outcome.Overloaded, outcome.TooOld, outcome.HolderWaits, outcome.SendFailed,
-		outcome.Panicked, outcome.NoOpenPool, outcome.NoOpenPoolTold:
+		outcome.Panicked, outcome.NoOpenPool, outcome.NoOpenPoolTold, outcome.Recovering, outcome.RecoveringTold:
 		return true
 	}
 	return false

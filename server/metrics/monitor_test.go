@@ -129,3 +129,20 @@ func TestKeaNames(t *testing.T) {
 		t.Errorf("%d: want status 200, and no port67_ metrics", w.Code)
 	}
 }
+
+// Kea's statistic of failed allocations means that a subnet is full, so a recovery does not raise it.
+func TestKea_RecoveryIsNoFailedAllocation(t *testing.T) {
+	m := full(t)
+	failed := func() string {
+		w := httptest.NewRecorder()
+		m.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics/kea", nil))
+		return regexp.MustCompile(`(?m)^kea_dhcp4_allocations_failed_total.*`).FindString(w.Body.String())
+	}
+	for o, counts := range map[outcome.Outcome]bool{outcome.Exhausted: true, outcome.Recovering: false, outcome.RecoveringTold: false} {
+		before := failed()
+		m.Ended(dhcp4.Discover.Kind(), o, 0)
+		if after := failed(); (after != before) != counts {
+			t.Errorf("%v: %s, then %s; want a change: %t", o, before, after, counts)
+		}
+	}
+}

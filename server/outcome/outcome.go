@@ -100,6 +100,8 @@ const (
 
 	NoOpenPool
 	NoOpenPoolTold
+	Recovering
+	RecoveringTold
 )
 
 // String returns the keyword of o, in snake case.
@@ -116,8 +118,8 @@ func All() []Outcome {
 	for o := range len(outcomes) - 1 {
 		switch o := Outcome(o + 1); o {
 		case ExhaustedTold:
-			all = append(all, o, NoOpenPool, NoOpenPoolTold)
-		case NoOpenPool, NoOpenPoolTold:
+			all = append(all, o, NoOpenPool, NoOpenPoolTold, Recovering, RecoveringTold)
+		case NoOpenPool, NoOpenPoolTold, Recovering, RecoveringTold:
 		default:
 			all = append(all, o)
 		}
@@ -153,7 +155,8 @@ func (o Outcome) NeedsNothing() bool {
 
 // LacksAddress reports whether a client was left without an address because no pool has one for it.
 func (o Outcome) LacksAddress() bool {
-	return o == Exhausted || o == ExhaustedTold || o == NoOpenPool || o == NoOpenPoolTold
+	return o == Exhausted || o == ExhaustedTold || o == NoOpenPool || o == NoOpenPoolTold ||
+		o == Recovering || o == RecoveringTold
 }
 
 // NeedsAttention reports whether an operator should investigate at once when an exchange ends in o,
@@ -162,7 +165,7 @@ func (o Outcome) NeedsAttention() bool {
 	switch o {
 	case Exhausted, ExhaustedTold, AddressesInUse, UnknownLink, UnknownRelay, NoConfig, NoIdentifier, OutOfTouch,
 		NoQuorum, RenewedWithoutQuorum, TooManyDeclines, ReservedButHeld, OverLimit, SendFailed, NoOpenPool,
-		NoOpenPoolTold:
+		NoOpenPoolTold, Recovering, RecoveringTold:
 		return true
 	}
 	return false

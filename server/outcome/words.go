@@ -17,6 +17,8 @@ const (
 	noOpenPoolRemedy = "If the client should be served, add a pool for it, or reserve an address for it. " +
 		"dhcpctl explain shows the client's classes and the pools of its link. If the client should not be " +
 		"served, list one of its classes under deny, so that it is no longer reported."
+	recoveringRemedy = "Wait until the recovery ends, or end it early: see docs/operations/backup.md. " +
+		"dhcpctl cluster status shows when each pool opens."
 )
 
 // outcomes has one entry for each Outcome. It never changes.
@@ -35,7 +37,7 @@ var outcomes = [...]entry{
 		"A client renewed its lease or rebooted while this node could not commit anything, usually because " +
 			"the cluster had no quorum. The client got a lease that ends within its existing booking.",
 		"Start nodes until a majority is running. Otherwise the leases gradually expire. dhcpctl cluster " +
-			"status shows which nodes are down.",
+			"status shows which nodes are not responding.",
 	},
 	Denied: {
 		"denied", "The cluster refused the address that a client asked for, and the client was told so.",
@@ -134,6 +136,18 @@ var outcomes = [...]entry{
 		"No pool on the link is open to the client, or a router asked for a prefix on a link without a pool of " +
 			"prefixes. The client was told that nothing is available.",
 		noOpenPoolRemedy,
+	},
+	Recovering: {
+		"recovering",
+		"The client got no address because its pool is closed to new clients while the cluster recovers after a " +
+			"restore. Addresses may be free.",
+		recoveringRemedy,
+	},
+	RecoveringTold: {
+		"recovering_told",
+		"The client's pool is closed to new clients while the cluster recovers after a restore. The client was " +
+			"told that nothing is available.",
+		recoveringRemedy,
 	},
 	AddressesInUse: {
 		"addresses_in_use",
@@ -392,7 +406,7 @@ func Document() string {
 // or nak. It returns "" if no DHCP message was sent.
 func ReplyOf(word string) string {
 	switch word {
-	case "offered", "exhausted_told", "no_open_pool_told", "address_not_needed":
+	case "offered", "exhausted_told", "no_open_pool_told", "recovering_told", "address_not_needed":
 		return "offer"
 	case "acknowledged", "renewed", "renewed_without_quorum", "informed":
 		return "ack"

@@ -86,6 +86,9 @@ func (s *Shortage) OpenPools() []*config.CompiledPool { return s.open }
 // Recovers reports whether all pools that are open to the client wait for the end of a recovery.
 func (s *Shortage) Recovers() bool { return s.recovers }
 
+// Waits reports whether at least one pool that is open to the client waits for the end of a recovery.
+func (s *Shortage) Waits() bool { return s.waits }
+
 // countOffers counts the free addresses as offered if all of them are in offered.
 func (s *Shortage) countOffers(v storage.View, offered *lease.Space) {
 	all := lease.AllBuckets()

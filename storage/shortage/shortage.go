@@ -62,7 +62,8 @@ type Shortage struct {
 	reserved lease.Lease
 	back     lease.Instant // when the reserved address becomes available
 	now      lease.Instant
-	recovers bool
+	// recovers is true if all open pools wait for the end of a recovery, and waits is true if any of them does.
+	recovers, waits bool
 }
 
 // scanMax is the maximum number of leases of a link that are scanned, which takes about a millisecond.
@@ -120,7 +121,7 @@ func (s *Shortage) count(v storage.View, p *config.CompiledPool) {
 	s.Size = max(s.Size, s.Size+u.Size) // The sum of two pools can overflow.
 	free := u.Size - u.Held
 	if v.ClosedUntil(p) != 0 {
-		s.closed, free = max(s.closed, s.closed+free), 0
+		s.closed, s.waits, free = max(s.closed, s.closed+free), true, 0
 	}
 	if free == 0 {
 		s.full = append(s.full, p)
@@ -198,6 +199,9 @@ func (s *Shortage) What() string {
 		parts = append(parts, "no pool of "+s.Link+" is open to the client's classes")
 	case s.recovers:
 		parts = append(parts, "new clients get no address while the cluster recovers after a restore")
+	case s.waits && s.Free == 0:
+		parts = append(parts, "new clients get no address from some pools of "+s.Link+" while the cluster "+
+			"recovers after a restore, and the other pools are full: "+strings.Join(s.uses(), ", "))
 	case s.Free > 0:
 		parts = append(parts, fmt.Sprintf("%d of %d %s of %s are free, or offered by a node for up to two "+
 			"minutes", s.Free, s.Size, s.many(), s.place()))

@@ -197,7 +197,9 @@ type Shortage struct {
 	// remedy says what an operator can do.
 	Remedy string `protobuf:"bytes,2,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	// pools are the ranges of the pools from which no new client can get an address.
-	Pools         []string `protobuf:"bytes,3,rep,name=pools,proto3" json:"pools,omitempty"`
+	Pools []string `protobuf:"bytes,3,rep,name=pools,proto3" json:"pools,omitempty"`
+	// recovering is true if the cause is a recovery after a restore, so addresses may be free.
+	Recovering    bool `protobuf:"varint,70,opt,name=recovering,proto3" json:"recovering,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -251,6 +253,13 @@ func (x *Shortage) GetPools() []string {
 		return x.Pools
 	}
 	return nil
+}
+
+func (x *Shortage) GetRecovering() bool {
+	if x != nil {
+		return x.Recovering
+	}
+	return false
 }
 
 // Subnet is a prefix on a link.
@@ -2204,11 +2213,14 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\bdeclined\x18\x05 \x01(\x04R\bdeclined\x12\x1d\n" +
 	"\n" +
 	"random_mac\x18\x06 \x01(\x04R\trandomMac\x12\x1a\n" +
-	"\breleased\x18\a \x01(\x04R\breleased\"L\n" +
+	"\breleased\x18\a \x01(\x04R\breleased\"l\n" +
 	"\bShortage\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
 	"\x06remedy\x18\x02 \x01(\tR\x06remedy\x12\x14\n" +
-	"\x05pools\x18\x03 \x03(\tR\x05pools\"\xd6\x05\n" +
+	"\x05pools\x18\x03 \x03(\tR\x05pools\x12\x1e\n" +
+	"\n" +
+	"recovering\x18F \x01(\bR\n" +
+	"recovering\"\xd6\x05\n" +
 	"\x06Subnet\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12%\n" +
 	"\x0eshared_network\x18\x02 \x01(\tR\rsharedNetwork\x12,\n" +

@@ -92,7 +92,8 @@ func adviseOn(m *lastmessage.Message, x *adminv1.ExplainResponse, conf *config.C
 		return "The device starts over by itself, and asks for another address. If it is refused repeatedly, " +
 			"look for a second device with the same identifier."
 	case outcome.Exhausted, outcome.ExhaustedTold, outcome.NoOpenPool, outcome.NoOpenPoolTold, outcome.Filtered,
-		outcome.UnknownLink, outcome.UnknownRelay, outcome.UntrustedRelay, outcome.OverLimit, outcome.NoConfig:
+		outcome.UnknownLink, outcome.UnknownRelay, outcome.UntrustedRelay, outcome.OverLimit, outcome.NoConfig,
+		outcome.Recovering, outcome.RecoveringTold:
 		return adviseByForecast(m, x, conf)
 	}
 	return m.Outcome.Advice()
@@ -110,6 +111,7 @@ func adviseByForecast(m *lastmessage.Message, x *adminv1.ExplainResponse, conf *
 	case x.GetOutcome() != m.Outcome.String():
 		return "If the device asked now, the outcome would be different. " + x.GetOutcomeMeaning() + " " +
 			x.GetOutcomeAdvice()
+	case m.Outcome == outcome.RecoveringTold: // The pools need no change.
 	case m.Outcome.LacksAddress() && m.WantsPrefix && !m.WantsAddress:
 		return prefixAdvice(m, conf)
 	case m.Outcome == outcome.UnknownLink && !m.Relay.IsValid():

@@ -147,6 +147,7 @@ func (m *Message) outcomeWords(given string) string {
 	switch {
 	case m.WantsOnlyTemporary():
 		return "requested only a temporary address (IA_TA), which the cluster does not assign"
+	case m.Outcome == outcome.RecoveringTold:
 	case m.Outcome.LacksAddress() && m.WantsPrefix && !m.WantsAddress:
 		if m.Outcome == outcome.NoOpenPoolTold {
 			return "no prefix pool is open to this router"
@@ -166,6 +167,8 @@ var shortOutcomes = map[string]string{
 	"exhausted_told":     "no free address",
 	"no_open_pool":       "no pool is open to this client",
 	"no_open_pool_told":  "no pool is open to this client",
+	"recovering":         "the pool is closed while the cluster recovers after a restore",
+	"recovering_told":    "the pool is closed while the cluster recovers after a restore",
 	"addresses_in_use":   "other devices use all addresses that were probed",
 	"unknown_link":       "no subnet is configured for this link",
 	"unknown_relay":      "the subnet does not list this relay agent",

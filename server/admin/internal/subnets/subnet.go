@@ -282,7 +282,9 @@ func shortagesOf(v storage.View, sub *config.CompiledSubnet) (out []*adminv1.Sho
 	found := shortage.OnLink(v, sub.Link, config.Moment(time.Now().Unix()))
 	for i := range found {
 		s := &found[i]
-		out = append(out, &adminv1.Shortage{Text: s.What(), Remedy: s.Remedy(), Pools: problems.RangesOf(s)})
+		out = append(out, &adminv1.Shortage{
+			Text: s.What(), Remedy: s.Remedy(), Pools: problems.RangesOf(s), Recovering: s.Waits(),
+		})
 	}
 	for _, l := range shortage.OutOfService(v, sub) {
 		what, remedy := shortage.Quarantine(v, &l)
