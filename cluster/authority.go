@@ -161,7 +161,7 @@ func (n *Node) updateTrustOf(ctx context.Context, id storage.NodeID, renew bool)
 			if time.Since(began) < reconnectMax && beat.Sleep(ctx, 50*time.Millisecond) {
 				continue
 			}
-			why = "it does not answer: start it and try again, or see docs/security.md"
+			why = "it is not responding: start it and try again, or see docs/security.md"
 		}
 		return nil, fmt.Errorf("%w: the certificates of node %s were not updated: %s", storage.ErrRefused,
 			n.members.Name(id), why)

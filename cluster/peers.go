@@ -142,7 +142,7 @@ func (p *peers) ready(ctx context.Context, id storage.NodeID) (peerv1.PeerClient
 		case connectivity.Idle:
 			l.conn.Connect()
 		case connectivity.TransientFailure, connectivity.Shutdown:
-			return nil, fmt.Errorf("node %s: not reachable", id)
+			return nil, fmt.Errorf("node %s: not responding", id)
 		case connectivity.Connecting:
 		}
 		if !l.conn.WaitForStateChange(ctx, state) {

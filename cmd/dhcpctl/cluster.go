@@ -185,7 +185,7 @@ name or an ID. The other nodes take over the node's clients. The machine can com
 only as a new node, with an empty data folder and a new token. For maintenance, use
 dhcpctl node drain instead.
 
-If the node does not respond, switch it off first. A node that is cut off does not learn
+If the node is not responding, switch it off first. A node that is cut off does not learn
 of its removal, and keeps answering clients from its outdated copy of the leases.
 
 The command is refused if the cluster would lose its quorum.`,
@@ -200,7 +200,7 @@ The command is refused if the cluster would lose its quorum.`,
 			}
 			question, warning := "", ""
 			if !n.GetNode().GetAlive() {
-				question = " It does not respond. Is it switched off, so that it answers no clients?"
+				question = " It is not responding. Is it switched off, so that it answers no clients?"
 				warning = "; make sure that it is switched off, because a node that is cut off keeps answering clients"
 			}
 			remove := func(validateOnly bool) (*adminv1.RemoveNodeResponse, error) {

@@ -115,7 +115,7 @@ func TestDevice_FourReasonsForNoAddress(t *testing.T) {
 	wantMatch(t, "older node", ctl(0, "device", "02:67:00:00:00:22"),
 		`^No node remembers(?s:.*)\nnot included +n2 runs an earlier release\n`)
 	c.Lose(storage.ErrNoLeader)
-	wantMatch(t, "no quorum", ctl(0, "device", "cam-yard"), `^Asked (?s:.*)\nnot included +n2 is down; n3 is down\n`)
+	wantMatch(t, "no quorum", ctl(0, "device", "cam-yard"), `^Asked (?s:.*)\nnot included +n2 is not responding; n3 is not responding\n`)
 }
 
 func TestDevice_NamesDeclinedLeases(t *testing.T) {

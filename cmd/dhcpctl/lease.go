@@ -368,7 +368,7 @@ ADDRESS can also be a delegated prefix.
 
 Every node may answer within a booking, even without a quorum. So --force first releases
 the lease, and deletes it when every node has confirmed the release. The command is
-refused while a node does not respond, unless the lease is revocable.`,
+refused while a node is not responding, unless the lease is revocable.`,
 		Example: "  dhcpctl lease delete 10.67.1.5\n  dhcpctl lease delete 10.67.1.5 --force",
 		Args:    exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -82,7 +82,7 @@ func nodeStatus(n *adminv1.Node) string {
 	}
 	switch {
 	case !n.GetAlive():
-		words = append(words, "silent")
+		words = append(words, "not responding")
 	case n.GetTrouble() == "" && !n.GetDrained():
 		words = append(words, "serving")
 	}

@@ -29,9 +29,8 @@ func (t *tool) subnetList() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use:   "list",
 		Short: "List subnets with their usage",
-		Long: `List subnets with their usage. If clients get no address because the pools are
-exhausted, a note below the list explains why the addresses are unavailable, and how to
-free some.
+		Long: `List subnets with their usage. If clients get no address because the pools are full,
+a note below the list explains why the addresses are unavailable, and how to free some.
 
 A pool that delegates prefixes to routers (IPv6) is shown on a separate line below its
 subnet. That line counts prefixes instead of addresses.

@@ -57,7 +57,7 @@ this command after you have upgraded all nodes and are satisfied with the new re
 Until then, you can go back to the previous release. Afterwards, nodes that run the
 previous release stop.
 
-The command is refused if a node does not answer, if the nodes' states differ, or if the
+The command is refused if a node is not responding, if the nodes' states differ, or if the
 level cannot be raised. With --level, the command succeeds even if the cluster is
 already at that level, so scripts can repeat it.`,
 		Example: "  dhcpctl cluster upgrade finalize --dry-run\n  dhcpctl cluster upgrade finalize --yes",

@@ -202,7 +202,7 @@ func (t *tool) nodeRestart() *cobra.Command {
 		Short: "Restart a node, if the cluster can spare it",
 		Long: `Restart a node: it hands over its clients and exits, and systemd starts the installed
 program. The command is refused if that program does not accept the node file, if another
-node is down or stopping, or if the quorum needs the node. It does not wait for the node.`,
+node is not responding or stopping, or if the quorum needs it. It does not wait for the node.`,
 		Example: "  dhcpctl node restart n2 && dhcpctl cluster upgrade wait",
 		Args:    exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -235,7 +235,7 @@ func (l *lastMessages) askPeer(ctx context.Context, id storage.NodeID, in *peerv
 	case status.Code(err) == codes.Unimplemented:
 		return nil, 0, errEarlierRelease
 	case err != nil:
-		return nil, 0, errors.New("does not answer")
+		return nil, 0, errors.New("is not responding")
 	case len(reply.GetMessages()) == 0:
 		return nil, 0, errRemembersNone
 	case in.Page != nil && reply.NextPage == nil:

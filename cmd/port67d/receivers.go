@@ -53,6 +53,11 @@ func (n *node) ownAlarms() *peerv1.AlarmsReply {
 			reply.UnservedClients = append(reply.UnservedClients, b)
 		}
 	}
+	for _, a := range report.Details {
+		if b, err := proto.Marshal(a); err == nil {
+			reply.Details = append(reply.Details, b)
+		}
+	}
 	machine := func(m *storage.Sharer) *peerv1.SeenShared_Machine {
 		return &peerv1.SeenShared_Machine{
 			Hardware: []byte(m.CHAddr), LinkLocal: m.LinkLocal.AsSlice(), Last: int64(m.Last),
@@ -75,6 +80,11 @@ func (n *node) askAlarms(ctx context.Context, id storage.NodeID) (admin.NodeRepo
 	for _, b := range reply.GetUnservedClients() {
 		if u := new(adminv1.UnservedClients); proto.Unmarshal(b, u) == nil {
 			report.UnservedClients = append(report.UnservedClients, u)
+		}
+	}
+	for _, b := range reply.GetDetails() {
+		if a := new(adminv1.Alarm); proto.Unmarshal(b, a) == nil {
+			report.Details = append(report.Details, a)
 		}
 	}
 	for _, s := range reply.GetShared() {

@@ -97,7 +97,7 @@ func TestExamine_Broken(t *testing.T) {
 		"no leader":       {func(f *Facts) { f.Status.HasQuorum = false }, "cluster", findings.Problem, "although a majority is running"},
 		"recovering":      {func(f *Facts) { f.Status.Recovery = "restored from a backup" }, "cluster", findings.Warning, "a backup"},
 		"no margin":       {func(f *Facts) { f.Status.LossesBearable = 0 }, "cluster", findings.Warning, "if one more node fails"},
-		"node down":       {func(f *Facts) { f.Status.Nodes[1].Alive = false }, "cluster", findings.Problem, "node n2 has not been heard from"},
+		"node down":       {func(f *Facts) { f.Status.Nodes[1].Alive = false }, "cluster", findings.Problem, "node n2 is not responding"},
 		"node in trouble": {func(f *Facts) { f.Status.Nodes[1].Trouble = "diverged" }, "cluster", findings.Problem, "n2 does not serve: diverged"},
 		"node behind":     {func(f *Facts) { f.Status.Nodes[2].Lag = 5000 }, "cluster", findings.Warning, "n3 is 5000 log entries behind"},
 		"node not catching up": {func(f *Facts) {

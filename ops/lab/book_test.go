@@ -194,7 +194,7 @@ func (l *Lab) followReplacement(t *testing.T, first, lost machine, all []book.Bl
 			m = lost
 		}
 		// doctor exits with status 1 when it finds a problem, and cluster remove asks for confirmation.
-		last := l.typed(t, m, strings.NewReplacer("doctor", "doctor | grep 'node n3 has not been heard from'",
+		last := l.typed(t, m, strings.NewReplacer("doctor", "doctor | grep 'node n3 is not responding'",
 			"remove n3", "remove n3 --yes", "TOKEN", token).Replace(line))
 		if strings.Contains(line, "cluster token") {
 			token = last

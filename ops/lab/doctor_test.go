@@ -82,7 +82,7 @@ func TestDoctorCommand(t *testing.T) {
 
 	p.do(n3.Host, "ip link set eth0 down", "")
 	p.finds(3, "interfaces", "interface eth0 is down", "ip link set eth0 up")
-	p.finds(1, "cluster", "node n3 has not been heard from for", "dhcpctl cluster remove n3")
+	p.finds(1, "cluster", "node n3 is not responding: no contact for", "dhcpctl cluster remove n3")
 	p.must(n2.Kill())
 	p.finds(1, "cluster", "the quorum is lost", "start nodes until a majority is running")
 	p.must(n1.Kill())

@@ -14,7 +14,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is down or unreachable"
+          summary: "{{ $labels.instance }} is not responding"
           description: >-
             The other nodes serve this node's clients, provided that the clients' messages reach them. Start port67d
             on the node. If port67d does not start, read its log.
@@ -24,7 +24,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: All nodes are down or unreachable
+          summary: All nodes are not responding
           description: >-
             No client is served, unless the nodes are running and Prometheus cannot reach them. Start port67d. If it
             does not start, read its log.
@@ -35,7 +35,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: The cluster has no quorum
+          summary: The quorum is lost
           description: >-
             New clients get no address, and existing leases gradually expire. Start nodes until a majority is running.
 
@@ -151,7 +151,7 @@ groups:
         expr: sum by (job, reason) (increase(port67_allocation_failures_total{reason=~"exhausted|exhausted_told"}[5m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: Clients get no address because a pool is exhausted
+          summary: Clients get no address because a pool is full
           description: dhcpctl subnet list shows which pool is full, and dhcpctl doctor shows how to free addresses.
 
       # Clients for which no pool is open, and untrusted relay agents, are often excluded on purpose.

@@ -123,7 +123,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: port67}
             exp_annotations:
-              summary: All nodes are down or unreachable
+              summary: All nodes are not responding
               description: >-
                 No client is served, unless the nodes are running and Prometheus cannot reach them. Start port67d. If
                 it does not start, read its log.
@@ -195,7 +195,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: port67}
             exp_annotations:
-              summary: The cluster has no quorum
+              summary: The quorum is lost
               description: >-
                 New clients get no address, and existing leases gradually expire. Start nodes until a majority is
                 running.
@@ -237,7 +237,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: port67, reason: exhausted}
             exp_annotations:
-              summary: Clients get no address because a pool is exhausted
+              summary: Clients get no address because a pool is full
               description: dhcpctl subnet list shows which pool is full, and dhcpctl doctor shows how to free addresses.
   - name: another server
     interval: 1m
@@ -323,6 +323,7 @@ tests:
       - {series: 'port67_unserved_links{job="port67", instance="n1", outcome="no_open_pool"}', values: 1x20}
       - {series: 'port67_allocation_failures_total{job="port67", instance="n1", reason="no_open_pool"}', values: 0+1x20}
       - {series: 'port67_allocation_failures_total{job="port67", instance="n1", reason="no_open_pool_told"}', values: 0+1x20}
+      - {series: 'port67_allocation_failures_total{job="port67", instance="n1", reason="recovering"}', values: 0+1x20}
     promql_expr_test:
       - {eval_time: 18m, expr: 'count(ALERTS{alertname="Port67ClientsUnserved", alertstate="firing"})', exp_samples: [{value: 2}]}
       - {eval_time: 18m, expr: 'count(ALERTS{alertname="Port67PoolExhausted", alertstate="firing"})', exp_samples: []}

@@ -103,10 +103,10 @@ func TestWatchEvents(t *testing.T) {
 	c.Advance(3 * time.Hour) // Leases expire without any command.
 	l.want("10.67.1.5 expired: laptop 02:67:00:00:00:05", "10.68.0.11 expired: camera 02:67:00:00:00:08")
 	c.Lose(storage.ErrNoLeader)
-	l.want("node n3: not heard from",
+	l.want("node n3: not responding",
 		"quorum: quorum lost: new clients get no address, and existing clients can renew until their booking ends")
 	c.Lose(nil)
-	l.want("over: node n3: not heard from")
+	l.want("over: node n3: not responding")
 }
 
 // A full subnet raises an alarm, which clears when an address becomes free.

@@ -321,6 +321,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.opt.Work != nil {
 		group.Go(func() error { return s.members.Activity.Run(ctx) })
 	}
+	group.Go(func() error { return s.finder.Run(ctx) })
 	group.Go(func() error {
 		<-ctx.Done()
 		s.health.Shutdown()
@@ -402,6 +403,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterDoctorServiceServer(g, &members.Doctor{Backend: b, Clusters: s.members, Subnets: networks,
 		Others: far})
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))
+	adminv1.RegisterAlarmServiceServer(g, &events.Alarms{Finder: s.finder})
 	adminv1.RegisterNameServiceServer(g, &dnsnames.Service{Backend: b, Check: o.CheckZone, CheckKey: o.CheckKey})
 	adminv1.RegisterBackupServiceServer(g, &backups.Service{Backend: b, Snapshots: o.Cluster})
 	healthv1.RegisterHealthServer(g, s.health)

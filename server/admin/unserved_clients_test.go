@@ -110,7 +110,7 @@ func (s *relaySite) send(n byte, relay string, want outcome.Outcome, options ...
 // look returns the findings about clients, and the alarms.
 func (s *relaySite) look() (found []*adminv1.Finding, alarms map[string]string) {
 	s.t.Helper()
-	opt := admin.Options{Cluster: s.Cluster, UnservedClients: s.server.UnservedClients}
+	opt := admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()}
 	resp, err := adminv1.NewDoctorServiceClient(serveWith(s.t, opt)).ListFindings(deadline(s.t), &adminv1.ListFindingsRequest{})
 	if err != nil {
 		s.t.Fatal(err)

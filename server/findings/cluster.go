@@ -41,8 +41,8 @@ func checkCluster(f *Facts, r *Report) {
 	case s.GetLossesBearable() == 0 && IsPair(s):
 		r.Add(Warning, PairAdvice, "if one of the two nodes fails, new clients get no address until you act")
 	case s.GetLossesBearable() == 0:
-		r.Add(Warning, "start the nodes that are down, or add nodes (dhcpctl cluster token), so that there are "+
-			"three voters",
+		r.Add(Warning, "start the nodes that are not responding, or add nodes (dhcpctl cluster token), so that "+
+			"there are three voters",
 			"if one more node fails, the quorum is lost")
 	}
 	checkMembers(s, r)
@@ -116,30 +116,38 @@ func isCalls(i *adminv1.Impairment) bool { return i.GetKind() == "calls" }
 
 func isPartial(i *adminv1.Impairment) bool { return isCalls(i) || i.GetKind() == "disk" }
 
+// NodeRemedy says what to do about a node that is not responding, or that reports trouble.
+func NodeRemedy(n *adminv1.Node, hasQuorum bool) string {
+	const start = "start the node, or check the network between the nodes"
+	switch {
+	case !n.GetAlive() && hasQuorum: // Removing a node needs a quorum.
+		return start + "; if the node is permanently lost: dhcpctl cluster remove " + n.GetName()
+	case !n.GetAlive():
+		return start
+	case TroubleKind(n) == adminv1.TroubleKind_TROUBLE_KIND_LAGGING:
+		return "if the node falls behind again after a restart, check its disk and the network"
+	case n.GetSplit():
+		return "an address may be in use twice: stop the nodes of one side, and restore the cluster from the " +
+			"other side, as described under \"Both sides have taken over\" in docs/datacentre.md"
+	}
+	return "read the log of " + n.GetName()
+}
+
 // checkMembers checks the state of each node.
 func checkMembers(s *adminv1.GetStatusResponse, r *Report) {
 	for _, n := range s.GetNodes() {
-		switch kind := TroubleKind(n); {
+		switch kind, remedy := TroubleKind(n), NodeRemedy(n, s.GetHasQuorum()); {
 		case !n.GetAlive():
-			remedy := "start the node, or check the network between the nodes"
-			if s.GetHasQuorum() { // Removing a node needs a quorum.
-				remedy += "; if the node is permanently lost: dhcpctl cluster remove " + n.GetName()
-			}
 			silence := "for " + n.GetLastSeen().AsDuration().Round(time.Second).String()
 			if n.GetLastSeen().AsDuration() == 0 {
 				silence = "since " + s.GetNodeName() + " started"
 			}
-			r.Add(Problem, remedy, "node %s has not been heard from %s", n.GetName(), silence)
+			r.Add(Problem, remedy, "node %s is not responding: no contact %s", n.GetName(), silence)
 		case kind == adminv1.TroubleKind_TROUBLE_KIND_AWAITS_QUORUM: // The lost quorum is reported above.
 		case kind == adminv1.TroubleKind_TROUBLE_KIND_LAGGING:
-			r.Add(Problem, "if the node falls behind again after a restart, check its disk and the network",
-				"node %s answers clients from old data: it is %s", n.GetName(), n.GetTrouble())
+			r.Add(Problem, remedy, "node %s answers clients from old data: it is %s", n.GetName(), n.GetTrouble())
 		case n.GetTrouble() != "":
-			remedy := "read the log of " + n.GetName()
-			if n.GetSplit() {
-				remedy = "an address may be in use twice: stop the nodes of one side, and restore the cluster from the " +
-					"other side, as described under \"Both sides have taken over\" in docs/datacentre.md"
-			} else if slices.ContainsFunc(s.GetImpairments(), isPartial) {
+			if !n.GetSplit() && slices.ContainsFunc(s.GetImpairments(), isPartial) {
 				remedy = "repair the calls or disks that are named below; if that does not help, " + remedy
 			}
 			r.Add(Problem, remedy, "node %s does not serve: %s", n.GetName(), n.GetTrouble())

@@ -415,7 +415,7 @@ func (s *server) lease(ctx context.Context, q *query) (answer, error) {
 }
 
 // deleteLease answers lease4-del and lease6-del. As in Kea, the address is free at once. Unlike in Kea,
-// the deletion is refused while a node does not respond.
+// the deletion is refused while a node is not responding.
 func (s *server) deleteLease(ctx context.Context, q *query) (answer, error) {
 	l, err := s.find(ctx, q)
 	if err != nil {

@@ -124,7 +124,7 @@ func newCollector(o *Options) *collector {
 		leader:      newGauge("raft_leader", "1 if this node is the leader."),
 		leaderKnown: newGauge("raft_leader_known", "1 if this node knows a leader."),
 		voters:      newGauge("raft_voters", "Number of voting nodes."),
-		alive:       newGauge("raft_voters_alive", "Number of voting nodes that were heard from recently."),
+		alive:       newGauge("raft_voters_alive", "Number of voting nodes that are responding."),
 		tolerance: newGauge("raft_failure_tolerance",
 			"Number of voters that can still fail without losing the quorum, or -1 if the quorum is lost."),
 		losses:      newGauge("raft_losses_bearable", "Former name of port67_raft_failure_tolerance."),

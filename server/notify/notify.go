@@ -8,6 +8,7 @@
 //
 //	notify.go   the set of receivers, and the notes of their progress
 //	queue.go    the undelivered events of one receiver
+//	alarm.go    the events for alarms
 //	stream.go   delivery, retries and refusals
 //	client.go   connections; webhook.go, syslog.go: the two protocols
 //	chat.go     the bodies of webhooks for chats

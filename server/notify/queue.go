@@ -45,7 +45,7 @@ type queue struct {
 	items  []item
 	at     receiver.Place // log position after the last item
 	next   func() ([]history.Record, error)
-	known  map[string]string // the alarms that the receiver knows once all items are delivered
+	known  map[string]*adminv1.Alarm // the alarms that the receiver knows once all items are delivered
 	alarms uint64
 
 	lapsesAt, alarmsAt time.Time // times of the next checks
@@ -53,9 +53,10 @@ type queue struct {
 }
 
 func newQueue(opt *Options, spec *config.Receiver, from *receiver.Receiver) *queue {
-	q := &queue{opt: opt, spec: spec, at: from.Place, known: make(map[string]string), alarms: from.Place.Alarms}
+	q := &queue{opt: opt, spec: spec, at: from.Place, alarms: from.Place.Alarms}
+	q.known = map[string]*adminv1.Alarm{}
 	for _, a := range from.Alarms {
-		q.known[a.Subject] = a.Text
+		q.known[a.Subject] = &adminv1.Alarm{Subject: a.Subject, Text: a.Text} // The log stores only these fields.
 	}
 	q.next = opt.Follow(history.Position{Index: q.at.Index, Ordinal: q.at.Ordinal})
 	return q
@@ -190,37 +191,31 @@ func (q *queue) alarm() {
 	own := "receiver " + q.spec.Name // A receiver does not get the alarm about its own failure.
 	for _, subject := range slices.Sorted(maps.Keys(q.known)) {
 		if _, stands := standing[subject]; !stands {
-			text := q.known[subject]
+			a := q.known[subject]
 			delete(q.known, subject)
-			q.addAlarm(subject, text, true)
+			q.addAlarm(Cleared(a))
 		}
 	}
 	for _, subject := range slices.Sorted(maps.Keys(standing)) {
 		if _, known := q.known[subject]; !known && subject != own {
-			q.known[subject] = standing[subject]
-			q.addAlarm(subject, standing[subject], false)
+			q.known[subject] = q.describeAlarm(subject, standing[subject])
+			q.addAlarm(q.known[subject])
 		}
 	}
 }
 
-func (q *queue) addAlarm(subject, text string, over bool) {
+func (q *queue) addAlarm(a *adminv1.Alarm) {
 	q.alarms++
-	told, words := q.alarms, subject+": "+text
-	if over {
-		words = "over: " + words
-	}
+	told, event := q.alarms, AlarmEvent(a)
 	known := make([]receiver.Alarm, 0, len(q.known))
-	for s, t := range q.known {
-		known = append(known, receiver.Alarm{Subject: s, Text: t})
+	for subject, k := range q.known {
+		known = append(known, receiver.Alarm{Subject: subject, Text: k.GetText()})
 	}
 	slices.SortFunc(known, func(a, b receiver.Alarm) int { return cmp.Compare(a.Subject, b.Subject) })
-	sum := sha256.Sum256([]byte(words))
+	sum := sha256.Sum256([]byte(event.GetText()))
+	event.Id = fmt.Sprintf("alarm-%d-%s", told, hex.EncodeToString(sum[:4]))
 	q.items = append(q.items, item{
-		event: &adminv1.Event{
-			Kind: adminv1.EventKind_EVENT_KIND_ALARM, Time: timestamppb.Now(), Text: words,
-			Id:    fmt.Sprintf("alarm-%d-%s", told, hex.EncodeToString(sum[:4])),
-			Alarm: &adminv1.Alarm{Subject: subject, Text: text, Over: over},
-		},
+		event: event,
 		after: func(at *receiver.Receiver) { at.Place.Alarms, at.Alarms = told, known },
 	})
 }

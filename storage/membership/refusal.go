@@ -50,7 +50,7 @@ type Successor struct {
 	// Answers is true if the node has just acknowledged the leader's log. Health reports are not enough,
 	// because a node whose disk hangs still reports that it is healthy.
 	Answers bool
-	Silence string // a phrase that follows "does not answer", and says for how long; may be empty
+	Silence string // a phrase that follows "is not responding", and says for how long; may be empty
 	Behind  uint64 // how many entries of the leader's log it has not acknowledged
 	Trouble string // why it does not serve clients; empty if it does
 	Applied uint64 // index of the last entry in its state
@@ -66,7 +66,7 @@ const behindMax = 128
 func (s Successor) Unfit() string {
 	switch {
 	case !s.Answers:
-		return "does not answer" + s.Silence
+		return "is not responding" + s.Silence
 	case s.Trouble != "":
 		return "does not serve: " + s.Trouble
 	case s.Behind > behindMax:

@@ -160,7 +160,7 @@ func (m *Mesh) diskOf(n storage.Node, all map[storage.NodeID]*peerv1.Vitals) mem
 			sync.Round(10*time.Millisecond).Milliseconds())
 		c.Remedy = "stop other programs that write to that disk, or move the data folder to a faster one"
 	} else if p := m.peers[n.ID]; p != nil && micros(p.vitals.GetSyncMicros()) > lasting {
-		c.Text = fmt.Sprintf("the disk of %s was hanging when that node was last heard", n.Name)
+		c.Text = fmt.Sprintf("the disk of %s was hanging when that node stopped responding", n.Name)
 		c.Remedy = "check that disk, for instance with dmesg: the process cannot end or restart while it hangs"
 	}
 	c.Disk = c.Text != ""

@@ -203,7 +203,7 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	case x.said != nil: // The offer is committed in the log.
 		return
 	case j.outOfTouch(n) && !(wasBound(n, &l) && d.has(&l)):
-		j.broken("P10: %s offers %v, and has not heard from a leader for %v", n.id, a, now-n.lastSync)
+		j.broken("P10: %s offers %v, and has had no leader for %v", n.id, a, now-n.lastSync)
 	case held && !promised && !d.has(&l):
 		j.broken("H: %s offers %v to d%d, and has it on offer to d%d", n.id, a, d.id, other.d.id)
 	}

@@ -137,7 +137,7 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 	if r.MessageType == dhcpv6.MessageTypeAdvertise {
 		for i := range told {
 			if j.outOfTouch(n) && x.said == nil && !isBound6(n, m, &told[i]) {
-				j.broken("P10: %s advertises, and has not heard from a leader for %v", n.id, j.c.w.now-n.lastSync)
+				j.broken("P10: %s advertises, and has had no leader for %v", n.id, j.c.w.now-n.lastSync)
 			}
 			j.advertised(n, m, r, &told[i])
 		}

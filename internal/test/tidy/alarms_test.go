@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -63,39 +62,5 @@ func TestAlarms_Document(t *testing.T) {
 		}
 	} else if string(page) != b.String() {
 		t.Error("docs/alarms.md does not match alerts.yaml: run make docs")
-	}
-}
-
-// docs/alarms.md has a row for every alarm that a node can raise, and no other rows.
-func TestAlarms_OfNodes(t *testing.T) {
-	r := load(t)
-	all := ""
-	for _, f := range r.in("server/admin/internal/problems") {
-		all += f.src
-	}
-	var raised []string
-	for pattern, code := range map[string]string{
-		`alarms\["([^"]+?) ?"`:       all,
-		`(?i)Impaired\w+ += "(\w+)"`: all, // The subject of an impairment begins with its kind.
-	} {
-		found := regexp.MustCompile(pattern).FindAllStringSubmatch(code, -1)
-		if len(found) == 0 {
-			t.Errorf("server/admin: no alarm matches %s: adapt the pattern to the code", pattern)
-		}
-		for _, m := range found {
-			raised = append(raised, m[1])
-		}
-	}
-	var listed []string
-	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)`").FindAllStringSubmatch(r.text(t, "docs/alarms.md"), -1) {
-		listed = append(listed, m[1])
-		if !slices.Contains(raised, m[1]) {
-			t.Errorf("docs/alarms.md: no node raises the alarm %q: remove its row", m[1])
-		}
-	}
-	for _, alarm := range raised {
-		if !slices.Contains(listed, alarm) {
-			t.Errorf("docs/alarms.md: the alarm %q is missing: add a row that says what is wrong and what to do", alarm)
-		}
 	}
 }

@@ -81,6 +81,13 @@ var textRules = []wordingRule{
 		`\boctets of (memory|disk|heap|the file)\b`, "", `write "bytes", except for fields of a message`,
 		"400 octets of memory", "400 bytes of memory",
 	},
+	{
+		`(?i)\b(not|never) (been )?heard from\b|\b(silent|unresponsive|unreachable) (node|member|voter)s?\b|` +
+			`\b(nodes?|members?|voters?)( X| %s| n\d| that)?:? ((does|do) not (respond|answer)([.,:;"]|$)|` +
+			`(is|are|was|were|falls?|has fallen) (silent|unresponsive)\b)`, "",
+		`write "not responding" for this state of a node`,
+		"Node n2 has not been heard from.", "Node n2 is not responding.",
+	},
 }
 
 // commentRules apply to the beginning of each Go comment.
@@ -223,6 +230,8 @@ func TestWording_BadAndGoodSentences(t *testing.T) {
 		"who shows an identifier is one client", "PTR records are replaced: who gives an address names it.",
 		"This is for who needs more.", "Whoever has the key can log in.", "Events are sent by syslog.",
 		"all events, one a line", "The address stands in two pools.", "Limit is when the lease ends.",
+		"node n2: not heard from", "A silent member loses its buckets.", "node X does not answer: start it",
+		"If the node does not respond, switch it off.", "The log reassigns buckets when a node is silent.",
 	} {
 		if got := check("a.md", 1, bad); len(got) != 1 {
 			t.Errorf("%q: got %q, want one message", bad, got)
@@ -235,7 +244,7 @@ func TestWording_BadAndGoodSentences(t *testing.T) {
 		"The port is used by TLS.", "Filter by UDP port.", "Change a line, and record a second lease.",
 		"Send this one a second time.", "The relay agent stands in for the client.", "Besides, it lasts for every lease.",
 		"Of course.", "The option has 4 octets of data.", "This is what the kernel does.",
-		"The options are read without End.",
+		"The options are read without End.", "The node does not answer DISCOVER.", "The DNS server does not answer.",
 	} {
 		if got := check("a.md", 1, good); len(got) > 0 {
 			t.Errorf("%q: got %q, want no message", good, got)

@@ -163,7 +163,7 @@ type Node struct {
 	// self is true for the answering node.
 	Self bool `protobuf:"varint,15,opt,name=self,proto3" json:"self,omitempty"`
 	// answered is the number of leases that the node has granted or renewed in the last ten minutes. It is
-	// unset if the node does not respond, or if the node's release or the leader's release does not report the
+	// unset if the node is not responding, or if the node's release or the leader's release does not report the
 	// number.
 	Answered *uint64 `protobuf:"varint,16,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
 	// trouble_kind classifies trouble for programs. It is unspecified if trouble is empty, or if the answering

@@ -90,7 +90,7 @@ type ClusterServiceClient interface {
 	RetireAuthority(ctx context.Context, in *RetireAuthorityRequest, opts ...grpc.CallOption) (*RetireAuthorityResponse, error)
 	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. The
 	// call is safe only if all clients were powered off during an outage for at least the given duration. It is
-	// refused if a member does not respond.
+	// refused if a member is not responding.
 	AdvanceTime(ctx context.Context, in *AdvanceTimeRequest, opts ...grpc.CallOption) (*AdvanceTimeResponse, error)
 	// EndRecovery ends the recovery that follows a restore ahead of time, so that new clients get addresses.
 	EndRecovery(ctx context.Context, in *EndRecoveryRequest, opts ...grpc.CallOption) (*EndRecoveryResponse, error)
@@ -423,7 +423,7 @@ type ClusterServiceServer interface {
 	RetireAuthority(context.Context, *RetireAuthorityRequest) (*RetireAuthorityResponse, error)
 	// AdvanceTime moves cluster time forward, so all bookings end that much earlier. This cannot be undone. The
 	// call is safe only if all clients were powered off during an outage for at least the given duration. It is
-	// refused if a member does not respond.
+	// refused if a member is not responding.
 	AdvanceTime(context.Context, *AdvanceTimeRequest) (*AdvanceTimeResponse, error)
 	// EndRecovery ends the recovery that follows a restore ahead of time, so that new clients get addresses.
 	EndRecovery(context.Context, *EndRecoveryRequest) (*EndRecoveryResponse, error)

@@ -83,7 +83,7 @@ type FindDevicesResponse struct {
 	Devices []*Device `protobuf:"bytes,1,rep,name=devices,proto3" json:"devices,omitempty"`
 	// more is true if additional devices match.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
-	// missing_nodes lists the nodes whose last messages are missing, each with the reason, as in "n2 is down".
+	// missing_nodes lists the nodes whose last messages are missing, each with the reason, as in "n2 is not responding".
 	MissingNodes  []string `protobuf:"bytes,3,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -9,6 +9,7 @@ package adminv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -208,6 +209,62 @@ func (x NodeEventKind) Number() protoreflect.EnumNumber {
 // Deprecated: Use NodeEventKind.Descriptor instead.
 func (NodeEventKind) EnumDescriptor() ([]byte, []int) {
 	return file_admin_v1_event_proto_rawDescGZIP(), []int{2}
+}
+
+// AlarmSeverity is the effect of an alarm on the devices that the configuration provides for.
+type AlarmSeverity int32
+
+const (
+	AlarmSeverity_ALARM_SEVERITY_UNSPECIFIED AlarmSeverity = 0
+	// These devices are not affected. At most a few other devices get no address.
+	AlarmSeverity_ALARM_SEVERITY_NOTICE AlarmSeverity = 1
+	// These devices get addresses, but the service is at risk or incomplete.
+	AlarmSeverity_ALARM_SEVERITY_WARNING AlarmSeverity = 2
+	// Some of these devices get no address or a wrong address now.
+	AlarmSeverity_ALARM_SEVERITY_CRITICAL AlarmSeverity = 3
+)
+
+// Enum value maps for AlarmSeverity.
+var (
+	AlarmSeverity_name = map[int32]string{
+		0: "ALARM_SEVERITY_UNSPECIFIED",
+		1: "ALARM_SEVERITY_NOTICE",
+		2: "ALARM_SEVERITY_WARNING",
+		3: "ALARM_SEVERITY_CRITICAL",
+	}
+	AlarmSeverity_value = map[string]int32{
+		"ALARM_SEVERITY_UNSPECIFIED": 0,
+		"ALARM_SEVERITY_NOTICE":      1,
+		"ALARM_SEVERITY_WARNING":     2,
+		"ALARM_SEVERITY_CRITICAL":    3,
+	}
+)
+
+func (x AlarmSeverity) Enum() *AlarmSeverity {
+	p := new(AlarmSeverity)
+	*p = x
+	return p
+}
+
+func (x AlarmSeverity) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (AlarmSeverity) Descriptor() protoreflect.EnumDescriptor {
+	return file_admin_v1_event_proto_enumTypes[3].Descriptor()
+}
+
+func (AlarmSeverity) Type() protoreflect.EnumType {
+	return &file_admin_v1_event_proto_enumTypes[3]
+}
+
+func (x AlarmSeverity) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use AlarmSeverity.Descriptor instead.
+func (AlarmSeverity) EnumDescriptor() ([]byte, []int) {
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{3}
 }
 
 type WatchEventsRequest struct {
@@ -555,7 +612,7 @@ func (x *ReservationEvent) GetAuthor() string {
 	return ""
 }
 
-// NodeEvent is a change to a member. A member that does not respond causes an alarm, not a node event.
+// NodeEvent is a change to a member. A member that is not responding causes an alarm, not a node event.
 type NodeEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          NodeEventKind          `protobuf:"varint,1,opt,name=kind,proto3,enum=port67.admin.v1.NodeEventKind" json:"kind,omitempty"`
@@ -616,16 +673,44 @@ func (x *NodeEvent) GetName() string {
 	return ""
 }
 
-// Alarm is a problem that needs an operator's attention.
+// Alarm is a problem that needs an operator's attention. Releases before 0.5.0 set only subject, text and
+// over.
 type Alarm struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// subject names the affected object, such as node n1, subnet 10.67.0.0/16 or quorum.
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
 	Text    string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	// over is true if the alarm has cleared.
-	Over          bool `protobuf:"varint,3,opt,name=over,proto3" json:"over,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Over bool `protobuf:"varint,3,opt,name=over,proto3" json:"over,omitempty"`
+	// kind is a keyword for programs, such as node_not_responding or subnet_full. docs/alarms.md lists the
+	// kinds.
+	Kind string `protobuf:"bytes,70,opt,name=kind,proto3" json:"kind,omitempty"`
+	// title names the problem in a few words.
+	Title    string        `protobuf:"bytes,71,opt,name=title,proto3" json:"title,omitempty"`
+	Severity AlarmSeverity `protobuf:"varint,72,opt,name=severity,proto3,enum=port67.admin.v1.AlarmSeverity" json:"severity,omitempty"`
+	// start_time is the beginning of the problem. age is the time from start_time to this message.
+	StartTime *timestamppb.Timestamp `protobuf:"bytes,73,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	Age       *durationpb.Duration   `protobuf:"bytes,74,opt,name=age,proto3" json:"age,omitempty"`
+	// may_be_older is true if the problem already existed when the nodes started, so its beginning is unknown.
+	MayBeOlder bool `protobuf:"varint,75,opt,name=may_be_older,json=mayBeOlder,proto3" json:"may_be_older,omitempty"`
+	// device_count is the number of devices that have recently asked in vain, and still have no address. It is
+	// unset if the number is unknown.
+	DeviceCount *uint32 `protobuf:"varint,76,opt,name=device_count,json=deviceCount,proto3,oneof" json:"device_count,omitempty"`
+	Remedy      string  `protobuf:"bytes,77,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// node, subnet, address, zone and receiver name the objects that the remedy concerns. Each may be empty.
+	// subnet is the prefix of a configured subnet. address is the address or the delegated prefix of a lease.
+	Node     string `protobuf:"bytes,78,opt,name=node,proto3" json:"node,omitempty"`
+	Subnet   string `protobuf:"bytes,79,opt,name=subnet,proto3" json:"subnet,omitempty"`
+	Address  string `protobuf:"bytes,80,opt,name=address,proto3" json:"address,omitempty"`
+	Zone     string `protobuf:"bytes,81,opt,name=zone,proto3" json:"zone,omitempty"`
+	Receiver string `protobuf:"bytes,82,opt,name=receiver,proto3" json:"receiver,omitempty"`
+	// client is the hardware address or the identifier of one affected device. It may be empty.
+	Client string `protobuf:"bytes,83,opt,name=client,proto3" json:"client,omitempty"`
+	// link_address and suggested_prefix have the same meaning as in UnservedClients.
+	LinkAddress     string `protobuf:"bytes,84,opt,name=link_address,json=linkAddress,proto3" json:"link_address,omitempty"`
+	SuggestedPrefix string `protobuf:"bytes,85,opt,name=suggested_prefix,json=suggestedPrefix,proto3" json:"suggested_prefix,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Alarm) Reset() {
@@ -677,6 +762,118 @@ func (x *Alarm) GetOver() bool {
 		return x.Over
 	}
 	return false
+}
+
+func (x *Alarm) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Alarm) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
+}
+
+func (x *Alarm) GetSeverity() AlarmSeverity {
+	if x != nil {
+		return x.Severity
+	}
+	return AlarmSeverity_ALARM_SEVERITY_UNSPECIFIED
+}
+
+func (x *Alarm) GetStartTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartTime
+	}
+	return nil
+}
+
+func (x *Alarm) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
+}
+
+func (x *Alarm) GetMayBeOlder() bool {
+	if x != nil {
+		return x.MayBeOlder
+	}
+	return false
+}
+
+func (x *Alarm) GetDeviceCount() uint32 {
+	if x != nil && x.DeviceCount != nil {
+		return *x.DeviceCount
+	}
+	return 0
+}
+
+func (x *Alarm) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *Alarm) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *Alarm) GetSubnet() string {
+	if x != nil {
+		return x.Subnet
+	}
+	return ""
+}
+
+func (x *Alarm) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Alarm) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+func (x *Alarm) GetReceiver() string {
+	if x != nil {
+		return x.Receiver
+	}
+	return ""
+}
+
+func (x *Alarm) GetClient() string {
+	if x != nil {
+		return x.Client
+	}
+	return ""
+}
+
+func (x *Alarm) GetLinkAddress() string {
+	if x != nil {
+		return x.LinkAddress
+	}
+	return ""
+}
+
+func (x *Alarm) GetSuggestedPrefix() string {
+	if x != nil {
+		return x.SuggestedPrefix
+	}
+	return ""
 }
 
 // Receiver is an event receiver from the configuration.
@@ -1282,7 +1479,7 @@ var File_admin_v1_event_proto protoreflect.FileDescriptor
 
 const file_admin_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x14admin/v1/event.proto\x12\x0fport67.admin.v1\x1a\x15admin/v1/config.proto\x1a\x14admin/v1/lease.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8c\x01\n" +
+	"\x14admin/v1/event.proto\x12\x0fport67.admin.v1\x1a\x15admin/v1/config.proto\x1a\x14admin/v1/lease.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8c\x01\n" +
 	"\x12WatchEventsRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x120\n" +
 	"\x05kinds\x18\x02 \x03(\x0e2\x1a.port67.admin.v1.EventKindR\x05kinds\x12\x16\n" +
@@ -1314,11 +1511,30 @@ const file_admin_v1_event_proto_rawDesc = "" +
 	"\tNodeEvent\x122\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1e.port67.admin.v1.NodeEventKindR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\"I\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"\xe6\x04\n" +
 	"\x05Alarm\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x12\n" +
-	"\x04over\x18\x03 \x01(\bR\x04over\"\xd7\x02\n" +
+	"\x04over\x18\x03 \x01(\bR\x04over\x12\x12\n" +
+	"\x04kind\x18F \x01(\tR\x04kind\x12\x14\n" +
+	"\x05title\x18G \x01(\tR\x05title\x12:\n" +
+	"\bseverity\x18H \x01(\x0e2\x1e.port67.admin.v1.AlarmSeverityR\bseverity\x129\n" +
+	"\n" +
+	"start_time\x18I \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x12+\n" +
+	"\x03age\x18J \x01(\v2\x19.google.protobuf.DurationR\x03age\x12 \n" +
+	"\fmay_be_older\x18K \x01(\bR\n" +
+	"mayBeOlder\x12&\n" +
+	"\fdevice_count\x18L \x01(\rH\x00R\vdeviceCount\x88\x01\x01\x12\x16\n" +
+	"\x06remedy\x18M \x01(\tR\x06remedy\x12\x12\n" +
+	"\x04node\x18N \x01(\tR\x04node\x12\x16\n" +
+	"\x06subnet\x18O \x01(\tR\x06subnet\x12\x18\n" +
+	"\aaddress\x18P \x01(\tR\aaddress\x12\x12\n" +
+	"\x04zone\x18Q \x01(\tR\x04zone\x12\x1a\n" +
+	"\breceiver\x18R \x01(\tR\breceiver\x12\x16\n" +
+	"\x06client\x18S \x01(\tR\x06client\x12!\n" +
+	"\flink_address\x18T \x01(\tR\vlinkAddress\x12)\n" +
+	"\x10suggested_prefix\x18U \x01(\tR\x0fsuggestedPrefixB\x0f\n" +
+	"\r_device_count\"\xd7\x02\n" +
 	"\bReceiver\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12\x1b\n" +
@@ -1377,7 +1593,12 @@ const file_admin_v1_event_proto_rawDesc = "" +
 	"\x17NODE_EVENT_KIND_CHANGED\x10\x02\x12\x1b\n" +
 	"\x17NODE_EVENT_KIND_REMOVED\x10\x03\x12\x1b\n" +
 	"\x17NODE_EVENT_KIND_DRAINED\x10\x04\x12\x1d\n" +
-	"\x19NODE_EVENT_KIND_UNDRAINED\x10\x052\xd9\x04\n" +
+	"\x19NODE_EVENT_KIND_UNDRAINED\x10\x05*\x83\x01\n" +
+	"\rAlarmSeverity\x12\x1e\n" +
+	"\x1aALARM_SEVERITY_UNSPECIFIED\x10\x00\x12\x19\n" +
+	"\x15ALARM_SEVERITY_NOTICE\x10\x01\x12\x1a\n" +
+	"\x16ALARM_SEVERITY_WARNING\x10\x02\x12\x1b\n" +
+	"\x17ALARM_SEVERITY_CRITICAL\x10\x032\xd9\x04\n" +
 	"\fEventService\x12Z\n" +
 	"\vWatchEvents\x12#.port67.admin.v1.WatchEventsRequest\x1a$.port67.admin.v1.WatchEventsResponse0\x01\x12^\n" +
 	"\rListReceivers\x12%.port67.admin.v1.ListReceiversRequest\x1a&.port67.admin.v1.ListReceiversResponse\x12[\n" +
@@ -1398,67 +1619,72 @@ func file_admin_v1_event_proto_rawDescGZIP() []byte {
 	return file_admin_v1_event_proto_rawDescData
 }
 
-var file_admin_v1_event_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_admin_v1_event_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
 var file_admin_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_admin_v1_event_proto_goTypes = []any{
 	(EventKind)(0),                    // 0: port67.admin.v1.EventKind
 	(ReservationEventKind)(0),         // 1: port67.admin.v1.ReservationEventKind
 	(NodeEventKind)(0),                // 2: port67.admin.v1.NodeEventKind
-	(*WatchEventsRequest)(nil),        // 3: port67.admin.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),       // 4: port67.admin.v1.WatchEventsResponse
-	(*Event)(nil),                     // 5: port67.admin.v1.Event
-	(*ReservationEvent)(nil),          // 6: port67.admin.v1.ReservationEvent
-	(*NodeEvent)(nil),                 // 7: port67.admin.v1.NodeEvent
-	(*Alarm)(nil),                     // 8: port67.admin.v1.Alarm
-	(*Receiver)(nil),                  // 9: port67.admin.v1.Receiver
-	(*ListReceiversRequest)(nil),      // 10: port67.admin.v1.ListReceiversRequest
-	(*ListReceiversResponse)(nil),     // 11: port67.admin.v1.ListReceiversResponse
-	(*TestReceiverRequest)(nil),       // 12: port67.admin.v1.TestReceiverRequest
-	(*TestReceiverResponse)(nil),      // 13: port67.admin.v1.TestReceiverResponse
-	(*ResumeReceiverRequest)(nil),     // 14: port67.admin.v1.ResumeReceiverRequest
-	(*ResumeReceiverResponse)(nil),    // 15: port67.admin.v1.ResumeReceiverResponse
-	(*PutReceiverKeyRequest)(nil),     // 16: port67.admin.v1.PutReceiverKeyRequest
-	(*PutReceiverKeyResponse)(nil),    // 17: port67.admin.v1.PutReceiverKeyResponse
-	(*DeleteReceiverKeyRequest)(nil),  // 18: port67.admin.v1.DeleteReceiverKeyRequest
-	(*DeleteReceiverKeyResponse)(nil), // 19: port67.admin.v1.DeleteReceiverKeyResponse
-	(*timestamppb.Timestamp)(nil),     // 20: google.protobuf.Timestamp
-	(*LeaseEvent)(nil),                // 21: port67.admin.v1.LeaseEvent
-	(*Revision)(nil),                  // 22: port67.admin.v1.Revision
-	(*HistoryGap)(nil),                // 23: port67.admin.v1.HistoryGap
+	(AlarmSeverity)(0),                // 3: port67.admin.v1.AlarmSeverity
+	(*WatchEventsRequest)(nil),        // 4: port67.admin.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),       // 5: port67.admin.v1.WatchEventsResponse
+	(*Event)(nil),                     // 6: port67.admin.v1.Event
+	(*ReservationEvent)(nil),          // 7: port67.admin.v1.ReservationEvent
+	(*NodeEvent)(nil),                 // 8: port67.admin.v1.NodeEvent
+	(*Alarm)(nil),                     // 9: port67.admin.v1.Alarm
+	(*Receiver)(nil),                  // 10: port67.admin.v1.Receiver
+	(*ListReceiversRequest)(nil),      // 11: port67.admin.v1.ListReceiversRequest
+	(*ListReceiversResponse)(nil),     // 12: port67.admin.v1.ListReceiversResponse
+	(*TestReceiverRequest)(nil),       // 13: port67.admin.v1.TestReceiverRequest
+	(*TestReceiverResponse)(nil),      // 14: port67.admin.v1.TestReceiverResponse
+	(*ResumeReceiverRequest)(nil),     // 15: port67.admin.v1.ResumeReceiverRequest
+	(*ResumeReceiverResponse)(nil),    // 16: port67.admin.v1.ResumeReceiverResponse
+	(*PutReceiverKeyRequest)(nil),     // 17: port67.admin.v1.PutReceiverKeyRequest
+	(*PutReceiverKeyResponse)(nil),    // 18: port67.admin.v1.PutReceiverKeyResponse
+	(*DeleteReceiverKeyRequest)(nil),  // 19: port67.admin.v1.DeleteReceiverKeyRequest
+	(*DeleteReceiverKeyResponse)(nil), // 20: port67.admin.v1.DeleteReceiverKeyResponse
+	(*timestamppb.Timestamp)(nil),     // 21: google.protobuf.Timestamp
+	(*LeaseEvent)(nil),                // 22: port67.admin.v1.LeaseEvent
+	(*Revision)(nil),                  // 23: port67.admin.v1.Revision
+	(*HistoryGap)(nil),                // 24: port67.admin.v1.HistoryGap
+	(*durationpb.Duration)(nil),       // 25: google.protobuf.Duration
 }
 var file_admin_v1_event_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.WatchEventsRequest.kinds:type_name -> port67.admin.v1.EventKind
-	5,  // 1: port67.admin.v1.WatchEventsResponse.event:type_name -> port67.admin.v1.Event
-	20, // 2: port67.admin.v1.Event.time:type_name -> google.protobuf.Timestamp
+	6,  // 1: port67.admin.v1.WatchEventsResponse.event:type_name -> port67.admin.v1.Event
+	21, // 2: port67.admin.v1.Event.time:type_name -> google.protobuf.Timestamp
 	0,  // 3: port67.admin.v1.Event.kind:type_name -> port67.admin.v1.EventKind
-	21, // 4: port67.admin.v1.Event.lease:type_name -> port67.admin.v1.LeaseEvent
-	7,  // 5: port67.admin.v1.Event.node:type_name -> port67.admin.v1.NodeEvent
-	22, // 6: port67.admin.v1.Event.config:type_name -> port67.admin.v1.Revision
-	8,  // 7: port67.admin.v1.Event.alarm:type_name -> port67.admin.v1.Alarm
-	6,  // 8: port67.admin.v1.Event.reservation:type_name -> port67.admin.v1.ReservationEvent
-	23, // 9: port67.admin.v1.Event.gap:type_name -> port67.admin.v1.HistoryGap
+	22, // 4: port67.admin.v1.Event.lease:type_name -> port67.admin.v1.LeaseEvent
+	8,  // 5: port67.admin.v1.Event.node:type_name -> port67.admin.v1.NodeEvent
+	23, // 6: port67.admin.v1.Event.config:type_name -> port67.admin.v1.Revision
+	9,  // 7: port67.admin.v1.Event.alarm:type_name -> port67.admin.v1.Alarm
+	7,  // 8: port67.admin.v1.Event.reservation:type_name -> port67.admin.v1.ReservationEvent
+	24, // 9: port67.admin.v1.Event.gap:type_name -> port67.admin.v1.HistoryGap
 	1,  // 10: port67.admin.v1.ReservationEvent.kind:type_name -> port67.admin.v1.ReservationEventKind
 	2,  // 11: port67.admin.v1.NodeEvent.kind:type_name -> port67.admin.v1.NodeEventKind
-	20, // 12: port67.admin.v1.Receiver.waiting_time:type_name -> google.protobuf.Timestamp
-	20, // 13: port67.admin.v1.Receiver.trouble_time:type_name -> google.protobuf.Timestamp
-	9,  // 14: port67.admin.v1.ListReceiversResponse.receivers:type_name -> port67.admin.v1.Receiver
-	3,  // 15: port67.admin.v1.EventService.WatchEvents:input_type -> port67.admin.v1.WatchEventsRequest
-	10, // 16: port67.admin.v1.EventService.ListReceivers:input_type -> port67.admin.v1.ListReceiversRequest
-	12, // 17: port67.admin.v1.EventService.TestReceiver:input_type -> port67.admin.v1.TestReceiverRequest
-	14, // 18: port67.admin.v1.EventService.ResumeReceiver:input_type -> port67.admin.v1.ResumeReceiverRequest
-	16, // 19: port67.admin.v1.EventService.PutReceiverKey:input_type -> port67.admin.v1.PutReceiverKeyRequest
-	18, // 20: port67.admin.v1.EventService.DeleteReceiverKey:input_type -> port67.admin.v1.DeleteReceiverKeyRequest
-	4,  // 21: port67.admin.v1.EventService.WatchEvents:output_type -> port67.admin.v1.WatchEventsResponse
-	11, // 22: port67.admin.v1.EventService.ListReceivers:output_type -> port67.admin.v1.ListReceiversResponse
-	13, // 23: port67.admin.v1.EventService.TestReceiver:output_type -> port67.admin.v1.TestReceiverResponse
-	15, // 24: port67.admin.v1.EventService.ResumeReceiver:output_type -> port67.admin.v1.ResumeReceiverResponse
-	17, // 25: port67.admin.v1.EventService.PutReceiverKey:output_type -> port67.admin.v1.PutReceiverKeyResponse
-	19, // 26: port67.admin.v1.EventService.DeleteReceiverKey:output_type -> port67.admin.v1.DeleteReceiverKeyResponse
-	21, // [21:27] is the sub-list for method output_type
-	15, // [15:21] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	3,  // 12: port67.admin.v1.Alarm.severity:type_name -> port67.admin.v1.AlarmSeverity
+	21, // 13: port67.admin.v1.Alarm.start_time:type_name -> google.protobuf.Timestamp
+	25, // 14: port67.admin.v1.Alarm.age:type_name -> google.protobuf.Duration
+	21, // 15: port67.admin.v1.Receiver.waiting_time:type_name -> google.protobuf.Timestamp
+	21, // 16: port67.admin.v1.Receiver.trouble_time:type_name -> google.protobuf.Timestamp
+	10, // 17: port67.admin.v1.ListReceiversResponse.receivers:type_name -> port67.admin.v1.Receiver
+	4,  // 18: port67.admin.v1.EventService.WatchEvents:input_type -> port67.admin.v1.WatchEventsRequest
+	11, // 19: port67.admin.v1.EventService.ListReceivers:input_type -> port67.admin.v1.ListReceiversRequest
+	13, // 20: port67.admin.v1.EventService.TestReceiver:input_type -> port67.admin.v1.TestReceiverRequest
+	15, // 21: port67.admin.v1.EventService.ResumeReceiver:input_type -> port67.admin.v1.ResumeReceiverRequest
+	17, // 22: port67.admin.v1.EventService.PutReceiverKey:input_type -> port67.admin.v1.PutReceiverKeyRequest
+	19, // 23: port67.admin.v1.EventService.DeleteReceiverKey:input_type -> port67.admin.v1.DeleteReceiverKeyRequest
+	5,  // 24: port67.admin.v1.EventService.WatchEvents:output_type -> port67.admin.v1.WatchEventsResponse
+	12, // 25: port67.admin.v1.EventService.ListReceivers:output_type -> port67.admin.v1.ListReceiversResponse
+	14, // 26: port67.admin.v1.EventService.TestReceiver:output_type -> port67.admin.v1.TestReceiverResponse
+	16, // 27: port67.admin.v1.EventService.ResumeReceiver:output_type -> port67.admin.v1.ResumeReceiverResponse
+	18, // 28: port67.admin.v1.EventService.PutReceiverKey:output_type -> port67.admin.v1.PutReceiverKeyResponse
+	20, // 29: port67.admin.v1.EventService.DeleteReceiverKey:output_type -> port67.admin.v1.DeleteReceiverKeyResponse
+	24, // [24:30] is the sub-list for method output_type
+	18, // [18:24] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_event_proto_init() }
@@ -1468,12 +1694,13 @@ func file_admin_v1_event_proto_init() {
 	}
 	file_admin_v1_config_proto_init()
 	file_admin_v1_lease_proto_init()
+	file_admin_v1_event_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_event_proto_rawDesc), len(file_admin_v1_event_proto_rawDesc)),
-			NumEnums:      3,
+			NumEnums:      4,
 			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,

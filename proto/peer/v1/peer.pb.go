@@ -3146,8 +3146,10 @@ type AlarmsReply struct {
 	Alarms          map[string]string      `protobuf:"bytes,1,rep,name=alarms,proto3" json:"alarms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // texts by subject
 	UnservedClients [][]byte               `protobuf:"bytes,2,rep,name=unserved_clients,json=unservedClients,proto3" json:"unserved_clients,omitempty"`                                  // each is a port67.admin.v1.UnservedClients
 	Shared          []*SeenShared          `protobuf:"bytes,3,rep,name=shared,proto3" json:"shared,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Each is a port67.admin.v1.Alarm: all fields for the subjects in alarms, and the ages of the other alarms.
+	Details       [][]byte `protobuf:"bytes,70,rep,name=details,proto3" json:"details,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AlarmsReply) Reset() {
@@ -3197,6 +3199,13 @@ func (x *AlarmsReply) GetUnservedClients() [][]byte {
 func (x *AlarmsReply) GetShared() []*SeenShared {
 	if x != nil {
 		return x.Shared
+	}
+	return nil
+}
+
+func (x *AlarmsReply) GetDetails() [][]byte {
+	if x != nil {
+		return x.Details
 	}
 	return nil
 }
@@ -3774,11 +3783,12 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\fanswer_nanos\x18\x05 \x01(\x03R\vanswerNanos\x12#\n" +
 	"\rlongest_nanos\x18\x06 \x01(\x03R\flongestNanos\x12\x18\n" +
 	"\awaiting\x18\a \x01(\rR\awaiting\"\x0f\n" +
-	"\rAlarmsRequest\"\xe8\x01\n" +
+	"\rAlarmsRequest\"\x82\x02\n" +
 	"\vAlarmsReply\x12?\n" +
 	"\x06alarms\x18\x01 \x03(\v2'.port67.peer.v1.AlarmsReply.AlarmsEntryR\x06alarms\x12)\n" +
 	"\x10unserved_clients\x18\x02 \x03(\fR\x0funservedClients\x122\n" +
-	"\x06shared\x18\x03 \x03(\v2\x1a.port67.peer.v1.SeenSharedR\x06shared\x1a9\n" +
+	"\x06shared\x18\x03 \x03(\v2\x1a.port67.peer.v1.SeenSharedR\x06shared\x12\x18\n" +
+	"\adetails\x18F \x03(\fR\adetails\x1a9\n" +
 	"\vAlarmsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9e\x02\n" +

@@ -20,7 +20,7 @@ func Register(ctx context.Context, mux *runtime.ServeMux, conn *grpc.ClientConn)
 	for _, register := range []func(context.Context, *runtime.ServeMux, *grpc.ClientConn) error{
 		RegisterAccessServiceHandler, RegisterBackupServiceHandler, RegisterCaptureServiceHandler,
 		RegisterClusterServiceHandler, RegisterConfigServiceHandler, RegisterDeviceServiceHandler,
-		RegisterDoctorServiceHandler, RegisterEventServiceHandler,
+		RegisterDoctorServiceHandler, RegisterEventServiceHandler, RegisterAlarmServiceHandler,
 		RegisterExplainServiceHandler, RegisterLeaseServiceHandler, RegisterNameServiceHandler,
 		RegisterReservationServiceHandler, RegisterSubnetServiceHandler,
 	} {

@@ -62,6 +62,7 @@ http:
     - {selector: port67.admin.v1.DoctorService.ListFindings, get: /v1/findings}
 
     - {selector: port67.admin.v1.EventService.WatchEvents, get: /v1/events}
+    - {selector: port67.admin.v1.AlarmService.ListAlarms, get: /v1/alarms}
     - {selector: port67.admin.v1.EventService.ListReceivers, get: /v1/receivers}
     - {selector: port67.admin.v1.EventService.TestReceiver, post: "/v1/receivers/{name}:test"}
     - {selector: port67.admin.v1.EventService.ResumeReceiver, post: "/v1/receivers/{name}:resume", body: "*"}

@@ -22,6 +22,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/problems"
+	"port67/server/notify"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/history"
@@ -110,7 +111,7 @@ type subscriber struct {
 	next   func() ([]history.Entry, error)
 	at     streamPosition
 	sent   time.Time
-	known  map[string]string // alarms that were sent to the caller: text by subject
+	known  map[string]*adminv1.Alarm // alarms that were sent to the caller, by subject
 
 	lapsesAt, alarmsAt time.Time // times of the next checks
 }
@@ -126,7 +127,7 @@ func (s *Service) WatchEvents(req *adminv1.WatchEventsRequest,
 		return api.StatusOf(api.ErrReason(codes.ResourceExhausted, api.ReasonOverloaded,
 			"this node has reached its limit of event streams: end one, or use another node"))
 	}
-	f := &subscriber{Service: s, stream: stream, kinds: req.GetKinds(), known: map[string]string{}}
+	f := &subscriber{Service: s, stream: stream, kinds: req.GetKinds(), known: map[string]*adminv1.Alarm{}}
 	err := f.begin(req)
 	if err == nil {
 		err = f.run()
@@ -319,30 +320,21 @@ func (f *subscriber) sendAlarms() error {
 	}
 	f.alarmsAt = time.Now().Add(problems.AlarmPause)
 	standing := f.Finder.AlarmsNow()
-	tell := func(subject, text string, over bool) error {
-		words := subject + ": " + text
-		if over {
-			words = "over: " + words
-		}
-		return f.send(&adminv1.Event{
-			Kind: adminv1.EventKind_EVENT_KIND_ALARM, Time: timestamppb.Now(), Text: words,
-			Alarm: &adminv1.Alarm{Subject: subject, Text: text, Over: over},
-		})
-	}
+	tell := func(a *adminv1.Alarm) error { return f.send(notify.AlarmEvent(a)) }
 	for _, subject := range slices.Sorted(maps.Keys(f.known)) {
-		if text := f.known[subject]; standing[subject] != text {
-			if err := tell(subject, text, true); err != nil {
+		if a := f.known[subject]; standing.Texts[subject] != a.GetText() {
+			if err := tell(notify.Cleared(a)); err != nil {
 				return err
 			}
 			delete(f.known, subject)
 		}
 	}
-	for _, subject := range slices.Sorted(maps.Keys(standing)) {
-		if _, known := f.known[subject]; !known {
-			if err := tell(subject, standing[subject], false); err != nil {
+	for _, subject := range slices.Sorted(maps.Keys(standing.Texts)) {
+		if f.known[subject] == nil {
+			f.known[subject] = standing.Alarm(subject)
+			if err := tell(f.known[subject]); err != nil {
 				return err
 			}
-			f.known[subject] = standing[subject]
 		}
 	}
 	return nil

@@ -17,7 +17,12 @@ type EventSource struct{ Events *Service }
 func (t *EventSource) Describe(e *history.Entry) *adminv1.Event { return t.Events.describe(e) }
 
 // Alarms returns the active alarms by subject. The caller must not modify the map.
-func (t *EventSource) Alarms() map[string]string { return t.Events.Finder.AlarmsNow() }
+func (t *EventSource) Alarms() map[string]string { return t.Events.Finder.AlarmsNow().Texts }
+
+// Alarm returns all fields of the active alarm with the subject, or nil.
+func (t *EventSource) Alarm(subject string) *adminv1.Alarm {
+	return t.Events.Finder.AlarmsNow().Alarm(subject)
+}
 
 // Expired returns events for the leases whose booking ended after the given instant. until is the end of the
 // covered period, and index is the last log entry that was applied before the scan.

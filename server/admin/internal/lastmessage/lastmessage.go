@@ -70,7 +70,7 @@ func AskEachNode(ctx context.Context, b api.Backend, q *lastseen.Query,
 		if m := &members[i]; m.Alive || m.Node.ID == st.Self {
 			calls.Go(func() { lists[i], errs[i] = b.LastMessages(ctx, m.Node.ID, q) })
 		} else {
-			errs[i] = errors.New("is down")
+			errs[i] = errors.New("is not responding")
 		}
 	}
 	calls.Wait()

@@ -91,7 +91,7 @@ func (s *Service) RenewCertificate(ctx context.Context, req *adminv1.RenewCertif
 func silenceRefusal(members []api.MemberStatus, id storage.NodeID) string {
 	for i := range members {
 		if m := &members[i]; !m.Alive && (id == "" || m.Node.ID == id) {
-			return "node " + m.Node.Name + " does not answer: start it, or see docs/security.md"
+			return "node " + m.Node.Name + " is not responding: start it, or see docs/security.md"
 		}
 	}
 	return ""

@@ -39,10 +39,10 @@ func TestDryRun_Refusals(t *testing.T) {
 		{removalRefusal, "Lt", "n1", "n2 does not serve"},
 		{handoverRefusal, "L", "n1", ""},
 		{handoverRefusal, "Ltd", "n2", ""},
-		{handoverRefusal, "Ltd", "n1", "n3 does not answer"},
+		{handoverRefusal, "Ltd", "n1", "n3 is not responding"},
 		{transferRefusal, "Ldf", "", ""},
 		{transferRefusal, "Ldf", "n1", ""},
-		{transferRefusal, "Ldf", "n2", "n2 does not answer"},
+		{transferRefusal, "Ldf", "n2", "n2 is not responding"},
 		{transferRefusal, "Lfw", "n3", "not a voter"},
 		{transferRefusal, "Lw", "", "no other voter"},
 	} {

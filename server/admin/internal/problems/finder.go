@@ -45,7 +45,9 @@ type Finder struct {
 // Report returns the report of this node. It calls no other node.
 func (fi *Finder) Report() NodeReport {
 	list := fi.UnservedReports()
-	return NodeReport{UnservedClients: UnservedClientsOf(list), Alarms: fi.ownAlarms(list), Shared: fi.seen(nil)}
+	r := NodeReport{UnservedClients: UnservedClientsOf(list), Shared: fi.seen(nil)}
+	r.addAlarms(fi.ownAlarms(list), fi.alarms.last())
+	return r
 }
 
 // ForeignServer is a DHCP server outside the cluster that this node has detected.

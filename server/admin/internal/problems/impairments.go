@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/lease"
 	"port67/storage/membership"
 	"port67/storage/receiver"
 	"port67/storage/zone"
@@ -44,6 +46,9 @@ const (
 
 const PredecessorRemedy = "stop every node of the old cluster, and move its data folder aside"
 
+const untakenRemedy = "check with dhcpctl capture whether its replies arrive, and with dhcpctl node " +
+	"foreign-servers whether another server answers"
+
 // UnappliedText describes a node whose ClusterStatus.Unapplied is not 0.
 const UnappliedText = "this node has restarted, and cannot apply its log without a quorum"
 
@@ -54,10 +59,27 @@ type Impairment struct {
 	Text    string
 	Remedy  string
 	Subnet  string // the prefix, if the affected object is a subnet
+
+	about about
 }
 
-func impaired(kind, subject, text, remedy string) Impairment {
-	return Impairment{Kind: kind, Subject: subject, Text: text, Remedy: remedy}
+// about holds the facts that the alarm of an Impairment needs. name is the object in the title.
+type about struct {
+	kind                               alarmKind
+	name, node, subnet, zone, receiver string
+	age                                time.Duration // 0: unknown
+}
+
+func impaired(kind, subject, text, remedy string, a about) Impairment {
+	return Impairment{Kind: kind, Subject: subject, Text: text, Remedy: remedy, about: a}
+}
+
+func (i *Impairment) alarm() *Alarm {
+	a := &i.about
+	return a.kind.of(cmp.Or(a.name, a.node, a.zone, a.receiver), &Alarm{
+		Subject: i.Subject, Text: i.Text, Remedy: i.Remedy, Age: knownAge(a.age),
+		Node: a.node, Subnet: a.subnet, Zone: a.zone, Receiver: a.receiver,
+	})
 }
 
 // Impairments returns the impairments of the cluster and of the local node.
@@ -72,6 +94,7 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 			fmt.Sprintf("nothing has been committed for %v, although requests are waiting: new clients get no address",
 				st.CommitWait.Round(time.Second)),
 			"a leader that cannot commit stops by itself; if this leader does not, restart it and read its log",
+			about{kind: commitsStalled, node: memberName(&st, st.Leader), age: st.CommitWait},
 		))
 	}
 	if st.Unapplied > 0 && st.Leader == "" {
@@ -82,6 +105,7 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 		out = append(out, impaired(
 			ImpairedLog, "log", UnappliedText+", so it serves no client, and shows old data or none",
 			remedy+"; the leases and the configuration are still on the disk",
+			about{kind: logUnapplied, node: memberName(&st, st.Self)},
 		))
 	}
 	if st.Unplaced {
@@ -89,19 +113,19 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 			impairedLevel, "level for "+memberName(&st, st.Self),
 			"the cluster does not store rooms and witnesses at this feature level, so a witness counts as a drained "+
 				"node",
-			"when all nodes run this release, run dhcpctl cluster upgrade finalize",
+			"when all nodes run this release, run dhcpctl cluster upgrade finalize", about{kind: levelTooLow},
 		))
 	}
 	if st.Predecessor != "" {
-		out = append(out, impaired(impairedPredecessor, "predecessor", st.Predecessor, PredecessorRemedy))
+		out = append(out, impaired(impairedPredecessor, "predecessor", st.Predecessor, PredecessorRemedy,
+			about{kind: oldCluster}))
 	}
 	if e.offersImpaired() {
 		out = append(out, impaired(
 			ImpairedOffers, "offers",
 			fmt.Sprintf("this node has made %d offers in %v, and no client has accepted one", e.Untaken,
 				e.UntakenFor.Round(time.Second)),
-			"check with dhcpctl capture whether its replies arrive, and with dhcpctl node foreign-servers "+
-				"whether another server answers",
+			untakenRemedy, about{kind: offersUntaken, node: memberName(&st, st.Self)},
 		))
 	}
 	var contested map[netip.Addr]string
@@ -140,6 +164,7 @@ func failedDeliveries(c api.Cluster) (out []Impairment) {
 		if time.Since(c.Wall(t.Since)) > zoneTroubleMin {
 			out = append(out, impaired(
 				ImpairedZone, "zone "+t.Zone, "names cannot be written to the zone: "+t.Why, "dhcpctl zone check "+t.Zone,
+				about{kind: zoneFailing, zone: t.Zone, age: ageOf(c, t.Since)},
 			))
 		}
 	}
@@ -151,20 +176,29 @@ func failedDeliveries(c api.Cluster) (out []Impairment) {
 		if r.Why != "" && (r.Stopped || time.Since(c.Wall(r.Since)) > zoneTroubleMin) {
 			out = append(out, impaired(
 				ImpairedReceiver, "receiver "+r.Name, "it gets no events: "+r.Why, remedy+r.Name,
+				about{kind: receiverFailing, receiver: r.Name, age: ageOf(c, r.Since)},
 			))
 		}
 	}
 	return out
 }
 
+// ageOf returns the time since an instant, or 0 if the instant is unknown.
+func ageOf(c api.Cluster, since lease.Instant) time.Duration {
+	if wall := c.Wall(since); !wall.IsZero() {
+		return time.Since(wall)
+	}
+	return 0
+}
+
 // partialFailures describes calls that fail, disks that are slow, and nodes that are far away.
 func partialFailures(causes []membership.Cause) (out []Impairment) {
 	for _, c := range causes {
-		i := impaired(impairedCalls, "calls to "+c.Node, c.Text, c.Remedy)
+		i := impaired(impairedCalls, "calls to "+c.Node, c.Text, c.Remedy, about{kind: callsFail, node: c.Node})
 		if c.Disk {
-			i.Kind, i.Subject = impairedDisk, "disk of "+c.Node
+			i.Kind, i.Subject, i.about.kind = impairedDisk, "disk of "+c.Node, diskSlow
 		} else if c.Far {
-			i.Kind, i.Subject = impairedDistance, "distance to "+c.Node
+			i.Kind, i.Subject, i.about.kind = impairedDistance, "distance to "+c.Node, nodeFar
 		}
 		out = append(out, i)
 	}
@@ -217,6 +251,7 @@ func unservedSubnets(subnets []*config.CompiledSubnet, members []api.MemberStatu
 				Kind: ImpairedSubnet, Subject: "subnet " + s.Prefix.String(), Subnet: s.Prefix.String(),
 				Text:   "no node serves its link: only " + strings.Join(nodes, ", ") + " had an address there",
 				Remedy: "start that node, or connect another node to the link",
+				about:  about{kind: linkDeserted, name: subnetName(s), node: nodes[0], subnet: s.Home().Prefix.String()},
 			})
 		}
 	}

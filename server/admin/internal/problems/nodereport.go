@@ -7,14 +7,15 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/storage"
 )
 
 const (
-	// reportPause is the interval at which a node asks the other nodes for their alarms, as long as a receiver
-	// or a caller wants alarms.
+	// reportPause is the interval at which a node asks the other nodes for their alarms.
 	reportPause = 10 * time.Second
 	// reportTimeout is the maximum time for which a node waits for the report of another node.
 	reportTimeout = time.Second
@@ -26,6 +27,11 @@ type NodeReport struct {
 	Alarms          map[string]string // texts by subject
 	UnservedClients []*adminv1.UnservedClients
 	Shared          []storage.SharedAddress // the evidence of clones that the log may lack
+	// Details has the other fields of Alarms, and the subject, kind and age of the node's other active alarms.
+	// Release 0.4.0 sends none.
+	Details []*adminv1.Alarm
+
+	arrived time.Time
 }
 
 // AskNode returns the NodeReport of another node.
@@ -42,6 +48,7 @@ func (ask AskNode) All(ctx context.Context, st *api.ClusterStatus) map[storage.N
 		if m := &st.Members[i]; ask != nil && m.Alive && !m.Node.Removed && m.Node.ID != st.Self {
 			calls.Go(func() {
 				report, err := ask(ctx, m.Node.ID)
+				report.arrived = time.Now()
 				mu.Lock()
 				defer mu.Unlock()
 				if reports[m.Node.ID] = &report; err != nil {
@@ -64,29 +71,72 @@ func UnservedClientsIn(reports map[storage.NodeID]*NodeReport) (out []*adminv1.U
 	return out
 }
 
+// addAlarms adds the alarms that only this node can raise, and the ages of the alarms in standing.
+func (r *NodeReport) addAlarms(own raised, standing *Standing) {
+	r.Alarms = map[string]string{}
+	for subject, a := range own {
+		if standing.continues(a) {
+			standing.began[subject].stamp(a)
+		}
+		r.Alarms[subject], r.Details = a.GetText(), append(r.Details, a)
+	}
+	for subject, a := range standing.alarms {
+		if own[subject] == nil {
+			r.Details = append(r.Details, standing.began[subject].stamp(&Alarm{Subject: subject, Kind: a.GetKind()}))
+		}
+	}
+}
+
+// alarmKey identifies an alarm on all nodes.
+type alarmKey struct{ subject, kind string }
+
 // peerAlarms caches the alarms of the other nodes.
 type peerAlarms struct {
 	asked    time.Time
 	revision uint64 // of the configuration at that time
 	reports  map[storage.NodeID]*NodeReport
+	names    map[storage.NodeID]string
+	// began holds the earliest beginning of each alarm in the reports that have just arrived.
+	began map[alarmKey]beginning
 }
 
-// addTo adds the alarms of the other nodes. It asks the nodes after reportPause, and after a change of the
-// configuration, which may have removed a cause. A running node that gives no answer keeps its alarms,
-// because they would otherwise end and begin again.
-func (p *peerAlarms) addTo(alarms map[string]string, ask AskNode, st *api.ClusterStatus) {
-	if time.Since(p.asked) >= reportPause || p.revision != st.Revision {
-		reports := ask.All(context.Background(), st)
-		for id, r := range reports {
-			if r == nil {
-				reports[id] = p.reports[id]
+// ask asks the other nodes. A running node that gives no answer keeps its alarms, because they would
+// otherwise end and begin again. Nodes send ages instead of times, so their clocks need not agree.
+func (p *peerAlarms) ask(ask AskNode, st *api.ClusterStatus) {
+	reports, names := ask.All(context.Background(), st), map[storage.NodeID]string{}
+	began := map[alarmKey]beginning{}
+	for id, r := range reports {
+		if names[id] = memberName(st, id); r == nil {
+			reports[id] = p.reports[id]
+			continue
+		}
+		for _, a := range r.Details {
+			if key := (alarmKey{a.GetSubject(), a.GetKind()}); a.GetAge() != nil {
+				began[key] = began[key].earlier(beginning{r.arrived.Add(-a.GetAge().AsDuration()), a.GetMayBeOlder()})
 			}
 		}
-		*p = peerAlarms{time.Now(), st.Revision, reports}
 	}
+	*p = peerAlarms{time.Now(), st.Revision, reports, names, began}
+}
+
+// addTo adds the alarms that only the other nodes can raise.
+func (p *peerAlarms) addTo(alarms raised) {
 	for _, id := range slices.Sorted(maps.Keys(p.reports)) {
-		if r := p.reports[id]; r != nil {
-			maps.Copy(alarms, r.Alarms)
+		r := p.reports[id]
+		if r == nil {
+			continue
+		}
+		plain := maps.Clone(r.Alarms)
+		for _, a := range r.Details {
+			if _, own := plain[a.GetSubject()]; own {
+				delete(plain, a.GetSubject())
+				a = proto.CloneOf(a)
+				a.Age = nil // It was the age at the time of the report.
+				alarms.add(a)
+			}
+		}
+		for subject := range plain {
+			alarms.add(r.fromSubject(subject, p.names[id], alarms[subject]))
 		}
 	}
 }

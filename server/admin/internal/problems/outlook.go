@@ -76,7 +76,7 @@ func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook 
 func SubnetsOn(l *config.Link) (names []string) {
 	for _, s := range l.Subnets {
 		if !s.Delegates {
-			names = append(names, cmp.Or(s.Name, s.Prefix.String()))
+			names = append(names, subnetName(s))
 		}
 	}
 	return names
@@ -189,11 +189,12 @@ func (o *Outlook) Impairments() (out []Impairment) {
 			}
 		}
 	}
-	for _, kind := range []string{ImpairedSubnet, impairedRelay} {
+	for n, kind := range []string{ImpairedSubnet, impairedRelay} {
 		if more := count[kind] - findingsMax; more > 0 {
 			out = append(out, impaired(
 				kind, "more of kind "+kind, fmt.Sprint(more, " more relay agents or links have such a problem"),
 				"dhcpctl relay list",
+				about{kind: []alarmKind{linkDeserted, linkAtRisk}[n], name: fmt.Sprint(more, " more links")},
 			))
 		}
 	}
@@ -204,7 +205,7 @@ func (o *Outlook) Impairments() (out []Impairment) {
 				impairedRoom, "room "+room,
 				fmt.Sprintf("the cluster cannot lose this room, which has %d of %d votes", in, all),
 				"give each room less than half of the votes, for example with a witness at a third location "+
-					"(docs/datacentre.md)",
+					"(docs/datacentre.md)", about{kind: roomAtRisk, name: room},
 			))
 		}
 	}
@@ -217,6 +218,7 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
 	maybe, subnets := g.Hear|g.Unproven, SubnetsOn(g.Link)
 	i := Impairment{Subject: "link " + some(subnets), Remedy: o.remedyFor(g, regular&^maybe)}
+	i.about = about{kind: linkAtRisk, name: some(subnets), subnet: g.Link.Subnets[0].Home().Prefix.String()}
 	if len(g.Relays) > 0 {
 		i.Subject = "relay agent " + some(RelayWords(g)) + " for " + some(subnets)
 	}
@@ -227,7 +229,9 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 			return Impairment{}
 		}
 		i.Kind, i.Text = ImpairedSubnet, "its clients get no answer: no node can reply to them"
+		i.about.kind = linkDeserted
 		if names := prose.List(o.Names(maybe), "and"); names != "" {
+			i.about.node = o.Names(maybe)[0]
 			i.Text = "its clients get no answer: their messages reach only " + names
 			if len(g.Faults) > 0 {
 				i.Text += ", and nodes that cannot reply"

@@ -36,6 +36,7 @@ func contestedAddresses(subnets []*config.CompiledSubnet, members []api.MemberSt
 		out = append(out, impaired(
 			ImpairedAddress, "address "+a.String(), text,
 			"when all nodes run this release, remove the address there; or choose another service-address",
+			about{kind: serviceAddressTaken, name: a.String(), subnet: s.Prefix.String()},
 		))
 	}
 	return out

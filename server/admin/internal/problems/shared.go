@@ -225,18 +225,22 @@ func describeGroup(g []*SharedAddress, what string) *adminv1.SharedAddress {
 
 // addShared adds the alarms for list. Their texts name no machine, because an alarm whose text changes is
 // raised again, and three or more clones take turns.
-func addShared(alarms map[string]string, list []SharedAddress) {
+func addShared(alarms raised, list []SharedAddress) {
 	count := map[netip.Prefix]int{}
 	for i := range list {
 		count[list[i].subnet]++
 	}
 	for i := range list {
 		if s := &list[i]; count[s.subnet] > sharedSinglyMax {
-			alarms["shared addresses in "+s.subnet.String()] = "several machines use each of them; dhcpctl doctor " +
-				"shows the machines and the remedy"
+			alarms.add(addressesShared.of(s.subnet.String(), &Alarm{
+				Subject: "shared addresses in " + s.subnet.String(), Remedy: s.remedy,
+				Text: "several machines use each of them; dhcpctl doctor shows the machines and the remedy",
+			}))
 		} else {
-			alarms["shared address "+s.unit] = "several machines use it; dhcpctl device " + s.unit + " shows the " +
-				"machines and the remedy"
+			alarms.add(addressShared.of(s.unit, &Alarm{
+				Subject: "shared address " + s.unit, Remedy: s.Describe().GetRemedy(), Address: s.unit,
+				Text: "several machines use it; dhcpctl device " + s.unit + " shows the machines and the remedy",
+			}))
 		}
 	}
 }

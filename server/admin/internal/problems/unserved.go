@@ -21,6 +21,9 @@ import (
 	"port67/storage/shortage"
 )
 
+const foreignRemedy = "find the device with that address on the clients' link or in the relay agent's " +
+	"list of servers, and turn its DHCP server off; if it is legitimate, add it to known-servers"
+
 // unservedReport describes the clients that get no address for one cause.
 type unservedReport struct {
 	*server.UnservedClients
@@ -59,6 +62,8 @@ func describeUnserved(v storage.View, u *server.UnservedClients) unservedReport 
 		} else if u.Prefixes {
 			r.reason = "no free prefix"
 		}
+	case outcome.Recovering:
+		r.reason = "its pool is closed while the cluster recovers after a restore"
 	case outcome.NoOpenPool:
 		r.describeClosedPools(v)
 	case outcome.UnknownLink:
@@ -71,8 +76,7 @@ func describeUnserved(v storage.View, u *server.UnservedClients) unservedReport 
 		}
 	case outcome.OtherServer:
 		r.reason = "it chose the DHCP server " + u.Addr.String() + ", which is not part of this cluster"
-		r.remedy = "find the device with that address on the clients' link or in the relay agent's list of " +
-			"servers, and turn its DHCP server off; if it is legitimate, add it to known-servers"
+		r.remedy = foreignRemedy
 	case outcome.Offered:
 		r.reason = "it gets offers, but keeps asking"
 		r.remedy = "the offers probably do not reach the clients: check the route from the nodes to the relay " +
@@ -209,21 +213,43 @@ func RangesOf(s *shortage.Shortage) (out []string) {
 	return out
 }
 
-// addShortage adds the alarms about the pools that lack addresses. Their texts start with beginning.
-func addShortage(alarms map[string]string, short *shortage.Shortage, beginning string) {
+// addShortage adds the alarms about the pools that lack addresses. r describes the clients that have met the
+// shortage, and may be nil.
+func addShortage(alarms raised, short *shortage.Shortage, r *unservedReport) {
+	if short.Waits() {
+		alarms.add(recoveryAlarm(0))
+		return
+	}
 	for _, p := range short.OpenPools() {
+		home := p.Subnet.Home()
+		a := &Alarm{
+			Subject: "subnet " + home.Prefix.String(), Text: short.Brief(), Remedy: short.Remedy(),
+			Subnet: home.Prefix.String(),
+		}
+		if r != nil {
+			a.Text, a.Client, a.DeviceCount = r.alarmBeginning()+a.GetText(), r.Last.Client, counted(r.Devices)
+		}
 		if p.Subnet.Delegates || short.Open < short.Pools {
-			alarms["pool "+p.Range.String()] = beginning + short.Brief()
+			a.Subject = "pool " + p.Range.String()
+			alarms.add(poolFull.of(cmp.Or(p.Name, p.Range.String())+" of "+subnetName(home), a))
 		} else {
-			alarms["subnet "+p.Subnet.Prefix.String()] = beginning + short.Brief()
+			alarms.add(subnetFull.of(subnetName(home), a))
 		}
 	}
 }
 
+// recoveryAlarm returns the one alarm for all pools that wait for the end of a recovery.
+func recoveryAlarm(devices int) *Alarm {
+	return recovering.of("", &Alarm{
+		Subject: "recovery", Remedy: outcome.Recovering.Remedy(), DeviceCount: counted(devices),
+		Text: "new clients get no address from pools that wait for the end of the recovery after a restore",
+	})
+}
+
 // addUnserved adds the alarms about clients that get no address. An alarm about full pools has the same
 // subject as the alarm that every node derives from the state, and replaces that alarm.
-func (fi *Finder) addUnserved(alarms map[string]string, reports []unservedReport) {
-	shortages := sync.OnceValue(fi.shortages)
+func (fi *Finder) addUnserved(alarms raised, reports []unservedReport) {
+	shortages, described, waiting := sync.OnceValue(fi.shortages), UnservedClientsOf(reports), 0
 	for i := range reports {
 		r, at := &reports[i], -1
 		if r.Outcome == outcome.Exhausted && r.Shortage.Open > 0 {
@@ -232,19 +258,58 @@ func (fi *Finder) addUnserved(alarms map[string]string, reports []unservedReport
 			})
 		}
 		switch {
+		case r.Outcome == outcome.Recovering:
+			waiting += r.Devices
+			alarms.add(recoveryAlarm(waiting))
 		case at >= 0:
-			addShortage(alarms, shortages()[at], r.alarmBeginning())
+			addShortage(alarms, shortages()[at], r)
 		case r.lacksPrefixPool(): // Phones and home automation hubs ask for prefixes on ordinary links.
-		case r.Outcome == outcome.OtherServer:
-			alarms["DHCP server "+r.Addr.String()] = r.alarmBeginning() + r.reason
 		default:
-			alarms["link "+r.place()+" ("+r.Outcome.String()+")"] = r.alarmBeginning() + r.reason
+			a := &Alarm{
+				Subject: linkSubject(r.place(), r.Outcome), Text: r.alarmBeginning() + r.reason,
+				DeviceCount: counted(r.Devices),
+			}
+			name := r.place()
+			if r.Outcome == outcome.OtherServer {
+				a.Subject = "DHCP server " + r.Addr.String()
+			} else if len(r.Subnets) > 0 && !r.Addr.IsValid() {
+				name = some(SubnetsOn(r.Subnets[0].Link))
+			}
+			alarms.add(linkAlarm(r.Outcome, name, described[i], a))
 		}
 	}
 }
 
-// shortages returns the shortages on all links. It omits pools that wait for the end of a recovery, because
-// every pool would have an alarm. It locks the state for one batch of links at a time.
+// linkSubject returns the subject of the alarm about a link whose clients get no address.
+func linkSubject(place string, o outcome.Outcome) string {
+	return "link " + place + " (" + o.String() + ")"
+}
+
+// linkAlarm completes a as the alarm about the clients u, whose messages end in o. name is the name of their
+// link.
+func linkAlarm(o outcome.Outcome, name string, u *adminv1.UnservedClients, a *Alarm) *Alarm {
+	a.Remedy, a.Client = u.GetRemedy(), u.GetClient()
+	a.LinkAddress, a.SuggestedPrefix = u.GetLinkAddress(), u.GetSuggestedPrefix()
+	if len(u.GetSubnets()) > 0 {
+		a.Subnet = u.GetSubnets()[0]
+	}
+	kind := linkUnserved
+	switch o {
+	case outcome.UnknownLink:
+		kind = unknownLink
+	case outcome.UnknownRelay, outcome.UntrustedRelay:
+		kind = relayRefused
+	case outcome.NoOpenPool:
+		kind = noOpenPool
+	case outcome.Offered:
+		kind = offersLost
+	case outcome.OtherServer:
+		kind, name = foreignServer, u.GetServer()
+	}
+	return kind.of(name, a)
+}
+
+// shortages returns the shortages on all links. It locks the state for one batch of links at a time.
 func (fi *Finder) shortages() (out []*shortage.Shortage) {
 	var links []*config.Link
 	fi.Cluster.Read(func(v storage.View) {
@@ -258,9 +323,7 @@ func (fi *Finder) shortages() (out []*shortage.Shortage) {
 			for _, link := range chunk {
 				found := shortage.OnLink(v, link, now)
 				for i := range found {
-					if !found[i].Recovers() {
-						out = append(out, &found[i])
-					}
+					out = append(out, &found[i])
 				}
 			}
 		})

@@ -1,0 +1,216 @@
+package admin_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"port67/internal/test/bubble"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server"
+	"port67/server/admin"
+	"port67/server/admin/admintest"
+	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/problems"
+	"port67/server/outcome"
+	"port67/storage"
+)
+
+// rows returns the result of ListAlarms with one line per alarm.
+func rows(t *testing.T, opt admin.Options) (lines []string, alarms []*adminv1.Alarm) {
+	t.Helper()
+	resp, err := adminv1.NewAlarmServiceClient(serveWith(t, opt)).ListAlarms(deadline(t), &adminv1.ListAlarmsRequest{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range resp.GetAlarms() {
+		line := strings.TrimPrefix(a.GetSeverity().String(), "ALARM_SEVERITY_") + " " + a.GetTitle()
+		if a.DeviceCount != nil {
+			line += fmt.Sprintf(" (%d)", a.GetDeviceCount())
+		}
+		if lines = append(lines, line); a.GetRemedy() == "" || a.GetStartTime() == nil || a.GetKind() == "" {
+			t.Errorf("%v lacks a remedy, a start or a kind", a)
+		}
+	}
+	return lines, resp.GetAlarms()
+}
+
+func wantRows(t *testing.T, opt admin.Options, want ...string) []*adminv1.Alarm {
+	t.Helper()
+	got, alarms := rows(t, opt)
+	if !slices.Equal(got, want) {
+		t.Fatalf("got %q, want %q", got, want)
+	}
+	return alarms
+}
+
+// unservedNow returns the present unserved clients. The result stays the same while the test goes on.
+func (s *relaySite) unservedNow() func() []server.UnservedClients {
+	list := s.server.UnservedClients()
+	return func() []server.UnservedClients { return list }
+}
+
+// fillCameras leases the only address of the subnet cameras.
+func (s *relaySite) fillCameras() {
+	s.Apply(admintest.Bind(admintest.Client(99, ""), "10.70.0.0/24", "10.70.0.10"))
+}
+
+// troubledSite has a full subnet with two waiting devices, and a laptop behind a relay agent without a subnet.
+func troubledSite(t *testing.T) *relaySite {
+	s := newRelaySite(t)
+	s.fillCameras()
+	for _, s.ago = range []time.Duration{20 * time.Second, 10 * time.Second, 0} {
+		s.send(1, "10.70.0.1", outcome.Exhausted)
+		s.send(2, "10.70.0.1", outcome.Exhausted)
+		s.send(3, "10.71.0.1", outcome.UnknownLink)
+	}
+	return s
+}
+
+func TestListAlarms_Ranked(t *testing.T) {
+	s := troubledSite(t)
+	opt := admin.Options{UnservedClients: s.unservedNow(), Cluster: statusOverride{s.Cluster, func(st *admin.ClusterStatus) {
+		st.Members[2].Alive, st.Members[2].LastSeen = false, time.Hour
+	}}}
+	got := wantRows(t, opt, "CRITICAL Subnet cameras is full (2)", "WARNING Node n3 is not responding",
+		"NOTICE No subnet for the devices behind 10.71.0.1 (1)")
+	if got[0].GetSubnet() != "10.70.0.0/24" || got[1].GetNode() != "n3" || got[2].GetSuggestedPrefix() != "10.71.0.0/24" {
+		t.Errorf("got %v, want references to the subnet, the node and the new subnet", got)
+	}
+	if age := got[1].GetAge().AsDuration(); age.Truncate(time.Minute) != time.Hour || got[1].GetMayBeOlder() {
+		t.Errorf("got %v, want the age of the last contact", got[1])
+	}
+
+	for n := range byte(4) {
+		s.send(10+n, "10.71.0.1", outcome.UnknownLink)
+	}
+	s.Lose(storage.ErrNoLeader)
+	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()},
+		"CRITICAL The quorum is lost", "CRITICAL Subnet cameras is full (2)",
+		"WARNING No subnet for the devices behind 10.71.0.1 (5)", "WARNING Node n2 is not responding",
+		"WARNING Node n3 is not responding")
+}
+
+// Several nodes count the same devices, and a node of release 0.4.0 counts none.
+func TestListAlarms_OfOtherNodes(t *testing.T) {
+	s := troubledSite(t)
+	fewer := s.unservedNow()
+	s.send(4, "10.70.0.1", outcome.Exhausted)
+	report := unlistening(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow(), Unserved: func() map[string]string {
+		return map[string]string{"eth7": "it is gone"}
+	}}).NodeReport()
+	answer := func(r admin.NodeReport) admin.AskNode {
+		return func(context.Context, storage.NodeID) (admin.NodeReport, error) { return r, nil }
+	}
+	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: fewer, AskNode: answer(report)},
+		"CRITICAL Subnet cameras is full (3)", "WARNING Interface eth7 of n1 is not served",
+		"NOTICE No subnet for the devices behind 10.71.0.1 (1)")
+
+	old := admin.NodeReport{Alarms: report.Alarms, UnservedClients: report.UnservedClients}
+	got := wantRows(t, admin.Options{Cluster: s.Cluster, AskNode: answer(old)}, "CRITICAL Subnet cameras is full",
+		"WARNING Interface eth7 of n1 is not served", "NOTICE No subnet for the devices behind 10.71.0.1")
+	for _, a := range got {
+		if a.GetText() != old.Alarms[a.GetSubject()] {
+			t.Errorf("got %v, want the text %q", a, old.Alarms[a.GetSubject()])
+		}
+	}
+	if got[2].GetSuggestedPrefix() != "10.71.0.0/24" {
+		t.Errorf("got %v, want the suggested prefix", got[2])
+	}
+}
+
+// The age does not depend on callers, and a node that starts later learns it from the others.
+func TestAlarms_Age(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const subject = "subnet 10.70.0.0/24"
+		s := newRelaySite(t)
+		var second atomic.Pointer[admin.Server]
+		first := run(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (r admin.NodeReport, _ error) {
+			if other := second.Load(); other != nil {
+				r = other.NodeReport()
+			}
+			return r, nil
+		}})
+		want := func(who string, node *admin.Server, age time.Duration, older bool) {
+			t.Helper()
+			a := node.Teller().Alarm(subject)
+			if (a.GetAge().AsDuration()-age).Abs() > time.Second || a == nil || a.GetMayBeOlder() != older {
+				t.Errorf("%s: got %v, want the age %v, and as a minimum: %t", who, a, age, older)
+			}
+		}
+		<-time.After(time.Minute)
+		s.fillCameras()
+		<-time.After(10 * time.Minute)
+		want("nobody was watching", first, 10*time.Minute, false)
+
+		alone := run(t, admin.Options{Cluster: s.Cluster})
+		second.Store(run(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) {
+			return first.NodeReport(), nil
+		}}))
+		<-time.After(time.Minute)
+		want("a node that started later", second.Load(), 11*time.Minute, false)
+		want("a node that can ask nobody", alone, time.Minute, true)
+
+		s.configure(strings.Replace(campus, "[10.70.0.10]", "[10.70.0.10-10.70.0.11]", 1))
+		<-time.After(3 * time.Second)
+		s.configure(campus)
+		<-time.After(time.Minute)
+		want("the second time", first, time.Minute, false)
+		want("the second time, on the other node", second.Load(), time.Minute, false)
+	})
+}
+
+// The event at the end of an alarm has the same kind and severity as the event at its beginning.
+func TestWatchEvents_AlarmFields(t *testing.T) {
+	c := sample(t)
+	l, _ := listen(t, serve(t, c), &adminv1.WatchEventsRequest{Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_ALARM}})
+	for _, trouble := range []string{"its disk is full", ""} {
+		c.Trouble("n3", trouble)
+		a := l.hear().GetAlarm()
+		if a.GetKind() != "node_trouble" || a.GetSeverity() != adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING ||
+			a.GetNode() != "n3" || a.GetStartTime() == nil || a.GetOver() != (trouble == "") {
+			t.Errorf("trouble %q: got %v", trouble, a)
+		}
+	}
+}
+
+// A pool that waits for the end of a recovery is not reported as full, in either protocol.
+func TestRecovery_IsNotExhaustion(t *testing.T) {
+	s := newRelaySite(t)
+	s.configure(campus6)
+	s.Restore()
+	for n := range byte(3) {
+		s.send(n, "10.73.0.1", outcome.Recovering)
+		s.send6(10+n, "2001:db8:70::1", solicit, iaNA, outcome.RecoveringTold)
+		s.send6(20+n, "2001:db8:71::1", solicit, iaPD, outcome.RecoveringTold)
+	}
+	s.send(5, "10.72.0.1", outcome.NoOpenPool)
+	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()},
+		"CRITICAL Pools are closed to new devices after a restore (9)")
+	found, _ := s.look()
+	for _, f := range found {
+		if text := f.GetText() + f.GetOutcome(); strings.Contains(text, "free") || strings.Contains(text, "exhausted") {
+			t.Errorf("the doctor says: %v", f)
+		}
+	}
+	s.Apply(storage.EndRecovery{})
+	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()})
+}
+
+// The alarm about the quorum counts the devices of the whole cluster. Until a device has asked, the number is
+// unknown.
+func TestAlarms_DevicesWithoutQuorum(t *testing.T) {
+	c := sample(t)
+	c.Lose(storage.ErrNoLeader)
+	for _, waiting := range []int{0, 55} {
+		fi := &problems.Finder{Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: c}}, Waiting: func() int { return waiting }}
+		a := fi.RankedAlarms()[0]
+		if a.GetKind() != "quorum_lost" || int(a.GetDeviceCount()) != waiting || (a.DeviceCount == nil) != (waiting == 0) {
+			t.Errorf("%d devices wait: got %v", waiting, a)
+		}
+	}
+}
