@@ -424,19 +424,19 @@ func TestConsole(t *testing.T) {
 	b.open("Overview")
 	b.see("can lose 1 more node")
 	must(l.Node(victim).Kill())
-	b.see("not heard")
+	b.see("not responding")
 	b.see("can lose no more")
-	b.see("node " + l.Node(victim).Name + ": not heard from")
+	b.see("Node " + l.Node(victim).Name + " is not responding")
 	b.picture("failure")
 
 	b.open("Events")
-	b.see("not heard from")
+	b.see("not responding")
 	b.see("revision 3 in force")
 	b.picture("events")
 	must(l.Node(victim).Start())
 	b.see("over: node")
 	must(l.Node(asked).Kill())
-	b.see("does not answer")
+	b.see("this node is not responding")
 	_, err = l.Leader(t.Context()) // The killed node may have been the leader.
 	must(err)
 	other := 6 - victim - asked

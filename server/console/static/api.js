@@ -30,7 +30,7 @@ async function send(method, path, body, signal) {
   try {
     answer = await fetch(path, { method, body: body && JSON.stringify(body), signal });
   } catch {
-    throw new Error("This node does not answer. Try again, or open the console of another node.");
+    throw new Error("This node is not responding. Try again, or open the console of another node.");
   }
   const value = read(await answer.text());
   if (answer.ok) return value;
@@ -88,7 +88,7 @@ export function query(values) {
   return parameters.size ? "?" + parameters : "";
 }
 
-export const get = (path, values = {}) => send("GET", path + query(values));
+export const get = (path, values = {}, /** @type {AbortSignal | undefined} */ signal = undefined) => send("GET", path + query(values), undefined, signal);
 
 /** known gets data from the cluster. Without a quorum, it falls back to this node's own data, which may be stale. */
 export const known = (path, values) => get(path, values).catch((e) => {

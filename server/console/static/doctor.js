@@ -47,7 +47,7 @@ export const findingTable = (list, none) => table("Findings", ["Verdict", "Check
 }), none);
 
 /** newSubnet returns the address of the form for the subnet that a finding suggests. DHCPv6 has no option for routers, and a relay agent may name a link by its network address. */
-function newSubnet({ suggested_prefix: prefix, link_address: address }) {
+export function newSubnet({ suggested_prefix: prefix, link_address: address }) {
   const router = !address.includes(":") && !prefix.startsWith(address + "/");
   return `#/subnets?new=${prefix}` + (router ? `&router=${address}` : "");
 }

@@ -99,7 +99,7 @@ export async function events(place, _, parameters, left) {
 function elsewhere(name, nodes, wanted) {
   const others = nodes.filter((n) => !n.self && n.admin_address).map((n, i) =>
     [i ? " or " : "", el("a", { href: `https://${n.admin_address}/#/events${query(wanted)}` }, n.name)]);
-  return [el("span.bad", {}, `${name} does not answer.`), others.length > 0 && [" To continue without missing an event, open ", others, "."]];
+  return [el("span.bad", {}, `${name} is not responding.`), others.length > 0 && [" To continue without missing an event, open ", others, "."]];
 }
 
 const colours = { alarm: "bad", config: "warn", node: "warn" };

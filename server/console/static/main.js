@@ -79,7 +79,7 @@ function listen() {
   const margin = document.querySelector("#margin");
   const lost = () => {
     margin.className = "bad";
-    margin.textContent = "this node does not answer";
+    margin.textContent = "this node is not responding";
   };
   const resetTimer = () => {
     // A timer is needed because a node that loses power does not close the connection, and a browser does not reconnect after an error.

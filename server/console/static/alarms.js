@@ -1,0 +1,239 @@
+// The list of active alarms, with the most urgent first.
+import { get } from "./api.js";
+import { capitalised, newSubnet } from "./doctor.js";
+import { el, fill, many, span, when, word } from "./dom.js";
+import { deviceOf, pageOfSubnet } from "./links.js";
+
+/**
+ * @typedef {object} Alarm
+ * @property {string} kind
+ * @property {string} subject
+ * @property {string} title
+ * @property {string} severity
+ * @property {string} text
+ * @property {string} [remedy]
+ * @property {string} [age]
+ * @property {string} [start_time]
+ * @property {boolean} [may_be_older]
+ * @property {number} [device_count]
+ * @property {string} [node]
+ * @property {string} [subnet]
+ * @property {string} [address]
+ * @property {string} [zone]
+ * @property {string} [client]
+ * @property {string} [link_address]
+ * @property {string} [suggested_prefix]
+ */
+
+/** @typedef {{recovery?: string, rebuild_commands?: string[], can_take_over?: boolean}} Status */
+
+const shownMax = 5; // rows before the fold
+const pause = 700; // ms between an answer and the next request
+const freshFor = 4000; // ms for which an answer counts as evidence
+
+/** @type {Record<string, string>} */
+const symbols = { critical: "◆", warning: "▲", notice: "●" };
+
+/**
+ * alarmList fills place with the active alarms, and keeps them current until left is aborted.
+ * @param {HTMLElement} place
+ * @param {AbortSignal} left
+ */
+export function alarmList(place, left) {
+  const state = el("p.alarm-state.faint", { role: "status" }, "Asking for alarms…");
+  const list = el("ul.alarm-list", { "aria-label": "Alarms" });
+  const news = el("p.unseen", { role: "status" }); // Screen readers get only new alarms, and never an age.
+  const more = el("button.plain.alarm-more", { type: "button", hidden: true, onclick: () => {
+    unfolded = !unfolded;
+    draw();
+  } });
+  fill(place, state, list, more, news);
+
+  /** @type {Map<string, ReturnType<typeof alarmRow>>} */
+  const rows = new Map();
+  /** @type {Alarm[]} */
+  let alarms = [];
+  /** @type {Status} */
+  let status = {};
+  let unfolded = false;
+  let fresh = false;
+  let waited = false; // The first request has been answered, or is overdue.
+
+  function draw() {
+    const all = [...alarms, ...recoveryNote(alarms, status)];
+    const focused = document.activeElement;
+    const hadFocus = place.contains(focused);
+    for (const [key, row] of rows) {
+      if (all.some((a) => keyOf(a) === key)) continue;
+      row.item.remove();
+      rows.delete(key);
+    }
+    const added = all.filter((a) => !rows.has(keyOf(a)));
+    if (added.length) news.textContent = added.slice(0, shownMax).map((a) => `${severityOf(a)}: ${a.title}.`).join(" ");
+    all.forEach((a, at) => {
+      const row = rows.get(keyOf(a)) ?? alarmRow();
+      rows.set(keyOf(a), row);
+      row.show(a, status);
+      row.item.hidden = at >= shownMax && !unfolded && !row.item.contains(focused);
+      if (list.children[at] !== row.item) list.insertBefore(row.item, list.children[at] ?? null);
+    });
+    list.hidden = all.length === 0;
+    list.classList.toggle("stale", !fresh);
+    more.hidden = all.length <= shownMax;
+    more.setAttribute("aria-expanded", String(unfolded));
+    write(more, unfolded ? "Show fewer alarms" : `Show ${many(all.length - shownMax, "more alarm")}`);
+    if (waited) {
+      state.className = "alarm-state " + (fresh ? "good" : "warn");
+      write(state, fresh ? (all.length ? "" : "✓ No alarms") : `This node is not responding, so ${all.length ? "these alarms may be out of date" : "the alarms are unknown"}.`);
+    }
+    if (hadFocus && document.activeElement !== focused) restoreFocus(place, focused);
+  }
+
+  let timer = 0;
+  const expectAnswer = () => {
+    clearTimeout(timer);
+    timer = setTimeout(() => {
+      [fresh, waited] = [false, true];
+      draw();
+    }, freshFor);
+  };
+  left.addEventListener("abort", () => clearTimeout(timer));
+  addEventListener("cluster", (event) => {
+    status = /** @type {CustomEvent<Status>} */ (event).detail;
+    draw();
+  }, { signal: left });
+  expectAnswer();
+  poll(left, (answer) => {
+    [alarms, fresh, waited] = [answer ?? alarms, Boolean(answer), true];
+    expectAnswer();
+    draw();
+  });
+}
+
+/**
+ * poll passes each list of alarms to receive, or nothing if a request has failed. Each request stands alone, so any node can answer it.
+ * @param {AbortSignal} left
+ * @param {(alarms?: Alarm[]) => void} receive
+ */
+async function poll(left, receive) {
+  const after = (/** @type {number} */ ms) => new Promise((resolve) => { setTimeout(resolve, ms); });
+  while (!left.aborted) {
+    const answer = await get("/v1/alarms", {}, AbortSignal.any([left, AbortSignal.timeout(freshFor)])).catch((e) => e);
+    if (left.aborted || answer.status === 401) return; // The login page replaces this page.
+    receive(answer.alarms);
+    await after(pause);
+  }
+}
+
+/**
+ * restoreFocus returns the focus to an element that was moved. If the element is gone, the focus stays in the list.
+ * @param {HTMLElement} place
+ * @param {Element | null} was
+ */
+function restoreFocus(place, was) {
+  place.tabIndex = -1;
+  (was instanceof HTMLElement && was.isConnected && !was.hidden ? was : place).focus({ preventScroll: true });
+}
+
+const keyOf = (/** @type {Alarm} */ a) => `${a.kind} ${a.subject}`;
+const severityOf = (/** @type {Alarm} */ a) => word(a.severity, "ALARM_SEVERITY_");
+
+/**
+ * write sets the text of an element only if it differs, so that a selection and a screen reader are not disturbed.
+ * @param {Element} e
+ * @param {string} text
+ */
+function write(e, text) {
+  if (e.textContent !== text) e.textContent = text;
+}
+
+/**
+ * recoveryNote returns a row for a recovery that keeps no device waiting, and so raises no alarm.
+ * @param {Alarm[]} alarms
+ * @param {Status} status
+ * @returns {Alarm[]}
+ */
+const recoveryNote = (alarms, status) => (!status.recovery || alarms.some((a) => a.kind === "recovering") ? [] : [
+  { kind: "recovering", subject: "recovery", severity: "ALARM_SEVERITY_NOTICE", title: "The cluster is recovering after a restore", text: "" }]);
+
+/** alarmRow creates the row of one alarm. Its elements stay the same, so that an update keeps the focus and the fold. */
+function alarmRow() {
+  const [symbol, severity, title] = [el("span", { "aria-hidden": "true" }), el("span", {}), el("span.alarm-title", {})];
+  const [devices, age] = [el("span.alarm-devices", {}), el("time.alarm-age", {})];
+  const [body, client, button] = [el("div", {}), el("a.mono", {}), el("a.alarm-button", {})];
+  const last = el("p", {}, "Last device: ", client);
+  const summary = el("summary", {}, el("span.alarm-severity", {}, symbol, " ", severity), " ", title, " ", devices, " ", age);
+  const item = el("li", {}, el("details", {}, summary, el("div.alarm-body", {}, body, last)), button);
+  /**
+   * @param {Alarm} a
+   * @param {Status} status
+   */
+  function show(a, status) {
+    const [label, link] = actionOf(a);
+    item.className = severityOf(a);
+    write(symbol, symbols[severityOf(a)] ?? "");
+    write(severity, capitalised(severityOf(a)));
+    write(title, a.title);
+    write(devices, a.device_count == null ? "" : many(a.device_count, "device"));
+    write(age, a.age ? (a.may_be_older ? "> " : "") + span(a.age).split(" ", 2).join(" ") : "");
+    // A screen reader announces each change of the focused element's name, so the name has the start instead of the age.
+    const since = a.start_time ? `since ${when(a.start_time)}${a.may_be_older ? " or earlier" : ""}` : "";
+    summary.setAttribute("aria-label", [severityOf(a), a.title, devices.textContent, since].filter(Boolean).join(", "));
+    age.setAttribute("aria-hidden", "true");
+    age.title = since;
+    write(button, label);
+    button.setAttribute("href", link);
+    button.setAttribute("aria-label", `${label}: ${a.title}`);
+    last.hidden = !a.client;
+    write(client, a.client ?? "");
+    client.setAttribute("href", deviceOf(a.client ?? ""));
+    const parts = detailsOf(a, status);
+    if (el("div", {}, parts).textContent !== body.textContent) fill(body, parts);
+  }
+  return { item, show };
+}
+
+/**
+ * actionOf returns the label and the link of the button that leads to the remedy.
+ * @param {Alarm} a
+ * @returns {[string, string]}
+ */
+function actionOf(a) {
+  if (a.suggested_prefix) return ["Add subnet…", newSubnet({ suggested_prefix: a.suggested_prefix, link_address: a.link_address ?? "" })];
+  if (a.kind === "quorum_lost") return ["Show nodes", "#/nodes"];
+  if (a.address) return ["Show device", deviceOf(a.address)];
+  if (a.kind === "no_open_pool" && a.client) return ["Show device", deviceOf(a.client)];
+  if (a.kind === "relay_refused") return ["Configuration", "#/configuration"];
+  if (a.node) return ["Show node", "#/nodes/" + encodeURIComponent(a.node)];
+  if (a.subnet) return ["Show subnet", pageOfSubnet(a.subnet)];
+  if (a.zone) return ["Show names", "#/names?troubled=true"];
+  return ["Open doctor", "#/doctor"];
+}
+
+/**
+ * detailsOf returns the content that folds out of a row.
+ * @param {Alarm} a
+ * @param {Status} status
+ */
+function detailsOf(a, status) {
+  const text = a.kind === "recovering" && status.recovery ? capitalised(status.recovery) : a.kind === "quorum_lost" ? capitalised(a.text) : `${a.subject}: ${a.text}`;
+  return [
+    el("p", {}, text),
+    a.remedy && el("p", {}, el("b", {}, "What to do: "), capitalised(a.remedy)),
+    a.kind === "quorum_lost" && withoutQuorum(status),
+  ];
+}
+
+/**
+ * withoutQuorum returns the instructions for a lost quorum.
+ * @param {Status} status
+ */
+const withoutQuorum = ({ can_take_over: canTakeOver, rebuild_commands: commands = [] }) => [
+  el("p", {}, "Starting the nodes loses no data. Check the other machines first: if they still serve clients, only this node is cut off."),
+  canTakeOver && el("p", {}, "If the other half of the nodes cannot be started, this half can take over. Run ", el("code", {}, "dhcpctl cluster take-over"),
+    " as root on this node, and never on both sides."),
+  commands.length > 0 && [
+    el("p", {}, "Only if the majority is lost permanently, create a new cluster from one surviving node. If several have survived, stop the others, and use the " +
+      "node whose last log entry has the highest term or, if the terms are equal, the highest index. To use this node, run these commands on it as root:"),
+    el("pre", {}, commands.join("\n")), el("p", {}, "Then join new nodes with empty data folders. None of the old nodes may run again.")],
+];
