@@ -467,7 +467,7 @@ type GetStatusResponse struct {
 	// shared_addresses describes the addresses that several machines use at the same time. If there are many
 	// such addresses, an entry describes a group of them.
 	SharedAddresses []*SharedAddress `protobuf:"bytes,45,rep,name=shared_addresses,json=sharedAddresses,proto3" json:"shared_addresses,omitempty"`
-	// losses says for each running node and each room what clients would notice if it failed now. It is empty
+	// losses forecasts the effect on clients of the failure of each running node and each room. It is empty
 	// without a quorum.
 	Losses []*Loss `protobuf:"bytes,46,rep,name=losses,proto3" json:"losses,omitempty"`
 	// unjudged_subnets are the subnets that losses does not cover, because no node is attached to their link or
@@ -760,14 +760,14 @@ type Loss struct {
 	// Either node or room is set.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Room string `protobuf:"bytes,2,opt,name=room,proto3" json:"room,omitempty"`
-	// quorum_lost is true if there would be no new leases anywhere.
+	// quorum_lost is true if the failure would stop new leases in all subnets.
 	QuorumLost bool `protobuf:"varint,3,opt,name=quorum_lost,json=quorumLost,proto3" json:"quorum_lost,omitempty"`
 	// subnets are the subnets with clients that are served now, and whose messages would reach no node that can
 	// give them an address.
 	Subnets []string `protobuf:"bytes,4,rep,name=subnets,proto3" json:"subnets,omitempty"`
-	// unproven_subnets are those for which no message has shown yet whether another node receives them.
+	// unproven_subnets are the subnets whose messages no other node is known to receive yet.
 	UnprovenSubnets []string `protobuf:"bytes,5,rep,name=unproven_subnets,json=unprovenSubnets,proto3" json:"unproven_subnets,omitempty"`
-	// text says the same in words, such as "the subnet voice gets no answer".
+	// text describes the loss in words, such as "the subnet voice gets no answer".
 	Text          string `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -949,7 +949,7 @@ func (x *ListRelaysResponse) GetNextPageToken() string {
 	return ""
 }
 
-// Relay is a way by which the broadcasts of clients reach the nodes.
+// Relay is a path from the clients of a link to the nodes: through relay agents, or direct.
 type Relay struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// addresses are the addresses of the relay agents that forward the same clients. direct is true if nodes
@@ -958,13 +958,13 @@ type Relay struct {
 	Direct    bool     `protobuf:"varint,2,opt,name=direct,proto3" json:"direct,omitempty"`
 	Subnets   []string `protobuf:"bytes,3,rep,name=subnets,proto3" json:"subnets,omitempty"`
 	// heard_by are the nodes that receive the messages, or would receive them through a shared address.
-	// missed_by are the nodes that do not, or cannot reply. For the nodes in unproven there is no evidence yet.
+	// missed_by are the nodes that do not receive them, or cannot reply. unproven are the nodes without evidence.
 	HeardBy  []string `protobuf:"bytes,4,rep,name=heard_by,json=heardBy,proto3" json:"heard_by,omitempty"`
 	MissedBy []string `protobuf:"bytes,5,rep,name=missed_by,json=missedBy,proto3" json:"missed_by,omitempty"`
 	Unproven []string `protobuf:"bytes,6,rep,name=unproven,proto3" json:"unproven,omitempty"`
-	// last_message is the age of the last broadcast. It is unset if there was none.
+	// last_message is the age of the last broadcast. It is unset if no broadcast has arrived.
 	LastMessage *durationpb.Duration `protobuf:"bytes,7,opt,name=last_message,json=lastMessage,proto3" json:"last_message,omitempty"`
-	// problem is empty unless the clients depend on one node or get no answer. remedy says what to do.
+	// problem is empty unless the clients depend on one node or get no answer. remedy describes the fix.
 	Problem       string `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
 	Remedy        string `protobuf:"bytes,9,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1268,7 +1268,7 @@ type SharedAddress struct {
 	// address is the address or the delegated prefix. In a group, it is the first of count addresses.
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	Count   uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
-	// text names the address and two of the machines, and remedy says what to do.
+	// text names the address and two of the machines, and remedy describes the fix.
 	Text          string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
 	Remedy        string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2082,8 +2082,11 @@ type ExamineNodeResponse struct {
 	SiteCertificateTrouble string `protobuf:"bytes,11,opt,name=site_certificate_trouble,json=siteCertificateTrouble,proto3" json:"site_certificate_trouble,omitempty"`
 	// replacing_authority is true between AddAuthority and the end of RetireAuthority.
 	ReplacingAuthority bool `protobuf:"varint,12,opt,name=replacing_authority,json=replacingAuthority,proto3" json:"replacing_authority,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// site_certificate_missing_issuer names the intermediate certificate that admin.tls-certificate lacks. It is
+	// empty unless the node is certain that the certificate is missing.
+	SiteCertificateMissingIssuer string `protobuf:"bytes,13,opt,name=site_certificate_missing_issuer,json=siteCertificateMissingIssuer,proto3" json:"site_certificate_missing_issuer,omitempty"`
+	unknownFields                protoimpl.UnknownFields
+	sizeCache                    protoimpl.SizeCache
 }
 
 func (x *ExamineNodeResponse) Reset() {
@@ -2198,6 +2201,13 @@ func (x *ExamineNodeResponse) GetReplacingAuthority() bool {
 		return x.ReplacingAuthority
 	}
 	return false
+}
+
+func (x *ExamineNodeResponse) GetSiteCertificateMissingIssuer() string {
+	if x != nil {
+		return x.SiteCertificateMissingIssuer
+	}
+	return ""
 }
 
 type RenewCertificateRequest struct {
@@ -3025,7 +3035,7 @@ func (x *DrainNodeRequest) GetValidateOnly() bool {
 type DrainNodeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  *Node                  `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// warnings say what clients will notice if the node is stopped.
+	// warnings describe the effect on clients if the node is stopped.
 	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3227,7 +3237,7 @@ type RemoveNodeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// node is the removed node.
 	Node *Node `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	// warnings say what clients notice without the node, and which failures the remaining nodes do not survive.
+	// warnings describe the effect of the removal on clients, and the failures that the cluster cannot survive.
 	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3875,7 +3885,7 @@ type Program struct {
 	Version string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
 	// level is the highest feature level that the program supports. It is 0 for releases before 0.5.0.
 	Level uint32 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`
-	// problem says why the node cannot be restarted with the program. It is empty if there is no problem.
+	// problem is the reason why the node cannot be restarted with the program. It is empty otherwise.
 	Problem       string `protobuf:"bytes,5,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4212,7 +4222,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x05known\x18\v \x01(\bR\x05known\x12\x14\n" +
 	"\x05stray\x18\f \x01(\bR\x05stray\"(\n" +
 	"\x12ExamineNodeRequest\x12\x12\n" +
-	"\x04node\x18\x01 \x01(\tR\x04node\"\xa6\x05\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\"\xed\x05\n" +
 	"\x13ExamineNodeResponse\x12\x1b\n" +
 	"\tnode_name\x18\x01 \x01(\tR\bnodeName\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12@\n" +
@@ -4231,7 +4241,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x1csite_certificate_expire_time\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x19siteCertificateExpireTime\x128\n" +
 	"\x18site_certificate_trouble\x18\v \x01(\tR\x16siteCertificateTrouble\x12/\n" +
-	"\x13replacing_authority\x18\f \x01(\bR\x12replacingAuthority\"R\n" +
+	"\x13replacing_authority\x18\f \x01(\bR\x12replacingAuthority\x12E\n" +
+	"\x1fsite_certificate_missing_issuer\x18\r \x01(\tR\x1csiteCertificateMissingIssuer\"R\n" +
 	"\x17RenewCertificateRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"t\n" +

@@ -162,7 +162,7 @@ export function activityGraphs(place, members, left) {
       })));
       current = true;
     } catch {
-      current = false; // The top of the page says that the node does not answer.
+      current = false; // The top of the page says that the node is not responding.
     }
     draw();
     setTimeout(() => left.aborted || look(round + 1), pause);
