@@ -370,31 +370,6 @@ func (x *Explanation) times() []Line {
 func setsT1(s *config.Settings) bool { return s.T1 != nil || s.T1After != nil }
 func setsT2(s *config.Settings) bool { return s.T2 != nil || s.T2After != nil }
 
-// bootFields returns the header fields for network boot, and where they come from.
-func (x *Explanation) bootFields() []Line {
-	m := &x.Trace.Message
-	if x.Payload == nil || x.Trace.Effective == nil {
-		return nil
-	}
-	levels := x.levels()
-	var out []Line
-	add := func(topic, value string, set func(*config.Settings) bool) {
-		from := config.Origin(levels, set)
-		if from == "default" {
-			from = "default of the server"
-		}
-		if value != "" {
-			out = append(out, Line{topic, value + " (" + from + ")"})
-		}
-	}
-	if m.SIAddr.IsValid() && !m.SIAddr.IsUnspecified() {
-		add("siaddr", m.SIAddr.String(), func(s *config.Settings) bool { return s.NextServer.IsValid() })
-	}
-	add("sname", m.SName, func(s *config.Settings) bool { return s.ServerName != "" })
-	add("file", m.File, func(s *config.Settings) bool { return s.BootFile != "" })
-	return out
-}
-
 // Destination describes where the reply is sent. It is empty if there is no reply.
 func (x *Explanation) Destination() string {
 	to := &x.To
