@@ -169,7 +169,7 @@ func (l *lastMessages) answer(in *peerv1.LastMessagesRequest) *peerv1.LastMessag
 		found, next := l.store.Page(in.GetPage(), lastMessagesPage)
 		return &peerv1.LastMessagesReply{Messages: lastseen.Encode(found, time.Now()), NextPage: &next}
 	}
-	q := lastseen.Query{Renewals: in.GetRenewals(), Words: in.GetWords()}
+	q := lastseen.Query{Renewals: in.GetRenewals(), Words: in.GetWords(), SentNames: in.GetSentNames()}
 	q.Address, _ = netip.AddrFromSlice(in.GetAddress())
 	for _, h := range in.GetHolders() {
 		q.Holders = append(q.Holders, lastseen.Holder{
@@ -201,7 +201,9 @@ func (l *lastMessages) ask(ctx context.Context, id storage.NodeID, q *lastseen.Q
 		}
 		return l.store.Find(q), nil
 	}
-	in := &peerv1.LastMessagesRequest{Renewals: q.Renewals, Words: q.Words, Address: q.Address.AsSlice()}
+	in := &peerv1.LastMessagesRequest{
+		Renewals: q.Renewals, Words: q.Words, SentNames: q.SentNames, Address: q.Address.AsSlice(),
+	}
 	for _, h := range q.Holders {
 		in.Holders = append(in.Holders, &peerv1.LeaseHolder{Client: []byte(h.Client), Hardware: []byte(h.Hardware)})
 	}

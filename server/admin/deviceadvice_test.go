@@ -98,7 +98,7 @@ func TestDevice_Forecasts(t *testing.T) {
 		{"printer", "", `^10.67.0.0/16 false 10.67.0.100; $`, ""},
 		{"camera", "", `^10.68.0.0/24 false 10.68.0.11; $`, hex.EncodeToString([]byte("\x01\x08ge-0/0/1"))},
 		{"camera", "10.67.0.1", `^10.68.0.0/24 false 10.67.1.\d+; $`, "02020a0b"}, // the remote ID
-		{"camera", "nowhere", `^10.68.0.0/24 false link: nowhere: not a subnet`, ""},
+		{"camera", "nowhere", `^10.68.0.0/24 false link: "nowhere" is not a prefix or the name of a subnet`, ""},
 		{"02:67:00:00:00:77", "", `^ true 10.67.1.\d+; $`, ""},
 		{"10.67.1", "", `^$`, ""},
 	} {

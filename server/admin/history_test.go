@@ -139,7 +139,7 @@ func TestListLeaseHistory_Refusals(t *testing.T) {
 		"neither":         {},
 		"both":            {Address: "10.67.1.5", Client: "id:01"},
 		"no address":      {Address: "printer"},
-		"no client":       {Client: "printer"},
+		"no client":       {Client: "nobody"},
 		"no key":          {Client: "id:xyz"},
 		"at and since":    {Address: "10.67.1.5", At: now, Since: now},
 		"somebody's page": {Address: "10.67.1.5", PageToken: "Zm9v"},

@@ -374,20 +374,24 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	g := grpc.NewServer(append(first,
 		grpc.Creds(creds),
 		grpc.MaxRecvMsgSize(messageLenMax),
-		grpc.ChainUnaryInterceptor(s.report, s.recoverCall, s.authorize),
-		grpc.ChainStreamInterceptor(s.recoverStream, s.authorizeStream),
+		grpc.ChainUnaryInterceptor(s.report, s.recoverCall, s.authorize, s.resolveCall),
+		grpc.ChainStreamInterceptor(s.recoverStream, s.authorizeStream, s.resolveStream),
 	)...)
 	b, o := s.backend, &s.opt
 	far := api.PeerDialer{Cluster: b.Cluster, Identity: o.Identity}
 	networks := &subnets.Service{Backend: b, Uses: s.uses}
 	forecasts := &devices.Explanations{Backend: b, Explainer: o.Explainer}
 	messages := &devices.Captures{Backend: b, Stopping: ctx.Done(), Tap: o.Tap, Explainer: o.Explainer}
+	finding := &devices.Service{
+		Backend: b, Finder: s.finder, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
+	}
 	adminv1.RegisterSubnetServiceServer(g, networks)
 	adminv1.RegisterExplainServiceServer(g, forecasts)
 	adminv1.RegisterCaptureServiceServer(g, messages)
 	adminv1.RegisterClusterServiceServer(g, s.members)
 	adminv1.RegisterLeaseServiceServer(g, &leases.Service{
 		Backend: b, Journal: o.Cluster, Stopping: ctx.Done(), Watches: s.watches, Recaller: o.Recaller,
+		Identify: finding.Identify,
 	})
 	adminv1.RegisterReservationServiceServer(g, &reservations.Service{Backend: b})
 	adminv1.RegisterConfigServiceServer(g, &configs.Service{
@@ -397,9 +401,8 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 		Backend: b, Logins: s.logins, Journal: o.Cluster, Others: far,
 		Signer: o.Cluster, ConsoleAddress: s.consoleAddress,
 	})
-	adminv1.RegisterDeviceServiceServer(g, &devices.Service{
-		Backend: b, Finder: s.finder, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
-	})
+	adminv1.RegisterDeviceServiceServer(g, finding)
+	adminv1.RegisterSearchServiceServer(g, devices.Suggestions{Devices: finding})
 	adminv1.RegisterDoctorServiceServer(g, &members.Doctor{Backend: b, Clusters: s.members, Subnets: networks,
 		Others: far})
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))

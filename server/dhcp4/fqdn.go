@@ -94,17 +94,29 @@ func (q *Query) answerFQDN(has string) []byte {
 }
 
 // Hostname returns the client's name, cleaned for lists, logs, files and the DNS: the name in option 81,
-// otherwise option 12 (RFC 4702 §3.1). A NUL ends the name, because some clients send their whole buffer
-// (V4-017).
+// otherwise option 12 (RFC 4702 §3.1).
 func (q *Query) Hostname() string {
 	_, name, _ := q.fqdn()
 	if name == "" {
-		b, _ := q.Options.Get(optHostname)
-		b, _, _ = bytes.Cut(b, []byte{0})
-		name = string(b)
+		name = q.plainName()
 	}
 	name, _, _ = strings.Cut(name, "\x00")
 	return hostname.Clean(name)
+}
+
+// plainName returns the name in option 12. A NUL ends a name, because some clients send their whole buffer
+// (V4-017).
+func (q *Query) plainName() string {
+	b, _ := q.Options.Get(optHostname)
+	b, _, _ = bytes.Cut(b, []byte{0})
+	return string(b)
+}
+
+// SentNames returns the octets of the names in options 81 and 12, which may be any octets except NUL.
+func (q *Query) SentNames() (fqdn, plain string) {
+	_, fqdn, _ = q.fqdn()
+	fqdn, _, _ = strings.Cut(fqdn, "\x00")
+	return fqdn, q.plainName()
 }
 
 // knownName returns the client's most recent stored name, for a message without one. Renewals usually omit

@@ -181,6 +181,19 @@ func (q *Query) Hostname() string {
 	return hostname.Clean(nameIn(b[1:]))
 }
 
+// SentName returns the octets of the name in option 39. Unlike Hostname, it accepts any plain text.
+func (q *Query) SentName() string {
+	b, _ := q.Option(optFQDN)
+	if len(b) < 2 {
+		return ""
+	}
+	name, ok := hostname.FromLabels(b[1:])
+	if !ok && b[1] >= ' ' { // A lower octet is the length of a damaged label.
+		name, _, _ = strings.Cut(string(b[1:]), "\x00")
+	}
+	return name
+}
+
 // nameIn returns the name in option 39, or "" if there is none. Some devices send plain text, as in a DHCPv4
 // host name, instead of DNS labels.
 func nameIn(b []byte) string {

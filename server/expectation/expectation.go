@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/server/internal/search"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/option"
@@ -268,6 +269,9 @@ func subnetsNamed(c *config.Compiled, name string) (out []*config.CompiledSubnet
 			out = append(out, s)
 		}
 	}
+	if len(out) == 0 {
+		return search.Subnets(c, name)
+	}
 	return out
 }
 
@@ -275,6 +279,11 @@ func linkNames(c *config.Compiled) []string {
 	names := []string{everyLink}
 	for _, l := range c.Links {
 		names = append(names, l.Name)
+	}
+	for _, s := range c.Subnets() {
+		if s.Name != "" {
+			names = append(names, s.Name)
+		}
 	}
 	return names
 }

@@ -11,6 +11,7 @@ import (
 	"port67/server/answering"
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
+	"port67/server/internal/search"
 	"port67/server/wire4"
 	"port67/server/wire6"
 	"port67/storage/lease"
@@ -59,6 +60,9 @@ type Details struct {
 	Hostname string
 	// VendorClass holds raw octets. Several classes of a DHCPv6 client are separated by commas.
 	VendorClass string
+	// SentNames are the names in the FQDN option and in the host name option as printable text. A name is empty
+	// if it is missing, or equal to Hostname.
+	SentNames [2]string
 	// Relay is the relay agent's address on the client's link. It is invalid for a direct message.
 	Relay     netip.Addr
 	RelayInfo string // as in lease.Lease
@@ -107,6 +111,7 @@ func details4(q *dhcp4.Query) Details {
 		Type: q.Type.Word(), XID: q.XID, Begins: q.Type == dhcp4.Discover, Hardware: string(q.Hardware()),
 		Hostname: q.Hostname(), RelayInfo: string(info),
 	}
+	d.setSentNames(q.SentNames())
 	d.Client, _ = q.ClientKey()
 	class, _ := q.Options.Get(optVendorClass)
 	d.VendorClass = string(class)
@@ -128,6 +133,7 @@ func details6(q *dhcp6.Query, m *Message) Details {
 		Type: q.Type.Word(), XID: q.XID, Begins: q.Type == dhcp6.Solicit, Client: dhcp6.Machine(q),
 		Hostname: q.Hostname(), Server: hex.EncodeToString(q.ServerID),
 	}
+	d.setSentNames(q.SentName(), "")
 	d.Hardware, d.RelayInfo = q.Origin(&answering.Ingress{Src: m.Src, Hardware: m.Frame})
 	d.Relay = q.RelayAddress(m.Src.Addr())
 	d.WantsAddress, d.WantsPrefix, d.WantsTemporary = q.Has(dhcp6.IANA), q.Has(dhcp6.IAPD), q.Temporary
@@ -147,6 +153,14 @@ func vendorClasses(q *dhcp6.Query) string {
 		classes, data = append(classes, string(data[2:end])), data[end:]
 	}
 	return strings.Join(classes, ", ")
+}
+
+func (d *Details) setSentNames(fqdn, plain string) {
+	for i, name := range [...]string{fqdn, plain} {
+		if name != d.Hostname && name != "" {
+			d.SentNames[i] = search.Legible(name)
+		}
+	}
 }
 
 // sameTime is the maximum difference between the times at which nodes record one transaction.

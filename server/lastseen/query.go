@@ -4,8 +4,8 @@ import (
 	"math"
 	"net/netip"
 	"slices"
-	"strings"
 
+	"port67/server/internal/search"
 	"port67/server/outcome"
 	"port67/storage/lease"
 )
@@ -13,6 +13,8 @@ import (
 const (
 	// foundMax is the maximum number of messages that a search returns.
 	foundMax = 500
+	// sendersMax is foundMax for Query.SentNames. So many of the longest messages fit into one reply.
+	sendersMax = 2000
 	// usualLen is the size in bytes of a usual message with its envelope.
 	usualLen = envelopeLen + 300
 )
@@ -30,9 +32,12 @@ type Query struct {
 
 	Hardware []string    // raw octets
 	Clients  []lease.Key // the key of a machine also matches its DHCPv4 clients
-	// Words are notations of one text, in lower case. They are searched in the host name, the hardware address,
+	// Words are notations of one text, in lower case. They are searched in the names, the hardware address,
 	// the circuit ID and the remote ID.
 	Words []string
+	// SentNames limits the search for Words to the messages that say more than the client's lease, because the
+	// client has sent a name that is not stored. Exact matches then do not displace partial matches.
+	SentNames bool
 	// Address is an address that the client has or requests.
 	Address netip.Addr
 }
@@ -69,11 +74,14 @@ func (s *Store) Find(q *Query) (found []Message) {
 		return s.lookUp(q)
 	}
 	var p Parser
-	exact := false
+	exact, words, most := false, q.text(), foundMax
+	if q.SentNames {
+		most = sendersMax
+	}
 	for m := range s.All() {
 		d := p.Details(m)
-		is := q.Is(&d)
-		if !is && (exact || !q.occursIn(&d)) {
+		is := !q.SentNames && q.is(words, &d)
+		if !is && (exact || !q.occursIn(words, &d)) {
 			continue
 		}
 		if is && !exact {
@@ -81,11 +89,11 @@ func (s *Store) Find(q *Query) (found []Message) {
 		}
 		found = append(found, *m)
 		found[len(found)-1].Payload = slices.Clone(m.Payload)
-		if len(found) == 2*foundMax {
-			found = newest(found)
+		if len(found) == 2*most {
+			found = newest(found, most)
 		}
 	}
-	return newest(found)
+	return newest(found, most)
 }
 
 // Page returns copies of about size bytes of messages, and the position of the next page, or 0 after the last
@@ -110,10 +118,10 @@ func (s *Store) Page(position uint32, size int) (found []Message, next uint32) {
 	return found, 0
 }
 
-// newest returns the newest foundMax messages, newest first.
-func newest(all []Message) []Message {
+// newest returns the newest n messages, newest first.
+func newest(all []Message, n int) []Message {
 	slices.SortFunc(all, func(a, b Message) int { return b.Time.Compare(a.Time) })
-	return all[:min(len(all), foundMax)]
+	return all[:min(len(all), n)]
 }
 
 // lookUp returns the messages of q.Holders.
@@ -134,36 +142,40 @@ func (s *Store) lookUp(q *Query) (found []Message) {
 	return found
 }
 
+// text returns the search text of q.
+func (q *Query) text() search.Text {
+	if len(q.Words) == 0 {
+		return search.Text{}
+	}
+	return search.For(q.Words[0], q.Words[1:]...)
+}
+
 // Is reports whether a message matches q exactly.
-func (q *Query) Is(d *Details) bool {
+func (q *Query) Is(d *Details) bool { return q.is(q.text(), d) }
+
+func (q *Query) is(words search.Text, d *Details) bool {
 	if d.Hardware != "" && slices.Contains(q.Hardware, d.Hardware) ||
 		d.Client != "" && slices.ContainsFunc(q.Clients, d.Client.Is) ||
 		d.Address.IsValid() && d.Address == q.Address {
 		return true
 	}
-	for _, w := range q.Words {
-		name, _, _ := strings.Cut(w, ".")
-		host, _, _ := strings.Cut(d.Hostname, ".")
-		circuit, remote := lease.RelayIDs(d.RelayInfo)
-		if host != "" && strings.EqualFold(name, host) || strings.EqualFold(w, circuit) ||
-			strings.EqualFold(w, remote) {
-			return true
-		}
-	}
-	return false
+	return !words.IsEmpty() &&
+		(words.Names(d.Hostname, d.SentNames[0], d.SentNames[1]) || words.Is(lease.RelayIDs(d.RelayInfo)))
 }
 
-// occursIn reports whether a field of a message contains one of q.Words.
-func (q *Query) occursIn(d *Details) bool {
-	if len(q.Words) == 0 {
+// occursIn reports whether a field of a message contains words. It is also true if the host name only
+// resembles words, because the message then shows that the resemblance is an accident.
+func (q *Query) occursIn(words search.Text, d *Details) bool {
+	switch {
+	case words.IsEmpty():
+		return false
+	case words.In(d.Hostname):
+		return !q.SentNames
+	case words.In(d.SentNames[:]...), words.Resembles(d.Hostname):
+		return true
+	case q.SentNames:
 		return false
 	}
 	circuit, remote := lease.RelayIDs(d.RelayInfo)
-	for _, text := range [...]string{d.Hostname, lease.HardwareWords([]byte(d.Hardware)), circuit, remote} {
-		text = strings.ToLower(text)
-		if slices.ContainsFunc(q.Words, func(w string) bool { return strings.Contains(text, w) }) {
-			return true
-		}
-	}
-	return false
+	return words.In(lease.HardwareWords([]byte(d.Hardware)), circuit, remote)
 }

@@ -839,7 +839,8 @@ type ListLeasesRequest struct {
 	// statuses, if set, selects the leases that have one of these statuses.
 	Statuses []LeaseStatus `protobuf:"varint,4,rep,packed,name=statuses,proto3,enum=port67.admin.v1.LeaseStatus" json:"statuses,omitempty"`
 	// search, if set, must occur in the address, client, hardware address, hostname, circuit ID or remote ID.
-	// The search is case-insensitive.
+	// The search is case-insensitive. It also finds a part of a hardware address in any notation, and the name
+	// as the device has sent it.
 	Search string `protobuf:"bytes,5,opt,name=search,proto3" json:"search,omitempty"`
 	// stale, if true, reads the answering node's own copy of the state, which may be out of date. Such a read
 	// needs no quorum.
@@ -1655,7 +1656,8 @@ type ListLeaseHistoryRequest struct {
 	// page_token is the next_page_token of the previous page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Exactly one of address and client must be set. The history of an address includes the events of a
-	// delegated prefix that contains the address. client has the same meaning as in ListLeasesRequest.
+	// delegated prefix that contains the address. client has the same meaning as in ListLeasesRequest. It may
+	// also be a text for which FindDevices finds exactly one device.
 	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
 	Client  string `protobuf:"bytes,4,opt,name=client,proto3" json:"client,omitempty"`
 	// since and until, if set, limit the time range of the events.

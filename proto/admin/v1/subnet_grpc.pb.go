@@ -32,6 +32,9 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // SubnetService shows the configured subnets and their usage. Use ConfigService to change the subnets.
+//
+// The requests of all services accept the name of a subnet instead of its prefix. If no subnet or several
+// subnets have that name, the call fails with INVALID_ARGUMENT and lists the candidates.
 type SubnetServiceClient interface {
 	// ListSubnets returns the subnets, sorted by prefix.
 	ListSubnets(ctx context.Context, in *ListSubnetsRequest, opts ...grpc.CallOption) (*ListSubnetsResponse, error)
@@ -124,6 +127,9 @@ func (c *subnetServiceClient) ListOptions(ctx context.Context, in *ListOptionsRe
 // for forward compatibility.
 //
 // SubnetService shows the configured subnets and their usage. Use ConfigService to change the subnets.
+//
+// The requests of all services accept the name of a subnet instead of its prefix. If no subnet or several
+// subnets have that name, the call fails with INVALID_ARGUMENT and lists the candidates.
 type SubnetServiceServer interface {
 	// ListSubnets returns the subnets, sorted by prefix.
 	ListSubnets(context.Context, *ListSubnetsRequest) (*ListSubnetsResponse, error)

@@ -2703,6 +2703,7 @@ type LastMessagesRequest struct {
 	Address  []byte                 `protobuf:"bytes,6,opt,name=address,proto3" json:"address,omitempty"` // 4 or 16 octets, or empty
 	// page, if set, requests one page of all messages: 0, or next_page of the previous reply.
 	Page          *uint32 `protobuf:"varint,7,opt,name=page,proto3,oneof" json:"page,omitempty"`
+	SentNames     bool    `protobuf:"varint,80,opt,name=sent_names,json=sentNames,proto3" json:"sent_names,omitempty"` // as in lastseen.Query
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2784,6 +2785,13 @@ func (x *LastMessagesRequest) GetPage() uint32 {
 		return *x.Page
 	}
 	return 0
+}
+
+func (x *LastMessagesRequest) GetSentNames() bool {
+	if x != nil {
+		return x.SentNames
+	}
+	return false
 }
 
 // LeaseHolder is the client of a lease.
@@ -3744,7 +3752,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\rclock_seconds\x18\x03 \x01(\x03R\fclockSeconds\x12!\n" +
 	"\fwall_seconds\x18\x04 \x01(\x03R\vwallSeconds\x12\x1a\n" +
 	"\breckoned\x18\x05 \x01(\bR\breckoned\x12\x14\n" +
-	"\x05event\x18\x06 \x01(\fR\x05event\"\xf0\x01\n" +
+	"\x05event\x18\x06 \x01(\fR\x05event\"\x8f\x02\n" +
 	"\x13LastMessagesRequest\x125\n" +
 	"\aholders\x18\x01 \x03(\v2\x1b.port67.peer.v1.LeaseHolderR\aholders\x12\x1a\n" +
 	"\brenewals\x18\x02 \x01(\bR\brenewals\x12\x1a\n" +
@@ -3752,7 +3760,9 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\aclients\x18\x04 \x03(\fR\aclients\x12\x14\n" +
 	"\x05words\x18\x05 \x03(\tR\x05words\x12\x18\n" +
 	"\aaddress\x18\x06 \x01(\fR\aaddress\x12\x17\n" +
-	"\x04page\x18\a \x01(\rH\x00R\x04page\x88\x01\x01B\a\n" +
+	"\x04page\x18\a \x01(\rH\x00R\x04page\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"sent_names\x18P \x01(\bR\tsentNamesB\a\n" +
 	"\x05_page\"A\n" +
 	"\vLeaseHolder\x12\x16\n" +
 	"\x06client\x18\x01 \x01(\fR\x06client\x12\x1a\n" +

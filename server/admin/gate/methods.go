@@ -41,6 +41,7 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.SubnetService_GetSubnetUsage_FullMethodName, adminv1.DoctorService_ListFindings_FullMethodName,
 		adminv1.SubnetService_DraftSubnet_FullMethodName, adminv1.SubnetService_DraftPool_FullMethodName,
 		adminv1.ClusterService_ListRelays_FullMethodName, adminv1.AlarmService_ListAlarms_FullMethodName,
+		adminv1.SearchService_Suggest_FullMethodName,
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch",
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
 		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo":

@@ -22,7 +22,7 @@ func Register(ctx context.Context, mux *runtime.ServeMux, conn *grpc.ClientConn)
 		RegisterClusterServiceHandler, RegisterConfigServiceHandler, RegisterDeviceServiceHandler,
 		RegisterDoctorServiceHandler, RegisterEventServiceHandler, RegisterAlarmServiceHandler,
 		RegisterExplainServiceHandler, RegisterLeaseServiceHandler, RegisterNameServiceHandler,
-		RegisterReservationServiceHandler, RegisterSubnetServiceHandler,
+		RegisterReservationServiceHandler, RegisterSearchServiceHandler, RegisterSubnetServiceHandler,
 	} {
 		if err := register(ctx, mux, conn); err != nil {
 			return err

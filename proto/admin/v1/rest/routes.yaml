@@ -106,9 +106,11 @@ http:
     - {selector: port67.admin.v1.ReservationService.ChangeReservations, post: "/v1/reservations:change", body: "*"}
     - {selector: port67.admin.v1.ReservationService.ImportReservations, post: "/v1/reservations:import", body: "*"}
 
+    - {selector: port67.admin.v1.SearchService.Suggest, get: /v1/suggestions}
+
     - {selector: port67.admin.v1.SubnetService.ListSubnets, get: /v1/subnets}
-    - {selector: port67.admin.v1.SubnetService.GetSubnet, get: "/v1/subnets/{prefix=*/*}"}
-    - {selector: port67.admin.v1.SubnetService.GetSubnetUsage, get: "/v1/subnets/{prefix=*/*}:usage"}
+    - {selector: port67.admin.v1.SubnetService.GetSubnet, get: "/v1/subnets/{prefix=*/**}"}
+    - {selector: port67.admin.v1.SubnetService.GetSubnetUsage, get: "/v1/subnets/{prefix=*/**}:usage"}
     - {selector: port67.admin.v1.SubnetService.DraftSubnet, post: "/v1/subnets:draft", body: "*"}
     - {selector: port67.admin.v1.SubnetService.DraftPool, post: "/v1/subnets:draftPool", body: "*"}
     - {selector: port67.admin.v1.SubnetService.ListOptions, get: /v1/options}

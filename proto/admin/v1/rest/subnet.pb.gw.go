@@ -279,7 +279,7 @@ func RegisterSubnetServiceHandlerServer(ctx context.Context, mux *runtime.ServeM
 		var stream runtime.ServerTransportStream
 		ctx = grpc.NewContextWithServerTransportStream(ctx, &stream)
 		inboundMarshaler, outboundMarshaler := runtime.MarshalerForRequest(mux, req)
-		annotatedContext, err := runtime.AnnotateIncomingContext(ctx, mux, req, "/port67.admin.v1.SubnetService/GetSubnet", runtime.WithHTTPPathPattern("/v1/subnets/{prefix=*/*}"))
+		annotatedContext, err := runtime.AnnotateIncomingContext(ctx, mux, req, "/port67.admin.v1.SubnetService/GetSubnet", runtime.WithHTTPPathPattern("/v1/subnets/{prefix=*/**}"))
 		if err != nil {
 			runtime.HTTPError(ctx, mux, outboundMarshaler, w, req, err)
 			return
@@ -299,7 +299,7 @@ func RegisterSubnetServiceHandlerServer(ctx context.Context, mux *runtime.ServeM
 		var stream runtime.ServerTransportStream
 		ctx = grpc.NewContextWithServerTransportStream(ctx, &stream)
 		inboundMarshaler, outboundMarshaler := runtime.MarshalerForRequest(mux, req)
-		annotatedContext, err := runtime.AnnotateIncomingContext(ctx, mux, req, "/port67.admin.v1.SubnetService/GetSubnetUsage", runtime.WithHTTPPathPattern("/v1/subnets/{prefix=*/*}:usage"))
+		annotatedContext, err := runtime.AnnotateIncomingContext(ctx, mux, req, "/port67.admin.v1.SubnetService/GetSubnetUsage", runtime.WithHTTPPathPattern("/v1/subnets/{prefix=*/**}:usage"))
 		if err != nil {
 			runtime.HTTPError(ctx, mux, outboundMarshaler, w, req, err)
 			return
@@ -434,7 +434,7 @@ func RegisterSubnetServiceHandlerClient(ctx context.Context, mux *runtime.ServeM
 		ctx, cancel := context.WithCancel(req.Context())
 		defer cancel()
 		inboundMarshaler, outboundMarshaler := runtime.MarshalerForRequest(mux, req)
-		annotatedContext, err := runtime.AnnotateContext(ctx, mux, req, "/port67.admin.v1.SubnetService/GetSubnet", runtime.WithHTTPPathPattern("/v1/subnets/{prefix=*/*}"))
+		annotatedContext, err := runtime.AnnotateContext(ctx, mux, req, "/port67.admin.v1.SubnetService/GetSubnet", runtime.WithHTTPPathPattern("/v1/subnets/{prefix=*/**}"))
 		if err != nil {
 			runtime.HTTPError(ctx, mux, outboundMarshaler, w, req, err)
 			return
@@ -451,7 +451,7 @@ func RegisterSubnetServiceHandlerClient(ctx context.Context, mux *runtime.ServeM
 		ctx, cancel := context.WithCancel(req.Context())
 		defer cancel()
 		inboundMarshaler, outboundMarshaler := runtime.MarshalerForRequest(mux, req)
-		annotatedContext, err := runtime.AnnotateContext(ctx, mux, req, "/port67.admin.v1.SubnetService/GetSubnetUsage", runtime.WithHTTPPathPattern("/v1/subnets/{prefix=*/*}:usage"))
+		annotatedContext, err := runtime.AnnotateContext(ctx, mux, req, "/port67.admin.v1.SubnetService/GetSubnetUsage", runtime.WithHTTPPathPattern("/v1/subnets/{prefix=*/**}:usage"))
 		if err != nil {
 			runtime.HTTPError(ctx, mux, outboundMarshaler, w, req, err)
 			return
@@ -520,8 +520,8 @@ func RegisterSubnetServiceHandlerClient(ctx context.Context, mux *runtime.ServeM
 
 var (
 	pattern_SubnetService_ListSubnets_0    = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1}, []string{"v1", "subnets"}, ""))
-	pattern_SubnetService_GetSubnet_0      = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1, 1, 0, 1, 0, 4, 2, 5, 2}, []string{"v1", "subnets", "prefix"}, ""))
-	pattern_SubnetService_GetSubnetUsage_0 = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1, 1, 0, 1, 0, 4, 2, 5, 2}, []string{"v1", "subnets", "prefix"}, "usage"))
+	pattern_SubnetService_GetSubnet_0      = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1, 1, 0, 3, 0, 4, 2, 5, 2}, []string{"v1", "subnets", "prefix"}, ""))
+	pattern_SubnetService_GetSubnetUsage_0 = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1, 1, 0, 3, 0, 4, 2, 5, 2}, []string{"v1", "subnets", "prefix"}, "usage"))
 	pattern_SubnetService_DraftSubnet_0    = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1}, []string{"v1", "subnets"}, "draft"))
 	pattern_SubnetService_DraftPool_0      = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1}, []string{"v1", "subnets"}, "draftPool"))
 	pattern_SubnetService_ListOptions_0    = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1}, []string{"v1", "options"}, ""))

@@ -13,6 +13,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/lastmessage"
 	"port67/server/admin/internal/reservations"
 	"port67/storage"
 	"port67/storage/access"
@@ -50,7 +51,8 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 		return nil, err
 	}
 	resp, describe := &adminv1.ListAuditResponse{}, s.describer()
-	records := trail.Records()
+	records, search := trail.Records(), api.SearchFor(req.GetSearch())
+	lastmessage.AddSenders(ctx, s.Backend, &search)
 	ended := map[access.Origin]int{} // The record of an action's end takes the place of its first record.
 	for i := len(records) - 1; i >= 0; i-- {
 		r := &records[i]
@@ -60,7 +62,7 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 			ended[r.Origin]--
 			continue
 		}
-		if r.Number >= before || !wanted(req, r, describe) {
+		if r.Number >= before || !wanted(req, &search, r, describe) {
 			continue
 		}
 		if len(resp.Records) == size {
@@ -117,7 +119,7 @@ func (s *Service) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditRecor
 }
 
 // wanted reports whether a record matches the request.
-func wanted(req *adminv1.ListAuditRequest, r *access.Record,
+func wanted(req *adminv1.ListAuditRequest, search *api.Search, r *access.Record,
 	describe func(*access.Record) *adminv1.AuditRecord,
 ) bool {
 	switch {
@@ -126,9 +128,13 @@ func wanted(req *adminv1.ListAuditRequest, r *access.Record,
 		req.GetUntil() != nil && r.Wall > req.GetUntil().GetSeconds():
 		return false
 	}
-	search := api.SearchFor(req.GetSearch())
-	return search.In(r.Author, r.Source, r.Method, r.Subject, r.Outcome) ||
-		search.In(describe(r).GetDescription())
+	if search.In(r.Author, r.Source, r.Method, r.Subject, r.Outcome) {
+		return true
+	}
+	description := describe(r).GetDescription()
+	separates := func(c rune) bool { return strings.ContainsRune(" ,;()", c) }
+	return search.In(description) ||
+		search.HasSenders() && search.In(strings.FieldsFunc(r.Subject+" "+description, separates)...)
 }
 
 // ExportAudit streams the stored audit records, oldest first.

@@ -3,11 +3,9 @@ package api
 import (
 	"context"
 	"encoding/base64"
-	"encoding/hex"
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -173,35 +171,6 @@ func PageOf[T any](items []T, token string, size int32, key func(T) string) ([]T
 		return page, "", nil
 	}
 	return page[:n], EncodePage(key(page[n-1])), nil
-}
-
-// Search holds the lower-case forms of a search text. For a hardware address it includes all notations that
-// lists use.
-type Search []string
-
-// hardwareWords matches complete and partial hardware addresses in the notations of people and other
-// products.
-var hardwareWords = regexp.MustCompile(`^(?:ethernet )?(?:[0-9a-f]{1,2}(?:[:-][0-9a-f]{1,2}){2,6}|` +
-	`[0-9a-f]{4}(?:\.[0-9a-f]{4}){1,2}|[0-9a-f]{6}(?:-?[0-9a-f]{6})?)$`)
-
-// SearchFor creates a search from user input. An empty search matches everything.
-func SearchFor(words string) Search {
-	words = strings.ToLower(text.Trim(words))
-	if words == "" {
-		return nil
-	}
-	s := Search{words}
-	if hardwareWords.MatchString(words) {
-		if octets, err := configfile.ParseHardware(words); err == nil {
-			s = append(s, config.FormatHardware(octets), hex.EncodeToString(octets))
-		}
-	}
-	return s
-}
-
-// In reports whether any of texts contains the search text.
-func (s Search) In(texts ...string) bool {
-	return len(s) == 0 || slices.ContainsFunc(s, func(words string) bool { return ContainsAny(words, texts...) })
 }
 
 // ParseAddr parses the address in a request field.

@@ -136,6 +136,18 @@ const clientForms = "give a hardware address (02:67:00:00:00:01), a DUID (duid:0
 // (RFC 9915 §11.1).
 const duidTypeLen = 2
 
+// ParseWholeClient is like ParseClient, but it does not take the first octets of a hardware address for a
+// short DUID.
+func ParseWholeClient(words string) (ClientSelector, bool) {
+	const hardwareLen = 6
+	c, err := ParseClient("", words)
+	short := c.Key.DUID() != "" && len(c.Key.DUID()) < hardwareLen
+	if err != nil || short && !strings.Contains(words, reservationapi.DUIDMark) {
+		return ClientSelector{}, false
+	}
+	return c, true
+}
+
 // ParseClient parses a client's Key, a DUID, or a hardware address. A DUID matches all clients on a machine,
 // and a hardware address matches every client that used it.
 func ParseClient(field, words string) (c ClientSelector, err error) {

@@ -5,8 +5,6 @@ import (
 	"encoding/hex"
 	"iter"
 	"net/netip"
-	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -70,13 +68,6 @@ func (b Backend) piece(piece []lease.Lease, prefix netip.Prefix, from netip.Addr
 		}
 	})
 	return piece
-}
-
-// ContainsAny reports whether search, in lower case, occurs in one of the texts.
-func ContainsAny(search string, texts ...string) bool {
-	return slices.ContainsFunc(texts, func(t string) bool {
-		return strings.Contains(strings.ToLower(t), search)
-	})
 }
 
 // Clock returns an estimate of the current cluster time.

@@ -7,7 +7,6 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
-	"strings"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
@@ -22,7 +21,6 @@ import (
 	"port67/storage/history"
 	"port67/storage/lease"
 	"port67/storage/reservation"
-	"port67/storage/text"
 )
 
 const (
@@ -59,22 +57,18 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 		st := s.Cluster.Status()
 		asked <- s.Finder.SharedAddresses(s.Finder.AskNode.All(ctx, &st))
 	}()
-	found := s.findLeases(ctx, wanted)
-	promised := s.findReservations(&now, wanted)
-	heard := s.findMessages(ctx, wanted, found.exactly || promised.exactly)
-	if found.exactly || promised.exactly || heard.exactly {
-		found.dropPartial()
-		promised.dropPartial()
-		heard.dropPartial()
+	found, partial := s.match(ctx, &now, wanted)
+	if found.isEmpty() {
+		found = partial
 	}
 	var g deviceIndex
-	for i := range found.list {
-		g.add(leaseIdentifiers(&found.list[i]))
+	for i := range found.leases {
+		g.add(leaseIdentifiers(&found.leases[i]))
 	}
-	for _, r := range promised.list {
+	for _, r := range found.reservations {
 		g.add(reservationIdentifiers(r.reservation))
 	}
-	for _, m := range heard.list {
+	for _, m := range found.messages {
 		g.add(messageIdentifiers(m))
 	}
 	if len(g.all) == 0 && wanted.client != (api.ClientSelector{}) {
@@ -111,102 +105,6 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 		}
 	}
 	return resp, ctx.Err()
-}
-
-// deviceQuery is a parsed device search: the text, and its possible meanings as a complete identifier.
-type deviceQuery struct {
-	words    string   // in lower case
-	unit     api.Unit // zero if the text is not an address
-	client   api.ClientSelector
-	clientID lease.Key                      // the text as a client identifier without a prefix
-	reserved func(*config.Reservation) bool // nil if the text is not a reservation key
-	part     api.Search
-}
-
-// parseDeviceQuery parses a device search.
-func parseDeviceQuery(words string) (*deviceQuery, error) {
-	words = text.Trim(words)
-	if words == "" {
-		return nil, api.ErrField("search", "missing: give a name, an address or an identifier of the device")
-	}
-	w := &deviceQuery{words: strings.ToLower(words), part: api.SearchFor(words)}
-	if match, err := reservations.Match(words); err == nil {
-		w.reserved = match
-	}
-	if u, err := api.ParseUnit("search", words); err == nil {
-		w.unit = u
-		return w, nil
-	}
-	if c, err := api.ParseClient("search", words); err == nil {
-		w.client = c
-	} else if id, err := config.ParseClientID(words); err == nil {
-		w.clientID = lease.ClientIDKey(id)
-	}
-	return w, nil
-}
-
-// matchesExactly reports whether a lease matches the search exactly.
-func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
-	switch {
-	case w.unit.Addr.IsValid():
-		return l.Addr == w.unit.Addr || l.Bits > 0 && api.UnitOf(l).Prefix().Contains(w.unit.Addr)
-	case w.client != (api.ClientSelector{}):
-		return w.client.Is(l)
-	case l.Hostname != "" && isName(w.words, l.Hostname), w.clientID != "" && l.Client == w.clientID:
-		return true
-	case l.RelayInfo == "":
-		return false
-	}
-	circuit, remote := lease.RelayIDs(l.RelayInfo)
-	return strings.EqualFold(w.words, circuit) || strings.EqualFold(w.words, remote)
-}
-
-// isName reports whether words, in lower case, is name with or without a domain.
-func isName(words, name string) bool {
-	rest, ok := strings.CutPrefix(words, strings.ToLower(name))
-	return ok && (rest == "" || rest[0] == '.')
-}
-
-// matchesPartly reports whether a field of the lease contains the search text.
-func (w *deviceQuery) matchesPartly(l *lease.Lease) bool {
-	if w.client != (api.ClientSelector{}) {
-		return false // A complete identifier must match exactly.
-	}
-	circuit, remote := lease.RelayIDs(l.RelayInfo)
-	return w.part.In(l.Hostname, lease.UnitWords(l.Addr, l.Bits), config.FormatHardware([]byte(l.CHAddr)),
-		l.Client.String(), circuit, remote)
-}
-
-// matchSet collects search results: the exact matches or, as long as there are none, the partial matches.
-type matchSet[T any] struct {
-	list    []T
-	exactly bool
-}
-
-// take adds item if it matches exactly (is), or if it matches partially (has) and no exact match was found.
-func (f *matchSet[T]) take(item T, is bool, has func() bool) {
-	switch {
-	case is && !f.exactly:
-		f.list, f.exactly = []T{item}, true
-	case len(f.list) > devicesMax*deviceLeasesMax:
-	case is || !f.exactly && has():
-		f.list = append(f.list, item)
-	}
-}
-
-// dropPartial removes the results unless they match exactly.
-func (f *matchSet[T]) dropPartial() {
-	if !f.exactly {
-		f.list = nil
-	}
-}
-
-// findLeases searches all leases.
-func (s *Service) findLeases(ctx context.Context, w *deviceQuery) (found matchSet[lease.Lease]) {
-	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
-		found.take(l, w.matchesExactly(&l), func() bool { return w.matchesPartly(&l) })
-	}
-	return found
 }
 
 // scopedReservation is a reservation with its scope.
@@ -247,28 +145,6 @@ func (s *Service) allReservations(now *configs.State) iter.Seq[scopedReservation
 			}
 		}
 	}
-}
-
-// findReservations searches all reservations.
-func (s *Service) findReservations(now *configs.State, w *deviceQuery) (found matchSet[scopedReservation]) {
-	search := reservations.NewSearch(w.part)
-	for p := range s.allReservations(now) {
-		r := p.reservation
-		is := w.reserved != nil && w.reserved(r) || r.Hostname != "" && isName(w.words, r.Hostname) ||
-			p.record != nil && strings.EqualFold(w.words, p.record.Name)
-		found.take(p, is, func() bool {
-			if p.record != nil {
-				return search.InRecord(p.record)
-			}
-			return search.InFile(r)
-		})
-	}
-	for i, p := range found.list {
-		if p.record != nil { // allReservations has overwritten p.reservation since.
-			found.list[i].reservation = config.FromRecord(p.record)
-		}
-	}
-	return found
 }
 
 // deviceIdentifier is an identifier of a device that is the same on every link.

@@ -56,6 +56,9 @@ func (s *Explanations) explain(ctx context.Context, req *adminv1.ExplainRequest,
 		req: req, config: conf, own: own, served: s.Explainer.Served(), relay: req.GetRelay(), link: req.GetLink(),
 		iface: req.GetInterface(), iaid: req.GetIaid(),
 	}
+	if err := d.resolveLink(); err != nil {
+		return nil, err
+	}
 	last := s.recall(ctx, &d, of)
 	var in server.Datagram
 	var resp *adminv1.ExplainResponse
@@ -165,6 +168,23 @@ type messageBuilder struct {
 
 	assumed []string
 	giaddr  netip.Addr
+}
+
+// resolveLink replaces the name of a subnet in d.link with its prefix. The name of a shared network remains.
+func (d *messageBuilder) resolveLink() error {
+	if _, shared := d.config.Link(d.link); shared || !api.IsName(d.link) {
+		return nil
+	}
+	family := adminv1.AddressFamily_ADDRESS_FAMILY_IPV4
+	if d.req.GetDuid() != "" {
+		family = adminv1.AddressFamily_ADDRESS_FAMILY_IPV6
+	}
+	prefix, err := api.SubnetNamed(d.config, d.link, family)
+	if err != nil {
+		return api.ErrField("link", "%v, or a shared network", err)
+	}
+	d.link = prefix.String()
+	return nil
 }
 
 // datagram returns the message with its ingress.

@@ -7,6 +7,7 @@ import (
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/lastmessage"
 	"port67/server/admin/internal/problems"
+	"port67/server/hostname"
 	"port67/server/lastseen"
 	"port67/storage"
 	"port67/storage/config"
@@ -18,28 +19,53 @@ func messageIdentifiers(m *lastmessage.Message) []deviceIdentifier {
 	return leaseIdentifiers(&lease.Lease{Client: m.Client, CHAddr: m.Hardware})
 }
 
-// findMessages searches the last messages for a name or an address. known is true if a lease or a reservation
-// matches exactly. An address then belongs to that device, and not to the clients that request the address.
-func (s *Service) findMessages(ctx context.Context, w *deviceQuery, known bool,
-) (found matchSet[*lastmessage.Message]) {
+// findMessages searches the last messages for a name or an address, and tells w.part about their senders.
+func (s *Service) findMessages(ctx context.Context, w *deviceQuery) (found matchSet[*lastmessage.Message]) {
 	var q lastseen.Query
 	switch {
-	case w.client != (api.ClientSelector{}), w.unit.Addr.IsValid() && known:
+	case w.client != (api.ClientSelector{}):
 		return found
 	case w.unit.Addr.IsValid():
 		q.Address = w.unit.Addr
 	case w.clientID != "":
-		q.Words, q.Clients = w.part, []lease.Key{w.clientID}
+		q.Words, q.Clients = w.part.Forms(), []lease.Key{w.clientID}
 	default:
-		q.Words = w.part
+		q.Words = w.part.Forms()
 	}
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
 	list, _ := lastmessage.AskNodes(ctx, s.Backend, &q)
 	for _, m := range list {
+		w.part.Learn(&m.Details)
 		if m.Client != "" {
-			found.take(m, q.Is(&m.Details), func() bool { return true })
+			found.take(w, m, q.Is(&m.Details), func() bool {
+				circuit, remote := lease.RelayIDs(m.RelayInfo)
+				return w.part.Text.In(m.Hostname, m.SentNames[0], m.SentNames[1], circuit, remote,
+					config.FormatHardware([]byte(m.Hardware)))
+			})
 		}
 	}
 	return found
+}
+
+// sentName returns the newest name in messages as it was sent, or "" if that name is stored unchanged.
+func sentName(messages []*lastmessage.Message) string {
+	var newest *lastmessage.Message
+	for _, m := range messages {
+		named := m.Hostname != "" || m.SentNames != [2]string{}
+		if named && (newest == nil || m.Time.After(newest.Time)) {
+			newest = m
+		}
+	}
+	if newest == nil {
+		return ""
+	}
+	for _, name := range newest.SentNames {
+		if name != "" && hostname.Clean(name) != name {
+			return name
+		}
+	}
+	return ""
 }
 
 // gatherMessages adds the last messages of the devices. It returns the nodes that gave no answer.
@@ -69,6 +95,7 @@ func (s *Service) gatherMessages(ctx context.Context, g *deviceIndex, conf *conf
 		}
 	}
 	for _, d := range g.all {
+		d.out.SentName = sentName(of[d])
 		for _, ipv6 := range []bool{false, true} {
 			if m := lastmessage.Latest(of[d], ipv6); m != nil {
 				g.add(messageIdentifiers(m))

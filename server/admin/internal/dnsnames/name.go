@@ -11,6 +11,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/lastmessage"
 	"port67/server/names"
 	"port67/storage"
 	"port67/storage/config"
@@ -45,14 +46,15 @@ func (s *Service) ListNames(ctx context.Context, req *adminv1.ListNamesRequest,
 	if err := s.Readable(ctx, req.GetStale()); err != nil {
 		return nil, err
 	}
-	resp, search := &adminv1.ListNamesResponse{}, strings.ToLower(strings.TrimSpace(req.GetSearch()))
+	resp, search := &adminv1.ListNamesResponse{}, api.SearchFor(req.GetSearch())
+	lastmessage.AddSenders(ctx, s.Backend, &search)
 	for found := range s.walkNames(ctx, last) {
 		if len(resp.Names) >= size && resp.Names[len(resp.Names)-1].GetAddress() != found.GetAddress() {
 			resp.NextPageToken = api.EncodePage(resp.Names[len(resp.Names)-1].GetAddress())
 			break
 		}
 		if (!req.GetTroubled() || found.GetTrouble() != "") &&
-			api.ContainsAny(search, found.GetName(), found.GetAddress(), found.GetClient()) {
+			search.In(found.GetName(), found.GetAddress(), found.GetClient()) {
 			resp.Names = append(resp.Names, found)
 		}
 	}

@@ -21,7 +21,9 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/lastmessage"
 	"port67/server/admin/internal/problems"
+	"port67/server/lastseen"
 	"port67/server/notify"
 	"port67/storage"
 	"port67/storage/config"
@@ -164,6 +166,7 @@ func (f *subscriber) begin(req *adminv1.WatchEventsRequest) (err error) {
 		return err
 	}
 	now := f.now()
+	lastmessage.AddSenders(f.stream.Context(), f.Backend, &f.filter.Search)
 	if f.at, err = parseStreamPosition(req.GetAfter(), now); err != nil {
 		return err
 	}
@@ -238,6 +241,7 @@ func (f *subscriber) sendJournal() error {
 			}
 			return nil
 		}
+		f.addSenders(list)
 		for i := range list {
 			f.at.Position = list[i].Position
 			e := f.describe(&list[i])
@@ -248,6 +252,22 @@ func (f *subscriber) sendJournal() error {
 				return err
 			}
 		}
+	}
+}
+
+// addSenders lets the caller's search find the clients of events by the names that they have sent.
+func (f *subscriber) addSenders(list []history.Entry) {
+	if f.filter.Search.IsEmpty() {
+		return
+	}
+	var holders []lastseen.Holder
+	for i := range list {
+		if e := &list[i]; e.Client != "" && f.filter.Has(e.Addr) {
+			holders = append(holders, lastseen.Holder{Client: e.Client, Hardware: e.CHAddr})
+		}
+	}
+	if len(holders) > 0 {
+		lastmessage.AddSenders(f.stream.Context(), f.Backend, &f.filter.Search, holders...)
 	}
 }
 

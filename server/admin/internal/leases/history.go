@@ -1,6 +1,7 @@
 package leases
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -17,6 +18,13 @@ const holdingsMax = 5000
 // ListLeaseHistory answers from this node's journal.
 func (s *Service) ListLeaseHistory(ctx context.Context, req *adminv1.ListLeaseHistoryRequest,
 ) (*adminv1.ListLeaseHistoryResponse, error) {
+	if _, whole := api.ParseWholeClient(req.GetClient()); !whole && req.GetAddress() == "" {
+		key, err := s.Identify(ctx, "client", req.GetClient())
+		if err != nil {
+			return nil, err
+		}
+		req.Client = cmp.Or(key, req.GetClient())
+	}
 	q, err := historyQuery(req)
 	if err != nil {
 		return nil, err

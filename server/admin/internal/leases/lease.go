@@ -9,6 +9,7 @@ import (
 	"port67/internal/storage/consent"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/lastmessage"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/history"
@@ -23,6 +24,8 @@ type Service struct {
 	Stopping <-chan struct{}
 	Watches  chan struct{}
 	Recaller Recaller
+	// Identify returns the key of the only device that matches a text, or "" if no device matches.
+	Identify func(ctx context.Context, field, words string) (string, error)
 }
 
 // ListLeases returns a page of leases, sorted by address.
@@ -51,6 +54,7 @@ func (s *Service) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest
 		return nil, err
 	}
 	filter.Statuses = req.GetStatuses()
+	lastmessage.AddSenders(ctx, s.Backend, &filter.Search)
 	return s.page(ctx, &filter, s.reservationNames(), s.Seek(ctx, &filter, from), size)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/lastmessage"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -205,6 +206,7 @@ func (s *Service) sortedPage(ctx context.Context, req *adminv1.ListLeasesRequest
 		return nil, err
 	}
 	filter.Statuses = req.GetStatuses()
+	lastmessage.AddSenders(ctx, s.Backend, &filter.Search)
 	names, now := s.reservationNames(), s.Clock()
 	key := sortKey(field, names, now)
 	if key == nil {
@@ -216,7 +218,7 @@ func (s *Service) sortedPage(ctx context.Context, req *adminv1.ListLeasesRequest
 	var batch []sortedLease
 	for next.lease = range s.Seek(ctx, &filter, netip.Addr{}) {
 		l := &next.lease
-		if brief.Status = adminv1.LeaseStatus(l.StatusAt(now)); len(filter.Search) > 0 {
+		if brief.Status = adminv1.LeaseStatus(l.StatusAt(now)); !filter.Search.IsEmpty() {
 			searchedFields(brief, l, names)
 		}
 		if !filter.Match(l, brief) {

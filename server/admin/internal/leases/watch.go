@@ -12,6 +12,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/lastmessage"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -114,6 +115,7 @@ func (w *watch) look(ctx context.Context, send func(*adminv1.WatchLeasesResponse
 	w.Cluster.Read(func(v storage.View) { conf, now = v.Config(), v.Clock() })
 	now = w.EstimateClock(now)
 	w.round++
+	lastmessage.AddSenders(ctx, w.Backend, &w.filter.Search)
 	var octets []byte
 	for l := range w.Seek(ctx, &w.filter, netip.Addr{}) {
 		octets = append(l.Append(octets[:0]), byte(l.StatusAt(now)))

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
@@ -307,11 +306,11 @@ func (p *sheetPlan) place(r *sheetRow) {
 		return
 	default:
 		if a, err = netip.ParseAddr(to.GetSubnet()); err != nil {
-			a = p.named(to.GetSubnet())
-		}
-		if !a.IsValid() {
-			r.refuse(p.columnOf(reservation.FieldSubnet, r), fmt.Sprintf("%.80q is neither a prefix such as "+
-				"10.67.0.0/16 nor the name of a subnet: correct it", to.GetSubnet()))
+			if named, err = api.SubnetNamed(p.conf, to.GetSubnet(), 0); err != nil {
+				r.refuse(p.columnOf(reservation.FieldSubnet, r), err.Error())
+			} else {
+				to.Subnet = named.String()
+			}
 			return
 		}
 	}
@@ -322,18 +321,4 @@ func (p *sheetPlan) place(r *sheetRow) {
 		return
 	}
 	to.Subnet = sub.Home().Prefix.String()
-}
-
-// named returns the address of the subnet with this name. The address is invalid unless exactly one subnet
-// has the name.
-func (p *sheetPlan) named(name string) (a netip.Addr) {
-	for _, s := range p.conf.Subnets() {
-		if strings.EqualFold(s.Name, name) {
-			if a.IsValid() {
-				return netip.Addr{}
-			}
-			a = s.Prefix.Addr()
-		}
-	}
-	return a
 }

@@ -57,7 +57,7 @@ func (s *Service) recordsPage(ctx context.Context, page []*adminv1.Reservation,
 		return nil, err
 	}
 	page = slices.Grow(page, max(n-len(page), 0))
-	converter, search := reservationapi.NewConverter(), NewSearch(api.SearchFor(req.GetSearch()))
+	converter, search := reservationapi.NewConverter(), s.searchFor(ctx, req.GetSearch())
 	for r := range book.From(from) {
 		if only.Global || only.Prefix.IsValid() && !only.Prefix.Contains(r.Spot().Addr) {
 			break

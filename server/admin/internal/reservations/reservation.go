@@ -46,7 +46,7 @@ func (s *Service) ListReservations(ctx context.Context, req *adminv1.ListReserva
 		return s.recordsPage(ctx, nil, req, from, now.Revision)
 	}
 	var all []configured
-	search := NewSearch(api.SearchFor(req.GetSearch()))
+	search := s.searchFor(ctx, req.GetSearch())
 	for _, l := range only.Lists(now.Config) {
 		for _, r := range reservationsByAddress(*l.List) {
 			if search.InFile(r) {

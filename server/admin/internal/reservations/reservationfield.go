@@ -1,6 +1,7 @@
 package reservations
 
 import (
+	"context"
 	"encoding/hex"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/lastmessage"
 	"port67/server/reservationapi"
 	"port67/storage/config"
 	"port67/storage/reservation"
@@ -111,11 +113,18 @@ type Search struct {
 	words api.Search
 	entry reservationapi.Entry
 	texts []*string // points to the fields of entry that hold free text
+	// identifies is true if an identifier can match. There may be very many records, so identifiers are
+	// formatted only then.
+	identifies bool
+	fields     []string // working memory
 }
 
 // NewSearch returns a search for words in the text fields of reservations.
 func NewSearch(words api.Search) *Search {
 	s := &Search{words: words}
+	s.identifies = words.HasSenders() || slices.ContainsFunc(words.Forms(), func(form string) bool {
+		return !strings.ContainsFunc(form, func(c rune) bool { return c > 'f' && c != 'i' && c != 'u' })
+	})
 	for _, f := range reservationapi.Fields() {
 		if f.Kind == reservationapi.Text {
 			s.texts = append(s.texts, f.InEntry(&s.entry).(*string))
@@ -124,9 +133,17 @@ func NewSearch(words api.Search) *Search {
 	return s
 }
 
+// searchFor returns the search for user input. It also finds reservations by the names that their devices
+// have sent.
+func (s *Service) searchFor(ctx context.Context, input string) *Search {
+	words := api.SearchFor(input)
+	lastmessage.AddSenders(ctx, s.Backend, &words)
+	return NewSearch(words)
+}
+
 // InFile reports whether r, as the API shows it, matches the search.
 func (s *Search) InFile(r *config.Reservation) bool {
-	if len(s.words) == 0 {
+	if s.words.IsEmpty() {
 		return true
 	}
 	s.entry = reservationapi.Entry{Reservation: *r}
@@ -135,37 +152,33 @@ func (s *Search) InFile(r *config.Reservation) bool {
 
 // InRecord is like inFile.
 func (s *Search) InRecord(r *reservation.Record) bool {
-	if len(s.words) == 0 {
+	if s.words.IsEmpty() {
 		return true
 	}
 	s.entry.Load(r)
 	return s.inEntry()
 }
 
-// inEntry searches s.entry. There may be very many records, so identifiers are formatted only if the search
-// text could match one.
+// inEntry searches s.entry.
 func (s *Search) inEntry() bool {
 	r := &s.entry
-	var room [256]byte
-	all := room[:0] // Each text ends with a NUL, which no text contains.
+	s.fields = append(s.fields[:0], r.Class...)
 	for _, text := range s.texts {
-		all = append(append(all, *text...), 0)
-	}
-	for _, name := range r.Class {
-		all = append(append(all, name...), 0)
+		s.fields = append(s.fields, *text)
 	}
 	for _, l := range r.Labels {
-		all = append(append(append(append(all, l.Key...), '='), l.Value...), 0)
+		s.fields = append(s.fields, l.Key+"="+l.Value)
 	}
-	if !strings.ContainsFunc(s.words[0], func(c rune) bool { return c > 'f' && c != 'i' && c != 'u' }) {
-		all = appendIdentifiers(all, &r.Reservation)
+	if s.identifies {
+		var room [256]byte
+		all := string(appendIdentifiers(room[:0], &r.Reservation))
+		s.fields = slices.AppendSeq(s.fields, strings.SplitSeq(all, "\x00"))
 	}
-	lower := strings.ToLower(string(all))
-	return slices.ContainsFunc(s.words, func(words string) bool { return strings.Contains(lower, words) })
+	return s.words.In(s.fields...)
 }
 
-// appendIdentifiers appends the address, the prefix and the identifiers of s. Their only letters are hex
-// digits and those of reservationapi.DUIDMark.
+// appendIdentifiers appends the address, the prefix and the identifiers of s, separated by NUL. Their only
+// letters are hex digits and those of the marks of client keys.
 func appendIdentifiers(to []byte, s *config.Reservation) []byte {
 	to = s.Prefix.AppendTo(append(s.Address.AppendTo(to), 0))
 	for _, b := range s.Hardware {
@@ -174,7 +187,10 @@ func appendIdentifiers(to []byte, s *config.Reservation) []byte {
 	for _, b := range s.DUID {
 		to = hex.AppendEncode(append(append(to, 0), reservationapi.DUIDMark...), b)
 	}
-	for _, values := range [...][][]byte{s.ClientID, s.CircuitID, s.RemoteID, s.RelayID} {
+	for _, b := range s.ClientID {
+		to = hex.AppendEncode(append(to, "\x00id:"...), b)
+	}
+	for _, values := range [...][][]byte{s.CircuitID, s.RemoteID, s.RelayID} {
 		for _, b := range values {
 			to = hex.AppendEncode(append(to, 0), b)
 		}

@@ -1,0 +1,154 @@
+package devices
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/configs"
+	"port67/server/admin/internal/lastmessage"
+	"port67/server/admin/internal/reservations"
+	"port67/storage/config"
+	"port67/storage/lease"
+	"port67/storage/text"
+)
+
+// matches are the items that a device search finds.
+type matches struct {
+	leases       []lease.Lease
+	reservations []scopedReservation
+	messages     []*lastmessage.Message
+}
+
+func (m *matches) isEmpty() bool { return len(m.leases)+len(m.reservations)+len(m.messages) == 0 }
+
+// match searches the last messages, the leases and the reservations. Unless w.both is set, partial is empty
+// if there is an exact match.
+func (s *Service) match(ctx context.Context, now *configs.State, w *deviceQuery) (exact, partial matches) {
+	var heard matchSet[*lastmessage.Message]
+	if !w.unit.Addr.IsValid() { // The messages tell which leases match by the name that was sent.
+		heard = s.findMessages(ctx, w)
+	}
+	found, promised := s.findLeases(ctx, w, heard.exact), s.findReservations(now, w)
+	// An address belongs to the device that has it, and not to the clients that request it.
+	if w.unit.Addr.IsValid() && len(found.exact)+len(promised.exact) == 0 {
+		heard = s.findMessages(ctx, w)
+	}
+	if exact = (matches{found.exact, promised.exact, heard.exact}); w.both || exact.isEmpty() {
+		partial = matches{found.partial, promised.partial, heard.partial}
+	}
+	return exact, partial
+}
+
+// deviceQuery is a parsed device search: the text, and its possible meanings as a complete identifier.
+type deviceQuery struct {
+	words    string
+	unit     api.Unit // zero if the text is not an address
+	client   api.ClientSelector
+	clientID lease.Key                      // the text as a client identifier without a prefix
+	reserved func(*config.Reservation) bool // nil if the text is not a reservation key
+	part     api.Search
+	most     int           // the maximum number of matches of each kind
+	timeout  time.Duration // for the last messages
+	both     bool          // partial matches are wanted in addition to exact matches
+}
+
+// parseDeviceQuery parses a device search.
+func parseDeviceQuery(words string) (*deviceQuery, error) {
+	words = text.Trim(words)
+	if words == "" {
+		return nil, api.ErrField("search", "missing: give a name, an address or an identifier of the device")
+	}
+	w := &deviceQuery{
+		words: words, part: api.SearchFor(words), most: devicesMax * deviceLeasesMax, timeout: api.BarrierTime,
+	}
+	if match, err := reservations.Match(words); err == nil {
+		w.reserved = match
+	}
+	if u, err := api.ParseUnit("search", words); err == nil {
+		w.unit = u
+		return w, nil
+	}
+	if c, ok := api.ParseWholeClient(words); ok {
+		w.client = c
+	} else if id, err := config.ParseClientID(words); err == nil {
+		w.clientID = lease.ClientIDKey(id)
+	}
+	return w, nil
+}
+
+// matchesExactly reports whether a lease matches the search exactly.
+func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
+	switch {
+	case w.unit.Addr.IsValid():
+		return l.Addr == w.unit.Addr || l.Bits > 0 && api.UnitOf(l).Prefix().Contains(w.unit.Addr)
+	case w.client != (api.ClientSelector{}):
+		return w.client.Is(l)
+	case w.part.Names(l.Hostname), w.clientID != "" && l.Client == w.clientID:
+		return true
+	}
+	return w.part.Is(lease.RelayIDs(l.RelayInfo))
+}
+
+// matchesPartly reports whether a field of the lease contains the search text.
+func (w *deviceQuery) matchesPartly(l *lease.Lease) bool {
+	if w.client != (api.ClientSelector{}) {
+		return false // A complete identifier must match exactly.
+	}
+	circuit, remote := lease.RelayIDs(l.RelayInfo)
+	return w.part.In(l.Hostname, lease.UnitWords(l.Addr, l.Bits), config.FormatHardware([]byte(l.CHAddr)),
+		l.Client.String(), circuit, remote)
+}
+
+// matchSet collects search results.
+type matchSet[T any] struct{ exact, partial []T }
+
+// take adds item if it matches exactly (is), or if it matches partially (has) and w wants such a match.
+func (f *matchSet[T]) take(w *deviceQuery, item T, is bool, has func() bool) {
+	switch {
+	case is && len(f.exact) < w.most:
+		f.exact = append(f.exact, item)
+	case !is && len(f.partial) < w.most && (w.both || len(f.exact) == 0) && has():
+		f.partial = append(f.partial, item)
+	}
+}
+
+// findLeases searches all leases. heard are the messages that match exactly.
+func (s *Service) findLeases(ctx context.Context, w *deviceQuery, heard []*lastmessage.Message,
+) (found matchSet[lease.Lease]) {
+	named := map[string]bool{} // the hardware addresses of the devices that have sent exactly this name
+	for _, m := range heard {
+		if m.Hardware != "" && w.part.Names(m.SentNames[:]...) {
+			named[m.Hardware] = true
+		}
+	}
+	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
+		found.take(w, l, w.matchesExactly(&l) || named[l.CHAddr], func() bool { return w.matchesPartly(&l) })
+	}
+	return found
+}
+
+// findReservations searches all reservations.
+func (s *Service) findReservations(now *configs.State, w *deviceQuery) (found matchSet[scopedReservation]) {
+	search := reservations.NewSearch(w.part)
+	for p := range s.allReservations(now) {
+		r := p.reservation
+		is := w.reserved != nil && w.reserved(r) || w.part.Names(r.Hostname) ||
+			p.record != nil && w.part.Is(p.record.Name)
+		found.take(w, p, is, func() bool {
+			if p.record != nil {
+				return search.InRecord(p.record)
+			}
+			return search.InFile(r)
+		})
+	}
+	for _, list := range [][]scopedReservation{found.exact, found.partial} {
+		for i, p := range list {
+			if p.record != nil { // allReservations has overwritten p.reservation since.
+				list[i].reservation = config.FromRecord(p.record)
+			}
+		}
+	}
+	return found
+}
