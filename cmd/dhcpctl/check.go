@@ -144,16 +144,9 @@ quorum.`,
 		if err != nil {
 			return checkResult{}, usagef(c, "%v", err)
 		}
-		all, err := t.allSubnets(c, true)
+		list, err := t.checkedSubnets(c, subnet)
 		if err != nil {
 			return checkResult{}, err
-		}
-		list := all.GetSubnets()
-		if subnet != "" {
-			list = slices.DeleteFunc(list, func(s *adminv1.Subnet) bool { return s.GetPrefix() != subnet })
-			if len(list) == 0 {
-				return checkResult{}, usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
-			}
 		}
 		st, err := t.status(c)
 		if err != nil {
@@ -167,6 +160,22 @@ quorum.`,
 		"pool usage in percent at which the state is CRITICAL")
 	c.Flags().StringVar(&subnet, "subnet", "", "only the pools of this subnet")
 	return c
+}
+
+// checkedSubnets returns the subnet with this prefix or name, or all subnets if subnet is empty.
+func (t *tool) checkedSubnets(c *cobra.Command, subnet string) ([]*adminv1.Subnet, error) {
+	if subnet == "" {
+		all, err := t.allSubnets(c, true)
+		return all.GetSubnets(), err
+	}
+	one, err := call(t, c, waitDefault, adminv1.NewSubnetServiceClient,
+		adminv1.SubnetServiceClient.GetSubnet, &adminv1.GetSubnetRequest{Prefix: subnet, Stale: true})
+	if s := status.Convert(err); s.Code() == codes.NotFound {
+		err = usagef(c, "--subnet %s: there is no such subnet, see dhcpctl subnet list", subnet)
+	} else if s.Code() == codes.InvalidArgument {
+		err = usagef(c, "--subnet: %s", strings.TrimPrefix(s.Message(), "prefix: "))
+	}
+	return []*adminv1.Subnet{one.GetSubnet()}, err
 }
 
 // thresholds are the thresholds for pool usage, in percent.

@@ -54,10 +54,7 @@ func (t *tool) complete(c *cobra.Command) {
 	if !c.HasParent() {
 		formats := cobra.FixedCompletions(outputFormats(), cobra.ShellCompDirectiveNoFileComp)
 		_ = c.RegisterFlagCompletionFunc("output", formats) // It fails only for flags that do not exist.
-		_ = c.RegisterFlagCompletionFunc("context", func(c *cobra.Command, _ []string, begin string,
-		) ([]string, cobra.ShellCompDirective) {
-			return t.completeWith(t.contextNames)(c, nil, begin)
-		})
+		_ = c.RegisterFlagCompletionFunc("context", ofFlag(t.completeWith(t.contextNames)))
 	}
 	for _, sub := range c.Commands() {
 		t.complete(sub)
@@ -82,8 +79,15 @@ func (t *tool) complete(c *cobra.Command) {
 		"kind":   cobra.FixedCompletions(eventKinds(), cobra.ShellCompDirectiveNoFileComp),
 	} {
 		if c.LocalNonPersistentFlags().Lookup(flag) != nil {
-			_ = c.RegisterFlagCompletionFunc(flag, f) // It fails only for flags that do not exist.
+			_ = c.RegisterFlagCompletionFunc(flag, ofFlag(f)) // It fails only for flags that do not exist.
 		}
+	}
+}
+
+// ofFlag returns a completer for the value of a flag, which may follow the command's arguments.
+func ofFlag(f completer) completer {
+	return func(c *cobra.Command, _ []string, begin string) ([]string, cobra.ShellCompDirective) {
+		return f(c, nil, begin)
 	}
 }
 
@@ -115,10 +119,16 @@ func (t *tool) nodeNames(c *cobra.Command, _ string) ([]string, error) {
 	return prose.Each(resp.GetNodes(), (*adminv1.Node).GetName), err
 }
 
-// subnetPrefixes lists the subnets.
+// subnetPrefixes lists the prefixes and the names of the subnets.
 func (t *tool) subnetPrefixes(c *cobra.Command, _ string) ([]string, error) {
 	resp, err := t.allSubnets(c, true)
-	return prose.Each(resp.GetSubnets(), (*adminv1.Subnet).GetPrefix), err
+	words := prose.Each(resp.GetSubnets(), (*adminv1.Subnet).GetPrefix)
+	for _, s := range resp.GetSubnets() {
+		if s.GetName() != "" {
+			words = append(words, s.GetName()+"\t"+s.GetPrefix())
+		}
+	}
+	return words, err
 }
 
 // leaseAddresses lists addresses that have leases.

@@ -26,7 +26,8 @@ func (t *tool) configNoun() *cobra.Command {
 	return noun("config", "Show, check and change the configuration",
 		`Show, check and change the configuration, which is the same on all nodes. FILE is a YAML
 file, or - for standard input.`,
-		t.configShow(), t.configValidate(), t.configDiff(), t.configApply(), t.configHistory(), t.configRollback())
+		t.configShow(), t.configValidate(), t.configDiff(), t.configApply(), t.configEdit(),
+		t.configHistory(), t.configRollback())
 }
 
 // readFile reads a file, or standard input for -.
@@ -68,9 +69,9 @@ func (t *tool) configShow() *cobra.Command {
 first line names the revision. Reservations outside the configuration file are not
 included: use dhcpctl reservation list.
 
-To change the configuration, save it to a file, edit the file, and run dhcpctl config
-apply. Keep the first line, because dhcpctl uses it to detect changes that others have
-made in the meantime.`,
+To change the configuration, use dhcpctl config edit. Or save it to a file, edit the
+file, and run dhcpctl config apply. Keep the first line, because dhcpctl uses it to
+detect changes that others have made in the meantime.`,
 		Example: "  dhcpctl config show > dhcp.yaml\n  dhcpctl config show --revision 3",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -450,9 +451,15 @@ func (t *tool) replace(c *cobra.Command, e *edit, diff *adminv1.DiffConfigReques
 		return err
 	}
 	resp, err := change(expected)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	return t.reportRevision(resp, what)
+}
+
+// reportRevision prints the result of a configuration change.
+func (t *tool) reportRevision(resp revisionResponse, what string) error {
+	switch {
 	case resp.GetUnchanged():
 		return t.report(resp, "unchanged, revision %d", resp.GetRevision())
 	case t.dryRun:

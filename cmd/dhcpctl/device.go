@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,8 +25,9 @@ device's leases and reservations, what it would get now, the problems that affec
 and its last events. If another machine uses the same address, the output begins with
 both machines and the remedy.
 
-NAME is a host name, an address, a hardware address, a client identifier, a DUID, a
-circuit ID or a remote ID, or a part of one. If several devices match, they are listed.
+NAME is a host name, the name as the device has sent it, an address, a hardware address
+in any notation, a client identifier, a DUID, a circuit ID or a remote ID, or a part of
+one. If several devices match, they are listed.
 The command needs no quorum. It fails if no device matches.`,
 		Example: "  dhcpctl device printer\n  dhcpctl device 02:67:00:00:00:09\n  dhcpctl device 10.67.1.5 -o json",
 		Args:    exactly("NAME"),
@@ -83,8 +85,8 @@ func (t *tool) deviceChoice(resp *adminv1.FindDevicesResponse) error {
 		for _, l := range boundLeases(d) {
 			addresses = append(addresses, l.GetAddress())
 		}
-		table.add(d.GetKey(), orNone(d.GetHostname()), orNone(strings.Join(addresses, ",")),
-			orNone(firstMessage(d).GetSummary()))
+		table.add(d.GetKey(), orNone(cmp.Or(d.GetSentName(), d.GetHostname())),
+			orNone(strings.Join(addresses, ",")), orNone(firstMessage(d).GetSummary()))
 	}
 	err := table.print(t.out, false)
 	if resp.GetMore() {
@@ -129,6 +131,7 @@ func (t *tool) devicePage(c *cobra.Command, d *adminv1.Device, missing []string,
 	for _, advice := range d.GetAdvice() {
 		p.add("what to do", advice)
 	}
+	p.add("sent name", d.GetSentName())
 	p.add("hostname", d.GetHostname())
 	p.add("hardware", d.GetHardwareAddress())
 	p.add("DUID", d.GetDuid())

@@ -26,10 +26,12 @@ func (t *tool) leaseHistory() *cobra.Command {
 the address at that time, or which addresses the client had.
 
 If ADDRESS lies in a prefix that was delegated to a router, the history of that prefix
-is shown. CLIENT is a hardware address, a DUID as in duid:HEX, or a client as shown by
-lease list -o wide. TIME is a time such as '2026-11-24 14:02' or 14:02, or a duration
-before now, such as 90m or 2h. Times are in the local time zone unless they include a
-zone, as in 2026-11-24T14:02:00Z.
+is shown. CLIENT is a hardware address, a DUID as in duid:HEX, a client as shown by
+lease list -o wide, or any text for which dhcpctl device finds one device.
+
+TIME is a time such as '2026-11-24 14:02' or 14:02, or a duration before now, such as
+90m or 2h. Times are in the local time zone unless they include a zone, as in
+2026-11-24T14:02:00Z.
 
 BOOKED-UNTIL is the latest time at which the client may still have had the address. The
 journal records a renewal only if the renewal changes the stored lease, for example by

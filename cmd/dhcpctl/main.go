@@ -109,6 +109,8 @@ You can connect to any node, because nodes forward changes to the leader.
 If a client gets no address, run dhcpctl device with its name or hardware address.
 For problems of the whole cluster, run dhcpctl doctor.
 
+Wherever a command accepts the prefix of a subnet, it also accepts the subnet's name.
+
 Exit codes: 0 success; 1 refused or failed; 2 wrong usage; 3 no quorum, or no node can
 be reached; 4 dhcpctl rehearse found differences.`,
 		Example: `  dhcpctl doctor

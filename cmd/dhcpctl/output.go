@@ -240,8 +240,10 @@ func (t *tool) confirm(c *cobra.Command, format string, args ...any) error {
 	case "y", "yes":
 		return nil
 	}
-	return errors.New("nothing was changed: the answer was not yes")
+	return errNotConfirmed
 }
+
+var errNotConfirmed = errors.New("nothing was changed: the answer was not yes")
 
 // isTerminal reports whether f is a terminal.
 func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }

@@ -291,7 +291,7 @@ func TestFlags_OfWhatChanges(t *testing.T) {
 	asks := []string{
 		"dhcpctl cluster remove", "dhcpctl cluster advance-time", "dhcpctl cluster recovery end", "dhcpctl cluster upgrade finalize",
 		"dhcpctl cluster take-over", "dhcpctl cluster authority retire", "dhcpctl lease delete", "dhcpctl lease clear-declined",
-		"dhcpctl reservation delete", "dhcpctl config apply", "dhcpctl config rollback",
+		"dhcpctl reservation delete", "dhcpctl config apply", "dhcpctl config edit", "dhcpctl config rollback",
 		"dhcpctl import kea", "dhcpctl import isc", "dhcpctl import microsoft", "dhcpctl import dnsmasq", "dhcpctl import csv", "dhcpctl user delete", "dhcpctl probe", "dhcpctl load",
 	}
 	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}

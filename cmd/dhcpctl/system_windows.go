@@ -1,10 +1,26 @@
 package main
 
 import (
+	"context"
 	"os"
+	"os/exec"
 
 	"golang.org/x/sys/windows"
 )
+
+const defaultEditor = "notepad"
+
+// editorCommand returns the command that opens file. editor is the path of a program, or a command line.
+func editorCommand(ctx context.Context, editor, file string) (*exec.Cmd, error) {
+	if path, err := exec.LookPath(editor); err == nil {
+		return exec.CommandContext(ctx, path, file), nil
+	}
+	words, err := windows.DecomposeCommandLine(editor)
+	if err != nil {
+		return nil, err
+	}
+	return exec.CommandContext(ctx, words[0], append(words[1:], file)...), nil
+}
 
 // enableEscapes makes a console interpret the escape sequences of progress bars and of dhcpctl top.
 func enableEscapes(f *os.File) {
