@@ -29,8 +29,8 @@ export async function device(place, what, _, left) {
     const { devices, more, missing_nodes: missing } = await get("/v1/devices", { search: what });
     if (devices.length === 1) {
       const [d] = devices;
-      fill(title, "Device / ", d.hostname || el("span.mono", {}, d.key));
-      document.title = `${d.hostname || d.key} · Port67`;
+      fill(title, "Device / ", d.sent_name || d.hostname || el("span.mono", {}, d.key));
+      document.title = `${d.sent_name || d.hostname || d.key} · Port67`;
       await pageOfDevice(body, d, missing, show, watching.signal);
     } else if (devices.length) {
       fill(body, shared(devices), el("p", {}, `${many(devices.length, "device")}${more ? " and more" : ""} match. Choose one.`), choice(devices));
@@ -47,7 +47,7 @@ const shared = (devices) => [...new Map(devices.flatMap((d) => d.shared_addresse
   el("div.problem", {}, el("p", {}, el("strong", {}, s.text)), el("p", {}, capitalised(s.remedy))));
 
 const choice = (devices) => table("Devices", ["Device", "Name", "Addresses", "-Circuit", "-Last message"], devices.map((d) => [
-  el("a.mono", { href: deviceOf(d.key) }, d.key), d.hostname, addressesOf(d).join(", "), latest(d, "circuit_id"), d.last_messages[0]?.summary]));
+  el("a.mono", { href: deviceOf(d.key) }, d.key), d.sent_name || d.hostname, addressesOf(d).join(", "), latest(d, "circuit_id"), d.last_messages[0]?.summary]));
 
 /** latest returns a field from the last messages of a device, or else from its leases. */
 const latest = (d, name) => [...d.last_messages, ...d.leases].find((x) => x[name])?.[name];
@@ -96,7 +96,7 @@ const versionOf = (f) => (f.family === "ADDRESS_FAMILY_IPV6" ? "IPv6" : "IPv4");
 /** card shows facts below a title, or nothing if no fact has a value. */
 const card = (title, pairs) => pairs.some(([, value]) => value) && el("section", {}, el("h2", {}, title), facts(pairs));
 
-const identity = (d) => [["Name", d.hostname], ["Hardware address", mono(d.hardware_address)], ["DUID", mono(d.duid)], ["Client", mono(d.client)],
+const identity = (d) => [["Sent name", d.sent_name], ["Name", d.hostname], ["Hardware address", mono(d.hardware_address)], ["DUID", mono(d.duid)], ["Client", mono(d.client)],
   ["Vendor class", [...new Set(d.last_messages.map((m) => m.vendor_class).filter(Boolean))].join("; ")]];
 
 /** network says where the device is in the IP version of a forecast. Without an address, it lists the pools of the device's link. */

@@ -8,8 +8,8 @@ import { device } from "./device.js";
 import { doctor } from "./doctor.js";
 import { events as eventsPage } from "./events.js";
 import { explain } from "./explain.js";
+import { byName, findField } from "./find.js";
 import { lease, leases } from "./leases.js";
-import { deviceOf } from "./links.js";
 import { helpOn } from "./manual.js";
 import { map } from "./map.js";
 import { menu } from "./menu.js";
@@ -25,7 +25,7 @@ const tabs = [
   ["Overview", [["", "Status", overview], ["doctor", "Doctor", doctor]]],
   ["Devices", [["leases", "Leases", (at, rest, ...more) => (rest ? lease : leases)(at, rest, ...more)], ["reservations", "Reservations", reservations],
     ["names", "Names", names], ["explain", "Explain", explain], ["device", "Device", device]]],
-  ["Subnets", [["subnets", "Subnets", subnets], ["map", "Address map", map]]],
+  ["Subnets", [["subnets", "Subnets", byName(subnets)], ["map", "Address map", byName(map)]]],
   ["Activity", [["events", "Events", eventsPage], ["audit", "Audit", audit]]],
   ["Settings", [["configuration", "Configuration", configuration], ["nodes", "Nodes", nodes], ["accounts", "Accounts", accounts, "ROLE_ADMINISTRATOR"]]],
 ];
@@ -152,13 +152,7 @@ async function logOut() {
   login();
 }
 
-document.querySelector("#find").addEventListener("submit", (event) => {
-  event.preventDefault();
-  const wanted = event.target.elements.device.value.trim();
-  if (!wanted) return;
-  if (location.hash === deviceOf(wanted)) show();
-  else location.hash = deviceOf(wanted);
-});
+findField(document.querySelector("#find"), show);
 document.querySelector(".skip").addEventListener("click", (event) => {
   event.preventDefault(); // The URL fragment selects the page, so it must not change.
   main.focus();
