@@ -138,7 +138,7 @@ func (f fencedNode) AskMember(ctx context.Context, id storage.NodeID) (fence.Ans
 
 // Opened is part of fence.Node.
 func (f fencedNode) Opened(answered, silent int) {
-	f.logger.Info("the other nodes confirm that no data is lost", "asked", answered, "not_responding", silent)
+	f.logger.Info("the other nodes confirm that no data is lost", "asked", answered, "silent", silent)
 	f.electAlone()
 }
 

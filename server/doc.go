@@ -26,6 +26,7 @@
 //	clones.go                 machines that send the same client identifier
 //	foreign.go                detection of foreign DHCP servers
 //	unserved.go               counters of the links whose clients get no address
+//	waiting.go                the clients that are still without an address
 //	recovery.go               the outcome for pools that are closed after a restore
 //	untaken.go                the count of offers that no client accepts
 //	report.go                 reporting of outcomes to the observer and the log

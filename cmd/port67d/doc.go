@@ -7,7 +7,7 @@
 //	build.go                    the components of a node, from the bottom up
 //	agreement.go asked.go       adapters between packages cluster and server, and the packages that use them
 //	dnsupdate.go                names in the zones of DNS servers
-//	receivers.go                event receivers
+//	receivers.go reports.go     event receivers; the data of this node for other nodes
 //	serve.go stop.go            startup and shutdown of a node and its components
 //	program.go                  the installed program: its checks before a restart
 //	log.go                      the log, and its queue

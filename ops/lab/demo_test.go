@@ -95,9 +95,14 @@ func TestDemo(t *testing.T) {
 	b.until(`text(".survival").includes("can lose 1 more node, or any one room")`)
 	b.until(`document.querySelectorAll(".topology .room").length === 3 && text(".topology").includes("10.10.0.1")`)
 	b.until(`number(".graph:nth-child(3) b") === 10`) // The site has ten devices that get no address.
-	if !testing.Short() {
-		time.Sleep(time.Minute) // The graphs of the picture need a past.
+	pass := func(seconds int) { // The graphs of the picture need a past.
+		for range seconds / 20 {
+			if !testing.Short() {
+				b.until(fmt.Sprint("Date.now() > ", time.Now().Add(20*time.Second).UnixMilli()))
+			}
+		}
 	}
+	pass(60)
 
 	b.do("note the state", chromedp.Evaluate[chromedp.Void](
 		`window.leader = document.querySelector(".topology .is-leader .name").textContent.slice(2)`))
@@ -106,9 +111,7 @@ func TestDemo(t *testing.T) {
 	b.until(`text(".survival").includes("can lose no more nodes. 2 of 3 nodes running")`)
 	b.until(`text(".glance section").includes(leader + " is not responding")`)
 	b.until(`document.body.textContent.includes("now 2 of 3 nodes") && number(".graph b") > 0`)
-	if !testing.Short() {
-		time.Sleep(20 * time.Second)
-	}
+	pass(20)
 	b.judge("failover", desk)
 
 	b.pressByKeyboard("Switch on 2,000 devices")

@@ -169,7 +169,10 @@ type Device struct {
 	// shared_addresses lists the addresses that the device and another machine use at the same time.
 	SharedAddresses []*SharedAddress `protobuf:"bytes,11,rep,name=shared_addresses,json=sharedAddresses,proto3" json:"shared_addresses,omitempty"`
 	// forecasts has one entry per IP version that the device may use, unless the search finds several devices.
-	Forecasts     []*DeviceForecast `protobuf:"bytes,12,rep,name=forecasts,proto3" json:"forecasts,omitempty"`
+	Forecasts []*DeviceForecast `protobuf:"bytes,12,rep,name=forecasts,proto3" json:"forecasts,omitempty"`
+	// sent_name is the name as the device has sent it, such as Büro-Drucker. It is set only if a node remembers
+	// a message with a name that is not a valid DNS name.
+	SentName      string `protobuf:"bytes,80,opt,name=sent_name,json=sentName,proto3" json:"sent_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -286,6 +289,13 @@ func (x *Device) GetForecasts() []*DeviceForecast {
 		return x.Forecasts
 	}
 	return nil
+}
+
+func (x *Device) GetSentName() string {
+	if x != nil {
+		return x.SentName
+	}
+	return ""
 }
 
 // DeviceForecast is the reply that a device would get if it asked now.
@@ -524,7 +534,7 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\x13FindDevicesResponse\x121\n" +
 	"\adevices\x18\x01 \x03(\v2\x17.port67.admin.v1.DeviceR\adevices\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12#\n" +
-	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\"\xa0\x04\n" +
+	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\"\xbd\x04\n" +
 	"\x06Device\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bhostname\x18\x02 \x01(\tR\bhostname\x12)\n" +
@@ -539,7 +549,8 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\x06advice\x18\n" +
 	" \x03(\tR\x06advice\x12I\n" +
 	"\x10shared_addresses\x18\v \x03(\v2\x1e.port67.admin.v1.SharedAddressR\x0fsharedAddresses\x12=\n" +
-	"\tforecasts\x18\f \x03(\v2\x1f.port67.admin.v1.DeviceForecastR\tforecasts\"\xa6\x02\n" +
+	"\tforecasts\x18\f \x03(\v2\x1f.port67.admin.v1.DeviceForecastR\tforecasts\x12\x1b\n" +
+	"\tsent_name\x18P \x01(\tR\bsentName\"\xa6\x02\n" +
 	"\x0eDeviceForecast\x126\n" +
 	"\x06family\x18\x01 \x01(\x0e2\x1e.port67.admin.v1.AddressFamilyR\x06family\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x12\x18\n" +
