@@ -95,7 +95,8 @@ func (r *Recorder) measure(now int64) {
 	slices.Sort(waiting)
 	r.latest = now
 	r.add(&peerv1.ActivitySample{
-		Node: string(r.Cluster.Self()), Period: now, Leases: w.Leases - r.last.Leases, Answers: w.Answers - r.last.Answers,
+		Node: string(r.Cluster.Self()), Period: now,
+		Leases: w.Leases - r.last.Leases, Answers: w.Answers - r.last.Answers,
 		AnswerNanos: int64(w.AnswerTime - r.last.AnswerTime), LongestNanos: int64(w.Longest),
 		Waiting: uint32(len(slices.Compact(waiting))),
 	})
