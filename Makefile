@@ -209,7 +209,7 @@ proto:
 docs:
 	$(GO) test ./server ./server/outcome ./server/metrics ./storage/config ./internal/test/tidy -update
 	$(GO) test ./storage/configfile -run TestReference_Comments -update
-	$(GO) test ./cmd/... ./server/admin -run 'TestHelp|TestDocument' -update
+	$(GO) test ./cmd/dhcpctl ./cmd/port67d ./server/admin -run 'TestHelp|TestDocument' -update
 
 screenshot:
 	@.ci/packages chromium iproute2

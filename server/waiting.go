@@ -61,7 +61,11 @@ func (s *Server) noteWaiting(key lease.Key, cause UnservedCause) {
 	if t.clients == nil {
 		t.clients = recent.NewMap[waitingClient, waitingSince](waitingMax)
 	}
-	t.clients.Put(waitingClient{key, cause.Prefixes}, since)
+	client := waitingClient{key, cause.Prefixes}
+	if old, _ := t.clients.Get(client); failsInCluster(cause.Outcome) && old.cause.Outcome != 0 {
+		since.cause = old.cause // A full pool is still full when the quorum is back.
+	}
+	t.clients.Put(client, since)
 }
 
 // stillWaiting calls f for each recorded client that has got no lease since its attempt. It asks the state,

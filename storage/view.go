@@ -460,6 +460,8 @@ func (c *linkClient) passedPool(pool *config.CompiledPool, shut bool) {
 	}
 	why := "no free address in this node's share of the pool"
 	switch {
+	case shut && pool.ClosedByDate(c.classes) != "":
+		why = "it " + pool.ClosedByDate(c.classes)
 	case shut && !pool.Subnet.Open(c.classes):
 		why = "its subnet is not open to the client's classes"
 	case shut && !pool.Open(c.classes):

@@ -136,6 +136,7 @@ func (t *tool) devicePage(c *cobra.Command, d *adminv1.Device, missing []string,
 	p.add("hardware", d.GetHardwareAddress())
 	p.add("DUID", d.GetDuid())
 	p.add("client", d.GetClient())
+	p.add("vendor class", last.GetVendorClass())
 	p.add("circuit id", last.GetCircuitId())
 	p.add("remote id", last.GetRemoteId())
 	t.addProblems(c, &p, addForecasts(&p, d))
@@ -161,6 +162,7 @@ func addForecasts(p *pairs, d *adminv1.Device) (subnets []string) {
 		case x == nil:
 		case x.GetAddress() != "":
 			p.add("would get now", x.GetReply()+" of "+x.GetAddress())
+			p.add("boot file", x.GetBootFile())
 		case x.GetOutcome() == x.GetLastMessage().GetOutcome():
 			p.add("would get now", "nothing, for the same reason")
 		default:

@@ -418,7 +418,7 @@ func TestConsole(t *testing.T) {
 		`[...document.querySelectorAll("td > a")].find((a) => a.textContent === "`+l.Node(victim).Name+`").click()`))
 	b.press("Undrain…")
 	b.press("Undrain")
-	b.see("alive")
+	b.see("serving")
 	b.picture("node")
 
 	b.open("Overview")

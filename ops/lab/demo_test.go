@@ -89,7 +89,7 @@ func (b *browser) pressByKeyboard(text string) {
 func TestDemo(t *testing.T) {
 	link := startDemo(t)
 	b := newBrowser(t, func(any) {})
-	desk := look{"desk", "light", 1280, 850}
+	desk := look{"desk", "light", 1280, 780}
 	b.wear(desk)
 	b.do("open the link", chromedp.Navigate(link))
 	b.until(`text(".survival").includes("can lose 1 more node, or any one room")`)

@@ -54,6 +54,21 @@ func DatedClass(name string) (at Moment, before, ok bool) {
 	return Moment(n), before, err == nil
 }
 
+// ClosedByDate says which date closes p or its subnet to a client in these classes, or returns "".
+func (p *CompiledPool) ClosedByDate(classes []string) string {
+	for _, name := range classes {
+		at, before, dated := DatedClass(name)
+		switch {
+		case !dated:
+		case before && (p.From == at || p.Subnet.From == at):
+			return "opens only at " + at.String() + " (the key from)"
+		case !before && (p.Until == at || p.Subnet.Until == at):
+			return "has been closed since " + at.String() + " (the key until)"
+		}
+	}
+	return ""
+}
+
 // epochDays is the number of days from 1 March 0000, the epoch of the calendar below, to 1970. cycleDays is
 // the length of a 400-year cycle.
 const (

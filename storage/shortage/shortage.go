@@ -41,6 +41,8 @@ type Shortage struct {
 	prefixes, limited bool
 	// Pools is the number of pools on the link, and Open the number of pools that are open to the client.
 	Pools, Open int
+	// Dated names a pool that a date closes to the client, and that date. It may be empty.
+	Dated string
 	// Size is the number of addresses in the open pools, and Free the number that a new client can get.
 	Size, Free uint64
 	// Bound, Released, Declined and Offered count the other addresses by status.
@@ -86,6 +88,9 @@ func Of(v storage.View, link *config.Link, c Client) Shortage {
 		for _, p := range sub.Pools {
 			s.Pools++
 			if c.Classes != nil && !(sub.Open(c.Classes) && p.Open(c.Classes)) {
+				if why := p.ClosedByDate(c.Classes); why != "" {
+					s.Dated = "pool " + p.Range.String() + " " + why
+				}
 				continue
 			}
 			s.open = append(s.open, p)
@@ -344,6 +349,8 @@ func (s *Shortage) Remedy() string {
 	switch {
 	case s.Pools == 0:
 		return "Reserve an address for the client, or add a pool to the subnet."
+	case s.Open == 0 && s.Dated != "":
+		return "The " + s.Dated + ". Change or remove that date, or add a pool."
 	case s.Open == 0:
 		return "Compare the classes of the pools with those of the client: dhcpctl explain shows both."
 	case s.recovers:

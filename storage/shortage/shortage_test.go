@@ -192,3 +192,9 @@ func TestOf_ReleasedInUnknownOrder(t *testing.T) {
 		t.Errorf("the alarm says %q, want that the addresses were released", got)
 	}
 }
+
+// The remedy names the date that has closed a pool, instead of the classes of the client.
+func TestOf_ClosedByDate(t *testing.T) {
+	a := site(t, func(c *config.Config) { c.Subnets[0].Pools[0].Until = 1735689600 })
+	wants(t, look(t, a, netip.Addr{}, "after@1735689600"), "closed since 2025-01-01", "remove that date")
+}

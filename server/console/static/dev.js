@@ -62,6 +62,7 @@ export async function devPanel(place, left) {
 
   let state = first;
   let actions = 0; // counts the beginnings and ends of actions, so that an older answer does not replace a newer one
+  const pending = new Set();
   let refusal = "";
   let silent = false;
   const trouble = el("p.bad", { role: "alert" });
@@ -88,7 +89,8 @@ export async function devPanel(place, left) {
 
   /** @param {Control} control */
   async function act({ path, off }) {
-    if (off || actions % 2) return;
+    if (off || pending.has(path)) return; // A double click is one action.
+    pending.add(path);
     actions++;
     try {
       state = await post("/dev/" + path);
@@ -96,6 +98,7 @@ export async function devPanel(place, left) {
     } catch (e) {
       refusal = /** @type {Error} */ (e).message;
     }
+    pending.delete(path);
     actions++;
     draw();
   }

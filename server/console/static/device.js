@@ -119,7 +119,7 @@ function reserveButton(d, again) {
   const usable = d.leases.filter((l) => l.status !== "LEASE_STATUS_DECLINED" && !l.reserved);
   const l = usable.find((l) => isBound(l) && !l.address.includes(":")) ?? usable[0];
   const values = l ? reservationOf(l.address, l) : { hardware: [d.hardware_address].filter(Boolean), client_id: d.hardware_address ? [] : ["duid:" + d.duid] };
-  return el("div.row.end", {}, el("button", { onclick: () => reserve({ ...values, hostname: d.hostname }, again, d.forecasts.find((f) => f.subnet)?.subnet) }, "Reserve…"));
+  return el("div.row.end", {}, el("button", { onclick: () => reserve({ ...values, hostname: d.sent_name ? "" : d.hostname, name: d.sent_name }, again, d.forecasts.find((f) => f.subnet)?.subnet) }, "Reserve…"));
 }
 
 /** findings lists the problems of the cluster and of the device's subnets. Their remedies are on the doctor page. */

@@ -81,7 +81,7 @@ function panel(g, point) {
   /** @param {{buckets: Point[][], short: boolean[], from: number, to: number, chosen: number, shown: Point[]}} view */
   const draw = ({ buckets, short, from, to, chosen, shown }) => {
     const series = g.lines.map((l) => buckets.map(l.of));
-    const top = roundUp(most([g.floor, ...series.flat()]));
+    const top = roundUp(most([g.floor, 1.05 * most(series.flat())]));
     const column = width / buckets.length;
     const paths = series.map((s) => pathsOf(s, top));
     drawing.replaceChildren(
@@ -146,7 +146,7 @@ export function activityGraphs(place, members, left) {
     const shown = buckets[chosen] ?? (current ? points.slice(-recent) : []);
     for (const p of panels) p.draw({ buckets, short, from: to - buckets.length * step, to, chosen, shown });
     const reporting = points.at(-1)?.nodes ?? members();
-    fill(note, short.includes(true) && [el("i.shaded", {}), "a node did not report"], reporting < members() && ` (now ${reporting} of ${many(members(), "node")})`);
+    fill(note, short.includes(true) && [el("i.shaded", {}), "not all nodes reported"], reporting < members() && ` (now ${reporting} of ${many(members(), "node")})`);
   }
 
   /** @param {number} round */

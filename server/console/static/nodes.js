@@ -27,7 +27,7 @@ export async function nodes(place, id, _, left) {
 /** stateOfNode returns the condition of a node: its colour, a short word, and the word or the cause. */
 export function stateOfNode(n) {
   const [tone, word] = !n.alive ? ["bad", "not responding"] : n.trouble_kind === "TROUBLE_KIND_LAGGING" ? ["bad", "lagging"] : n.trouble ? ["bad", "not serving"]
-    : n.witness ? ["good", "witness"] : n.drained ? ["warn", "drained"] : ["good", "alive"];
+    : n.witness ? ["good", "witness"] : n.drained ? ["warn", "drained"] : ["good", "serving"];
   return { tone, word, detail: n.alive && n.trouble || word };
 }
 

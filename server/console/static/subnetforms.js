@@ -8,7 +8,7 @@ import { preview } from "./preview.js";
 
 const ownFields = ["routers", "domain-name-servers", "dns-servers"]; // options that the form for a subnet always shows
 
-/** addSubnet shows the dialog for a new subnet, and calls again with the form's data after the subnet is added. given holds initial values. */
+/** addSubnet shows the dialog for a new subnet, and calls again with the form's data after the subnet is added. given holds initial values. With given.asked, clients wait for the subnet, so it needs a pool. */
 export const addSubnet = (place, again, given = {}) => propose(place, "New subnet", "/v1/subnets:draft", (values) => {
   const prefix = field("prefix", { required: true, example: "10.67.0.0/24", value: values.prefix }, "Prefix");
   const known = () => optionsOf(prefix.control.value.includes(":") ? "::/0" : "0.0.0.0/0");
@@ -16,7 +16,7 @@ export const addSubnet = (place, again, given = {}) => propose(place, "New subne
   const inherit = () => known().then(({ inherited }) => showSettings(inheriting, inherited), () => {}); // Preview reports errors.
   prefix.addEventListener("change", inherit);
   inherit();
-  return [prefix, field("pools", { example: "10.67.0.100-10.67.0.199", value: values.pools, autofocus: Boolean(values.prefix) }, "Pools: ranges, separated by commas"),
+  return [prefix, field("pools", { example: "10.67.0.100-10.67.0.199", value: values.pools, required: Boolean(values.asked), autofocus: Boolean(values.prefix) }, "Pools: ranges, separated by commas"),
     ...inheriting, ...about(values), optionFields(values, known, ownFields)];
 }, (values) => ({ ...settingsBody(values), pools: ranges(values.pools), options: changedOptions({}, values) }), again, given);
 

@@ -25,7 +25,7 @@ async function subnetList(place, parameters) {
   await show();
   if (!parameters.has("new") || !place.isConnected) return;
   history.replaceState(null, "", "#/subnets");
-  if (mayChange()) add({ prefix: parameters.get("new"), routers: parameters.get("router") });
+  if (mayChange()) add({ prefix: parameters.get("new"), routers: parameters.get("router"), asked: true });
   else found.before(el("p.problem", {}, `To add the subnet ${parameters.get("new")}, you need the editor role without a restriction to subnets.`));
 }
 

@@ -334,7 +334,10 @@ func (r *run) describeGroups() {
 		for i := 0; i < len(g.Clients) && len(common) > 0; i, left = i+1, left-1 {
 			m := r.firstMessage(named[g.Clients[i]])
 			classes := r.guide.Classes(&m)
-			common = slices.DeleteFunc(common, func(name string) bool { return !slices.Contains(classes, name) })
+			common = slices.DeleteFunc(common, func(name string) bool {
+				_, _, dated := config.DatedClass(name) // All clients are in such a class.
+				return dated || !slices.Contains(classes, name)
+			})
 		}
 		if len(common) > 0 {
 			r.result.Classes[g] = common[0]

@@ -23,8 +23,10 @@ func messageIdentifiers(m *lastmessage.Message) []deviceIdentifier {
 func (s *Service) findMessages(ctx context.Context, w *deviceQuery) (found matchSet[*lastmessage.Message]) {
 	var q lastseen.Query
 	switch {
+	case w.client != (api.ClientSelector{}) && !w.both:
+		return found // FindDevices asks for these messages when it completes the device.
 	case w.client != (api.ClientSelector{}):
-		return found
+		q.Hardware, q.Clients = []string{w.client.Hardware}, []lease.Key{w.client.Key}
 	case w.unit.Addr.IsValid():
 		q.Address = w.unit.Addr
 	case w.clientID != "":

@@ -127,6 +127,9 @@ func (r *unservedReport) describeClosedPools(v storage.View) {
 	if len(classes) < len(r.Last.Classes) {
 		r.reason += " at this time"
 	}
+	if r.Shortage.Dated != "" {
+		r.remedy = r.Shortage.Remedy()
+	}
 	all := shortage.Of(v, r.Subnets[0].Link, shortage.Client{Prefixes: r.Prefixes})
 	r.detail = fmt.Sprintf("its classes: %s; free for other clients: %d of %d", strings.Join(classes, ", "),
 		all.Free, all.Size)
