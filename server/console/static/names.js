@@ -17,7 +17,7 @@ export async function names(place, _, parameters, left) {
 }
 
 function listTable({ items, rest }) {
-  return table("Names", ["Name", "Address", "Records", "-Zone", "Error"], items, zones.length ? "No matching names." : "No matching names. A client gets a DNS name only if the key ddns configures a domain for its subnet.", { rest, noun: "name", filter: false, cellsOf: (n) => [
+  return table("Names", ["Name", "Address", "Records", "-Zone", "Error"], items, "No matching names. A client gets a DNS name only if its subnet has a ddns.domain.", { rest, noun: "name", filter: false, cellsOf: (n) => [
     n.name, el("a.mono", { href: "#/leases/" + encodeURIComponent(n.address) }, n.address), n.records.join(", ") || "–",
     n.zone || el("span.faint", {}, "answered by the nodes"), n.trouble && [el("span.warn", {}, n.trouble), n.remedy && el("div.faint", {}, n.remedy)],
   ] });
