@@ -111,6 +111,7 @@ func TestDemo(t *testing.T) {
 	b.until(`text(".survival").includes("can lose no more nodes. 2 of 3 nodes running")`)
 	b.until(`text(".glance section").includes(leader + " is not responding")`)
 	b.until(`document.body.textContent.includes("now 2 of 3 nodes") && number(".graph b") > 0`)
+	b.until(`text(".survival").includes("1 critical alarm") && text("#critical").includes("1")`)
 	pass(20)
 	b.judge("failover", desk)
 
@@ -122,6 +123,10 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	b.do("follow the alarm", chromedp.Click(`//a[text()="Show node"]`))
+	b.until(`document.querySelector(".of-node details")?.open && text(".of-node").includes("Start the node")`)
+	b.open("Overview")
+	b.see("This is a simulation")
 	b.pressByKeyboard("Start " + leader)
 	b.until(`text(".survival").includes("can lose 1 more node")`)
 	b.pressByKeyboard("Cut n1–n3")

@@ -38,8 +38,9 @@ const symbols = { critical: "◆", warning: "▲", notice: "●" };
  * alarmList fills place with the active alarms, and keeps them current until left is aborted.
  * @param {HTMLElement} place
  * @param {AbortSignal} left
+ * @param {(alarms: Alarm[]) => Alarm[]} [choose] receives each list, and returns the alarms to show
  */
-export function alarmList(place, left) {
+export function alarmList(place, left, choose = (all) => all) {
   const state = el("p.alarm-state.faint", { role: "status" }, "Asking for alarms…");
   const list = el("ul.alarm-list", { "aria-label": "Alarms" });
   const news = el("p.unseen", { role: "status" }); // Screen readers get only new alarms, and never an age.
@@ -104,11 +105,17 @@ export function alarmList(place, left) {
   }, { signal: left });
   expectAnswer();
   poll(left, (answer) => {
-    [alarms, fresh, waited] = [answer ?? alarms, Boolean(answer), true];
+    [alarms, fresh, waited] = [answer ? choose(answer) : alarms, Boolean(answer), true];
     expectAnswer();
     draw();
   });
 }
+
+/**
+ * criticalOf returns the number of alarms that leave devices without an address, or with a wrong one.
+ * @param {Alarm[]} alarms
+ */
+export const criticalOf = (alarms) => alarms.filter((a) => severityOf(a) === "critical").length;
 
 /**
  * poll passes each list of alarms to receive, or nothing if a request has failed. Each request stands alone, so any node can answer it.
@@ -170,6 +177,8 @@ function alarmRow() {
    */
   function show(a, status) {
     const [label, link] = actionOf(a);
+    if (link === location.hash && !button.hidden) item.firstElementChild?.setAttribute("open", ""); // This page is the place of the remedy.
+    button.hidden = link === location.hash;
     item.className = severityOf(a);
     write(symbol, symbols[severityOf(a)] ?? "");
     write(severity, capitalised(severityOf(a)));

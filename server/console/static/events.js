@@ -58,7 +58,7 @@ export async function events(place, _, parameters, left) {
       const { kind, search } = Object.fromEntries(new FormData(form));
       try {
         ({ node_name: name } = await get("/v1/cluster")); // A different node may have taken over this address.
-        const live = `Live at ${name}.`;
+        const live = `Live at ${name}. Alarms that ended before you opened this page are not listed: an event receiver keeps them.`;
         for await (const { event } of follow("/v1/events", { after, kinds: kind && "EVENT_KIND_" + kind, search }, signal, silence)) {
           if (state.textContent !== live) state.textContent = live;
           after = event.position;
@@ -107,7 +107,7 @@ const colours = { alarm: "bad", config: "warn", node: "warn" };
 function cellsOf(e) {
   const kind = word(e.kind, "EVENT_KIND_");
   const address = e.lease?.address;
-  return [el("span.tight", {}, when(e.time, true)), el("span", { class: e.alarm?.over ? "good" : colours[kind] ?? "faint" }, kind),
+  return [el("span.tight", {}, when(e.alarm && !e.alarm.over && e.alarm.start_time || e.time, true)), el("span", { class: e.alarm?.over ? "good" : colours[kind] ?? "faint" }, kind),
     address ? [el("a.mono", { href: "#/leases/" + address }, address), e.text.slice(address.length)]
       : e.config ? el("a", { href: "#/configuration" }, e.text) : e.alarm && !e.alarm.over ? el("a", { href: "#/doctor" }, e.text) : e.text];
 }

@@ -1,7 +1,8 @@
 // The application frame: login, routing between pages, and the cluster status.
 import { get, may, me, post, remove } from "./api.js";
-import { el, fill, quorumClass, problem } from "./dom.js";
+import { el, fill, many, quorumClass, problem } from "./dom.js";
 import { accounts, ownPassword } from "./accounts.js";
+import { criticalOf } from "./alarms.js";
 import { audit } from "./audit.js";
 import { configuration, forget } from "./configuration.js";
 import { device } from "./device.js";
@@ -40,6 +41,7 @@ function route(name) {
 const header = document.querySelector("header");
 const main = document.querySelector("main");
 const silence = 5000; // ms; a node sends its status every second
+const alarmsEvery = 5; // statuses
 let left = new AbortController();
 let events;
 let watch;
@@ -72,11 +74,19 @@ async function show() {
   }
 }
 
+/** countCritical shows the number of critical alarms in the top bar, because the cluster can be healthy while devices get no address. */
+async function countCritical() {
+  const n = criticalOf((await get("/v1/alarms")).alarms);
+  const link = Object.assign(header.querySelector("#critical"), { hidden: !n, title: many(n, "critical alarm"), ariaLabel: many(n, "critical alarm") });
+  fill(link, `◆ ${n}`, el("span", {}, " critical"));
+}
+
 /** listen subscribes to the cluster status, and passes it on to the pages as the event "cluster". */
 function listen() {
   events?.close();
   const source = events = new EventSource("/live");
   const margin = document.querySelector("#margin");
+  let received = 0;
   const lost = () => {
     margin.className = "bad";
     margin.textContent = "this node is not responding";
@@ -97,6 +107,7 @@ function listen() {
     const [brief] = status.quorum_margin.split(/[:;,]/);
     if (margin.textContent !== brief) margin.textContent = brief;
     dispatchEvent(new CustomEvent("cluster", { detail: status }));
+    if (received++ % alarmsEvery === 0) countCritical().catch(() => {}); // The status shows that the node is not responding.
   };
   source.onerror = () => {
     lost();

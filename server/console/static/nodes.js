@@ -1,4 +1,5 @@
 // The list of nodes, the page of one node, and the dialogs that drain, remove and add nodes.
+import { alarmList } from "./alarms.js";
 import { get, may, post, remove } from "./api.js";
 import { ask, count, el, facts, fill, many, problem, quorumClass, span, when, word } from "./dom.js";
 import { menu } from "./menu.js";
@@ -94,8 +95,8 @@ async function add() {
 
 /** nodePage shows one node, which is given by its ID or name. */
 async function nodePage(place, id, left) {
-  const [buttons, body, local] = [el("div.row", {}), el("div", {}), el("div", {})];
-  place.append(buttons, body, local);
+  const [buttons, alarms, body, local] = [el("div.row", {}), el("div.of-node", {}), el("div", {}), el("div", {})];
+  place.append(buttons, alarms, body, local);
   let node;
   let latest;
   const change = (e, ...children) => { // Rebuilding unchanged content would end the user's text selection.
@@ -122,6 +123,7 @@ async function nodePage(place, id, left) {
       ["Version", `${n.version}, feature level ${n.level}`], ["ID", mono(n.id)],
     ]));
   });
+  if (node) alarmList(alarms, left, (all) => all.filter((a) => a.node === node?.name));
   if (node?.alive) fill(local, await machine(node.id).catch(problem));
 }
 

@@ -1,5 +1,5 @@
 // The overview page: what the cluster survives, its picture, the alarms, the graphs, and the usage of the subnets.
-import { alarmList } from "./alarms.js";
+import { alarmList, criticalOf } from "./alarms.js";
 import { all, get } from "./api.js";
 import { devPanel } from "./dev.js";
 import { el, fill, many, quorumClass, when } from "./dom.js";
@@ -24,11 +24,12 @@ export async function overview(place, _, __, left) {
     el("h2", {}, "Nodes"), nodes, el("h2", {}, "Subnets, fullest first"), subnets);
 
   let status = await get("/v1/cluster");
-  let [relays, names, timer] = [[], new Map()];
-  const say = (tone, headline, rest) => {
-    verdict.className = "survival is-" + tone;
-    if (verdict.textContent !== `${headline} ${rest}`) fill(verdict, el("strong", {}, headline), " ", rest);
-    picture.classList.toggle("stale", tone === "unknown");
+  let [relays, names, critical, timer] = [[], new Map(), 0];
+  const say = (tone, headline, ...rest) => {
+    const next = el("p", { class: "survival is-" + tone, role: "status" }, el("strong", {}, headline), " ", rest);
+    verdict.className = next.className;
+    if (!verdict.isEqualNode(next)) fill(verdict, [...next.childNodes]);
+    for (const e of [picture, nodes]) e.classList.toggle("stale", tone === "unknown");
   };
   const draw = () => { // An unchanged picture keeps its elements, so that an update does not interrupt a click.
     const next = topology(status, relays, names, picture.clientWidth - 2 * parseFloat(getComputedStyle(picture).paddingLeft));
@@ -36,13 +37,16 @@ export async function overview(place, _, __, left) {
   };
   const update = (now) => {
     status = now;
-    say(Number(status.revision) ? quorumClass(status) : "bad", ...verdictOf(status));
+    const tone = Number(status.revision) ? quorumClass(status) : "bad";
+    say(critical && tone === "good" ? "plain" : tone, ...verdictOf(status),
+      critical > 0 && el("b.bad", {}, ` ${many(critical, "critical alarm")}: some devices are not served.`));
     draw();
     nodes.show(status);
     const at = new Date();
     clearTimeout(timer);
     timer = setTimeout(() => say("unknown", `${status.node_name} is not responding.`,
-      `This page shows the state of ${when(at, true)}. Open the console of another node.`), silence);
+      `This page shows the state of ${when(at, true)}. Open the console of another node: `,
+      status.nodes.filter((n) => !n.self).map((n) => [n.admin_address ? el("a", { href: `https://${n.admin_address}/` }, n.name) : n.name, " "])), silence);
   };
   const repeat = (every, look) => {
     const again = setInterval(() => look().catch(() => {}), every);
@@ -53,7 +57,11 @@ export async function overview(place, _, __, left) {
   update(status);
   addEventListener("cluster", ({ detail }) => update(detail), { signal: left });
   addEventListener("resize", draw, { signal: left });
-  await Promise.all([devPanel(dev, left), alarmList(alarms, left), activityGraphs(graphs, () => status.nodes.length, left),
+  alarmList(alarms, left, (list) => {
+    critical = criticalOf(list);
+    return list;
+  });
+  await Promise.all([devPanel(dev, left), activityGraphs(graphs, () => status.nodes.length, left),
     repeat(relaysEvery, async () => {
       relays = await all("/v1/relays", "relays");
       draw();

@@ -43,7 +43,7 @@ function box(b, kind, { x, y, width, height }) {
  */
 function boxOfNode(n) {
   const { tone, word, detail } = stateOfNode(n);
-  const role = !n.alive ? "" : { NODE_ROLE_LEADER: "leader", NODE_ROLE_LEARNER: "no vote yet" }[n.role] ?? "follower";
+  const role = !n.alive ? "" : { NODE_ROLE_LEADER: "leader", NODE_ROLE_LEARNER: "learner" }[n.role] ?? "follower";
   const note = tone === "good" && !n.witness ? role : word;
   return {
     title: (role === "leader" ? "★ " : n.alive ? "" : "✕ ") + n.name, note, tone: role === "leader" && tone === "good" ? "leader" : tone,

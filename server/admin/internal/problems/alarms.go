@@ -49,6 +49,9 @@ func (fi *Finder) sharedAlarms(st *api.ClusterStatus, standing map[string]string
 	}
 	for _, i := range append(Impairments(fi.Cluster, e), fi.Outlook(st, FreshForAlarms).Impairments()...) {
 		a := i.alarm()
+		if kindOf(a) == callsFail && kindOf(alarms["node "+a.GetNode()]) == nodeNotResponding {
+			continue // A frozen node is one problem.
+		}
 		// A text with a measurement stays as it was raised, because each new value would raise the alarm again.
 		if before, is := standing[i.Subject]; is && slices.Contains(measured, i.Kind) {
 			a.Text = before
