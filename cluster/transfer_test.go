@@ -17,7 +17,7 @@ import (
 // The leader twice tries to transfer to a node that does not take over, while it loses its quorum. When the
 // faults are over, the cluster commits again, whichever node leads.
 func TestTransfer_ToNodesThatDoNotTakeOver_G15(t *testing.T) {
-	silent := []string{"does not answer", "does not answer"}
+	silent := []string{"is not responding", "does not answer"}
 	for _, item := range []struct {
 		name string
 		// befall injects a fault into the node that is to take over.
@@ -39,7 +39,7 @@ func TestTransfer_ToNodesThatDoNotTakeOver_G15(t *testing.T) {
 		}, []string{"entries behind", "entries behind"}},
 		{"dies when it is told", func(_ *testing.T, c *trio, leader, target *seat) {
 			leader.wire.onTimeoutNow = func() { c.sever(leader, target, false) }
-		}, []string{"did not take over", "does not answer"}},
+		}, []string{"did not take over", "is not responding"}},
 		{"is a candidate", func(t *testing.T, c *trio, leader, target *seat) {
 			c.sever(leader, target, false)
 			eventually(t, "a candidate", func() bool { return target.raft.State() == raft.Candidate })
