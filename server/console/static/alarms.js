@@ -1,7 +1,7 @@
 // The list of active alarms, with the most urgent first.
 import { get } from "./api.js";
 import { capitalised, newSubnet } from "./doctor.js";
-import { el, fill, many, span, when, word } from "./dom.js";
+import { el, fill, many, span, when, word, write } from "./dom.js";
 import { deviceOf, pageOfSubnet } from "./links.js";
 
 /**
@@ -144,15 +144,6 @@ function restoreFocus(place, was) {
 
 const keyOf = (/** @type {Alarm} */ a) => `${a.kind} ${a.subject}`;
 const severityOf = (/** @type {Alarm} */ a) => word(a.severity, "ALARM_SEVERITY_");
-
-/**
- * write sets the text of an element only if it differs, so that a selection and a screen reader are not disturbed.
- * @param {Element} e
- * @param {string} text
- */
-function write(e, text) {
-  if (e.textContent !== text) e.textContent = text;
-}
 
 /**
  * recoveryNote returns a row for a recovery that keeps no device waiting, and so raises no alarm.

@@ -1,6 +1,6 @@
 // The controls of the simulated site, and the measurements of its devices. A real node has neither.
 import { get, post } from "./api.js";
-import { count, el } from "./dom.js";
+import { count, el, write } from "./dom.js";
 import { simulated } from "./mode.js";
 
 /**
@@ -35,15 +35,6 @@ function controlsOf({ nodes, lines }) {
       text: `${cut ? "Mend" : "Cut"} ${between.join("–")}`, path: `lines/${between.join("/")}/${cut ? "mend" : "cut"}`, broken: cut,
     })),
   ];
-}
-
-/**
- * write sets the text of an element if it differs, so that a selection survives and a screen reader does not repeat it.
- * @param {Element} e
- * @param {string} text
- */
-function write(e, text) {
-  if (e.textContent !== text) e.textContent = text;
 }
 
 /** @param {number} seconds */

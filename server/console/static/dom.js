@@ -47,6 +47,14 @@ export function fill(e, ...children) {
   if (next !== was && was.type === "search" && next.type === "search") next.setSelectionRange(was.selectionStart, was.selectionEnd);
 }
 
+/**
+ * write sets the text of an element only if it differs, so that a selection survives and a screen reader does not repeat it.
+ * @type {(e: Element, text: string) => void}
+ */
+export function write(e, text) {
+  if (e.textContent !== text) e.textContent = text;
+}
+
 /** facts creates a list of names and values. Pairs with an empty value are omitted. */
 export function facts(pairs) {
   const shown = pairs.filter(([, value]) => value !== "" && value != null && value !== false);
