@@ -17,7 +17,7 @@ import (
 // The leader twice tries to transfer to a node that does not take over, while it loses its quorum. When the
 // faults are over, the cluster commits again, whichever node leads.
 func TestTransfer_ToNodesThatDoNotTakeOver_G15(t *testing.T) {
-	silent := []string{"is not responding", "does not answer"}
+	silent := []string{"is not responding", "is not responding"}
 	for _, item := range []struct {
 		name string
 		// befall injects a fault into the node that is to take over.

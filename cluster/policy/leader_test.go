@@ -45,7 +45,7 @@ func TestHeir_G15(t *testing.T) {
 func TestSuccessor_WhyNot_G15(t *testing.T) {
 	for want, s := range map[string]Successor{
 		"":                       {Answers: true, Behind: 3},
-		"is not responding":        {Trouble: "differs", Behind: 1000},
+		"is not responding":      {Trouble: "differs", Behind: 1000},
 		"does not serve: differ": {Answers: true, Trouble: "differs"},
 		"500 log entries behind": {Answers: true, Behind: 500},
 	} {

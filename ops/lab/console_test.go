@@ -424,9 +424,8 @@ func TestConsole(t *testing.T) {
 	b.open("Overview")
 	b.see("can lose 1 more node")
 	must(l.Node(victim).Kill())
-	b.see("not responding")
 	b.see("can lose no more")
-	b.see("Node " + l.Node(victim).Name + " is not responding")
+	b.until(`text(".alarm-list").includes("Node ` + l.Node(victim).Name + ` is not responding")`)
 	b.picture("failure")
 
 	b.open("Events")
@@ -451,7 +450,7 @@ func TestConsole(t *testing.T) {
 
 	must(l.Node(victim).Kill())
 	b.open("Overview")
-	b.see("quorum lost")
+	b.until(`text(".survival").includes("quorum lost")`)
 	b.picture("outage")
 	b.open("Configuration")
 	b.see("Revision 6, in force")

@@ -95,7 +95,7 @@ func TestDemo(t *testing.T) {
 	b.until(`text(".survival").includes("can lose 1 more node, or any one room")`)
 	b.until(`document.querySelectorAll(".topology .room").length === 3 && text(".topology").includes("10.10.0.1")`)
 	b.until(`number(".graph:nth-child(3) b") === 10`) // The site has ten devices that get no address.
-	pass := func(seconds int) { // The graphs of the picture need a past.
+	pass := func(seconds int) {                       // The graphs of the picture need a past.
 		for range seconds / 20 {
 			if !testing.Short() {
 				b.until(fmt.Sprint("Date.now() > ", time.Now().Add(20*time.Second).UnixMilli()))

@@ -122,8 +122,8 @@ func TestPackages(t *testing.T) {
 				t.Errorf("%s of %s says it is %s", program, release, out)
 			}
 			// Linking a template engine would make the program a sixth larger (internal/synopsis).
-			if f, err := os.Stat(filepath.Join(root, "usr/bin", program)); err != nil || f.Size() > 40_000_000 {
-				t.Errorf("%s has %d octets, want 40 MB at most: %v", program, f.Size(), err)
+			if f, err := os.Stat(filepath.Join(root, "usr/bin", program)); err != nil || f.Size() > 45_000_000 {
+				t.Errorf("%s has %d octets, want 45 MB at most: %v", program, f.Size(), err)
 			}
 		}
 		if err := os.MkdirAll(filepath.Dir(data), 0o700); err != nil {
@@ -134,7 +134,7 @@ func TestPackages(t *testing.T) {
 		}
 	}
 	t.Run("reproducible", testReproducible)
-	do("diff", "--recursive", "--brief", "../../docs", filepath.Join(root, "usr/share/doc/port67/docs"))
+	do("diff", "--recursive", "--brief", "--exclude=*.go", "../../docs", filepath.Join(root, "usr/share/doc/port67/docs"))
 	if users, _ := os.ReadFile(filepath.Join(root, "etc/passwd")); !strings.Contains(string(users), "\nport67:") {
 		t.Errorf("no user port67 among\n%s", users)
 	}

@@ -22,7 +22,7 @@ func TestTransfer_G15_ToAStoppedNode(t *testing.T) {
 		begin := time.Now()
 		_, err := r.Ctl(t.Context(), leader, "cluster", "transfer", r.Node(stopped).Name)
 		if err == nil || !strings.Contains(err.Error(), r.Node(stopped).Name+" is not responding") {
-			t.Errorf("a node that stands still is to lead: %v; want to hear that it does not answer", err)
+			t.Errorf("a node that stands still is to lead: %v; want to hear that it is not responding", err)
 		}
 		t.Logf("refused after %v", time.Since(begin).Round(time.Millisecond))
 		if i == 0 { // Commit more entries, so that the paused node falls behind.
