@@ -435,7 +435,7 @@ func TestConsole(t *testing.T) {
 	must(l.Node(victim).Start())
 	b.see("over: node")
 	must(l.Node(asked).Kill())
-	b.see("this node is not responding")
+	b.see(l.Node(asked).Name + " is not responding.")
 	_, err = l.Leader(t.Context()) // The killed node may have been the leader.
 	must(err)
 	other := 6 - victim - asked
