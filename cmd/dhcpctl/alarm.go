@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,7 +46,7 @@ func (t *tool) printAlarms(alarms []*adminv1.Alarm, wide bool) error {
 		if a.DeviceCount != nil {
 			devices = fmt.Sprint(a.GetDeviceCount())
 		}
-		table.add(strings.ToLower(strings.TrimPrefix(a.GetSeverity().String(), "ALARM_SEVERITY_")), a.GetTitle(),
+		table.add(enumWord(a.GetSeverity(), "ALARM_SEVERITY_"), a.GetTitle(),
 			devices, alarmAge(a), a.GetKind(), a.GetSubject()+": "+a.GetText(), a.GetRemedy())
 	}
 	if err := t.list(&table, wide, "no alarms"); err != nil || wide || len(alarms) == 0 {

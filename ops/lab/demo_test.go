@@ -123,7 +123,7 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.do("follow the alarm", chromedp.Click(`//a[text()="Show node"]`))
+	b.pressByKeyboard("Show node")
 	b.until(`document.querySelector(".of-node details")?.open && text(".of-node").includes("Start the node")`)
 	b.open("Overview")
 	b.see("This is a simulation")

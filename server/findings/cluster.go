@@ -116,7 +116,7 @@ func isCalls(i *adminv1.Impairment) bool { return i.GetKind() == "calls" }
 
 func isPartial(i *adminv1.Impairment) bool { return isCalls(i) || i.GetKind() == "disk" }
 
-// NodeRemedy says what to do about a node that is not responding, or that reports trouble.
+// NodeRemedy returns the remedy for a node that is not responding, or that reports trouble.
 func NodeRemedy(n *adminv1.Node, hasQuorum bool) string {
 	const start = "start the node, or check the network between the nodes"
 	switch {

@@ -39,7 +39,7 @@ export const concerning = async (subnets) => (await findings()).filter((f) => f.
 export const capitalised = (remedy) => remedy.replace(/^(?!dhcpctl|port67d|systemctl|nft|ip |sysctl)[a-z]/, (c) => c.toUpperCase());
 
 /** findingTable lists findings with their remedies. */
-export const findingTable = (list, none) => table("Findings", ["Verdict", "Check", "Finding", "Remedy"], list.map((f) => {
+const findingTable = (list, none) => table("Findings", ["Verdict", "Check", "Finding", "Remedy"], list.map((f) => {
   const verdict = word(f.verdict, "VERDICT_");
   return [el("span", { class: colours[verdict] }, verdict), el("span.tight", {}, f.check),
     [f.text, f.subnets.map((s) => [" ", el("a.mono", { href: pageOfSubnet(s) }, s)])],

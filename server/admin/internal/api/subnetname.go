@@ -26,7 +26,7 @@ func Candidates[T any](all []T, words func(T) string) string {
 }
 
 // IsName reports whether the value of a field for a subnet is a name. A wrong prefix that begins with an
-// address is no name, so that ParsePrefix reports its mistake.
+// address is not a name, so that ParsePrefix reports its mistake.
 func IsName(value string) bool {
 	first, length, _ := strings.Cut(text.Trim(value), "/")
 	_, err := netip.ParseAddr(first)
