@@ -149,9 +149,11 @@ stages:
 conformance: packages-verify
 	$(GO) test -tags conformance,grpcnotrace -count 1 -timeout 10m -p 1 -run TestMatrix ./ops/conformance/...
 
+# EVERY=4 tests only every fourth bug.
+EVERY ?= 1
 mutants:
 	$(GO) build -o build/mutants ./internal/test/mutants
-	@exec nice -n 19 build/mutants
+	@exec nice -n 19 build/mutants -every $(EVERY)
 
 golden:
 	@test -n '$(RELEASE)' || { echo 'RELEASE is not set: make golden RELEASE=1.2.3'; exit 1; }

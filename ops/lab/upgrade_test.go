@@ -18,7 +18,12 @@ import (
 	"port67/storage"
 )
 
+// With -short, the test has fewer clients, because it shares the processors with other labs.
 func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
+	if testing.Short() {
+		upgradeFrom(t, releases(t)[0], 15, 40*time.Second)
+		return
+	}
 	upgradeFrom(t, releases(t)[0], 50, 2*time.Minute) // An upgrade may pause for a long time between two nodes.
 }
 

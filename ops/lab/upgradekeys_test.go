@@ -3,6 +3,7 @@
 package lab
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -85,9 +86,11 @@ func (r *rig) tryLaterFeatures(level uint32, leader int) (refusals int) {
 		r.must(err)
 		return out
 	}
-	if r.leader() != leader {
-		ctl(2, "cluster", "transfer", r.Node(leader).Name)
-	}
+	// A leader of an earlier release gives up a transfer after one election timeout, so it is asked again.
+	r.must(Poll(r.t.Context(), "a transfer", 30*time.Second, func(ctx context.Context) error {
+		_, err := r.Ctl(ctx, 2, "cluster", "transfer", r.Node(leader).Name)
+		return err
+	}))
 	r.steady(2)
 	needs := func(later uint32, command string) {
 		r.t.Helper()

@@ -27,6 +27,7 @@ func main() {
 	aim := flag.String("aim", "", "with -play: the subject that the worlds are aimed at")
 	seeds := flag.Uint64("seeds", 1000, "maximum number of worlds per bug")
 	only := flag.String("only", "", "plant only bugs whose name matches this regular expression")
+	every := flag.Int("every", 1, "plant all bugs, but test only every n-th, and no harmless change")
 	flag.Parse()
 	if *worlds > 0 {
 		play(*worlds, *aim)
@@ -34,7 +35,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := run(ctx, *seeds, *only); err != nil {
+	if err := run(ctx, *seeds, *only, *every); err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
 		os.Exit(1)
 	}
@@ -42,7 +43,7 @@ func main() {
 
 // run plants the bugs whose names match only, and tests one per processor at a time. It prints the results in
 // order, each as early as possible.
-func run(ctx context.Context, seeds uint64, only string) error {
+func run(ctx context.Context, seeds uint64, only string, every int) error {
 	wanted, err := regexp.Compile(only)
 	if err != nil {
 		return err
@@ -60,6 +61,9 @@ func run(ctx context.Context, seeds uint64, only string) error {
 	programs, err := compile(ctx, dir, mutants)
 	if err != nil {
 		return err
+	}
+	if every > 1 {
+		mutants = slices.DeleteFunc(mutants, func(m mutant) bool { return m.id%every != 0 || m.harmless })
 	}
 	began := time.Now()
 	fates := make([]chan mutantResult, len(mutants))

@@ -49,7 +49,7 @@ func (s *suite) verify(ctx context.Context) {
 		s.play(ctx, target("race-build"), target("tofu"))
 		close(compiled)
 		s.play(ctx, target("formatted"), target("lint"), target("scripts"), target("compat"), target("alerts"),
-			target("manifests"), target("laptops"), target("mutants"), terraform(), vulnerabilities())
+			target("manifests"), target("laptops"), someMutants(), terraform(), vulnerabilities())
 	})
 	// This part writes inputs into the source tree for a moment, where other parts would find them.
 	s.play(ctx, target("inputs"), host)
@@ -80,6 +80,11 @@ func install(target string) part { return step("packages", "sudo make "+target, 
 func chaos(seed string) part {
 	args := []string{"chaos", "SEED=" + seed, "TIME=3m"}
 	return step("chaos-"+seed, "sudo make "+strings.Join(args, " "), makeArgs(args...))
+}
+
+// someMutants tests a sample of the planted bugs, because all of them take a quarter of an hour.
+func someMutants() part {
+	return step("mutants", "make mutants EVERY=4", computing(makeArgs("mutants", "EVERY=4")...))
 }
 
 // vulnerabilities queries a database on the internet, so it has a time limit and never fails a run.

@@ -85,7 +85,7 @@ func TestSuite_Output(t *testing.T) {
 	want := `(?s)^start  good\nok     good +\d+s\nstart  bad\nFAIL   bad +\d+s\nstart  advice\nskip .*` +
 		`--- FAIL bad\n    1\n.*    20\n    \[30 more lines in \S+/bad.log\]\n +a_test.go:7: got 1\n` +
 		`    \[31 more lines in \S+\]\n    32\n.*` +
-		`\n  bad\n      make bad\n\ntook 1m0s\n1 passed, 1 failed, 1 skipped\n$`
+		`\n  bad\n    \| a_test.go:7: got 1\n      make bad\n\ntook 1m0s\n1 passed, 1 failed, 1 skipped\n$`
 	if !regexp.MustCompile(want).MatchString(out.String()) || strings.Contains(out.String(), "only in the log") {
 		t.Errorf("got\n%s\nwant\n%s", &out, want)
 	}

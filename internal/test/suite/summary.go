@@ -48,7 +48,7 @@ func summarize(w io.Writer, results []result, took time.Duration) bool {
 	}
 	for _, r := range results {
 		if r.status == failed {
-			fmt.Fprintf(w, "  %s\n      %s\n", r.name, r.repeat)
+			fmt.Fprintf(w, "  %s\n%s      %s\n", r.name, firstMessages(r.output), r.repeat)
 		}
 	}
 	fmt.Fprintf(w, "\ntook %v\n%v\n", took.Round(time.Second), n)
@@ -85,6 +85,22 @@ const (
 
 // testMessage matches the first line of t.Error or t.Log, as opposed to the logs of nodes.
 var testMessage = regexp.MustCompile(`^\s+\w+\.go:\d+: `)
+
+// firstMessages returns the first messages of a test, each with the lines that continue it. The summary
+// repeats them at its end, because CI systems often show only the end of a long output.
+func firstMessages(output string) (out string) {
+	const messagesMax, linesMax = 4, 5
+	messages, lines := 0, linesMax
+	for line := range strings.Lines(output) {
+		if testMessage.MatchString(line) {
+			messages, lines = messages+1, 0
+		}
+		if lines++; messages <= messagesMax && lines <= linesMax && strings.HasPrefix(line, " ") {
+			out += fmt.Sprintf("    | %.*s\n", excerptColumns, strings.TrimSpace(line))
+		}
+	}
+	return out
+}
 
 // excerpt indents an output and shortens it. It keeps the first lines, the first messages of the test, and
 // the last lines, where a command says why it has failed. log is the file that has all of the output.
