@@ -131,6 +131,7 @@ func (l *leadership) transfer(id storage.NodeID) error {
 	if err != nil {
 		return err
 	}
+	l.raft.transport.HoldNothing(l.timing.silence())
 	err = waitFuture(context.Background(), l.raft.LeadershipTransferToServer(raft.ServerID(id), addr))
 	switch {
 	case errors.Is(err, raft.ErrNotLeader):

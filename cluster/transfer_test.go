@@ -110,6 +110,32 @@ func hangs(t *testing.T, _ *trio, leader, target *seat) {
 	eventually(t, "a write that hangs", func() bool { return target.logs.waits() > 0 })
 }
 
+// The library waits for the replication to the successor before it hands over, and accepts no entry meanwhile.
+// So a call that is held back until the next entry would use up the time of the transfer.
+func TestTransfer_WhileEntriesArrive(t *testing.T) {
+	for round := range 20 {
+		inVirtualTime(t, func(t *testing.T, c *trio) {
+			leader, others := c.lead()
+			leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+			c.alike()
+			c.delay(others[0], 2*time.Millisecond)
+			ctx, stop := context.WithCancel(t.Context())
+			var clients sync.WaitGroup
+			defer clients.Wait()
+			defer stop()
+			clients.Go(func() {
+				for ; ctx.Err() == nil; <-time.After(time.Millisecond) {
+					_ = leader.apply(bind(1)) // The transfer refuses some.
+				}
+			})
+			<-time.After(time.Duration(50+round) * time.Millisecond)
+			if err := leader.leadership.transfer(others[0].id); err != nil {
+				t.Errorf("round %d: %v", round, err)
+			}
+		})
+	}
+}
+
 // A node that was down for a minute gets entries as soon as it is back, not after the library's backoff of
 // ten seconds. Until then the cluster may have no majority.
 func TestReturn_IsFedAtOnce_G17(t *testing.T) {

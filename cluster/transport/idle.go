@@ -140,9 +140,16 @@ func (t *Transport) Appended(index uint64) {
 }
 
 // Refresh ends all holds, and makes every follower acknowledge the log once more.
-func (t *Transport) Refresh() {
+func (t *Transport) Refresh() { t.HoldNothing(0) }
+
+// HoldNothing is Refresh, and also holds no call for the time d. A transfer of leadership needs that: the
+// library waits until the current call to the successor has ended, and meanwhile accepts no entry that would
+// end a hold.
+func (t *Transport) HoldNothing(d time.Duration) {
 	t.repeats.mu.Lock()
 	defer t.repeats.mu.Unlock()
-	t.repeats.refreshed = time.Now()
+	if until := time.Now().Add(d); until.After(t.repeats.refreshed) {
+		t.repeats.refreshed = until
+	}
 	t.repeats.wake()
 }

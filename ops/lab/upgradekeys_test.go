@@ -86,7 +86,7 @@ func (r *rig) tryLaterFeatures(level uint32, leader int) (refusals int) {
 		r.must(err)
 		return out
 	}
-	// A leader of an earlier release gives up a transfer after one election timeout, so it is asked again.
+	// Under load, a leader of release 0.4.0 often lets a transfer time out, so it is asked again.
 	r.must(Poll(r.t.Context(), "a transfer", 30*time.Second, func(ctx context.Context) error {
 		_, err := r.Ctl(ctx, 2, "cluster", "transfer", r.Node(leader).Name)
 		return err
