@@ -6,7 +6,7 @@
 package feature
 
 // Latest is the highest level that this release supports.
-const Latest = 5
+const Latest = 6
 
 // First is the level of everything in release 0.1.0.
 const First = 1
@@ -81,4 +81,10 @@ const (
 	Repeats     = 5 // a revision that repeats its predecessor pushes no other revision out of the history
 	UserContext = 5 // the key user-context of a reservation
 	Sources     = 5 // reservations that an inventory owns
+)
+
+// Level 6.
+const (
+	// Provisional lets a reserved IPv6 lease get the mark of firmware if its first holder did not have that mark.
+	Provisional = 6
 )
