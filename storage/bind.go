@@ -349,9 +349,11 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	}
 	s.noteHolder(&l, k, from)
 	sameHost := k.own && l.HType == from.HType && l.CHAddr == from.CHAddr
-	// Firmware is set only if nothing else can have been granted the address under the same Key since the
-	// booking began, not even by a node that is behind (design/clients.md#firmware-handover).
-	l.Firmware = from.Firmware && !c.bootp && !l.BOOTP && (l.Firmware || l.Reusable <= now)
+	// Firmware is set only if no node that is behind can grant the address to a system that boots
+	// (design/clients.md#firmware-handover).
+	unpromised := s.unpromised(&l)
+	l.Firmware = from.Firmware && !c.bootp && !l.BOOTP &&
+		(l.Firmware || l.Reusable <= now || unpromised && c.succeedsHolder(&l))
 	l.BOOTP = c.bootp || l.BOOTP && sameHost
 	key := from.Key
 	if l.Varies = from.Varies || l.Varies && sameHost; l.Varies && key == c.hardware {
@@ -378,6 +380,9 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	span := c.timeToTell(k, e, b.AskedLease)
 	if !runsOut {
 		s.stateTerms(k.subnet, &l)
+		if l.Terms == lease.Firm && unpromised && c.mayBeStack(k, from) {
+			l.FirmUntil = now.Add(provisionalTime)
+		}
 		s.raise(&l, span, k.pool)
 	}
 	l.Told = min(span, now.Until(l.Booked))

@@ -174,7 +174,7 @@ func (s *State) repeatable(l *lease.Lease, boots bool) (*config.CompiledSubnet, 
 		return nil, false
 	}
 	sub, ok := s.config.SubnetOf(l.Addr)
-	return sub, ok && (l.Restored == lease.NotRestored || isKept(sub, l)) && !(boots && revocable(sub, l))
+	return sub, ok && (l.Restored == lease.NotRestored || isKept(sub, l)) && !(boots && s.needsLog(sub, l))
 }
 
 // renewal implements View.Renewal and View.Reboot. The log must see the first grant of a lease from a backup,

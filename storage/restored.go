@@ -102,7 +102,7 @@ func (s *State) keepBookings(latest lease.Instant) {
 func (s *State) isFirmBooking(l *lease.Lease) bool {
 	sub, served := s.config.SubnetOf(l.Addr)
 	booked := l.Status == lease.Bound || l.Status == lease.Released
-	return served && booked && l.Restored != lease.Uncertain && !revocable(sub, l)
+	return served && booked && l.Restored != lease.Uncertain && !s.needsLog(sub, l)
 }
 
 // judgeBackup decides which leases are certain, when the restored cluster first serves at wall time wall. The

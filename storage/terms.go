@@ -28,6 +28,9 @@ func (s *State) stateTerms(sub *config.CompiledSubnet, l *lease.Lease) {
 		return
 	}
 	until := firmUntil(l)
+	if l.Firmware && s.provisional(l) {
+		until = 0 // The booking has never been firm.
+	}
 	l.Terms, l.FirmUntil = termsFor(sub, l), 0
 	if l.Terms == lease.Revocable && until > s.clock {
 		l.FirmUntil = until
@@ -54,10 +57,15 @@ func revocable(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return l.Terms == lease.Revocable
 }
 
+// needsLog reports whether l, a lease in sub, is revocable or may still become so.
+func (s *State) needsLog(sub *config.CompiledSubnet, l *lease.Lease) bool {
+	return revocable(sub, l) || s.provisional(l)
+}
+
 // Revocable reports whether only the log may grant l to a client that boots.
 func (v View) Revocable(l *lease.Lease) bool {
 	sub, ok := v.s.config.SubnetOf(l.Addr)
-	return ok && revocable(sub, l)
+	return ok && v.s.needsLog(sub, l)
 }
 
 // raiseLevel sets the feature level. On the way to promiseLevel it stores the terms of all running bookings,

@@ -85,6 +85,6 @@ const (
 
 // Level 6.
 const (
-	// Provisional lets a reserved IPv6 lease get the mark of firmware if its first holder did not have that mark.
+	// Provisional lets a reserved IPv6 lease get the mark of firmware although its first holder had no mark.
 	Provisional = 6
 )

@@ -85,7 +85,8 @@ type Lease struct {
 	// hold of an Offered lease, the quarantine of a Declined lease, or the time for which early-reuse does not
 	// trust a RELEASE. It is 0 if the address is not withheld.
 	Withheld Instant
-	// FirmUntil is set in a Revocable lease that was Firm before. Until then, the earlier promise holds.
+	// FirmUntil is set in a Revocable lease that was Firm before. Until then, the earlier promise holds. In a
+	// Firm lease it has another meaning: until then, the lease is only provisional (feature level 6).
 	FirmUntil Instant
 	// SharedUntil is set once two machines have proved that both use the address. It is the time until which the
 	// first machine in Earlier may do so.

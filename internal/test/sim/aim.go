@@ -56,6 +56,11 @@ var aims = map[string]aim{
 		nodes:   []int{2, 2, 3, 4, 4},
 		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 70, forgets: 95},
 	},
+	"firmware": {
+		faults:  []string{"partition", "partition", "late applying", "crash", "restored from a backup"},
+		weights: &actionWeights{renews: 10, sleeps: 20, forgets: 60, leaves: 100},
+		set:     func(c *cluster) { c.trusting, c.uefi = false, true },
+	},
 	"restores": {faults: []string{"restored from a backup", "reservation changed", "new configuration"}},
 	"hindsight": {
 		faults:  []string{"restored from a backup", "new configuration", "new configuration", "new configuration"},

@@ -153,8 +153,9 @@ func (j *judge) answered(n *node, m *machine, r *dhcpv6.Message) {
 		if j.overtaken6(&told[i], m.phase == off || r.TransactionID != m.xid) {
 			continue
 		}
-		j.promised6(n, m, &told[i], renews)
-		if asked == dhcpv6.MessageTypeRequest || asked == dhcpv6.MessageTypeSolicit {
+		boots := asked == dhcpv6.MessageTypeRequest || asked == dhcpv6.MessageTypeSolicit
+		j.promised6(n, m, &told[i], renews, boots)
+		if boots {
 			j.once(n, m, r, &told[i])
 		}
 	}
@@ -172,7 +173,7 @@ func isBound6(n *node, m *machine, t *clients.IA) bool {
 
 // promised6 checks one IA of a REPLY. Each unit is committed to the IA for its whole lifetime (P2), and the
 // IA does not lose a unit that no other client can get yet (P13).
-func (j *judge) promised6(n *node, m *machine, t *clients.IA, renews bool) {
+func (j *judge) promised6(n *node, m *machine, t *clients.IA, renews, boots bool) {
 	x, v := j.c.w.running.exchange, storage.ViewOf(j.truth)
 	k := (&ia{m: m, iaid: t.ID, router: t.Router}).key()
 	for _, told := range t.Leases {
@@ -184,6 +185,8 @@ func (j *judge) promised6(n *node, m *machine, t *clients.IA, renews bool) {
 				told.Unit, l.FreeFrom(), v.Clock())
 		case told.Valid > 0 && !mine && (!m.changes() && l.CHAddr != string(m.hw) || unitOf(&l) != told.Unit):
 			j.broken("P2: %s tells m%d that it has %v, which is committed to %v", n.id, m.id, told.Unit, l.Client)
+		case told.Valid > 0 && boots && x.said == nil && l.Firmware && stillHeld(v, &l):
+			j.broken("P8: %s repeats %v to m%d, and the log gives it to any system on the card", n.id, told.Unit, m.id)
 		case told.Valid > 0 && told.Valid > left+time.Second:
 			j.broken("P2: %s promises %v to m%d for %v, and it is booked for %v", n.id, told.Unit, m.id, told.Valid,
 				left)

@@ -27,6 +27,8 @@ type sharing struct {
 	blanks bool
 	// clones means that two devices are certain to send one identifier.
 	clones bool
+	// uefi means that every DHCPv6 machine has a reserved address, and often boots from the network.
+	uefi bool
 }
 
 // promiseLevel is the feature level from which the log stores whether a lease is firm.

@@ -22,7 +22,7 @@ const machinesMax = 8
 
 // makeMachines creates the DHCPv6 machines. Some are two cards of one host, with one DUID.
 func (c *cluster) makeMachines() {
-	if c.o.IPv4Only || c.w.oneIn(4) {
+	if !c.uefi && (c.o.IPv4Only || c.w.oneIn(4)) {
 		return
 	}
 	c.w.after(c.w.between(time.Minute, 2*time.Minute), c.edit6)
@@ -37,6 +37,9 @@ func (c *cluster) makeMachines() {
 			wishes: []int{0, 0, 56, 58, 60}[c.w.chance.IntN(5)],
 		}
 		m.reinstalls, m.netboots = c.w.oneIn(6), c.w.oneIn(6)
+		if c.uefi {
+			m.netboots, m.renumbers, m.reinstalls = true, c.w.oneIn(3), c.w.oneIn(3)
+		}
 		if c.guests && i%2 == 1 {
 			m.moveIn(c.machines[i-1])
 		}
@@ -101,7 +104,7 @@ func (c *cluster) config6(out *config.Config) {
 				Length: uint8(delegated.Bits() + c.w.chance.IntN(4)),
 			})
 		}
-		if c.w.oneIn(3) || c.guests {
+		if c.w.oneIn(3) || c.guests || c.uefi {
 			sub.Reservations = c.reservations6(s, delegated)
 		}
 		if c.w.oneIn(4) {
@@ -138,7 +141,7 @@ const reservedBits = 60
 // any.
 func (c *cluster) reservations6(s *site, delegated netip.Prefix) (out []config.Reservation) {
 	for i, m := range c.machines {
-		if !c.w.oneIn(3) || i > 0 && m.own == c.machines[i-1].own || m.host != nil {
+		if !c.w.oneIn(3) && !c.uefi || i > 0 && m.own == c.machines[i-1].own || m.host != nil {
 			continue
 		}
 		var r config.Reservation
