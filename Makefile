@@ -2,7 +2,8 @@
 # make run        start a three-node cluster in network namespaces, and a client that gets a lease from it (root)
 # make check      run the quick checks: formatting, linter, unit tests without the race detector
 # make test       run all unit tests, a sample of the simulator, and a real cluster that loses its leader (root)
-# make verify     run all other checks: race detector, linter, lab, chaos, planted bugs, fuzz inputs, Terraform, manifests (root)
+# make ci         run the other checks for every change: linters, compatibility, race detector, a dozen tests of the lab (root)
+# make verify     run everything: the checks above, the whole lab, chaos, planted bugs, fuzz inputs, Terraform, manifests (root)
 # make build      build bin/port67d, bin/dhcpctl, and the manual pages in build/man
 # make install    install the programs, the systemd unit and the documentation under PREFIX, by default /usr/local (root)
 # make lint       run golangci-lint, without changing files
@@ -47,9 +48,9 @@ LAB   ?= .
 TIME  ?= 1m
 FUZZ  ?= .
 
-.PHONY: help run check test verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
+.PHONY: help run check test test-build ci verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
 	stages conformance mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
-	vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-verify
+	vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-ci packages-verify
 
 help:
 	@sed -n 's/^# make /make /p' Makefile
@@ -78,7 +79,7 @@ formatted:
 # internal/test/suite runs the parts of these targets. They compile everything with the flags of a release (ops/deploy/build),
 # so that they share one copy of each library in the build cache. Only the race detector needs cgo and a second copy.
 # They do not ask git for the version, because git refuses root in a clone that belongs to another user.
-SUITES := test verify lab race
+SUITES := test ci verify lab race
 $(SUITES): export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -tags=grpcnotrace -buildvcs=false
 $(SUITES): export GOWORK = off
 $(SUITES): export CGO_ENABLED = 0
@@ -89,9 +90,12 @@ $(SUITES):
 	@exec build/suite $(if $(JOBS),-jobs $(JOBS)) -run '$(LAB)' $@
 
 upgrades:
-	@$(MAKE) --no-print-directory lab LAB=TestUpgrade_P16
+	@$(MAKE) --no-print-directory lab LAB=TestUpgrade_P16 LAB_FULL=1
 
-# Compiles what make race and make chaos need, so that make verify can do this while the lab waits.
+# These targets compile what the tests need, so that no compiler runs next to tests with real clocks.
+test-build:
+	$(GO) list -export -f '{{/* no output */}}' -deps -test ./...
+
 race-build:
 	CGO_ENABLED=1 $(GO) list -race -export -f '{{/* no output */}}' -deps -test ./cluster/... ./server/... ./cmd/... ./ops/chaos
 
@@ -217,7 +221,7 @@ docs:
 
 screenshot:
 	@.ci/packages chromium iproute2
-	$(GO) test -count 1 -tags lab,grpcnotrace ./ops/lab -run '^TestDemo$$'
+	LAB_FULL=1 $(GO) test -count 1 -tags lab,grpcnotrace ./ops/lab -run '^TestDemo$$'
 	cp build/console/failover-desk.png docs/failover.png
 
 clauses:
@@ -234,7 +238,11 @@ packages-run:
 
 # On other distributions, it is enough that these programs are installed.
 packages-test:
-	@type git ip udhcpc >/dev/null 2>&1 || .ci/packages git iproute2 udhcpc
+	@type git ip nft udhcpc >/dev/null 2>&1 || .ci/packages git iproute2 nftables udhcpc
+
+packages-ci:
+	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client tshark \
+		nftables iproute2 chromium procps
 
 packages-verify:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client bird2 \

@@ -20,6 +20,7 @@ type goTest struct {
 	filter   []string // -run and -skip
 	packages []string
 	prefix   string // the prefix of the command that repeats a test, such as "sudo "
+	cached   bool   // Go may repeat the result of a package that has not changed
 }
 
 // part returns a part that consists of this call.
@@ -28,8 +29,11 @@ func (g goTest) part(name string) part { return part{name, g.run} }
 // run calls go test and returns one result for each top-level test.
 func (g goTest) run(ctx context.Context, log io.Writer) []result {
 	// Many tests wait for clocks and disks, so four packages run at a time. The linter includes go vet.
-	argv := slices.Concat([]string{"go", "test", "-json", "-count=1", "-vet=off", "-p=4", "-timeout=15m"},
+	argv := slices.Concat([]string{"go", "test", "-json", "-vet=off", "-p=4", "-timeout=15m"},
 		g.flags, g.filter, g.packages)
+	if !g.cached {
+		argv = slices.Insert(argv, 2, "-count=1")
+	}
 	if privilege.Held() { // Only a privileged process can give the tests their normal priority back.
 		argv = computing(slices.Insert(argv, 2, "-exec=nice -n -10 env -u GOGC")...)
 	}

@@ -1,4 +1,4 @@
-// Command suite runs the parts of make test, make verify and make lab. It prints one line when a part starts,
+// Command suite runs the parts of make test, ci, verify and lab. It prints one line when a part starts,
 // one line when the part ends, and a summary with a command that repeats each failed test. The full output of
 // each part is in build/logs.
 //
@@ -6,6 +6,7 @@
 //	plan.go     which parts there are, and which of them run at the same time
 //	part.go     runs one part, and the commands in it
 //	gotest.go   reads the results of go test
+//	labtests.go finds the tests of the lab, and what each needs
 //	lab.go      runs the tests of the lab, several at a time
 //	host.go     checks that the tests have not changed the machine
 //	summary.go  the end of the output
@@ -25,17 +26,20 @@ import (
 )
 
 func main() {
-	// A lab test waits most of the time, and needs on average a sixth of a processor.
-	jobs := flag.Int("jobs", min(4*runtime.NumCPU(), 16), "how many tests of the lab run at the same time")
+	// Unlike NumCPU, GOMAXPROCS knows the limit of a container.
+	jobs := flag.Int("jobs", min(labsPerProcessor*runtime.GOMAXPROCS(0), 16),
+		"how many light tests of the lab run at the same time")
 	only := flag.String("run", ".", "with lab: only the tests that match this `pattern`, as in go test -run")
 	flag.Parse()
 	s := &suite{out: os.Stdout, logs: "build/logs", jobs: max(*jobs, 1)}
+	s.cached = flag.Arg(0) == "test" && os.Getenv("CI") == ""
 	plan := map[string]func(context.Context){
-		"test": s.test, "verify": s.verify, "race": func(ctx context.Context) { s.play(ctx, race()) },
-		"lab": func(ctx context.Context) { s.labAlone(ctx, *only) },
+		"test": s.test, "ci": s.ci, "verify": s.verify,
+		"race": func(ctx context.Context) { s.play(ctx, race()) },
+		"lab":  func(ctx context.Context) { s.labAlone(ctx, *only) },
 	}[flag.Arg(0)]
 	if plan == nil || flag.NArg() != 1 {
-		fmt.Fprintln(os.Stderr, "usage: suite [-jobs N] [-run PATTERN] test|verify|race|lab")
+		fmt.Fprintln(os.Stderr, "usage: suite [-jobs N] [-run PATTERN] test|ci|verify|race|lab")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

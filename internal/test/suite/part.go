@@ -43,6 +43,8 @@ type suite struct {
 	out  io.Writer
 	logs string // folder
 	jobs int
+	// cached lets Go repeat the results of unit tests in packages that have not changed.
+	cached bool
 
 	mu      sync.Mutex
 	results []result

@@ -15,12 +15,13 @@ import (
 
 // test runs make test: all unit tests, which include a sample of the simulator, and one real cluster.
 func (s *suite) test(ctx context.Context) {
-	unit := goTest{packages: []string{"./..."}}.part("unit")
 	if os.Geteuid() == 0 && !s.play(ctx, install("packages-test")) {
 		return
 	}
+	// A package that does not compile fails again as a unit test, and the other packages still run.
+	s.play(ctx, target("test-build"))
 	if !privilege.Held() {
-		s.play(ctx, unit, skip("failover", privilege.Missing))
+		s.play(ctx, s.unit(), skip("failover", privilege.Missing))
 		return
 	}
 	host := unchanged(watched(), "sudo make test")
@@ -28,31 +29,47 @@ func (s *suite) test(ctx context.Context) {
 		flags: []string{"-tags=failover,grpcnotrace"}, filter: []string{"-run=^TestFailover"},
 		packages: []string{"./ops/lab"}, prefix: "sudo ",
 	}.part("failover")
-	s.play(ctx, unit, failover, host)
+	s.play(ctx, s.unit(), failover, host)
 }
 
-// verify runs make verify. Tests that run against the real clock take turns in the first lane, so that they
-// never need more than the processors can give. They spend much of their time waiting, and the second lane,
-// which only computes, uses that time at a low priority.
+// unit runs the unit tests.
+func (s *suite) unit() part {
+	return goTest{packages: []string{"./..."}, cached: s.cached}.part("unit")
+}
+
+// ci runs make ci, which checks every change together with make test. Nothing computes next to the tests that
+// run against the real clock.
+func (s *suite) ci(ctx context.Context) {
+	if !s.needRoot("ci") || !s.play(ctx, install("packages-ci")) {
+		return
+	}
+	host := unchanged(watched(), "sudo make ci")
+	s.play(ctx, staticChecks()...)
+	s.play(ctx, target("race-build"), race(),
+		part{"lab", (&labRun{pattern: ".", jobs: s.jobs, quick: true, echo: io.Discard}).run}, host)
+}
+
+// staticChecks returns the linters, the type checks and the compatibility check.
+func staticChecks() []part {
+	return []part{target("formatted"), target("lint"), target("scripts"), target("compat")}
+}
+
+// verify runs make verify, which has everything. Most lab tests wait for much of their time, and the parts that
+// only compute use that time at the lowest priority. Tests with tight limits get the machine for themselves.
 func (s *suite) verify(ctx context.Context) {
 	if !s.needRoot("verify") || !s.play(ctx, install("packages-verify")) {
 		return
 	}
 	host := unchanged(watched(), "sudo make verify")
-	compiled := make(chan struct{})
-	together(func() {
-		s.play(ctx, part{"lab", (&labRun{pattern: ".", jobs: s.jobs, short: true, echo: io.Discard}).run})
-		<-compiled
-		together(func() { s.play(ctx, chaos("67")) }, func() { s.play(ctx, chaos("68")) })
-		s.play(ctx, race())
-	}, func() {
-		s.play(ctx, target("race-build"), target("tofu"))
-		close(compiled)
-		s.play(ctx, target("formatted"), target("lint"), target("scripts"), target("compat"), target("alerts"),
-			target("manifests"), target("laptops"), someMutants(), terraform(), vulnerabilities())
-	})
-	// This part writes inputs into the source tree for a moment, where other parts would find them.
-	s.play(ctx, target("inputs"), host)
+	s.play(ctx, target("test-build"), s.unit())
+	s.play(ctx, part{"lab", (&labRun{pattern: ".", jobs: s.jobs, echo: io.Discard, meanwhile: func() {
+		s.play(ctx, staticChecks()...)
+		s.play(ctx, target("race-build"), target("tofu"), target("alerts"), target("manifests"), target("laptops"),
+			someMutants(), terraform(), vulnerabilities())
+	}}).run})
+	together(func() { s.play(ctx, chaos("67")) }, func() { s.play(ctx, chaos("68")) })
+	// The part inputs writes into the source tree for a moment, where other parts would find its files.
+	s.play(ctx, race(), target("inputs"), host)
 }
 
 // labAlone runs make lab. It prints a line for each test.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/bubble"
 	"port67/internal/test/privilege"
 )
 
@@ -153,17 +155,72 @@ func TestLab_FindsEveryTest(t *testing.T) {
 			want += strings.Count(string(src), "\nfunc Test") - strings.Count(string(src), "\nfunc TestMain(")
 		}
 	}
-	tests, err := findLabTests(labPackages(), ".")
+	tests, err := findLabTests(labPackages(), ".", false)
 	if err != nil || len(tests) != want {
 		t.Fatalf("%d tests, %v, want %d", len(tests), err, want)
 	}
-	for i, name := range first() {
-		if tests[i].name != name {
-			t.Errorf("test %d is %s, want %s", i, tests[i].name, name)
+	if !tests[0].quick || tests[0].need != first {
+		t.Errorf("the run begins with %+v, want the test that builds the programs", tests[0])
+	}
+	if _, err := findLabTests(labPackages(), "TestNoSuchName", false); err == nil {
+		t.Error("a pattern that matches nothing is not an error")
+	}
+}
+
+func TestLab_Directives(t *testing.T) {
+	const head = "//go:build lab\npackage p\n"
+	dir := tree(t, map[string]string{"a_test.go": head + "// TestA floods.\n//\n//lab:alone\n//lab:quick\n" +
+		"func TestA() {}\nfunc TestB() {}\n//lab:heavy\nfunc TestC() {}\nfunc TestMain() {}\n"})
+	a := labTest{dir, "TestA", alone, true}
+	for quick, want := range map[bool][]labTest{
+		false: {{dir, "TestC", heavy, false}, {dir, "TestB", light, false}, a}, true: {a},
+	} {
+		if got, err := findLabTests([]string{dir}, ".", quick); err != nil || !slices.Equal(got, want) {
+			t.Errorf("quick %t: got %v, %v, want %v", quick, got, err, want)
 		}
 	}
-	if _, err := findLabTests(labPackages(), "TestNoSuchName"); err == nil {
-		t.Error("a pattern that matches nothing is not an error")
+	for _, wrong := range []string{"//lab:allone", "//lab:heavy\n//lab:alone"} {
+		dir := tree(t, map[string]string{"a_test.go": head + wrong + "\nfunc TestA() {}"})
+		if _, err := findLabTests([]string{dir}, ".", false); err == nil {
+			t.Errorf("%q is accepted", wrong)
+		}
+	}
+}
+
+// Each test takes a minute of virtual time, and the work in the background takes ten.
+func TestLab_StartsNoMoreThanTheMachineCarries(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		began, needs := time.Now(), []need{first, heavy, light, light, light, light, alone, alone}
+		var tests []labTest
+		for _, n := range needs {
+			tests = append(tests, labTest{need: n})
+		}
+		l := labRun{jobs: 2 * labsPerProcessor, meanwhile: func() { <-time.After(10 * time.Minute) }}
+		var got []string
+		for _, r := range l.schedule(t.Context(), tests, func(labTest) result {
+			defer func() { <-time.After(time.Minute) }()
+			return result{name: fmt.Sprint(time.Since(began).Minutes())}
+		}) {
+			got = append(got, r.name)
+		}
+		if want := strings.Fields("0 1 1 1 1 2 11 12"); !slices.Equal(got, want) {
+			t.Errorf("the tests start in the minutes %v, want %v", got, want)
+		}
+	})
+}
+
+// A second run repeats the results of the first, unless the caller wants every test to run.
+func TestGoTest_UsesTheCacheOnlyIfAsked(t *testing.T) {
+	root := tree(t, map[string]string{
+		"go.mod": "module m\ngo 1.26\n", "a_test.go": "package p\nimport \"testing\"\nfunc TestA(*testing.T) {}",
+	})
+	goTest{dir: root, packages: []string{"."}, cached: true}.run(t.Context(), io.Discard)
+	for _, cached := range []bool{true, false} {
+		var log strings.Builder
+		got := goTest{dir: root, packages: []string{"."}, cached: cached}.run(t.Context(), &log)
+		if count(got) != (tally{passed: 1}) || strings.Contains(log.String(), "(cached)") != cached {
+			t.Errorf("cached %t: got %+v with the log\n%s", cached, got, &log)
+		}
 	}
 }
 
@@ -179,7 +236,7 @@ func TestLab_Judge(t *testing.T) {
 		{"=== RUN   TestA\n--- PASS: TestA (1s)\npanic: late\n", errors.New("exit status 2"), failed},
 		{"testing: warning: no tests to run\nPASS\n", nil, failed},
 	} {
-		if got := judgeLabTest(labTest{"ops/lab", "TestA"}, c.out, c.err); got.status != c.want {
+		if got := judgeLabTest(labTest{dir: "ops/lab", name: "TestA"}, c.out, c.err); got.status != c.want {
 			t.Errorf("%q, %v: status %d, want %d", c.out, c.err, got.status, c.want)
 		}
 	}
