@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +21,9 @@ const (
 	// crowdedFrom is the number of unsent bytes from which a socket gets only replies that can leave at once.
 	// It is less than a third of the default send buffer.
 	crowdedFrom = 64 << 10
+	// A reply is used as a probe only while its socket has fewer unsent bytes than probesUpTo, so that probes
+	// never fill the send buffer. Destinations that have failed before have the lower limit reprobesUpTo.
+	probesUpTo, reprobesUpTo = 144 << 10, 96 << 10
 	// hopWait is the time for which an exchange waits for the hardware address of its next hop. Other senders
 	// send one message after the other, so they wait only for briefHopWait.
 	hopWait, briefHopWait = 250 * time.Millisecond, 15 * time.Millisecond
@@ -31,8 +33,13 @@ const (
 	failedMax = 4096
 )
 
-// errUnresolved ends the error of a reply whose next hop has no known hardware address.
-var errUnresolved = errors.New("does not answer ARP or neighbour discovery")
+var (
+	// errUnresolved ends the error of a reply whose next hop has no known hardware address.
+	errUnresolved = errors.New("does not answer ARP or neighbour discovery")
+	// errNoProbe means that the node had no means to start the resolution of a next hop.
+	errNoProbe = errors.New("replies to next hops that do not answer occupy the send buffer: " +
+		"repair these hops, or give port67d CAP_NET_ADMIN")
+)
 
 // inExchange is the key of a value in the context of all exchanges. Only they may call Rest.
 type inExchange struct{}
@@ -72,8 +79,9 @@ func (h *nextHops) mayCheck() bool {
 	return h.checks <= checksPerSecond
 }
 
-// note records the result of a check. A new fault renews the allowance, because more faults are likely.
-func (h *nextHops) note(to netip.Addr, err error) {
+// note records and returns the result of a check. A new fault renews the allowance, because more faults are
+// likely.
+func (h *nextHops) note(to netip.Addr, err error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	before, _ := h.failed.Get(to)
@@ -83,6 +91,7 @@ func (h *nextHops) note(to netip.Addr, err error) {
 	if err != nil && !before {
 		h.checks = 0
 	}
+	return err
 }
 
 // byPortRules returns a request socket for a reply that must follow policy rules for protocols or ports,
@@ -120,55 +129,102 @@ func (l *Listener) byPortRules(way *routes.Way, port uint16) (*sendSocket, error
 // If the buffer is filling up, or the destination has failed before, it checks first.
 func (l *Listener) sendRouted(ctx context.Context, out *sendSocket, way routes.Way, payload []byte,
 	to unix.Sockaddr,
-) error {
-	checked := out.crowded.Load() || l.hops.hasFailed(way.To)
+) (err error) {
+	checked, probe := out.crowded.Load() || l.hops.hasFailed(way.To), false
 	if checked {
-		if err := l.checkHop(ctx, way, routes.Absent, routes.Failed); err != nil {
+		if probe, err = l.checkBefore(ctx, out, way); err != nil {
 			return err
 		}
 	}
 	control, unsent := way.Control(), 0
-	err := out.send(ctx, func(fd int) error {
+	err = out.send(ctx, func(fd int) error {
 		err := unix.Sendmsg(fd, payload, control, to, 0)
-		unsent, _ = unix.IoctlGetInt(fd, unix.SIOCOUTQ) // All IP sockets support it.
+		unsent = unsentOf(fd)
 		return err
 	})
 	if crowded := unsent >= crowdedFrom; crowded != out.crowded.Load() {
 		out.crowded.Store(crowded)
 	}
-	switch hidesDrops := out.udp && way.To.Is4(); {
+	hidesDrops := out.udp && way.To.Is4()
+	left := unsent == 0 && !hidesDrops
+	switch {
 	case errors.Is(err, unix.EINVAL) && l.hops.lacksEntry(way): // IPv6 reports a full neighbour table like this.
 		return unix.ENOBUFS
-	case err != nil, checked, unsent == 0 && !hidesDrops, ctx.Value(inExchange{}) == nil, !l.hops.mayCheck():
+	case err != nil:
 		return err
-	case hidesDrops: // If the neighbour table had no room for an entry, Resolve gets the error.
-		return l.checkHop(ctx, way, routes.Absent)
-	}
-	return l.checkHop(ctx, way)
-}
-
-// checkHop returns an error unless the next hop of way is resolved, or becomes so in time. It starts the
-// resolution if the hop is in one of the states resolveIn.
-func (l *Listener) checkHop(ctx context.Context, way routes.Way, resolveIn ...routes.State) (err error) {
-	defer func() { l.hops.note(way.To, err) }()
-	hop, _ := l.hops.kernel.NextHop(way) // Without a route, sending fails with the same error.
-	on := l.links.now().byIndex[hop.Link]
-	if on == nil || !on.resolves {
+	case probe && left:
+		return l.hops.note(way.To, nil)
+	case !probe && (checked || left || ctx.Value(inExchange{}) == nil || !l.hops.mayCheck()):
 		return nil
 	}
-	state := l.hops.kernel.State(hop)
-	hopeless := state == routes.Resolving && l.hops.hasFailed(way.To)
-	if slices.Contains(resolveIn, state) {
-		if err := way.Resolve(hop); errors.Is(err, unix.ENOBUFS) {
-			return err
+	hop := l.hopOf(way)
+	if hidesDrops && hop.state == routes.Absent { // The table is full, or the reply took another path.
+		if count, most := hop.Entries(); most > 0 && count >= most {
+			return l.hops.note(way.To, unix.ENOBUFS)
 		}
-		state = l.hops.kernel.State(hop)
 	}
-	if state == routes.Resolving && !hopeless {
-		state = l.awaitHop(ctx, hop)
+	return l.hops.note(way.To, l.checkHop(ctx, hop))
+}
+
+// unsentOf returns the number of bytes in the send buffer of a socket.
+func unsentOf(fd int) int {
+	n, _ := unix.IoctlGetInt(fd, unix.SIOCOUTQ) // All IP sockets support it.
+	return n
+}
+
+// nextHop is the next hop of a reply, with its state at the time of the lookup.
+type nextHop struct {
+	routes.Hop
+	on    *link
+	state routes.State
+}
+
+// hopOf looks up the next hop of way. The hop is usable if its link needs no hardware addresses.
+func (l *Listener) hopOf(way routes.Way) (hop nextHop) {
+	hop.Hop, _ = l.hops.kernel.NextHop(way) // Without a route, sending fails with the same error.
+	if hop.on = l.links.now().byIndex[hop.Link]; hop.on != nil && hop.on.resolves {
+		hop.state = l.hops.kernel.State(hop.Hop)
 	}
-	if state == routes.Resolving || state == routes.Failed {
-		return fmt.Errorf("the next hop %v on %s %w", hop.Addr, on.name, errUnresolved)
+	return hop
+}
+
+func (h nextHop) unresolved() error {
+	return fmt.Errorf("the next hop %v on %s %w", h.Addr, h.on.name, errUnresolved)
+}
+
+// checkBefore returns an error if a reply along way must not be sent. probe is true if the kernel neither
+// knows the next hop nor asks for it. The reply then starts the resolution, and the caller checks the result.
+// No other datagram could replace the reply, because a firewall may let only replies out.
+func (l *Listener) checkBefore(ctx context.Context, out *sendSocket, way routes.Way) (probe bool, err error) {
+	hop, failed := l.hopOf(way), l.hops.hasFailed(way.To)
+	if hop.state == routes.Resolving && failed {
+		return false, hop.unresolved()
+	}
+	if hop.state == routes.Absent || hop.state == routes.Failed {
+		unsent, most := 0, probesUpTo
+		if failed {
+			most = reprobesUpTo
+		}
+		if err := out.conn.Control(func(fd uintptr) { unsent = unsentOf(int(fd)) }); err != nil || unsent < most {
+			return true, err
+		}
+		if err := l.hops.kernel.Resolve(hop.Hop); errors.Is(err, unix.EPERM) {
+			return false, errNoProbe
+		} else if err != nil {
+			return false, err
+		}
+		hop.state = l.hops.kernel.State(hop.Hop)
+	}
+	return false, l.hops.note(way.To, l.checkHop(ctx, hop))
+}
+
+// checkHop returns an error if the kernel has asked for hop in vain, or gets no answer in time.
+func (l *Listener) checkHop(ctx context.Context, hop nextHop) error {
+	if hop.state == routes.Resolving {
+		hop.state = l.awaitHop(ctx, hop.Hop)
+	}
+	if hop.state == routes.Resolving || hop.state == routes.Failed {
+		return hop.unresolved()
 	}
 	return nil
 }
@@ -203,7 +259,7 @@ func (l *Listener) notSent(err error) error {
 	switch {
 	case errors.Is(err, errUnresolved):
 		failure.Fault = outcome.NextHopUnresolved
-	case errors.Is(err, errNoRoom):
+	case errors.Is(err, errNoRoom), errors.Is(err, errNoProbe):
 		failure.Fault = outcome.SendBufferFull
 	case errors.Is(err, errNoLink), errors.Is(err, unix.ENETDOWN), errors.Is(err, unix.ENXIO):
 		failure.Fault = outcome.InterfaceDown

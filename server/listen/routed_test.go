@@ -5,14 +5,19 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"port67/internal/beat"
+	"port67/internal/server/hearing/routes"
 	"port67/server"
 	"port67/server/answering"
 	"port67/server/outcome"
@@ -128,16 +133,7 @@ func faultOf(err error) string {
 }
 
 func TestSend_DeadNextHopsAreReportedAndSilenceNobodyElse(t *testing.T) {
-	for name, tt := range map[string]struct {
-		interfaces       []string
-		change           func(*Listener)
-		dead, hop, alive string
-	}{
-		"IPv4":          {nil, nil, "10.99.0.", "10.67.0.1", "10.67.0.100"},
-		"no raw socket": {nil, withoutRaw, "10.99.0.", "10.67.0.1", "10.67.0.100"},
-		"IPv6":          {nil, nil, "2001:db8:99::", "2001:db8:67::1", "2001:db8:67::c1"},
-		"IPv6, named":   {[]string{"srv0"}, nil, "2001:db8:99::", "2001:db8:67::1", "2001:db8:67::c1"},
-	} {
+	for name, tt := range hopCases() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			const hops, replies = 8, 480 // More than the send buffer holds.
@@ -161,16 +157,162 @@ func TestSend_DeadNextHopsAreReportedAndSilenceNobodyElse(t *testing.T) {
 					}
 				}
 			}
-			to := answering.Dest{Kind: answering.DestRouted, Addr: netip.MustParseAddr(tt.alive), Port: 68}
-			if to.Addr.Is4() {
-				w.must(l.Send4(t.Context(), reply(300), to))
-				w.nextDatagram()
-				return
-			}
-			client, _ := w.socket6("cli0", tt.alive, 68)
-			w.must(l.Send6(t.Context(), reply(300), to))
-			w.answer6(client)
+			alive := netip.MustParseAddr(tt.alive)
+			receive := w.receiver(alive)
+			w.must(w.sendTo(l, alive, 300))
+			receive()
 		})
+	}
+}
+
+// hopCases returns the ways in which a routed reply leaves: through a raw socket or a request socket.
+func hopCases() map[string]hopCase {
+	return map[string]hopCase{
+		"IPv4":          {nil, nil, "10.99.0.", "10.67.0.1", "10.67.0.100"},
+		"no raw socket": {nil, withoutRaw, "10.99.0.", "10.67.0.1", "10.67.0.100"},
+		"IPv6":          {nil, nil, "2001:db8:99::", "2001:db8:67::1", "2001:db8:67::c1"},
+		"IPv6, named":   {[]string{"srv0"}, nil, "2001:db8:99::", "2001:db8:67::1", "2001:db8:67::c1"},
+	}
+}
+
+type hopCase struct {
+	interfaces []string
+	change     func(*Listener)
+	dead, hop  string // the beginnings of addresses behind routers, and on the link
+	alive      string
+}
+
+// onlyDHCPLeaves makes the server's firewall drop all UDP datagrams except those from DHCP's ports.
+func (w *world) onlyDHCPLeaves() {
+	w.t.Helper()
+	out, err := exec.CommandContext(w.t.Context(), "nft", "table inet host { chain out { "+
+		"type filter hook output priority 0; udp sport != { 67, 547 } drop; }; }").CombinedOutput()
+	if err != nil {
+		w.t.Fatalf("nft: %v: %s", err, out)
+	}
+}
+
+// withoutNetAdmin runs f without CAP_NET_ADMIN, which each thread has separately.
+func (w *world) withoutNetAdmin(f func()) {
+	w.t.Helper()
+	header, sets := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}
+	w.must(unix.Capget(&header, &sets[0]))
+	fewer := sets
+	fewer[0].Effective &^= 1 << unix.CAP_NET_ADMIN
+	w.must(unix.Capset(&header, &fewer[0]))
+	f()
+	w.must(unix.Capset(&header, &sets[0]))
+}
+
+// sendTo sends a routed reply to port 68.
+func (w *world) sendTo(l *Listener, a netip.Addr, size int) error {
+	send := l.Send4
+	if a.Is6() {
+		send = l.Send6
+	}
+	return send(w.t.Context(), reply(size), answering.Dest{Kind: answering.DestRouted, Addr: a, Port: 68})
+}
+
+// receiver returns a function that waits for a reply to an address of the client.
+func (w *world) receiver(a netip.Addr) func() {
+	if a.Is4() {
+		return func() { w.nextDatagram() }
+	}
+	client, _ := w.socket6("cli0", a.String(), 68)
+	return func() { w.answer6(client) }
+}
+
+func TestSend_RepliesResumeBehindAnOutgoingFirewall(t *testing.T) {
+	for name, tt := range hopCases() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			w.six()
+			w.onlyDHCPLeaves()
+			agent := netip.MustParseAddr(tt.hop + "77")
+			l, sent := w.answering(tt.interfaces, tt.change, func(server.Datagram) answering.Dest {
+				return answering.Dest{Kind: answering.DestRouted, Addr: agent, Port: 68}
+			})
+			w.send(w.raw, w.discover(1))
+			if err := next(t, sent, "a reply"); faultOf(err) != "next_hop" {
+				t.Fatalf("error = %v, want an unresolved next hop", err)
+			}
+			// The kernel gives up and drops the reply. Then the agent returns.
+			w.must(netlink.NeighSet(&netlink.Neigh{LinkIndex: w.srv0, IP: agent.AsSlice(), State: unix.NUD_FAILED}))
+			w.inClient(func() { w.address("cli0", netip.PrefixFrom(agent, agent.BitLen()).String()) })
+			receive := w.receiver(agent)
+			w.withoutNetAdmin(func() { w.must(w.sendTo(l, agent, 300)) })
+			receive()
+		})
+	}
+}
+
+// Each dead hop keeps one reply, and together they would keep more than the send buffer holds.
+func TestSend_ProbesLeaveRoomForOtherReplies(t *testing.T) {
+	for name, tt := range hopCases() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			w.six()
+			w.onlyDHCPLeaves()
+			l, _ := w.answering(tt.interfaces, tt.change, toSender)
+			alive := netip.MustParseAddr(tt.alive)
+			receive := w.receiver(alive)
+			for _, family := range []string{"ipv4", "ipv6"} { // The kernel keeps the probes until the test ends.
+				w.must(os.WriteFile("/proc/sys/net/"+family+"/neigh/srv0/mcast_solicit", []byte("600"), 0))
+			}
+			// The replies are large, so that the hops need few entries of the host's neighbour table.
+			dead := func(i int) netip.Addr { return netip.MustParseAddr(tt.hop + strconv.Itoa(10+i)) }
+			const hops = 80
+			var last error
+			w.withoutNetAdmin(func() {
+				for i := range hops {
+					_ = l.hops.note(dead(i), errUnresolved)
+					if last = w.sendTo(l, dead(i), 1400); last == nil {
+						t.Fatalf("the reply to %v counts as sent", dead(i))
+					}
+				}
+				w.must(w.sendTo(l, alive, 300))
+			})
+			receive()
+			if !errors.Is(last, errNoProbe) || faultOf(last) != "send_buffer" {
+				t.Errorf("last error = %v, want %v", last, errNoProbe)
+			}
+
+			// With the capability, a hop that has failed is resolved although its reply cannot be the probe.
+			w.must(netlink.NeighSet(&netlink.Neigh{LinkIndex: w.srv0, IP: alive.AsSlice(), State: unix.NUD_FAILED}))
+			_ = l.hops.note(alive, errUnresolved)
+			w.must(w.sendTo(l, alive, 300))
+			receive()
+		})
+	}
+}
+
+// A node that only stands by sends no reply that would show the return of its gateway.
+func TestObstacles_EndWhenTheGatewayReturns(t *testing.T) {
+	for prefix, gateway := range map[string]string{
+		"10.70.0.1/32": "10.67.0.100", "2001:db8:70::1/128": "2001:db8:67::c1",
+	} {
+		w := newWorld(t)
+		w.six()
+		w.onlyDHCPLeaves()
+		w.route(prefix, gateway, 0)
+		w.must(netlink.NeighSet(&netlink.Neigh{LinkIndex: w.srv0, IP: net.ParseIP(gateway), State: unix.NUD_FAILED}))
+		obstacle := func() string { return routes.Obstacles()(netip.Addr{}, netip.MustParsePrefix(prefix).Addr(), 0) }
+		if got := obstacle(); !strings.Contains(got, gateway+", does not answer") {
+			t.Errorf("obstacle %q, want the gateway %s", got, gateway)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		for obstacle() != "" {
+			if !beat.Sleep(ctx, time.Millisecond) {
+				t.Fatalf("%s answers, but is still an obstacle after 10 s", gateway)
+			}
+		}
+		cancel()
+		hop := routes.Hop{Link: w.srv0, Addr: netip.MustParseAddr(gateway)}
+		if count, most := hop.Entries(); count == 0 || count >= most {
+			t.Errorf("the table of %s has %d of %d entries, want some, and room for more", gateway, count, most)
+		}
 	}
 }
 

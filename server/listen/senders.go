@@ -23,8 +23,9 @@ const ciaddrAt, giaddrAt, chaddrAt = 12, 24, 28
 // senders records the Ethernet addresses of hosts that send messages of one protocol on our links. A UDP
 // socket does not report these addresses, and the messages need not contain them.
 //
-// A packet socket receives the same messages. The kernel delivers a frame to the packet socket before it
-// delivers the datagram to the UDP socket, so the frame is always available once the datagram has been read.
+// A packet socket receives the same messages. Older kernels deliver the frame first. Newer kernels deliver
+// the datagram first, so in rare cases the datagram is read before its frame is available. The sender is then
+// known only from an earlier frame, or else the reply is routed.
 type senders struct {
 	file  *os.File // nil until the protocol is served, and without CAP_NET_RAW
 	tried bool

@@ -33,26 +33,6 @@ func (w Way) Control() []byte {
 	return unix.PktInfo6(&info)
 }
 
-// Resolve makes the kernel look for hop, the next hop of w. Without privileges only a packet does that, so
-// Resolve sends an empty datagram to the discard port. The error is ENOBUFS if the neighbour table is full.
-func (w Way) Resolve(hop Hop) error {
-	if w.ToPort != 0 { // A datagram with other ports may take another route.
-		_ = Way{To: hop.Addr, Via: hop.Link}.Resolve(hop) // The second datagram gets ENOBUFS, too.
-	}
-	var to unix.Sockaddr = &unix.SockaddrInet6{Addr: w.To.As16(), Port: discardPort}
-	if w.To.Is4() {
-		to = &unix.SockaddrInet4{Addr: w.To.As4(), Port: discardPort}
-	}
-	fd, err := unix.Socket(int(family(w.To)), unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
-	if err != nil {
-		return os.NewSyscallError("socket", err)
-	}
-	defer unix.Close(fd)
-	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_BROADCAST, 1) // UDP sockets have both options.
-	_ = unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVERR, 1)
-	return unix.Sendmsg(fd, nil, w.Control(), to, 0)
-}
-
 // Hop is the neighbour to which the kernel passes a datagram.
 type Hop struct {
 	Link int // interface index; 0 if the destination is this machine
@@ -135,11 +115,7 @@ func (k *Kernel) NextHop(w Way) (Hop, error) {
 // State returns the state of h. Before Linux 5.0, it is always Usable.
 func (k *Kernel) State(h Hop) State {
 	const stateAt = 8 // in struct ndmsg
-	q := nl.NewNetlinkRequest(unix.RTM_GETNEIGH, 0)
-	header := make([]byte, unix.SizeofNdMsg)
-	header[0] = family(h.Addr)
-	binary.NativeEndian.PutUint32(header[4:], uint32(h.Link))
-	q.AddRawData(append(header, nl.NewRtAttr(unix.NDA_DST, h.Addr.AsSlice()).Serialize()...))
+	q := h.request(unix.RTM_GETNEIGH, 0, 0)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	b, err := k.ask(q)
@@ -160,6 +136,50 @@ func (k *Kernel) State(h Hop) State {
 	return Usable
 }
 
+// Resolve makes the kernel ask for the hardware address of h, as a datagram through h would. The error is
+// EPERM without CAP_NET_ADMIN, and ENOBUFS if the neighbour table is full. h must not be Usable, because a
+// permanent entry would become an ordinary entry.
+func (k *Kernel) Resolve(h Hop) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	_, err := k.ask(h.request(unix.RTM_NEWNEIGH, unix.NLM_F_CREATE|unix.NLM_F_ACK, unix.NTF_USE))
+	return err
+}
+
+// request returns a request about the neighbour entry of h.
+func (h Hop) request(kind, flags int, entryFlags uint8) *nl.NetlinkRequest {
+	const linkAt, flagsAt = 4, 10 // in struct ndmsg
+	q := nl.NewNetlinkRequest(kind, flags)
+	header := make([]byte, unix.SizeofNdMsg)
+	header[0], header[flagsAt] = family(h.Addr), entryFlags
+	binary.NativeEndian.PutUint32(header[linkAt:], uint32(h.Link))
+	q.AddRawData(append(header, nl.NewRtAttr(unix.NDA_DST, h.Addr.AsSlice()).Serialize()...))
+	return q
+}
+
+// Entries returns the number of entries in the neighbour table to which h belongs, and their maximum
+// (gc_thresh3). Both are 0 if the kernel does not report them.
+func (h Hop) Entries() (count, most uint32) {
+	const thresh3, config, entriesAt = 4, 5, 4 // NDTA_THRESH3, NDTA_CONFIG, and a field of struct ndt_config
+	header := []byte{family(h.Addr), 0, 0, 0}  // struct ndtmsg
+	q := nl.NewNetlinkRequest(unix.RTM_GETNEIGHTBL, unix.NLM_F_DUMP)
+	q.AddRawData(header)
+	parts, err := q.Execute(unix.NETLINK_ROUTE, unix.RTM_NEWNEIGHTBL)
+	if err != nil || len(parts) == 0 {
+		return 0, 0
+	}
+	attributes, _ := nl.ParseRouteAttr(parts[0][len(header):]) // The other parts describe interfaces.
+	for _, a := range attributes {
+		switch a.Attr.Type {
+		case thresh3:
+			most = binary.NativeEndian.Uint32(a.Value)
+		case config:
+			count = binary.NativeEndian.Uint32(a.Value[entriesAt:])
+		}
+	}
+	return count, most
+}
+
 // ask returns the body of the answer to q, which the next call overwrites. The kernel answers before the
 // request returns, so ask never waits.
 func (k *Kernel) ask(q *nl.NetlinkRequest) ([]byte, error) {
@@ -171,8 +191,9 @@ func (k *Kernel) ask(q *nl.NetlinkRequest) ([]byte, error) {
 		return nil, err
 	}
 	body := k.answer[unix.SizeofNlMsghdr:n]
-	if binary.NativeEndian.Uint16(k.answer[4:]) == unix.NLMSG_ERROR {
-		return nil, syscall.Errno(-int32(binary.NativeEndian.Uint32(body)))
+	code := -int32(binary.NativeEndian.Uint32(body)) // An acknowledgement is an error with the code 0.
+	if binary.NativeEndian.Uint16(k.answer[4:]) == unix.NLMSG_ERROR && code != 0 {
+		return nil, syscall.Errno(code)
 	}
 	return body, nil
 }

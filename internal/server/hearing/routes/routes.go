@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The ports of the discard service, and of DHCP servers and relay agents.
-const discardPort, port4, port6 = 9, 67, 547
+// The ports of DHCP servers and relay agents.
+const port4, port6 = 67, 547
 
 // Obstacles returns a hearing.Host.Obstacle. It reads the neighbours once. The kernel only finds
 // a dead gateway when the node sends through it.
@@ -36,7 +36,10 @@ func Obstacles() func(from, to netip.Addr, vrf int) string {
 		if err != nil || !dead()[hop] {
 			return ""
 		}
-		_ = way.Resolve(hop) // The next call sees the result.
+		// The next call sees the result. Without CAP_NET_ADMIN, the next reply through hop has the same effect.
+		if kernel.State(hop) == Failed {
+			_ = kernel.Resolve(hop)
+		}
 		return "its next hop to " + to.String() + ", " + hop.Addr.String() + ", does not answer"
 	}
 }
