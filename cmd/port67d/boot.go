@@ -63,15 +63,28 @@ func (s *nodeSettings) bootRate(sysNet string) int64 {
 	return slices.Min(halves)
 }
 
+// secrets returns the files and folders that the node never sends as boot files.
+func (s *nodeSettings) secrets() []bootserver.Secret {
+	return []bootserver.Secret{
+		{What: "the data folder", Path: s.Data},
+		{What: "the node file", Path: s.File},
+		{What: "the key in admin.tls-key", Path: s.SiteKey},
+		{What: "the secret in sign-in.secret-file", Path: s.SignIn.SecretFile},
+	}
+}
+
 // listenForBoot opens the sockets for boot files.
 func (n *node) listenForBoot() error {
 	s, rate := n.settings, int64(0)
 	if s.BootFolder != "" { // A host can have thousands of interfaces.
 		rate = s.bootRate("/sys/class/net")
 	}
+	for _, w := range bootserver.Overlaps(s.BootFolder, s.secrets()) {
+		n.log.Warn("boot.folder overlaps with private files of the node", "error", w)
+	}
 	n.boot = bootserver.New(bootserver.Options{
 		Node: s.Name, Folder: s.BootFolder, Rate: rate, Read: n.Read, Count: n.counts.BootRequest, Log: n.log,
-		Witness: s.Witness, InTouch: func() bool { return n.cluster.InTouch() },
+		Witness: s.Witness, InTouch: func() bool { return n.cluster.InTouch() }, Secrets: s.secrets(),
 	})
 	return n.boot.Listen()
 }

@@ -21,6 +21,7 @@ import (
 	"port67/cluster"
 	"port67/cluster/logcodec"
 	"port67/internal/progress"
+	"port67/internal/server/bootserver"
 	"port67/internal/shellword"
 	"port67/server/classify"
 	"port67/storage"
@@ -292,6 +293,9 @@ does not hold.`,
 			s, err := settings()
 			if s.Warning != "" {
 				fmt.Fprintf(out, "warning: %s\n", s.Warning)
+			}
+			for _, w := range bootserver.Overlaps(s.BootFolder, s.secrets()) {
+				fmt.Fprintf(out, "warning: %s\n", w)
 			}
 			if err == nil {
 				_, unusable := newSiteCertificate(&s, slog.New(slog.DiscardHandler)).current()

@@ -55,6 +55,7 @@ type nodeSettings struct {
 	AllowSlowDisk bool
 	LogLevel      slog.Level
 	LogJSON       bool
+	File          string // the path of the node file; empty: there is none
 	Warning       string // a tolerated problem of the node file; empty: none
 
 	AdminNames               []string
@@ -119,7 +120,7 @@ func (src settingsSource) load() (nodeSettings, error) {
 	case err != nil:
 		return nodeSettings{}, fmt.Errorf("node file: %w", err)
 	default:
-		problems = readNodeFile(src.file, octets, words)
+		s.File, problems = src.file, readNodeFile(src.file, octets, words)
 		if _, at, _ := configfile.DecodeYAML(octets); at != nil { // readNodeFile has reported any error.
 			s.Warning = fmt.Sprintf("%s:%d:%d: in a comment, %s", src.file, at.Line, at.Column, at.Text)
 		}

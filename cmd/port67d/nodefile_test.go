@@ -56,12 +56,13 @@ sign-in:
 `
 
 func TestSettings_File(t *testing.T) {
-	got, err := settingsSource{file: writeFile(t, "node.yaml", goodNodeFile), must: true}.load()
+	file := writeFile(t, "node.yaml", goodNodeFile)
+	got, err := settingsSource{file: file, must: true}.load()
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := nodeSettings{
-		Name: "n1", Data: "/var/lib/port67", Interfaces: []string{"eth0", "eth1"},
+		File: file, Name: "n1", Data: "/var/lib/port67", Interfaces: []string{"eth0", "eth1"},
 		PeerListen: netip.MustParseAddrPort("10.67.0.2:6701"), PeerAdvertise: "n1.example.org:6701",
 		AdminListen: "10.67.0.2:6702", AdminSocket: "/run/port67/admin.sock", AdminGroup: "root", MetricsListen: "127.0.0.1:6703",
 		BootFolder: "/srv/tftp", BootRate: 100e6, KeaListen: "127.0.0.1:8000",

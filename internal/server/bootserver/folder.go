@@ -16,64 +16,14 @@ import (
 	"port67/storage"
 )
 
-const (
-	// fileMax is the size of the largest file that is served. Kernels and images belong on a web server.
-	fileMax = 32 << 20
-	// listedMax is the maximum number of entries of a folder that are compared between nodes.
-	listedMax = 4096
-)
-
-// file is a file whose Read fails once the file has been overwritten, so that no machine gets parts of two
-// versions. A file that was renamed or removed stays readable.
-type file struct {
-	*os.File
-	opened fs.FileInfo
-}
-
-// Read implements io.Reader.
-func (f *file) Read(b []byte) (int, error) {
-	n, err := f.File.Read(b)
-	now, _ := f.Stat()
-	if now == nil || now.Size() != f.opened.Size() || !now.ModTime().Equal(f.opened.ModTime()) {
-		return 0, errors.New("the file was overwritten meanwhile")
-	}
-	return n, err
-}
-
-// openFile opens a regular file in a folder. It opens the folder anew, so that the folder can be replaced.
-func openFile(folder, name string) (*file, int64, error) {
-	root, err := os.OpenRoot(folder)
-	if err != nil {
-		return nil, 0, fmt.Errorf("boot.folder cannot be opened: %w", errors.Unwrap(err))
-	}
-	defer root.Close()
-	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // A named pipe must not block.
-	if _, system := errors.AsType[syscall.Errno](err); errors.Is(err, fs.ErrNotExist) || name == "" {
-		return nil, 0, errors.New("no such file or script")
-	} else if system {
-		return nil, 0, errors.Unwrap(err)
-	} else if err != nil {
-		return nil, 0, errors.New("the path or a symbolic link leads out of boot.folder")
-	}
-	info, err := f.Stat()
-	switch {
-	case err != nil:
-	case !info.Mode().IsRegular():
-		err = errors.New("not a regular file")
-	case info.Size() > fileMax:
-		err = errors.New("larger than 32 MiB")
-	default:
-		return &file{f, info}, info.Size(), nil
-	}
-	_ = f.Close()
-	return nil, 0, err
-}
+// listedMax is the maximum number of entries of a folder that are compared between nodes.
+const listedMax = 4096
 
 // findTrouble returns why machines cannot boot from this node, and the remedy. Both are empty if the node has
 // the files that the configuration names.
 func (s *Server) findTrouble() (trouble, remedy string) {
 	var needed bool
-	var names, lacks []string
+	var names []string
 	s.opt.Read(func(v storage.View) {
 		if c := v.Config(); c != nil && !s.opt.Witness {
 			needed, names = c.Boots, c.BootFiles
@@ -83,8 +33,18 @@ func (s *Server) findTrouble() (trouble, remedy string) {
 		return "the configuration sends machines to this node for their boot files, but the node serves none",
 			"set boot.folder in the node file, and restart the node"
 	}
+	if len(names) == 0 {
+		return "", ""
+	}
+	return s.lacking(names)
+}
+
+// lacking is findTrouble for the files with these names.
+func (s *Server) lacking(names []string) (trouble, remedy string) {
+	var lacks []string
+	secret := inodesOf(s.opt.Secrets)
 	for _, name := range names {
-		f, size, err := openFile(s.opt.Folder, name)
+		f, size, err := openFile(s.opt.Folder, name, secret)
 		if err != nil {
 			lacks = append(lacks, name+" ("+err.Error()+")")
 			continue
@@ -100,7 +60,7 @@ func (s *Server) findTrouble() (trouble, remedy string) {
 		lacks = append(lacks[:3], fmt.Sprintf("and %d more", len(lacks)-3))
 	}
 	return "the configuration names boot files that the node cannot serve: " + strings.Join(lacks, ", "),
-		"copy the files to " + s.opt.Folder + ", and make them readable for the node's user"
+		"copy the files to " + s.opt.Folder + ", and make them readable for everybody"
 }
 
 // digests caches the hashes of the files in the folder.
@@ -128,14 +88,17 @@ func (s *Server) Folder() *adminv1.BootFolder {
 	d := &s.digests
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	seen, entries := map[version]string{}, 0
+	seen, entries, secret := map[version]string{}, 0, inodesOf(s.opt.Secrets)
 	// A part that cannot be read is left out, and so shows as a difference.
-	_ = fs.WalkDir(os.DirFS(s.opt.Folder), ".", func(name string, _ fs.DirEntry, _ error) error {
+	_ = fs.WalkDir(os.DirFS(s.opt.Folder), ".", func(name string, entry fs.DirEntry, _ error) error {
 		if entries++; entries > listedMax {
 			out.Truncated = true
 			return fs.SkipAll
 		}
-		if f, _, err := openFile(s.opt.Folder, name); err == nil {
+		f, _, err := openFile(s.opt.Folder, name, secret)
+		if _, private := errors.AsType[withheld](err); private && entry != nil && entry.IsDir() {
+			return fs.SkipDir
+		} else if err == nil {
 			defer f.Close()
 			out.Digests[strings.ToValidUTF8(name, "?")] = d.of(f.File, seen)
 		}

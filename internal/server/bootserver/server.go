@@ -21,6 +21,7 @@ import (
 
 	"port67/internal/beat"
 	"port67/internal/server/boot"
+	"port67/internal/warnings"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -54,7 +55,9 @@ var (
 type Options struct {
 	Node   string // the name of this node
 	Folder string // if it is empty, nothing is served
-	Rate   int64  // the maximum of all transfers together, in bits per second; no limit unless positive
+	// Secrets are never sent, even if they are in Folder and everybody can read them.
+	Secrets []Secret
+	Rate    int64 // the maximum of all transfers together, in bits per second; no limit unless positive
 	// Witness is true if the node answers no clients, and so needs no boot files.
 	Witness bool
 	Read    func(func(storage.View))
@@ -83,6 +86,7 @@ type Server struct {
 
 // New returns a Server without sockets.
 func New(opt Options) *Server {
+	opt.Log = warnings.Limit(opt.Log, slog.LevelWarn)
 	return &Server{opt: opt, running: map[netip.Addr]int{}, decide: func(q boot.Request) (a boot.Answer) {
 		q.Outdated = !opt.InTouch()
 		opt.Read(func(v storage.View) { a = boot.Decide(v, q) })
@@ -202,7 +206,7 @@ func (s *Server) serve(ctx context.Context, r request, send func(io.ReadSeeker, 
 		}
 		content, size, err = strings.NewReader(a.Script), int64(len(a.Script)), a.Refusal
 		if err == nil && a.Script == "" {
-			content, size, err = openFile(s.opt.Folder, q.Name)
+			content, size, err = s.open(q.Name)
 		}
 	}
 	if err != nil {
@@ -229,8 +233,13 @@ func (s *Server) serve(ctx context.Context, r request, send func(io.ReadSeeker, 
 func (s *Server) end(f *fetch, result string, why error) {
 	s.fetches.end(f, result, why)
 	s.opt.Count(f.protocol, result)
-	s.opt.Log.Debug("boot file "+result, "client", f.address, "file", f.name, "protocol", f.protocol,
-		"reason", why)
+	level := slog.LevelDebug
+	if _, private := errors.AsType[withheld](why); private {
+		level = slog.LevelWarn
+	}
+	// The reason is the first attribute, so all clients together cause one warning per minute.
+	s.opt.Log.Log(context.Background(), level, "boot file "+result, "reason", why, "client", f.address,
+		"file", f.name, "protocol", f.protocol)
 }
 
 // admit counts a transfer, unless a limit is reached.

@@ -40,12 +40,16 @@ func startUntil(ctx context.Context, t *testing.T, decide func(boot.Request) boo
 	folder := filepath.Join(outer, "boot")
 	must(t, errors.Join(os.MkdirAll(folder+"/efi", 0o755), os.WriteFile(outer+"/outside", []byte("no"), 0o644),
 		os.WriteFile(folder+"/efi/a.efi", bytes.Repeat([]byte("a"), 3*block4), 0o644),
+		os.Symlink("../efi/a.efi", folder+"/efi/up"), os.Symlink("loop", folder+"/loop"),
 		os.Symlink("efi/a.efi", folder+"/inner"), os.Symlink("../outside", folder+"/relative"),
 		os.Symlink(outer+"/outside", folder+"/absolute"), syscall.Mkfifo(folder+"/pipe", 0o644),
 		os.WriteFile(folder+"/large", nil, 0o644), os.Truncate(folder+"/large", fileMax+1)))
 	s := New(Options{
 		Node: "n1", Folder: folder, Count: func(_, _ string) {}, Log: slog.New(slog.DiscardHandler),
 		Read: func(func(storage.View)) {},
+		Secrets: []Secret{
+			{"the data folder", folder + "/state"}, {"the node file", outer + "/node.yaml"}, {"admin.tls-key", ""},
+		},
 	})
 	s.decide = decide
 	must(t, s.listen("127.0.0.1", "::1", 0, 0))
@@ -94,7 +98,7 @@ func TestServer_ServesOnlyItsFolder(t *testing.T) {
 		_, err = c.Write([]byte(garbage))
 		must(t, errors.Join(err, c.Close()))
 	}
-	for _, name := range []string{"efi/a.efi", "//efi/./a.efi", `\efi\a.efi`, "inner"} {
+	for _, name := range []string{"efi/a.efi", "//efi/./a.efi", `\efi\a.efi`, "inner", "efi/../inner", "efi/up"} {
 		if got := get(t, s, name); len(got) != 3*block4 {
 			t.Errorf("%s: %d bytes, want the file", name, len(got))
 		}
@@ -102,6 +106,7 @@ func TestServer_ServesOnlyItsFolder(t *testing.T) {
 	for name, want := range map[string]string{
 		"../outside": "leads out", `efi\..\..\outside`: "leads out", "relative": "leads out", "absolute": "leads out",
 		"pipe": "not a regular", "efi": "not a regular", "large": "32 MiB", "a": "no such", "/": "no such",
+		"loop": "too many levels", "inner/a": "not a directory",
 	} {
 		got, told := get(t, s, name), s.Fetches([]string{"127.0.0.1"})
 		if last := told[len(told)-1]; got != "" || last.GetResult() != refused || !strings.Contains(last.GetReason(), want) {
@@ -173,7 +178,7 @@ func TestFetches_MissesDisplaceNoSuccess(t *testing.T) {
 }
 
 func TestServer_IsBounded(t *testing.T) {
-	s, admitted := New(Options{Rate: 8e6}), 0
+	s, admitted := New(Options{Rate: 8e6, Log: slog.New(slog.DiscardHandler)}), 0
 	address := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 67, byte(i >> 8), byte(i)}) }
 	for range 100 {
 		if s.admit(address(0)) {

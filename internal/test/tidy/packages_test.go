@@ -74,8 +74,8 @@ var table = []row{
 	{"internal/storage/survival", pure, []string{"storage", "storage/membership"}, nil, ""},
 	{"internal/server/boot", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{
-		"internal/server/bootserver", shell, []string{"internal/beat", "internal/server/boot", "proto/admin/v1", "storage", "storage/config", "storage/lease"},
-		[]string{"github.com/pin/tftp/v3", "golang.org/x/net/netutil", "google.golang.org/protobuf/..."}, "TFTP and HTTP for boot files",
+		"internal/server/bootserver", shell, []string{"internal/beat", "internal/server/boot", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease"},
+		[]string{"github.com/pin/tftp/v3", "golang.org/x/net/netutil", "golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "TFTP and HTTP for boot files",
 	},
 	{"internal/server/hearing", shell, []string{"internal/storage/survival", "server/answering", "storage", "storage/config", "storage/membership"}, nil, ""},
 	{"internal/server/hearing/routes", shell, nil, []string{"github.com/vishvananda/netlink/...", "golang.org/x/sys/unix"}, "reads routes and neighbours from the kernel"},
