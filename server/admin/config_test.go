@@ -192,3 +192,23 @@ func TestConfig_BeforeTheFirst(t *testing.T) {
 		t.Errorf("got %v, %v, want revision 1", resp, err)
 	}
 }
+
+// Release 0.4.0 stored such texts, before template became the key of an entry.
+func TestRollbackConfig_SubOptionNamedTemplate(t *testing.T) {
+	client := adminv1.NewConfigServiceClient(serve(t, sample(t)))
+	text := strings.Replace(admintest.Source, "options:\n", `option-definitions: [{name: kiosk, code: 230, space: kiosk}]
+option-spaces: [{name: kiosk, options: [{name: template, code: 5, type: text}]}]
+options:
+  kiosk: {template: lobby.html}
+`, 1)
+	for _, source := range []string{text, admintest.Source} {
+		_, err := client.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: source})
+		wantCode(t, err, codes.OK)
+	}
+	_, err := client.RollbackConfig(deadline(t), &adminv1.RollbackConfigRequest{Revision: 2})
+	wantCode(t, err, codes.OK)
+	got, err := client.GetConfig(deadline(t), &adminv1.GetConfigRequest{})
+	if err != nil || textOf(t, got.GetRevision(), 4) != text {
+		t.Errorf("got %v, %v, want the text of revision 2", got, err)
+	}
+}

@@ -89,19 +89,61 @@ func (p protocol[C]) read(d *decoder, path string, n ast.Node, s *config.Setting
 			continue
 		}
 		d.at[here] = startOf(pair.Value)
-		d.alternatives(here, pair.Value, func(path string, n ast.Node, g config.GuardedOption) bool {
-			v, ok := d.optionValue(path, n)
-			if !ok {
-				return false
-			}
-			err := p.add(d.definitions, s, code, v, g)
-			if err != nil {
-				d.report(startOf(n), path, "%v", err)
-			}
-			return err == nil
-		})
+		if add := p.adder(d, s, code); p.isValue(d, code, pair.Value) {
+			add(here, pair.Value, config.GuardedOption{})
+		} else {
+			d.alternatives(here, pair.Value, add)
+		}
 	}
 	s.SortOptions()
+}
+
+// adder returns the function that reads one value of an option into s, and reports whether it is valid.
+func (p protocol[C]) adder(d *decoder, s *config.Settings, code C,
+) func(string, ast.Node, config.GuardedOption) bool {
+	return func(path string, n ast.Node, g config.GuardedOption) bool {
+		v, ok := d.optionValue(path, n)
+		if !ok {
+			return false
+		}
+		err := p.add(d.definitions, s, code, v, g)
+		if err != nil {
+			d.report(startOf(n), path, "%v", err)
+		}
+		return err == nil
+	}
+}
+
+// isValue reports whether the key template in n names a sub-option, a field or a space of the option, so that
+// n is one value and no entry (design/boot.md#templates). It reports no problems.
+func (p protocol[C]) isValue(d *decoder, code C, n ast.Node) bool {
+	trial := func() *decoder {
+		return &decoder{definitions: d.definitions, config: d.config, cut: d.cut, at: make(map[string]position)}
+	}
+	v, _ := trial().optionValue("", n)
+	if !hasKey(v, func(key string) bool { return key == "template" }) {
+		return false
+	}
+	if p.add(d.definitions, new(config.Settings), code, v, config.GuardedOption{}) != nil {
+		// The value has a mistake if it is no entry, so choose the reading with the more helpful problem.
+		foreign := func(key string) bool { return !slices.Contains(guardedForm.order(), key) }
+		return hasKey(v, foreign) && !strings.Contains(valueText(v), "{{")
+	}
+	t, c := trial(), config.Config{OptionDefinitions: d.config.OptionDefinitions}
+	c.OptionSpaces = d.config.OptionSpaces
+	t.alternatives("", n, p.adder(t, &c.Settings, code))
+	return len(t.problems) > 0 || slices.ContainsFunc(c.Validate(), func(problem config.Problem) bool {
+		return strings.HasSuffix(problem.Path, ".template")
+	})
+}
+
+// hasKey reports whether a key of the mapping v, or of a mapping in the list v, satisfies is.
+func hasKey(v any, is func(key string) bool) bool {
+	if list, ok := v.([]any); ok {
+		return slices.ContainsFunc(list, func(v any) bool { return hasKey(v, is) })
+	}
+	m, _ := v.(option.Mapping)
+	return slices.ContainsFunc(m, func(p option.Pair) bool { return is(p.Name) })
 }
 
 // guardedForm is the form of an option value with its classes. It does not read the value.
@@ -161,6 +203,9 @@ func valueKey(template bool) string {
 
 const valueTooLong = "the list is too long for an option: shorten it"
 
+// isValueKey reports whether key is a result of valueKey.
+func isValueKey(key string) bool { return key == valueKey(false) || key == valueKey(true) }
+
 // guardedValue returns the value in {value: …, classes: …} or {template: …}, or nil if n is no such mapping.
 func guardedValue(n ast.Node) ast.Node {
 	var pairs []*ast.MappingValueNode
@@ -171,7 +216,7 @@ func guardedValue(n ast.Node) ast.Node {
 		pairs = append(pairs, n)
 	}
 	for _, p := range pairs {
-		if keyText(p) == "value" || keyText(p) == "template" {
+		if isValueKey(keyText(p)) {
 			return p.Value
 		}
 	}
@@ -262,7 +307,7 @@ func (p protocol[C]) write(w *writer, name string, s *config.Settings) {
 			switch {
 			case len(o.Classes) > 0:
 				list = append(list, "{"+valueKey(o.Template)+": "+text+", classes: "+flow(o.Classes, quote)+"}")
-			case len(list) > 0 || o.Template:
+			case len(list) > 0 || o.Template || hasKey(o.Value(), isValueKey): // The value could pass for an entry.
 				list = append(list, "{"+valueKey(o.Template)+": "+text+"}")
 			default:
 				w.pair(quote(o.Name), text)
