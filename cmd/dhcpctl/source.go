@@ -93,7 +93,8 @@ table that made a difference or, for a job with the key every, of the last deliv
 func (t *tool) sourceShow() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use: "show NAME", Short: "Show the problems of a source",
-		Long:    "Show why the reservations do not follow a source, and the reasons for its first 20 refused rows.",
+		Long: `Show why the reservations do not follow a source, the reasons for its first 20 refused rows,
+and the first 20 machines whose boot scripts are withheld.`,
 		Example: "  dhcpctl source show netbox", Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			resp, err := t.listSources(c)

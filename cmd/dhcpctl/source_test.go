@@ -123,3 +123,18 @@ func TestDevice_NamesTheLeaseOnItsReservedAddress(t *testing.T) {
 	follow("", `booked for 02:67:00:00:00:07`) // The booking outlasts the quarantine.
 	follow(" --yes", `would get now +OFFER of 10.67.1.7\n`)
 }
+
+func TestDevice_NamesAWithheldScript(t *testing.T) {
+	c, ctl, _ := sourceCluster(t, "[{name: racks}]\nboot-scripts: {go.ipxe: \"{{label.image}}\"}")
+	file := filepath.Join(t.TempDir(), "table.csv")
+	for code, address := range []string{"10.71.0.5", "10.71.0.500"} {
+		if err := os.WriteFile(file, []byte("address,hardware,image\n"+address+",02:67:00:00:00:45,alma"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		ctl(code, "import", "csv", file, "--source", "racks", "--apply")
+	}
+	wantMatch(t, "source", ctl(0, "source", "show", "racks"), `10.71.0.5 gets no boot script, because row 2 is refused`)
+	c.Apply(storage.NoteSource{Name: "racks", Status: storage.SourceStatus{Records: 1, Refused: 1}}) // by another node
+	wantMatch(t, "device", ctl(0, "device", "02:67:00:00:00:45"),
+		`gets no boot script that needs the label "image".*dhcpctl source show racks`)
+}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -120,6 +121,10 @@ func (c *Compiled) Script(name string) *BootScript {
 func (s *BootScript) For(m *Machine) (string, error) {
 	added := 0
 	return expand(s.Text, func(name, word, rest string) (string, error) {
+		if r := m.Reservation; r != nil && r.overruled && strings.HasPrefix(name, labelPrefix) {
+			return "", errors.New("its row in the inventory is refused, because the configuration file reserves " +
+				"that address")
+		}
 		v, err := m.value(name, word, rest)
 		if added += len(v); added > scriptsMax {
 			return "", fmt.Errorf("values of more than %d bytes", scriptsMax)

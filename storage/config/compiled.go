@@ -158,6 +158,9 @@ type CompiledReservation struct {
 
 	layer  layer // its own settings
 	places []reservation.RelayIdentity
+	// overruled is true for a source's record whose address the configuration reserves. The log refuses every
+	// change of that record, so its labels may be outdated.
+	overruled bool
 }
 
 // Compile resolves inheritance in c and builds the indexes, or returns the problems of c. It retains c, so

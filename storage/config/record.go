@@ -59,6 +59,7 @@ func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
 	return &CompiledReservation{
 		Reservation: own, Record: r.Number, Subnet: s, Keys: own.Keys(), Effective: s.Effective, layer: noSettings,
 		places: own.places(), Name: r.Name, Labels: r.Labels,
+		overruled: r.Source != "" && own.Address != r.Address,
 	}
 }
 

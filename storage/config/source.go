@@ -151,7 +151,8 @@ var sourceKeys = []Entry[Source]{
 		Key: Key{Name: "max-removals", Text: "The number of reservations that the tables of 10 minutes may " +
 			"remove, or move to another address or device. The loss of a host name, or of the column of a label, " +
 			"counts as a removal. If a table exceeds this number or has no rows, only its additions are " +
-			"applied until a person accepts the rest. Default: 10% of the source's reservations, and at least 10."},
+			"applied until a person accepts the rest. For labels that affect booting, see " +
+			"docs/operations/inventory.md. Default: 10% of the source's reservations, and at least 10."},
 		field: pointer(wholeNumber[uint32](0, 1_000_000), func(s *Source) **uint32 { return &s.MaxRemovals }),
 	},
 }

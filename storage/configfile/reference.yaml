@@ -384,8 +384,9 @@ event-receivers:
 #   31d.
 # max-removals: The number of reservations that the tables of 10 minutes may remove, or move to another address or
 #   device. The loss of a host name, or of the column of a label, counts as a removal. If a table exceeds this
-#   number or has no rows, only its additions are applied until a person accepts the rest. Default: 10% of the
-#   source's reservations, and at least 10. Allowed: from 0 to 1000000.
+#   number or has no rows, only its additions are applied until a person accepts the rest. For labels that affect
+#   booting, see docs/operations/inventory.md. Default: 10% of the source's reservations, and at least 10. Allowed:
+#   from 0 to 1000000.
 reservation-sources:
   - {name: netbox, url: "https://netbox.example.org/api/ipam/ip-addresses/?export=port67", subnets: [10.67.0.0/16]}
   - {name: cmdb, every: 1h, max-removals: 50}

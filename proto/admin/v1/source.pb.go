@@ -33,6 +33,7 @@ type Source struct {
 	// reservations is the number of reservations that the source owned after its last table.
 	Reservations uint32 `protobuf:"varint,5,opt,name=reservations,proto3" json:"reservations,omitempty"`
 	// refused is the number of refused rows, and problems has the reasons for the first 20.
+	// It then names the machines whose boot scripts are withheld.
 	Refused  uint32   `protobuf:"varint,6,opt,name=refused,proto3" json:"refused,omitempty"`
 	Problems []string `protobuf:"bytes,7,rep,name=problems,proto3" json:"problems,omitempty"`
 	// update_time is the time of the last table that made a difference. For a job with the key every, it is

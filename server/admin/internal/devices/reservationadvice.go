@@ -3,6 +3,7 @@ package devices
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -75,9 +76,24 @@ func (s *Service) sourceAdvice(d *device, conf *config.Compiled) []string {
 		}
 	}
 	if len(rows) > 0 {
-		return rows
+		return append(rows, d.scriptAdvice()...)
 	}
-	return doubts
+	return append(doubts, d.scriptAdvice()...)
+}
+
+// scriptAdvice names the labels that a source withholds. Only these labels are empty, because an empty cell
+// gives no label (design/configuration.md#outdated-rows).
+func (d *device) scriptAdvice() (advice []string) {
+	for _, r := range d.out.GetReservations() {
+		for _, key := range slices.Sorted(maps.Keys(r.GetLabels())) {
+			if r.GetSource() != "" && r.GetLabels()[key] == "" {
+				advice = append(advice, fmt.Sprintf("The device gets no boot script that needs the label %q, because "+
+					"its row in the source %s is refused or missing, or waits to be accepted: see dhcpctl source "+
+					"show %[2]s.", key, r.GetSource()))
+			}
+		}
+	}
+	return advice
 }
 
 // isIdentifiedBy reports whether the device has one of the identifiers.

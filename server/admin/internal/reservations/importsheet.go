@@ -38,6 +38,7 @@ type sheetRow struct {
 	out    *adminv1.ImportedRow
 	old    *reservation.Record // the record that the row changes; nil if there is none
 	change storage.ReservationChange
+	same   uint64 // the number of the source's record that equals the row; old is nil then
 }
 
 // ImportReservations creates or updates records from the rows of a table, or previews the result.
@@ -331,6 +332,7 @@ func (p *sheetPlan) response() *adminv1.ImportReservationsResponse {
 			fmt.Fprintf(sum, "%d %d %d %x\n", r.out.Row, r.out.Result, r.change.Expected, r.change.Record.Append(nil))
 		}
 	}
+	resp.Remarks = slices.Concat(resp.Remarks, p.scriptless)
 	if resp.Plan = hex.EncodeToString(sum.Sum(nil)[:16]); p.unclear > 0 {
 		resp.Remarks = append(resp.Remarks, p.whyUnclear())
 	}

@@ -11,14 +11,16 @@ import (
 const sourceStep = 2000
 
 // steps divides the changes of a plan into commands. A row that needs the address or the client of another
-// row's record is in the same command, so that devices can swap addresses.
+// row's record is in the same command, so that devices can swap addresses. The interim labels come first,
+// so that no other change delays them.
 func (p *sheetPlan) steps() (out [][]*sheetRow) {
 	todo, size := p.todo(), storage.ReservationChangesMax
 	if p.source != nil {
 		size = sourceStep
 	}
+	out = slices.Collect(slices.Chunk(p.interim, size))
 	if len(todo) <= size {
-		return slices.Collect(slices.Chunk(todo, size))
+		return slices.AppendSeq(out, slices.Chunk(todo, size))
 	}
 	first, byRecord := make([]int, len(todo)), make(map[uint64]int) // first is a union-find forest.
 	for i, r := range todo {
@@ -44,8 +46,9 @@ func (p *sheetPlan) steps() (out [][]*sheetRow) {
 	for i, r := range todo {
 		groups[root(i)] = append(groups[root(i)], r)
 	}
+	start := len(out)
 	for _, group := range groups {
-		if last := len(out) - 1; last >= 0 && len(out[last])+len(group) <= size {
+		if last := len(out) - 1; last >= start && len(out[last])+len(group) <= size {
 			out[last] = append(out[last], group...)
 		} else {
 			out = slices.AppendSeq(out, slices.Chunk(group, storage.ReservationChangesMax))

@@ -44,6 +44,9 @@ type sourcePlan struct {
 	losses  int                  // the number of removals and moves that wait for a person
 	digest  string               // of the removals and moves
 	entry   reservationapi.Entry // working memory
+
+	interim    []*sheetRow // the changes of labels in records that do not follow their rows
+	scriptless []string    // says which machines get no boot script
 }
 
 func (p *sheetPlan) owns(r *reservation.Record) bool {
@@ -64,7 +67,7 @@ func (p *sheetPlan) readOwn(r *sheetRow) {
 	record.Source = p.source.Name
 	r.change.Record = record
 	if o, ok := p.book.At(record.Address); ok && p.owns(&o) && !p.claimed[o.Number] && o.SameContent(&record) {
-		p.claimed[o.Number], r.out.Result = true, unchanged
+		p.claimed[o.Number], r.out.Result, r.same = true, unchanged, o.Number
 		p.owned++
 	}
 }
@@ -112,9 +115,7 @@ func (p *sheetPlan) spare() {
 		if r.out.Result != refused && r.change.Record.Source != "" {
 			continue
 		}
-		var said reservation.Record
-		e, _ := parseReservation(r.input.Reservation) // The valid cells are enough.
-		e.Store(&said)
+		said := validCells(r.input.Reservation)
 		if !said.Address.IsValid() && len(said.Identities()) == 0 {
 			for _, gone := range p.missing {
 				gone.out.Result = unchanged
@@ -128,6 +129,13 @@ func (p *sheetPlan) spare() {
 			}
 		}
 	}
+}
+
+// validCells returns the record that the valid cells of a row describe.
+func validCells(row *adminv1.Reservation) (said reservation.Record) {
+	e, _ := parseReservation(row)
+	e.Store(&said)
+	return said
 }
 
 // holders returns the numbers of the records that have the address of r, or a client of r in the same address
@@ -152,17 +160,25 @@ func (p *sheetPlan) loses(r *sheetRow) bool {
 	if r.old == nil {
 		return false
 	}
-	had, now := r.old.Identities(), &r.change.Record
-	gone := func(l reservation.Label) bool {
-		return !slices.ContainsFunc(p.Columns, func(c spreadsheet.Column) bool { return c.Label == l.Key })
-	}
+	now, gone := &r.change.Record, func(l reservation.Label) bool { return !p.hasColumn(l.Key) }
 	return r.old.Address != now.Address || r.old.Hostname != "" && now.Hostname == "" ||
-		slices.ContainsFunc(r.old.Labels, gone) ||
-		!slices.ContainsFunc(now.Identities(), func(id string) bool { return slices.Contains(had, id) })
+		slices.ContainsFunc(r.old.Labels, gone) || !shareClient(r.old, now)
+}
+
+// hasColumn reports whether the table has a column for a label.
+func (p *sheetPlan) hasColumn(label string) bool {
+	return slices.ContainsFunc(p.Columns, func(c spreadsheet.Column) bool { return c.Label == label })
+}
+
+// shareClient reports whether two records have an identifier in common.
+func shareClient(a, b *reservation.Record) bool {
+	had := a.Identities()
+	return slices.ContainsFunc(b.Identities(), func(id string) bool { return slices.Contains(had, id) })
 }
 
 // hold makes all changes except additions wait if the table loses too much, unless accept is the digest of
-// the losses. The digest covers nothing else, so that it survives other changes of a busy inventory.
+// the losses. The digest covers nothing else, so that it survives other changes of a busy inventory. It
+// omits the revisions of the records, because withhold changes them.
 //
 // If losses are waiting already, the limit does not grow with the number of records. Otherwise a wrong table
 // could raise the limit through its own additions.
@@ -174,8 +190,8 @@ func (p *sheetPlan) hold(accept string, waiting bool, recent int) int {
 	slices.SortFunc(losses, func(a, b *sheetRow) int { return cmp.Compare(a.old.Number, b.old.Number) })
 	sum := sha256.New()
 	for _, r := range losses {
-		fmt.Fprintf(sum, "%d %d %v %q\n", r.old.Number, r.old.Revision, r.change.Record.Address,
-			r.change.Record.Identities())
+		fmt.Fprintf(sum, "%d %v %q %v %q\n", r.old.Number, r.old.Address, r.old.Identities(),
+			r.change.Record.Address, r.change.Record.Identities())
 	}
 	p.digest = hex.EncodeToString(sum.Sum(nil)[:6])
 	limit := p.source.LossesMax(p.owned)
@@ -225,7 +241,7 @@ func (p *sheetPlan) status(resp *adminv1.ImportReservationsResponse) storage.Sou
 			lines = append(lines, strings.ToValidUTF8(line[:min(len(line), problemLen)], ""))
 		}
 	}
-	st.Problems = strings.Join(lines, "\n")
+	st.Problems = strings.Join(slices.Concat(lines, p.scriptless), "\n")
 	if n := int(st.Refused); p.losses == 0 && n > 0 && (n == len(p.Rows) || n > max(len(p.Rows)/10, 10)) {
 		st.Trouble = fmt.Sprintf("%d of %d rows are refused, starting with %s", n, len(p.Rows), lines[0])
 	} else if p.unclear > 0 {

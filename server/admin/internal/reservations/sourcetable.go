@@ -100,9 +100,7 @@ func (s *Service) RefusedRow(source string, status *storage.SourceStatus, is fun
 		if r.GetResult() != refused {
 			continue
 		}
-		var said reservation.Record
-		e, _ := parseReservation(r.GetReservation())
-		e.Store(&said)
+		said := validCells(r.GetReservation())
 		if cells.Load(&said); is(&cells) {
 			return r, true
 		}
@@ -206,6 +204,7 @@ func (s *Service) follow(ctx context.Context, at *sourceView, now, last round,
 		return nil, api.ErrState("PLAN", at.Name, fmt.Sprintf("the removals and moves of the table are not "+
 			"those of the digest %.20s: check the table again", req.GetAccept()))
 	}
+	p.withhold()
 	resp, err := s.carryOut(ctx, p, req)
 	if err != nil || req.GetValidateOnly() {
 		return resp, err
