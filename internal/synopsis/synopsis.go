@@ -11,12 +11,29 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
+
+// plainSwitch hides the method IsBoolFlag of a value, so that pflag does not print [=true|false] after the
+// name of every switch. The flag still needs no value, because its NoOptDefVal stays.
+type plainSwitch struct{ pflag.Value }
+
+// hideSwitchValues makes the boolean flags of c plain switches.
+func hideSwitchValues(c *cobra.Command) {
+	hide := func(f *pflag.Flag) {
+		if f.Value.Type() == "bool" {
+			f.Value = plainSwitch{f.Value}
+		}
+	}
+	c.LocalFlags().VisitAll(hide)
+	c.InheritedFlags().VisitAll(hide)
+}
 
 // Of sets the usage function of root and all its commands, and adds the flag --version to root.
 func Of(root *cobra.Command, version string) {
 	usual := new(cobra.Command).UsageFunc()
 	root.SetUsageFunc(func(c *cobra.Command) error {
+		hideSwitchValues(c)
 		if !c.HasAvailableSubCommands() {
 			return usual(c)
 		}

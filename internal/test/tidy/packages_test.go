@@ -439,7 +439,7 @@ var table = []row{
 	{"internal/handback", shell, nil, nil, "both ends of the single sign-on of dhcpctl"},
 	{"internal/origin", codec, nil, nil, "build information for both programs"},
 	{"internal/ippacket", codec, nil, nil, "IP packets for the tools that send or display them"},
-	{"internal/synopsis", codec, nil, []string{"github.com/spf13/cobra"}, "usage texts for both programs"},
+	{"internal/synopsis", codec, nil, []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}, "usage texts for both programs"},
 	{"internal/apijson", codec, nil, []string{"google.golang.org/protobuf/..."}, "messages of the API as JSON"},
 	{"internal/progress", shell, nil, []string{"golang.org/x/term"}, "progress display for both programs, on terminals only"},
 	{"internal/certs", shell, nil, nil, "PEM and fingerprints, for both ends of a connection"},
