@@ -130,71 +130,92 @@ func (t *tool) upgradeForPeople(c *cobra.Command, st *adminv1.GetStatusResponse,
 
 // clusterUpgradeWait returns the command that waits between two nodes of a rolling upgrade.
 func (t *tool) clusterUpgradeWait() *cobra.Command {
-	var steady, within time.Duration
+	var s steadiness
 	c := &cobra.Command{
 		Use:   "wait",
 		Short: "Wait until the next node can be upgraded",
 		Long: `Wait until one more node can be stopped without affecting clients. Every node must be
 running, be a voter and have the same state. It must serve its share of the clients,
 unless it is a witness, or is drained while two other nodes serve. The cluster must
-tolerate the loss of a node, and no subnet may depend on one node. These conditions must
-hold under one leader for the duration given with --steady. In a rolling upgrade, run
-this command before you upgrade each node.
+tolerate the loss of a node. No subnet may depend on one node, unless you add
+--allow-subnet-outage. These conditions must hold under one leader for the duration given
+with --steady. In a rolling upgrade, run this command before you upgrade each node.
 
 The command shows what it is waiting for. It fails after the duration given with
 --within, or at once if the nodes' states differ.`,
 		Example: "  dhcpctl cluster upgrade wait && ssh n2 'port67d check && systemctl restart port67'",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if steady < 0 || within < steady {
+			if s.steady < 0 || s.within < s.steady {
 				return usagef(c, "--steady %v --within %v: --steady must not be negative, and --within must not be "+
-					"shorter than --steady", steady, within)
+					"shorter than --steady", s.steady, s.within)
 			}
 			ctx, stop := untilStopped(c)
 			defer stop()
-			ctx, cancel := context.WithTimeout(ctx, within)
-			defer cancel()
-			st, err := t.awaitSteady(ctx, c, steady, obstaclesNone)
+			st, err := t.awaitSteady(ctx, c, s)
 			if err != nil {
 				return err
 			}
 			return t.report(st, "the next node can be upgraded")
 		},
 	}
-	c.Flags().DurationVar(&steady, "steady", steadyTime, "how long all conditions must have been met")
-	c.Flags().DurationVar(&within, "within", 10*time.Minute, "give up after this time")
+	c.Flags().DurationVar(&s.steady, "steady", steadyTime, "how long all conditions must have been met")
+	c.Flags().DurationVar(&s.within, "within", 10*time.Minute, "give up after this time")
+	s.outageFlag(c)
 	return c
 }
 
-// awaitSteady checks the cluster every second, until there has been no obstacle for the duration steady.
-// more returns further obstacles.
-func (t *tool) awaitSteady(ctx context.Context, c *cobra.Command, steady time.Duration,
-	more func(*adminv1.GetStatusResponse) []string,
+// steadiness holds the conditions under which the next node may be stopped.
+type steadiness struct {
+	steady, within time.Duration
+	allowOutage    bool // of subnets that depend on one node
+	// more returns further obstacles. So does veto, which is expensive, and is therefore asked only when the
+	// wait would end. Both may be nil.
+	more, veto func(*adminv1.GetStatusResponse) []string
+}
+
+// outageFlag adds the flag that sets allowOutage.
+func (s *steadiness) outageFlag(c *cobra.Command) {
+	c.Flags().BoolVar(&s.allowOutage, "allow-subnet-outage", false,
+		"continue even if a subnet depends on one node, and gets no answer while that node restarts")
+}
+
+// awaitSteady checks the cluster every second, until there has been no obstacle for the duration s.steady.
+func (t *tool) awaitSteady(ctx context.Context, c *cobra.Command, s steadiness,
 ) (*adminv1.GetStatusResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.within)
+	defer cancel()
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	var since time.Time
 	var term uint64
-	said := ""
+	said, vetoed := "", false
 	for {
-		st, obstacles, err := t.obstacles(c)
-		switch status.Code(err) {
-		case codes.OK:
-			obstacles = append(obstacles, more(st)...)
-		case codes.Unavailable, codes.DeadlineExceeded:
+		st, obstacles, err := t.obstacles(c, s.allowOutage)
+		switch code := status.Code(err); {
+		case code == codes.Unavailable, code == codes.DeadlineExceeded:
 			obstacles = []string{"no node answers"}
-		default:
+		case err != nil:
 			return nil, err
+		case s.more != nil:
+			obstacles = append(obstacles, s.more(st)...)
 		}
 		if len(obstacles) > 0 || since.IsZero() || st.GetTerm() != term {
 			since, term = time.Now(), st.GetTerm()
 		}
+		due := time.Since(since) >= s.steady
+		if len(obstacles) == 0 && s.veto != nil && (due || vetoed) {
+			obstacles = s.veto(st)
+			if vetoed = len(obstacles) > 0; vetoed {
+				since = time.Now()
+			}
+		}
 		why := strings.Join(obstacles, "; ")
-		if why == "" && time.Since(since) >= steady {
+		if why == "" && due {
 			return st, nil
 		}
 		if why == "" {
-			why = "the cluster is healthy, but has not yet been stable for " + shortSpan(steady)
+			why = "the cluster is healthy, but has not yet been stable for " + shortSpan(s.steady)
 		}
 		if why != said {
 			fmt.Fprintln(t.err, "waiting:", why)
@@ -208,15 +229,13 @@ func (t *tool) awaitSteady(ctx context.Context, c *cobra.Command, steady time.Du
 	}
 }
 
-func obstaclesNone(*adminv1.GetStatusResponse) []string { return nil }
-
 // obstacles returns the reasons why no node should be stopped now, each with its remedy.
-func (t *tool) obstacles(c *cobra.Command) (*adminv1.GetStatusResponse, []string, error) {
+func (t *tool) obstacles(c *cobra.Command, allowOutage bool) (*adminv1.GetStatusResponse, []string, error) {
 	st, err := t.status(c)
 	if err != nil {
 		return nil, nil, err
 	}
-	out := obstaclesIn(st)
+	out := obstaclesIn(st, allowOutage)
 	same, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.CompareNodes, &adminv1.CompareNodesRequest{})
 	// Release 0.1.0 lacks CompareNodes. It compares states every 30 s, and reports differences in the status.
@@ -230,7 +249,7 @@ func (t *tool) obstacles(c *cobra.Command) (*adminv1.GetStatusResponse, []string
 }
 
 // obstaclesIn returns the obstacles that the status of one node shows.
-func obstaclesIn(st *adminv1.GetStatusResponse) []string {
+func obstaclesIn(st *adminv1.GetStatusResponse, allowOutage bool) []string {
 	var out []string
 	if !st.GetHasQuorum() {
 		out = append(out, st.GetQuorumMargin())
@@ -253,17 +272,33 @@ func obstaclesIn(st *adminv1.GetStatusResponse) []string {
 			out = append(out, fmt.Sprintf("node %s: %d log entries behind", name, n.GetLag()))
 		}
 	}
-	for _, l := range st.GetLosses() {
-		if l.GetNode() != "" && (len(l.GetSubnets()) > 0 || l.GetQuorumLost()) && st.GetLossesBearable() > 0 &&
-			len(out) == 0 {
-			out = append(out, "if node "+l.GetNode()+" is stopped, "+l.GetText()+"; see dhcpctl relay list, or "+
-				"upgrade at a quiet time without this check")
-		}
+	if len(out) == 0 && st.GetLossesBearable() > 0 {
+		out = obstaclesOfLosses(st.GetLosses(), allowOutage)
 	}
 	// Nodes of earlier releases send the failure tolerance only under its former name.
 	if len(out) == 0 && st.GetLossesBearable() < 1 {
 		out = append(out, "the cluster cannot tolerate the loss of a node: new clients get no address while one "+
 			"is stopped; add more nodes, or upgrade at a quiet time without this check")
+	}
+	return out
+}
+
+// obstaclesOfLosses names the nodes whose restart clients would notice. allowOutage excuses a node on which
+// some subnets depend, but never a node on which all new leases depend.
+func obstaclesOfLosses(losses []*adminv1.Loss, allowOutage bool) (out []string) {
+	for _, l := range losses {
+		effect := "if node " + l.GetNode() + " is stopped, " + l.GetText()
+		switch {
+		case l.GetNode() == "":
+		case l.GetQuorumLost():
+			return []string{effect + "; let a second node serve clients, or restart the nodes by hand at a quiet time"}
+		case len(l.GetSubnets()) > 0 && !allowOutage:
+			out = append(out, effect)
+		}
+	}
+	if len(out) > 0 {
+		out = append(out, "connect a second node to these clients (see dhcpctl relay list), or accept the outage: "+
+			"repeat this command with --allow-subnet-outage")
 	}
 	return out
 }

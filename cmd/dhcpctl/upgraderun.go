@@ -26,11 +26,9 @@ const restartLoop = `the node runs a release before 0.5.0, which cannot restart 
 // rollout is one run of a rolling upgrade.
 type rollout struct {
 	*tool
-	c              *cobra.Command
-	steady, within time.Duration
-	program        *adminv1.Program // installed on all nodes
-
-	refusals int // since the last restart
+	steadiness
+	c       *cobra.Command
+	program *adminv1.Program // installed on all nodes
 }
 
 // clusterUpgradeRun returns the command that restarts all nodes with their installed programs.
@@ -45,8 +43,9 @@ To go back, install the older package, and run this command again.
 
 Nothing is restarted unless all nodes were started by systemd and have the same release
 installed, which supports the feature level and accepts their node files. Before each
-restart, the command waits like dhcpctl cluster upgrade wait. Witnesses come first, and
-the leader last. The command stops at the first problem. Repeat it to continue.`,
+restart, the command waits like dhcpctl cluster upgrade wait, and until the leader agrees.
+Witnesses come first, and the leader last. The command stops at the first problem. Repeat
+it to continue.`,
 		Example: "  dhcpctl cluster upgrade run --dry-run\n  dhcpctl cluster upgrade run",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -65,6 +64,7 @@ the leader last. The command stops at the first problem. Repeat it to continue.`
 	r.c.Flags().DurationVar(&r.steady, "steady", steadyTime,
 		"how long the cluster must be healthy before and after each restart")
 	r.c.Flags().DurationVar(&r.within, "within", 10*time.Minute, "give up after this time for one node")
+	r.outageFlag(r.c)
 	return t.changes(r.c)
 }
 
@@ -77,7 +77,7 @@ func (r *rollout) run(ctx context.Context) error {
 	// A node may still be restarting after an interrupted run, and only a running node can be checked.
 	if !r.dryRun && slices.ContainsFunc(programs,
 		func(p *adminv1.Program) bool { return p.GetVersion() == "" }) {
-		if st, err = r.await(ctx, obstaclesNone); err != nil {
+		if st, err = r.await(ctx, nil); err != nil {
 			return err
 		}
 		programs, err = r.programs(r.c)
@@ -93,13 +93,17 @@ func (r *rollout) run(ctx context.Context) error {
 	case len(left) == 0:
 		return r.report(st, "all nodes already run the installed release %s", version)
 	case r.dryRun:
-		if why := obstaclesIn(st); len(why) > 0 {
+		why := obstaclesIn(st, r.allowOutage)
+		if len(why) == 0 {
+			why = r.leaderRefusal(st)
+		}
+		if len(why) > 0 {
 			fmt.Fprintln(r.err, "would wait:", strings.Join(why, "; "))
 		}
 		return r.report(st, "would restart %s with %s, in this order",
 			prose.Commas(left, (*adminv1.Node).GetName), version)
 	}
-	if st, err = r.await(ctx, obstaclesNone); err != nil {
+	if st, err = r.await(ctx, nil); err != nil {
 		return err
 	}
 	for left = r.outdated(st); len(left) > 0; left = r.outdated(st) {
@@ -145,16 +149,29 @@ func (r *rollout) outdated(st *adminv1.GetStatusResponse) []*adminv1.Node {
 	return left
 }
 
+// await waits until the cluster is steady, and the leader would restart the next node. more may be nil.
 func (r *rollout) await(ctx context.Context, more func(*adminv1.GetStatusResponse) []string,
 ) (*adminv1.GetStatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.within)
-	defer cancel()
-	return r.awaitSteady(ctx, r.c, r.steady, more)
+	s := r.steadiness
+	s.more, s.veto = more, r.leaderRefusal
+	return r.awaitSteady(ctx, r.c, s)
 }
 
-// refusalsMax is the number of times that a run waits again after the leader has refused a restart. The
-// leader asks each node, so it can know of an obstacle before the status shows it.
-const refusalsMax = 3
+// leaderRefusal returns why the leader would not restart the next node now. The leader asks each node, so it
+// can know of an obstacle before the status shows it. The restart itself reports all other errors.
+func (r *rollout) leaderRefusal(st *adminv1.GetStatusResponse) []string {
+	left := r.outdated(st)
+	if r.program == nil || len(left) == 0 {
+		return nil
+	}
+	_, err := r.restartNode(r.c, left[0].GetId(), true)
+	switch status.Code(err) {
+	case codes.FailedPrecondition, codes.Unavailable, codes.DeadlineExceeded:
+		return []string{status.Convert(err).Message()}
+	default:
+		return nil
+	}
+}
 
 // restart restarts one node, and returns the status when the cluster is steady again.
 func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetStatusResponse,
@@ -168,18 +185,14 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 			&adminv1.TransferLeadershipRequest{Node: n.GetId()}); err != nil {
 			return nil, err
 		}
-		return r.await(ctx, obstaclesNone)
+		return r.await(ctx, nil)
 	}
 	// If the answer is lost, the node may be restarting, and the wait shows whether it is.
-	_, err := r.restartNode(r.c, n.GetId())
-	if status.Code(err) == codes.FailedPrecondition && r.refusals < refusalsMax {
-		r.refusals++
-		fmt.Fprintln(r.err, "waiting:", status.Convert(err).Message())
-		return r.await(ctx, obstaclesNone)
-	}
-	if r.refusals = 0; err != nil && status.Code(err) != codes.Unavailable {
+	_, err := r.restartNode(r.c, n.GetId(), false)
+	if err != nil && status.Code(err) != codes.Unavailable {
 		return nil, err
 	}
+	r.warnOfOutage(st, name)
 	fmt.Fprintf(r.err, "%s: restarting\n", name)
 	st, err = r.await(ctx, func(st *adminv1.GetStatusResponse) []string {
 		if slices.ContainsFunc(r.outdated(st), func(o *adminv1.Node) bool { return o.GetId() == n.GetId() }) {
@@ -202,9 +215,19 @@ func (t *tool) programs(c *cobra.Command) ([]*adminv1.Program, error) {
 	return resp.GetPrograms(), err
 }
 
-func (t *tool) restartNode(c *cobra.Command, node string) (*adminv1.RestartNodeResponse, error) {
+// warnOfOutage names the subnets that get no answer while a node is stopped.
+func (t *tool) warnOfOutage(st *adminv1.GetStatusResponse, name string) {
+	for _, l := range st.GetLosses() {
+		if l.GetNode() == name && len(l.GetSubnets()) > 0 {
+			fmt.Fprintf(t.err, "warning: while node %s is stopped, %s\n", name, l.GetText())
+		}
+	}
+}
+
+func (t *tool) restartNode(c *cobra.Command, node string, validateOnly bool,
+) (*adminv1.RestartNodeResponse, error) {
 	return call(t, c, waitLong, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.RestartNode,
-		&adminv1.RestartNodeRequest{Node: node, ValidateOnly: t.dryRun})
+		&adminv1.RestartNodeRequest{Node: node, ValidateOnly: validateOnly})
 }
 
 // nodeRestart returns the command that restarts one node.
@@ -218,10 +241,15 @@ node is not responding or stopping, or if the quorum needs it. It does not wait 
 		Example: "  dhcpctl node restart n2 && dhcpctl cluster upgrade wait",
 		Args:    exactly("NODE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := t.restartNode(c, args[0])
+			st, err := t.status(c)
 			if err != nil {
 				return err
 			}
+			resp, err := t.restartNode(c, args[0], t.dryRun)
+			if err != nil {
+				return err
+			}
+			t.warnOfOutage(st, resp.GetNode().GetName())
 			return t.report(resp, "restart of node %s begun", resp.GetNode().GetName())
 		},
 	})

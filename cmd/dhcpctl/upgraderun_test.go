@@ -1,0 +1,107 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	adminv1 "port67/proto/admin/v1"
+)
+
+// upgradable is a cluster of three nodes that run v1, have v2 installed, and restart at once.
+type upgradable struct {
+	adminv1.UnimplementedClusterServiceServer
+	tolerance int32
+	losses    []*adminv1.Loss
+
+	mu        sync.Mutex
+	refusals  int // the number of requests that the leader still refuses
+	restarted []string
+}
+
+func (u *upgradable) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adminv1.GetStatusResponse, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	st := &adminv1.GetStatusResponse{HasQuorum: true, LeaderId: "n1", LossesBearable: u.tolerance, Losses: u.losses}
+	for _, name := range []string{"n1", "n2", "n3"} {
+		n := &adminv1.Node{Id: name, Name: name, Alive: true, Buckets: 1, Version: "v1"}
+		if slices.Contains(u.restarted, name) {
+			n.Version = "v2"
+		}
+		st.Nodes = append(st.Nodes, n)
+	}
+	return st, nil
+}
+
+func (*upgradable) ListPrograms(context.Context, *adminv1.ListProgramsRequest) (*adminv1.ListProgramsResponse, error) {
+	return &adminv1.ListProgramsResponse{Programs: []*adminv1.Program{{Version: "v2", Level: 5}}}, nil
+}
+
+func (u *upgradable) RestartNode(_ context.Context, req *adminv1.RestartNodeRequest) (*adminv1.RestartNodeResponse, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.refusals > 0 {
+		u.refusals--
+		return nil, status.Error(codes.FailedPrecondition, "node n3 is stopping")
+	}
+	if !req.GetValidateOnly() {
+		u.restarted = append(u.restarted, req.GetNode())
+	}
+	return &adminv1.RestartNodeResponse{Node: &adminv1.Node{Name: req.GetNode()}}, nil
+}
+
+func TestUpgradeRun(t *testing.T) {
+	const upgrade, brief, allow = "cluster upgrade run --steady 0s", " --within 1ms", " --allow-subnet-outage"
+	alone := []*adminv1.Loss{
+		{Node: "n2", Subnets: []string{"dock"}, Text: "dock gets no answer"},
+		{Node: "n3", Subnets: []string{"yard"}, Text: "yard gets no answer"},
+	}
+	only := []*adminv1.Loss{{Node: "n2", Subnets: []string{"dock"}, QuorumLost: true, Text: "no new leases anywhere"}}
+	for _, c := range []struct {
+		name, args      string
+		cluster         *upgradable
+		code            int
+		restarted, says string
+	}{
+		{"the leader refuses for a while", upgrade, &upgradable{tolerance: 1, refusals: 4}, 0, "n2 n3 n1", "n3 is stopping"},
+		{"the leader keeps refusing", upgrade + brief, &upgradable{tolerance: 1, refusals: 99}, 1, "", "stopped now: node n3 is stopping"},
+		{"a dry run asks the leader", upgrade + " --dry-run", &upgradable{tolerance: 1, refusals: 1}, 0, "", "would wait: node n3 is"},
+		{"subnets depend on nodes", upgrade + brief, &upgradable{tolerance: 1, losses: alone}, 1, "", "dock gets|yard gets|" + allow},
+		{"their outage is allowed", upgrade + allow, &upgradable{tolerance: 1, losses: alone}, 0, "n2 n3 n1", "warning: while node n3 is stopped, yard"},
+		{"wait allows it, too", "cluster upgrade wait --steady 0s" + allow, &upgradable{tolerance: 1, losses: alone}, 0, "", ""},
+		{"a single restart warns", "node restart n2", &upgradable{tolerance: 1, losses: alone}, 0, "n2", "while node n2 is stopped, dock"},
+		{"the quorum still counts", upgrade + brief + allow, &upgradable{losses: alone}, 1, "", "cannot tolerate the loss"},
+		{"so does the only serving node", upgrade + brief + allow, &upgradable{tolerance: 1, losses: only}, 1, "", "no new leases anywhere"},
+	} {
+		socket := filepath.Join(t.TempDir(), "s")
+		l, err := net.Listen("unix", socket)
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := grpc.NewServer()
+		adminv1.RegisterClusterServiceServer(server, c.cluster)
+		go server.Serve(l)
+		var out strings.Builder
+		code := run(append(strings.Fields(c.args), "--socket", socket),
+			terminal{in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" }})
+		server.GracefulStop()
+		if got := strings.Join(c.cluster.restarted, " "); code != c.code || got != c.restarted {
+			t.Errorf("%s: exit code %d, restarted %q; want %d, %q\n%s", c.name, code, got, c.code, c.restarted, &out)
+		}
+		for want := range strings.SplitSeq(c.says, "|") {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("%s: want %q in:\n%s", c.name, want, &out)
+			}
+		}
+	}
+}
