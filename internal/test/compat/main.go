@@ -1,6 +1,7 @@
-// Compat compares the exported Go names and the protocol definitions with those of an earlier commit, and
-// fails if a program that was written for that commit could break. It also fails for a new package outside an
-// internal folder, because such a package would be a new promise. make compat runs it.
+// Compat compares the exported Go names and the protocol definitions with those of the last release, and
+// fails if a program that was written for that release could break. It also fails for a new exported name
+// outside client, proto and the internal folders, because that name would be a new promise. make compat runs
+// it.
 //
 // This package is test machinery.
 package main
@@ -12,13 +13,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 )
 
-// promised is the last commit whose exported names are all promised to other programs.
-const promised = "e91bb98fde666279ec6db9fd33c4cd0478159d1f"
-
 func main() {
-	base := flag.String("base", promised, "the commit to compare with")
+	base := flag.String("base", "", "the commit to compare with (default: the first release in .ci/release)")
 	flag.Parse()
 	if err := run(*base); err != nil {
 		fmt.Fprintln(os.Stderr, "compat:", err)
@@ -26,7 +26,26 @@ func main() {
 	}
 }
 
-func run(commit string) error {
+// lastRelease returns the commit in the first line of a list of releases.
+func lastRelease(file string) (commit string, err error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	line, _, _ := strings.Cut(string(text), "\n")
+	fields := strings.Fields(line)
+	if len(fields) != 3 {
+		return "", fmt.Errorf("%s:1: %q is not a release: write its number, commit and feature level", file, line)
+	}
+	return fields[1], nil
+}
+
+func run(commit string) (err error) {
+	if commit == "" {
+		if commit, err = lastRelease(".ci/release"); err != nil {
+			return err
+		}
+	}
 	dir, err := os.MkdirTemp("", "compat-")
 	if err != nil {
 		return err
@@ -35,22 +54,26 @@ func run(commit string) error {
 	if err := extract(commit, dir); err != nil {
 		return err
 	}
-	old, err := load(dir)
+	l := newLoader()
+	old, err := l.load(dir)
 	if err != nil {
 		return err
 	}
-	now, err := load(".")
+	now, err := l.load(".")
 	if err != nil {
 		return err
 	}
-	breaks := compare(old, now)
-	for _, line := range breaks {
+	breaks, added := compare(old, now), additions(old, now, newNames())
+	for _, line := range slices.Concat(breaks, added) {
 		fmt.Println(line)
 	}
-	fmt.Printf("%d packages and %d protocol elements of commit %.8s: %d incompatible changes\n",
-		len(old.packages), len(old.protocol), commit, len(breaks))
+	fmt.Printf("%d packages and %d protocol elements of commit %.8s: %d incompatible changes, %d problems with "+
+		"new names\n", len(old.packages), len(old.protocol), commit, len(breaks), len(added))
 	if len(breaks) > 0 {
-		return errors.New("keep the old name next to the new one, and put new packages below an internal folder")
+		return errors.New("keep the old name next to the new one")
+	}
+	if len(added) > 0 {
+		return errors.New("a new exported name is promised permanently: see docs/STYLE.md")
 	}
 	return nil
 }

@@ -9,37 +9,12 @@ import (
 	"strings"
 
 	"golang.org/x/exp/apidiff"
-	"golang.org/x/tools/go/packages"
 )
 
 // surface holds the packages and the protocol that a module offers to other programs.
 type surface struct {
 	packages map[string]*types.Package // those that other modules can import, by path
 	protocol definitions
-}
-
-// load reads the module in a folder. It checks types from source, which is faster than compiling the module.
-func load(dir string) (*surface, error) {
-	const mode = packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps
-	all, err := packages.Load(&packages.Config{Dir: dir, Mode: mode}, "./...")
-	if err != nil {
-		return nil, err
-	}
-	s := &surface{map[string]*types.Package{}, definitions{}}
-	for _, p := range all {
-		if len(p.Errors) > 0 {
-			return nil, p.Errors[0]
-		}
-		if p.Name == "main" || slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
-			continue
-		}
-		adoptMovedTypes(p.Types)
-		s.packages[p.PkgPath] = p.Types
-		if err := s.protocol.addPackage(p.Types); err != nil {
-			return nil, err
-		}
-	}
-	return s, nil
 }
 
 // adoptMovedTypes declares in p each type that p offers as an alias of a type below its own internal folder.
@@ -59,9 +34,9 @@ func adoptMovedTypes(p *types.Package) {
 }
 
 // expected matches the changes that apidiff calls incompatible, but that any new feature needs: a new method
-// of a gRPC client, and a higher feature level. capture.Command is advice, which may be corrected.
+// of a gRPC client, and a higher feature level.
 var expected = regexp.MustCompile(
-	`^\./proto/[\w/]+\.\w+Client\.\w+: added$|^\./(storage\.Level|ops/capture\.Command): value changed`)
+	`^\./proto/[\w/]+\.\w+Client\.\w+: added$|^\./storage\.Level: value changed`)
 
 // compare returns one sorted line for each incompatible change.
 func compare(old, now *surface) (out []string) {
@@ -71,12 +46,6 @@ func compare(old, now *surface) (out []string) {
 	for _, c := range apidiff.ModuleChanges(module(old), module(now)).Changes {
 		if !c.Compatible && !expected.MatchString(c.Message) {
 			out = append(out, c.Message)
-		}
-	}
-	for path := range now.packages {
-		// The package docs must be next to the pages that it embeds.
-		if old.packages[path] == nil && !strings.HasPrefix(path, "port67/proto/") && path != "port67/docs" {
-			out = append(out, path+": a new package outside an internal folder")
 		}
 	}
 	for name, was := range old.protocol {

@@ -40,7 +40,7 @@ func surfaceOf(t *testing.T, module map[string]string) *surface {
 		os.MkdirAll(filepath.Join(root, dir), 0o755)
 		os.WriteFile(filepath.Join(root, dir, "a.go"), []byte("package "+filepath.Base(dir)+"\n"+src), 0o644)
 	}
-	s, err := load(root)
+	s, err := newLoader().load(root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,6 @@ func TestCompare(t *testing.T) {
 		{"storage", "Name string", "Name string; Log func()", "old is comparable, new is not"},
 		{"internal/cache", "Get", "Fetch", ""},
 		{"storage/internal/index", "", "func Find() {}", ""},
-		{"storage/index", "", "func Find() {}", "port67/storage/index: a new package outside an internal folder"},
 		{"proto/v1", "List()", "List(); Count()", ""},
 		{"proto/v1", "List()", "Count()", "List: removed"},
 		{"protocol", "number: 1", "number: 2", "v1.Lease.address: changed from (field 1,"},
@@ -85,6 +84,66 @@ func TestCompare_MovedType(t *testing.T) {
 			strings.Replace(module["storage"], "struct{ Name string }", "= part.Options", 1)
 		if got := strings.Join(compare(old, surfaceOf(t, module)), "\n"); got != want {
 			t.Errorf("with the field %s: got %q, want %q", field, got, want)
+		}
+	}
+}
+
+func TestAdditions(t *testing.T) {
+	module := func() map[string]string {
+		m := sample()
+		m["client"] = "func Dial() {}"
+		m["proto/v1"] += "\ntype Lease struct{ Address string }"
+		m["internal/cache"] += "\ntype Entry struct{ Key string }"
+		m["server"] = `import ("port67/internal/cache"; "port67/proto/v1")
+			type Item = cache.Entry
+			type Port interface{ Send() }
+			type base struct{ *base; ID int }
+			type Node struct{ base; *v1.Lease; Limits struct{ Rate int } }`
+		return m
+	}
+	old := surfaceOf(t, module())
+	for _, c := range []struct{ in, from, to, listed, want string }{
+		{"storage", "const", "const Max = 1\nconst", "", "storage.Max: a new"},
+		{"storage", "const", "var Err error\nconst", "", "storage.Err: a new"},
+		{"storage", "const", "func Close() {}\nconst", "", "storage.Close: a new"},
+		{"storage", "const", "type Row struct{ A, B int }\nconst", "", "storage.Row: a new"},
+		{"storage", "const", "func (*Options) Check() {}\nconst", "", "storage.Options.Check: a new"},
+		{"storage", "Name string", "Name, Room string", "", "storage.Options.Room: a new"},
+		{"storage/index", "", "func Find() {}", "", "storage/index: a new"},
+		{"clients", "", "func Find() {}", "", "clients: a new"},
+		{"server", "Send()", "Send(); Flush()", "", "server.Port.Flush: a new"},
+		{"server", "ID int", "ID, Age int", "", "server.Node.Age: a new"},
+		{"server", "Rate int", "Rate, Burst int", "", "server.Node.Limits.Burst: a new"},
+		{"internal/cache", "Key string", "Key, Value string", "", "server.Item.Value: a new"},
+
+		{"storage", "Name string", "Name, room string", "", ""},
+		{"storage/internal/index", "", "func Find() {}", "", ""},
+		{"client", "func", "func Close() {}\nfunc", "", ""},
+		{"client/pool", "", "func Get() {}", "", ""},
+		{"proto/v1", "Address string", "Address, Name string", "", ""},
+
+		{"storage", "const", "type Row struct{ A, B int }\nconst", "storage.Row", ""},
+		{"storage", "", "", "storage.Row", "storage.Row: not a new"},
+		{"storage", "", "", "storage.Open", "storage.Open: not a new"},
+	} {
+		m, reasons := module(), map[string]string{}
+		m[c.in] = strings.Replace(m[c.in], c.from, c.to, 1)
+		if c.listed != "" {
+			reasons["port67/"+c.listed] = "a reason"
+		}
+		got := additions(old, surfaceOf(t, m), reasons)
+		if c.want == "" && len(got) > 0 || c.want != "" && (len(got) != 1 || !strings.HasPrefix(got[0], "port67/"+c.want)) {
+			t.Errorf("%s: %q → %q: got %q, want %q", c.in, c.from, c.to, got, c.want)
+		}
+	}
+}
+
+func TestLastRelease(t *testing.T) {
+	for text, want := range map[string]string{"0.9.0 bbb 9\n0.8.0 aaa 8\n": "bbb", "0.9.0\n0.8.0 aaa 8\n": "", "": ""} {
+		file := filepath.Join(t.TempDir(), "release")
+		os.WriteFile(file, []byte(text), 0o644)
+		if got, err := lastRelease(file); got != want || (err != nil) != (want == "") {
+			t.Errorf("%q: got %q, %v; want %q", text, got, err, want)
 		}
 	}
 }
