@@ -21,8 +21,9 @@ const (
 	serverPort6 = 547
 )
 
-// Serve6 handles one DHCPv6 datagram, sends the reply and returns the outcome. It runs the same steps as
-// Serve4, in the same order.
+// Serve6 handles one DHCPv6 datagram, sends the reply and returns the outcome. It follows the outline of
+// Serve4, but answers no leasequery, probes no address, and does not handle relay agents that override the
+// server identifier.
 func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 	began := s.clock.Now()
 	s.observeDelay(&in, began)
