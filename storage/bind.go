@@ -319,24 +319,6 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 	return Result{Lease: l, Told: l.Told, Known: len(k.leases) > 0, Left: c.leaveOtherLinks(k.subnet)}
 }
 
-// knownName returns the client's last known host name, for a message that contains none. Renewals usually
-// omit optional fields, and firmware does not know the name of its machine.
-func (k *candidate) knownName(c *Client) (name string) {
-	if k.lease.Hostname != "" && k.lease.Has(c.HType, c.CHAddr) {
-		return k.lease.Hostname
-	}
-	var last lease.Instant
-	for i := range k.leases {
-		if l := &k.leases[i]; l.Hostname != "" && l.Last >= last {
-			name, last = l.Hostname, l.Last
-		}
-	}
-	return name
-}
-
-// keepsNames reports whether a lease keeps its name when its client sends none.
-func (s *State) keepsNames() bool { return s.level >= feature.Names }
-
 // book stores the lease of a client that gets an address, including the lease time for the reply.
 func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	s, from, now, e := c.s, &b.Client, c.s.clock, c.effective(k.entitlement)

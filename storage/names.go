@@ -82,3 +82,21 @@ func (s *State) noteLease(l *lease.Lease) {
 		s.serials.Changed(sub.Number)
 	}
 }
+
+// knownName returns the client's last known host name, for a message that contains none. Renewals usually
+// omit optional fields, and firmware does not know the name of its machine.
+func (k *candidate) knownName(c *Client) (name string) {
+	if k.lease.Hostname != "" && k.lease.Has(c.HType, c.CHAddr) {
+		return k.lease.Hostname
+	}
+	var last lease.Instant
+	for i := range k.leases {
+		if l := &k.leases[i]; l.Hostname != "" && l.Last >= last {
+			name, last = l.Hostname, l.Last
+		}
+	}
+	return name
+}
+
+// keepsNames reports whether a lease keeps its name when its client sends none.
+func (s *State) keepsNames() bool { return s.level >= feature.Names }

@@ -15,9 +15,10 @@
 //	choose.go              the choice of an address for a client
 //	booking.go quota.go    the length of a booking; limits on the number of leases
 //	terms.go machines.go   firm and revocable leases; proof that two machines use one address
+//	provisional.go         leases that may still turn out to belong to firmware
 //	shared.go              the addresses that two machines use now
 //	bootp.go ia.go         special rules for BOOTP clients and DHCPv6 clients
-//	names.go               DNS names of clients that move, and of devices with a reserved name
+//	names.go               the names of clients that move, send none, or have a reserved name
 //	apply_lease.go         offers, releases, and operators' lease commands
 //	apply_delete.go        deletions of leases
 //	apply_decline.go       addresses that were found in use
