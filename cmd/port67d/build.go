@@ -97,13 +97,14 @@ func (n *node) open() (err error) {
 	if err = errors.Join(n.listen(messages), n.listenForBoot()); err != nil {
 		return err
 	}
+	promoteAfter, _ := time.ParseDuration(voteAfter) // An empty text gives 0, which selects the default.
 	n.cluster.Node, err = cluster.Open(s.Virtual.adapt(breakable(cluster.Options{
 		Dir: s.Data, Node: info(s, n.listener.Addresses()), Logger: log, Observer: n.counts,
 		Listen: listenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
 		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard, LastMessages: n.seen.answer,
 		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms, Unfit: n.unfit,
-		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip},
+		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip, PromoteAfter: promoteAfter},
 		OnConfig: n.prepareConfig, Program: installedProgram(), Report: n.report,
 	})))
 	if err != nil {

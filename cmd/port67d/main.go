@@ -160,5 +160,9 @@ func manCommand() *cobra.Command {
 // release is set by the linker for packages.
 var release string
 
+// voteAfter is the time after which a new member gets its vote, if it is not the default. Only the lab has the
+// linker set it (design/testing.md#fault-injection).
+var voteAfter string
+
 // version returns the release that the program was built as.
 func version() string { return origin.Version(release) }

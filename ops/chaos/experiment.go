@@ -58,7 +58,7 @@ func run(ctx context.Context, o options) error {
 	}
 	s.say("seed %d: %d nodes in %d racks, faults for %v; to repeat: make chaos SEED=%d TIME=%v", o.seed,
 		o.nodes, o.racks, o.time, o.seed, o.time)
-	build := []string{"-tags", "faults,grpcnotrace"}
+	build := []string{"-tags", "faults,grpcnotrace", "-ldflags=-w"}
 	if o.race {
 		build = append(build, "-race")
 	}

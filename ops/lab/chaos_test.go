@@ -245,9 +245,9 @@ func TestChaos_P2_AllKilled(t *testing.T) {
 }
 
 // TestChaos_GrowAndShrink grows a cluster from one node to three and shrinks it back to one while clients
-// arrive.
+// arrive. The nodes are linked as a release is, so a new member waits 10 s for its vote (G10).
 func TestChaos_GrowAndShrink(t *testing.T) {
-	r := newRig(t, Options{Nodes: 3, Members: 1}, load.Options{
+	r := newRig(t, Options{Nodes: 3, Members: 1, Build: []string{"-ldflags=-w"}}, load.Options{
 		Relays: []load.Relay{via("10.70.0.1", 1, 2, 3), via("10.70.0.2", 2), via("10.70.0.3", 3)},
 	})
 	crowd := r.load.Add(load.Group{
@@ -257,6 +257,9 @@ func TestChaos_GrowAndShrink(t *testing.T) {
 	for i := 2; i <= 3; i++ {
 		r.must(r.Grow(t.Context(), i))
 		r.must(r.WaitVoters(t.Context(), i, i))
+		if took := time.Since(r.Node(i).Began()); took < 10*time.Second {
+			t.Errorf("G10: n%d votes %v after its start, want at least 10 s", i, took)
+		}
 	}
 	// The leader answers most clients that reach all nodes. Clients that reach only a new node prove that the
 	// new node serves.

@@ -35,7 +35,8 @@ type Options struct {
 	// Config is the cluster's initial dhcp.yaml. The default is DefaultConfig.
 	Config string
 	// Daemon and Ctl are the paths of port67d and dhcpctl. If a path is empty, the program is built from this
-	// module. Build holds additional build flags for Daemon.
+	// module. Build holds additional build flags for Daemon. Unless they include -ldflags, new members get
+	// their vote after 3 s.
 	Daemon, Ctl string
 	Build       []string
 	// Patience is the minimum timeout when the lab waits for the cluster. With 0, the timeouts suit an idle
@@ -224,7 +225,7 @@ func (l *Lab) makeCluster(ctx context.Context) error {
 	if err := l.WaitServing(ctx, 1); err != nil {
 		return err
 	}
-	// The nodes join in parallel, because each takes about ten seconds to become a voter and be ready.
+	// The nodes join in parallel, because each takes some seconds to become a voter and be ready.
 	for i := 2; i <= l.opts.Members; i++ {
 		if err := l.enter(ctx, i); err != nil {
 			return err

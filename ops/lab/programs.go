@@ -41,15 +41,20 @@ func (l *Lab) build(ctx context.Context) error {
 // lessCollection is the environment in which the compiler needs more memory and a quarter less time.
 const lessCollection = "GOGC=400"
 
-// buildProgram builds a program of this module as a release is built, but with additional flags. The file at
-// path is complete or missing, even if the build is interrupted.
+// linkFlags omits the DWARF data, which slow down linking and which stack traces do not need. It also gives
+// new members their vote after 3 s instead of 10 s. With a shorter wait, a test would begin before the nodes
+// count their contact as lasting.
+const linkFlags = "-ldflags=-w -X main.voteAfter=3s"
+
+// buildProgram builds a program of this module as a release is built, but with linkFlags and additional
+// flags, which can replace linkFlags. The file at path is complete or missing, even if the build is
+// interrupted.
 func buildProgram(ctx context.Context, name, path string, flags []string) error {
 	cgo := "CGO_ENABLED=0"
 	if slices.Contains(flags, "-race") {
 		cgo = "CGO_ENABLED=1" // The race detector needs a C compiler.
 	}
-	// Without DWARF data, linking is faster. Stack traces do not need the data.
-	args := slices.Concat([]string{cgo, lessCollection, "go", "build", "-trimpath", "-ldflags=-w"}, flags,
+	args := slices.Concat([]string{cgo, lessCollection, "go", "build", "-trimpath", linkFlags}, flags,
 		[]string{"-o", path + ".new", "port67/cmd/" + name})
 	if _, err := run(ctx, "env", args...); err != nil {
 		return err

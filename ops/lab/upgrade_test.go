@@ -270,7 +270,7 @@ func (r release) build(t *testing.T) (daemon string) {
 func nextRelease(t *testing.T) (daemon string) {
 	t.Helper()
 	daemon = filepath.Join(os.Getenv(programsVariable), "port67d-99.0.0")
-	flags := []string{"-buildvcs=false", "-tags=faults,grpcnotrace", "-ldflags=-w -X main.release=99.0.0"}
+	flags := []string{"-buildvcs=false", "-tags=faults,grpcnotrace", linkFlags + " -X main.release=99.0.0"}
 	if err := createOnce(daemon, func() error { return buildProgram(t.Context(), "port67d", daemon, flags) }); err != nil {
 		t.Fatal(err)
 	}
