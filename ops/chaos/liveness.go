@@ -24,12 +24,17 @@ func (s *experiment) sparesMajority(v round, open []int) bool {
 		!slices.ContainsFunc(v.faults, func(f fault) bool { return !kinds[open[f.kind]].single })
 }
 
-// arrive starts new clients whose messages reach all nodes.
+// arrive starts new clients whose messages reach all nodes, and returns those that have a large pool. As many
+// others compete for the scarce addresses, so every rule but L1 is judged for them.
 func (s *experiment) arrive() *load.Crowd {
-	return s.load.Add(load.Group{
-		Clients: newcomers, Rate: 4, Via: []int{newcomersRelay},
-		Plan: load.Plan{ReleaseAfter: 20 * time.Second, Habits: load.Habits{Impatient: true}},
-	})
+	behind := func(relay int) *load.Crowd {
+		return s.load.Add(load.Group{
+			Clients: newcomers, Rate: 4, Via: []int{relay},
+			Plan: load.Plan{ReleaseAfter: 20 * time.Second, Habits: load.Habits{Impatient: true}},
+		})
+	}
+	behind(0)
+	return behind(newcomersRelay)
 }
 
 // servedInTime waits, while the faults last, until the clients of arrive have their addresses (L1). It

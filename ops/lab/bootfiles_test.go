@@ -86,7 +86,7 @@ func TestBootFiles_Firmware(t *testing.T) {
 		},
 	} {
 		for _, link := range []Link{LAN, Far} {
-			if *allFirmware || f.name == bios && link == LAN && !testing.Short() {
+			if *allFirmware || f.name == bios && link == LAN {
 				t.Run(fmt.Sprintf("%s, relayed %t", f.name, link == Far), func(t *testing.T) {
 					t.Parallel()
 					testFirmware(t, link, strings.Fields(f.args), f.loads)
@@ -231,7 +231,7 @@ func TestBootFiles_ANodeLacksAFile(t *testing.T) {
 		return count
 	}
 	lose(leader)
-	if n := sentToLeader(1, 10); n > 2 { // The other node can be late on a busy machine.
+	if n := sentToLeader(1, 10); n > 0 {
 		t.Errorf("%d of 10 machines are sent to the node that lacks the file", n)
 	}
 	lose(leader%3 + 1)

@@ -131,7 +131,7 @@ func TestBootFiles_Storm(t *testing.T) {
 	if after, err := r.Status(ctx, leader); err != nil || after.Term != before.Term {
 		t.Errorf("term %d, %v; want %d", after.Term, err, before.Term)
 	}
-	if *bootFigures && stormy < 0.9*calm {
+	if stormy < 0.9*calm {
 		t.Errorf("%.0f leases per second during the transfers, want 90 %% of %.0f", stormy, calm)
 	}
 }

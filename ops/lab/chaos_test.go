@@ -24,7 +24,7 @@ func TestChaos_P1_DeathsUnderLoad(t *testing.T) {
 	at := r.load.Now()
 	r.must(r.Node(leader).Kill())
 	r.bound(crowd, 5000)
-	r.pause("kill -9 of the leader", at, r.load.Now(), crowd)
+	r.pause("kill -9 of the leader", at, pauseMax, crowd)
 	r.restart(leader)
 
 	r.bound(crowd, 8000)
@@ -32,7 +32,7 @@ func TestChaos_P1_DeathsUnderLoad(t *testing.T) {
 	at = r.load.Now()
 	r.must(r.Node(follower).Kill())
 	r.bound(crowd, 11_000)
-	r.pause("kill -9 of a follower", at, r.load.Now(), crowd)
+	r.pause("kill -9 of a follower", at, pauseMax, crowd)
 	r.restart(follower)
 
 	r.bound(crowd, 14_000)
@@ -42,7 +42,7 @@ func TestChaos_P1_DeathsUnderLoad(t *testing.T) {
 	r.pass(5 * time.Second)
 	r.must(r.Node(leader).Cont())
 	r.bound(crowd, 18_500)
-	r.pause("SIGSTOP of the leader for 5 s", at, r.load.Now(), crowd)
+	r.pause("SIGSTOP of the leader for 5 s", at, pauseMax, crowd)
 
 	r.holding(crowd, total)
 	r.holding(reboot, 1500)
@@ -213,10 +213,9 @@ func TestChaos_HA012_NoQuorum(t *testing.T) {
 	later := r.load.Add(load.Group{Clients: 600, Rate: 20})
 	r.bound(later, 1)
 	first := later.Report().Bindings[0] - at
-	t.Logf("FIGURE two of three dead, one started again: first new binding after %v (promised: 3s)",
-		first.Round(time.Millisecond))
-	if first > 30*time.Second {
-		t.Errorf("service came back after %v", first)
+	t.Logf("FIGURE two of three dead, one started again: first new binding after %v", first.Round(time.Millisecond))
+	if first > quorumBack {
+		t.Errorf("service came back after %v, want at most %v", first, quorumBack)
 	}
 	r.holding(fresh, 50)
 }

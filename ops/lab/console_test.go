@@ -22,8 +22,8 @@ import (
 // pageTime is the timeout for any action in the console, including a commit and an election.
 const pageTime = 40 * time.Second
 
-// browser is a Chromium tab that shows the console of a node. Screenshots are saved in build/console. With
-// -short, as in make verify, only the screenshot of a failure is saved.
+// browser is a Chromium tab that shows the console of a node. It saves the screenshot of a failure in
+// build/console, and with LAB_FULL=1 all screenshots.
 type browser struct {
 	t   *testing.T
 	ctx context.Context
@@ -163,7 +163,7 @@ func (b *browser) judge(name string, l look) {
 	for _, c := range append(found, misplaced...) {
 		b.t.Errorf("%s on a %s: %s", name, l.name, c)
 	}
-	if err == nil && testing.Short() && name != "failed" {
+	if err == nil && !full() && name != "failed" {
 		return // Screenshots are only for human review, and take much of the browser's time.
 	}
 	png, failed := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())

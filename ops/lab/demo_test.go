@@ -99,7 +99,7 @@ func TestDemo(t *testing.T) {
 	b.until(`number(".graph:nth-child(3) b") === 10`) // The site has ten devices that get no address.
 	pass := func(seconds int) {                       // The graphs of the picture need a past.
 		for range seconds / 20 {
-			if !testing.Short() {
+			if full() {
 				b.until(fmt.Sprint("Date.now() > ", time.Now().Add(20*time.Second).UnixMilli()))
 			}
 		}
@@ -120,6 +120,11 @@ func TestDemo(t *testing.T) {
 	b.pressByKeyboard("Switch on 2,000 devices")
 	b.until(`number("#dev-with-address") > 2000 && text("#dev-held-twice") === "0"`)
 	b.picture("crowd")
+	heir, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](
+		`document.querySelector(".topology .is-leader .name").textContent.slice(2)`))
+	if err != nil {
+		t.Fatal(err)
+	}
 
 	leader, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("leader"))
 	if err != nil {
@@ -138,8 +143,10 @@ func TestDemo(t *testing.T) {
 
 	for _, name := range []string{"n1", "n2", "n3"} { // One node shows the machines of all.
 		b.do("open "+name, chromedp.Evaluate[chromedp.Void](`location.hash = "#/nodes/`+name+`"`))
-		// Any outcome counts, because a follower that has just started may leave all new clients to the leader.
 		b.until(`text("main").includes("/` + name + `/data") && /request\s*[a-z_]+\s*[1-9]/.test(text("main"))`)
+		if name == heir { // It has led while the devices started. A follower may leave all new clients to it.
+			b.until(`/request\s*acknowledged\s*[1-9]/.test(text("main"))`)
+		}
 	}
 	b.searchDemo()
 }

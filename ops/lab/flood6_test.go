@@ -36,6 +36,8 @@ const (
 	flood6Rate = 4000
 	// flood6Messages is the number of messages in each half of the flood.
 	flood6Messages = 40_000
+	// flood6Pause is the longest pause between two new bindings of other routers during the flood.
+	flood6Pause = 5 * time.Second
 
 	// The maximum growth, in bytes, of a node's text log and data folder in each half of the flood, and of
 	// its heap in the second half. By default, limits.strangers lets each node grant leases to a hundred
@@ -72,8 +74,7 @@ func TestFlood6(t *testing.T) {
 		now := r.costs()
 		t.Logf("FIGURE flood of DHCPv6, part %d: %d messages to each node in %v; meanwhile %d other routers were bound",
 			part+1, flood6Messages, (time.Since(crowd.start) - began).Round(time.Millisecond), crowd.bound()-before)
-		// The flood alone saturates a processor, so the delay for other routers depends on the machine.
-		crowd.pause(t, fmt.Sprint("a flood, part ", part+1), began, time.Minute)
+		crowd.pause(t, fmt.Sprint("a flood, part ", part+1), began, flood6Pause)
 		for i := range now {
 			t.Logf("FIGURE n%d: memory %d MiB, log entries +%d, data +%d KiB, text +%d KiB", i+1, now[i].resident>>20,
 				now[i].entries-was[i].entries, (now[i].data-was[i].data)>>10, (now[i].text-was[i].text)>>10)

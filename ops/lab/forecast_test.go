@@ -53,15 +53,15 @@ func drawSite(dice *rand.Rand, first, nodes int, serving []int) randomSite {
 // forecastTally counts the comparisons, one for each relay agent and failure.
 type forecastTally struct{ served, unserved, pessimistic atomic.Int64 }
 
-// TestForecast builds random sites, asks for the forecast, stops each node and each room, and compares. With
-// -short, it plays one site.
+// TestForecast builds random sites, asks for the forecast, stops each node and each room, and compares. The
+// sample is one site.
 func TestForecast(t *testing.T) {
 	layouts, sites := [][]string{
 		{"east", "west", "witness"}, {"east", "west", "north"}, {"east", "east", "west"},
 		{"east", "east", "west", "west", "witness"}, {"east", "east", "west", "west", "north"},
 		{"east", "east", "west", "witness"},
 	}, 5
-	if testing.Short() {
+	if !full() {
 		layouts, sites = layouts[:1], 1
 	}
 	var tally forecastTally

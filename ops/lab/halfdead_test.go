@@ -15,12 +15,12 @@ import (
 )
 
 // TestHalfDead_L1 makes one of three nodes sick in several ways. New clients are served, the other nodes stay
-// ready and name the cause. With -short, it plays a sample.
+// ready and name the cause. The sample has six sicknesses.
 func TestHalfDead_L1(t *testing.T) {
 	for _, faults := range []bool{false, true} {
 		all := slices.DeleteFunc(sicknesses(), func(s sickness) bool { return s.faults != faults })
 		rand.New(rand.NewPCG(6, 7)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-		if testing.Short() {
+		if !full() {
 			all = all[:3]
 		}
 		t.Run(fmt.Sprint("faults=", faults), func(t *testing.T) {
@@ -64,7 +64,7 @@ func (r *rig) suffer(s sickness) {
 	}
 	elections := r.term(healthy[0]) - before
 	r.t.Logf("FIGURE %s: longest wait of a new client %v, elections: %d", s.name, wait, elections)
-	if elections > electionsMax && !testing.Short() { // Other labs on a busy machine cause elections, too.
+	if elections > electionsMax {
 		r.t.Errorf("%s: %d elections, want at most %d", s.name, elections, electionsMax)
 	}
 	p.cure()

@@ -86,7 +86,7 @@ func (r *layout) served(what string, within time.Duration) {
 		r.must(err)
 	}
 	took := time.Since(began).Round(100 * time.Millisecond)
-	if r.t.Logf("FIGURE %s: both floors are served after %v", what, took); took > within && !testing.Short() {
+	if r.t.Logf("FIGURE %s: both floors are served after %v", what, took); took > within {
 		r.t.Errorf("%s: the clients waited for %v, want at most %v", what, took, within)
 	}
 }
@@ -214,9 +214,6 @@ func TestLayout_LineBetweenTheRooms(t *testing.T) {
 		{"packets from west are lost", Cut{What: Peers, With: 2, In: true}},
 		{"east cannot call west", Cut{What: Calls, With: 2, Out: true}},
 	}
-	if testing.Short() {
-		cuts = cuts[:1]
-	}
 	for _, c := range cuts {
 		r.says(3, "cluster status", `leader +n[12],`)
 		r.must(r.Cut(t.Context(), 1, c.Cut))
@@ -229,9 +226,6 @@ func TestLayout_LineBetweenTheRooms(t *testing.T) {
 		began := time.Now()
 		r.says(3, "cluster status", `leader +n[12],`)
 		t.Logf("FIGURE %s: a room leads again %v after the repair", c.name, time.Since(began).Round(time.Second))
-	}
-	if testing.Short() {
-		return
 	}
 	before := r.term(3)
 	p := &sickNode{rig: r.rig, node: r.Node(1)}

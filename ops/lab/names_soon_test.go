@@ -19,8 +19,7 @@ import (
 const soon = time.Second
 
 // resolveSoon binds new clients one by one, starting with client n, and measures the time from each ACK until
-// the client's name resolves on each server. Only the fastest client must meet the limit, because a busy
-// machine can delay some clients, but not all.
+// the client's name resolves on each server. Every client must meet the limit.
 func (c *crowd4) resolveSoon(ctx context.Context, t *testing.T, domain string, n, clients int, servers ...string) {
 	t.Helper()
 	took := make(map[string][]time.Duration)
@@ -53,8 +52,8 @@ func (c *crowd4) resolveSoon(ctx context.Context, t *testing.T, domain string, n
 		t.Logf("%s has new names in %s after %v, the middle one of %d; %v to %v", server, domain,
 			times[len(times)/2].Round(time.Millisecond), len(times), times[0].Round(time.Millisecond),
 			times[len(times)-1].Round(time.Millisecond))
-		if times[0] > soon {
-			t.Errorf("%s: new clients resolve after %v and more, want within %v", server, times[0], soon)
+		if slowest := times[len(times)-1]; slowest > soon {
+			t.Errorf("%s: a new client resolves after %v, want within %v", server, slowest, soon)
 		}
 	}
 }

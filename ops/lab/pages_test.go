@@ -149,10 +149,10 @@ func TestPages(t *testing.T) {
 		}
 	}
 	for _, p := range crowdedPages {
-		least := slices.Min(took[p.name])
-		t.Logf("FIGURE %s is there after %v, %v at most", p.name, least, slices.Max(took[p.name]))
-		if least > openMax {
-			t.Errorf("%s is there after %v; want %v at most", p.name, least, openMax)
+		most := slices.Max(took[p.name])
+		t.Logf("FIGURE %s is there after %v to %v", p.name, slices.Min(took[p.name]), most)
+		if most > openMax {
+			t.Errorf("%s is there after %v; want %v at most", p.name, took[p.name], openMax)
 		}
 	}
 

@@ -30,13 +30,11 @@ func newPartialRig(t *testing.T, o Options) *rig {
 
 // longestWait starts new clients for six seconds, through the agent for all nodes and through the agent that
 // omits node sick. It returns the longest time until one of them had an address. Clients retransmit after 4 s
-// and then after 8 s, so the cluster must be back within about 3 s. With -short, other labs compete for the
-// processors, and clients retransmit every 2 s.
+// and then after 8 s, so the cluster must be back within about 3 s.
 func (r *rig) longestWait(what string, sick int) time.Duration {
 	r.t.Helper()
 	const clients = 24
-	plan := load.Plan{Silent: true, Habits: load.Habits{Impatient: testing.Short()}}
-	crowd := r.load.Add(load.Group{Clients: clients, Rate: 4, Via: []int{0, sick}, Plan: plan})
+	crowd := r.load.Add(load.Group{Clients: clients, Rate: 4, Via: []int{0, sick}, Plan: load.Plan{Silent: true}})
 	r.bound(crowd, clients)
 	longest := slices.Max(crowd.Report().DORA)
 	if longest > servedWithin {
@@ -130,11 +128,11 @@ func (r *rig) block(b blocked, what Traffic) (wait time.Duration) {
 }
 
 // TestPartial_L1_BlockedCalls blocks the calls between three nodes in every way, for all connections and for
-// new ones. New clients are served if two nodes can call each other, and the cluster always recovers. With
-// -short, it plays a sample.
+// new ones. New clients are served if two nodes can call each other, and the cluster always recovers. The
+// sample has three patterns that isolate the leader.
 func TestPartial_L1_BlockedCalls(t *testing.T) {
 	patterns, labs := rand.New(rand.NewPCG(6, 7)).Perm(64), 4
-	if testing.Short() {
+	if !full() {
 		patterns = slices.DeleteFunc(patterns, func(b int) bool { return blocked(b).outsider() != 0 })[:3]
 		labs = 1
 	}

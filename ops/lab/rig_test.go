@@ -31,9 +31,17 @@ subnets:
       - range: 10.70.1.0-10.70.255.250
 `
 
-// pauseMax is the longest pause between two new bindings that a test accepts. The guaranteed 1.5 s is only
-// printed next to the measurement, because other work on the machine can cause longer pauses.
-const pauseMax = 5 * time.Second
+const (
+	// pauseMax is the longest pause between two new bindings when one of three nodes fails. A test that judges
+	// this pause runs alone.
+	pauseMax = 1500 * time.Millisecond
+	// quorumBack is the longest time from the return of a majority to the next new binding.
+	quorumBack = 3 * time.Second
+)
+
+// full reports whether tests play all their variants at full size, and save screenshots. Otherwise they play a
+// sample, with the same limits.
+func full() bool { return os.Getenv("LAB_FULL") != "" }
 
 // rig is a lab with a load generator on the servers' link; see AddLoad.
 type rig struct {
@@ -293,14 +301,14 @@ func pauseIn(list []time.Duration, from, to time.Duration) time.Duration {
 	return max(longest, to-last)
 }
 
-// pause prints the longest pause between two new bindings, and fails the test if it exceeds pauseMax.
-func (r *rig) pause(what string, from, to time.Duration, c *load.Crowd) {
+// pause prints the longest pause between two new bindings since the time from, and fails the test if the
+// pause exceeds most.
+func (r *rig) pause(what string, from, most time.Duration, c *load.Crowd) {
 	r.t.Helper()
-	p := pauseIn(c.Report().Bindings, from, to)
-	r.t.Logf("FIGURE %s: longest pause between two new bindings %v (promised: 1.5s)", what,
-		p.Round(time.Millisecond))
-	if p > pauseMax {
-		r.t.Errorf("%s: no new binding for %v", what, p)
+	p := pauseIn(c.Report().Bindings, from, r.load.Now())
+	r.t.Logf("FIGURE %s: longest pause between two new bindings %v", what, p.Round(time.Millisecond))
+	if p > most {
+		r.t.Errorf("%s: no new binding for %v, want at most %v", what, p, most)
 	}
 }
 

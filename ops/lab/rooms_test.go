@@ -14,6 +14,10 @@ import (
 	"port67/ops/load"
 )
 
+// roomPause is the longest pause between two new bindings when two of five nodes fail. It is longer than
+// pauseMax, because the election needs all three other nodes, and distance lengthens their timeouts.
+const roomPause = 2 * time.Second
+
 // TestRooms measures the figures in docs/datacentre.md for a cluster of five nodes in three rooms. The first
 // room has n1 and n4, the second has n2 and n5, and the third has n3.
 func TestRooms(t *testing.T) {
@@ -43,7 +47,7 @@ func TestRooms(t *testing.T) {
 		r.must(r.Node(1).Kill())
 		r.must(r.Node(4).Kill())
 		r.bound(crowd, 800) // More clients are still arriving.
-		r.pause(fmt.Sprintf("rooms %v apart, the leader and another node lost at once", apart), begin, r.load.Now(), crowd)
+		r.pause(fmt.Sprintf("rooms %v apart, the leader and another node lost at once", apart), begin, roomPause, crowd)
 		r.holding(crowd, 1000)
 		r.restart(1)
 		r.restart(4)
@@ -74,10 +78,10 @@ func (r *rig) roundTrip(from, to *Node) time.Duration {
 }
 
 // TestDistance measures the figures in docs/datacentre.md for two rooms and a witness that are far apart, and
-// lose 1 % of the packets in each direction.
+// lose 1 % of the packets in each direction. The sample is the longest distance.
 func TestDistance(t *testing.T) {
 	trips, clients := []time.Duration{30, 80, 150}, 1200
-	if testing.Short() {
+	if !full() {
 		trips, clients = trips[2:], 200
 	}
 	for _, trip := range trips {
@@ -117,7 +121,7 @@ func distance(t *testing.T, trip time.Duration, clients int) {
 	t.Logf("FIGURE %v apart, 1 %% loss: a new lease takes %v (median), %v (99 %%); %d elections in %d s",
 		r.roundTrip(r.Node(2), r.Node(1)), rep.Quantile(500).Round(time.Millisecond),
 		rep.Quantile(990).Round(time.Millisecond), elections, clients/10)
-	if elections > 0 && !testing.Short() {
+	if elections > 0 {
 		t.Errorf("%d elections without a failure", elections)
 	}
 	crowd = r.load.Add(load.Group{Clients: 200, Rate: 10})

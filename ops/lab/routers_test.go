@@ -100,9 +100,8 @@ func (c *crowd6) pause(t *testing.T, what string, from, most time.Duration) {
 	c.mu.Lock()
 	p := pauseIn(c.bindings, from, time.Since(c.start))
 	c.mu.Unlock()
-	t.Logf("FIGURE DHCPv6, %s: longest pause between two new bindings %v (promised: 1.5s)", what,
-		p.Round(time.Millisecond))
+	t.Logf("FIGURE DHCPv6, %s: longest pause between two new bindings %v", what, p.Round(time.Millisecond))
 	if p > most {
-		t.Errorf("%s: no new binding for %v", what, p)
+		t.Errorf("%s: no new binding for %v, want at most %v", what, p, most)
 	}
 }

@@ -55,8 +55,11 @@ func TestServiceAddress_HA_001(t *testing.T) {
 				t.Fatal(err)
 			}
 			holder = awaitHolder(t, l, address, holder)
-			t.Logf("FIGURE service address of a node that was %s: at another one after %v (promised: 1.5s)", blow.name,
-				time.Since(began).Round(10*time.Millisecond))
+			took := time.Since(began).Round(10 * time.Millisecond)
+			t.Logf("FIGURE service address of a node that was %s: at another one after %v", blow.name, took)
+			if took > pauseMax {
+				t.Errorf("another node has the address after %v, want at most %v", took, pauseMax)
+			}
 			if err := client.Renew(); err != nil {
 				t.Fatal(err)
 			}

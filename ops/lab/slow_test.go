@@ -27,8 +27,7 @@ func TestSlowDisk_G23(t *testing.T) {
 		slices.Max(crowd.Report().DORA).Round(100*time.Millisecond))
 }
 
-// Far more clients ask than nodes with a tenth of a core can serve. Other labs may pause a node for longer than
-// a storm does, so one election is allowed.
+// Far more clients ask than nodes with a tenth of a core can serve. The leader stays.
 func TestStorm_G23(t *testing.T) {
 	const clients = 16_000
 	r := newRig(t, Options{}, load.Options{NoUnicast: true, Relays: []load.Relay{
@@ -46,7 +45,7 @@ func TestStorm_G23(t *testing.T) {
 	after, err := r.Status(t.Context(), 1)
 	r.must(err)
 	t.Logf("FIGURE half of a storm is served after %v, with %d elections", time.Since(began), after.Term-before.Term)
-	if after.Term > before.Term+1 {
-		t.Errorf("%d elections", after.Term-before.Term)
+	if after.Term != before.Term {
+		t.Errorf("%d elections, want none", after.Term-before.Term)
 	}
 }

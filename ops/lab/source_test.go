@@ -105,13 +105,9 @@ func TestSource_NetBox(t *testing.T) {
 
 	c := newCrowd4(t, l)
 	for _, kill := range []bool{false, true} {
-		// Other tests share the processors, so the best of three attempts counts.
-		took := time.Hour
-		for try := 0; try < 3 && took > sourceEvery+2*time.Second; try++ {
-			servers++
-			took = timeNewServer(ctx, t, l, c, inventory, servers, kill)
-			t.Logf("interval %v, leader killed %v: the server has its address after %v", sourceEvery, kill, took)
-		}
+		servers++
+		took := timeNewServer(ctx, t, l, c, inventory, servers, kill)
+		t.Logf("FIGURE interval %v, leader killed %v: the server has its address after %v", sourceEvery, kill, took)
 		if took > sourceEvery+2*time.Second {
 			t.Errorf("leader killed %v: got %v, want at most the interval plus 2 s", kill, took)
 		}

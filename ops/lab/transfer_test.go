@@ -36,7 +36,7 @@ func TestTransfer_G15_ToAStoppedNode(t *testing.T) {
 	at := r.load.Now()
 	fresh := r.load.Add(load.Group{Clients: 200, Rate: 50})
 	r.holding(fresh, 200)
-	r.pause("a leader that was cut off after transfers to a stopped node", at, r.load.Now(), fresh)
+	r.pause("a leader that was cut off after transfers to a stopped node", at, quorumBack, fresh)
 	r.steady(1)
 
 	// Now that all nodes respond, the same transfer succeeds.

@@ -59,13 +59,11 @@ func TestTurn(t *testing.T) {
 		}
 		r := crowd.Report()
 		t.Logf("\n%v", r)
-		// On an overloaded machine, the leader can be busy even at this rate.
-		calm := !strings.Contains(l.Node(leader).Log(), busyLeader)
-		if got := r.BoundBy[netip.MustParseAddr(l.Node(leader).Addr)]; calm && got < want*95/100 {
+		if got := r.BoundBy[netip.MustParseAddr(l.Node(leader).Addr)]; got < want*95/100 {
 			t.Errorf("%s leads, and bound %d of %d clients, want nearly all", l.Node(leader).Name, got, want)
 		}
 		// Multiply instead of dividing, because integer division would round in favour of the test.
-		if calm && 100*r.Offers > 105*r.Discovers {
+		if 100*r.Offers > 105*r.Discovers {
 			t.Errorf("%d OFFERs for %d DISCOVERs, want at most 1.05 for one", r.Offers, r.Discovers)
 		}
 		for _, v := range r.Violations {

@@ -18,20 +18,20 @@ import (
 	"port67/storage"
 )
 
-// With -short, the test has fewer clients, because it shares the processors with other labs.
+// At full size, the test has more clients, and the cluster stays mixed for longer.
 func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
-	if testing.Short() {
+	if !full() {
 		upgradeFrom(t, releases(t)[0], 15, 40*time.Second)
 		return
 	}
 	upgradeFrom(t, releases(t)[0], 50, 2*time.Minute) // An upgrade may pause for a long time between two nodes.
 }
 
-// With -short, the test upgrades from only one of the older releases. The commit under test is the seed that
-// chooses the release, so a run can be repeated.
+// The sample is one of the older releases. The commit under test is the seed that chooses the release, so a
+// run can be repeated.
 func TestUpgrade_P16_FromOlderReleases(t *testing.T) {
 	older := releases(t)[1:]
-	if testing.Short() {
+	if !full() {
 		head, _ := git(t, "rev-parse", "HEAD") // Without a repository, the seed is constant.
 		older = older[int(crc32.ChecksumIEEE([]byte(head))%uint32(len(older))):][:1]
 	}

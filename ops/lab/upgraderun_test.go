@@ -82,16 +82,14 @@ func TestUpgradeRun_UnderLoad(t *testing.T) {
 	r.refused("colour", "node", "restart", "n3")
 	r.must(os.WriteFile(file, []byte(good), 0o600))
 
-	if !testing.Short() {
-		t.Log("A program passes the checks, but exits at once.")
-		broken := filepath.Join(t.TempDir(), "broken")
-		r.must(os.WriteFile(broken, []byte("#!/bin/sh\n[ $1 != run ] && exec "+r.opts.Daemon+` "$@"`), 0o700))
-		r.install(broken, r.Nodes()...)
-		r.refused("To go back, install v99.0.0", append(run, "--within", "15s")...)
-		r.refused("not responding", "node", "restart", "n2")
-		r.install(r.opts.Daemon, r.Nodes()...)
-		r.steady(2)
-	}
+	t.Log("A program passes the checks, but exits at once.")
+	broken := filepath.Join(t.TempDir(), "broken")
+	r.must(os.WriteFile(broken, []byte("#!/bin/sh\n[ $1 != run ] && exec "+r.opts.Daemon+` "$@"`), 0o700))
+	r.install(broken, r.Nodes()...)
+	r.refused("To go back, install v99.0.0", append(run, "--within", "15s")...)
+	r.refused("not responding", "node", "restart", "n2")
+	r.install(r.opts.Daemon, r.Nodes()...)
+	r.steady(2)
 
 	t.Log("Of two restarts at the same time, one is refused.")
 	results := make(chan error)
@@ -107,16 +105,27 @@ func TestUpgradeRun_UnderLoad(t *testing.T) {
 	r.rollsOut(crowd, "v99.0.0") // It waits for the node that is still restarting.
 }
 
-// The command also goes back to the last release, whose nodes cannot restart themselves.
+// The command also goes back to the last release. At full size, it also goes back to release 0.4.0, whose
+// nodes cannot restart themselves.
 func TestUpgradeRun_BackToTheLastRelease(t *testing.T) {
-	if testing.Short() {
-		t.Skip("run it with make lab LAB=TestUpgradeRun")
+	for i, to := range releases(t) {
+		refusal, restarts := "systemd did not start it", to.level > 4
+		if !restarts {
+			refusal = "older release"
+		}
+		if i > 0 && (!full() || to.level != 4) {
+			continue
+		}
+		t.Run(to.version, func(t *testing.T) {
+			before := to.build(t)
+			r, crowd := supervised(t, Options{Daemon: before}, refusal)
+			_, err := r.Ctl(t.Context(), 1, "cluster", "transfer", "n1")
+			r.must(err)
+			r.install(before, r.Nodes()...)
+			r.rollsOut(crowd, "v99.0.0")
+			if !restarts {
+				r.refused("Use this loop instead", "cluster", "upgrade", "run")
+			}
+		})
 	}
-	before := releases(t)[0].build(t)
-	r, crowd := supervised(t, Options{Daemon: before}, "older release")
-	_, err := r.Ctl(t.Context(), 1, "cluster", "transfer", "n1")
-	r.must(err)
-	r.install(before, r.Nodes()...)
-	r.rollsOut(crowd, "v99.0.0")
-	r.refused("Use this loop instead", "cluster", "upgrade", "run")
 }
