@@ -70,8 +70,7 @@ func TestDoctorCommand(t *testing.T) {
 
 	// Restart n3 with another release. The node also renews its certificate.
 	p.must(n3.Terminate(ctx))
-	n3.Daemon = filepath.Join(l.Dir(), "port67d-99")
-	buildDaemon(t, "../..", n3.Daemon, "-ldflags", "-w -X main.release=99.0.0")
+	n3.Daemon = nextRelease(t)
 	p.must(n3.Start())
 	p.must(l.WaitServing(ctx, 3))
 	p.finds(1, "versions", "the nodes run", "the same release on every node")

@@ -240,13 +240,30 @@ func git(t *testing.T, args ...string) (string, error) {
 	return run(ctx, "git", append([]string{"-c", "safe.directory=*", "-C", "../.."}, args...)...)
 }
 
-// build builds port67d of the release. If the clone has no history and cannot fetch the commit, the test is
-// skipped.
+// build builds port67d of the release, once for all tests. If the clone has no history and cannot fetch the
+// commit, the test is skipped.
 func (r release) build(t *testing.T) (daemon string) {
 	t.Helper()
+	daemon = filepath.Join(os.Getenv(programsVariable), "port67d-"+r.version)
+	if err := createOnce(daemon, func() error {
+		_, err := run(t.Context(), "env", lessCollection, "go", "build", "-C", r.source(t), "-trimpath",
+			"-buildvcs=false", "-tags=grpcnotrace", "-ldflags=-w -X main.release="+r.version,
+			"-o", daemon+".new", "./cmd/port67d")
+		if err != nil {
+			return err
+		}
+		return os.Rename(daemon+".new", daemon)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return daemon
+}
+
+// source returns a folder with the source of the release.
+func (r release) source(t *testing.T) (source string) {
+	t.Helper()
 	version, commit := r.version, r.commit
-	daemon = filepath.Join(t.TempDir(), "port67d-"+version)
-	source := t.TempDir()
+	source = t.TempDir()
 	if _, missing := git(t, "cat-file", "-e", commit+"^{commit}"); missing != nil {
 		if out, err := git(t, "rev-parse", "--is-shallow-repository"); err == nil && strings.TrimSpace(out) == "false" {
 			t.Fatalf(".ci/release names %s, which is no commit of this history", commit)
@@ -262,8 +279,7 @@ func (r release) build(t *testing.T) (daemon string) {
 	if _, err := run(t.Context(), "tar", "-xf", archive, "-C", source); err != nil {
 		t.Fatal(err)
 	}
-	buildDaemon(t, source, daemon, "-tags", "grpcnotrace", "-ldflags", "-w -X main.release="+version)
-	return daemon
+	return source
 }
 
 // nextRelease builds port67d of this source as release 99.0.0, once for all tests.
@@ -275,12 +291,4 @@ func nextRelease(t *testing.T) (daemon string) {
 		t.Fatal(err)
 	}
 	return daemon
-}
-
-func buildDaemon(t *testing.T, source, daemon string, flags ...string) {
-	t.Helper()
-	args := append([]string{lessCollection, "go", "build", "-C", source, "-trimpath", "-buildvcs=false"}, flags...)
-	if _, err := run(t.Context(), "env", append(args, "-o", daemon, "./cmd/port67d")...); err != nil {
-		t.Fatal(err)
-	}
 }
