@@ -49,19 +49,12 @@ func newBrowser(t *testing.T, listen func(event any)) *browser {
 	return b
 }
 
-// replaced is the browser's error when a button is rendered again between the lookup and the click.
-const replaced = "Could not find node with given id"
-
 // do runs the steps. If a step fails, do takes a screenshot and ends the test with the text of the page.
 func (b *browser) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, pageTime)
 	defer cancel()
-	err := chromedp.Do(ctx, steps...)
-	for try := 0; try < 5 && len(steps) == 1 && err != nil && strings.Contains(err.Error(), replaced); try++ {
-		err = chromedp.Do(ctx, steps...)
-	}
-	if err != nil {
+	if err := chromedp.Do(ctx, steps...); err != nil {
 		text, _ := chromedp.Run(b.ctx, chromedp.Text("body"))
 		b.picture("failed")
 		b.t.Fatalf("%s: %v\n%s", what, err, text)
@@ -78,7 +71,7 @@ func (b *browser) see(text string) {
 // dialog comes last in the page.
 func (b *browser) press(text string) {
 	b.t.Helper()
-	b.do("press "+text, chromedp.Click(`(//button[text()="`+text+`"])[last()]`))
+	b.do("press "+text, click(`(//button[text()="`+text+`"])[last()]`))
 }
 
 // complaints is a script that lists accessibility problems for users with low vision, without a mouse or with
@@ -222,7 +215,7 @@ func (b *browser) open(page string) {
 // choose opens the menu of a row and selects an action that shows a dialog.
 func (b *browser) choose(row, action string) {
 	b.t.Helper()
-	b.do("open the menu of "+row, chromedp.Click(`//button[@aria-label="Actions for `+row+`"]`))
+	b.do("open the menu of "+row, click(`//button[@aria-label="Actions for `+row+`"]`))
 	b.do("choose "+action, chromedp.Focus(`//*[@role="menuitem"][text()="`+action+`"]`), chromedp.KeyEvent("\r"),
 		chromedp.WaitVisible("dialog"))
 }
@@ -300,12 +293,12 @@ func TestConsole(t *testing.T) {
 	b.do("search", chromedp.SendKeys("[name=search]", bound.Address),
 		chromedp.WaitVisible(`//td/a[text()="`+bound.Address+`"]`))
 	b.picture("leases")
-	b.do("its device", chromedp.Click(`//td/a[contains(@href, "#/device/")]`))
+	b.do("its device", click(`//td/a[contains(@href, "#/device/")]`))
 	b.see("udhcp ") // The vendor class ends with the version.
 	b.press("Reserve…")
 	b.shows(`document.querySelector("dialog [name=address]").value`, bound.Address)
 	b.press("Cancel")
-	b.do("its pool", chromedp.Click(`//dd/a[text()="10.67.1.0-10.67.255.250"]`), chromedp.WaitVisible("td > [aria-current]"))
+	b.do("its pool", click(`//dd/a[text()="10.67.1.0-10.67.255.250"]`), chromedp.WaitVisible("td > [aria-current]"))
 	b.open("Leases")
 	b.choose(bound.Address, "Reserve")
 	b.do("an address elsewhere", chromedp.SetValue("dialog [name=address]", "192.0.2.1"))
@@ -315,7 +308,7 @@ func TestConsole(t *testing.T) {
 	b.do("this one", chromedp.SetValue("dialog [name=address]", bound.Address))
 	b.press("Reserve")
 	b.see("· reserved")
-	b.do("open", chromedp.Click(`//td/a[text()="`+bound.Address+`"]`))
+	b.do("open", click(`//td/a[text()="`+bound.Address+`"]`))
 	b.press("Change reservation")
 	b.do("a name", chromedp.SetValue("dialog [name=hostname]", "plotter"))
 	b.press("Change")
@@ -328,7 +321,7 @@ func TestConsole(t *testing.T) {
 		b.picture(strings.ToLower(strings.Fields(page)[0]))
 	}
 	b.open("Subnets")
-	b.do("one of them", chromedp.Click(`//td/a[text()="10.67.0.0/16"]`))
+	b.do("one of them", click(`//td/a[text()="10.67.0.0/16"]`))
 	b.see("All pools")
 	b.picture("subnet")
 	b.press("New pool…")
@@ -343,7 +336,7 @@ func TestConsole(t *testing.T) {
 	b.press("Cancel")
 	b.do("the form again", chromedp.WaitVisible("dialog [name=range]"))
 	b.press("Cancel")
-	b.do("an address by keyboard", chromedp.Click(`//a[text()="Address map"]`), chromedp.Focus(".map a"),
+	b.do("an address by keyboard", click(`//a[text()="Address map"]`), chromedp.Focus(".map a"),
 		chromedp.KeyEvent(kb.ArrowDown), chromedp.KeyEvent(kb.ArrowRight))
 	b.picture("map")
 	b.do("go there", chromedp.KeyEvent("\r"), chromedp.WaitVisible(`//h1/span[text()="10.67.1.17"]`))
@@ -392,7 +385,7 @@ func TestConsole(t *testing.T) {
 	b.picture("apply")
 	b.press("Apply")
 	b.see("Revision 2 is in force.")
-	b.do("roll back", chromedp.Click(`//tr[td[1][text()="1"]]//button[text()="Roll back"]`))
+	b.do("roll back", click(`//tr[td[1][text()="1"]]//button[text()="Roll back"]`))
 	b.do("see the verdict", chromedp.WaitVisible("dialog .verdict"))
 	b.picture("rollback")
 	b.press("Roll back")
@@ -413,9 +406,7 @@ func TestConsole(t *testing.T) {
 	b.choose(l.Node(victim).Name, "Drain")
 	b.press("Drain")
 	b.see("drained")
-	// One script finds and clicks the link, because each new status replaces the rows.
-	b.do("its page", chromedp.Evaluate[chromedp.Void](
-		`[...document.querySelectorAll("td > a")].find((a) => a.textContent === "`+l.Node(victim).Name+`").click()`))
+	b.do("its page", click(`//td/a[text()="`+l.Node(victim).Name+`"]`))
 	b.press("Undrain…")
 	b.press("Undrain")
 	b.see("serving")
@@ -471,13 +462,13 @@ func (b *browser) changeSubnets() {
 		"10.67.0.53 Inherited from the global settings.")
 	b.picture("new-subnet")
 	b.press("Cancel")
-	b.do("a subnet", chromedp.Click(`//td/a[text()="10.67.0.0/16"]`))
+	b.do("a subnet", click(`//td/a[text()="10.67.0.0/16"]`))
 	b.press("New reservation…")
 	b.do("a free address", chromedp.WaitVisible(`//dialog//span[contains(text(), "is the next free address")]`))
 	b.press("Cancel")
 	b.choose(pool, "Change")
 	b.do("search an option", chromedp.SendKeys("dialog [role=combobox]", "ntp"))
-	b.do("choose it", chromedp.Click(`//li[1]/span[text()="ntp-servers"]`))
+	b.do("choose it", click(`//li[1]/span[text()="ntp-servers"]`))
 	b.do("its value", chromedp.SendKeys(`dialog [name="options.ntp-servers"]`, "10.67.0.9, 10.67.0.8"),
 		chromedp.SetValue("dialog [name=name]", "Guests"))
 	b.press("Preview")

@@ -99,7 +99,7 @@ func TestForms(t *testing.T) {
 		wrongInput{"dns_servers", "10.67.0", "address"}, wrongInput{"relays", "10.69.0", "address"},
 		wrongInput{"lease_time", "8 apples", "8"}, wrongInput{"lease_time", "8", "8"}, wrongInput{"name", long[:256], "255"})
 	b.press("Cancel")
-	b.do("one of them", chromedp.Click(`//td/a[text()="10.67.0.0/16"]`))
+	b.do("one of them", click(`//td/a[text()="10.67.0.0/16"]`))
 	b.press("Change subnet…")
 	b.do("the form", chromedp.WaitVisible("dialog [name=routers]"))
 	b.refuses("Preview", wrongInput{"routers", "10.67.0", "address"}, wrongInput{"relays", "x", "address"},

@@ -42,7 +42,7 @@ func TestLoginLink(t *testing.T) {
 	b.openLink(l.Node(maker%3+1), link)
 	b.open("Configuration")
 	b.see("printer-6 and 3 more")
-	b.do("show all", chromedp.Click(`//summary[text()="Show all"]`))
+	b.do("show all", click(`//summary[text()="Show all"]`))
 	b.see("10.67.9.108 printer-9 created")
 	b.picture("history")
 

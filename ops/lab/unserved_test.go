@@ -87,7 +87,7 @@ func TestUnserved_FourDevices(t *testing.T) {
 	b.open("Doctor")
 	b.see("no subnet contains 10.99.0.1")
 	b.picture("unserved-doctor")
-	b.do("follow the finding", chromedp.Click(`//a[text()="Add subnet 10.99.0.0/24…"]`),
+	b.do("follow the finding", click(`//a[text()="Add subnet 10.99.0.0/24…"]`),
 		chromedp.WaitVisible("dialog [name=prefix]"))
 	if got := b.typed("prefix") + " " + b.typed("routers"); got != "10.99.0.0/24 10.99.0.1" {
 		t.Errorf("the form has %q, want the prefix and the router of the link", got)
