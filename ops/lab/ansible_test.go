@@ -80,6 +80,8 @@ exec chroot own/root sleep infinity`, n.Dir, n.lab.Dir()))
 
 // TestAnsible applies the role to three hosts, as containers.md describes. The first run creates a cluster,
 // the second run changes nothing, and the third run upgrades the nodes one by one.
+//
+//lab:heavy
 func TestAnsible(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Members: -1, Log: t.Output()})

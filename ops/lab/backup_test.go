@@ -34,6 +34,8 @@ subnets:
 // more clients have arrived. It then kills all nodes and deletes their data. The cluster that is restored
 // from both backups knows all leases, and knows that they are still valid. All clients keep their addresses,
 // and no new client gets one of these addresses.
+//
+//lab:quick
 func TestBackup_P1_EverythingIsLost(t *testing.T) {
 	r := newRig(t, Options{Config: shortLeases}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	old := r.load.Add(load.Group{Clients: 400, Rate: 100})

@@ -37,6 +37,8 @@ subnets:
 
 // TestBoot tests network booting with a real BOOTP client, both directly and through a real relay agent. It
 // also runs the firmware of an emulated PC until the firmware has fetched its boot file.
+//
+//lab:heavy
 func TestBoot(t *testing.T) {
 	ctx := t.Context()
 	l := newLab(t, Options{Nodes: 2, Relay: true, Config: bootConfig, Log: t.Output()})

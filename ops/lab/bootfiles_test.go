@@ -72,6 +72,8 @@ func (r *rig) bootOf(ctx context.Context, i int, device string) (story string, n
 
 // Real firmware reaches its own script after the node that it was loading from is killed (Debian packages
 // qemu-system-x86, ipxe-qemu, ipxe and ovmf).
+//
+//lab:heavy
 func TestBootFiles_Firmware(t *testing.T) {
 	const bios, card = "BIOS", "virtio-net-pci,netdev=n0,mac=02:67:00:00:00:21"
 	// Without a ROM on the card, UEFI's own network code runs.

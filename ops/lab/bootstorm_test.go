@@ -84,6 +84,8 @@ func (r *rig) fetchAll(n int, server netip.Addr, name string, want []byte) (wait
 }
 
 // 500 transfers from the leader complete with 5 % loss in each direction, and the leader stays.
+//
+//lab:alone
 func TestBootFiles_Storm(t *testing.T) {
 	ctx := t.Context()
 	large := bytes.Repeat([]byte("0123456789abcdefg"), 1<<20)

@@ -11,6 +11,8 @@ import (
 
 // TestChaos_P1_DeathsUnderLoad tests the central guarantee: the cluster serves 500 new clients per second
 // while any one node fails.
+//
+//lab:alone
 func TestChaos_P1_DeathsUnderLoad(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	const total = 20_000
@@ -60,6 +62,8 @@ func TestChaos_P1_DeathsUnderLoad(t *testing.T) {
 // TestChaos_ClientsOnBadDays uses healthy nodes and misbehaving clients: all start at once, some lose power
 // in the middle of an exchange, and some send their identifier only at first. Every client gets an address,
 // and a client is refused only if two nodes have offered the same address.
+//
+//lab:quick
 func TestChaos_ClientsOnBadDays(t *testing.T) {
 	const config = `lease: {default: 1m, min: 10s, max: 1m}
 decline: {quarantine: 10m}
@@ -91,6 +95,8 @@ subnets:
 
 // TestChaos_P6_ReuseUnderDeaths has fewer addresses than clients, so each address is leased to several
 // clients in succession while nodes fail. The lease time and the grace period are set to their minimums.
+//
+//lab:quick
 func TestChaos_P6_ReuseUnderDeaths(t *testing.T) {
 	const config = `lease: {default: 10s, min: 10s, max: 10s}
 booking: {factor: 1, grace: 10s + 1%, pause: 1s}
@@ -119,6 +125,8 @@ subnets:
 
 // TestChaos_P10_CutOff partitions a follower and the leader, first from their peers and then from their
 // clients.
+//
+//lab:quick
 func TestChaos_P10_CutOff(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{
 		via("10.70.0.1", 1, 2, 3), via("10.70.0.2", 1), via("10.70.0.3", 2), via("10.70.0.4", 3),
@@ -221,6 +229,9 @@ func TestChaos_HA012_NoQuorum(t *testing.T) {
 }
 
 // TestChaos_P2_AllKilled kills every node at once under load and starts them again.
+//
+//lab:heavy
+//lab:quick
 func TestChaos_P2_AllKilled(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	crowd := r.load.Add(load.Group{Clients: 5000, Rate: 500})
@@ -245,6 +256,8 @@ func TestChaos_P2_AllKilled(t *testing.T) {
 
 // TestChaos_GrowAndShrink grows a cluster from one node to three and shrinks it back to one while clients
 // arrive. The nodes are linked as a release is, so a new member waits 10 s for its vote (G10).
+//
+//lab:quick
 func TestChaos_GrowAndShrink(t *testing.T) {
 	r := newRig(t, Options{Nodes: 3, Members: 1, Build: []string{"-ldflags=-w"}}, load.Options{
 		Relays: []load.Relay{via("10.70.0.1", 1, 2, 3), via("10.70.0.2", 2), via("10.70.0.3", 3)},

@@ -30,6 +30,8 @@ subnets:
 
 // A real client obtains, renews and releases an address, a delegated prefix or both, on the servers' link and
 // behind a real relay agent. tshark finds no errors in any packet from the servers.
+//
+//lab:quick
 func TestClients6(t *testing.T) {
 	ctx := t.Context()
 	l := newLab(t, Options{IPv6: true, Config: clients6Config, Log: t.Output()})

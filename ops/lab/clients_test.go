@@ -15,6 +15,8 @@ import (
 
 // A real client obtains, renews and releases a lease, on the servers' link and behind a real relay agent.
 // tshark finds no errors in any packet from the servers.
+//
+//lab:quick
 func TestClients(t *testing.T) {
 	ctx := t.Context()
 	l := newLab(t, Options{Relay: true, Log: t.Output()})

@@ -259,6 +259,9 @@ func forward(t *testing.T, n *Node, to string) string {
 // TestConsole performs an administrator's tasks in a browser: log in, find a client, reserve its address,
 // apply a configuration and roll it back, read the audit log, watch a node fail, and continue following the
 // events on another node.
+//
+//lab:heavy
+//lab:quick
 func TestConsole(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output()})
 	defer l.Close()

@@ -60,6 +60,8 @@ func podmanBlocks(t *testing.T) (start, create string) {
 
 // TestContainer runs three nodes in Podman, by the commands of docs/operations/containers.md. A client is
 // served, and a node that crashes prints its stacks and comes back.
+//
+//lab:heavy
 func TestContainer(t *testing.T) {
 	ctx := t.Context()
 	start, create := podmanBlocks(t)

@@ -88,6 +88,8 @@ func (b *browser) pressByKeyboard(text string) {
 
 // TestDemo plays the first minutes of a new user, without root and without a mouse. make screenshot takes the
 // picture for the README from it.
+//
+//lab:heavy
 func TestDemo(t *testing.T) {
 	link := startDemo(t)
 	b := newBrowser(t, func(any) {})

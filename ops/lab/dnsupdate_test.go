@@ -302,6 +302,8 @@ func (c *crowd4) zones() (forward, reverse []string) {
 // servers do. Then thousands of clients arrive, change their names and leave, while the leader is killed and
 // a DNS server is down. At the end, the zones in BIND and Knot contain exactly the names of the remaining
 // clients and the static records.
+//
+//lab:heavy
 func TestDNSUpdates(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()

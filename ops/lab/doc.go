@@ -23,5 +23,14 @@
 // relay or a load generator. Host.In runs Go code inside the namespace, so that the code can open sockets
 // there.
 //
+// A test says what it needs in the last lines of its comment. A test without a directive mostly waits.
+//
+//	//lab:alone   it floods the nodes, or judges a tight delay or a rate, so it gets the whole machine
+//	//lab:heavy   it keeps about one processor busy
+//	//lab:quick   it belongs to the few tests that check every change
+//
+// A test with many variants plays a sample, with the same limits. With LAB_FULL=1 in the environment, it plays
+// all variants at full size.
+//
 // This package is test machinery.
 package lab

@@ -13,6 +13,8 @@ import (
 // clients get addresses from the two other nodes, and the killed node knows all leases after its restart.
 //
 // make test runs this test, so it needs no programs but ip and udhcpc.
+//
+//lab:quick
 func TestFailover_P1(t *testing.T) {
 	ctx := t.Context()
 	r := newRig(t, Options{}, load.Options{NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})

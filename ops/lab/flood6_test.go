@@ -52,6 +52,8 @@ const (
 // TestFlood6 floods the nodes through one relay agent with SOLICITs, REQUESTs, RENEWs and REBINDs from forged
 // clients, each with a different DUID. New and renewing routers behind another relay agent are still served.
 // Neither the nodes' memory use nor their disk writes grow with the duration of the flood.
+//
+//lab:alone
 func TestFlood6(t *testing.T) {
 	r := newBareRig(t, Options{IPv6: true, Config: flood6Config})
 	crowd := newCrowd6(t, r.Lab)

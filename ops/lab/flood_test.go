@@ -32,6 +32,8 @@ const (
 // TestFlood_W_053 sends 20,000 DISCOVERs per second from forged clients through one relay agent, first to
 // three helper addresses, then to two, then to one. New and renewing clients behind another relay agent are
 // still served, and every message of the flood is counted with its outcome.
+//
+//lab:alone
 func TestFlood_W_053(t *testing.T) {
 	r := newRig(t, Options{Config: floodConfig}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	_, err := r.host.Exec(t.Context(), "ip", "route", "add", "local", "10.71.0.0/16", "dev", "lo")

@@ -64,6 +64,8 @@ func (b *browser) fill(field, value string) {
 
 // TestForms enters typical user mistakes into each form of the console, and checks that the error message
 // appears next to the field. It then checks that the forms save valid input.
+//
+//lab:heavy
 func TestForms(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output(), Nodes: 1})
 	defer l.Close()

@@ -42,8 +42,11 @@ ready-file: DIR/ready
 // streamWindow is the number of bytes that an admin client accepts before it has to read.
 const streamWindow = 64 << 10
 
+//lab:heavy
 func TestOutputsHang_SingleNode(t *testing.T) { outputsHang(t, 1) }
-func TestOutputsHang_Leader(t *testing.T)     { outputsHang(t, 3) }
+
+//lab:heavy
+func TestOutputsHang_Leader(t *testing.T) { outputsHang(t, 3) }
 
 // outputsHang makes all optional outputs of n1 hang. The node still starts, wins an election, serves new
 // clients, is ready, and stops.

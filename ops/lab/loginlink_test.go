@@ -15,6 +15,8 @@ import (
 // TestLoginLink simulates a user behind a load balancer. The login link is opened on a different node than
 // the one that created it, and the session stays valid on the other nodes after the creating node fails. The
 // test also checks that the history lists the changes of an import.
+//
+//lab:heavy
 func TestLoginLink(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output()})
 	defer closeLab(t, l)

@@ -26,6 +26,8 @@ const (
 
 // TestNewcomer follows the documentation for operators who migrate from Windows. It then finds the devices in
 // the console by each name and address in the imported files.
+//
+//lab:heavy
 func TestNewcomer(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output()})
 	defer closeLab(t, l)

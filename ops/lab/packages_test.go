@@ -82,6 +82,8 @@ func testReproducible(t *testing.T) {
 
 // TestPackages installs the Debian package into a temporary root, upgrades it and removes it. The systemd
 // unit has few privileges, and the data is preserved.
+//
+//lab:heavy
 func TestPackages(t *testing.T) {
 	root := t.TempDir()
 	for name, content := range map[string]string{

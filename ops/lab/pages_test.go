@@ -106,6 +106,8 @@ var crowdedPages = []struct{ name, act, text string }{
 // TestPages opens every page of the console on a phone, a tablet and a desktop, in light and dark mode, with
 // 50,000 leases. Each page must load within a second, be readable and usable, and cause no script or request
 // errors.
+//
+//lab:heavy
 func TestPages(t *testing.T) {
 	l := newLab(t, Options{Nodes: 1, Config: crowdedConfig(), Log: t.Output()})
 	defer closeLab(t, l)

@@ -253,6 +253,8 @@ func (s *oldSite) refused() int {
 
 // TestRehearse_SiteOfDhcpd follows docs/operations/rehearse.md, but then migrates with three mistakes in the
 // configuration. What each client receives from the node has to agree with the forecast.
+//
+//lab:heavy
 func TestRehearse_SiteOfDhcpd(t *testing.T) {
 	ctx := t.Context()
 	s := &oldSite{rig: newBareRig(t, Options{Nodes: 1, Members: -1})}

@@ -97,6 +97,8 @@ func (d *realDhcpd) Exchange(payload []byte, src netip.Addr) []byte {
 
 // TestRehearse_GeneratedSitesOfDhcpd rehearses the move of generated sites from the real dhcpd, moves them to
 // a node, and renews and restarts all devices with both servers.
+//
+//lab:heavy
 func TestRehearse_GeneratedSitesOfDhcpd(t *testing.T) {
 	d := &realDhcpd{oldSite: oldSite{rig: newBareRig(t, Options{Nodes: 1, Members: -1})}}
 	var err error

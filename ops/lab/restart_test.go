@@ -17,6 +17,8 @@ import (
 
 // TestRestart_UnderLoad performs routine maintenance while 500 new clients arrive per second. It restarts
 // each node, the leader last, so that the nodes renew their certificates, and then changes the configuration.
+//
+//lab:alone
 func TestRestart_UnderLoad(t *testing.T) {
 	r := newRig(t, Options{Build: []string{"-tags", "faults,grpcnotrace"}}, load.Options{
 		Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},

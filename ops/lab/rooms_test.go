@@ -20,6 +20,8 @@ const roomPause = 2 * time.Second
 
 // TestRooms measures the figures in docs/datacentre.md for a cluster of five nodes in three rooms. The first
 // room has n1 and n4, the second has n2 and n5, and the third has n3.
+//
+//lab:alone
 func TestRooms(t *testing.T) {
 	ctx := t.Context()
 	r := newBareRig(t, Options{Racks: 3, Nodes: 5, Config: racksConfig("lease: {default: 1h}\n")})

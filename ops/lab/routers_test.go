@@ -13,6 +13,9 @@ import (
 // In TestRouters_P1_NodesFail, routers keep arriving and each request an address and a prefix while nodes
 // fail. New routers wait at most for an election. Renewing routers keep their leases, even if two of three
 // nodes are dead.
+//
+//lab:alone
+//lab:quick
 func TestRouters_P1_NodesFail(t *testing.T) {
 	r := newBareRig(t, Options{IPv6: true, LogLevel: "debug", Config: strings.Replace(clients6Config, "20s", "1h", 1)})
 	crowd := newCrowd6(t, r.Lab)

@@ -70,6 +70,8 @@ ddns-zones:
 // A client gets forward and reverse records in Active Directory zones that accept only signed updates, and
 // the records are removed when its lease is released. Samba does not support DHCID records, and the error
 // message names the remedy.
+//
+//lab:heavy
 func TestActiveDirectory(t *testing.T) {
 	ctx := t.Context()
 	marked := strings.ReplaceAll(activeDirectoryConfig, "DHCID", "on")

@@ -14,6 +14,8 @@ import (
 // Clients see the service address as their server. One node holds the address, and another node takes it over
 // soon after the holder is killed, paused, partitioned or terminated. Clients keep renewing with the same
 // address (HA-001).
+//
+//lab:alone
 func TestServiceAddress_HA_001(t *testing.T) {
 	ctx := t.Context()
 	const address = "10.67.0.253"

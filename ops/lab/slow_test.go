@@ -28,6 +28,8 @@ func TestSlowDisk_G23(t *testing.T) {
 }
 
 // Far more clients ask than nodes with a tenth of a core can serve. The leader stays.
+//
+//lab:alone
 func TestStorm_G23(t *testing.T) {
 	const clients = 16_000
 	r := newRig(t, Options{}, load.Options{NoUnicast: true, Relays: []load.Relay{

@@ -60,6 +60,8 @@ func renderNetBox(t *testing.T, servers int) string {
 
 // The reservations follow the table of the manual's template. A new server gets its address within the
 // interval plus 2 s, also if the leader is killed just before it would read the row.
+//
+//lab:alone
 func TestSource_NetBox(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()

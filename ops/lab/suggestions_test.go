@@ -36,6 +36,8 @@ func slash(ctx context.Context, _ *chromedp.Target) (none chromedp.Void, err err
 }
 
 // The search field suggests devices and subnets, and works by keyboard.
+//
+//lab:heavy
 func TestSuggestions(t *testing.T) {
 	l := newLab(t, Options{Nodes: 1, Log: t.Output(), Config: `
 subnets:

@@ -85,6 +85,8 @@ func (r *rig) withSystemd(i int) operator {
 
 // TestEmergency_Systemd installs the package on a machine with systemd, and types all advice that names systemctl.
 // The commands run unchanged, with the default paths, and the node runs in the sandbox of its unit.
+//
+//lab:heavy
 func TestEmergency_Systemd(t *testing.T) {
 	r := newRig(t, Options{Nodes: 3, Members: -1}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1)}})
 	r.must(r.build(t.Context()))

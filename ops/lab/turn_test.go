@@ -22,6 +22,8 @@ const busyLeader = "the leader is busy"
 // TestTurn sends new clients to all three nodes. The leader answers them, also after a leader change. When
 // the leader gets only part of its CPU time, the followers take over a share of the clients, and dhcpctl node
 // show reports it (HA-002, HA-003).
+//
+//lab:alone
 func TestTurn(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{Log: t.Output()})

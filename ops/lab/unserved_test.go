@@ -31,6 +31,8 @@ subnets:
 // TestUnserved_FourDevices sends the messages of devices that get no address for four reasons, each through a
 // relay agent. The console, explain and doctor must name the reason. Then the test follows the console's link
 // to the form for the missing subnet, and changes the members of the cluster in the console.
+//
+//lab:heavy
 func TestUnserved_FourDevices(t *testing.T) {
 	r := newBareRig(t, Options{Config: unservedConfig})
 	agent, err := r.AddHost(t.Context(), "", LAN, "10.67.0.250/16")

@@ -19,6 +19,8 @@ import (
 )
 
 // At full size, the test has more clients, and the cluster stays mixed for longer.
+//
+//lab:quick
 func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 	if !full() {
 		upgradeFrom(t, releases(t)[0], 15, 40*time.Second)
@@ -29,6 +31,8 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 
 // The sample is one of the older releases. The commit under test is the seed that chooses the release, so a
 // run can be repeated.
+//
+//lab:heavy
 func TestUpgrade_P16_FromOlderReleases(t *testing.T) {
 	older := releases(t)[1:]
 	if !full() {
