@@ -48,6 +48,7 @@ func closedByPeer(t *testing.T, c net.Conn) bool {
 }
 
 func TestAuthority_IsReplacedInARunningCluster(t *testing.T) {
+	t.Parallel()
 	all := three(t)
 	_, others := leaderOf(t, all)
 	caller := others[0]
@@ -104,6 +105,7 @@ func TestAuthority_IsReplacedInARunningCluster(t *testing.T) {
 }
 
 func TestAuthority_WaitsForEveryMember(t *testing.T) {
+	t.Parallel()
 	leader, others := leaderOf(t, three(t))
 	if err := leader.AddAuthority(patient(t), false); err != nil {
 		t.Fatal(err)
@@ -133,6 +135,7 @@ func TestAuthority_WaitsForEveryMember(t *testing.T) {
 }
 
 func TestRenewCertificate_OfAnotherNodeWithItsNames(t *testing.T) {
+	t.Parallel()
 	first := found(t)
 	second := first.grow("n2")
 	for _, names := range [][]string{{"dhcp.example.org"}, nil} {
@@ -158,6 +161,7 @@ func TestRenewCertificate_OfAnotherNodeWithItsNames(t *testing.T) {
 }
 
 func TestJoin_IsAudited(t *testing.T) {
+	t.Parallel()
 	first := found(t)
 	second := first.grow("n2")
 	first.Read(func(v storage.View) {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestRenew_GetsANewCertificateFromTheLeader(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	for _, m := range members {
 		before, err := m.Certificate(nil)
@@ -37,6 +38,7 @@ func TestRenew_GetsANewCertificateFromTheLeader(t *testing.T) {
 }
 
 func TestRenew_BeforeTheCertificateEnds(t *testing.T) {
+	t.Parallel()
 	timing := quick()
 	timing.CertificateLife = 6 * time.Second
 	first := foundWith(t, Options{Timing: timing})
@@ -57,6 +59,7 @@ func TestRenew_BeforeTheCertificateEnds(t *testing.T) {
 // A leader whose clock is ahead signs certificates that are not valid yet. After the clock has been corrected,
 // dhcpctl and browsers would refuse the node until that date.
 func TestRenew_CertificateFromTheFuture(t *testing.T) {
+	t.Parallel()
 	timing := quick()
 	timing.CertificateLife = 6 * time.Second
 	c := foundWith(t, Options{Timing: timing}).certificates
@@ -86,6 +89,7 @@ func TestRenew_CertificateFromTheFuture(t *testing.T) {
 // A node without a quorum cannot renew its certificate. The remedy is to start the other nodes, although their
 // certificates have expired, too.
 func TestRenew_AfterExpiryWithoutAQuorum(t *testing.T) {
+	t.Parallel()
 	timing := quick()
 	timing.CertificateLife = 3 * time.Second
 	first := foundWith(t, Options{Timing: timing})
@@ -119,6 +123,7 @@ func TestRenew_AfterExpiryWithoutAQuorum(t *testing.T) {
 
 // TestRenew_AfterTheNodeHasMoved: otherwise browsers would refuse the node's new address for months.
 func TestRenew_AfterTheNodeHasMoved(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	if !m.certificates.upToDate() {
 		t.Error("a new node's certificate does not name it")
@@ -137,6 +142,7 @@ func TestRenew_AfterTheNodeHasMoved(t *testing.T) {
 
 // TestSignAccount: an account's certificate for the admin port is not valid on the peer port.
 func TestSignAccount(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	csr, _, err := trust.NewRequest()
 	if err != nil {

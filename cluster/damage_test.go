@@ -44,6 +44,7 @@ func flipInLog(t *testing.T, dir, text string) {
 // TestDamage_ANodeWithADamagedLogBecomesAnother: this includes the node that created the cluster, which knows
 // the other nodes only from its log.
 func TestDamage_ANodeWithADamagedLogBecomesAnother(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	for i := range 20 {
 		members[0].mustPropose(bind(i))
@@ -67,6 +68,7 @@ func TestDamage_ANodeWithADamagedLogBecomesAnother(t *testing.T) {
 }
 
 func TestDamage_ANodeAloneSaysWhatIsMissingAndWhatToDo(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	for i := range 20 {
 		m.mustPropose(bind(i))
@@ -114,6 +116,7 @@ func TestDamage_ANodeAloneSaysWhatIsMissingAndWhatToDo(t *testing.T) {
 // TestDamage_AnyFlippedBit: after any bit flip in any file of the data folder, the node has all leases or
 // reports the damage. PORT67_FLIPS sets the number of flips.
 func TestDamage_AnyFlippedBit(t *testing.T) {
+	t.Parallel()
 	count, err := strconv.Atoi(cmp.Or(os.Getenv("PORT67_FLIPS"), "8"))
 	if err != nil {
 		t.Fatal(err)

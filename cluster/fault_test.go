@@ -169,6 +169,7 @@ func TestG4_TheFirstStoreErrorEndsTheNode(t *testing.T) {
 }
 
 func TestG4_AFullDiskStopsNewBindingsNotRenewals(t *testing.T) {
+	t.Parallel()
 	var room atomic.Uint64
 	room.Store(1 << 30)
 	m := foundWith(t, Options{Space: func() (disk.Space, error) {
@@ -309,6 +310,7 @@ func TestSpace_NoInodes(t *testing.T) {
 }
 
 func TestG14_TheOneWhoDiffersStopsServing_P9(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name string
 		who  func(leader, follower *member) *member
@@ -402,6 +404,7 @@ func TestReplica_HaltsAtASnapshotThatItCannotRead_P16(t *testing.T) {
 }
 
 func TestSnapshot_ANewNodeGetsTheStateByIt_P14(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	for i := range 50 {
 		m.mustPropose(bind(i))
@@ -431,6 +434,7 @@ func TestSnapshot_ANewNodeGetsTheStateByIt_P14(t *testing.T) {
 }
 
 func TestOpen_TheFolderIsInUse(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	_, err := Open(Options{Dir: m.dir, Node: m.info, AllowSlowDisk: true})
 	if !errors.Is(err, disk.ErrInUse) {

@@ -25,6 +25,7 @@ func (m *member) restart() {
 }
 
 func TestFence_NobodyVotesBeforeHeHasAsked_P15(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	victim, absent := others[0], others[1]
@@ -60,6 +61,7 @@ func TestFence_NobodyVotesBeforeHeHasAsked_P15(t *testing.T) {
 }
 
 func TestFence_WhoLostNothingVotesThoughAMemberIsDead_P15(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	_, others := leaderOf(t, members)
 	_ = others[1].kill()
@@ -71,6 +73,7 @@ func TestFence_WhoLostNothingVotesThoughAMemberIsDead_P15(t *testing.T) {
 
 // Most of the voters that the returning node knows have been removed.
 func TestFence_WhoWasAwayWhileMembersLeftComesBack_P15(t *testing.T) {
+	t.Parallel()
 	first := found(t)
 	away, leaves, stays := first.grow("n2"), first.grow("n3"), first.grow("n4")
 	_ = away.kill()
@@ -167,6 +170,7 @@ func (m *member) becomesAnother(right *member) {
 }
 
 func TestRollback_IsRecognisedAndJoinsAnew_P15(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	victim := others[0]
@@ -184,6 +188,7 @@ func TestRollback_IsRecognisedAndJoinsAnew_P15(t *testing.T) {
 }
 
 func TestRollback_IsRecognisedByWhatWasWrittenDown_P15(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	victim := others[0]
@@ -218,6 +223,7 @@ func TestRollback_IsRecognisedByWhatWasWrittenDown_P15(t *testing.T) {
 }
 
 func TestRollback_EndsWithAClearTextWhereItIsNotTakenBack_P15(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	victim := others[0]
@@ -248,6 +254,7 @@ func TestRollback_EndsWithAClearTextWhereItIsNotTakenBack_P15(t *testing.T) {
 }
 
 func TestRollback_ToWhenItWasAloneIsNoticedWhenAnotherCalls_P15(t *testing.T) {
+	t.Parallel()
 	first := found(t)
 	var second *member
 	first.setBack(func() {
@@ -270,6 +277,7 @@ func TestRollback_ToWhenItWasAloneIsNoticedWhenAnotherCalls_P15(t *testing.T) {
 
 // This is the procedure of docs/safety.md §6 for more rolled-back nodes than the cluster can spare.
 func TestRollback_AnOperatorAcceptsTheLoss_P15(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	_, others := leaderOf(t, members)
 	victim := others[0]

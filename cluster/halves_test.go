@@ -71,6 +71,7 @@ func (m *member) wantLeases(from, to int) {
 
 // Each half takes over in turn, once after a power cut. No lease is lost, and the absent nodes keep their IDs.
 func TestTakeOver_P2(t *testing.T) {
+	t.Parallel()
 	for _, n := range []int{2, 4} {
 		t.Run(fmt.Sprint(n, " nodes"), func(t *testing.T) {
 			t.Parallel()

@@ -39,6 +39,7 @@ func what(events []history.Entry) (out []history.Position) {
 // TestHistory_OfEveryNode: each node reports the same events exactly once, including after restarts and
 // snapshots, and after joining later. Events that a node applied live have their real time.
 func TestHistory_OfEveryNode(t *testing.T) {
+	t.Parallel()
 	first := foundWith(t, Options{HistoryMax: 1 << 20})
 	c := bind(1)
 	begun := time.Now().Unix()
@@ -132,6 +133,7 @@ func (m *member) toldFrom(after history.Position) (all []history.Entry, gaps int
 // A node that has received a snapshot instead of the log asks the other nodes for the events that its journal
 // lacks. If no node answers, it reports a gap.
 func TestHistoryFrom_AsksTheOthers(t *testing.T) {
+	t.Parallel()
 	first := foundWith(t, Options{HistoryMax: 1 << 20, LogLimits: LogLimits{Octets: 100 << 10, KeepOctets: 50 << 10, KeepLeast: 5}})
 	for i := range 20 {
 		first.mustPropose(bind(i))
@@ -158,6 +160,7 @@ func TestHistoryFrom_AsksTheOthers(t *testing.T) {
 
 // TestChanges_OfEveryNode: each node reports the changes that it applies, from its own copy of the state.
 func TestChanges_OfEveryNode(t *testing.T) {
+	t.Parallel()
 	first := foundWith(t, Options{})
 	second := first.grow("n2")
 	for _, m := range []*member{first, second} {
@@ -178,6 +181,7 @@ func TestChanges_OfEveryNode(t *testing.T) {
 }
 
 func TestHistory_Off(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	if _, err := m.History(patient(t), history.Query{Limit: 1}); !errors.Is(err, storage.ErrRefused) {
 		t.Errorf("History = %v, want ErrRefused", err)

@@ -45,6 +45,7 @@ func (m *member) again(level uint32) {
 }
 
 func TestLevel_RisesByHandWhenAllHaveSaidThatTheyReadIt_P16(t *testing.T) {
+	t.Parallel()
 	first := found(t)
 	second := first.grow("n2")
 	if first.level() != thisLevel {
@@ -94,6 +95,7 @@ func TestLevel_RisesByHandWhenAllHaveSaidThatTheyReadIt_P16(t *testing.T) {
 }
 
 func TestLevel_ANewClusterIsAtThatOfItsFirstNode(t *testing.T) {
+	t.Parallel()
 	m := newMember(t, "n1")
 	m.info.Level = nextLevel
 	if _, err := Found(m.dir, m.info, nil); err != nil {
@@ -109,6 +111,7 @@ func TestLevel_ANewClusterIsAtThatOfItsFirstNode(t *testing.T) {
 // TestLevel_ALeaderDoesNotRepeatWhatItHeardLongAgo_P16: another leader may already have committed a node's
 // newer level, and the node may be down.
 func TestLevel_ALeaderDoesNotRepeatWhatItHeardLongAgo_P16(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	away, next := others[0], others[1]
@@ -128,6 +131,7 @@ func TestLevel_ALeaderDoesNotRepeatWhatItHeardLongAgo_P16(t *testing.T) {
 // A command above the cluster's level does not reach the log, wherever it is proposed. The other commands of
 // its entry are committed.
 func TestLevel_TheGateIsInFrontOfTheLog_P16(t *testing.T) {
+	t.Parallel()
 	leader := newMember(t, "n1")
 	leader.info.Level = 1
 	if _, err := Found(leader.dir, leader.info, nil); err != nil {

@@ -72,6 +72,7 @@ func TestFound_OnlyOnce(t *testing.T) {
 }
 
 func TestJoin_BadTokensChangeNothing(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	other := found(t)
 	ctx := patient(t)
@@ -155,6 +156,7 @@ func spent(t *testing.T, m, n2 *member, token string) {
 }
 
 func TestAdmit_TheTokenFirstAndNobodysWord(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	ctx := patient(t)
 	text, err := m.CreateToken(ctx, time.Hour)
@@ -212,6 +214,7 @@ func TestAdmit_TheTokenFirstAndNobodysWord(t *testing.T) {
 }
 
 func TestJoin_ThroughAFollower(t *testing.T) {
+	t.Parallel()
 	first := found(t)
 	second := first.grow("n2")
 	_, others := leaderOf(t, []*member{first, second})
@@ -222,6 +225,7 @@ func TestJoin_ThroughAFollower(t *testing.T) {
 }
 
 func TestRemove_ThreeToOne(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	for i := range 10 {
@@ -273,6 +277,7 @@ func TestRemove_ThreeToOne(t *testing.T) {
 }
 
 func TestRemove_DeadNodeAndTheQuorumThatIsLeft(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	_ = others[0].kill()
@@ -295,6 +300,7 @@ func TestRemove_DeadNodeAndTheQuorumThatIsLeft(t *testing.T) {
 }
 
 func TestTransfer(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	if err := others[1].Transfer(patient(t), others[0].id); err != nil {
@@ -311,6 +317,7 @@ func TestTransfer(t *testing.T) {
 
 // A leader that has to leave hands over, even if the disks of all other nodes are nearly full.
 func TestTransfer_ToAFullDiskRatherThanToNobody(t *testing.T) {
+	t.Parallel()
 	var room atomic.Uint64
 	room.Store(1 << 30)
 	first := foundWith(t, Options{Space: func() (disk.Space, error) {
@@ -325,6 +332,7 @@ func TestTransfer_ToAFullDiskRatherThanToNobody(t *testing.T) {
 }
 
 func TestLeave_GivesUpBucketsAndLeadershipAndComesBack(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	owns := func(of storage.NodeID) (n int) {
@@ -360,6 +368,7 @@ func TestLeave_GivesUpBucketsAndLeadershipAndComesBack(t *testing.T) {
 }
 
 func TestDrain_OfAnOperatorOutlivesARestart(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	if err := leader.Drain(patient(t), others[0].id, true); err != nil {
@@ -387,6 +396,7 @@ func TestDrain_OfAnOperatorOutlivesARestart(t *testing.T) {
 }
 
 func TestPeerPort_AdministratorsAreRefused(t *testing.T) {
+	t.Parallel()
 	m := newMember(t, "n1")
 	founded, err := Found(m.dir, m.info, nil)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 )
 
 func TestNode_FoundsAloneAndProposes(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	if r := m.mustPropose(bind(1)); r.Refusal != storage.Granted {
 		t.Errorf("Bind: refused (%d) %s", r.Refusal, r.Detail)
@@ -31,6 +32,7 @@ func TestNode_FoundsAloneAndProposes(t *testing.T) {
 }
 
 func TestNode_ThreeAgreeAndSurviveTheLeader(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	for i, m := range members {
 		if r := m.mustPropose(bind(i)); r.Refusal != storage.Granted {
@@ -62,6 +64,7 @@ func TestNode_ThreeAgreeAndSurviveTheLeader(t *testing.T) {
 }
 
 func TestNode_EveryAckedLeaseSurvivesAllNodesAtOnce_P2(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	for i := range 30 {
 		if r := members[i%3].mustPropose(bind(i)); r.Refusal != storage.Granted {
@@ -93,6 +96,7 @@ func TestNode_EveryAckedLeaseSurvivesAllNodesAtOnce_P2(t *testing.T) {
 }
 
 func TestPropose_BatchesWhatQueues(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	_, followers := leaderOf(t, members)
 	for _, m := range []*member{members[0], followers[0]} {
@@ -116,6 +120,7 @@ func TestPropose_BatchesWhatQueues(t *testing.T) {
 }
 
 func TestPropose_OneAddressOneClient_P1(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	granted := make(chan int, 30)
 	var wg sync.WaitGroup
@@ -137,6 +142,7 @@ func TestPropose_OneAddressOneClient_P1(t *testing.T) {
 }
 
 func TestPropose_NoQuorumNoCommit_P10(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	for _, m := range others {
@@ -159,6 +165,7 @@ func TestPropose_NoQuorumNoCommit_P10(t *testing.T) {
 }
 
 func TestPropose_OverloadedIsToldAtOnce(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	for _, m := range others {
@@ -179,6 +186,7 @@ func TestPropose_OverloadedIsToldAtOnce(t *testing.T) {
 }
 
 func TestBarrier_ReadsWhatOthersWrote(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	for i := range 20 {
 		c := bind(i)
@@ -196,6 +204,7 @@ func TestBarrier_ReadsWhatOthersWrote(t *testing.T) {
 }
 
 func TestExtend_RaisesABookingWithoutBeingWaitedFor(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	_, others := leaderOf(t, members)
 	c := bind(1)
@@ -214,6 +223,7 @@ func TestExtend_RaisesABookingWithoutBeingWaitedFor(t *testing.T) {
 }
 
 func TestTell_ReachesTheOthers(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	h := AnswerNotice{Client: 1 << 60, XID: 0xdeadbeef, Type: 3, GIAddr: [4]byte{10, 67, 0, 1}}
 	eventually(t, "told", func() bool {
@@ -228,6 +238,7 @@ func TestTell_ReachesTheOthers(t *testing.T) {
 
 // A node that was down first learns the open offers of the other nodes (design/answering.md#offers).
 func TestTell_BeginsWithWhatIsOnOffer(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	h := AnswerNotice{Client: 1, XID: 2, Type: 1, Offered: [4]byte{10, 67, 1, 9}, Earlier: true}
 	m := members[1]
@@ -243,6 +254,7 @@ func TestTell_BeginsWithWhatIsOnOffer(t *testing.T) {
 }
 
 func TestTime_UpperBoundsTheClockOfTheLog(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	for _, m := range members {
 		eventually(t, "anchor", func() bool { _, ok := m.Upper(); return ok })
@@ -260,6 +272,7 @@ func TestTime_UpperBoundsTheClockOfTheLog(t *testing.T) {
 }
 
 func TestBuckets_AreSharedAndFollowTheLiving(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	share := func(m *member, id storage.NodeID) int {
 		for _, s := range m.Status().Members {
@@ -296,6 +309,7 @@ func TestPropose_WhatCannotBeWrittenHurtsNobodyElse(t *testing.T) {
 
 // A single-node cluster does not wait for heartbeats, neither when it is created nor when it restarts.
 func TestNode_AloneItElectsItselfAtOnce(t *testing.T) {
+	t.Parallel()
 	timing := quick()
 	timing.ElectionTimeout = 2 * patience // A node that waits for this timeout fails the test.
 	m := foundWith(t, Options{Timing: timing})

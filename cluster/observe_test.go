@@ -19,6 +19,7 @@ func (c *tally) Synced(time.Duration) { c.writes.Add(1) }
 func (c *tally) LeaderChanged()       { c.leaders.Add(1) }
 
 func TestObserver_HearsOfEntriesWritesAndLeaders(t *testing.T) {
+	t.Parallel()
 	var count tally
 	m := newMember(t, "n1")
 	if _, err := Found(m.dir, m.info, nil); err != nil {

@@ -102,6 +102,7 @@ func troubleOf(m *member, id storage.NodeID) string {
 }
 
 func TestG5_ANodeThatCannotTakeItsSnapshotBecomesAnother(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	victim, healthy := others[0], []*member{leader, others[1]}
@@ -186,6 +187,7 @@ func TestG5_OnlyWhatWasRestoredAgainAndAgainCounts(t *testing.T) {
 
 // TestReplace_WhatTheLeaderRefuses: a replacement must never do more harm than the fault that it repairs.
 func TestReplace_WhatTheLeaderRefuses(t *testing.T) {
+	t.Parallel()
 	all := three(t)
 	leader, others := leaderOf(t, all)
 	csr, _, err := trust.NewRequest()
@@ -225,6 +227,7 @@ func TestReplace_WhatTheLeaderRefuses(t *testing.T) {
 // TestReplace_ACloneDoesNotTakeThePlaceOfItsOriginal: otherwise an operator who clones a virtual machine to
 // create another node would lose the original node.
 func TestReplace_ACloneDoesNotTakeThePlaceOfItsOriginal(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	original := others[0]
@@ -250,6 +253,7 @@ func TestReplace_ACloneDoesNotTakeThePlaceOfItsOriginal(t *testing.T) {
 }
 
 func TestReplace_AnAnswerThatWasLostIsAskedForAgain(t *testing.T) {
+	t.Parallel()
 	all := three(t)
 	leader, others := leaderOf(t, all)
 	victim := others[0]
@@ -280,6 +284,7 @@ func TestReplace_AnAnswerThatWasLostIsAskedForAgain(t *testing.T) {
 
 // The certificate of a replaced node may be on a discarded disk, so its right to repeat the request must end.
 func TestReplace_TheFormerCertificateGetsNothingLater(t *testing.T) {
+	t.Parallel()
 	for name, later := range map[string]func(leader, victim *member, next storage.NodeID){
 		"after an hour": func(leader, _ *member, _ storage.NodeID) {
 			leader.mustPropose(storage.Tick{})

@@ -14,6 +14,7 @@ import (
 // TestRevive_GoesOnFromABackup: a single-node cluster that is restored from another cluster's state has that
 // state, passes it to joining nodes, and keeps it after a restart.
 func TestRevive_GoesOnFromABackup(t *testing.T) {
+	t.Parallel()
 	lost := found(t)
 	lost.mustPropose(bind(1))
 	var b bytes.Buffer
@@ -64,6 +65,7 @@ func TestRevive_GoesOnFromABackup(t *testing.T) {
 // TestEntries_MakeTheSameState: the entries that a node exports bring an older state up to the node's own
 // state.
 func TestEntries_MakeTheSameState(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	m.mustPropose(bind(1))
 	var b bytes.Buffer
@@ -109,6 +111,7 @@ func stateOf(t *testing.T, m *member) *storage.State {
 // TestRevive_P1_RefusesBesideTheOldCluster: a restore is refused while an old member answers, and so is each
 // start during the recovery.
 func TestRevive_P1_RefusesBesideTheOldCluster(t *testing.T) {
+	t.Parallel()
 	old, m := found(t), newMember(t, "new")
 	early, backup := stateOf(t, old), stateOf(t, old)
 	refused := func(what string, err error) {
@@ -166,6 +169,7 @@ func TestRevive_P1_RefusesBesideTheOldCluster(t *testing.T) {
 // TestSeekOld_OnlyTheOldClusterCounts: the addresses of the old members may be closed, silent, or in use by
 // another cluster.
 func TestSeekOld_OnlyTheOldClusterCounts(t *testing.T) {
+	t.Parallel()
 	lost, other, silent := found(t), found(t), newMember(t, "silent")
 	v := storage.ViewOf(stateOf(t, lost))
 	ca, _ := v.CA()

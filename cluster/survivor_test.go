@@ -11,6 +11,7 @@ import (
 
 // A follower has a snapshot, and more entries in its log. All nodes die, and the follower restarts alone.
 func TestSurvivor_ItsFolderHasTheSnapshotAndTheLog(t *testing.T) {
+	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
 	survivor := others[0]
@@ -56,6 +57,7 @@ func TestSurvivor_ItsFolderHasTheSnapshotAndTheLog(t *testing.T) {
 
 // Every node of a restored cluster begins with a snapshot, and its history must be readable from the start.
 func TestSurvivor_EventsAfterARestore(t *testing.T) {
+	t.Parallel()
 	lost := found(t)
 	_ = lost.kill()
 	old, err := Salvage(lost.dir)

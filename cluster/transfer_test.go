@@ -254,6 +254,7 @@ func TestG5_ASlowRestoreIsWaitedFor(t *testing.T) {
 
 // A leader whose proposer waits for a lock answers all calls, and does not know that anything is waiting.
 func TestStandstill_L1_ALeaderThatIsTooStuckToNoticeIsReplaced(t *testing.T) {
+	t.Parallel()
 	leader, others := leaderOf(t, three(t))
 	leader.data.space.mu.Lock()
 	defer leader.data.space.mu.Unlock()
@@ -265,6 +266,7 @@ func TestStandstill_L1_ALeaderThatIsTooStuckToNoticeIsReplaced(t *testing.T) {
 
 // After a power cut, the resolvers may be waiting for an address.
 func TestDialer_L1_TheAddressOfANameIsStored(t *testing.T) {
+	t.Parallel()
 	first, second := found(t), newMember(t, "n2")
 	second.info.PeerAdvertise = strings.Replace(second.info.PeerListen, "127.0.0.1", "localhost", 1)
 	token, err := first.CreateToken(patient(t), time.Hour)

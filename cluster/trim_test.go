@@ -41,6 +41,7 @@ func (m *member) logLen() uint64 {
 // TestTrim_LargeEntriesDoNotMakeTheLogEndless: the log is trimmed by size long before it has many entries,
 // and keeps more entries again when they are small.
 func TestTrim_LargeEntriesDoNotMakeTheLogEndless(t *testing.T) {
+	t.Parallel()
 	limits := LogLimits{Octets: 200 << 10, KeepOctets: 100 << 10, KeepLeast: 5}
 	first := foundWith(t, Options{LogLimits: limits})
 	second := first.grow("n2")
@@ -69,6 +70,7 @@ func TestTrim_LargeEntriesDoNotMakeTheLogEndless(t *testing.T) {
 }
 
 func TestTrailing_SmallEntriesAreKeptByNumber(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		limits LogLimits
@@ -91,6 +93,7 @@ func TestTrailing_SmallEntriesAreKeptByNumber(t *testing.T) {
 
 // TestTrim_NoSnapshotThatDoesNotFit_G4: writing such a snapshot would leave no space for the log.
 func TestTrim_NoSnapshotThatDoesNotFit_G4(t *testing.T) {
+	t.Parallel()
 	var room atomic.Uint64
 	room.Store(1 << 30)
 	m := foundWith(t, Options{Space: func() (disk.Space, error) {
@@ -117,6 +120,7 @@ func TestTrim_NoSnapshotThatDoesNotFit_G4(t *testing.T) {
 }
 
 func TestPropose_ATextThatIsTooLongIsNotWrittenDown(t *testing.T) {
+	t.Parallel()
 	m := found(t)
 	before := m.replica.position().index
 	tooLong := strings.Repeat("#", storage.SourceLenMax+1)
