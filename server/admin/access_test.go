@@ -116,6 +116,7 @@ func TestToken_UnknownToWhoIsBehind(t *testing.T) {
 
 // A stream can last for months, so it must end when its caller loses permission.
 func TestStream_EndsWithTheRightToIt(t *testing.T) {
+	t.Parallel()
 	cluster := sample(t)
 	root, conn := adminv1.NewAccessServiceClient(serve(t, cluster)), overTLS(t, cluster)
 	staff(t, root, "ada", adminv1.Role_ROLE_VIEWER)

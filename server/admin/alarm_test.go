@@ -166,6 +166,7 @@ func TestAlarms_Age(t *testing.T) {
 
 // The event at the end of an alarm has the same kind and severity as the event at its beginning.
 func TestWatchEvents_AlarmFields(t *testing.T) {
+	t.Parallel()
 	c := sample(t)
 	l, _ := listen(t, serve(t, c), &adminv1.WatchEventsRequest{Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_ALARM}})
 	for _, trouble := range []string{"its disk is full", ""} {

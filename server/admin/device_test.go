@@ -132,6 +132,7 @@ func BenchmarkFindDevices(b *testing.B) {
 // Callers with a token also get the messages that other nodes receive. A node that cannot be asked is
 // reported.
 func TestWatchMessages(t *testing.T) {
+	t.Parallel()
 	c, a := sample(t), admintest.NewAuthority(t)
 	node := a.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
 	identity := func() (tls.Certificate, *x509.CertPool, error) { return node, a.Pool(), nil }

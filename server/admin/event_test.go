@@ -70,6 +70,7 @@ func (l listener) want(texts ...string) (last *adminv1.Event) {
 
 // Test certificates expire in an hour, so they raise the alarm.
 func TestWatchEvents_CertificateEnds(t *testing.T) {
+	t.Parallel()
 	authority := admintest.NewAuthority(t)
 	cert := authority.Named(t, "")
 	conn := serveWith(t, admin.Options{
@@ -84,6 +85,7 @@ func TestWatchEvents_CertificateEnds(t *testing.T) {
 const node2 = storage.NodeID("21111111-0000-4000-8000-000000000002")
 
 func TestWatchEvents(t *testing.T) {
+	t.Parallel()
 	c := sample(t)
 	l, _ := listen(t, serve(t, c), &adminv1.WatchEventsRequest{})
 	c.Apply(admintest.Bind(admintest.Client(30, "tablet"), "10.67.0.0/16", "10.67.1.30"))
@@ -111,6 +113,7 @@ func TestWatchEvents(t *testing.T) {
 
 // A full subnet raises an alarm, which clears when an address becomes free.
 func TestWatchEvents_FullSubnet(t *testing.T) {
+	t.Parallel()
 	c := sample(t)
 	l, _ := listen(t, serve(t, c), &adminv1.WatchEventsRequest{Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_ALARM}})
 	var last netip.Addr
@@ -125,6 +128,7 @@ func TestWatchEvents_FullSubnet(t *testing.T) {
 
 // If a node's problem changes, the old alarm is cleared and a new one is raised.
 func TestWatchEvents_AlarmChanges(t *testing.T) {
+	t.Parallel()
 	c := sample(t)
 	l, _ := listen(t, serve(t, c), &adminv1.WatchEventsRequest{Kinds: []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_ALARM}})
 	c.Trouble("n3", "its disk is full")
@@ -146,6 +150,7 @@ func (c *watchedCluster) Status() admin.ClusterStatus {
 
 // Alarms are computed once for all subscribers.
 func TestWatchEvents_ManyLookOnce(t *testing.T) {
+	t.Parallel()
 	c := &watchedCluster{Cluster: sample(t)}
 	conn := serve(t, c)
 	followers := make([]listener, 30)
@@ -166,6 +171,7 @@ func TestWatchEvents_ManyLookOnce(t *testing.T) {
 
 // A stream can resume from every position on any node, and sends each remaining event once.
 func TestWatchEvents_GoesOnAnywhere(t *testing.T) {
+	t.Parallel()
 	c := sample(t)
 	one, other := serve(t, c), serve(t, c)
 	l, begin := listen(t, one, &adminv1.WatchEventsRequest{})
@@ -191,6 +197,7 @@ func TestWatchEvents_GoesOnAnywhere(t *testing.T) {
 }
 
 func TestWatchEvents_Filters(t *testing.T) {
+	t.Parallel()
 	c := sample(t)
 	conn := serve(t, c)
 	lease := []adminv1.EventKind{adminv1.EventKind_EVENT_KIND_LEASE}
@@ -213,6 +220,7 @@ func TestWatchEvents_Filters(t *testing.T) {
 
 // A caller that has missed events gets the position at which to resume after it has read the lists again.
 func TestWatchEvents_Missed(t *testing.T) {
+	t.Parallel()
 	c := sample(t)
 	conn := serve(t, c)
 	live, at := listen(t, conn, &adminv1.WatchEventsRequest{})
@@ -240,6 +248,7 @@ func TestWatchEvents_Missed(t *testing.T) {
 }
 
 func TestWatchEvents_Refused(t *testing.T) {
+	t.Parallel()
 	c := sample(t)
 	conn := serve(t, c)
 	client := adminv1.NewEventServiceClient(conn)

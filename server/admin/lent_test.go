@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"net/netip"
 	"reflect"
 	"runtime"
@@ -16,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -149,22 +149,12 @@ func sheet(known, unknown int) []byte {
 }
 
 // Calls that read many objects release the lock in between, so that the log can continue. The count includes
-// what the server allocates in the background, so a call fails only if it is above the limit in three rounds.
-func TestLent_InParts(t *testing.T) {
-	above := lentTooLong(t)
-	for round := 1; round < 3 && len(above) > 0; round++ {
-		again := lentTooLong(t)
-		maps.DeleteFunc(above, func(name, _ string) bool { return again[name] == "" })
-	}
-	for name, text := range above {
-		t.Errorf("%s: %s", name, text)
-	}
-}
+// all allocations of the process, so the server must do no periodic work. Virtual time ensures that, because
+// it stands still while the server waits on a real socket.
+func TestLent_InParts(t *testing.T) { bubble.Test(t, lentInParts) }
 
-// lentTooLong makes each call on a new cluster, and describes the calls that are above the limit.
-func lentTooLong(t *testing.T) map[string]string {
+func lentInParts(t *testing.T) {
 	const atMost = 40_000
-	above := make(map[string]string)
 	l := &lockMeter{Cluster: crowded(t, 5000, 20_000), measure: made}
 	conn := serve(t, l)
 	for noted := 0; noted < 2; { // Wait for the usage count at start-up, which must not be measured.
@@ -181,10 +171,9 @@ func lentTooLong(t *testing.T) map[string]string {
 			t.Errorf("%s: %v", c.name, err)
 		}
 		if most, who := l.took(); most > atMost {
-			above[c.name] = fmt.Sprintf("%d things were made while the state was lent to %s, want %d at most", most, who, atMost)
+			t.Errorf("%s: %d things were made while the state was lent to %s, want %d at most", c.name, most, who, atMost)
 		}
 	}
-	return above
 }
 
 // BenchmarkLent measures the longest time for which each call blocks the log at a large site.

@@ -67,6 +67,7 @@ func (s *relaySite) wantFinding(text string, alarms int) {
 }
 
 func TestUnserved6_AdvertisesThatDoNotArrive(t *testing.T) {
+	t.Parallel()
 	s := newRelaySite(t)
 	s.configure(campus6)
 	ask := func(options string) {
@@ -89,6 +90,7 @@ func TestUnserved6_AdvertisesThatDoNotArrive(t *testing.T) {
 
 // A router without a prefix is found, whether or not it gets an address. Only a full pool raises an alarm.
 func TestUnserved6_RoutersWithoutPrefix(t *testing.T) {
+	t.Parallel()
 	const noPool = "through 2001:db8:70::1 (homes): it wants a delegated prefix, but the link has no prefix pool"
 	for name, ask := range map[string]func(*relaySite){
 		"only a prefix": func(s *relaySite) {

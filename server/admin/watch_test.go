@@ -13,6 +13,7 @@ import (
 )
 
 func TestWatchLeases(t *testing.T) {
+	t.Parallel()
 	c := sample(t)
 	client := adminv1.NewLeaseServiceClient(serve(t, c))
 	stream, err := client.WatchLeases(deadline(t), &adminv1.WatchLeasesRequest{Subnet: "10.67.0.0/16"})
