@@ -22,6 +22,12 @@ func TestModule(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Fatalf("%v: this test creates a git repository to fetch the module from: install git", err)
 	}
+	// Go caches the result until a file changes that this process has used, and only child processes read these.
+	for _, name := range []string{"../go.mod", "../go.sum"} {
+		if _, err := os.Stat(name); err != nil {
+			t.Fatal(err)
+		}
+	}
 	page, err := os.ReadFile("../docs/operations/go.md")
 	if err != nil {
 		t.Fatal(err)
