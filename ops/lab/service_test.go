@@ -5,7 +5,9 @@ package lab
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,7 +83,7 @@ func TestServiceAddress_HA_001(t *testing.T) {
 						return fmt.Errorf("%s serves nobody", m.Name)
 					}
 				}
-				has := holders(ctx, l, address)
+				has := holders(l, address)
 				if len(has) != 1 {
 					return fmt.Errorf("nodes %v have it", has)
 				}
@@ -98,8 +100,8 @@ func TestServiceAddress_HA_001(t *testing.T) {
 // awaitHolder waits until a node other than former holds the address, and returns the index of that node.
 func awaitHolder(t *testing.T, l *Lab, address string, former int) (holder int) {
 	t.Helper()
-	err := Poll(t.Context(), "another node has the service address", 30*time.Second, func(ctx context.Context) error {
-		for _, i := range holders(ctx, l, address) {
+	err := Poll(t.Context(), "another node has the service address", 30*time.Second, func(context.Context) error {
+		for _, i := range holders(l, address) {
 			if i != former {
 				holder = i
 				return nil
@@ -113,11 +115,16 @@ func awaitHolder(t *testing.T, l *Lab, address string, former int) (holder int) 
 	return holder
 }
 
-// holders returns the indexes of the nodes that hold the address.
-func holders(ctx context.Context, l *Lab, address string) (has []int) {
+// holders returns the indexes of the nodes that hold the address. It starts no process, which would add to
+// the time that a test measures.
+func holders(l *Lab, address string) (has []int) {
 	for _, n := range l.Nodes() {
-		out, err := n.Exec(ctx, "ip", "-4", "-oneline", "address", "show")
-		if err == nil && strings.Contains(out, address+"/32") {
+		var own []net.Addr
+		err := n.In(func() (err error) {
+			own, err = net.InterfaceAddrs()
+			return err
+		})
+		if err == nil && slices.ContainsFunc(own, func(a net.Addr) bool { return a.String() == address+"/32" }) {
 			has = append(has, n.Index)
 		}
 	}
