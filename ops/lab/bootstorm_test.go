@@ -83,7 +83,8 @@ func (r *rig) fetchAll(n int, server netip.Addr, name string, want []byte) (wait
 	return func() time.Duration { all.Wait(); return slices.Max(took) }
 }
 
-// 500 transfers from the leader complete with 5 % loss in each direction, and the leader stays.
+// 500 transfers from the leader complete with 5 % loss in each direction, the leader stays, and new clients
+// are bound at nearly the rate at which they arrive.
 //
 //lab:alone
 func TestBootFiles_Storm(t *testing.T) {
@@ -118,7 +119,8 @@ func TestBootFiles_Storm(t *testing.T) {
 		`ip saddr 10.71.0.0/16 numgen random mod 100 < 5 drop; }; }'`)
 	before, err := r.Status(ctx, leader)
 	r.must(err)
-	crowd := r.load.Add(load.Group{Clients: 30_000, Rate: 300})
+	const offered = 300 // new clients per second
+	crowd := r.load.Add(load.Group{Clients: 30_000, Rate: offered})
 	rate := func() float64 {
 		had, began := crowd.Bound(), time.Now()
 		r.pass(window)
@@ -133,8 +135,8 @@ func TestBootFiles_Storm(t *testing.T) {
 	if after, err := r.Status(ctx, leader); err != nil || after.Term != before.Term {
 		t.Errorf("term %d, %v; want %d", after.Term, err, before.Term)
 	}
-	if stormy < 0.9*calm {
-		t.Errorf("%.0f leases per second during the transfers, want 90 %% of %.0f", stormy, calm)
+	if stormy < 0.9*offered {
+		t.Errorf("%.0f leases per second during the transfers, want 90 %% of %d", stormy, offered)
 	}
 }
 
