@@ -44,7 +44,7 @@ func TestRecordings(t *testing.T) {
 		},
 		{
 			"ipv6-reserved", "2001:db8:67::2/64", "2001:db8:67::21/128", // GRUB does not ask here.
-			map[string]int{"dhclient": 1, "dhcpcd": 1, "networkd": 1, bios: 2, pxe: 4},
+			map[string]int{"dhclient": 1, "dhcpcd": 1, "networkd": 1, bios: 2, pxe: 4, http: 3},
 		},
 		{"ipv6-handover", "2001:db8:67::2/64", "2001:db8:67::21/128", map[string]int{bios: 3, http: 4}},
 	} {
