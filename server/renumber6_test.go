@@ -111,6 +111,43 @@ subnets: [{prefix: "2001:db8:67::/64", pools: ["2001:db8:67::a-2001:db8:67::f"],
 	}
 }
 
+// After the boot code of UEFI, only its IPv6 stack keeps the mark of firmware. A system keeps its address.
+func TestServe6_W_024_StackAfterBootCode(t *testing.T) {
+	const reserved = "2001:db8:67::100"
+	dns := dhcpv6.OptRequestedOption(dhcpv6.OptionDNSRecursiveNameServer)
+	more := dhcpv6.OptRequestedOption(dhcpv6.OptionDNSRecursiveNameServer, dhcpv6.OptionDomainSearchList)
+	name := &dhcpv6.OptionGeneric{OptionCode: dhcpv6.OptionFQDN, OptionData: []byte("\x01\x03web")}
+	for what, c := range map[string]struct {
+		duid     byte
+		options  []dhcpv6.Option
+		passesOn bool
+	}{
+		"the stack":                   {1, []dhcpv6.Option{dns}, true},
+		"a system with another DUID":  {2, []dhcpv6.Option{dns}, false},
+		"a system that requests more": {1, []dhcpv6.Option{more}, false},
+		"a system with a name":        {1, []dhcpv6.Option{dns, name}, false},
+	} {
+		s := newSite6(t, `subnets: [{prefix: "2001:db8:67::/64", pools: ["2001:db8:67::a-2001:db8:67::f"],
+  reservations: [{hardware: "02:67:00:00:00:33", address: "`+reserved+`"}]}]`)
+		s.in.Hardware = "\x02\x67\x00\x00\x00\x33"
+		server := dhcpv6.OptServerID(s.say(message(dhcpv6.MessageTypeSolicit, 1, na(1))).Options.ServerID())
+		request := func(duid, iaid byte, options ...dhcpv6.Option) bool {
+			m := message(dhcpv6.MessageTypeRequest, duid, server, na(iaid, reserved))
+			for _, o := range options {
+				m.UpdateOption(o)
+			}
+			got, _ := gets(s.say(m))
+			return slices.Contains(got, reserved)
+		}
+		if !request(1, 1, dhcpv6.OptClientArchType(16)) || !request(c.duid, 2, c.options...) {
+			t.Fatalf("%s: the boot code or its successor lacks the reserved address", what)
+		}
+		if got := request(3, 3); got != c.passesOn {
+			t.Errorf("after %s, the next client gets the reserved address: %t, want %t", what, got, c.passesOn)
+		}
+	}
+}
+
 // A class that tests the hardware address also applies to a client that shows it only in its DUID.
 func TestServe6_V6_099_HardwareInTheDUID(t *testing.T) {
 	s := newSite6(t, `classes: [{name: barred, test: 'pkt.hardware == "02:67:00:00:00:07"'}]

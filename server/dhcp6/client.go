@@ -146,11 +146,28 @@ func (q *Query) Firmware() bool {
 	return boots
 }
 
+// isStack reports whether the IA with key k is the IPv6 stack of UEFI firmware whose boot code has asked first.
+// The stack does not identify itself. But it has the DUID and the card of a lease with the mark of firmware,
+// and it sends no name and requests only DNS servers (design/clients.md#firmware-handover).
+func (c *chooser) isStack(k lease.Key) bool {
+	const onlyDNSServers = "\x00\x17"
+	if requested, _ := c.query.Option(optORO); string(requested) != onlyDNSServers || len(c.query.IAs) != 1 {
+		return false
+	}
+	if _, named := c.query.Option(optFQDN); named || k.IsForPrefixes() {
+		return false
+	}
+	return slices.ContainsFunc(c.view.Held(k.Device()), func(l lease.Lease) bool {
+		return l.Firmware && l.CHAddr == c.hardware && l.Booked > c.view.Clock()
+	})
+}
+
 // client returns the description of an IA for commands.
 func (c *chooser) client(k lease.Key) storage.Client {
 	return storage.Client{
 		Key: k, HType: c.htype, CHAddr: c.hardware, Hostname: c.query.Hostname(), Classes: c.Classes,
-		RelayInfo: c.relayInfo, Firmware: c.query.Firmware(), Unnamed: c.query.Unnamed(), Succeeds: c.succeeds(k),
+		RelayInfo: c.relayInfo, Unnamed: c.query.Unnamed(), Succeeds: c.succeeds(k),
+		Firmware: c.query.Firmware() || c.isStack(k),
 	}
 }
 
