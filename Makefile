@@ -22,6 +22,7 @@
 # make bench      measure rates, delays and storms against a Kea pair and one Kea; writes docs/performance.md (root)
 # make stages     compare the processor time of each stage of an exchange with the last release
 # make conformance  send the same packets to Port67, Kea, ISC dhcpd and dnsmasq; writes docs/conformance.md (root)
+# make recordings  record real clients and firmware again, for the replay in make test: make recordings ONLY=ipv6-pool/dhcpcd (root)
 # make mutants    plant bugs, one at a time, and check that the simulator finds each
 # make golden     save samples of this release's data, which all later releases must read: make golden RELEASE=1.2.3
 # make release    check that a release is complete, and tag it: make release RELEASE=1.2.3; pushes nothing
@@ -49,7 +50,7 @@ TIME  ?= 1m
 FUZZ  ?= .
 
 .PHONY: help run check test test-build ci verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
-	stages conformance mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
+	stages conformance recordings mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
 	vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-ci packages-verify
 
 help:
@@ -152,6 +153,11 @@ stages:
 
 conformance: packages-verify
 	$(GO) test -tags conformance,grpcnotrace -count 1 -timeout 10m -p 1 -run TestMatrix ./ops/conformance/...
+
+recordings: packages-verify
+	@.ci/packages ovmf ipxe u-boot-qemu grub-pc-bin grub-efi-amd64-bin
+	$(GO) test -count 1 -tags lab,record,grpcnotrace ./ops/lab -run 'TestRecorder/$(ONLY)' -parallel 4 -timeout 30m
+	$(GO) test ./server/rehearsal -run TestRecordings -update
 
 # EVERY=4 tests only every fourth bug.
 EVERY ?= 1

@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [lab, conformance, faults, grpcnotrace]
+  build-tags: [lab, record, conformance, faults, grpcnotrace]
   relative-path-mode: wd
 linters:
   default: none

@@ -1,10 +1,9 @@
-//go:build lab
+//go:build record && lab
 
 package lab
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -17,8 +16,6 @@ import (
 
 	"golang.org/x/sys/unix"
 )
-
-var record = flag.Bool("record", false, "TestRecorder records real clients, and replaces the recordings")
 
 const (
 	// recordings has a folder for each site, with its configuration (design/testing.md#recorded-clients).
@@ -75,9 +72,6 @@ func recordedMachines(version string) []recordedMachine {
 // TestRecorder records the conversations that TestRecordings in server/rehearsal replays. A recording is
 // replaced only if its machine has reached the end of its last stage.
 func TestRecorder(t *testing.T) {
-	if !*record {
-		return
-	}
 	for _, site := range []struct{ name, version, grubCommand, machines string }{
 		{"ipv4-pool", "4", "net_bootp", ""},
 		{"ipv4-reserved", "4", "net_bootp", ""},

@@ -32,8 +32,8 @@ func (n need) weight(jobs int) int64 {
 	return int64([]int{first: jobs, heavy: min(labsPerProcessor, jobs), light: 1, alone: jobs}[n])
 }
 
-// labTest is a top-level test in a file with the build tag lab. The directives in its comment say what it needs
-// (ops/lab/doc.go).
+// labTest is a top-level test in a file with the build tag lab. The directives in its comment say what it
+// needs (ops/lab/doc.go).
 type labTest struct {
 	dir, name string
 	need      need
@@ -63,7 +63,8 @@ func findLabTests(dirs []string, pattern string, quick bool) ([]labTest, error) 
 			tests = append(tests, found...)
 		}
 	}
-	tests = slices.DeleteFunc(tests, func(t labTest) bool { return !wanted.MatchString(t.name) || quick && !t.quick })
+	unwanted := func(t labTest) bool { return !wanted.MatchString(t.name) || quick && !t.quick }
+	tests = slices.DeleteFunc(tests, unwanted)
 	if len(tests) == 0 {
 		return nil, fmt.Errorf("no test of the lab matches %q: see the names in ops/lab/*_test.go", pattern)
 	}
@@ -77,7 +78,7 @@ func labTestsIn(file string) (tests []labTest, _ error) {
 	if err != nil || !bytes.HasPrefix(src, []byte("//go:build lab")) {
 		return nil, err
 	}
-	parsed, err := parser.ParseFile(token.NewFileSet(), file, src, parser.ParseComments|parser.SkipObjectResolution)
+	parsed, err := parser.ParseFile(token.NewFileSet(), file, src, parser.ParseComments)
 	if err != nil {
 		return nil, err
 	}

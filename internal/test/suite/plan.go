@@ -54,8 +54,8 @@ func staticChecks() []part {
 	return []part{target("formatted"), target("lint"), target("scripts"), target("compat")}
 }
 
-// verify runs make verify, which has everything. Most lab tests wait for much of their time, and the parts that
-// only compute use that time at the lowest priority. Tests with tight limits get the machine for themselves.
+// verify runs make verify, which has everything. Most lab tests wait for much of their time, and the parts
+// that only compute use that time at a low priority. Tests with tight limits get the machine for themselves.
 func (s *suite) verify(ctx context.Context) {
 	if !s.needRoot("verify") || !s.play(ctx, install("packages-verify")) {
 		return
