@@ -146,7 +146,7 @@ func (q *Query) Firmware() bool {
 	return boots
 }
 
-// isStack reports whether the IA with key k is the IPv6 stack of UEFI firmware whose boot code has asked first.
+// isStack reports whether the IA with key k is the IPv6 stack of UEFI, whose boot code has asked first.
 // The stack does not identify itself. But it has the DUID and the card of a lease with the mark of firmware,
 // and it sends no name and requests only DNS servers (design/clients.md#firmware-handover).
 func (c *chooser) isStack(k lease.Key) bool {
