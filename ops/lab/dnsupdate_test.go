@@ -314,7 +314,8 @@ func TestDNSUpdates(t *testing.T) {
 	defer closeLab(t, l)
 	const others = 65_000 // first number of the clients outside the main group
 	c := newCrowd4(t, l)
-	c.resolveSoon(ctx, t, "dhcp.example.org", others, 5, l.Node(1).Addr, l.Node(2).Addr, l.Node(3).Addr)
+	c.resolveSoon(ctx, t, "dhcp.example.org", others, 5,
+		nameLimits{l.Node(1).Addr: soon, l.Node(2).Addr: soon, l.Node(3).Addr: soon})
 	s := startZoneServers(t, l)
 	key := l.Node(1).Command(ctx, l.opts.Ctl, "--socket", l.Node(1).Socket(), "zone", "key", "add", "port67")
 	key.Stdin = strings.NewReader(readFile(t, s.dir+"/port67.key"))
@@ -328,7 +329,7 @@ func TestDNSUpdates(t *testing.T) {
 	if out, err := l.Ctl(ctx, 1, "config", "apply", "--yes", file); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	c.resolveSoon(ctx, t, "example.org", others+10, 5, "10.67.0.53")
+	c.resolveSoon(ctx, t, "example.org", others+10, 5, nameLimits{"10.67.0.53": soon})
 
 	some := func(from, to int) (out []int) {
 		for n := from; n < to; n++ {

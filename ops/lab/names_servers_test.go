@@ -193,7 +193,10 @@ func TestNames_OtherServers(t *testing.T) {
 	}
 	defer client.End()
 	resolve("laptop.dhcp.example.org", bound.Address)
-	newCrowd4(t, l).resolveSoon(ctx, t, "dhcp.example.org", 1, 40, "10.67.0.51", "10.67.0.52", "10.67.0.53")
+	newCrowd4(t, l).resolveSoon(ctx, t, "dhcp.example.org", 1, 40, nameLimits{
+		"10.67.0.51": soon, "10.67.0.52": soon,
+		"10.67.0.53": soon + time.Second, // NSD waits a second between two reloads of its zones.
+	})
 	if err := l.Node(1).Kill(); err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -18,10 +19,14 @@ import (
 // soon is the time within which the name of a new client must resolve.
 const soon = time.Second
 
+// nameLimits has the time within which a name must resolve, by the address of the DNS server.
+type nameLimits map[string]time.Duration
+
 // resolveSoon binds new clients one by one, starting with client n, and measures the time from each ACK until
-// the client's name resolves on each server. Every client must meet the limit.
-func (c *crowd4) resolveSoon(ctx context.Context, t *testing.T, domain string, n, clients int, servers ...string) {
+// the client's name resolves on each server. Every client must meet the limit of each server.
+func (c *crowd4) resolveSoon(ctx context.Context, t *testing.T, domain string, n, clients int, limits nameLimits) {
 	t.Helper()
+	servers := slices.Sorted(maps.Keys(limits))
 	took := make(map[string][]time.Duration)
 	for i := range clients {
 		name := fmt.Sprint("new-", n+i)
@@ -52,8 +57,8 @@ func (c *crowd4) resolveSoon(ctx context.Context, t *testing.T, domain string, n
 		t.Logf("%s has new names in %s after %v, the middle one of %d; %v to %v", server, domain,
 			times[len(times)/2].Round(time.Millisecond), len(times), times[0].Round(time.Millisecond),
 			times[len(times)-1].Round(time.Millisecond))
-		if slowest := times[len(times)-1]; slowest > soon {
-			t.Errorf("%s: a new client resolves after %v, want within %v", server, slowest, soon)
+		if slowest := times[len(times)-1]; slowest > limits[server] {
+			t.Errorf("%s: a new client resolves after %v, want within %v", server, slowest, limits[server])
 		}
 	}
 }
