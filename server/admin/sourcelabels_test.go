@@ -66,6 +66,7 @@ func TestSource_OutdatedRowGivesNoScript(t *testing.T) {
 		{"removed", "", withheld, "missing"},
 		{"a bad address", web("2.1", "2.x", ",x,", ",,") + installOld, "[{image } {os linux} {rack r1}]", "refused"},
 		{"a bad identifier", web("01:01", "zz") + installOld, withheld, "refused"},
+		{"the labels of an unknown device", web("02:67:00:00:01:01", "TBD", "linux", "bsd") + installOld, withheld, "refused"},
 		{"shifted cells", web("web", "web,1") + installOld, withheld, "refused"},
 		{"twice", installWeb + web("alma", "", ",x,", ",,") + installOld, withheld, "refused"},
 		{"a conflict", web("2.1", "0.100") + installOld, withheld, "refused"},
@@ -126,6 +127,20 @@ func TestSource_LostColumnsOnlyWithholdScripts(t *testing.T) {
 		}
 		_, err = r.deliver("a", table, dry.GetDigest())
 		wantCode(t, err, codes.OK)
+	}
+}
+
+// Without its class, a machine could be sent to an installer. So only its own cell empties the label of a class.
+func TestSource_AClassIsNeverWithheld(t *testing.T) {
+	r := newSourceRig(t, strings.Replace(installSite, "{{ label.image }} ", "", 1))
+	r.table(installHead + installWeb + installKept + installOld)
+	r.table(installHead + installKept)
+	if _, labels := r.machine("10.67.2.1"); !strings.Contains(labels, "{os linux}") {
+		t.Errorf("a truncated table leaves the labels %s, want os=linux", labels)
+	}
+	r.table(installHead + strings.Replace(installWeb, "linux", "", 1) + installKept)
+	if script, _ := r.machine("10.67.2.1"); script != "" {
+		t.Errorf("the emptied cell leaves the script %q", script)
 	}
 }
 

@@ -11,9 +11,9 @@ import (
 // labelUse lists the keys of the labels that have an effect in a configuration.
 type labelUse struct {
 	scripts []string // in the placeholders of boot scripts
-	// withheld has at least one label of each script, so a machine without them gets none of these scripts.
+	// withheld are the labels of scripts that change no DHCP reply.
 	withheld []string
-	followed []string // in classes and in templates of options, unless they are withheld
+	followed []string // in classes and in templates of options
 }
 
 // labelPlaceholder matches the placeholder of a label in a valid template, or two literal braces.
@@ -29,19 +29,14 @@ func labelsIn(text string) (keys []string) {
 	return keys
 }
 
-// labelUseOf returns the use of labels in c. A label that also changes DHCP replies is withheld only for a
-// script that has no other label.
-func labelUseOf(c *config.Compiled) (u labelUse) {
-	replies := labelsOfReplies(c)
+// labelUseOf returns the use of labels in c.
+func labelUseOf(c *config.Compiled) labelUse {
+	var scripts []string
 	for _, s := range c.Config.BootScripts {
-		all := labelsIn(s.Text)
-		own := without(all, replies)
-		if len(own) == 0 {
-			own = all
-		}
-		u.scripts, u.withheld = append(u.scripts, all...), append(u.withheld, own...)
+		scripts = append(scripts, labelsIn(s.Text)...)
 	}
-	return labelUse{distinct(u.scripts), distinct(u.withheld), without(replies, u.withheld)}
+	scripts, replies := distinct(scripts), labelsOfReplies(c)
+	return labelUse{scripts, without(scripts, replies), replies}
 }
 
 // labelsOfReplies returns the keys of the labels that are classes, or are in templates of options.

@@ -103,8 +103,7 @@ func (o *outdated) add(r *sheetRow, said *reservation.Record) {
 		o.why = fmt.Sprintf("row %d is refused", r.input.Number)
 	}
 	damaged := slices.ContainsFunc(r.input.Problems, func(p spreadsheet.Problem) bool { return p.Column == "" })
-	if !damaged && (!said.Address.IsValid() || said.Address == o.old.Address) &&
-		(len(said.Identities()) == 0 || shareClient(o.old, said)) {
+	if !damaged && shareClient(o.old, said) && (!said.Address.IsValid() || said.Address == o.old.Address) {
 		o.cells = append(o.cells, r.input.Reservation.GetLabels())
 	}
 }
