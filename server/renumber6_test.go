@@ -120,12 +120,14 @@ func TestServe6_W_024_StackAfterBootCode(t *testing.T) {
 	for what, c := range map[string]struct {
 		duid     byte
 		options  []dhcpv6.Option
+		renews   bool
 		passesOn bool
 	}{
-		"the stack":                   {1, []dhcpv6.Option{dns}, true},
-		"a system with another DUID":  {2, []dhcpv6.Option{dns}, false},
-		"a system that requests more": {1, []dhcpv6.Option{more}, false},
-		"a system with a name":        {1, []dhcpv6.Option{dns, name}, false},
+		"the stack":                   {1, []dhcpv6.Option{dns}, false, true},
+		"a system that renews":        {1, []dhcpv6.Option{dns}, true, false},
+		"a system with another DUID":  {2, []dhcpv6.Option{dns}, false, false},
+		"a system that requests more": {1, []dhcpv6.Option{more}, false, false},
+		"a system with a name":        {1, []dhcpv6.Option{dns, name}, false, false},
 	} {
 		s := newSite6(t, `subnets: [{prefix: "2001:db8:67::/64", pools: ["2001:db8:67::a-2001:db8:67::f"],
   reservations: [{hardware: "02:67:00:00:00:33", address: "`+reserved+`"}]}]`)
@@ -141,6 +143,10 @@ func TestServe6_W_024_StackAfterBootCode(t *testing.T) {
 		}
 		if !request(1, 1, dhcpv6.OptClientArchType(16)) || !request(c.duid, 2, c.options...) {
 			t.Fatalf("%s: the boot code or its successor lacks the reserved address", what)
+		}
+		if renewal := message(dhcpv6.MessageTypeRenew, c.duid, server, na(2, reserved)); c.renews {
+			renewal.UpdateOption(dns)
+			s.say(renewal)
 		}
 		if got := request(3, 3); got != c.passesOn {
 			t.Errorf("after %s, the next client gets the reserved address: %t, want %t", what, got, c.passesOn)

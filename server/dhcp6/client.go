@@ -147,8 +147,9 @@ func (q *Query) Firmware() bool {
 }
 
 // isStack reports whether the IA with key k is the IPv6 stack of UEFI, whose boot code has asked first.
-// The stack does not identify itself. But it has the DUID and the card of a lease with the mark of firmware,
-// and it sends no name and requests only DNS servers (design/clients.md#firmware-handover).
+// The stack does not identify itself. But it has the DUID and the card of a lease that firmware still holds,
+// and it sends no name and requests only DNS servers (design/clients.md#firmware-handover). A renewal never
+// counts, so a system that looks the same does not keep the mark.
 func (c *chooser) isStack(k lease.Key) bool {
 	const onlyDNSServers = "\x00\x17"
 	if requested, _ := c.query.Option(optORO); string(requested) != onlyDNSServers || len(c.query.IAs) != 1 {
@@ -157,8 +158,11 @@ func (c *chooser) isStack(k lease.Key) bool {
 	if _, named := c.query.Option(optFQDN); named || k.IsForPrefixes() {
 		return false
 	}
+	if c.query.Type != Solicit && c.query.Type != Request {
+		return false
+	}
 	return slices.ContainsFunc(c.view.Held(k.Device()), func(l lease.Lease) bool {
-		return l.Firmware && l.CHAddr == c.hardware && l.Booked > c.view.Clock()
+		return l.Firmware && l.Status == lease.Bound && l.Booked > c.view.Clock() && l.CHAddr == c.hardware
 	})
 }
 
