@@ -1,7 +1,9 @@
 ---
 # A node that this run has just started needs no restart.
 - name: Wait until the cluster can do without this node
-  ansible.builtin.command: dhcpctl cluster upgrade wait --steady {{ port67_steady }}
+  ansible.builtin.command: >-
+    dhcpctl cluster upgrade wait --steady {{ port67_steady }}
+    {{ '--allow-subnet-outage' if port67_allow_subnet_outage | bool else '' }}
   changed_when: false
   when:
     - port67_service is not changed or port67_newer is changed
