@@ -81,7 +81,7 @@ func TestSearch_WhatPeopleType(t *testing.T) {
 func subnetCommands(c *cobra.Command) (paths []string) {
 	takes := strings.Contains(c.Use, "PREFIX")
 	c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-		takes = takes || strings.Contains(f.Name, "subnet") || f.Name == "link"
+		takes = takes || strings.Contains(f.Name, "subnet") && f.Value.Type() != "bool" || f.Name == "link"
 	})
 	if takes {
 		paths = append(paths, strings.TrimPrefix(c.CommandPath(), "dhcpctl "))
