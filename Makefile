@@ -49,7 +49,7 @@ LAB   ?= .
 TIME  ?= 1m
 FUZZ  ?= .
 
-.PHONY: help run check test test-build ci verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
+.PHONY: help run check test ci verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
 	stages conformance recordings mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
 	vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-ci packages-verify
 
@@ -93,10 +93,7 @@ $(SUITES):
 upgrades:
 	@$(MAKE) --no-print-directory lab LAB=TestUpgrade_P16 LAB_FULL=1
 
-# These targets compile what the tests need, so that no compiler runs next to tests with real clocks.
-test-build:
-	$(GO) list -export -f '{{/* no output */}}' -deps -test ./...
-
+# Compiles what make race and make chaos need, so that make verify can do this while the lab waits.
 race-build:
 	CGO_ENABLED=1 $(GO) list -race -export -f '{{/* no output */}}' -deps -test ./cluster/... ./server/... ./cmd/... ./ops/chaos
 
@@ -248,7 +245,7 @@ packages-test:
 
 packages-ci:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client tshark \
-		nftables iproute2 chromium procps
+		nftables iproute2 systemd chromium procps
 
 packages-verify:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client bird2 \

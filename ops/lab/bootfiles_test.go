@@ -202,6 +202,8 @@ func TestBootFiles(t *testing.T) {
 }
 
 // A node that lacks a boot file lets another node answer firmware, but still answers if all nodes lack it.
+//
+//lab:alone
 func TestBootFiles_ANodeLacksAFile(t *testing.T) {
 	ctx := t.Context()
 	folders, nodeFiles := bootFolders(t, map[string][]byte{"snponly.efi": []byte("efi")})

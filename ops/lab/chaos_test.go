@@ -181,6 +181,8 @@ func TestChaos_P10_CutOff(t *testing.T) {
 
 // TestChaos_HA012_NoQuorum kills two of three nodes. Clients still renew, and a device that reboots keeps its
 // address.
+//
+//lab:alone
 func TestChaos_HA012_NoQuorum(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{
 		// Renewals go to all nodes, so the surviving node also answers the clients of the dead nodes.

@@ -303,7 +303,7 @@ func (c *crowd4) zones() (forward, reverse []string) {
 // a DNS server is down. At the end, the zones in BIND and Knot contain exactly the names of the remaining
 // clients and the static records.
 //
-//lab:heavy
+//lab:alone
 func TestDNSUpdates(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()

@@ -27,6 +27,8 @@
 //
 //	//lab:alone   it floods the nodes, or judges a tight delay or a rate, so it gets the whole machine
 //	//lab:heavy   it keeps about one processor busy
+//	//lab:long    it mostly waits, but for minutes, so it starts early
+//	//lab:first   it builds programs for the other tests, before they start
 //	//lab:quick   it belongs to the few tests that check every change
 //
 // A test with many variants plays a sample, with the same limits. With LAB_FULL=1 in the environment, it plays

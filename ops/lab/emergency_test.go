@@ -164,6 +164,8 @@ func (o operator) admitsItsUnappliedLog(commands string) {
 }
 
 // TestEmergency_OneClusterManyFaults follows the advice for faults that cost no data, one after the other.
+//
+//lab:long
 func TestEmergency_OneClusterManyFaults(t *testing.T) {
 	r := newRig(t, Options{Nodes: 4, Members: 3, Build: []string{"-tags", "faults,grpcnotrace"}},
 		load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})

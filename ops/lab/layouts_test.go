@@ -202,6 +202,8 @@ func TestLayout_TwoRoomsAndAWitness(t *testing.T) {
 }
 
 // Each relay agent sends only to the node in its own room, so a room is served only if its node has a leader.
+//
+//lab:long
 func TestLayout_LineBetweenTheRooms(t *testing.T) {
 	r := newLayout(t, "room: east", "room: west", "room: cloud\nwitness: on")
 	r.helpers(1, 1)

@@ -145,6 +145,8 @@ func (s *nameServer) start(t *testing.T, l *Lab) *Background {
 
 // Third-party secondary servers and resolvers answer forward and reverse queries for active clients, and keep
 // working when the first node in their configuration is dead.
+//
+//lab:alone
 func TestNames_OtherServers(t *testing.T) {
 	ctx := t.Context()
 	l, err := New(ctx, Options{

@@ -15,13 +15,16 @@ import (
 //lab:first
 //lab:quick
 func TestPrograms(t *testing.T) {
-	l, last := &Lab{opts: Options{Log: t.Output()}}, releases(t)[0]
-	if err := l.build(t.Context()); err != nil {
-		t.Fatal(err)
+	last := releases(t)[0]
+	programs := map[string]string{nextRelease(t): "99.0.0", last.build(t): last.version}
+	for _, flags := range [][]string{nil, {"-ldflags=-w"}, {"-tags", "faults,grpcnotrace"}} {
+		l := &Lab{opts: Options{Build: flags, Log: t.Output()}}
+		if err := l.build(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		programs[l.opts.Daemon], programs[l.opts.Ctl] = origin.Release, origin.Release
 	}
-	for program, want := range map[string]string{
-		l.opts.Daemon: origin.Release, l.opts.Ctl: origin.Release, nextRelease(t): "99.0.0", last.build(t): last.version,
-	} {
+	for program, want := range programs {
 		if got, err := run(t.Context(), program, "--version"); err != nil || !strings.Contains(got, " v"+want) {
 			t.Errorf("%s: got %q, %v; want release %s", program, got, err, want)
 		}

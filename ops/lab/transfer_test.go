@@ -12,6 +12,8 @@ import (
 
 // TestTransfer_G15_ToAStoppedNode tries twice to transfer leadership to a paused node, and then also cuts the
 // leader off from the third node. After the network has recovered, clients are served again.
+//
+//lab:alone
 func TestTransfer_G15_ToAStoppedNode(t *testing.T) {
 	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	r.holding(r.load.Add(load.Group{Clients: 50, Rate: 50}), 50)

@@ -20,6 +20,7 @@ import (
 
 // At full size, the test has more clients, and the cluster stays mixed for longer.
 //
+//lab:long
 //lab:quick
 func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 	if !full() {

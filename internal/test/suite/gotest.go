@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os/exec"
 	"slices"
 	"strings"
-
-	"port67/internal/test/privilege"
 )
 
 // goTest describes a call of go test.
@@ -28,23 +27,29 @@ func (g goTest) part(name string) part { return part{name, g.run} }
 
 // run calls go test and returns one result for each top-level test.
 func (g goTest) run(ctx context.Context, log io.Writer) []result {
-	// Many tests wait for clocks and disks, so four packages run at a time. The linter includes go vet.
-	argv := slices.Concat([]string{"go", "test", "-json", "-vet=off", "-p=4", "-timeout=15m"},
+	// No compiler runs next to tests with real clocks. A package that does not compile fails again below.
+	_ = g.command(ctx, computing(slices.Concat([]string{"go", "list", "-export", "-deps", "-test"}, g.flags,
+		g.packages)...)).Run()
+	// Many tests wait for clocks and disks, so four run at a time. The linter includes go vet.
+	argv := slices.Concat([]string{"go", "test", "-json", "-vet=off", "-p=4", "-parallel=4", "-timeout=15m"},
 		g.flags, g.filter, g.packages)
 	if !g.cached {
 		argv = slices.Insert(argv, 2, "-count=1")
 	}
-	if privilege.Held() { // Only a privileged process can give the tests their normal priority back.
-		argv = computing(slices.Insert(argv, 2, "-exec=nice -n -10 env -u GOGC")...)
-	}
+	cmd := g.command(ctx, argv)
+	events := &eventReader{call: g, log: log, running: map[testID]*strings.Builder{}}
+	cmd.Stdout, cmd.Stderr = events, events
+	return events.finish(cmd.Run())
+}
+
+// command prepares a go command for the module and the flags of g.
+func (g goTest) command(ctx context.Context, argv []string) *exec.Cmd {
 	cmd := command(ctx, argv...)
 	cmd.Dir = g.dir
 	if slices.Contains(g.flags, "-race") {
 		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
 	}
-	events := &eventReader{call: g, log: log, running: map[testID]*strings.Builder{}}
-	cmd.Stdout, cmd.Stderr = events, events
-	return events.finish(cmd.Run())
+	return cmd
 }
 
 // repeat returns the command that runs one test of a package, or all tests if test is empty.

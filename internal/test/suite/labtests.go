@@ -19,6 +19,7 @@ type need int
 
 const (
 	first need = iota // builds the programs for all other tests, so nothing runs next to it
+	long              // mostly waits, but for minutes, so it must not start last
 	heavy             // keeps one processor busy
 	light             // mostly waits
 	alone             // floods the nodes or judges tight limits, so nothing runs next to it
@@ -29,7 +30,7 @@ const labsPerProcessor = 3
 
 // weight returns how many of the jobs of a run the test occupies.
 func (n need) weight(jobs int) int64 {
-	return int64([]int{first: jobs, heavy: min(labsPerProcessor, jobs), light: 1, alone: jobs}[n])
+	return int64([]int{first: jobs, long: 1, heavy: min(labsPerProcessor, jobs), light: 1, alone: jobs}[n])
 }
 
 // labTest is a top-level test in a file with the build tag lab. The directives in its comment say what it
@@ -90,8 +91,8 @@ func labTestsIn(file string) (tests []labTest, _ error) {
 		t := labTest{dir: filepath.Dir(file), name: f.Name.Name, need: light}
 		for _, c := range cmp.Or(f.Doc, &ast.CommentGroup{}).List {
 			if word, ok := strings.CutPrefix(c.Text, "//lab:"); ok && !t.declare(word) {
-				return nil, fmt.Errorf("%s: %s: %s is unknown or a second need: use one of first, heavy and alone, "+
-					"and quick", file, t.name, c.Text)
+				return nil, fmt.Errorf("%s: %s: %s is unknown or a second need: use one of first, long, heavy "+
+					"and alone, and quick", file, t.name, c.Text)
 			}
 		}
 		tests = append(tests, t)
@@ -105,7 +106,7 @@ func (t *labTest) declare(word string) bool {
 		t.quick = true
 		return true
 	}
-	n, known := map[string]need{"first": first, "heavy": heavy, "alone": alone}[word]
+	n, known := map[string]need{"first": first, "long": long, "heavy": heavy, "alone": alone}[word]
 	if !known || t.need != light {
 		return false
 	}

@@ -18,8 +18,6 @@ func (s *suite) test(ctx context.Context) {
 	if os.Geteuid() == 0 && !s.play(ctx, install("packages-test")) {
 		return
 	}
-	// A package that does not compile fails again as a unit test, and the other packages still run.
-	s.play(ctx, target("test-build"))
 	if !privilege.Held() {
 		s.play(ctx, s.unit(), skip("failover", privilege.Missing))
 		return
@@ -45,8 +43,7 @@ func (s *suite) ci(ctx context.Context) {
 	}
 	host := unchanged(watched(), "sudo make ci")
 	s.play(ctx, staticChecks()...)
-	s.play(ctx, target("race-build"), race(),
-		part{"lab", (&labRun{pattern: ".", jobs: s.jobs, quick: true, echo: io.Discard}).run}, host)
+	s.play(ctx, race(), part{"lab", (&labRun{pattern: ".", jobs: s.jobs, quick: true, echo: io.Discard}).run}, host)
 }
 
 // staticChecks returns the linters, the type checks and the compatibility check.
@@ -61,7 +58,7 @@ func (s *suite) verify(ctx context.Context) {
 		return
 	}
 	host := unchanged(watched(), "sudo make verify")
-	s.play(ctx, target("test-build"), s.unit())
+	s.play(ctx, s.unit())
 	s.play(ctx, part{"lab", (&labRun{pattern: ".", jobs: s.jobs, echo: io.Discard, meanwhile: func() {
 		s.play(ctx, staticChecks()...)
 		s.play(ctx, target("race-build"), target("tofu"), target("alerts"), target("manifests"), target("laptops"),
