@@ -111,6 +111,23 @@ subnets: [{prefix: "2001:db8:67::/64", pools: ["2001:db8:67::a-2001:db8:67::f"],
 	}
 }
 
+// Boot code that is offered no boot file sends no REQUEST, and the machine starts its system.
+func TestServe6_W_024_BootCodeOnlySolicits(t *testing.T) {
+	const reserved = "2001:db8:67::100"
+	for duid, passesOn := range map[byte]bool{1: true, 2: false} { // 2 is the firmware of a guest.
+		s := newSite6(t, `subnets: [{prefix: "2001:db8:67::/64", pools: ["2001:db8:67::a-2001:db8:67::f"],
+  reservations: [{hardware: "02:67:00:00:00:33", address: "`+reserved+`"}]}]`)
+		s.in.Hardware = "\x02\x67\x00\x00\x00\x33"
+		s.bind(1, na(1))
+		offered, _ := gets(s.say(message(dhcpv6.MessageTypeSolicit, duid, na(2), dhcpv6.OptClientArchType(7))))
+		got, _ := s.bind(3, na(3))
+		if slices.Contains(offered, reserved) != passesOn || slices.Contains(got, reserved) != passesOn {
+			t.Errorf("firmware %d is offered %v, and the system gets %v; want the reserved address: %t", duid,
+				offered, got, passesOn)
+		}
+	}
+}
+
 // After the boot code of UEFI, only its IPv6 stack keeps the mark of firmware. A system keeps its address.
 func TestServe6_W_024_StackAfterBootCode(t *testing.T) {
 	const reserved = "2001:db8:67::100"

@@ -75,6 +75,7 @@ func (s *State) offer(c Offer) Result {
 	if why, ok := q.withinLimits(a); !ok {
 		return q.refused(leases, e, OverLimit, why)
 	}
+	q.noteFirmware(a, &c.Client)
 	r := Result{Known: len(leases) > 0, Lease: q.hold(e, a, &c.Client)}
 	r.Told = s.leaseTime(q.effective(e), e, 0)
 	return r

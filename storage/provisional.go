@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"net/netip"
+
 	"port67/internal/feature"
 	"port67/storage/lease"
 )
@@ -21,6 +23,18 @@ func (s *State) provisional(l *lease.Lease) bool {
 // unpromised reports whether no node can have repeated the booking of l to a client that boots.
 func (s *State) unpromised(l *lease.Lease) bool {
 	return s.level >= feature.Provisional && (s.provisional(l) || s.mayRevoke(l))
+}
+
+// noteFirmware gives the mark to the provisional lease of a if the holder's boot code asks for an offer. Boot
+// code that is offered no boot file sends no further message, and the machine starts its system.
+func (c *linkClient) noteFirmware(a netip.Addr, from *Client) {
+	if !from.Firmware || !c.ia {
+		return
+	}
+	if l, _ := c.s.leases.Get(a); c.s.provisional(&l) && c.succeedsHolder(&l) {
+		l.Firmware, l.Terms, l.FirmUntil = true, lease.Revocable, 0
+		c.s.leases.Put(l)
+	}
 }
 
 // mayBeStack reports whether a grant of k to the client may go to the IPv6 stack of firmware, which has one

@@ -166,6 +166,16 @@ func (c *chooser) isStack(k lease.Key) bool {
 	})
 }
 
+// revealsFirmware reports whether the log must learn that the holder of address a is firmware, because client
+// is its boot code.
+func (c *chooser) revealsFirmware(client *storage.Client, a netip.Addr) bool {
+	if !client.Firmware || !client.Succeeds {
+		return false
+	}
+	l, _ := c.view.Lease(a)
+	return l.Terms == lease.Firm && c.view.Revocable(&l) // Only a provisional lease is both.
+}
+
 // client returns the description of an IA for commands.
 func (c *chooser) client(k lease.Key) storage.Client {
 	return storage.Client{

@@ -74,7 +74,7 @@ func (c *chooser) solicit() Decision {
 			}
 			known := c.holds(a.Key, addr)
 			d.Stranger = d.Stranger || !known
-			if a.Hold = ours; !ours {
+			if a.Hold = ours && !c.revealsFirmware(&client, addr); !a.Hold {
 				a.commands = []storage.Command{
 					storage.Offer{Client: client, Link: c.Path.Link, Wish: addr, Bits: length},
 				}
