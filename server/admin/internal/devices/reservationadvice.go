@@ -10,7 +10,9 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/configs"
+	"port67/server/admin/internal/lastmessage"
 	"port67/server/admin/internal/problems"
+	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -22,18 +24,28 @@ func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainRespon
 ) (advice []string) {
 	for _, r := range d.out.GetReservations() {
 		a, err := netip.ParseAddr(r.GetAddress())
-		if x := would[a.Is6()]; err != nil || x == nil || x.GetAddress() == r.GetAddress() {
+		x := would[a.Is6()]
+		if err != nil || x == nil || x.GetAddress() == r.GetAddress() {
 			continue
 		}
 		var l lease.Lease
 		s.Cluster.Read(func(v storage.View) { l, _ = v.Lease(a) })
-		if l.FreeFrom() <= now.Now || d.isIdentifiedBy(leaseIdentifiers(&l)) { // advise names its own DECLINEs.
+		own := d.isIdentifiedBy(leaseIdentifiers(&l))
+		refused := x.GetAddress() != "" || x.GetOutcome() == outcome.ExhaustedTold.String()
+		earlierSystem := own && a.Is6() && l.Status != lease.Declined && refused && d.hasOtherDUID(&l)
+		if l.FreeFrom() <= now.Now || own && !earlierSystem { // advise names its own DECLINEs.
 			continue
 		}
 		other := s.LeaseOf(&l, now.Compiled, now.Now)
 		text := "The device cannot get its reserved address " + r.GetAddress()
 		if until := other.GetReusableTime(); until != nil {
 			text += " until " + until.AsTime().Format(time.DateTime) + " UTC"
+		}
+		if earlierSystem {
+			advice = append(advice, fmt.Sprintf("%s, because the address is booked for another DUID on the same "+
+				"network card. If that system has stopped, run dhcpctl lease delete %s --force. If the card never "+
+				"runs two systems at a time, set identity.card-handover for later boots.", text, a))
+			continue
 		}
 		if l.Status == lease.Declined {
 			advice = append(advice, text+", because the address was declined. Find the host that uses the address, "+
@@ -94,6 +106,14 @@ func (d *device) scriptAdvice() (advice []string) {
 		}
 	}
 	return advice
+}
+
+// hasOtherDUID reports whether the device has the card of l, and has last sent a DUID that l does not have.
+func (d *device) hasOtherDUID(l *lease.Lease) bool {
+	return slices.Contains(d.identifiers, deviceIdentifier{byHardware, l.CHAddr}) &&
+		slices.ContainsFunc(d.last, func(m *lastmessage.Message) bool {
+			return m.Client.DUID() != "" && m.Client.DUID() != l.Client.DUID()
+		})
 }
 
 // isIdentifiedBy reports whether the device has one of the identifiers.
