@@ -295,19 +295,27 @@ warning. The most serious problem is shown with its remedy.`,
 		if out.level != levelOK {
 			return out, nil
 		}
-		alarms, err := call(t, c, waitDefault, adminv1.NewAlarmServiceClient,
-			adminv1.AlarmServiceClient.ListAlarms, &adminv1.ListAlarmsRequest{})
-		if status.Code(err) == codes.Unimplemented { // Older nodes serve no boot files.
-			return out, nil
-		}
-		for _, a := range alarms.GetAlarms() { // The status has the boot files of only one node.
-			if a.GetKind() == "boot_files_missing" {
-				out.level, out.text = levelWarning, a.GetSubject()+": "+a.GetText()+": "+a.GetRemedy()
-				break
-			}
+		lacking, err := t.bootAlarms(c)
+		if len(lacking) > 0 {
+			out.level, out.text = levelWarning, alarmWithRemedy(lacking[0])
 		}
 		return out, err
 	})
+}
+
+// bootAlarms returns the alarms of nodes that lack boot files. The status has those of only one node.
+func (t *tool) bootAlarms(c *cobra.Command) ([]*adminv1.Alarm, error) {
+	resp, err := call(t, c, waitDefault, adminv1.NewAlarmServiceClient,
+		adminv1.AlarmServiceClient.ListAlarms, &adminv1.ListAlarmsRequest{})
+	if status.Code(err) == codes.Unimplemented { // Older nodes serve no boot files.
+		return nil, nil
+	}
+	return slices.DeleteFunc(resp.GetAlarms(),
+		func(a *adminv1.Alarm) bool { return a.GetKind() != "boot_files_missing" }), err
+}
+
+func alarmWithRemedy(a *adminv1.Alarm) string {
+	return a.GetSubject() + ": " + a.GetText() + ": " + a.GetRemedy()
 }
 
 // clusterResult converts the cluster's status into a result that reports the most serious finding.

@@ -187,8 +187,12 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 		}
 		return r.await(ctx, nil)
 	}
+	lacked, err := r.bootAlarms(r.c)
+	if err != nil {
+		return nil, err
+	}
 	// If the answer is lost, the node may be restarting, and the wait shows whether it is.
-	_, err := r.restartNode(r.c, n.GetId(), false)
+	_, err = r.restartNode(r.c, n.GetId(), false)
 	if err != nil && status.Code(err) != codes.Unavailable {
 		return nil, err
 	}
@@ -205,7 +209,20 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 			"install %[3]s on all nodes, wait until %[1]s runs, and repeat this command", name, err, n.GetVersion())
 	}
 	fmt.Fprintf(r.err, "%s: restarted, runs %s; steady for %s\n", name, version, shortSpan(r.steady))
-	return st, nil
+	return st, r.stillBoots(name, lacked)
+}
+
+// stillBoots returns an error if the restart of a node has raised an alarm about boot files, so that the other
+// nodes keep serving theirs. lacked holds the earlier alarms.
+func (r *rollout) stillBoots(name string, lacked []*adminv1.Alarm) error {
+	lacking, err := r.bootAlarms(r.c)
+	for _, a := range lacking {
+		if !slices.ContainsFunc(lacked, func(b *adminv1.Alarm) bool { return b.GetSubject() == a.GetSubject() }) {
+			return fmt.Errorf("stopped after the restart of node %s: %s\nCheck the other nodes for the same "+
+				"fault, and repeat this command", name, alarmWithRemedy(a))
+		}
+	}
+	return err
 }
 
 // programs returns the installed programs of all nodes.

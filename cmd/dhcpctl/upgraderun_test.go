@@ -21,8 +21,10 @@ import (
 // upgradable is a cluster of three nodes that run v1, have v2 installed, and restart at once.
 type upgradable struct {
 	adminv1.UnimplementedClusterServiceServer
-	tolerance int32
-	losses    []*adminv1.Loss
+	adminv1.UnimplementedAlarmServiceServer
+	lacksFiles string // the node that refuses its boot files with v2
+	tolerance  int32
+	losses     []*adminv1.Loss
 
 	mu        sync.Mutex
 	refusals  int // the number of requests that the leader still refuses
@@ -41,6 +43,16 @@ func (u *upgradable) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adm
 		st.Nodes = append(st.Nodes, n)
 	}
 	return st, nil
+}
+
+func (u *upgradable) ListAlarms(context.Context, *adminv1.ListAlarmsRequest) (*adminv1.ListAlarmsResponse, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	resp := &adminv1.ListAlarmsResponse{}
+	if slices.Contains(u.restarted, u.lacksFiles) {
+		resp.Alarms = []*adminv1.Alarm{{Kind: "boot_files_missing", Subject: "node " + u.lacksFiles, Text: "mode 0640"}}
+	}
+	return resp, nil
 }
 
 func (*upgradable) ListPrograms(context.Context, *adminv1.ListProgramsRequest) (*adminv1.ListProgramsResponse, error) {
@@ -80,6 +92,8 @@ func TestUpgradeRun(t *testing.T) {
 		{"their outage is allowed", upgrade + allow, &upgradable{tolerance: 1, losses: alone}, 0, "n2 n3 n1", "warning: while node n3 is stopped, yard"},
 		{"wait allows it, too", "cluster upgrade wait --steady 0s" + allow, &upgradable{tolerance: 1, losses: alone}, 0, "", ""},
 		{"a single restart warns", "node restart n2", &upgradable{tolerance: 1, losses: alone}, 0, "n2", "while node n2 is stopped, dock"},
+		{"a node loses its boot files", upgrade, &upgradable{tolerance: 1, lacksFiles: "n2"}, 1, "n2", "node n2: mode 0640"},
+		{"a repeated run continues", upgrade, &upgradable{tolerance: 1, lacksFiles: "n2", restarted: []string{"n2"}}, 0, "n2 n3 n1", ""},
 		{"the quorum still counts", upgrade + brief + allow, &upgradable{losses: alone}, 1, "", "cannot tolerate the loss"},
 		{"so does the only serving node", upgrade + brief + allow, &upgradable{tolerance: 1, losses: only}, 1, "", "no new leases anywhere"},
 	} {
@@ -90,6 +104,7 @@ func TestUpgradeRun(t *testing.T) {
 		}
 		server := grpc.NewServer()
 		adminv1.RegisterClusterServiceServer(server, c.cluster)
+		adminv1.RegisterAlarmServiceServer(server, c.cluster)
 		go server.Serve(l)
 		var out strings.Builder
 		code := run(append(strings.Fields(c.args), "--socket", socket),

@@ -60,7 +60,8 @@ func (s *Server) lacking(names []string) (trouble, remedy string) {
 		lacks = append(lacks[:3], fmt.Sprintf("and %d more", len(lacks)-3))
 	}
 	return "the configuration names boot files that the node cannot serve: " + strings.Join(lacks, ", "),
-		"copy the files to " + s.opt.Folder + ", and make them readable for everybody"
+		"copy the files to " + s.opt.Folder + ", and make them readable for everybody; boot.folder must be " +
+			"outside the data folder"
 }
 
 // digests caches the hashes of the files in the folder.
