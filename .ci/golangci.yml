@@ -24,3 +24,5 @@ linters:
     rules:
       - path: _test\.go
         linters: [errcheck]
+      - text: 'SA1019: filippo.io/age\.(GenerateX25519Identity|ParseRecipients)' # Existing backups have X25519 keys.
+        linters: [staticcheck]

@@ -29,7 +29,6 @@ func TestBackupCreate_StartsOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop()
-	//nolint:staticcheck // Most users have X25519 keys.
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -108,7 +108,6 @@ func setup(env *testscript.Env) error {
 	env.Values[clusterKey{}] = cluster
 	env.Setenv("DHCPCTL_SOCKET", socket)
 	env.Setenv("TZ", "UTC")
-	//nolint:staticcheck // Most users have X25519 keys.
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err

@@ -72,7 +72,6 @@ func Recipients(texts []string) ([]age.Recipient, error) {
 	}
 	var out []age.Recipient
 	for _, text := range texts {
-		//nolint:staticcheck // Existing backup jobs name X25519 recipients.
 		r, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil {
 			return nil, fmt.Errorf("recipient %q: not an age public key (age1…); create one with age-keygen", text)
@@ -85,7 +84,6 @@ func Recipients(texts []string) ([]age.Recipient, error) {
 // Seal generates a key pair for one backup. It returns the recipient, and the identity encrypted with the
 // passphrase. So the passphrase never leaves the machine on which it was typed.
 func Seal(passphrase string) (recipient string, sealed []byte, err error) {
-	//nolint:staticcheck // Existing backup jobs name X25519 recipients.
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", nil, err

@@ -43,7 +43,8 @@ func (s *suite) ci(ctx context.Context) {
 	}
 	host := unchanged(watched(), "sudo make ci")
 	s.play(ctx, staticChecks()...)
-	s.play(ctx, race(), part{"lab", (&labRun{pattern: ".", jobs: s.jobs, quick: true, echo: io.Discard}).run}, host)
+	lab := &labRun{pattern: ".", jobs: s.jobs, quick: true, echo: io.Discard}
+	s.play(ctx, race(), part{"lab", lab.run}, host)
 }
 
 // staticChecks returns the linters, the type checks and the compatibility check.

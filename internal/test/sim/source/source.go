@@ -134,7 +134,6 @@ func newFolder() (f folder, err error) {
 	if f.key, err = x509.MarshalPKCS8PrivateKey(signer); err != nil {
 		return f, err
 	}
-	//nolint:staticcheck // Most users have X25519 keys.
 	if f.identity, err = age.GenerateX25519Identity(); err != nil {
 		return f, err
 	}
