@@ -212,8 +212,8 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 	return st, r.stillBoots(name, lacked)
 }
 
-// stillBoots returns an error if the restart of a node has raised an alarm about boot files, so that the other
-// nodes keep serving theirs. lacked holds the earlier alarms.
+// stillBoots returns an error if the restart of a node has raised an alarm about boot files, so that the
+// other nodes keep serving theirs. lacked holds the earlier alarms.
 func (r *rollout) stillBoots(name string, lacked []*adminv1.Alarm) error {
 	lacking, err := r.bootAlarms(r.c)
 	for _, a := range lacking {
