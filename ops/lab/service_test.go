@@ -13,6 +13,10 @@ import (
 	"time"
 )
 
+// takeoverMax is the longest time without a working holder. If the holder was the leader, an election comes
+// first, and the new leader then waits a second for contact with the holder.
+const takeoverMax = pauseMax + time.Second
+
 // Clients see the service address as their server. One node holds the address, and another node takes it over
 // soon after the holder is killed, paused, partitioned or terminated. Clients keep renewing with the same
 // address (HA-001).
@@ -33,7 +37,7 @@ func TestServiceAddress_HA_001(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	holder := awaitHolder(t, l, address, 0)
+	holder := settledHolder(t, l, address, 1)
 	client := startClient(t, l, host, Udhcpc, 600)
 	defer client.End()
 	bound, err := client.Await(ctx, "bound", 40*time.Second)
@@ -61,8 +65,8 @@ func TestServiceAddress_HA_001(t *testing.T) {
 			holder = awaitHolder(t, l, address, holder)
 			took := time.Since(began).Round(10 * time.Millisecond)
 			t.Logf("FIGURE service address of a node that was %s: at another one after %v", blow.name, took)
-			if took > pauseMax {
-				t.Errorf("another node has the address after %v, want at most %v", took, pauseMax)
+			if took > takeoverMax {
+				t.Errorf("another node has the address after %v, want at most %v", took, takeoverMax)
 			}
 			if err := client.Renew(); err != nil {
 				t.Fatal(err)
@@ -73,28 +77,42 @@ func TestServiceAddress_HA_001(t *testing.T) {
 			if err := blow.mends(before); err != nil {
 				t.Fatal(err)
 			}
-			err := Poll(ctx, "one node has the address, and all serve", time.Minute, func(ctx context.Context) error {
-				status, err := l.Status(ctx, holder)
-				if err != nil {
-					return err
-				}
-				for _, m := range status.Members {
-					if m.Buckets == 0 {
-						return fmt.Errorf("%s serves nobody", m.Name)
-					}
-				}
-				has := holders(l, address)
-				if len(has) != 1 {
-					return fmt.Errorf("nodes %v have it", has)
-				}
-				holder = has[0]
-				return nil
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
+			holder = settledHolder(t, l, address, holder)
 		})
 	}
+}
+
+// settledHolder waits until all nodes serve, as node asked reports, and returns the only holder of the address.
+func settledHolder(t *testing.T, l *Lab, address string, asked int) (holder int) {
+	t.Helper()
+	var since time.Time
+	err := Poll(t.Context(), "one node has the address, and all serve", time.Minute, func(ctx context.Context) error {
+		status, err := l.Status(ctx, asked)
+		if err != nil {
+			return err
+		}
+		for _, m := range status.Members {
+			if m.Buckets == 0 {
+				return fmt.Errorf("%s serves nobody", m.Name)
+			}
+		}
+		has := holders(l, address)
+		if len(has) != 1 {
+			return fmt.Errorf("nodes %v have it", has)
+		}
+		// The address follows the buckets within a second.
+		if has[0] != holder {
+			holder, since = has[0], time.Now()
+		}
+		if time.Since(since) < time.Second {
+			return fmt.Errorf("node %d has just taken it", holder)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return holder
 }
 
 // awaitHolder waits until a node other than former holds the address, and returns the index of that node.
