@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -197,9 +198,12 @@ func TestWebhook_NoAnswer(t *testing.T) {
 // Servers close idle connections after a few seconds, possibly just as a webhook arrives. That does not count
 // as a failure.
 func TestWebhook_MeetsTheEndOfAConnection(t *testing.T) {
-	const most = 3 // requests per connection
+	const most = 3    // requests per connection
+	var mu sync.Mutex // Each connection has its own goroutine.
 	asked, answered := map[string]int{}, 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
 		if asked[r.RemoteAddr]++; asked[r.RemoteAddr] > most {
 			panic(http.ErrAbortHandler) // It closes the connection without an answer.
 		}
@@ -212,6 +216,8 @@ func TestWebhook_MeetsTheEndOfAConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	mu.Lock()
+	defer mu.Unlock()
 	if answered != 2*most || len(asked) != 2 {
 		t.Errorf("%d answers, connections %v", answered, asked)
 	}
