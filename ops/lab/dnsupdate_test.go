@@ -366,10 +366,36 @@ func TestDNSUpdates(t *testing.T) {
 	if t.Logf("%d of %d RELEASEs were lost", lost, most/4-1); lost == most/4-1 {
 		t.Error("no RELEASE has taken effect")
 	}
+	c.keepOldNames(t, l, leader, leases, some(most/4, most/2))
 	forward, reverse := c.zones()
 	s.await(ctx, "10.67.0.53", "example.org", forward)
 	s.await(ctx, "10.67.0.54", "67.10.in-addr.arpa", reverse)
 	t.Logf("the zones are right after %v", time.Since(began))
+}
+
+// keepOldNames expects the old name for each renamed client whose lease still has that name. A node that cannot
+// commit a REQUEST answers within the booking, and the new name is then not stored. The surviving nodes must
+// have counted such an answer for each of these clients.
+func (c *crowd4) keepOldNames(t *testing.T, l *Lab, dead int, leases map[string]listed, renamed []int) {
+	t.Helper()
+	var kept, uncommitted float64
+	for _, n := range renamed {
+		if old := fmt.Sprint("client-", n); leases[c.addrs[n].String()].Hostname == old {
+			c.names[n] = old
+			kept++
+		}
+	}
+	for _, node := range []*Node{l.Node(dead%3 + 1), l.Node((dead+1)%3 + 1)} {
+		text, err := node.Metrics(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		uncommitted += sum(text, "port67_packets_total{", `outcome="renewed_without_quorum"`)
+	}
+	t.Logf("FIGURE %.0f clients keep their old names, and %.0f were answered without the log", kept, uncommitted)
+	if kept > uncommitted {
+		t.Error("a committed lease lacks its new name")
+	}
 }
 
 // await waits until a zone has exactly these records.

@@ -317,6 +317,7 @@ type listed struct {
 	Address  string
 	Hardware string
 	Status   string
+	Hostname string
 }
 
 // leases returns all leases that node i lists, by address.
@@ -329,12 +330,13 @@ func (r *rig) leases(i int) map[string]listed {
 			Address         string `json:"address"`
 			HardwareAddress string `json:"hardware_address"`
 			Status          string `json:"status"`
+			Hostname        string `json:"hostname"`
 		} `json:"leases"`
 	}
 	r.must(json.Unmarshal([]byte(out), &page))
 	all := map[string]listed{}
 	for _, l := range page.Leases {
-		all[l.Address] = listed{l.Address, l.HardwareAddress, l.Status}
+		all[l.Address] = listed{l.Address, l.HardwareAddress, l.Status, l.Hostname}
 	}
 	return all
 }
