@@ -204,17 +204,22 @@ func (c *Client) Release(ctx context.Context) error {
 	case Udhcpc:
 		return c.proc.Signal(syscall.SIGUSR2)
 	case Dhcpcd:
-		// Repeat the signal, because dhcpcd loses signals that arrive while it waits for its hooks.
-		return Poll(ctx, "dhcpcd told to release", 10*time.Second, func(context.Context) error {
-			if strings.Contains(c.Output(), "received SIGALRM") {
-				return nil
-			}
-			return errors.Join(errors.New("it has not heard the signal"), c.proc.Signal(syscall.SIGALRM))
-		})
+		return releaseDhcpcd(ctx, c.proc)
 	}
 	_, err := c.execConfined(ctx, "dhclient", "-4", "-r", "-sf", c.file("script"), "-cf", c.file("conf"),
 		"-lf", c.file("leases"), "-pf", c.file("pid"), "eth0")
 	return err
+}
+
+// releaseDhcpcd repeats the signal to release, because dhcpcd loses signals that arrive while it waits for
+// its hooks.
+func releaseDhcpcd(ctx context.Context, dhcpcd *Background) error {
+	return Poll(ctx, "dhcpcd told to release", 10*time.Second, func(context.Context) error {
+		if strings.Contains(dhcpcd.Output(), "received SIGALRM") {
+			return nil
+		}
+		return errors.Join(errors.New("it has not received the signal"), dhcpcd.Signal(syscall.SIGALRM))
+	})
 }
 
 // Output returns the client's output so far.

@@ -178,7 +178,7 @@ func (c *Client6) Release(ctx context.Context) error {
 		_, err := c.execConfined(ctx, append([]string{"dhclient", "-r"}, c.dhclient()...)...)
 		return err
 	case Dhcpcd:
-		return c.proc.Signal(syscall.SIGALRM)
+		return releaseDhcpcd(ctx, c.proc)
 	}
 	return c.proc.Signal(syscall.SIGTERM)
 }
