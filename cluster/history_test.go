@@ -153,8 +153,9 @@ func TestHistoryFrom_AsksTheOthers(t *testing.T) {
 	if err := first.kill(); err != nil {
 		t.Logf("the first node ends: %v", err)
 	}
-	if got, gaps := second.toldFrom(begin); gaps != 1 || len(got) == 0 || got[len(got)-1].Index != want[len(want)-1].Index {
-		t.Errorf("alone: %d events and %d gaps, want one, and what came after it", len(got), gaps)
+	// Each snapshot leaves a gap, and the leader sends another one if it cuts its log during the transfer.
+	if got, gaps := second.toldFrom(begin); gaps == 0 || len(got) == 0 || got[len(got)-1].Index != want[len(want)-1].Index {
+		t.Errorf("alone: %d events and %d gaps, want a gap, and the events after it", len(got), gaps)
 	}
 }
 
