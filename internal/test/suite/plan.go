@@ -44,7 +44,7 @@ func (s *suite) ci(ctx context.Context) {
 	host := unchanged(watched(), "sudo make ci")
 	s.play(ctx, staticChecks()...)
 	lab := &labRun{pattern: ".", jobs: s.jobs, quick: true, echo: io.Discard}
-	s.play(ctx, race(), part{"lab", lab.run}, host)
+	s.play(ctx, race(bulky), part{"lab", lab.run}, host)
 }
 
 // staticChecks returns the linters, the type checks and the compatibility check.
@@ -113,8 +113,15 @@ func terraform() part {
 	return goTest{dir: "ops/terraform", prefix: path, packages: []string{"./..."}}.part("terraform")
 }
 
-// race runs the unit tests under the race detector, except for tests in which it can find nothing.
-func race() part {
+// bulky matches the tests that repeat the paths of smaller tests with many seeds or much data. They would
+// take a quarter of the race detector's time, so only make verify and make race run them with the detector.
+const bulky = "^Test(Writer_ModelOfClientsServersAndLeaders|Writer_ManyClientsOfOneName|Stories|" +
+	"Notifier_GoesOnWithTheNextLeader|Forecast_Moves|Forecast_Edits|Vectors_InProcess|Lent_InParts|" +
+	"ImportReservations_InSteps)$"
+
+// race runs the unit tests under the race detector, except for tests in which it can find nothing, and for
+// tests that match a pattern in skipped.
+func race(skipped ...string) part {
 	return part{"race", func(ctx context.Context, log io.Writer) []result {
 		concurrent, err := concurrentPackages(".")
 		if err != nil {
@@ -123,10 +130,11 @@ func race() part {
 		flags := []string{"-race"}
 		// These tests derive keys from passphrases, which takes minutes under the race detector.
 		const passphrases = "-skip=^TestScripts$/^backup$|^TestRestore_ByPassphrase$"
+		skip := strings.Join(append([]string{passphrases}, skipped...), "|")
 		// The package storage is pure, but these tests read its state while it changes.
 		const readers = "-run=^Test(Views_BesideEachOther|Apply_AnyHistory)_"
 		return slices.Concat(
-			goTest{flags: flags, filter: []string{passphrases}, packages: concurrent}.run(ctx, log),
+			goTest{flags: flags, filter: []string{skip}, packages: concurrent}.run(ctx, log),
 			goTest{flags: flags, filter: []string{readers}, packages: []string{"./storage"}}.run(ctx, log))
 	}}
 }
