@@ -93,7 +93,7 @@ $(SUITES):
 upgrades:
 	@$(MAKE) --no-print-directory lab LAB=TestUpgrade_P16 LAB_FULL=1
 
-# Compiles what make race and make chaos need, so that make verify can do this while the lab waits.
+# Compiles what make race and make chaos need, so that make ci and make verify can do this next to other parts.
 race-build:
 	CGO_ENABLED=1 $(GO) list -race -export -f '{{/* no output */}}' -deps -test ./cluster/... ./server/... ./cmd/... ./ops/chaos
 

@@ -35,7 +35,7 @@ func main() {
 	s.cached = flag.Arg(0) == "test" && os.Getenv("CI") == ""
 	plan := map[string]func(context.Context){
 		"test": s.test, "ci": s.ci, "verify": s.verify,
-		"race": func(ctx context.Context) { s.play(ctx, race()) },
+		"race": func(ctx context.Context) { s.play(ctx, race(false)) },
 		"lab":  func(ctx context.Context) { s.labAlone(ctx, *only) },
 	}[flag.Arg(0)]
 	if plan == nil || flag.NArg() != 1 {

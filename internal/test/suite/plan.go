@@ -42,9 +42,9 @@ func (s *suite) ci(ctx context.Context) {
 		return
 	}
 	host := unchanged(watched(), "sudo make ci")
-	s.play(ctx, staticChecks()...)
+	together(func() { s.play(ctx, staticChecks()...) }, func() { s.play(ctx, target("race-build")) })
 	lab := &labRun{pattern: ".", jobs: s.jobs, quick: true, echo: io.Discard}
-	s.play(ctx, race(bulky), part{"lab", lab.run}, host)
+	s.play(ctx, race(true), part{"lab", lab.run}, host)
 }
 
 // staticChecks returns the linters, the type checks and the compatibility check.
@@ -67,7 +67,7 @@ func (s *suite) verify(ctx context.Context) {
 	}}).run})
 	together(func() { s.play(ctx, chaos("67")) }, func() { s.play(ctx, chaos("68")) })
 	// The part inputs writes into the source tree for a moment, where other parts would find its files.
-	s.play(ctx, race(), target("inputs"), host)
+	s.play(ctx, race(false), target("inputs"), host)
 }
 
 // labAlone runs make lab. It prints a line for each test.
@@ -113,15 +113,13 @@ func terraform() part {
 	return goTest{dir: "ops/terraform", prefix: path, packages: []string{"./..."}}.part("terraform")
 }
 
-// bulky matches the tests that repeat the paths of smaller tests with many seeds or much data. They would
-// take a quarter of the race detector's time, so only make verify and make race run them with the detector.
+// bulky matches the tests that repeat the paths of smaller tests with many seeds or much data.
 const bulky = "^Test(Writer_ModelOfClientsServersAndLeaders|Writer_ManyClientsOfOneName|Stories|" +
-	"Notifier_GoesOnWithTheNextLeader|Forecast_Moves|Forecast_Edits|Vectors_InProcess|Lent_InParts|" +
-	"ImportReservations_InSteps)$"
+	"Notifier_GoesOnWithTheNextLeader|Lent_InParts|ImportReservations_InSteps)$"
 
-// race runs the unit tests under the race detector, except for tests in which it can find nothing, and for
-// tests that match a pattern in skipped.
-func race(skipped ...string) part {
+// race runs the unit tests under the race detector, except for tests in which it can find nothing. A quick
+// run also leaves out the bulky tests and the test tools, which would take a third of its time.
+func race(quick bool) part {
 	return part{"race", func(ctx context.Context, log io.Writer) []result {
 		concurrent, err := concurrentPackages(".")
 		if err != nil {
@@ -130,7 +128,10 @@ func race(skipped ...string) part {
 		flags := []string{"-race"}
 		// These tests derive keys from passphrases, which takes minutes under the race detector.
 		const passphrases = "-skip=^TestScripts$/^backup$|^TestRestore_ByPassphrase$"
-		skip := strings.Join(append([]string{passphrases}, skipped...), "|")
+		skip := passphrases
+		if quick {
+			skip, concurrent = skip+"|"+bulky, slices.DeleteFunc(concurrent, testTool.MatchString)
+		}
 		// The package storage is pure, but these tests read its state while it changes.
 		const readers = "-run=^Test(Views_BesideEachOther|Apply_AnyHistory)_"
 		return slices.Concat(
@@ -138,6 +139,9 @@ func race(skipped ...string) part {
 			goTest{flags: flags, filter: []string{readers}, packages: []string{"./storage"}}.run(ctx, log))
 	}}
 }
+
+// testTool matches the packages that only tests and benchmarks run.
+var testTool = regexp.MustCompile(`^\./(internal/test|ops/(bench|chaos|conformance|lab|migration))(/|$)`)
 
 // sequential matches the comment of a package that may not start goroutines; internal/test/tidy enforces that
 // rule.
