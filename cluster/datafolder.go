@@ -9,17 +9,13 @@ import (
 
 	"port67/cluster/policy"
 	"port67/internal/beat"
+	"port67/internal/storage/diskspace"
 	"port67/storage"
 	"port67/storage/disk"
 )
 
-// The thresholds of free space (safety.md G4). Percentages alone would leave too little on a small disk and
-// demand too much of a large disk. So less than lowFloor is always low, and plenty is always enough.
+// Further thresholds of free space, besides those of package diskspace (safety.md G4).
 const (
-	warnPercent  = 15
-	lowPercent   = 10
-	lowFloor     = 8 << 20
-	plenty       = 16 << 30
 	fullFloor    = 3 << 20
 	configFloor  = 1 << 20 // the space that a configuration or a snapshot must leave free
 	reserveSize  = 4 << 20
@@ -169,7 +165,7 @@ func (s *spaceMonitor) take(got disk.Space) (size int64, due bool) {
 	switch {
 	case s.last.Free < fullFloor:
 		return 0, true
-	case !s.isLow() && s.last.Free > 4*lowFloor:
+	case !s.isLow() && s.last.Free > 4*diskspace.Floor:
 		return reserveSize, true
 	}
 	return 0, false
@@ -185,7 +181,7 @@ func (s *spaceMonitor) tell(got disk.Space) {
 		remedy = "delete unneeded files on this file system; df -i shows its inodes"
 	case s.isLow():
 		say = "disk nearly full: as leader, this node only renews leases"
-	case s.below(warnPercent):
+	case diskspace.Tight(s.last.Free, s.last.Total):
 		say = "disk filling up"
 	}
 	if say != s.said && say != "" {
@@ -205,12 +201,13 @@ func (s *spaceMonitor) seen() disk.Space {
 	return s.last
 }
 
-func (s *spaceMonitor) below(percent uint64) bool {
-	return s.known && s.last.Free < plenty && s.last.Free < s.last.Total/100*percent
-}
+func (s *spaceMonitor) isLow() bool { return s.known && diskspace.Low(s.last.Free, s.last.Total) }
 
-func (s *spaceMonitor) isLow() bool {
-	return s.known && (s.below(lowPercent) || s.last.Free < lowFloor)
+// refusesBindings reports whether admit refuses new bindings. It matters only on the leader.
+func (s *spaceMonitor) refusesBindings() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.isLow() || s.short
 }
 
 // low reports whether there is too little free space for new bindings.
@@ -234,7 +231,7 @@ func (s *spaceMonitor) room() disk.Room {
 	switch {
 	case s.isLow():
 		return disk.RoomNone
-	case s.below(warnPercent):
+	case diskspace.Tight(s.last.Free, s.last.Total):
 		return disk.RoomTight
 	}
 	return disk.RoomEnough

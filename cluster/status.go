@@ -38,6 +38,7 @@ func (n *Node) Status() Status {
 		Term: n.raft.CurrentTerm(), CommitIndex: n.raft.CommitIndex(), SnapshotAt: n.data.snapshots.Newest(),
 		Disk: n.data.space.seen(), CommitWait: n.replica.progress.waitsFor(), CommitTime: n.gauge.CommitTime(),
 		Causes: n.mesh.Causes(), LeaderOfOthers: n.mesh.LeaderOfOthers(),
+		DisksFull: leader.id == n.id && n.data.space.refusesBindings(),
 	}
 	s.Predecessor, _ = n.predecessor.Load().(string)
 	count := map[storage.NodeID]int{}

@@ -195,6 +195,23 @@ func (v View) PoolUsage(p *config.CompiledPool) (u lease.Usage) {
 	return u
 }
 
+// ClearedDeclines returns the leases that were declined, and whose quarantine an operator has ended while
+// they were still booked. It knows the last declinesMax declines.
+func (v View) ClearedDeclines() (out []lease.Lease) {
+	seen := map[netip.Addr]bool{}
+	for _, d := range slices.Backward(v.s.declines) {
+		if seen[d.addr] {
+			continue
+		}
+		seen[d.addr] = true
+		l, _ := v.s.leases.Get(d.addr)
+		if l.Status == lease.Released && l.Last == d.at && l.FreeFrom() > v.s.clock {
+			out = append(out, l)
+		}
+	}
+	return out
+}
+
 // Declined returns the declined leases in ascending order from address a, even if their quarantine is over.
 func (v View) Declined(a netip.Addr) iter.Seq[lease.Lease] {
 	return func(yield func(lease.Lease) bool) {

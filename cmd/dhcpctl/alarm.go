@@ -1,18 +1,29 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	adminv1 "port67/proto/admin/v1"
 )
 
+// The severities that decide an exit code.
+const (
+	warning  = adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING
+	critical = adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL
+)
+
 // alarmNoun returns the commands for alarms.
 func (t *tool) alarmNoun() *cobra.Command {
-	return noun("alarm", "Show the active alarms",
-		`Show the alarms that the nodes have raised. See docs/alarms.md.`, t.alarmList())
+	return noun("alarm", "Show active and past alarms, and mute known ones",
+		`Show the alarms that the nodes have raised, and mute known ones. See docs/alarms.md.`,
+		t.alarmList(), t.alarmHistory(), t.alarmMute(), t.alarmUnmute())
 }
 
 func (t *tool) alarmList() *cobra.Command {
@@ -24,6 +35,7 @@ func (t *tool) alarmList() *cobra.Command {
   critical  devices get no address or a wrong address now
   warning   devices get addresses, but the service is at risk or incomplete
   notice    at most a few devices are affected, which the configuration does not provide for
+  muted     an operator has muted the alarm, so it does not count for the verdict
 
 DEVICES is the number of devices that have asked in vain, or - if it is unknown. An AGE
 with > means that the problem already existed when the nodes started.`,
@@ -34,29 +46,49 @@ with > means that the problem already existed when the nodes started.`,
 			if err != nil {
 				return err
 			}
-			return t.show(resp, func(wide bool) error { return t.printAlarms(resp.GetAlarms(), wide) })
+			return t.show(resp, func(wide bool) error { return t.printAlarms(resp, wide) })
 		},
 	}
 }
 
-func (t *tool) printAlarms(alarms []*adminv1.Alarm, wide bool) error {
-	table := columns{names: []string{"SEVERITY", "ALARM", "DEVICES", "AGE", "+KIND", "+DETAILS", "+REMEDY"}}
-	for _, a := range alarms {
-		devices := none
-		if a.DeviceCount != nil {
-			devices = fmt.Sprint(a.GetDeviceCount())
-		}
-		table.add(enumWord(a.GetSeverity(), "ALARM_SEVERITY_"), a.GetTitle(),
-			devices, alarmAge(a), a.GetKind(), a.GetSubject()+": "+a.GetText(), a.GetRemedy())
+func (t *tool) printAlarms(list *adminv1.ListAlarmsResponse, wide bool) error {
+	table := columns{names: []string{
+		"SEVERITY", "ALARM", "DEVICES", "AGE", "+KIND", "+DETAILS", "+REMEDY", "+CAUSE",
+	}}
+	for _, a := range list.GetAlarms() {
+		table.add(severityWord(a), a.GetTitle(), devicesOf(a), alarmAge(a), a.GetKind(),
+			a.GetSubject()+": "+a.GetText(), a.GetRemedy(), orNone(a.GetCause()))
 	}
-	if err := t.list(&table, wide, "no alarms"); err != nil || wide || len(alarms) == 0 {
+	if err := t.list(&table, wide, "no alarms"); err != nil {
 		return err
 	}
-	var first pairs
-	first.add("first", alarms[0].GetSubject()+": "+alarms[0].GetText())
-	first.add("remedy", alarms[0].GetRemedy())
-	fmt.Fprintln(t.out)
-	return first.print(t.out)
+	var below pairs
+	if all := list.GetAlarms(); len(all) > 0 && !wide && all[0].GetMute() == nil {
+		below.add("first", all[0].GetSubject()+": "+all[0].GetText())
+		below.add("remedy", all[0].GetRemedy())
+	}
+	for _, m := range list.GetMutes() {
+		below.add("muted", muteWords(m))
+	}
+	if len(below) > 0 {
+		fmt.Fprintln(t.out)
+	}
+	return below.print(t.out)
+}
+
+// severityWord returns the severity that the node has given an alarm, or "muted".
+func severityWord(a *adminv1.Alarm) string {
+	if a.GetMute() != nil {
+		return "muted"
+	}
+	return enumWord(a.GetSeverity(), "ALARM_SEVERITY_")
+}
+
+func devicesOf(a *adminv1.Alarm) string {
+	if a.DeviceCount == nil {
+		return none
+	}
+	return fmt.Sprint(a.GetDeviceCount())
 }
 
 func alarmAge(a *adminv1.Alarm) string {
@@ -69,4 +101,19 @@ func alarmAge(a *adminv1.Alarm) string {
 		return ">" + text
 	}
 	return text
+}
+
+// bootAlarms returns the alarms of nodes that lack boot files.
+func (t *tool) bootAlarms(c *cobra.Command) ([]*adminv1.Alarm, error) {
+	resp, err := call(t, c, waitDefault, adminv1.NewAlarmServiceClient,
+		adminv1.AlarmServiceClient.ListAlarms, &adminv1.ListAlarmsRequest{})
+	if status.Code(err) == codes.Unimplemented { // Older nodes serve no boot files.
+		return nil, nil
+	}
+	return slices.DeleteFunc(resp.GetAlarms(),
+		func(a *adminv1.Alarm) bool { return a.GetKind() != "boot_files_missing" }), err
+}
+
+func alarmWithRemedy(a *adminv1.Alarm) string {
+	return cmp.Or(a.GetDetails(), a.GetSubject()+": "+a.GetText()) + ": " + a.GetRemedy()
 }

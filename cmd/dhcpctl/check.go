@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/findings"
@@ -30,6 +31,16 @@ const (
 
 // String returns the word that monitoring systems show.
 func (l level) String() string { return [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[l] }
+
+// levelOf returns the level for a severity that the nodes have decided.
+func levelOf(s adminv1.AlarmSeverity) level {
+	if s >= critical {
+		return levelCritical
+	} else if s == warning {
+		return levelWarning
+	}
+	return levelOK
+}
 
 // checkResult is the result of a check. It is printed as one line, with the performance data after a vertical
 // bar.
@@ -134,6 +145,8 @@ func (t *tool) checkPools() *cobra.Command {
 		Long: `Check how full the IPv4, IPv6 and prefix pools are. The result names the fullest pools.
 An address counts as used if no other client can get it now. A pool counts as 100% full
 if its new clients get no address for any reason other than a recovery after a restore.
+The state is at least that of the alarms about pools. A full pool whose alarm is muted does
+not count.
 
 The node that answers uses its local copy of the data, so the check works even without a
 quorum.`,
@@ -148,7 +161,7 @@ quorum.`,
 		if err != nil {
 			return checkResult{}, err
 		}
-		st, err := t.status(c)
+		st, err := t.judgedStatus(c)
 		if err != nil {
 			return checkResult{}, err
 		}
@@ -202,6 +215,7 @@ func parseLimits(warning, critical string) (l thresholds, err error) {
 type poolUsage struct {
 	name  string
 	share uint64
+	muted bool
 }
 
 // fullestMax is the maximum number of pools that the result names.
@@ -231,16 +245,36 @@ func emptyPools(subnets []*adminv1.Subnet, st *adminv1.GetStatusResponse) map[st
 	return empty
 }
 
-// pools checks the pools of subnets.
+// pools checks the pools of subnets: their usage, and the alarms about them.
 func (l thresholds) pools(subnets []*adminv1.Subnet, st *adminv1.GetStatusResponse) checkResult {
+	alarms, muted := []*adminv1.Alarm{}, map[string]bool{}
+	for _, a := range st.GetProblems().GetAlarms() {
+		here := func(s *adminv1.Subnet) bool { return a.GetSubnet() == "" || a.GetSubnet() == s.GetPrefix() }
+		if a.GetArea() == "pools" && a.GetMute() == nil && slices.ContainsFunc(subnets, here) {
+			alarms = append(alarms, a)
+		} else if a.GetArea() == "pools" {
+			muted[a.GetSubject()] = true
+		}
+	}
+	out := l.usage(subnets, emptyPools(subnets, st), muted)
+	for _, a := range alarms {
+		if worse := levelOf(a.GetSeverity()); worse > out.level || out.level == levelUnknown {
+			out.level, out.text = worse, alarmWithRemedy(a)
+		}
+	}
+	return out
+}
+
+// usage compares the usage of the pools with the thresholds. muted has the subjects of muted alarms.
+func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]bool) checkResult {
 	var all []poolUsage
-	empty := emptyPools(subnets, st)
 	for _, s := range subnets {
 		for _, p := range s.GetPools() {
+			known := muted["subnet "+s.GetPrefix()] || muted["pool "+p.GetRange()]
 			if empty[p.GetRange()] {
-				all = append(all, poolUsage{poolWords(p), 100})
+				all = append(all, poolUsage{poolWords(p), 100, known})
 			} else if share, ok := shareOf(p.GetUsage()); ok {
-				all = append(all, poolUsage{poolWords(p), share})
+				all = append(all, poolUsage{poolWords(p), share, known})
 			}
 		}
 	}
@@ -250,6 +284,10 @@ func (l thresholds) pools(subnets []*adminv1.Subnet, st *adminv1.GetStatusRespon
 	var out checkResult
 	for _, p := range all {
 		out.data = append(out.data, fmt.Sprintf("'%s'=%d%%;%d;%d;0;100", p.name, p.share, l.warning, l.critical))
+	}
+	if all = slices.DeleteFunc(all, func(p poolUsage) bool { return p.muted }); len(all) == 0 {
+		out.text = "all pools are full, and their alarms are muted"
+		return out
 	}
 	slices.SortStableFunc(all, func(a, b poolUsage) int { return cmp.Compare(b.share, a.share) })
 	full := slices.IndexFunc(all, func(p poolUsage) bool { return p.share < l.warning })
@@ -276,85 +314,44 @@ func (l thresholds) pools(subnets []*adminv1.Subnet, st *adminv1.GetStatusRespon
 	return out
 }
 
-// checkCluster returns the command that checks the quorum and the nodes.
+// checkCluster returns the command that reports the verdict of the nodes.
 func (t *tool) checkCluster() *cobra.Command {
 	return t.check(&cobra.Command{
 		Use:   "cluster",
-		Short: "Check the quorum, the nodes, and problems that affect clients",
-		Long: `Check the quorum, the nodes, and problems that prevent clients from being served. These
-are the "cluster" checks of dhcpctl doctor, and what the answering node reports about its
-interfaces and about links whose clients ask in vain. A node that lacks boot files is a
-warning. The most serious problem is shown with its remedy.`,
+		Short: "Check for any problem of the cluster",
+		Long: `Check for any problem of the cluster. The state is the highest severity in dhcpctl alarm
+list: CRITICAL if devices get no address or a wrong one, and WARNING if the service is at
+risk or incomplete. Notices and muted alarms are OK. The first problem is shown with its
+remedy.`,
 		Example: "  dhcpctl check cluster -o nagios",
 	}, func(c *cobra.Command) (checkResult, error) {
-		st, err := t.status(c)
+		st, err := t.judgedStatus(c)
 		if err != nil {
 			return checkResult{}, err
 		}
-		out := clusterResult(st)
-		if out.level != levelOK {
-			return out, nil
-		}
-		lacking, err := t.bootAlarms(c)
-		if len(lacking) > 0 {
-			out.level, out.text = levelWarning, alarmWithRemedy(lacking[0])
-		}
-		return out, err
+		return clusterResult(st), nil
 	})
 }
 
-// bootAlarms returns the alarms of nodes that lack boot files. The status has those of only one node.
-func (t *tool) bootAlarms(c *cobra.Command) ([]*adminv1.Alarm, error) {
-	resp, err := call(t, c, waitDefault, adminv1.NewAlarmServiceClient,
-		adminv1.AlarmServiceClient.ListAlarms, &adminv1.ListAlarmsRequest{})
-	if status.Code(err) == codes.Unimplemented { // Older nodes serve no boot files.
-		return nil, nil
-	}
-	return slices.DeleteFunc(resp.GetAlarms(),
-		func(a *adminv1.Alarm) bool { return a.GetKind() != "boot_files_missing" }), err
-}
-
-func alarmWithRemedy(a *adminv1.Alarm) string {
-	return a.GetSubject() + ": " + a.GetText() + ": " + a.GetRemedy()
-}
-
-// clusterResult converts the cluster's status into a result that reports the most serious finding.
+// clusterResult converts the verdict in a status into a result.
 func clusterResult(st *adminv1.GetStatusResponse) checkResult {
-	var found []findings.Finding
-	for _, f := range findings.Examine(&findings.Facts{Status: st}) {
-		// Pools have their own check, and classes and relay-trust often exclude clients on purpose.
-		skipped := f.Check == "pools" || f.Outcome == "no_open_pool" || f.Outcome == "untrusted_relay"
-		if f.Check == "cluster" || f.Verdict != findings.OK && f.Check != "versions" && !skipped {
-			found = append(found, f)
-		}
-	}
-	slices.SortStableFunc(found, func(a, b findings.Finding) int { return cmp.Compare(b.Verdict, a.Verdict) })
-	if len(found) > 1 {
-		found = slices.DeleteFunc(found, func(f findings.Finding) bool { return f.Verdict == findings.OK })
-	}
-	out := checkResult{text: found[0].Text}
-	switch found[0].Verdict {
-	case findings.Problem:
-		out.level = levelCritical
-	case findings.Warning:
-		out.level = levelWarning
-	case findings.OK:
-	}
-	if found[0].Remedy != "" {
-		out.text += ": " + found[0].Remedy
-	}
-	if more := len(found) - 1; more > 0 {
-		out.text += fmt.Sprintf(" (and %d more: dhcpctl doctor)", more)
-	}
-	alive := 0
-	for _, n := range st.GetNodes() {
-		if n.GetAlive() {
-			alive++
-		}
-	}
-	out.data = []string{
-		fmt.Sprintf("nodes=%d;;;0;%d", alive, len(st.GetNodes())),
+	all := st.GetProblems().GetAlarms()
+	out := checkResult{level: levelOf(st.GetProblems().GetSeverity()), data: []string{
+		fmt.Sprintf("nodes=%d;;;0;%d", runningNodes(st), len(st.GetNodes())),
 		fmt.Sprintf("failure_tolerance=%d", st.GetFailureTolerance()),
+	}}
+	more := len(all)
+	if out.level != levelOK {
+		out.text, more = alarmWithRemedy(all[0]), more-1
+	} else { // Without alarms, the first finding describes the nodes.
+		quiet := proto.CloneOf(st)
+		quiet.Problems = &adminv1.ListAlarmsResponse{}
+		out.text = findings.Examine(&findings.Facts{Status: quiet})[0].Text
+	}
+	if more > 0 && out.level == levelOK {
+		out.text += fmt.Sprintf(" (notices and muted alarms: %d)", more)
+	} else if more > 0 {
+		out.text += fmt.Sprintf(" (and %d more: dhcpctl status)", more)
 	}
 	return out
 }

@@ -22,7 +22,7 @@ func TestCheckPools_CountsWhatClientsGet(t *testing.T) {
 	check("in recovery", nil, levelCritical)
 }
 
-// A cluster with a quorum is not OK if its node lacks an interface, or if a link has no subnet.
+// A cluster of an earlier release with a quorum is not OK if its node lacks an interface, or if a link has no subnet.
 func TestCheckCluster_CountsWhatClientsGet(t *testing.T) {
 	refused := func(outcome string) []*adminv1.UnservedClients {
 		return []*adminv1.UnservedClients{{Outcome: outcome, Text: outcome}}
@@ -37,6 +37,7 @@ func TestCheckCluster_CountsWhatClientsGet(t *testing.T) {
 		"0 nodes":      {&adminv1.GetStatusResponse{UnservedClients: refused("no_open_pool")}, levelOK},
 	} {
 		c.st.HasQuorum, c.st.LossesBearable, c.st.Revision = true, 1, 1
+		c.st.Problems = problemsOfOlderNode(c.st, nil, true)
 		if got := clusterResult(c.st); got.level != c.level || !strings.Contains(got.text, want) || strings.Contains(got.text, "more") {
 			t.Errorf("got %+v, want %v with %q", got, c.level, want)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -35,8 +36,8 @@ func (t *tool) clusterStatus() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the quorum, the leader and all nodes",
-		Long: `Show the quorum, the leader and all nodes, as seen by one node. The command works
-without a quorum.
+		Long: `Show the quorum, the leader and all nodes, as seen by one node, and the problems of
+dhcpctl status. The command works without a quorum.
 
 The quorum line shows how many more nodes can fail without a loss of the quorum. The lines
 "if lost" say what clients would notice after the failure of each node and each room.
@@ -49,7 +50,7 @@ must have the same digest.`,
   dhcpctl cluster status -o json | jq .failure_tolerance`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			st, err := t.status(c)
+			st, err := t.judgedStatus(c)
 			if err != nil {
 				return err
 			}
@@ -99,11 +100,12 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 		}
 		p.add("recovery", st.GetRecovery()+", "+until)
 	}
-	for _, i := range st.GetImpairments() {
-		p.add("problem", i.GetSubject()+": "+i.GetText())
-	}
-	for _, i := range st.GetUnserved() {
-		p.add("not served", i.GetName()+" of this node: "+i.GetTrouble())
+	for i, a := range st.GetProblems().GetAlarms() {
+		if i == problemsShownMax && !wide {
+			p.add("problem", "and more: dhcpctl alarm list")
+			break
+		}
+		p.add("problem", cmp.Or(a.GetDetails(), a.GetTitle())+" ("+severityWord(a)+")")
 	}
 	if wide {
 		p.add("feature level", fmt.Sprint(st.GetLevel()))

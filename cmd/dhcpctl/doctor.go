@@ -15,20 +15,18 @@ import (
 func (t *tool) doctorCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "doctor",
-		Short: "Find problems that affect clients, and suggest remedies",
-		Long: `Find problems that affect clients, and suggest remedies. Run this command first if
-clients get no address.
-
-The command checks the cluster (quorum, releases, nodes that are behind or not serving,
-subnets without free addresses, links whose clients ask in vain, other DHCP servers), and
-the interfaces, clock, disk and certificate of each node. Through the local socket it
-reaches only the node on this machine; use --server or --context to examine all nodes.
+		Short: "Show all problems with their remedies, and examine the machines",
+		Long: `Show all problems of dhcpctl status with their details and remedies, and examine the
+machines of the nodes: their clocks, the speed of their disks, and whether they have the same
+boot files. Through the local socket, the command examines only the node on this machine,
+and the boot files of the others; use --server or --context to examine all nodes.
 
 On a node's machine, the command also checks which program uses port 67, the firewall,
 and the routes to relay agents. These checks are complete only if you run the command as
 root.
 
-The exit code is 1 if there is a problem, and otherwise 0, even if there are warnings.`,
+The exit code is 1 if there is a problem, which includes every critical alarm that is not
+muted. Otherwise it is 0, even if there are warnings.`,
 		Example: `  dhcpctl doctor
   dhcpctl --context lab doctor -o json | jq '.findings[] | select(.verdict == "problem")'`,
 		Args: exactly(),
@@ -129,21 +127,36 @@ func (t *tool) examine(c *cobra.Command, name string) (x findings.Node, err erro
 func (t *tool) showFindings(found []findings.Finding) error {
 	var list []any
 	for _, f := range found {
+		severity := ""
+		if f.Alarm != nil {
+			severity = severityWord(f.Alarm)
+		}
 		list = append(list, []field{
 			{"check", scalar(f.Check)}, {"verdict", scalar(f.Verdict.String())}, {"finding", scalar(f.Text)},
 			{"remedy", scalar(f.Remedy)}, {"outcome", scalar(f.Outcome)}, {"link_address", scalar(f.LinkAddress)},
-			{"suggested_prefix", scalar(f.SuggestedPrefix)},
+			{"suggested_prefix", scalar(f.SuggestedPrefix)}, {"kind", scalar(f.Alarm.GetKind())},
+			{"severity", scalar(severity)},
 		})
 	}
 	return t.showFields([]field{{"findings", list}}, func(bool) error {
 		for _, f := range found {
-			if _, err := fmt.Fprintf(t.out, "%-8s %-14s %s\n", f.Verdict, f.Check, f.Text); err != nil {
+			if _, err := fmt.Fprintf(t.out, "%-8s %-14s %s\n", findingWord(&f), f.Check, f.Text); err != nil {
 				return err
 			}
-			if f.Remedy != "" {
+			if m := f.Alarm.GetMute(); m != nil {
+				fmt.Fprintf(t.out, "%-8s %-14s %s\n", "", "", muteWords(m))
+			} else if f.Remedy != "" {
 				fmt.Fprintf(t.out, "%-8s %-14s → %s\n", "", "", f.Remedy)
 			}
 		}
 		return nil
 	})
+}
+
+// findingWord returns the verdict of a finding, except for an alarm that is muted or only a notice.
+func findingWord(f *findings.Finding) string {
+	if f.Alarm != nil && f.Verdict != findings.Problem {
+		return severityWord(f.Alarm)
+	}
+	return f.Verdict.String()
 }

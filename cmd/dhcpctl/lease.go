@@ -426,43 +426,5 @@ quarantine earlier, use dhcpctl lease clear-declined.`,
 	})
 }
 
-// leaseClearDeclined returns the command that ends quarantines.
-func (t *tool) leaseClearDeclined() *cobra.Command {
-	var all bool
-	c := &cobra.Command{
-		Use:   "clear-declined [ADDRESS]",
-		Short: "Put declined addresses back into service",
-		Long: `Put a declined address back into service, or all declined addresses with --all. An
-address is usually declined because another device uses it, so find that device first.
-If a probe has found the device's hardware address, dhcpctl lease list --status declined
-shows it. This command does not end bookings.`,
-		Example: "  dhcpctl lease list --status declined\n  dhcpctl lease clear-declined 10.67.1.5",
-		Args:    between(0, "ADDRESS"),
-		RunE: func(c *cobra.Command, args []string) error {
-			if all == (len(args) == 1) {
-				return usagef(c, "%s: either ADDRESS or --all is required", c.CommandPath())
-			}
-			if all {
-				if err := t.confirm(c, "Put all declined addresses back into service?"); err != nil {
-					return err
-				}
-			}
-			resp, err := call(t, c, waitDefault, adminv1.NewLeaseServiceClient,
-				adminv1.LeaseServiceClient.ClearDeclined, &adminv1.ClearDeclinedRequest{
-					Address: strings.Join(args, ""), ValidateOnly: t.dryRun,
-				})
-			if err != nil {
-				return err
-			}
-			if len(resp.GetAddresses()) == 0 {
-				return t.report(resp, "no address is declined")
-			}
-			return t.report(resp, "back in service: %s", joinWords(resp.GetAddresses()))
-		},
-	}
-	c.Flags().BoolVar(&all, "all", false, "put all declined addresses back into service")
-	return t.asks(c)
-}
-
 // relayValue returns a circuit ID or remote ID as it can be typed into a reservation.
 func relayValue(shown string) string { return config.RelayValueWords(shown) }

@@ -106,15 +106,15 @@ By default, dhcpctl connects to the node on this machine through the local socke
 you have chosen a context (see dhcpctl context), it connects to that cluster instead.
 You can connect to any node, because nodes forward changes to the leader.
 
-If a client gets no address, run dhcpctl device with its name or hardware address.
-For problems of the whole cluster, run dhcpctl doctor.
+dhcpctl status says whether anything is wrong. If one client gets no address, run
+dhcpctl device with its name or hardware address.
 
 Wherever a command accepts the prefix of a subnet, it also accepts the subnet's name.
 
 Exit codes: 0 success; 1 refused or failed; 2 wrong usage; 3 no quorum, or no node can
 be reached; 4 dhcpctl rehearse found differences.`,
-		Example: `  dhcpctl doctor
-  dhcpctl cluster status
+		Example: `  dhcpctl status
+  dhcpctl doctor
   dhcpctl lease list --subnet 10.67.0.0/16 --status bound
   dhcpctl config apply dhcp.yaml
   dhcpctl explain --hardware 02:67:00:00:00:01 --link 10.67.0.0/16
@@ -149,7 +149,7 @@ be reached; 4 dhcpctl rehearse found differences.`,
 		t.receiverNoun(), t.sourceNoun(), t.alarmNoun())
 	root.AddCommand(t.needsLinux(t.probeCommand()), t.needsLinux(t.loadCommand()), t.doctorCommand(),
 		t.topCommand(), t.eventsCommand(), t.checkNoun(), t.consoleCommand(), t.deviceCommand(),
-		t.rehearseCommand(), t.loginCommand())
+		t.rehearseCommand(), t.loginCommand(), t.statusCommand())
 	t.complete(root)
 	return root
 }

@@ -125,7 +125,13 @@ func serve(socket string) (cluster *admintest.Cluster, stop func(), err error) {
 	cluster.Encode = logcodec.Encode
 	server, err := admin.NewServer(admin.Options{
 		Cluster: cluster, Socket: socket, Explainer: cluster.Explainer(), Recaller: cluster.Explainer(),
-		Foreign: foreignServers, CheckZone: admintest.CheckZone,
+		Foreign: func() []admin.ForeignServer {
+			if _, err := os.Stat(filepath.Join(filepath.Dir(socket), "foreign.txt")); err != nil {
+				return nil // Only the script about them has other servers, because they are a critical problem.
+			}
+			return foreignServers()
+		},
+		CheckZone:    admintest.CheckZone,
 		TestReceiver: admintest.TestReceiver, LastMessages: cluster.LastMessages,
 		Traffic: func() []admin.Traffic {
 			return []admin.Traffic{{Type: "discover", Outcome: "offered", Messages: 7}, {Type: "request", Outcome: "renewed"}}

@@ -47,7 +47,7 @@ func (n *node) testReceiver(ctx context.Context, r *config.Receiver, key *receiv
 // ownAlarms returns the problems that only this node can see, for another node.
 func (n *node) ownAlarms() *peerv1.AlarmsReply {
 	report := n.admin.NodeReport()
-	reply := &peerv1.AlarmsReply{Alarms: report.Alarms}
+	reply := &peerv1.AlarmsReply{Alarms: report.Alarms, SiteCertificate: report.Site}
 	for _, u := range report.UnservedClients {
 		if b, err := proto.Marshal(u); err == nil {
 			reply.UnservedClients = append(reply.UnservedClients, b)
@@ -77,6 +77,9 @@ func (n *node) ownAlarms() *peerv1.AlarmsReply {
 func (n *node) askAlarms(ctx context.Context, id storage.NodeID) (admin.NodeReport, error) {
 	reply, err := n.cluster.AskAlarms(ctx, id)
 	report := admin.NodeReport{Alarms: reply.GetAlarms()}
+	if reply != nil {
+		report.Site = reply.SiteCertificate
+	}
 	for _, b := range reply.GetUnservedClients() {
 		if u := new(adminv1.UnservedClients); proto.Unmarshal(b, u) == nil {
 			report.UnservedClients = append(report.UnservedClients, u)

@@ -12,6 +12,9 @@ func (n *node) report(ctx context.Context, req *peerv1.ReportRequest) (*peerv1.R
 	return n.admin.Report(ctx, req)
 }
 
+// memoryFile is the name of the file in the data folder in which the node remembers past alarms and mutes.
+const memoryFile = "memory"
+
 // work measures the work of this node for the graphs of the console.
 func (n *node) work() admin.Work {
 	w := admin.Work{Leases: n.counts.Leases(), Longest: n.counts.TakeLongest(), Waiting: n.server.WaitingClients()}

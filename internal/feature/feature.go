@@ -87,4 +87,6 @@ const (
 const (
 	// Provisional lets a reserved IPv6 lease get the mark of firmware although its first holder had no mark.
 	Provisional = 6
+	// Memory means that every node notes when it runs, so a time without such a note was an outage.
+	Memory = 6
 )

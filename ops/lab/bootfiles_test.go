@@ -198,7 +198,7 @@ func TestBootFiles(t *testing.T) {
 		}
 		return nil
 	}))
-	shows("cluster status", "boot files of n1: ", "snponly.efi (no such file or script)")
+	shows("cluster status", "may not boot from node n1: ", "snponly.efi (no such file or script)")
 }
 
 // A node that lacks a boot file lets another node answer firmware, but still answers if all nodes lack it.
@@ -222,7 +222,7 @@ func TestBootFiles_ANodeLacksAFile(t *testing.T) {
 			}
 			return nil
 		}))
-		r.says(node%3+1, "check cluster", `^DHCP WARNING - boot files of n\d: .*snponly.efi`)
+		r.says(node%3+1, "check cluster", `^DHCP WARNING - machines may not boot from node n\d: .*snponly.efi`)
 	}
 	sentToLeader := func(first, machines int) (count int) {
 		for n := first; n < first+machines; n++ {

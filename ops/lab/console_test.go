@@ -201,7 +201,7 @@ func (b *browser) open(page string) {
 	b.t.Helper()
 	tabs := map[string]string{
 		"Doctor": "Overview", "Leases": "Devices", "Reservations": "Devices", "Names": "Devices", "Explain": "Devices",
-		"Events": "Activity", "Audit": "Activity", "Configuration": "Settings", "Nodes": "Settings", "Accounts": "Settings",
+		"Past alarms": "Activity", "Events": "Activity", "Audit": "Activity", "Configuration": "Settings", "Nodes": "Settings", "Accounts": "Settings",
 	}
 	if tab, ok := tabs[page]; ok {
 		b.open(tab)

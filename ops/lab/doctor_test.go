@@ -125,7 +125,7 @@ func (p *patient) breakMachines(n1, n2 *Host, n3 *Node) {
 		}, {
 			n3.Host, `cd "$0" && set -- $(df --output=size,avail -k . | tail -1) && fallocate -l $(($2 - $1 * 9 / 100))k filler`,
 			"disk", n3.Data() + " of node n3 has",
-			"free some space: with less than 10 % free, new clients get no address", `rm "$0"/filler`,
+			"free some space", `rm "$0"/filler`,
 		},
 	} {
 		p.do(harm.host, harm.do, n3.Data())

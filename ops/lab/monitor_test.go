@@ -173,7 +173,7 @@ func (p *prometheus) raised(t *testing.T, least int) (names []string) {
 				if r.Health != "ok" {
 					return fmt.Errorf("rule %s: %s %s", r.Name, r.Health, r.LastError)
 				}
-				if r.State != "inactive" {
+				if r.State != "inactive" && r.State != "" { // A recording rule has no state.
 					names = append(names, r.Name)
 				}
 			}

@@ -5,14 +5,143 @@
 #       static_configs: [{targets: ["n1.example.org:6703", "n2.example.org:6703", "n3.example.org:6703"]}]
 #   rule_files: [alerts.yaml]
 #
-# Critical: clients are not served, or soon will not be. Warning: investigate within a day.
+# The first group repeats the verdict of the nodes: its alerts have the labels kind and severity of dhcpctl alarm list,
+# and a muted alarm fires none. The second group has what only a view from outside, or over time, can tell.
 groups:
+  - name: port67-problems
+    rules:
+      # A node that is cut off believes that the quorum is lost, so it counts only if no node has a quorum.
+      - record: job:port67_problems:max
+        expr: >-
+          max by (job, kind, severity) (port67_problems{muted="false"} unless on (job, instance)
+          (port67_raft_failure_tolerance < 0 and on (job) max by (job) (port67_raft_failure_tolerance) >= 0))
+
+      - alert: Port67QuorumLost
+        expr: job:port67_problems:max{kind=~"quorum_lost|no_leader|log_unapplied"}
+        for: 30s
+        annotations:
+          summary: The quorum is lost
+          description: &status dhcpctl status shows the problem and its remedy, on any node.
+
+      - alert: Port67CommitsNothing
+        expr: job:port67_problems:max{kind="commits_stalled"}
+        for: 15s
+        annotations: {summary: The cluster commits nothing, description: *status}
+
+      - alert: Port67OldCluster
+        expr: job:port67_problems:max{kind="old_cluster"}
+        for: 15s
+        annotations: {summary: A node of the old cluster is running, description: *status}
+
+      - alert: Port67NoConfig
+        expr: job:port67_problems:max{kind="no_configuration"}
+        for: 5m
+        annotations: {summary: The cluster has no configuration, description: Apply a configuration with dhcpctl config apply FILE.}
+
+      - alert: Port67DiskFull
+        expr: job:port67_problems:max{kind="disks_full"}
+        for: 1m
+        annotations: {summary: Full disks stop new leases, description: *status}
+
+      - alert: Port67SubnetDeserted
+        expr: job:port67_problems:max{kind="link_deserted"}
+        for: 2m
+        annotations: {summary: No node serves the link of a subnet, description: *status}
+
+      - alert: Port67PoolExhausted
+        expr: job:port67_problems:max{kind=~"subnet_full|pool_full"}
+        annotations: {summary: A pool is full, description: *status}
+
+      - alert: Port67ClientsUnserved
+        expr: job:port67_problems:max{kind=~"offers_lost|link_unserved|unknown_link|relay_refused"}
+        for: 2m
+        annotations: {summary: Clients of a link get no address, description: *status}
+
+      - alert: Port67ForeignServer
+        expr: job:port67_problems:max{kind="foreign_server"}
+        annotations: {summary: Another DHCP server answers, description: *status}
+
+      - alert: Port67SharedAddress
+        expr: job:port67_problems:max{kind=~"address_shared|addresses_shared"}
+        annotations: {summary: Several machines use the same address, description: *status}
+
+      - alert: Port67Recovers
+        expr: job:port67_problems:max{kind=~"recovering|recovery_running"}
+        for: 15m
+        annotations: {summary: The cluster is recovering after a restore, description: *status}
+
+      - alert: Port67NoMargin
+        expr: job:port67_problems:max{kind="no_margin"}
+        for: 10m
+        annotations: {summary: One more failure stops new leases, description: *status}
+
+      - alert: Port67CallsFail
+        expr: job:port67_problems:max{kind="calls_fail"}
+        for: 1m
+        annotations: {summary: Some nodes cannot call a running node, description: *status}
+
+      - alert: Port67OffersUntaken
+        expr: job:port67_problems:max{kind="offers_untaken"}
+        for: 10m
+        annotations: {summary: Clients do not accept the offers of a node, description: *status}
+
+      - alert: Port67SubnetDependsOnOneNode
+        expr: job:port67_problems:max{kind="link_at_risk"}
+        for: 10m
+        annotations: {summary: Clients reach only one node or one room, description: *status}
+
+      - alert: Port67RoomHasTooManyVotes
+        expr: job:port67_problems:max{kind="room_at_risk"}
+        for: 1h
+        annotations: {summary: The loss of one room stops new leases, description: *status}
+
+      - alert: Port67InterfaceUnserved
+        expr: job:port67_problems:max{kind="interface_unserved"}
+        for: 5m
+        annotations: {summary: A node does not serve an interface, description: *status}
+
+      - alert: Port67BootFilesMissing
+        expr: job:port67_problems:max{kind="boot_files_missing"}
+        for: 1m
+        annotations: {summary: A node lacks boot files, description: *status}
+
+      - alert: Port67SourceStale
+        expr: job:port67_problems:max{kind="source_stale"}
+        for: 1m
+        annotations: {summary: Reservations do not follow their inventory, description: *status}
+
+      - alert: Port67NamesNotWritten
+        expr: job:port67_problems:max{kind="zone_failing"}
+        annotations: {summary: Client names are not written to a zone, description: *status}
+
+      - alert: Port67DiskFillsUp
+        expr: job:port67_problems:max{kind=~"disk_low|disk_full"}
+        for: 5m
+        annotations: {summary: The disk of a node is filling up, description: *status}
+
+      - alert: Port67EventsNotSent
+        expr: job:port67_problems:max{kind="receiver_failing"}
+        annotations: {summary: A receiver is not getting events, description: *status}
+
+      - alert: Port67CertificateEnds
+        expr: job:port67_problems:max{kind="certificate_expires"}
+        for: 1h
+        annotations: {summary: The certificate of a node expires soon, description: *status}
+
+      # Every other kind, including those of later releases.
+      - alert: Port67Problem
+        expr: job:port67_problems:max{severity!="notice"} unless on (job, kind) ALERTS{alertname!="Port67Problem"}
+        for: 1m
+        annotations: {summary: "The nodes report the problem {{ $labels.kind }}", description: *status}
+
   - name: port67
     rules:
       - alert: Port67NodeDown
-        expr: up{job="port67"} == 0
+        expr: >-
+          up{job="port67"} == 0 unless on (job) count by (job) (up{job="port67"} == 0) <=
+          max by (job) (port67_problems{kind="node_not_responding", muted="true"})
         for: 2m
-        labels: {severity: warning}
+        labels: {severity: warning, kind: node_not_responding}
         annotations:
           summary: "{{ $labels.instance }} is not responding"
           description: >-
@@ -29,67 +158,6 @@ groups:
             No client is served, unless the nodes are running and Prometheus cannot reach them. Start port67d. If it
             does not start, read its log.
 
-      # The quorum is lost only if no node sees one. A single node without a quorum fires Port67CutOff.
-      - alert: Port67QuorumLost
-        expr: max by (job) (port67_raft_failure_tolerance) < 0 or max by (job) (port67_raft_leader_known) == 0
-        for: 30s
-        labels: {severity: critical}
-        annotations:
-          summary: The quorum is lost
-          description: >-
-            New clients get no address, and existing leases gradually expire. Start nodes until a majority is running.
-
-      # Fires only while there is a quorum. Otherwise Port67QuorumLost fires.
-      - alert: Port67CommitsNothing
-        expr: max by (job) (port67_impairments{kind="commits"}) > 0
-        for: 15s
-        labels: {severity: critical}
-        annotations:
-          summary: The cluster has a leader, but commits nothing
-          description: >-
-            New clients get no address. Normally, a leader that cannot commit stops by itself. If the leader keeps
-            running, restart it and read its log.
-
-      - alert: Port67CallsFail
-        expr: max by (job) (port67_impairments{kind="calls"}) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: Some nodes cannot call a running node
-          description: >-
-            Clients are served while a majority of the nodes can call each other. dhcpctl doctor names the nodes, the
-            cause and the remedy.
-
-      - alert: Port67OldCluster
-        expr: max by (job) (port67_impairments{kind="predecessor"}) > 0
-        for: 15s
-        labels: {severity: critical}
-        annotations:
-          summary: The cluster was restored, and a node of the old cluster is running
-          description: >-
-            Two clients can get one address. dhcpctl doctor names the node. Stop every node of the old cluster, and
-            move its data folder aside.
-
-      - alert: Port67SubnetDeserted
-        expr: max by (job) (port67_impairments{kind="subnet"}) > 0
-        for: 2m
-        labels: {severity: critical}
-        annotations:
-          summary: No node serves the link of a subnet
-          description: >-
-            Clients on that link get no address. dhcpctl cluster status shows the subnet and the nodes that served it.
-            Check these nodes and their interfaces.
-
-      - alert: Port67OffersUntaken
-        expr: max by (instance) (port67_impairments{kind="offers"}) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Clients do not accept the offers of {{ $labels.instance }}"
-          description: >-
-            Clients may be left without an address. Use dhcpctl capture to check whether the node's replies arrive,
-            and whether another DHCP server answers first.
-
       - alert: Port67CutOff
         expr: port67_raft_failure_tolerance < 0 unless on (job) max by (job) (port67_raft_failure_tolerance) < 0
         for: 2m
@@ -100,71 +168,15 @@ groups:
             The node renews leases only within their bookings, and assigns no addresses to new clients. Check the
             network between the nodes.
 
-      - alert: Port67NoMargin
-        expr: max by (job) (port67_raft_failure_tolerance) == 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: If one more node fails, new clients get no address
-          description: >-
-            dhcpctl cluster status shows which node is missing. Start or replace that node. If the cluster has only
-            one or two nodes, add nodes until it has three.
-
-      - alert: Port67SubnetDependsOnOneNode
-        expr: max by (job) (port67_impairments{kind="relay"}) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: The clients of a subnet reach only one node or one room
-          description: >-
-            If it fails, these clients get no answer. dhcpctl relay list names the nodes, the relay agent and
-            the remedy.
-
-      - alert: Port67RoomHasTooManyVotes
-        expr: max by (job) (port67_impairments{kind="room"}) > 0
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: If one room fails, new clients get no address
-          description: >-
-            The room has at least half of the votes. dhcpctl cluster status names it. Add a witness at a third location.
-
       - alert: Port67Diverged
         expr: max by (job) (port67_state_diverged) == 1
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: Replicated state differs between nodes
           description: >-
             A node whose state differs from that of the majority stops serving clients. dhcpctl node list shows which
             node has stopped. Keep that node's data folder for a bug report, remove the node, and join it again. Then
             restart the other nodes one at a time to clear this alert.
-
-      - alert: Port67NoConfig
-        expr: port67_config_revision == 0 and on (instance) port67_raft_leader_known == 1
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} has no configuration"
-          description: The node answers no clients. Apply a configuration with dhcpctl config apply FILE.
-
-      - alert: Port67PoolExhausted
-        expr: sum by (job, reason) (increase(port67_allocation_failures_total{reason=~"exhausted|exhausted_told"}[5m])) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: Clients get no address because a pool is full
-          description: dhcpctl subnet list shows which pool is full, and dhcpctl doctor shows how to free addresses.
-
-      # Clients for which no pool is open, and untrusted relay agents, are often excluded on purpose.
-      - alert: Port67ClientsUnserved
-        expr: >-
-          max by (job, outcome) (port67_unserved_links{outcome=~"unknown_link|unknown_relay|other_server|no_identifier|addresses_in_use|offered"}) > 0
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: "Clients of a link get no address from the cluster: {{ $labels.outcome }}"
-          description: >-
-            For example, a relay agent asks for a link that has no subnet, or clients choose another DHCP server.
-            dhcpctl doctor shows the link, the last client and the remedy.
 
       - alert: Port67PoolNearlyFull
         expr: >-
@@ -177,74 +189,6 @@ groups:
           description: >-
             When the pool is full, new clients will get no address unless another pool is open to them. Enlarge the
             pool, or shorten the lease time. dhcpctl subnet list estimates when the subnet will be full.
-
-      - alert: Port67ForeignServer
-        expr: sum by (job, interface) (port67_foreign_servers{evidence="heard"}) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "Another DHCP server answers on {{ $labels.interface }}"
-          description: >-
-            Clients may get unusable addresses from that server. dhcpctl node foreign-servers shows its address. Turn
-            the server off, or add it to known-servers.
-
-      - alert: Port67SharedAddress
-        expr: max by (job) (port67_shared_addresses) > 0
-        labels: {severity: warning}
-        annotations:
-          summary: Several machines use the same address
-          description: >-
-            Their connections fail at random. Usually the machines are clones that send the same identifier.
-            dhcpctl doctor shows the addresses, the machines and the remedy.
-
-      - alert: Port67InterfaceUnserved
-        expr: port67_interface_unserved > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} serves no clients on {{ $labels.interface }}"
-          description: >-
-            Clients on that link are served only if their messages reach another node. dhcpctl doctor shows the
-            reason.
-
-      - alert: Port67BootFilesMissing
-        expr: max by (instance) (port67_impairments{kind="boot"}) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} lacks boot files"
-          description: Machines that this node answers may not boot. dhcpctl doctor names the files.
-
-      - alert: Port67SourceStale
-        expr: max by (job) (port67_impairments{kind="source"}) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: Reservations do not follow their inventory
-          description: >-
-            Existing reservations stay, but changes of the inventory are not applied. dhcpctl source list shows the
-            reason.
-
-      - alert: Port67NamesNotWritten
-        expr: >-
-          sum by (job, zone) (port67_dns_names_waiting) > 0 unless
-          sum by (job, zone) (increase(port67_dns_updates_total{result="written"}[5m])) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Client names are not written to the zone {{ $labels.zone }}"
-          description: >-
-            Clients still get addresses, but their DNS records are not updated. dhcpctl zone list shows the reason,
-            and dhcpctl zone check tests the DNS servers.
-
-      - alert: Port67EventsNotSent
-        expr: max by (job, receiver) (port67_receiver_behind_seconds) > 300
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The receiver {{ $labels.receiver }} is not getting events"
-          description: >-
-            DHCP clients are not affected. dhcpctl receiver list shows the reason, and dhcpctl receiver test sends a
-            test event.
 
       - alert: Port67EventsLost
         expr: sum by (job, receiver) (increase(port67_receiver_events_total{result=~"refused|lost"}[15m])) > 0
@@ -299,39 +243,6 @@ groups:
             A slow disk can delay new leases and cause a change of leader. Find out which other programs write to the
             disk.
 
-      - alert: Port67DiskFillsUp
-        expr: port67_disk_free_bytes < 16 * 2^30 and port67_disk_free_bytes / port67_disk_size_bytes < 0.15
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The disk of {{ $labels.instance }} is filling up"
-          description: >-
-            New clients will get no address when less than 10 % of the disk space is free on a majority of the nodes.
-            Free some space.
-
-      - alert: Port67DiskFull
-        expr: >-
-          port67_disk_free_bytes < 8 * 2^20 or
-          port67_disk_free_bytes < 16 * 2^30 and port67_disk_free_bytes / port67_disk_size_bytes < 0.1
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "The disk of {{ $labels.instance }} is almost full"
-          description: >-
-            If the disks of a majority of the nodes are this full, new clients get no address. A node stops when it
-            cannot write. Free some space now.
-
-      - alert: Port67CertificateEnds
-        expr: port67_certificate_left_seconds < 14 * 86400
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: "The certificate of {{ $labels.instance }} expires soon"
-          description: >-
-            DHCP clients are not affected, but browsers and dhcpctl will refuse to connect to the node after the
-            certificate expires. Read the node's log to find out why the certificate was not renewed, and check the
-            system clocks.
-
       # Each change is counted twice (leader lost, new leader), and an upgrade of three nodes may cause three changes.
       - alert: Port67LeaderUnsteady
         expr: max by (job) (increase(port67_raft_leader_changes_total[15m])) > 8
@@ -350,16 +261,6 @@ groups:
           description: >-
             dhcpctl cluster status shows which node is behind. If that node is running, check its disk and network,
             and restart it.
-
-      - alert: Port67Recovers
-        expr: max by (job) (port67_recovery_seconds) > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: The cluster is recovering after a restore from a backup
-          description: >-
-            New clients get no address from a pool until the recovery of that pool ends. docs/operations/backup.md
-            says when you may end the recovery early.
 
       - alert: Port67Anomaly
         expr: max by (job) (increase(port67_anomalies_total[10m])) > 0

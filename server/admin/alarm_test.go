@@ -15,6 +15,7 @@ import (
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/memory"
 	"port67/server/admin/internal/problems"
 	"port67/server/outcome"
 	"port67/storage"
@@ -77,8 +78,8 @@ func TestListAlarms_Ranked(t *testing.T) {
 		st.Members[2].Alive, st.Members[2].LastSeen = false, time.Hour
 	}}}
 	got := wantRows(t, opt, "CRITICAL Subnet cameras is full (2)", "WARNING Node n3 is not responding",
-		"NOTICE No subnet for the devices behind 10.71.0.1 (1)")
-	if got[0].GetSubnet() != "10.70.0.0/24" || got[1].GetNode() != "n3" || got[2].GetSuggestedPrefix() != "10.71.0.0/24" {
+		"WARNING One more failure stops new leases", "NOTICE No subnet for the devices behind 10.71.0.1 (1)")
+	if got[0].GetSubnet() != "10.70.0.0/24" || got[1].GetNode() != "n3" || got[3].GetSuggestedPrefix() != "10.71.0.0/24" {
 		t.Errorf("got %v, want references to the subnet, the node and the new subnet", got)
 	}
 	if age := got[1].GetAge().AsDuration(); age.Truncate(time.Minute) != time.Hour || got[1].GetMayBeOlder() {
@@ -191,7 +192,7 @@ func TestRecovery_IsNotExhaustion(t *testing.T) {
 	}
 	s.send(5, "10.72.0.1", outcome.NoOpenPool)
 	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()},
-		"CRITICAL Pools are closed to new devices after a restore (9)")
+		"CRITICAL Pools are closed to new devices after a restore (9)", "WARNING One more failure stops new leases")
 	found, _ := s.look()
 	for _, f := range found {
 		if text := f.GetText() + f.GetOutcome(); strings.Contains(text, "free") || strings.Contains(text, "exhausted") {
@@ -199,7 +200,7 @@ func TestRecovery_IsNotExhaustion(t *testing.T) {
 		}
 	}
 	s.Apply(storage.EndRecovery{})
-	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()})
+	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()}, "WARNING One more failure stops new leases")
 }
 
 // The alarm about the quorum counts the devices of the whole cluster. Until a device has asked, the number is
@@ -209,7 +210,8 @@ func TestAlarms_DevicesWithoutQuorum(t *testing.T) {
 	c.Lose(storage.ErrNoLeader)
 	for _, waiting := range []int{0, 55} {
 		fi := &problems.Finder{Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: c}}, Waiting: func() int { return waiting }}
-		a := fi.RankedAlarms()[0]
+		fi.Memory = new(memory.Store)
+		a := fi.List().GetAlarms()[0]
 		if a.GetKind() != "quorum_lost" || int(a.GetDeviceCount()) != waiting || (a.DeviceCount == nil) != (waiting == 0) {
 			t.Errorf("%d devices wait: got %v", waiting, a)
 		}

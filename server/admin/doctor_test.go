@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"net/netip"
@@ -15,6 +16,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/storage"
 )
 
 // found returns the finding that contains text, or nil.
@@ -47,9 +49,9 @@ func TestListFindings_State(t *testing.T) {
 		if (f != nil) != full {
 			t.Errorf("the pool is full: %t, found %v", full, f)
 		}
-		if full && (f.GetVerdict() != adminv1.Verdict_VERDICT_WARNING || f.GetRemedy() == "" ||
+		if full && (f.GetVerdict() != adminv1.Verdict_VERDICT_PROBLEM || f.GetRemedy() == "" ||
 			!slices.Equal(f.GetSubnets(), []string{"10.67.0.0/16"})) {
-			t.Errorf("got %v, want a warning of 10.67.0.0/16 with its remedy", f)
+			t.Errorf("got %v, want a problem of 10.67.0.0/16 with its remedy", f)
 		}
 	}
 }
@@ -65,7 +67,10 @@ func TestListFindings_Nodes(t *testing.T) {
 			return []admin.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: 3}}
 		},
 	})
-	conn := serveWith(t, admin.Options{Cluster: c, Identity: identity, Explainer: c.Explainer()})
+	conn := serveWith(t, admin.Options{
+		Cluster: c, Identity: identity, Explainer: c.Explainer(),
+		AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) { return far.NodeReport(), nil },
+	})
 	atLoopback(t, c, map[string]string{"n2": far.Addr().String(), "n3": ""})
 	root, api := adminv1.NewAccessServiceClient(conn), adminv1.NewDoctorServiceClient(conn)
 	for role, want := range map[adminv1.Role]codes.Code{

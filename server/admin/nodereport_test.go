@@ -63,22 +63,25 @@ func TestAlarms_OfOtherNodes(t *testing.T) {
 // A caller without the right to examine other nodes also gets their findings about clients.
 func TestListFindings_ClientsOfOtherNodes(t *testing.T) {
 	conn := serveWith(t, admin.Options{Cluster: sample(t), AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) {
-		return admin.NodeReport{UnservedClients: []*adminv1.UnservedClients{{Outcome: "unknown_link", Text: "asked in vain"}}}, nil
+		return admin.NodeReport{
+			Alarms:          map[string]string{"link 10.71.0.1 (unknown_link)": "no subnet"},
+			UnservedClients: []*adminv1.UnservedClients{{Outcome: "unknown_link", LinkAddress: "10.71.0.1", Text: "asked in vain"}},
+		}, nil
 	}})
 	resp, err := adminv1.NewDoctorServiceClient(conn).ListFindings(deadline(t), &adminv1.ListFindingsRequest{})
-	if err != nil || strings.Count(resp.String(), "in vain") != 1 {
+	if err != nil || resp.GetFindings()[0].GetText() != "asked in vain" || strings.Contains(resp.GetFindings()[1].GetText(), "in vain") {
 		t.Errorf("got %v, %v, want the finding of the other nodes once", resp, err)
 	}
 }
 
-// A stray reply of another server is a warning without an alarm.
+// A stray reply of another server is only a notice.
 func TestAlarms_StrayReply(t *testing.T) {
 	for heard, want := range map[uint64]adminv1.Verdict{1: adminv1.Verdict_VERDICT_WARNING, 3: adminv1.Verdict_VERDICT_PROBLEM} {
 		opt := admin.Options{Cluster: sample(t), Foreign: func() []admin.ForeignServer {
 			return []admin.ForeignServer{{Addr: netip.MustParseAddr("10.67.0.9"), Interface: "eth0", Heard: heard}}
 		}}
 		resp, err := adminv1.NewDoctorServiceClient(serveWith(t, opt)).ListFindings(deadline(t), &adminv1.ListFindingsRequest{Nodes: true})
-		_, raised := unlistening(t, opt).Teller().Alarms()["DHCP server 10.67.0.9"]
+		raised := unlistening(t, opt).Teller().Alarm("DHCP server 10.67.0.9").GetKind() == "foreign_server"
 		if got := found(resp, "the DHCP server 10.67.0.9").GetVerdict(); err != nil || got != want || raised != (heard > 1) {
 			t.Errorf("%d replies: got %v, %v and an alarm: %t, want %v", heard, got, err, raised, want)
 		}

@@ -1,7 +1,8 @@
 // Package admin serves the gRPC API through which operators and programs inspect and change the cluster.
 //
-// It opens the listeners (server.go, web.go), authenticates and authorizes each call (auth.go), and connects
-// the services. Each subject is a package below internal, and gets only the parts of Cluster that it uses.
+// It opens the listeners (server.go, web.go), authenticates and authorizes each call (auth.go), sees to its
+// audit record (audit.go), and connects the services. Each subject is a package below internal, and gets
+// only the parts of Cluster that it uses.
 //
 // This package is a shell.
 package admin

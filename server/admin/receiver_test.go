@@ -55,7 +55,7 @@ func TestReceiverInTrouble(t *testing.T) {
 				t.Fatal(err)
 			}
 			f := found(all, "receiver ipam: it gets no events: "+why)
-			if f.GetRemedy() != c.remedy || f != nil && f.GetVerdict() != adminv1.Verdict_VERDICT_PROBLEM {
+			if f.GetRemedy() != c.remedy || f != nil && f.GetAlarm().GetKind() != "receiver_failing" {
 				t.Errorf("doctor says %v, want the remedy %q", f, c.remedy)
 			}
 			if alarm := server.Teller().Alarms()["receiver ipam"]; strings.Contains(alarm, why) != (c.remedy != "") {

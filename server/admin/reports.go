@@ -8,6 +8,7 @@ import (
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/admin/internal/activity"
 	"port67/server/admin/internal/members"
+	"port67/server/admin/internal/memory"
 	"port67/server/admin/internal/problems"
 	"port67/storage"
 )
@@ -23,7 +24,7 @@ func (s *Server) Report(ctx context.Context, req *peerv1.ReportRequest) (*peerv1
 	return s.members.Report(ctx, req)
 }
 
-// newMembers returns the service for the cluster and its members.
+// newMembers returns the service for the cluster and its members. It also loads the memory of the node.
 func (s *Server) newMembers() *members.Service {
 	o := &s.opt
 	if o.AskReport == nil {
@@ -31,11 +32,13 @@ func (s *Server) newMembers() *members.Service {
 			return nil, errors.New("this node cannot call other nodes")
 		}
 	}
+	s.memory = &memory.Store{Path: o.Memory, Cluster: o.Cluster, Ask: o.AskReport, Log: o.Log}
+	s.memory.Load()
 	return &members.Service{
 		Backend: s.backend, Finder: s.finder, Members: o.Cluster, Examine: o.Examine, Traffic: o.Traffic,
 		Explainer: o.Explainer, WayBack: o.WayBack, Continue: o.TakeOver, Restarter: o.Restarter,
 		Certificates: o.Certificates, Site: o.Site, AskReport: o.AskReport,
-		Activity: &activity.Recorder{Cluster: o.Cluster, Measure: o.Work, Ask: o.AskReport},
+		Activity: &activity.Recorder{Cluster: o.Cluster, Measure: o.Work, Ask: o.AskReport, Memory: s.memory},
 	}
 }
 
@@ -46,6 +49,9 @@ func (s *Server) Losses() ([]*adminv1.Loss, []Impairment) {
 	o := s.finder.Outlook(&st, problems.FreshForAlarms)
 	return o.Losses(), o.Impairments()
 }
+
+// Alarms returns the active alarms for metrics, so the reports of other nodes may be some seconds old.
+func (s *Server) Alarms() []*adminv1.Alarm { return s.finder.AlarmsNow().List().GetAlarms() }
 
 // CountSharedAddresses counts the addresses that several machines use, by kind. It calls no other node.
 func (s *Server) CountSharedAddresses() map[string]int {

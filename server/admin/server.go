@@ -31,6 +31,7 @@ import (
 	"port67/server/admin/internal/events"
 	"port67/server/admin/internal/leases"
 	"port67/server/admin/internal/members"
+	"port67/server/admin/internal/memory"
 	"port67/server/admin/internal/problems"
 	"port67/server/admin/internal/reservations"
 	"port67/server/admin/internal/subnets"
@@ -135,6 +136,8 @@ type Options struct {
 	Leads func() bool
 	// Tap captures the messages of clients. It may be nil.
 	Tap *tap.Tap
+	// Memory is the path of the file in which the node remembers past alarms and mutes; empty: none.
+	Memory string
 	// Denied is called for each call that fails authentication or authorization. It may be nil.
 	Denied func()
 	// Missed is called for each caller of WatchEvents that needs events which this node does not have. It may
@@ -157,6 +160,7 @@ type Server struct {
 	followers chan struct{}
 	backend   api.Backend
 	finder    *problems.Finder
+	memory    *memory.Store
 	members   *members.Service
 	sources   *reservations.Sources
 	uses      *subnets.UsageHistory
@@ -194,10 +198,15 @@ func NewServer(opt Options) (*Server, error) {
 		Backend: s.backend, Sources: opt.Sources, AskNode: opt.AskNode, Foreign: opt.Foreign,
 		Identity: opt.Identity, Exchanges: opt.Exchanges, SeenShared: opt.SeenShared, Unserved: opt.Unserved,
 		UnservedClients: opt.UnservedClients, Omissions: opt.Omissions, Boot: opt.Boot,
+		Serves: opt.Explainer != nil,
+	}
+	if opt.Listen != "" {
+		s.finder.Site = opt.Site
 	}
 	s.members = s.newMembers()
 	s.sources = &reservations.Sources{Records: &reservations.Service{Backend: s.backend}, Identity: opt.Identity}
-	s.finder.Waiting = s.members.Activity.Waiting
+	s.finder.Waiting, s.finder.Memory = s.members.Activity.Waiting, s.memory
+	s.finder.Describe, s.finder.Recovery = s.members.Describe, s.members.Recovery
 	if opt.Socket != "" {
 		if err := s.openSocket(); err != nil {
 			return nil, err
@@ -330,6 +339,8 @@ func (s *Server) Run(ctx context.Context) error {
 		group.Go(func() error { return s.members.Activity.Run(ctx) })
 	}
 	group.Go(func() error { return s.finder.Run(ctx) })
+	group.Go(func() error { return s.memory.Run(ctx) })
+	group.Go(func() error { return s.commitPending(ctx) })
 	if s.opt.Leads != nil {
 		group.Go(func() error { return s.sources.Run(ctx, s.opt.Leads) })
 	}
@@ -338,7 +349,10 @@ func (s *Server) Run(ctx context.Context) error {
 		s.health.Shutdown()
 		return nil
 	})
-	return group.Wait()
+	err := group.Wait()
+	s.finder.Remember()
+	_ = s.memory.Save() // Save logs its error.
+	return err
 }
 
 // serve serves one listener in group until ctx ends.
@@ -385,8 +399,8 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	g := grpc.NewServer(append(first,
 		grpc.Creds(creds),
 		grpc.MaxRecvMsgSize(messageLenMax),
-		grpc.ChainUnaryInterceptor(s.report, s.recoverCall, s.authorize, s.resolveCall),
-		grpc.ChainStreamInterceptor(s.recoverStream, s.authorizeStream, s.resolveStream),
+		grpc.ChainUnaryInterceptor(s.report, s.recoverCall, s.authorize, s.auditCall, s.resolveCall),
+		grpc.ChainStreamInterceptor(s.recoverStream, s.authorizeStream, s.auditStream, s.resolveStream),
 	)...)
 	b, o := s.backend, &s.opt
 	far := api.PeerDialer{Cluster: b.Cluster, Identity: o.Identity}
@@ -421,7 +435,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))
 	adminv1.RegisterAlarmServiceServer(g, &events.Alarms{Finder: s.finder})
 	adminv1.RegisterNameServiceServer(g, &dnsnames.Service{Backend: b, Check: o.CheckZone, CheckKey: o.CheckKey})
-	adminv1.RegisterBackupServiceServer(g, &backups.Service{Backend: b, Snapshots: o.Cluster})
+	adminv1.RegisterBackupServiceServer(g, &backups.Service{Backend: b, Snapshots: o.Cluster, Memory: s.memory})
 	healthv1.RegisterHealthServer(g, s.health)
 	reflection.Register(g)
 	return g

@@ -109,7 +109,7 @@ func TestUnserved6_RoutersWithoutPrefix(t *testing.T) {
 			s := newRelaySite(t)
 			s.configure(campus6)
 			ask(s)
-			s.wantFinding(noPool, 0)
+			s.wantFinding(noPool, 1)
 			s.configure(strings.Replace(campus6, "[2001:db8:70::/64]", "[2001:db8:70::/64, {range: 2001:db8:1000::/48, length: 56}]", 1))
 			s.wantQuiet("after the remedy")
 		})

@@ -172,13 +172,13 @@ func TestUnserved_FourDevices(t *testing.T) {
 	}
 	found, alarms := s.look()
 	want := []struct{ check, subject, client, rest, alarm string }{
-		{"other servers", "DHCP server 192.168.1.1", "04", "10.73.0.1 (guests): it chose the DHCP server 192.168.1.1, which is not part of this cluster",
-			"10.73.0.1 (guests): it chose the DHCP server 192.168.1.1"},
 		{"pools", "subnet 10.70.0.0/24", "01", "10.70.0.1 (cameras): no free address; the only address of 10.70.0.0/24 is not free: 1 in use",
 			"10.70.0.1 (cameras): no address is free"},
+		{"other servers", "DHCP server 192.168.1.1", "04", "10.73.0.1 (guests): it chose the DHCP server 192.168.1.1, which is not part of this cluster",
+			"10.73.0.1 (guests): it chose the DHCP server 192.168.1.1"},
+		{"clients", "link 10.71.0.1 (unknown_link)", "02", "10.71.0.1: no subnet contains 10.71.0.1", "10.71.0.1: no subnet contains"},
 		{"clients", "link 10.72.0.0/24 (no_open_pool)", "03", "10.72.0.1 (voice): no pool is open to its classes; its classes: unknown; free for other clients: 10 of 10",
 			"10.72.0.1 (voice): no pool is open to its classes"},
-		{"clients", "link 10.71.0.1 (unknown_link)", "02", "10.71.0.1: no subnet contains 10.71.0.1", "10.71.0.1: no subnet contains"},
 	}
 	if len(found) != len(want) || len(alarms) != len(want) {
 		t.Fatalf("findings %v, alarms %v, want four of each", found, alarms)
@@ -193,7 +193,7 @@ func TestUnserved_FourDevices(t *testing.T) {
 			t.Errorf("alarm %s: got %q, want … through %s", w.subject, alarms[w.subject], w.alarm)
 		}
 	}
-	if f := found[3]; f.GetLinkAddress() != "10.71.0.1" || f.GetSuggestedPrefix() != "10.71.0.0/24" {
+	if f := found[2]; f.GetLinkAddress() != "10.71.0.1" || f.GetSuggestedPrefix() != "10.71.0.0/24" {
 		t.Errorf("got %v, want the link address and 10.71.0.0/24", f)
 	}
 

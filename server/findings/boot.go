@@ -17,7 +17,7 @@ func checkBoot(f *Facts, r *Report) {
 			r.Add(Problem, b.GetRemedy(), "machines may not boot from node %s: %s", n.GetNodeName(), b.GetTrouble())
 		}
 		if b.GetTruncated() {
-			r.Add(Warning, "keep only boot programs in boot.folder",
+			r.examined(Warning, "keep only boot programs in boot.folder",
 				"%s of node %s has too many files to compare them", b.GetPath(), n.GetNodeName())
 		} else if b.GetPath() != "" {
 			serving = append(serving, n)
@@ -40,7 +40,7 @@ func checkBoot(f *Facts, r *Report) {
 			if len(names) > 3 {
 				names = append(names[:3], fmt.Sprintf("and %d more", len(names)-3))
 			}
-			r.Add(Warning, "install the same boot files on all nodes",
+			r.examined(Warning, "install the same boot files on all nodes",
 				"the boot files in %s of node %s differ from those of node %s: %s", n.GetBoot().GetPath(),
 				n.GetNodeName(), usual.GetNodeName(), strings.Join(names, ", "))
 		}

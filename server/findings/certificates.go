@@ -18,7 +18,7 @@ const renewalRemedy = "correct the clocks of that node and of the leader, and ma
 
 // checkCertificates reports certificates that have expired or expire soon.
 func checkCertificates(f *Facts, r *Report) {
-	for _, n := range f.Nodes {
+	for n := range r.nodes(f) {
 		checkSiteCertificate(n.ExamineNodeResponse, f.Now, r)
 		end := n.GetCertificateExpireTime()
 		if end == nil {
@@ -39,7 +39,7 @@ func checkCertificates(f *Facts, r *Report) {
 			"the replacement of the certificate authority is not finished: the old authority is still trusted")
 	}
 	if own := f.OwnCertificate; !own.IsZero() && own.Sub(f.Now) < certificateLeft {
-		r.Add(Warning,
+		r.examined(Warning,
 			"create a new certificate with dhcpctl user certificate NAME --out NEW, then use NEW.crt and NEW.key. "+
 				"NAME is your account; admin.crt has no account, so if you use it, first run dhcpctl user add NAME "+
 				"--role administrator --no-password. On the machine of a node, root needs no certificate",

@@ -38,6 +38,9 @@ func (f *Facts) unserved() (out []*adminv1.UnservedClients) {
 
 // addUnserved adds the finding about u. It is only a warning, because anybody can send such messages.
 func (r *Report) addUnserved(u *adminv1.UnservedClients) {
+	if r.listed {
+		return
+	}
 	r.Findings = append(r.Findings, Finding{
 		Check: r.Check, Verdict: Warning, Text: u.GetText(), Remedy: u.GetRemedy(), Subnets: u.GetSubnets(),
 		Outcome: u.GetOutcome(), LinkAddress: u.GetLinkAddress(), SuggestedPrefix: u.GetSuggestedPrefix(),

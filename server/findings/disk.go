@@ -14,7 +14,7 @@ const (
 
 // checkDisk checks the free space and the write latency of each node's data folder.
 func checkDisk(f *Facts, r *Report) {
-	for _, n := range f.Nodes {
+	for n := range r.nodes(f) {
 		if n.GetTotalBytes() == 0 {
 			continue
 		}
@@ -31,7 +31,7 @@ func checkDisk(f *Facts, r *Report) {
 				"%s of node %s has %d MiB free, %d %%", n.GetDataFolder(), n.GetNodeName(), n.GetFreeBytes()>>20, free)
 		}
 		if took := n.GetSyncTime().AsDuration(); took > syncSlow {
-			r.Add(Warning, "use a faster disk, or find out what else writes to it: iostat -x 1",
+			r.examined(Warning, "use a faster disk, or find out what else writes to it: iostat -x 1",
 				"a write to the disk of node %s takes %v, and every new lease waits for one", n.GetNodeName(),
 				took.Round(time.Millisecond))
 		}

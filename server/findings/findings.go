@@ -2,13 +2,21 @@
 // works on Facts that the nodes report about themselves. The caller collects these facts first, partly with
 // Ask. The checks are in one file per subject.
 //
+// From release 0.6.0 on, the nodes judge themselves, and send their alarms with the status. Examine then
+// shows these alarms, and the checks add only what the examination of the machines has found.
+//
 // This package is a shell.
 package findings
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
+	"slices"
+	"strings"
 	"time"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -39,6 +47,8 @@ type Finding struct {
 	// LinkAddress is the address by which a relay agent names a link that is not served. SuggestedPrefix is a
 	// guess at the prefix of that link, if it has no subnet.
 	LinkAddress, SuggestedPrefix string
+	// Alarm is the alarm that the finding shows, or nil if a check has made the finding.
+	Alarm *adminv1.Alarm
 }
 
 // Facts is the input of the checks.
@@ -104,18 +114,44 @@ func Checks() []Check {
 // Examine runs all checks. A check that finds no problem reports that it passed or was skipped. The
 // access check stays silent, and so does the check of boot files if there are none.
 func Examine(f *Facts) (all []Finding) {
+	listed, alarmed := f.Status.GetProblems(), map[string]bool{}
+	for _, a := range listed.GetAlarms() {
+		all, alarmed[a.GetArea()] = append(all, f.findingOf(a)), true
+	}
 	for _, c := range Checks() {
-		r := Report{Check: c.Name}
+		r := Report{Check: c.Name, listed: listed != nil}
 		c.Look(f, &r)
-		all = append(all, r.Findings...)
+		for _, x := range r.Findings {
+			if x.Verdict != OK || !alarmed[c.Name] {
+				all = append(all, x)
+			}
+		}
 	}
 	return all
+}
+
+// findingOf returns the finding that shows an alarm.
+func (f *Facts) findingOf(a *adminv1.Alarm) Finding {
+	x := Finding{
+		Check: a.GetArea(), Verdict: Warning, Text: a.GetDetails(), Remedy: a.GetRemedy(), Outcome: a.GetOutcome(),
+		LinkAddress: a.GetLinkAddress(), SuggestedPrefix: a.GetSuggestedPrefix(), Alarm: a,
+		Subnets: strings.Fields(a.GetSubnet()),
+	}
+	if a.GetMute() != nil {
+		x.Verdict = OK
+	} else if a.GetSeverity() >= adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL {
+		x.Verdict = Problem
+	}
+	if a.GetKind() == "quorum_lost" {
+		x.Remedy = cmp.Or(WayBack(f.Status), x.Remedy)
+	}
+	return x
 }
 
 // checkAccess reports the queries that failed.
 func checkAccess(f *Facts, r *Report) {
 	for _, why := range f.NotAsked {
-		r.Add(Warning, "run dhcpctl doctor on the machine of that node, or with the operator role on a host "+
+		r.examined(Warning, "run dhcpctl doctor on the machine of that node, or with the operator role on a host "+
 			"that can reach the node", "not examined: %s", why)
 	}
 }
@@ -133,10 +169,36 @@ func Worst(findings []Finding) Verdict {
 type Report struct {
 	Check    string
 	Findings []Finding
+
+	listed bool // the nodes have sent their alarms
 }
 
-// Add adds a finding.
+// Add adds a finding. If the nodes have sent their alarms, these take the place of warnings and problems.
 func (r *Report) Add(v Verdict, remedy, format string, args ...any) {
+	if v == OK || !r.listed {
+		r.examined(v, remedy, format, args...)
+	}
+}
+
+// nodes returns the examined nodes. While the caller checks a node of an earlier release, whose alarms lack
+// its disk and its site's certificate, Add adds all findings.
+func (r *Report) nodes(f *Facts) iter.Seq[Node] {
+	return func(yield func(Node) bool) {
+		listed := r.listed
+		defer func() { r.listed = listed }()
+		for _, n := range f.Nodes {
+			r.listed = listed && !slices.ContainsFunc(f.Status.GetNodes(), func(m *adminv1.Node) bool {
+				return m.GetName() == n.GetNodeName() && !m.GetSelf() && m.GetLevel() < feature.Memory
+			})
+			if !yield(n) {
+				return
+			}
+		}
+	}
+}
+
+// examined adds a finding that only the examination of a machine can make.
+func (r *Report) examined(v Verdict, remedy, format string, args ...any) {
 	r.Findings = append(r.Findings, Finding{
 		Check: r.Check, Verdict: v, Text: fmt.Sprintf(format, args...), Remedy: remedy,
 	})
@@ -144,8 +206,10 @@ func (r *Report) Add(v Verdict, remedy, format string, args ...any) {
 
 // about records that the last finding affects the clients of subnet.
 func (r *Report) about(subnet string) {
-	last := &r.Findings[len(r.Findings)-1]
-	last.Subnets = append(last.Subnets, subnet)
+	if !r.listed {
+		last := &r.Findings[len(r.Findings)-1]
+		last.Subnets = append(last.Subnets, subnet)
+	}
 }
 
 // Fine adds a finding with the verdict OK, unless the report already has a finding.

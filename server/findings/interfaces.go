@@ -38,7 +38,11 @@ func checkInterfaces(f *Facts, r *Report) {
 	if f.Local != nil {
 		for _, name := range f.Local.Down {
 			if slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.serves(name) }) {
-				r.Add(Problem, "ip link set "+name+" up; check the cable and the switch",
+				verdict := Problem
+				if r.listed { // The alarms say whether clients notice.
+					verdict = Warning
+				}
+				r.examined(verdict, "ip link set "+name+" up; check the cable and the switch",
 					"interface %s is down or has no carrier", name)
 			}
 		}

@@ -25,6 +25,10 @@ func OfPools(subnets []*adminv1.Subnet) []Finding {
 // subnet is not a shortage if its clients can use another subnet on the link. Nodes of earlier releases send
 // no descriptions, so checkPools also looks at the usage of each link.
 func checkPools(f *Facts, r *Report) {
+	if r.listed {
+		r.Fine("%s", cmp.Or(f.whyUnchecked(), "every link that has pools has a free address"))
+		return
+	}
 	var refused [][]string // the pools of each finding about real clients
 	for _, u := range f.unserved() {
 		if u.GetOutcome() == exhausted || u.GetOutcome() == recovering {

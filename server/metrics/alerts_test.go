@@ -76,7 +76,7 @@ func TestAlerts_SeriesExistBeforeTheirFirstEvent(t *testing.T) {
 		}
 	}
 	calls := regexp.MustCompile(`(?:increase|rate|delta)\(\s*([^[]*)\[`).FindAllStringSubmatch(string(text), -1)
-	if len(calls) < 10 {
+	if len(calls) < 8 {
 		t.Fatalf("found only %q in the alerts", calls)
 	}
 	for _, call := range calls {

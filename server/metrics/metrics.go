@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/answering"
 	"port67/server/dhcp4"
@@ -49,6 +50,8 @@ type Options struct {
 	// Impairments counts, by kind, the problems that affect clients even though every node may report that it is
 	// healthy.
 	Impairments func() map[string]int
+	// Problems returns the active alarms.
+	Problems func() []*adminv1.Alarm
 	// SharedAddresses counts, by kind, the addresses that several machines use at the same time.
 	SharedAddresses func() map[string]int
 	// Alive returns why this process should be restarted, or nil.
@@ -143,7 +146,7 @@ func New(o Options) *Metrics {
 	m.newRaft()
 	m.initCounters()
 	m.registry.MustRegister(newCollector(&o), newConflicts(o.Probes, o.Foreign),
-		newInterfaces(o.Unserved), newSharedAddresses(o.SharedAddresses),
+		newInterfaces(o.Unserved), newSharedAddresses(o.SharedAddresses), newProblems(o.Problems),
 		newImpairments(o.Impairments), newUnservedLinks(o.UnservedClients), buildInfo(o.Version),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m

@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/answering"
 	"port67/server/dhcp4"
@@ -44,6 +45,7 @@ func full(t *testing.T) *Metrics {
 			return []server.UnservedClients{{UnservedCause: server.UnservedCause{Outcome: outcome.UnknownLink}}}
 		},
 		SharedAddresses: func() map[string]int { return map[string]int{"clones": 1} },
+		Problems:        func() []*adminv1.Alarm { return []*adminv1.Alarm{{Kind: "no_margin"}} },
 		Impairments:     func() map[string]int { return map[string]int{"commits": 1} },
 		Stats: func() Stats {
 			return Stats{

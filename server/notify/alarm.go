@@ -22,6 +22,9 @@ func AlarmEvent(a *adminv1.Alarm) *adminv1.Event {
 	if a.GetOver() {
 		words = "over: " + words
 	}
+	if m := a.GetMute(); m != nil {
+		words += " (muted by " + m.GetAuthor() + ": " + m.GetReason() + ")"
+	}
 	return &adminv1.Event{
 		Kind: adminv1.EventKind_EVENT_KIND_ALARM, Time: timestamppb.Now(), Text: words, Alarm: a,
 	}

@@ -182,7 +182,8 @@ func addressOf(l *adminv1.LeaseEvent) netip.Addr {
 }
 
 // alarm inserts the alarms that have begun or ended since the last check, and reports whether there are any.
-// They follow the earlier alarms and the first skip items. A changed text does not count as a new alarm.
+// They follow the earlier alarms and the first skip items. A changed text does not count as a new alarm,
+// but a changed severity does. For a receiver, an alarm is over while it is muted.
 func (q *queue) alarm(skip int) bool {
 	if time.Now().Before(q.alarmsAt) || !q.spec.Wants(config.EventAlarm) {
 		return false
@@ -208,9 +209,17 @@ func (q *queue) alarm(skip int) bool {
 		}
 	}
 	for _, subject := range slices.Sorted(maps.Keys(standing)) {
-		if _, known := q.known[subject]; !known && subject != own {
-			q.known[subject] = q.describeAlarm(subject, standing[subject])
-			news = append(news, q.alarmItem(q.known[subject]))
+		switch a, told := q.describeAlarm(subject, standing[subject]), q.known[subject]; {
+		case subject == own, a.GetMute() != nil && told == nil:
+		case a.GetMute() != nil:
+			delete(q.known, subject)
+			news = append(news, q.alarmItem(Cleared(a)))
+		case told == nil, told.GetKind() != "" && a.GetKind() != "" && told.GetSeverity() != a.GetSeverity():
+			q.known[subject] = a
+			news = append(news, q.alarmItem(a))
+		case told.GetKind() == "": // An earlier leader has sent the alarm.
+			a.Text = told.GetText()
+			q.known[subject] = a
 		}
 	}
 	q.items = slices.Insert(q.items, at, news...)

@@ -42,7 +42,9 @@ type Status struct {
 		Free, Total uint64
 		NoFiles     bool
 	}
-	Members []Member
+	// DisksFull is true if this node is the leader, and refuses new leases for lack of disk space.
+	DisksFull bool
+	Members   []Member
 	// Predecessor names the running nodes of the cluster from which this one was restored; empty: none.
 	Predecessor string
 	// CommitTime is the usual time from a proposal of this node to its result; 0: unknown.

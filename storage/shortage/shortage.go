@@ -366,8 +366,8 @@ func (s *Shortage) Remedy() string {
 	add(s.Released+s.doubted > 0, "if the clients that released "+s.many()+" are gone, free each "+s.one()+": "+
 		"dhcpctl lease delete ADDRESS --force")
 	add(s.Declined > 0, "find the devices that use the declined addresses (dhcpctl lease list --status "+
-		"declined), then put the addresses back into service: dhcpctl lease clear-declined --all; "+
-		"decline.quarantine sets how long they are out of service")
+		"declined), then put the addresses back into service: dhcpctl lease clear-declined --all, with --force "+
+		"to end their bookings too; decline.quarantine sets how long they are out of service")
 	add(2*s.Silent >= s.Size, "shorten lease times, because "+s.many()+" stay booked for clients that have "+
 		"left; dhcpctl lease delete ADDRESS --force frees the address of a device that is switched off")
 	inUse := s.Bound - min(s.Bound, s.Silent)

@@ -86,6 +86,34 @@ func Delete(ctx context.Context, c Cluster, cmd storage.DeleteLease) (storage.Re
 	return deleteUnchanged(ctx, c, cmd, &l)
 }
 
+// DeleteUnbound is Delete for many leases that are not bound, as the caller has read them after a Barrier.
+// One confirmation of the members covers all of them. It skips leases that have changed since, and returns
+// the others.
+func DeleteUnbound(ctx context.Context, c Cluster, seen []lease.Lease, author string) ([]lease.Lease, error) {
+	if err := CheckAlive(c); err != nil {
+		return nil, err
+	}
+	if names := unconfirmed(ctx, c); len(names) > 0 {
+		return nil, &MissingError{Names: names}
+	}
+	var deleted []lease.Lease
+	for i := range seen {
+		l := &seen[i]
+		if l.Status == lease.Bound {
+			continue
+		}
+		cmd := storage.DeleteLease{Addr: l.Addr, Bits: l.Bits, Force: true, Author: author}
+		r, err := deleteUnchanged(ctx, c, cmd, l)
+		if err != nil {
+			return deleted, err
+		}
+		if r.Refusal == storage.Granted {
+			deleted = append(deleted, *l)
+		}
+	}
+	return deleted, nil
+}
+
 // find returns the lease that cmd names, and whether a node may still repeat its booking. That includes a
 // revocable lease: a node renews it, although its client may have got a shorter booking after the deletion.
 func find(c Cluster, cmd storage.DeleteLease) (l lease.Lease, booked bool) {

@@ -10,7 +10,17 @@ import (
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
-	return map[string]string{}
+	return map[string]string{
+		"port67/server/admin.Options.Memory":          "package cmd/port67d knows the data folder",
+		"port67/server/admin.Server.Alarms":           "package cmd/port67d passes the alarms to the metrics",
+		"port67/server/metrics.Options.Problems":      "package cmd/port67d passes the alarms to the metrics",
+		"port67/server/admin.NodeReport.Site":         "package cmd/port67d sends the report to other nodes",
+		"port67/server/findings.Finding.Alarm":        "a caller of Examine needs the severity and the mute",
+		"port67/storage.View.ClearedDeclines":         "only the state knows which released leases were declined",
+		"port67/storage/membership.Status.DisksFull":  "the status is the only way from package cluster to the API",
+		"port67/cluster.Status.DisksFull":             "an alias of the previous name",
+		"port67/server/admin.ClusterStatus.DisksFull": "an alias of the previous name",
+	}
 }
 
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }

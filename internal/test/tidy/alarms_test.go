@@ -1,6 +1,7 @@
 package tidy
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -38,12 +39,25 @@ func TestAlarms_Document(t *testing.T) {
 	}
 	var b strings.Builder
 	b.WriteString(handwritten + heading + "\n[diagnosis.md](operations/diagnosis.md#alerts-and-dashboards) explains how to " +
-		"set up these alerts. This section is generated from\n`ops/monitor/alerts.yaml` by `make docs`.\n")
+		"set up these alerts. This section is generated from\n`ops/monitor/alerts.yaml` by `make docs`.\n\nThese alerts read the metric `port67_problems`, " +
+		"and have the kind and the severity of their alarm as labels. A muted alarm fires no alert.\n\n" +
+		"| alert | kinds | after |\n| --- | --- | --- |\n")
+	kinds := regexp.MustCompile(`^job:port67_problems:max\{(?:kind=~?"([^"]+)")?`)
 	// A template variable is shown as its name in capitals.
 	place := regexp.MustCompile(`{{ \$(?:labels\.)?(\w+)[^}]*}}`)
 	named := func(s string) string { return strings.ToUpper(place.FindStringSubmatch(s)[1]) }
 	for _, group := range alerts.Groups {
 		for _, r := range group.Rules {
+			if m := kinds.FindStringSubmatch(r.Expr); m != nil {
+				fmt.Fprintf(&b, "| `%s` | %s | %s |\n", r.Alert,
+					cmp.Or(strings.ReplaceAll(m[1], "|", ", "), "every other warning and critical alarm"), cmp.Or(r.For, "0s"))
+				if r.Alert == "Port67Problem" {
+					b.WriteString("\nThe following alerts need a view from outside, or over time.\n")
+				}
+			}
+			if r.Alert == "" || kinds.MatchString(r.Expr) {
+				continue
+			}
 			what, remedy := place.ReplaceAllStringFunc(r.Annotations["summary"], named), r.Annotations["description"]
 			if what == "" || remedy == "" || r.Labels["severity"] == "" {
 				t.Errorf("%s: an alert needs a summary, a severity and a description", r.Alert)

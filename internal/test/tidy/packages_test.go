@@ -71,6 +71,7 @@ var table = []row{
 	{"cluster/policy", pure, []string{"storage", "storage/lease", "storage/membership"}, nil, ""},
 	{"cluster/trust", shell, []string{"internal/beat", "internal/certs"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
 	{"internal/storage/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
+	{"internal/storage/diskspace", pure, nil, nil, ""},
 	{"internal/storage/survival", pure, []string{"storage", "storage/membership"}, nil, ""},
 	{"internal/server/boot", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{
@@ -108,7 +109,7 @@ var table = []row{
 	{
 		"cluster", shell,
 		[]string{
-			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/mesh", "cluster/internal/takeover", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
+			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/mesh", "cluster/internal/takeover", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/storage/consent", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 			"storage/access", "storage/membership",
 		},
@@ -215,13 +216,14 @@ var table = []row{
 		"server/dnsupdate/gss", shell, []string{"internal/shellword", "storage/config", "storage/zone"},
 		[]string{"github.com/jcmturner/gokrb5/v8/...", "github.com/miekg/dns", "golang.org/x/sync/singleflight"}, "Kerberos",
 	},
-	{"server/findings", shell, []string{"proto/admin/v1"}, []string{"google.golang.org/protobuf/..."}, "evaluates the data that nodes report through the API"},
+	{"server/findings", shell, []string{"internal/feature", "proto/admin/v1"}, []string{"google.golang.org/protobuf/..."}, "evaluates the data that nodes report through the API"},
 	{"server/admin/gate", shell, []string{"internal/recent", "proto/admin/v1", "storage/access"}, []string{"golang.org/x/crypto/argon2"}, "password hashing"},
-	{"server/admin", shell, []string{"internal/certs", "server/reservationapi", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin", "server/tap", "storage", "storage/access", "storage/config", "storage/history", "storage/lease", "storage/receiver", "storage/zone", "server/admin/internal/..."}, []string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC"},
+	{"server/admin", shell, []string{"internal/beat", "internal/certs", "server/reservationapi", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin", "server/tap", "storage", "storage/access", "storage/config", "storage/history", "storage/lease", "storage/receiver", "storage/zone", "server/admin/internal/..."}, []string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/accounts", shell, []string{"server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/gate", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/reservations", "server/admin/signin", "storage", "storage/access", "storage/history", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/activity", shell, []string{"internal/beat", "proto/admin/v1", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/memory", shell, []string{"internal/beat", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/protobuf/..."}, "the notes are messages"},
+	{"server/admin/internal/activity", shell, []string{"server/admin/internal/memory", "internal/beat", "proto/admin/v1", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/api", shell, []string{"server/internal/search", "client", "internal/certs", "internal/storage/consent", "proto/admin/v1", "server", "server/answering", "server/explanation", "server/lastseen", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/membership", "storage/reservation", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/backups", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/admin/internal/problems", "storage", "storage/backup", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/backups", shell, []string{"server/admin/internal/memory", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/problems", "storage", "storage/backup", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/configs", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/classify", "server/lastseen", "server/rehearsal", "server/rehearsal/change", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/lease", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/devices", shell, []string{"server/internal/search", "internal/server/boot", "proto/peer/v1", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/lastmessage", "server/admin/internal/leases", "server/admin/internal/problems", "server/admin/internal/reservations", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/hostname", "server/internal/ask", "server/lastseen", "server/outcome", "server/reservationapi", "server/tap", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/option", "storage/reservation", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/dnsnames", shell, []string{"server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/dnsupdate", "server/names", "storage", "storage/config", "storage/lease", "storage/reservation", "storage/zone"}, nil, ""},
@@ -229,7 +231,7 @@ var table = []row{
 	{"server/admin/internal/lastmessage", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/lastseen", "server/outcome", "storage/config", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/leases", shell, []string{"internal/storage/consent", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/hostname", "server/lastseen", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/reservation"}, []string{"golang.org/x/sync/errgroup", "google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/members", shell, []string{"internal/certs", "internal/server/hearing", "internal/storage/consent", "internal/storage/survival", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/internal/activity", "server/admin/internal/api", "server/admin/internal/problems", "server/admin/internal/subnets", "server/findings", "storage", "storage/access", "storage/config", "storage/lease", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/problems", shell, []string{"internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/findings", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/problems", shell, []string{"storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/findings", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/reservations", shell, []string{"internal/beat", "server/admin/internal/problems", "server/internal/outbound", "server/notify", "storage/receiver", "server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/reservationapi", "server/spreadsheet", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/reservation", "storage/table", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/subnets", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/problems", "server/classify", "storage", "storage/config", "storage/configfile", "storage/option", "storage/option6", "storage/shortage", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{
@@ -263,7 +265,7 @@ var table = []row{
 		}, nil, "",
 	},
 	{
-		"server/metrics", shell, []string{"server", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "storage", "storage/config", "storage/lease", "storage/shortage"},
+		"server/metrics", shell, []string{"proto/admin/v1", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "storage", "storage/config", "storage/lease", "storage/shortage"},
 		[]string{"github.com/prometheus/client_golang/..."}, "metrics",
 	},
 	{
@@ -289,7 +291,7 @@ var table = []row{
 		"cmd/dhcpctl", shell,
 		[]string{
 			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/certs", "internal/handback", "internal/origin", "internal/progress", "internal/storage/survival", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
-			"server/classify", "server/findings", "server/reservationapi", "server/spreadsheet",
+			"internal/thousands", "server/classify", "server/findings", "server/reservationapi", "server/spreadsheet",
 			"ops/migration", "server/rehearsal",
 			"storage/access",
 			"storage/backup", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/table", "storage/text",

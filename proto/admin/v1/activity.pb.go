@@ -26,7 +26,9 @@ const (
 type GetActivityRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// since, if set, omits the samples that end before this time.
-	Since         *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
+	Since *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
+	// day, if true, returns the last 24 hours with one sample per minute, instead of the last hour.
+	Day           bool `protobuf:"varint,2,opt,name=day,proto3" json:"day,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -66,6 +68,13 @@ func (x *GetActivityRequest) GetSince() *timestamppb.Timestamp {
 		return x.Since
 	}
 	return nil
+}
+
+func (x *GetActivityRequest) GetDay() bool {
+	if x != nil {
+		return x.Day
+	}
+	return false
 }
 
 type GetActivityResponse struct {
@@ -218,9 +227,10 @@ var File_admin_v1_activity_proto protoreflect.FileDescriptor
 
 const file_admin_v1_activity_proto_rawDesc = "" +
 	"\n" +
-	"\x17admin/v1/activity.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"F\n" +
+	"\x17admin/v1/activity.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"X\n" +
 	"\x12GetActivityRequest\x120\n" +
-	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\"\x83\x01\n" +
+	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x10\n" +
+	"\x03day\x18\x02 \x01(\bR\x03day\"\x83\x01\n" +
 	"\x13GetActivityResponse\x129\n" +
 	"\asamples\x18\x01 \x03(\v2\x1f.port67.admin.v1.ActivitySampleR\asamples\x121\n" +
 	"\x06period\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06period\"\x94\x02\n" +

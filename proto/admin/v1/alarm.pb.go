@@ -9,6 +9,8 @@ package adminv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -60,8 +62,16 @@ func (*ListAlarmsRequest) Descriptor() ([]byte, []int) {
 type ListAlarmsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// alarms has the most urgent alarm first. The order is by severity. Within a severity, alarms about the
-	// whole cluster come first, and then the alarms with the most affected devices.
-	Alarms        []*Alarm `protobuf:"bytes,1,rep,name=alarms,proto3" json:"alarms,omitempty"`
+	// whole cluster come first, and then the alarms with the most affected devices. An alarm that explains others
+	// stands directly above them, and muted alarms come last.
+	Alarms []*Alarm `protobuf:"bytes,1,rep,name=alarms,proto3" json:"alarms,omitempty"`
+	// severity is the highest severity of the alarms that are not muted. It is unspecified if there are none, and
+	// in the answers of releases before 0.6.0.
+	Severity AlarmSeverity `protobuf:"varint,2,opt,name=severity,proto3,enum=port67.admin.v1.AlarmSeverity" json:"severity,omitempty"`
+	// verdict says in a few words what that severity means for devices.
+	Verdict string `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	// mutes lists all mutes that are in force, including those whose alarm is not active now.
+	Mutes         []*AlarmMute `protobuf:"bytes,4,rep,name=mutes,proto3" json:"mutes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -103,17 +113,479 @@ func (x *ListAlarmsResponse) GetAlarms() []*Alarm {
 	return nil
 }
 
+func (x *ListAlarmsResponse) GetSeverity() AlarmSeverity {
+	if x != nil {
+		return x.Severity
+	}
+	return AlarmSeverity_ALARM_SEVERITY_UNSPECIFIED
+}
+
+func (x *ListAlarmsResponse) GetVerdict() string {
+	if x != nil {
+		return x.Verdict
+	}
+	return ""
+}
+
+func (x *ListAlarmsResponse) GetMutes() []*AlarmMute {
+	if x != nil {
+		return x.Mutes
+	}
+	return nil
+}
+
+type ListAlarmHistoryRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// since, if set, omits the entries that ended before this time.
+	Since         *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
+	PageSize      int32                  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageToken     string                 `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListAlarmHistoryRequest) Reset() {
+	*x = ListAlarmHistoryRequest{}
+	mi := &file_admin_v1_alarm_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListAlarmHistoryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListAlarmHistoryRequest) ProtoMessage() {}
+
+func (x *ListAlarmHistoryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_alarm_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListAlarmHistoryRequest.ProtoReflect.Descriptor instead.
+func (*ListAlarmHistoryRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ListAlarmHistoryRequest) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *ListAlarmHistoryRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListAlarmHistoryRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+type ListAlarmHistoryResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// entries has the entry with the latest beginning first.
+	Entries       []*PastAlarm `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
+	NextPageToken string       `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// dropped is the number of entries that the answering node has dropped early, because its store was full.
+	Dropped       uint64 `protobuf:"varint,3,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListAlarmHistoryResponse) Reset() {
+	*x = ListAlarmHistoryResponse{}
+	mi := &file_admin_v1_alarm_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListAlarmHistoryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListAlarmHistoryResponse) ProtoMessage() {}
+
+func (x *ListAlarmHistoryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_alarm_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListAlarmHistoryResponse.ProtoReflect.Descriptor instead.
+func (*ListAlarmHistoryResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ListAlarmHistoryResponse) GetEntries() []*PastAlarm {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *ListAlarmHistoryResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListAlarmHistoryResponse) GetDropped() uint64 {
+	if x != nil {
+		return x.Dropped
+	}
+	return 0
+}
+
+// PastAlarm is an entry of the history. An alarm that returns within an hour stays in the same entry.
+type PastAlarm struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// alarm is the alarm at its highest severity, with the first beginning, the highest number of devices, and
+	// all nodes that found it. A change of the leader has the kind leader_changed.
+	Alarm *Alarm `protobuf:"bytes,1,opt,name=alarm,proto3" json:"alarm,omitempty"`
+	// end_time is the last time at which a node saw the alarm. It is unset while the alarm is active.
+	EndTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// count is the number of times that the alarm began, and duration is the total time for which it was active.
+	Count         uint32               `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	Duration      *durationpb.Duration `protobuf:"bytes,4,opt,name=duration,proto3" json:"duration,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PastAlarm) Reset() {
+	*x = PastAlarm{}
+	mi := &file_admin_v1_alarm_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PastAlarm) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PastAlarm) ProtoMessage() {}
+
+func (x *PastAlarm) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_alarm_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PastAlarm.ProtoReflect.Descriptor instead.
+func (*PastAlarm) Descriptor() ([]byte, []int) {
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PastAlarm) GetAlarm() *Alarm {
+	if x != nil {
+		return x.Alarm
+	}
+	return nil
+}
+
+func (x *PastAlarm) GetEndTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndTime
+	}
+	return nil
+}
+
+func (x *PastAlarm) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *PastAlarm) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
+
+type MuteAlarmRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// alarm is the subject of an active alarm, or its kind if only one alarm has that kind.
+	Alarm string `protobuf:"bytes,1,opt,name=alarm,proto3" json:"alarm,omitempty"`
+	// duration must be between one second and 90 days.
+	Duration *durationpb.Duration `protobuf:"bytes,2,opt,name=duration,proto3" json:"duration,omitempty"`
+	// reason is required. It is shown with the alarm, and in the audit trail.
+	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	ValidateOnly  bool   `protobuf:"varint,4,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MuteAlarmRequest) Reset() {
+	*x = MuteAlarmRequest{}
+	mi := &file_admin_v1_alarm_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MuteAlarmRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MuteAlarmRequest) ProtoMessage() {}
+
+func (x *MuteAlarmRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_alarm_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MuteAlarmRequest.ProtoReflect.Descriptor instead.
+func (*MuteAlarmRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *MuteAlarmRequest) GetAlarm() string {
+	if x != nil {
+		return x.Alarm
+	}
+	return ""
+}
+
+func (x *MuteAlarmRequest) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
+
+func (x *MuteAlarmRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *MuteAlarmRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+type MuteAlarmResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Mute          *AlarmMute             `protobuf:"bytes,1,opt,name=mute,proto3" json:"mute,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MuteAlarmResponse) Reset() {
+	*x = MuteAlarmResponse{}
+	mi := &file_admin_v1_alarm_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MuteAlarmResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MuteAlarmResponse) ProtoMessage() {}
+
+func (x *MuteAlarmResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_alarm_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MuteAlarmResponse.ProtoReflect.Descriptor instead.
+func (*MuteAlarmResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *MuteAlarmResponse) GetMute() *AlarmMute {
+	if x != nil {
+		return x.Mute
+	}
+	return nil
+}
+
+type UnmuteAlarmRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// alarm is the subject of a mute, or its kind if only one mute has that kind.
+	Alarm         string `protobuf:"bytes,1,opt,name=alarm,proto3" json:"alarm,omitempty"`
+	ValidateOnly  bool   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnmuteAlarmRequest) Reset() {
+	*x = UnmuteAlarmRequest{}
+	mi := &file_admin_v1_alarm_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnmuteAlarmRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnmuteAlarmRequest) ProtoMessage() {}
+
+func (x *UnmuteAlarmRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_alarm_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnmuteAlarmRequest.ProtoReflect.Descriptor instead.
+func (*UnmuteAlarmRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *UnmuteAlarmRequest) GetAlarm() string {
+	if x != nil {
+		return x.Alarm
+	}
+	return ""
+}
+
+func (x *UnmuteAlarmRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+type UnmuteAlarmResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// mute is the mute that has ended.
+	Mute          *AlarmMute `protobuf:"bytes,1,opt,name=mute,proto3" json:"mute,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnmuteAlarmResponse) Reset() {
+	*x = UnmuteAlarmResponse{}
+	mi := &file_admin_v1_alarm_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnmuteAlarmResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnmuteAlarmResponse) ProtoMessage() {}
+
+func (x *UnmuteAlarmResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_alarm_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnmuteAlarmResponse.ProtoReflect.Descriptor instead.
+func (*UnmuteAlarmResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *UnmuteAlarmResponse) GetMute() *AlarmMute {
+	if x != nil {
+		return x.Mute
+	}
+	return nil
+}
+
 var File_admin_v1_alarm_proto protoreflect.FileDescriptor
 
 const file_admin_v1_alarm_proto_rawDesc = "" +
 	"\n" +
-	"\x14admin/v1/alarm.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/event.proto\"\x13\n" +
-	"\x11ListAlarmsRequest\"D\n" +
+	"\x14admin/v1/alarm.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x13\n" +
+	"\x11ListAlarmsRequest\"\xcc\x01\n" +
 	"\x12ListAlarmsResponse\x12.\n" +
-	"\x06alarms\x18\x01 \x03(\v2\x16.port67.admin.v1.AlarmR\x06alarms2e\n" +
+	"\x06alarms\x18\x01 \x03(\v2\x16.port67.admin.v1.AlarmR\x06alarms\x12:\n" +
+	"\bseverity\x18\x02 \x01(\x0e2\x1e.port67.admin.v1.AlarmSeverityR\bseverity\x12\x18\n" +
+	"\averdict\x18\x03 \x01(\tR\averdict\x120\n" +
+	"\x05mutes\x18\x04 \x03(\v2\x1a.port67.admin.v1.AlarmMuteR\x05mutes\"\x87\x01\n" +
+	"\x17ListAlarmHistoryRequest\x120\n" +
+	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x1b\n" +
+	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\"\x92\x01\n" +
+	"\x18ListAlarmHistoryResponse\x124\n" +
+	"\aentries\x18\x01 \x03(\v2\x1a.port67.admin.v1.PastAlarmR\aentries\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +
+	"\adropped\x18\x03 \x01(\x04R\adropped\"\xbd\x01\n" +
+	"\tPastAlarm\x12,\n" +
+	"\x05alarm\x18\x01 \x01(\v2\x16.port67.admin.v1.AlarmR\x05alarm\x125\n" +
+	"\bend_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\x125\n" +
+	"\bduration\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\bduration\"\x9c\x01\n" +
+	"\x10MuteAlarmRequest\x12\x14\n" +
+	"\x05alarm\x18\x01 \x01(\tR\x05alarm\x125\n" +
+	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12#\n" +
+	"\rvalidate_only\x18\x04 \x01(\bR\fvalidateOnly\"C\n" +
+	"\x11MuteAlarmResponse\x12.\n" +
+	"\x04mute\x18\x01 \x01(\v2\x1a.port67.admin.v1.AlarmMuteR\x04mute\"O\n" +
+	"\x12UnmuteAlarmRequest\x12\x14\n" +
+	"\x05alarm\x18\x01 \x01(\tR\x05alarm\x12#\n" +
+	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"E\n" +
+	"\x13UnmuteAlarmResponse\x12.\n" +
+	"\x04mute\x18\x01 \x01(\v2\x1a.port67.admin.v1.AlarmMuteR\x04mute2\xfc\x02\n" +
 	"\fAlarmService\x12U\n" +
 	"\n" +
-	"ListAlarms\x12\".port67.admin.v1.ListAlarmsRequest\x1a#.port67.admin.v1.ListAlarmsResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
+	"ListAlarms\x12\".port67.admin.v1.ListAlarmsRequest\x1a#.port67.admin.v1.ListAlarmsResponse\x12g\n" +
+	"\x10ListAlarmHistory\x12(.port67.admin.v1.ListAlarmHistoryRequest\x1a).port67.admin.v1.ListAlarmHistoryResponse\x12R\n" +
+	"\tMuteAlarm\x12!.port67.admin.v1.MuteAlarmRequest\x1a\".port67.admin.v1.MuteAlarmResponse\x12X\n" +
+	"\vUnmuteAlarm\x12#.port67.admin.v1.UnmuteAlarmRequest\x1a$.port67.admin.v1.UnmuteAlarmResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
 
 var (
 	file_admin_v1_alarm_proto_rawDescOnce sync.Once
@@ -127,21 +599,48 @@ func file_admin_v1_alarm_proto_rawDescGZIP() []byte {
 	return file_admin_v1_alarm_proto_rawDescData
 }
 
-var file_admin_v1_alarm_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_admin_v1_alarm_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_admin_v1_alarm_proto_goTypes = []any{
-	(*ListAlarmsRequest)(nil),  // 0: port67.admin.v1.ListAlarmsRequest
-	(*ListAlarmsResponse)(nil), // 1: port67.admin.v1.ListAlarmsResponse
-	(*Alarm)(nil),              // 2: port67.admin.v1.Alarm
+	(*ListAlarmsRequest)(nil),        // 0: port67.admin.v1.ListAlarmsRequest
+	(*ListAlarmsResponse)(nil),       // 1: port67.admin.v1.ListAlarmsResponse
+	(*ListAlarmHistoryRequest)(nil),  // 2: port67.admin.v1.ListAlarmHistoryRequest
+	(*ListAlarmHistoryResponse)(nil), // 3: port67.admin.v1.ListAlarmHistoryResponse
+	(*PastAlarm)(nil),                // 4: port67.admin.v1.PastAlarm
+	(*MuteAlarmRequest)(nil),         // 5: port67.admin.v1.MuteAlarmRequest
+	(*MuteAlarmResponse)(nil),        // 6: port67.admin.v1.MuteAlarmResponse
+	(*UnmuteAlarmRequest)(nil),       // 7: port67.admin.v1.UnmuteAlarmRequest
+	(*UnmuteAlarmResponse)(nil),      // 8: port67.admin.v1.UnmuteAlarmResponse
+	(*Alarm)(nil),                    // 9: port67.admin.v1.Alarm
+	(AlarmSeverity)(0),               // 10: port67.admin.v1.AlarmSeverity
+	(*AlarmMute)(nil),                // 11: port67.admin.v1.AlarmMute
+	(*timestamppb.Timestamp)(nil),    // 12: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 13: google.protobuf.Duration
 }
 var file_admin_v1_alarm_proto_depIdxs = []int32{
-	2, // 0: port67.admin.v1.ListAlarmsResponse.alarms:type_name -> port67.admin.v1.Alarm
-	0, // 1: port67.admin.v1.AlarmService.ListAlarms:input_type -> port67.admin.v1.ListAlarmsRequest
-	1, // 2: port67.admin.v1.AlarmService.ListAlarms:output_type -> port67.admin.v1.ListAlarmsResponse
-	2, // [2:3] is the sub-list for method output_type
-	1, // [1:2] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	9,  // 0: port67.admin.v1.ListAlarmsResponse.alarms:type_name -> port67.admin.v1.Alarm
+	10, // 1: port67.admin.v1.ListAlarmsResponse.severity:type_name -> port67.admin.v1.AlarmSeverity
+	11, // 2: port67.admin.v1.ListAlarmsResponse.mutes:type_name -> port67.admin.v1.AlarmMute
+	12, // 3: port67.admin.v1.ListAlarmHistoryRequest.since:type_name -> google.protobuf.Timestamp
+	4,  // 4: port67.admin.v1.ListAlarmHistoryResponse.entries:type_name -> port67.admin.v1.PastAlarm
+	9,  // 5: port67.admin.v1.PastAlarm.alarm:type_name -> port67.admin.v1.Alarm
+	12, // 6: port67.admin.v1.PastAlarm.end_time:type_name -> google.protobuf.Timestamp
+	13, // 7: port67.admin.v1.PastAlarm.duration:type_name -> google.protobuf.Duration
+	13, // 8: port67.admin.v1.MuteAlarmRequest.duration:type_name -> google.protobuf.Duration
+	11, // 9: port67.admin.v1.MuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
+	11, // 10: port67.admin.v1.UnmuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
+	0,  // 11: port67.admin.v1.AlarmService.ListAlarms:input_type -> port67.admin.v1.ListAlarmsRequest
+	2,  // 12: port67.admin.v1.AlarmService.ListAlarmHistory:input_type -> port67.admin.v1.ListAlarmHistoryRequest
+	5,  // 13: port67.admin.v1.AlarmService.MuteAlarm:input_type -> port67.admin.v1.MuteAlarmRequest
+	7,  // 14: port67.admin.v1.AlarmService.UnmuteAlarm:input_type -> port67.admin.v1.UnmuteAlarmRequest
+	1,  // 15: port67.admin.v1.AlarmService.ListAlarms:output_type -> port67.admin.v1.ListAlarmsResponse
+	3,  // 16: port67.admin.v1.AlarmService.ListAlarmHistory:output_type -> port67.admin.v1.ListAlarmHistoryResponse
+	6,  // 17: port67.admin.v1.AlarmService.MuteAlarm:output_type -> port67.admin.v1.MuteAlarmResponse
+	8,  // 18: port67.admin.v1.AlarmService.UnmuteAlarm:output_type -> port67.admin.v1.UnmuteAlarmResponse
+	15, // [15:19] is the sub-list for method output_type
+	11, // [11:15] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_alarm_proto_init() }
@@ -156,7 +655,7 @@ func file_admin_v1_alarm_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_alarm_proto_rawDesc), len(file_admin_v1_alarm_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

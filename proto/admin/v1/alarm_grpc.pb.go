@@ -19,7 +19,10 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	AlarmService_ListAlarms_FullMethodName = "/port67.admin.v1.AlarmService/ListAlarms"
+	AlarmService_ListAlarms_FullMethodName       = "/port67.admin.v1.AlarmService/ListAlarms"
+	AlarmService_ListAlarmHistory_FullMethodName = "/port67.admin.v1.AlarmService/ListAlarmHistory"
+	AlarmService_MuteAlarm_FullMethodName        = "/port67.admin.v1.AlarmService/MuteAlarm"
+	AlarmService_UnmuteAlarm_FullMethodName      = "/port67.admin.v1.AlarmService/UnmuteAlarm"
 )
 
 // AlarmServiceClient is the client API for AlarmService service.
@@ -31,6 +34,14 @@ type AlarmServiceClient interface {
 	// ListAlarms returns the active alarms of the answering node and of all nodes that it can reach. It needs
 	// no quorum.
 	ListAlarms(ctx context.Context, in *ListAlarmsRequest, opts ...grpc.CallOption) (*ListAlarmsResponse, error)
+	// ListAlarmHistory returns the alarms and the changes of the leader of the last 90 days, as the answering
+	// node and all nodes that it can reach remember them. It needs no quorum.
+	ListAlarmHistory(ctx context.Context, in *ListAlarmHistoryRequest, opts ...grpc.CallOption) (*ListAlarmHistoryResponse, error)
+	// MuteAlarm keeps an active alarm out of the verdict until the time is over, or until the alarm becomes more
+	// severe. It needs no quorum.
+	MuteAlarm(ctx context.Context, in *MuteAlarmRequest, opts ...grpc.CallOption) (*MuteAlarmResponse, error)
+	// UnmuteAlarm ends a mute early. It needs no quorum.
+	UnmuteAlarm(ctx context.Context, in *UnmuteAlarmRequest, opts ...grpc.CallOption) (*UnmuteAlarmResponse, error)
 }
 
 type alarmServiceClient struct {
@@ -51,6 +62,36 @@ func (c *alarmServiceClient) ListAlarms(ctx context.Context, in *ListAlarmsReque
 	return out, nil
 }
 
+func (c *alarmServiceClient) ListAlarmHistory(ctx context.Context, in *ListAlarmHistoryRequest, opts ...grpc.CallOption) (*ListAlarmHistoryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListAlarmHistoryResponse)
+	err := c.cc.Invoke(ctx, AlarmService_ListAlarmHistory_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *alarmServiceClient) MuteAlarm(ctx context.Context, in *MuteAlarmRequest, opts ...grpc.CallOption) (*MuteAlarmResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MuteAlarmResponse)
+	err := c.cc.Invoke(ctx, AlarmService_MuteAlarm_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *alarmServiceClient) UnmuteAlarm(ctx context.Context, in *UnmuteAlarmRequest, opts ...grpc.CallOption) (*UnmuteAlarmResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UnmuteAlarmResponse)
+	err := c.cc.Invoke(ctx, AlarmService_UnmuteAlarm_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AlarmServiceServer is the server API for AlarmService service.
 // All implementations must embed UnimplementedAlarmServiceServer
 // for forward compatibility.
@@ -60,6 +101,14 @@ type AlarmServiceServer interface {
 	// ListAlarms returns the active alarms of the answering node and of all nodes that it can reach. It needs
 	// no quorum.
 	ListAlarms(context.Context, *ListAlarmsRequest) (*ListAlarmsResponse, error)
+	// ListAlarmHistory returns the alarms and the changes of the leader of the last 90 days, as the answering
+	// node and all nodes that it can reach remember them. It needs no quorum.
+	ListAlarmHistory(context.Context, *ListAlarmHistoryRequest) (*ListAlarmHistoryResponse, error)
+	// MuteAlarm keeps an active alarm out of the verdict until the time is over, or until the alarm becomes more
+	// severe. It needs no quorum.
+	MuteAlarm(context.Context, *MuteAlarmRequest) (*MuteAlarmResponse, error)
+	// UnmuteAlarm ends a mute early. It needs no quorum.
+	UnmuteAlarm(context.Context, *UnmuteAlarmRequest) (*UnmuteAlarmResponse, error)
 	mustEmbedUnimplementedAlarmServiceServer()
 }
 
@@ -72,6 +121,15 @@ type UnimplementedAlarmServiceServer struct{}
 
 func (UnimplementedAlarmServiceServer) ListAlarms(context.Context, *ListAlarmsRequest) (*ListAlarmsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListAlarms not implemented")
+}
+func (UnimplementedAlarmServiceServer) ListAlarmHistory(context.Context, *ListAlarmHistoryRequest) (*ListAlarmHistoryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListAlarmHistory not implemented")
+}
+func (UnimplementedAlarmServiceServer) MuteAlarm(context.Context, *MuteAlarmRequest) (*MuteAlarmResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method MuteAlarm not implemented")
+}
+func (UnimplementedAlarmServiceServer) UnmuteAlarm(context.Context, *UnmuteAlarmRequest) (*UnmuteAlarmResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method UnmuteAlarm not implemented")
 }
 func (UnimplementedAlarmServiceServer) mustEmbedUnimplementedAlarmServiceServer() {}
 func (UnimplementedAlarmServiceServer) testEmbeddedByValue()                      {}
@@ -112,6 +170,60 @@ func _AlarmService_ListAlarms_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AlarmService_ListAlarmHistory_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListAlarmHistoryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AlarmServiceServer).ListAlarmHistory(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AlarmService_ListAlarmHistory_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AlarmServiceServer).ListAlarmHistory(ctx, req.(*ListAlarmHistoryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AlarmService_MuteAlarm_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MuteAlarmRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AlarmServiceServer).MuteAlarm(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AlarmService_MuteAlarm_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AlarmServiceServer).MuteAlarm(ctx, req.(*MuteAlarmRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AlarmService_UnmuteAlarm_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UnmuteAlarmRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AlarmServiceServer).UnmuteAlarm(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AlarmService_UnmuteAlarm_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AlarmServiceServer).UnmuteAlarm(ctx, req.(*UnmuteAlarmRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // AlarmService_ServiceDesc is the grpc.ServiceDesc for AlarmService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -122,6 +234,18 @@ var AlarmService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListAlarms",
 			Handler:    _AlarmService_ListAlarms_Handler,
+		},
+		{
+			MethodName: "ListAlarmHistory",
+			Handler:    _AlarmService_ListAlarmHistory_Handler,
+		},
+		{
+			MethodName: "MuteAlarm",
+			Handler:    _AlarmService_MuteAlarm_Handler,
+		},
+		{
+			MethodName: "UnmuteAlarm",
+			Handler:    _AlarmService_UnmuteAlarm_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -361,7 +361,7 @@ func (x *Node) GetApart() []string {
 type GetStatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// all_nodes, if true, adds the reports of the other running nodes to unserved_clients and
-	// shared_addresses.
+	// shared_addresses, and sets problems and devices.
 	AllNodes      bool `protobuf:"varint,1,opt,name=all_nodes,json=allNodes,proto3" json:"all_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -454,6 +454,10 @@ type GetStatusResponse struct {
 	AnswerTime *durationpb.Duration `protobuf:"bytes,24,opt,name=answer_time,json=answerTime,proto3" json:"answer_time,omitempty"`
 	// impairments lists the problems that affect clients, in the cluster or on the answering node.
 	Impairments []*Impairment `protobuf:"bytes,25,rep,name=impairments,proto3" json:"impairments,omitempty"`
+	// problems is the answer of AlarmService.ListAlarms. It is set with all_nodes, from release 0.6.0 on.
+	Problems *ListAlarmsResponse `protobuf:"bytes,49,opt,name=problems,proto3" json:"problems,omitempty"`
+	// devices is set with all_nodes, unless the answering node has not applied the log.
+	Devices *DeviceCounts `protobuf:"bytes,50,opt,name=devices,proto3" json:"devices,omitempty"`
 	// unserved lists the interfaces on which the answering node should serve clients but does not.
 	Unserved []*ServedInterface `protobuf:"bytes,30,rep,name=unserved,proto3" json:"unserved,omitempty"`
 	// rebuild_commands are the commands that create a new cluster from this node's data if the other nodes are
@@ -698,6 +702,20 @@ func (x *GetStatusResponse) GetImpairments() []*Impairment {
 	return nil
 }
 
+func (x *GetStatusResponse) GetProblems() *ListAlarmsResponse {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+func (x *GetStatusResponse) GetDevices() *DeviceCounts {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
 func (x *GetStatusResponse) GetUnserved() []*ServedInterface {
 	if x != nil {
 		return x.Unserved
@@ -754,6 +772,69 @@ func (x *GetStatusResponse) GetCanTakeOver() bool {
 	return false
 }
 
+// DeviceCounts counts the devices that have an address, and those that lack one.
+type DeviceCounts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// with_ipv4 and with_ipv6 count bound leases. with_ipv6 includes delegated prefixes.
+	WithIpv4 uint64 `protobuf:"varint,1,opt,name=with_ipv4,json=withIpv4,proto3" json:"with_ipv4,omitempty"`
+	WithIpv6 uint64 `protobuf:"varint,2,opt,name=with_ipv6,json=withIpv6,proto3" json:"with_ipv6,omitempty"`
+	// waiting has the same meaning as waiting_devices in ActivitySample.
+	Waiting       uint32 `protobuf:"varint,3,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceCounts) Reset() {
+	*x = DeviceCounts{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceCounts) ProtoMessage() {}
+
+func (x *DeviceCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceCounts.ProtoReflect.Descriptor instead.
+func (*DeviceCounts) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *DeviceCounts) GetWithIpv4() uint64 {
+	if x != nil {
+		return x.WithIpv4
+	}
+	return 0
+}
+
+func (x *DeviceCounts) GetWithIpv6() uint64 {
+	if x != nil {
+		return x.WithIpv6
+	}
+	return 0
+}
+
+func (x *DeviceCounts) GetWaiting() uint32 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
 // Loss is the forecast for the failure of one node or of one room.
 type Loss struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -775,7 +856,7 @@ type Loss struct {
 
 func (x *Loss) Reset() {
 	*x = Loss{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_admin_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -787,7 +868,7 @@ func (x *Loss) String() string {
 func (*Loss) ProtoMessage() {}
 
 func (x *Loss) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[3]
+	mi := &file_admin_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -800,7 +881,7 @@ func (x *Loss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loss.ProtoReflect.Descriptor instead.
 func (*Loss) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Loss) GetNode() string {
@@ -855,7 +936,7 @@ type ListRelaysRequest struct {
 
 func (x *ListRelaysRequest) Reset() {
 	*x = ListRelaysRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_admin_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -867,7 +948,7 @@ func (x *ListRelaysRequest) String() string {
 func (*ListRelaysRequest) ProtoMessage() {}
 
 func (x *ListRelaysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[4]
+	mi := &file_admin_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -880,7 +961,7 @@ func (x *ListRelaysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRelaysRequest.ProtoReflect.Descriptor instead.
 func (*ListRelaysRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListRelaysRequest) GetPageSize() int32 {
@@ -907,7 +988,7 @@ type ListRelaysResponse struct {
 
 func (x *ListRelaysResponse) Reset() {
 	*x = ListRelaysResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_admin_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -919,7 +1000,7 @@ func (x *ListRelaysResponse) String() string {
 func (*ListRelaysResponse) ProtoMessage() {}
 
 func (x *ListRelaysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[5]
+	mi := &file_admin_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -932,7 +1013,7 @@ func (x *ListRelaysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRelaysResponse.ProtoReflect.Descriptor instead.
 func (*ListRelaysResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListRelaysResponse) GetRelays() []*Relay {
@@ -973,7 +1054,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_admin_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -985,7 +1066,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[6]
+	mi := &file_admin_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -998,7 +1079,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Relay) GetAddresses() []string {
@@ -1074,7 +1155,7 @@ type ForgetRelayRequest struct {
 
 func (x *ForgetRelayRequest) Reset() {
 	*x = ForgetRelayRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_admin_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1086,7 +1167,7 @@ func (x *ForgetRelayRequest) String() string {
 func (*ForgetRelayRequest) ProtoMessage() {}
 
 func (x *ForgetRelayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[7]
+	mi := &file_admin_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1099,7 +1180,7 @@ func (x *ForgetRelayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetRelayRequest.ProtoReflect.Descriptor instead.
 func (*ForgetRelayRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ForgetRelayRequest) GetAddress() string {
@@ -1124,7 +1205,7 @@ type ForgetRelayResponse struct {
 
 func (x *ForgetRelayResponse) Reset() {
 	*x = ForgetRelayResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_admin_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1217,7 @@ func (x *ForgetRelayResponse) String() string {
 func (*ForgetRelayResponse) ProtoMessage() {}
 
 func (x *ForgetRelayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[8]
+	mi := &file_admin_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1230,7 @@ func (x *ForgetRelayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetRelayResponse.ProtoReflect.Descriptor instead.
 func (*ForgetRelayResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 type TakeOverRequest struct {
@@ -1164,7 +1245,7 @@ type TakeOverRequest struct {
 
 func (x *TakeOverRequest) Reset() {
 	*x = TakeOverRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_admin_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1176,7 +1257,7 @@ func (x *TakeOverRequest) String() string {
 func (*TakeOverRequest) ProtoMessage() {}
 
 func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[9]
+	mi := &file_admin_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1189,7 +1270,7 @@ func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverRequest.ProtoReflect.Descriptor instead.
 func (*TakeOverRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TakeOverRequest) GetValidateOnly() bool {
@@ -1217,7 +1298,7 @@ type TakeOverResponse struct {
 
 func (x *TakeOverResponse) Reset() {
 	*x = TakeOverResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_admin_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1229,7 +1310,7 @@ func (x *TakeOverResponse) String() string {
 func (*TakeOverResponse) ProtoMessage() {}
 
 func (x *TakeOverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[10]
+	mi := &file_admin_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1242,7 +1323,7 @@ func (x *TakeOverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverResponse.ProtoReflect.Descriptor instead.
 func (*TakeOverResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TakeOverResponse) GetSurvivors() []string {
@@ -1277,7 +1358,7 @@ type SharedAddress struct {
 
 func (x *SharedAddress) Reset() {
 	*x = SharedAddress{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_admin_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1289,7 +1370,7 @@ func (x *SharedAddress) String() string {
 func (*SharedAddress) ProtoMessage() {}
 
 func (x *SharedAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[11]
+	mi := &file_admin_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1302,7 +1383,7 @@ func (x *SharedAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedAddress.ProtoReflect.Descriptor instead.
 func (*SharedAddress) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SharedAddress) GetKind() string {
@@ -1375,7 +1456,7 @@ type UnservedClients struct {
 
 func (x *UnservedClients) Reset() {
 	*x = UnservedClients{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_admin_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1387,7 +1468,7 @@ func (x *UnservedClients) String() string {
 func (*UnservedClients) ProtoMessage() {}
 
 func (x *UnservedClients) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[12]
+	mi := &file_admin_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1400,7 +1481,7 @@ func (x *UnservedClients) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnservedClients.ProtoReflect.Descriptor instead.
 func (*UnservedClients) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *UnservedClients) GetOutcome() string {
@@ -1517,7 +1598,7 @@ type Impairment struct {
 
 func (x *Impairment) Reset() {
 	*x = Impairment{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_admin_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1529,7 +1610,7 @@ func (x *Impairment) String() string {
 func (*Impairment) ProtoMessage() {}
 
 func (x *Impairment) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[13]
+	mi := &file_admin_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1542,7 +1623,7 @@ func (x *Impairment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Impairment.ProtoReflect.Descriptor instead.
 func (*Impairment) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Impairment) GetKind() string {
@@ -1591,7 +1672,7 @@ type ListNodesRequest struct {
 
 func (x *ListNodesRequest) Reset() {
 	*x = ListNodesRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[14]
+	mi := &file_admin_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1603,7 +1684,7 @@ func (x *ListNodesRequest) String() string {
 func (*ListNodesRequest) ProtoMessage() {}
 
 func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[14]
+	mi := &file_admin_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1616,7 +1697,7 @@ func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesRequest.ProtoReflect.Descriptor instead.
 func (*ListNodesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListNodesRequest) GetPageSize() int32 {
@@ -1643,7 +1724,7 @@ type ListNodesResponse struct {
 
 func (x *ListNodesResponse) Reset() {
 	*x = ListNodesResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[15]
+	mi := &file_admin_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1655,7 +1736,7 @@ func (x *ListNodesResponse) String() string {
 func (*ListNodesResponse) ProtoMessage() {}
 
 func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[15]
+	mi := &file_admin_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1668,7 +1749,7 @@ func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesResponse.ProtoReflect.Descriptor instead.
 func (*ListNodesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListNodesResponse) GetNodes() []*Node {
@@ -1695,7 +1776,7 @@ type GetNodeRequest struct {
 
 func (x *GetNodeRequest) Reset() {
 	*x = GetNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[16]
+	mi := &file_admin_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1707,7 +1788,7 @@ func (x *GetNodeRequest) String() string {
 func (*GetNodeRequest) ProtoMessage() {}
 
 func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[16]
+	mi := &file_admin_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1720,7 +1801,7 @@ func (x *GetNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetNodeRequest) GetNode() string {
@@ -1739,7 +1820,7 @@ type GetNodeResponse struct {
 
 func (x *GetNodeResponse) Reset() {
 	*x = GetNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[17]
+	mi := &file_admin_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1751,7 +1832,7 @@ func (x *GetNodeResponse) String() string {
 func (*GetNodeResponse) ProtoMessage() {}
 
 func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[17]
+	mi := &file_admin_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1764,7 +1845,7 @@ func (x *GetNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeResponse.ProtoReflect.Descriptor instead.
 func (*GetNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetNodeResponse) GetNode() *Node {
@@ -1784,7 +1865,7 @@ type ListForeignServersRequest struct {
 
 func (x *ListForeignServersRequest) Reset() {
 	*x = ListForeignServersRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[18]
+	mi := &file_admin_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1796,7 +1877,7 @@ func (x *ListForeignServersRequest) String() string {
 func (*ListForeignServersRequest) ProtoMessage() {}
 
 func (x *ListForeignServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[18]
+	mi := &file_admin_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1809,7 +1890,7 @@ func (x *ListForeignServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListForeignServersRequest.ProtoReflect.Descriptor instead.
 func (*ListForeignServersRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListForeignServersRequest) GetNode() string {
@@ -1830,7 +1911,7 @@ type ListForeignServersResponse struct {
 
 func (x *ListForeignServersResponse) Reset() {
 	*x = ListForeignServersResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[19]
+	mi := &file_admin_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1842,7 +1923,7 @@ func (x *ListForeignServersResponse) String() string {
 func (*ListForeignServersResponse) ProtoMessage() {}
 
 func (x *ListForeignServersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[19]
+	mi := &file_admin_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1855,7 +1936,7 @@ func (x *ListForeignServersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListForeignServersResponse.ProtoReflect.Descriptor instead.
 func (*ListForeignServersResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListForeignServersResponse) GetNodeName() string {
@@ -1901,7 +1982,7 @@ type ForeignServer struct {
 
 func (x *ForeignServer) Reset() {
 	*x = ForeignServer{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[20]
+	mi := &file_admin_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1913,7 +1994,7 @@ func (x *ForeignServer) String() string {
 func (*ForeignServer) ProtoMessage() {}
 
 func (x *ForeignServer) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[20]
+	mi := &file_admin_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1926,7 +2007,7 @@ func (x *ForeignServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForeignServer.ProtoReflect.Descriptor instead.
 func (*ForeignServer) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ForeignServer) GetAddress() string {
@@ -2023,7 +2104,7 @@ type ExamineNodeRequest struct {
 
 func (x *ExamineNodeRequest) Reset() {
 	*x = ExamineNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[21]
+	mi := &file_admin_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2116,7 @@ func (x *ExamineNodeRequest) String() string {
 func (*ExamineNodeRequest) ProtoMessage() {}
 
 func (x *ExamineNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[21]
+	mi := &file_admin_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2129,7 @@ func (x *ExamineNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExamineNodeRequest.ProtoReflect.Descriptor instead.
 func (*ExamineNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ExamineNodeRequest) GetNode() string {
@@ -2097,7 +2178,7 @@ type ExamineNodeResponse struct {
 
 func (x *ExamineNodeResponse) Reset() {
 	*x = ExamineNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[22]
+	mi := &file_admin_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2109,7 +2190,7 @@ func (x *ExamineNodeResponse) String() string {
 func (*ExamineNodeResponse) ProtoMessage() {}
 
 func (x *ExamineNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[22]
+	mi := &file_admin_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2122,7 +2203,7 @@ func (x *ExamineNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExamineNodeResponse.ProtoReflect.Descriptor instead.
 func (*ExamineNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ExamineNodeResponse) GetNodeName() string {
@@ -2242,7 +2323,7 @@ type RenewCertificateRequest struct {
 
 func (x *RenewCertificateRequest) Reset() {
 	*x = RenewCertificateRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[23]
+	mi := &file_admin_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2254,7 +2335,7 @@ func (x *RenewCertificateRequest) String() string {
 func (*RenewCertificateRequest) ProtoMessage() {}
 
 func (x *RenewCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[23]
+	mi := &file_admin_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2267,7 +2348,7 @@ func (x *RenewCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCertificateRequest.ProtoReflect.Descriptor instead.
 func (*RenewCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RenewCertificateRequest) GetNode() string {
@@ -2295,7 +2376,7 @@ type RenewCertificateResponse struct {
 
 func (x *RenewCertificateResponse) Reset() {
 	*x = RenewCertificateResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[24]
+	mi := &file_admin_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2307,7 +2388,7 @@ func (x *RenewCertificateResponse) String() string {
 func (*RenewCertificateResponse) ProtoMessage() {}
 
 func (x *RenewCertificateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[24]
+	mi := &file_admin_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2320,7 +2401,7 @@ func (x *RenewCertificateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewCertificateResponse.ProtoReflect.Descriptor instead.
 func (*RenewCertificateResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RenewCertificateResponse) GetNodeName() string {
@@ -2354,7 +2435,7 @@ type Authority struct {
 
 func (x *Authority) Reset() {
 	*x = Authority{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[25]
+	mi := &file_admin_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2447,7 @@ func (x *Authority) String() string {
 func (*Authority) ProtoMessage() {}
 
 func (x *Authority) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[25]
+	mi := &file_admin_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2460,7 @@ func (x *Authority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authority.ProtoReflect.Descriptor instead.
 func (*Authority) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Authority) GetCertificate() string {
@@ -2418,7 +2499,7 @@ type GetAuthoritiesRequest struct {
 
 func (x *GetAuthoritiesRequest) Reset() {
 	*x = GetAuthoritiesRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[26]
+	mi := &file_admin_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2430,7 +2511,7 @@ func (x *GetAuthoritiesRequest) String() string {
 func (*GetAuthoritiesRequest) ProtoMessage() {}
 
 func (x *GetAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[26]
+	mi := &file_admin_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2443,7 +2524,7 @@ func (x *GetAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*GetAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 type GetAuthoritiesResponse struct {
@@ -2455,7 +2536,7 @@ type GetAuthoritiesResponse struct {
 
 func (x *GetAuthoritiesResponse) Reset() {
 	*x = GetAuthoritiesResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[27]
+	mi := &file_admin_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2467,7 +2548,7 @@ func (x *GetAuthoritiesResponse) String() string {
 func (*GetAuthoritiesResponse) ProtoMessage() {}
 
 func (x *GetAuthoritiesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[27]
+	mi := &file_admin_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2480,7 +2561,7 @@ func (x *GetAuthoritiesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAuthoritiesResponse.ProtoReflect.Descriptor instead.
 func (*GetAuthoritiesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetAuthoritiesResponse) GetAuthorities() []*Authority {
@@ -2500,7 +2581,7 @@ type AddAuthorityRequest struct {
 
 func (x *AddAuthorityRequest) Reset() {
 	*x = AddAuthorityRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[28]
+	mi := &file_admin_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2512,7 +2593,7 @@ func (x *AddAuthorityRequest) String() string {
 func (*AddAuthorityRequest) ProtoMessage() {}
 
 func (x *AddAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[28]
+	mi := &file_admin_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2525,7 +2606,7 @@ func (x *AddAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*AddAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AddAuthorityRequest) GetValidateOnly() bool {
@@ -2545,7 +2626,7 @@ type AddAuthorityResponse struct {
 
 func (x *AddAuthorityResponse) Reset() {
 	*x = AddAuthorityResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[29]
+	mi := &file_admin_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2557,7 +2638,7 @@ func (x *AddAuthorityResponse) String() string {
 func (*AddAuthorityResponse) ProtoMessage() {}
 
 func (x *AddAuthorityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[29]
+	mi := &file_admin_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2570,7 +2651,7 @@ func (x *AddAuthorityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAuthorityResponse.ProtoReflect.Descriptor instead.
 func (*AddAuthorityResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AddAuthorityResponse) GetAuthorities() []*Authority {
@@ -2590,7 +2671,7 @@ type RetireAuthorityRequest struct {
 
 func (x *RetireAuthorityRequest) Reset() {
 	*x = RetireAuthorityRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[30]
+	mi := &file_admin_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2602,7 +2683,7 @@ func (x *RetireAuthorityRequest) String() string {
 func (*RetireAuthorityRequest) ProtoMessage() {}
 
 func (x *RetireAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[30]
+	mi := &file_admin_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2615,7 +2696,7 @@ func (x *RetireAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RetireAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RetireAuthorityRequest) GetValidateOnly() bool {
@@ -2635,7 +2716,7 @@ type RetireAuthorityResponse struct {
 
 func (x *RetireAuthorityResponse) Reset() {
 	*x = RetireAuthorityResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[31]
+	mi := &file_admin_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2647,7 +2728,7 @@ func (x *RetireAuthorityResponse) String() string {
 func (*RetireAuthorityResponse) ProtoMessage() {}
 
 func (x *RetireAuthorityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[31]
+	mi := &file_admin_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2660,7 +2741,7 @@ func (x *RetireAuthorityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireAuthorityResponse.ProtoReflect.Descriptor instead.
 func (*RetireAuthorityResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RetireAuthorityResponse) GetAuthorities() []*Authority {
@@ -2678,7 +2759,7 @@ type CompareNodesRequest struct {
 
 func (x *CompareNodesRequest) Reset() {
 	*x = CompareNodesRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[32]
+	mi := &file_admin_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2690,7 +2771,7 @@ func (x *CompareNodesRequest) String() string {
 func (*CompareNodesRequest) ProtoMessage() {}
 
 func (x *CompareNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[32]
+	mi := &file_admin_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2703,7 +2784,7 @@ func (x *CompareNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareNodesRequest.ProtoReflect.Descriptor instead.
 func (*CompareNodesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 type CompareNodesResponse struct {
@@ -2723,7 +2804,7 @@ type CompareNodesResponse struct {
 
 func (x *CompareNodesResponse) Reset() {
 	*x = CompareNodesResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[33]
+	mi := &file_admin_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2735,7 +2816,7 @@ func (x *CompareNodesResponse) String() string {
 func (*CompareNodesResponse) ProtoMessage() {}
 
 func (x *CompareNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[33]
+	mi := &file_admin_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2748,7 +2829,7 @@ func (x *CompareNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareNodesResponse.ProtoReflect.Descriptor instead.
 func (*CompareNodesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CompareNodesResponse) GetIndex() uint64 {
@@ -2789,7 +2870,7 @@ type GetTrafficRequest struct {
 
 func (x *GetTrafficRequest) Reset() {
 	*x = GetTrafficRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[34]
+	mi := &file_admin_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2801,7 +2882,7 @@ func (x *GetTrafficRequest) String() string {
 func (*GetTrafficRequest) ProtoMessage() {}
 
 func (x *GetTrafficRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[34]
+	mi := &file_admin_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2814,7 +2895,7 @@ func (x *GetTrafficRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrafficRequest.ProtoReflect.Descriptor instead.
 func (*GetTrafficRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GetTrafficRequest) GetNode() string {
@@ -2834,7 +2915,7 @@ type GetTrafficResponse struct {
 
 func (x *GetTrafficResponse) Reset() {
 	*x = GetTrafficResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[35]
+	mi := &file_admin_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2846,7 +2927,7 @@ func (x *GetTrafficResponse) String() string {
 func (*GetTrafficResponse) ProtoMessage() {}
 
 func (x *GetTrafficResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[35]
+	mi := &file_admin_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2859,7 +2940,7 @@ func (x *GetTrafficResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTrafficResponse.ProtoReflect.Descriptor instead.
 func (*GetTrafficResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GetTrafficResponse) GetNodeName() string {
@@ -2889,7 +2970,7 @@ type Traffic struct {
 
 func (x *Traffic) Reset() {
 	*x = Traffic{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[36]
+	mi := &file_admin_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2901,7 +2982,7 @@ func (x *Traffic) String() string {
 func (*Traffic) ProtoMessage() {}
 
 func (x *Traffic) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[36]
+	mi := &file_admin_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2914,7 +2995,7 @@ func (x *Traffic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Traffic.ProtoReflect.Descriptor instead.
 func (*Traffic) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Traffic) GetType() string {
@@ -2954,7 +3035,7 @@ type ServedInterface struct {
 
 func (x *ServedInterface) Reset() {
 	*x = ServedInterface{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[37]
+	mi := &file_admin_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2966,7 +3047,7 @@ func (x *ServedInterface) String() string {
 func (*ServedInterface) ProtoMessage() {}
 
 func (x *ServedInterface) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[37]
+	mi := &file_admin_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2979,7 +3060,7 @@ func (x *ServedInterface) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServedInterface.ProtoReflect.Descriptor instead.
 func (*ServedInterface) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ServedInterface) GetName() string {
@@ -3020,7 +3101,7 @@ type DrainNodeRequest struct {
 
 func (x *DrainNodeRequest) Reset() {
 	*x = DrainNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[38]
+	mi := &file_admin_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3032,7 +3113,7 @@ func (x *DrainNodeRequest) String() string {
 func (*DrainNodeRequest) ProtoMessage() {}
 
 func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[38]
+	mi := &file_admin_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3045,7 +3126,7 @@ func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*DrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DrainNodeRequest) GetNode() string {
@@ -3073,7 +3154,7 @@ type DrainNodeResponse struct {
 
 func (x *DrainNodeResponse) Reset() {
 	*x = DrainNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[39]
+	mi := &file_admin_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3085,7 +3166,7 @@ func (x *DrainNodeResponse) String() string {
 func (*DrainNodeResponse) ProtoMessage() {}
 
 func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[39]
+	mi := &file_admin_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3098,7 +3179,7 @@ func (x *DrainNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeResponse.ProtoReflect.Descriptor instead.
 func (*DrainNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DrainNodeResponse) GetNode() *Node {
@@ -3125,7 +3206,7 @@ type UndrainNodeRequest struct {
 
 func (x *UndrainNodeRequest) Reset() {
 	*x = UndrainNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[40]
+	mi := &file_admin_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3137,7 +3218,7 @@ func (x *UndrainNodeRequest) String() string {
 func (*UndrainNodeRequest) ProtoMessage() {}
 
 func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[40]
+	mi := &file_admin_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3150,7 +3231,7 @@ func (x *UndrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*UndrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *UndrainNodeRequest) GetNode() string {
@@ -3176,7 +3257,7 @@ type UndrainNodeResponse struct {
 
 func (x *UndrainNodeResponse) Reset() {
 	*x = UndrainNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[41]
+	mi := &file_admin_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3188,7 +3269,7 @@ func (x *UndrainNodeResponse) String() string {
 func (*UndrainNodeResponse) ProtoMessage() {}
 
 func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[41]
+	mi := &file_admin_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3201,7 +3282,7 @@ func (x *UndrainNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainNodeResponse.ProtoReflect.Descriptor instead.
 func (*UndrainNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UndrainNodeResponse) GetNode() *Node {
@@ -3221,7 +3302,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[42]
+	mi := &file_admin_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3233,7 +3314,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[42]
+	mi := &file_admin_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3246,7 +3327,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RemoveNodeRequest) GetNode() string {
@@ -3275,7 +3356,7 @@ type RemoveNodeResponse struct {
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[43]
+	mi := &file_admin_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3287,7 +3368,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[43]
+	mi := &file_admin_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3300,7 +3381,7 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RemoveNodeResponse) GetNode() *Node {
@@ -3328,7 +3409,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[44]
+	mi := &file_admin_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3340,7 +3421,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[44]
+	mi := &file_admin_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3353,7 +3434,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *TransferLeadershipRequest) GetNode() string {
@@ -3380,7 +3461,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[45]
+	mi := &file_admin_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3392,7 +3473,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[45]
+	mi := &file_admin_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3405,7 +3486,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *TransferLeadershipResponse) GetLeader() *Node {
@@ -3426,7 +3507,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[46]
+	mi := &file_admin_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3438,7 +3519,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[46]
+	mi := &file_admin_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3451,7 +3532,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CreateTokenRequest) GetValidFor() *durationpb.Duration {
@@ -3481,7 +3562,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[47]
+	mi := &file_admin_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3493,7 +3574,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[47]
+	mi := &file_admin_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3506,7 +3587,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -3542,7 +3623,7 @@ type AdvanceTimeRequest struct {
 
 func (x *AdvanceTimeRequest) Reset() {
 	*x = AdvanceTimeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[48]
+	mi := &file_admin_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3554,7 +3635,7 @@ func (x *AdvanceTimeRequest) String() string {
 func (*AdvanceTimeRequest) ProtoMessage() {}
 
 func (x *AdvanceTimeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[48]
+	mi := &file_admin_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3567,7 +3648,7 @@ func (x *AdvanceTimeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTimeRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceTimeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *AdvanceTimeRequest) GetBy() *durationpb.Duration {
@@ -3594,7 +3675,7 @@ type AdvanceTimeResponse struct {
 
 func (x *AdvanceTimeResponse) Reset() {
 	*x = AdvanceTimeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[49]
+	mi := &file_admin_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3606,7 +3687,7 @@ func (x *AdvanceTimeResponse) String() string {
 func (*AdvanceTimeResponse) ProtoMessage() {}
 
 func (x *AdvanceTimeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[49]
+	mi := &file_admin_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +3700,7 @@ func (x *AdvanceTimeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceTimeResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceTimeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AdvanceTimeResponse) GetExpiredLeases() uint64 {
@@ -3642,7 +3723,7 @@ type EndRecoveryRequest struct {
 
 func (x *EndRecoveryRequest) Reset() {
 	*x = EndRecoveryRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[50]
+	mi := &file_admin_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3654,7 +3735,7 @@ func (x *EndRecoveryRequest) String() string {
 func (*EndRecoveryRequest) ProtoMessage() {}
 
 func (x *EndRecoveryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[50]
+	mi := &file_admin_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3667,7 +3748,7 @@ func (x *EndRecoveryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecoveryRequest.ProtoReflect.Descriptor instead.
 func (*EndRecoveryRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *EndRecoveryRequest) GetValidateOnly() bool {
@@ -3692,7 +3773,7 @@ type EndRecoveryResponse struct {
 
 func (x *EndRecoveryResponse) Reset() {
 	*x = EndRecoveryResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[51]
+	mi := &file_admin_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3704,7 +3785,7 @@ func (x *EndRecoveryResponse) String() string {
 func (*EndRecoveryResponse) ProtoMessage() {}
 
 func (x *EndRecoveryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[51]
+	mi := &file_admin_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3717,7 +3798,7 @@ func (x *EndRecoveryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndRecoveryResponse.ProtoReflect.Descriptor instead.
 func (*EndRecoveryResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 type FinalizeUpgradeRequest struct {
@@ -3732,7 +3813,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[52]
+	mi := &file_admin_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3744,7 +3825,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[52]
+	mi := &file_admin_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3757,7 +3838,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *FinalizeUpgradeRequest) GetLevel() uint32 {
@@ -3784,7 +3865,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[53]
+	mi := &file_admin_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3796,7 +3877,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[53]
+	mi := &file_admin_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3809,7 +3890,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FinalizeUpgradeResponse) GetPreviousLevel() uint32 {
@@ -3834,7 +3915,7 @@ type ListProgramsRequest struct {
 
 func (x *ListProgramsRequest) Reset() {
 	*x = ListProgramsRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[54]
+	mi := &file_admin_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3846,7 +3927,7 @@ func (x *ListProgramsRequest) String() string {
 func (*ListProgramsRequest) ProtoMessage() {}
 
 func (x *ListProgramsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[54]
+	mi := &file_admin_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3859,7 +3940,7 @@ func (x *ListProgramsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProgramsRequest.ProtoReflect.Descriptor instead.
 func (*ListProgramsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 type ListProgramsResponse struct {
@@ -3871,7 +3952,7 @@ type ListProgramsResponse struct {
 
 func (x *ListProgramsResponse) Reset() {
 	*x = ListProgramsResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	mi := &file_admin_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +3964,7 @@ func (x *ListProgramsResponse) String() string {
 func (*ListProgramsResponse) ProtoMessage() {}
 
 func (x *ListProgramsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	mi := &file_admin_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +3977,7 @@ func (x *ListProgramsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProgramsResponse.ProtoReflect.Descriptor instead.
 func (*ListProgramsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ListProgramsResponse) GetPrograms() []*Program {
@@ -3923,7 +4004,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	mi := &file_admin_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3935,7 +4016,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	mi := &file_admin_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3948,7 +4029,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Program) GetNodeId() string {
@@ -3996,7 +4077,7 @@ type RestartNodeRequest struct {
 
 func (x *RestartNodeRequest) Reset() {
 	*x = RestartNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[57]
+	mi := &file_admin_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4008,7 +4089,7 @@ func (x *RestartNodeRequest) String() string {
 func (*RestartNodeRequest) ProtoMessage() {}
 
 func (x *RestartNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[57]
+	mi := &file_admin_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4021,7 +4102,7 @@ func (x *RestartNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodeRequest.ProtoReflect.Descriptor instead.
 func (*RestartNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RestartNodeRequest) GetNode() string {
@@ -4048,7 +4129,7 @@ type RestartNodeResponse struct {
 
 func (x *RestartNodeResponse) Reset() {
 	*x = RestartNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[58]
+	mi := &file_admin_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4060,7 +4141,7 @@ func (x *RestartNodeResponse) String() string {
 func (*RestartNodeResponse) ProtoMessage() {}
 
 func (x *RestartNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[58]
+	mi := &file_admin_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4073,7 +4154,7 @@ func (x *RestartNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodeResponse.ProtoReflect.Descriptor instead.
 func (*RestartNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RestartNodeResponse) GetNode() *Node {
@@ -4101,7 +4182,7 @@ type BootFolder struct {
 
 func (x *BootFolder) Reset() {
 	*x = BootFolder{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[59]
+	mi := &file_admin_v1_cluster_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4113,7 +4194,7 @@ func (x *BootFolder) String() string {
 func (*BootFolder) ProtoMessage() {}
 
 func (x *BootFolder) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[59]
+	mi := &file_admin_v1_cluster_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4126,7 +4207,7 @@ func (x *BootFolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootFolder.ProtoReflect.Descriptor instead.
 func (*BootFolder) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *BootFolder) GetPath() string {
@@ -4168,7 +4249,7 @@ var File_admin_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x17admin/v1/activity.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfa\x04\n" +
+	"\x16admin/v1/cluster.proto\x12\x0fport67.admin.v1\x1a\x17admin/v1/activity.proto\x1a\x14admin/v1/alarm.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfa\x04\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12-\n" +
@@ -4194,7 +4275,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x05apart\x18\x15 \x03(\tR\x05apartB\v\n" +
 	"\t_answered\"/\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
-	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xa7\v\n" +
+	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xa1\f\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -4227,7 +4308,9 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\aanswers\x18\x17 \x01(\x04R\aanswers\x12:\n" +
 	"\vanswer_time\x18\x18 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"answerTime\x12=\n" +
-	"\vimpairments\x18\x19 \x03(\v2\x1b.port67.admin.v1.ImpairmentR\vimpairments\x12<\n" +
+	"\vimpairments\x18\x19 \x03(\v2\x1b.port67.admin.v1.ImpairmentR\vimpairments\x12?\n" +
+	"\bproblems\x181 \x01(\v2#.port67.admin.v1.ListAlarmsResponseR\bproblems\x127\n" +
+	"\adevices\x182 \x01(\v2\x1d.port67.admin.v1.DeviceCountsR\adevices\x12<\n" +
 	"\bunserved\x18\x1e \x03(\v2 .port67.admin.v1.ServedInterfaceR\bunserved\x12)\n" +
 	"\x10rebuild_commands\x18! \x03(\tR\x0frebuildCommands\x12\x19\n" +
 	"\bway_back\x18\x1f \x03(\tR\awayBack\x12K\n" +
@@ -4236,7 +4319,11 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x06losses\x18. \x03(\v2\x15.port67.admin.v1.LossR\x06losses\x12)\n" +
 	"\x10unjudged_subnets\x18/ \x03(\tR\x0funjudgedSubnets\x12\"\n" +
 	"\rcan_take_over\x180 \x01(\bR\vcanTakeOverB\x18\n" +
-	"\x16_recovery_closed_pools\"\xa8\x01\n" +
+	"\x16_recovery_closed_pools\"b\n" +
+	"\fDeviceCounts\x12\x1b\n" +
+	"\twith_ipv4\x18\x01 \x01(\x04R\bwithIpv4\x12\x1b\n" +
+	"\twith_ipv6\x18\x02 \x01(\x04R\bwithIpv6\x12\x18\n" +
+	"\awaiting\x18\x03 \x01(\rR\awaiting\"\xa8\x01\n" +
 	"\x04Loss\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\tR\x04room\x12\x1f\n" +
@@ -4522,174 +4609,178 @@ func file_admin_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_admin_v1_cluster_proto_goTypes = []any{
 	(NodeRole)(0),                      // 0: port67.admin.v1.NodeRole
 	(TroubleKind)(0),                   // 1: port67.admin.v1.TroubleKind
 	(*Node)(nil),                       // 2: port67.admin.v1.Node
 	(*GetStatusRequest)(nil),           // 3: port67.admin.v1.GetStatusRequest
 	(*GetStatusResponse)(nil),          // 4: port67.admin.v1.GetStatusResponse
-	(*Loss)(nil),                       // 5: port67.admin.v1.Loss
-	(*ListRelaysRequest)(nil),          // 6: port67.admin.v1.ListRelaysRequest
-	(*ListRelaysResponse)(nil),         // 7: port67.admin.v1.ListRelaysResponse
-	(*Relay)(nil),                      // 8: port67.admin.v1.Relay
-	(*ForgetRelayRequest)(nil),         // 9: port67.admin.v1.ForgetRelayRequest
-	(*ForgetRelayResponse)(nil),        // 10: port67.admin.v1.ForgetRelayResponse
-	(*TakeOverRequest)(nil),            // 11: port67.admin.v1.TakeOverRequest
-	(*TakeOverResponse)(nil),           // 12: port67.admin.v1.TakeOverResponse
-	(*SharedAddress)(nil),              // 13: port67.admin.v1.SharedAddress
-	(*UnservedClients)(nil),            // 14: port67.admin.v1.UnservedClients
-	(*Impairment)(nil),                 // 15: port67.admin.v1.Impairment
-	(*ListNodesRequest)(nil),           // 16: port67.admin.v1.ListNodesRequest
-	(*ListNodesResponse)(nil),          // 17: port67.admin.v1.ListNodesResponse
-	(*GetNodeRequest)(nil),             // 18: port67.admin.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),            // 19: port67.admin.v1.GetNodeResponse
-	(*ListForeignServersRequest)(nil),  // 20: port67.admin.v1.ListForeignServersRequest
-	(*ListForeignServersResponse)(nil), // 21: port67.admin.v1.ListForeignServersResponse
-	(*ForeignServer)(nil),              // 22: port67.admin.v1.ForeignServer
-	(*ExamineNodeRequest)(nil),         // 23: port67.admin.v1.ExamineNodeRequest
-	(*ExamineNodeResponse)(nil),        // 24: port67.admin.v1.ExamineNodeResponse
-	(*RenewCertificateRequest)(nil),    // 25: port67.admin.v1.RenewCertificateRequest
-	(*RenewCertificateResponse)(nil),   // 26: port67.admin.v1.RenewCertificateResponse
-	(*Authority)(nil),                  // 27: port67.admin.v1.Authority
-	(*GetAuthoritiesRequest)(nil),      // 28: port67.admin.v1.GetAuthoritiesRequest
-	(*GetAuthoritiesResponse)(nil),     // 29: port67.admin.v1.GetAuthoritiesResponse
-	(*AddAuthorityRequest)(nil),        // 30: port67.admin.v1.AddAuthorityRequest
-	(*AddAuthorityResponse)(nil),       // 31: port67.admin.v1.AddAuthorityResponse
-	(*RetireAuthorityRequest)(nil),     // 32: port67.admin.v1.RetireAuthorityRequest
-	(*RetireAuthorityResponse)(nil),    // 33: port67.admin.v1.RetireAuthorityResponse
-	(*CompareNodesRequest)(nil),        // 34: port67.admin.v1.CompareNodesRequest
-	(*CompareNodesResponse)(nil),       // 35: port67.admin.v1.CompareNodesResponse
-	(*GetTrafficRequest)(nil),          // 36: port67.admin.v1.GetTrafficRequest
-	(*GetTrafficResponse)(nil),         // 37: port67.admin.v1.GetTrafficResponse
-	(*Traffic)(nil),                    // 38: port67.admin.v1.Traffic
-	(*ServedInterface)(nil),            // 39: port67.admin.v1.ServedInterface
-	(*DrainNodeRequest)(nil),           // 40: port67.admin.v1.DrainNodeRequest
-	(*DrainNodeResponse)(nil),          // 41: port67.admin.v1.DrainNodeResponse
-	(*UndrainNodeRequest)(nil),         // 42: port67.admin.v1.UndrainNodeRequest
-	(*UndrainNodeResponse)(nil),        // 43: port67.admin.v1.UndrainNodeResponse
-	(*RemoveNodeRequest)(nil),          // 44: port67.admin.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),         // 45: port67.admin.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),  // 46: port67.admin.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 47: port67.admin.v1.TransferLeadershipResponse
-	(*CreateTokenRequest)(nil),         // 48: port67.admin.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),        // 49: port67.admin.v1.CreateTokenResponse
-	(*AdvanceTimeRequest)(nil),         // 50: port67.admin.v1.AdvanceTimeRequest
-	(*AdvanceTimeResponse)(nil),        // 51: port67.admin.v1.AdvanceTimeResponse
-	(*EndRecoveryRequest)(nil),         // 52: port67.admin.v1.EndRecoveryRequest
-	(*EndRecoveryResponse)(nil),        // 53: port67.admin.v1.EndRecoveryResponse
-	(*FinalizeUpgradeRequest)(nil),     // 54: port67.admin.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil),    // 55: port67.admin.v1.FinalizeUpgradeResponse
-	(*ListProgramsRequest)(nil),        // 56: port67.admin.v1.ListProgramsRequest
-	(*ListProgramsResponse)(nil),       // 57: port67.admin.v1.ListProgramsResponse
-	(*Program)(nil),                    // 58: port67.admin.v1.Program
-	(*RestartNodeRequest)(nil),         // 59: port67.admin.v1.RestartNodeRequest
-	(*RestartNodeResponse)(nil),        // 60: port67.admin.v1.RestartNodeResponse
-	(*BootFolder)(nil),                 // 61: port67.admin.v1.BootFolder
-	nil,                                // 62: port67.admin.v1.BootFolder.DigestsEntry
-	(*durationpb.Duration)(nil),        // 63: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 64: google.protobuf.Timestamp
-	(*GetActivityRequest)(nil),         // 65: port67.admin.v1.GetActivityRequest
-	(*GetActivityResponse)(nil),        // 66: port67.admin.v1.GetActivityResponse
+	(*DeviceCounts)(nil),               // 5: port67.admin.v1.DeviceCounts
+	(*Loss)(nil),                       // 6: port67.admin.v1.Loss
+	(*ListRelaysRequest)(nil),          // 7: port67.admin.v1.ListRelaysRequest
+	(*ListRelaysResponse)(nil),         // 8: port67.admin.v1.ListRelaysResponse
+	(*Relay)(nil),                      // 9: port67.admin.v1.Relay
+	(*ForgetRelayRequest)(nil),         // 10: port67.admin.v1.ForgetRelayRequest
+	(*ForgetRelayResponse)(nil),        // 11: port67.admin.v1.ForgetRelayResponse
+	(*TakeOverRequest)(nil),            // 12: port67.admin.v1.TakeOverRequest
+	(*TakeOverResponse)(nil),           // 13: port67.admin.v1.TakeOverResponse
+	(*SharedAddress)(nil),              // 14: port67.admin.v1.SharedAddress
+	(*UnservedClients)(nil),            // 15: port67.admin.v1.UnservedClients
+	(*Impairment)(nil),                 // 16: port67.admin.v1.Impairment
+	(*ListNodesRequest)(nil),           // 17: port67.admin.v1.ListNodesRequest
+	(*ListNodesResponse)(nil),          // 18: port67.admin.v1.ListNodesResponse
+	(*GetNodeRequest)(nil),             // 19: port67.admin.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),            // 20: port67.admin.v1.GetNodeResponse
+	(*ListForeignServersRequest)(nil),  // 21: port67.admin.v1.ListForeignServersRequest
+	(*ListForeignServersResponse)(nil), // 22: port67.admin.v1.ListForeignServersResponse
+	(*ForeignServer)(nil),              // 23: port67.admin.v1.ForeignServer
+	(*ExamineNodeRequest)(nil),         // 24: port67.admin.v1.ExamineNodeRequest
+	(*ExamineNodeResponse)(nil),        // 25: port67.admin.v1.ExamineNodeResponse
+	(*RenewCertificateRequest)(nil),    // 26: port67.admin.v1.RenewCertificateRequest
+	(*RenewCertificateResponse)(nil),   // 27: port67.admin.v1.RenewCertificateResponse
+	(*Authority)(nil),                  // 28: port67.admin.v1.Authority
+	(*GetAuthoritiesRequest)(nil),      // 29: port67.admin.v1.GetAuthoritiesRequest
+	(*GetAuthoritiesResponse)(nil),     // 30: port67.admin.v1.GetAuthoritiesResponse
+	(*AddAuthorityRequest)(nil),        // 31: port67.admin.v1.AddAuthorityRequest
+	(*AddAuthorityResponse)(nil),       // 32: port67.admin.v1.AddAuthorityResponse
+	(*RetireAuthorityRequest)(nil),     // 33: port67.admin.v1.RetireAuthorityRequest
+	(*RetireAuthorityResponse)(nil),    // 34: port67.admin.v1.RetireAuthorityResponse
+	(*CompareNodesRequest)(nil),        // 35: port67.admin.v1.CompareNodesRequest
+	(*CompareNodesResponse)(nil),       // 36: port67.admin.v1.CompareNodesResponse
+	(*GetTrafficRequest)(nil),          // 37: port67.admin.v1.GetTrafficRequest
+	(*GetTrafficResponse)(nil),         // 38: port67.admin.v1.GetTrafficResponse
+	(*Traffic)(nil),                    // 39: port67.admin.v1.Traffic
+	(*ServedInterface)(nil),            // 40: port67.admin.v1.ServedInterface
+	(*DrainNodeRequest)(nil),           // 41: port67.admin.v1.DrainNodeRequest
+	(*DrainNodeResponse)(nil),          // 42: port67.admin.v1.DrainNodeResponse
+	(*UndrainNodeRequest)(nil),         // 43: port67.admin.v1.UndrainNodeRequest
+	(*UndrainNodeResponse)(nil),        // 44: port67.admin.v1.UndrainNodeResponse
+	(*RemoveNodeRequest)(nil),          // 45: port67.admin.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),         // 46: port67.admin.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),  // 47: port67.admin.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 48: port67.admin.v1.TransferLeadershipResponse
+	(*CreateTokenRequest)(nil),         // 49: port67.admin.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),        // 50: port67.admin.v1.CreateTokenResponse
+	(*AdvanceTimeRequest)(nil),         // 51: port67.admin.v1.AdvanceTimeRequest
+	(*AdvanceTimeResponse)(nil),        // 52: port67.admin.v1.AdvanceTimeResponse
+	(*EndRecoveryRequest)(nil),         // 53: port67.admin.v1.EndRecoveryRequest
+	(*EndRecoveryResponse)(nil),        // 54: port67.admin.v1.EndRecoveryResponse
+	(*FinalizeUpgradeRequest)(nil),     // 55: port67.admin.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil),    // 56: port67.admin.v1.FinalizeUpgradeResponse
+	(*ListProgramsRequest)(nil),        // 57: port67.admin.v1.ListProgramsRequest
+	(*ListProgramsResponse)(nil),       // 58: port67.admin.v1.ListProgramsResponse
+	(*Program)(nil),                    // 59: port67.admin.v1.Program
+	(*RestartNodeRequest)(nil),         // 60: port67.admin.v1.RestartNodeRequest
+	(*RestartNodeResponse)(nil),        // 61: port67.admin.v1.RestartNodeResponse
+	(*BootFolder)(nil),                 // 62: port67.admin.v1.BootFolder
+	nil,                                // 63: port67.admin.v1.BootFolder.DigestsEntry
+	(*durationpb.Duration)(nil),        // 64: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 65: google.protobuf.Timestamp
+	(*ListAlarmsResponse)(nil),         // 66: port67.admin.v1.ListAlarmsResponse
+	(*GetActivityRequest)(nil),         // 67: port67.admin.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),        // 68: port67.admin.v1.GetActivityResponse
 }
 var file_admin_v1_cluster_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.Node.role:type_name -> port67.admin.v1.NodeRole
-	63, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
+	64, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
 	1,  // 2: port67.admin.v1.Node.trouble_kind:type_name -> port67.admin.v1.TroubleKind
 	2,  // 3: port67.admin.v1.GetStatusResponse.nodes:type_name -> port67.admin.v1.Node
-	64, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
-	63, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
-	15, // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
-	39, // 7: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
-	14, // 8: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	13, // 9: port67.admin.v1.GetStatusResponse.shared_addresses:type_name -> port67.admin.v1.SharedAddress
-	5,  // 10: port67.admin.v1.GetStatusResponse.losses:type_name -> port67.admin.v1.Loss
-	8,  // 11: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
-	63, // 12: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
-	63, // 13: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
-	2,  // 14: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
-	2,  // 15: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
-	22, // 16: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
-	64, // 17: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
-	64, // 18: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
-	64, // 19: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
-	39, // 20: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
-	63, // 21: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
-	64, // 22: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
-	14, // 23: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	64, // 24: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
-	15, // 25: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
-	61, // 26: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
-	64, // 27: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
-	27, // 28: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
-	27, // 29: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	27, // 30: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	38, // 31: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
-	2,  // 32: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 33: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 34: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 35: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	63, // 36: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	64, // 37: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	63, // 38: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
-	58, // 39: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
-	2,  // 40: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
-	62, // 41: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
-	3,  // 42: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
-	16, // 43: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
-	18, // 44: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
-	40, // 45: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
-	42, // 46: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
-	44, // 47: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
-	46, // 48: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
-	11, // 49: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
-	6,  // 50: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
-	9,  // 51: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
-	48, // 52: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
-	25, // 53: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
-	28, // 54: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
-	30, // 55: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
-	32, // 56: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
-	50, // 57: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
-	52, // 58: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
-	54, // 59: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	56, // 60: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
-	59, // 61: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
-	34, // 62: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	20, // 63: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	23, // 64: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	36, // 65: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	65, // 66: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
-	4,  // 67: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	17, // 68: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	19, // 69: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	41, // 70: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	43, // 71: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	45, // 72: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	47, // 73: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	12, // 74: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
-	7,  // 75: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
-	10, // 76: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
-	49, // 77: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	26, // 78: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
-	29, // 79: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
-	31, // 80: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
-	33, // 81: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
-	51, // 82: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	53, // 83: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	55, // 84: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	57, // 85: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
-	60, // 86: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
-	35, // 87: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	21, // 88: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	24, // 89: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	37, // 90: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	66, // 91: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
-	67, // [67:92] is the sub-list for method output_type
-	42, // [42:67] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	65, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
+	64, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
+	16, // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
+	66, // 7: port67.admin.v1.GetStatusResponse.problems:type_name -> port67.admin.v1.ListAlarmsResponse
+	5,  // 8: port67.admin.v1.GetStatusResponse.devices:type_name -> port67.admin.v1.DeviceCounts
+	40, // 9: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
+	15, // 10: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	14, // 11: port67.admin.v1.GetStatusResponse.shared_addresses:type_name -> port67.admin.v1.SharedAddress
+	6,  // 12: port67.admin.v1.GetStatusResponse.losses:type_name -> port67.admin.v1.Loss
+	9,  // 13: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
+	64, // 14: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
+	64, // 15: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
+	2,  // 16: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
+	2,  // 17: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
+	23, // 18: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
+	65, // 19: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
+	65, // 20: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
+	65, // 21: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
+	40, // 22: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
+	64, // 23: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
+	65, // 24: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
+	15, // 25: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	65, // 26: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
+	16, // 27: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
+	62, // 28: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
+	65, // 29: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
+	28, // 30: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
+	28, // 31: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	28, // 32: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	39, // 33: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
+	2,  // 34: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 35: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 36: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 37: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
+	64, // 38: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	65, // 39: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	64, // 40: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	59, // 41: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
+	2,  // 42: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
+	63, // 43: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
+	3,  // 44: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
+	17, // 45: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
+	19, // 46: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
+	41, // 47: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
+	43, // 48: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
+	45, // 49: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
+	47, // 50: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
+	12, // 51: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
+	7,  // 52: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
+	10, // 53: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
+	49, // 54: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
+	26, // 55: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
+	29, // 56: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
+	31, // 57: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
+	33, // 58: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
+	51, // 59: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
+	53, // 60: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
+	55, // 61: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	57, // 62: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
+	60, // 63: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
+	35, // 64: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	21, // 65: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	24, // 66: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	37, // 67: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	67, // 68: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
+	4,  // 69: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	18, // 70: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	20, // 71: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	42, // 72: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	44, // 73: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	46, // 74: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	48, // 75: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	13, // 76: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	8,  // 77: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	11, // 78: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	50, // 79: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	27, // 80: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
+	30, // 81: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
+	32, // 82: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
+	34, // 83: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
+	52, // 84: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	54, // 85: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	56, // 86: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	58, // 87: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
+	61, // 88: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
+	36, // 89: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	22, // 90: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	25, // 91: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	38, // 92: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	68, // 93: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
+	69, // [69:94] is the sub-list for method output_type
+	44, // [44:69] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_cluster_proto_init() }
@@ -4698,6 +4789,7 @@ func file_admin_v1_cluster_proto_init() {
 		return
 	}
 	file_admin_v1_activity_proto_init()
+	file_admin_v1_alarm_proto_init()
 	file_admin_v1_cluster_proto_msgTypes[0].OneofWrappers = []any{}
 	file_admin_v1_cluster_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
@@ -4706,7 +4798,7 @@ func file_admin_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_cluster_proto_rawDesc), len(file_admin_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   61,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

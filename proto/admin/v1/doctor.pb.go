@@ -185,8 +185,11 @@ type Finding struct {
 	LinkAddress string `protobuf:"bytes,7,opt,name=link_address,json=linkAddress,proto3" json:"link_address,omitempty"`
 	// suggested_prefix is a guess at the prefix of that link. It is set only if the link has no subnet.
 	SuggestedPrefix string `protobuf:"bytes,8,opt,name=suggested_prefix,json=suggestedPrefix,proto3" json:"suggested_prefix,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// alarm is the alarm that the finding shows. It is unset for a check that has passed, and for a result of the
+	// examination of a machine. A critical alarm has the verdict PROBLEM, and a muted alarm has the verdict OK.
+	Alarm         *Alarm `protobuf:"bytes,9,opt,name=alarm,proto3" json:"alarm,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Finding) Reset() {
@@ -275,15 +278,22 @@ func (x *Finding) GetSuggestedPrefix() string {
 	return ""
 }
 
+func (x *Finding) GetAlarm() *Alarm {
+	if x != nil {
+		return x.Alarm
+	}
+	return nil
+}
+
 var File_admin_v1_doctor_proto protoreflect.FileDescriptor
 
 const file_admin_v1_doctor_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/doctor.proto\x12\x0fport67.admin.v1\"+\n" +
+	"\x15admin/v1/doctor.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/event.proto\"+\n" +
 	"\x13ListFindingsRequest\x12\x14\n" +
 	"\x05nodes\x18\x01 \x01(\bR\x05nodes\"L\n" +
 	"\x14ListFindingsResponse\x124\n" +
-	"\bfindings\x18\x01 \x03(\v2\x18.port67.admin.v1.FindingR\bfindings\"\x81\x02\n" +
+	"\bfindings\x18\x01 \x03(\v2\x18.port67.admin.v1.FindingR\bfindings\"\xaf\x02\n" +
 	"\aFinding\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\tR\x05check\x122\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x18.port67.admin.v1.VerdictR\averdict\x12\x12\n" +
@@ -292,7 +302,8 @@ const file_admin_v1_doctor_proto_rawDesc = "" +
 	"\asubnets\x18\x05 \x03(\tR\asubnets\x12\x18\n" +
 	"\aoutcome\x18\x06 \x01(\tR\aoutcome\x12!\n" +
 	"\flink_address\x18\a \x01(\tR\vlinkAddress\x12)\n" +
-	"\x10suggested_prefix\x18\b \x01(\tR\x0fsuggestedPrefix*\\\n" +
+	"\x10suggested_prefix\x18\b \x01(\tR\x0fsuggestedPrefix\x12,\n" +
+	"\x05alarm\x18\t \x01(\v2\x16.port67.admin.v1.AlarmR\x05alarm*\\\n" +
 	"\aVerdict\x12\x17\n" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -321,17 +332,19 @@ var file_admin_v1_doctor_proto_goTypes = []any{
 	(*ListFindingsRequest)(nil),  // 1: port67.admin.v1.ListFindingsRequest
 	(*ListFindingsResponse)(nil), // 2: port67.admin.v1.ListFindingsResponse
 	(*Finding)(nil),              // 3: port67.admin.v1.Finding
+	(*Alarm)(nil),                // 4: port67.admin.v1.Alarm
 }
 var file_admin_v1_doctor_proto_depIdxs = []int32{
 	3, // 0: port67.admin.v1.ListFindingsResponse.findings:type_name -> port67.admin.v1.Finding
 	0, // 1: port67.admin.v1.Finding.verdict:type_name -> port67.admin.v1.Verdict
-	1, // 2: port67.admin.v1.DoctorService.ListFindings:input_type -> port67.admin.v1.ListFindingsRequest
-	2, // 3: port67.admin.v1.DoctorService.ListFindings:output_type -> port67.admin.v1.ListFindingsResponse
-	3, // [3:4] is the sub-list for method output_type
-	2, // [2:3] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	4, // 2: port67.admin.v1.Finding.alarm:type_name -> port67.admin.v1.Alarm
+	1, // 3: port67.admin.v1.DoctorService.ListFindings:input_type -> port67.admin.v1.ListFindingsRequest
+	2, // 4: port67.admin.v1.DoctorService.ListFindings:output_type -> port67.admin.v1.ListFindingsResponse
+	4, // [4:5] is the sub-list for method output_type
+	3, // [3:4] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_doctor_proto_init() }
@@ -339,6 +352,7 @@ func file_admin_v1_doctor_proto_init() {
 	if File_admin_v1_doctor_proto != nil {
 		return
 	}
+	file_admin_v1_event_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -709,8 +709,24 @@ type Alarm struct {
 	// link_address and suggested_prefix have the same meaning as in UnservedClients.
 	LinkAddress     string `protobuf:"bytes,84,opt,name=link_address,json=linkAddress,proto3" json:"link_address,omitempty"`
 	SuggestedPrefix string `protobuf:"bytes,85,opt,name=suggested_prefix,json=suggestedPrefix,proto3" json:"suggested_prefix,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// details describes the problem with its current figures, in a text that stands alone. Unlike text, it may
+	// change while the alarm is active.
+	Details string `protobuf:"bytes,86,opt,name=details,proto3" json:"details,omitempty"`
+	// page is the page of the manual that helps, such as operations/emergency.md#two-nodes-are-down.
+	Page string `protobuf:"bytes,87,opt,name=page,proto3" json:"page,omitempty"`
+	// area is the check of DoctorService to which the alarm belongs, such as cluster or pools.
+	Area string `protobuf:"bytes,88,opt,name=area,proto3" json:"area,omitempty"`
+	// cause is the subject of an active alarm that explains this one, and stands above it. It may be empty.
+	Cause string `protobuf:"bytes,89,opt,name=cause,proto3" json:"cause,omitempty"`
+	// seen_by names the nodes that have found the problem. If every node can find it, only the answering node is
+	// named.
+	SeenBy []string `protobuf:"bytes,90,rep,name=seen_by,json=seenBy,proto3" json:"seen_by,omitempty"`
+	// mute is set while the alarm, or its cause, is muted.
+	Mute *AlarmMute `protobuf:"bytes,91,opt,name=mute,proto3" json:"mute,omitempty"`
+	// outcome is the outcome of the clients' messages, if the alarm is about clients that asked in vain.
+	Outcome       string `protobuf:"bytes,92,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Alarm) Reset() {
@@ -876,6 +892,149 @@ func (x *Alarm) GetSuggestedPrefix() string {
 	return ""
 }
 
+func (x *Alarm) GetDetails() string {
+	if x != nil {
+		return x.Details
+	}
+	return ""
+}
+
+func (x *Alarm) GetPage() string {
+	if x != nil {
+		return x.Page
+	}
+	return ""
+}
+
+func (x *Alarm) GetArea() string {
+	if x != nil {
+		return x.Area
+	}
+	return ""
+}
+
+func (x *Alarm) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Alarm) GetSeenBy() []string {
+	if x != nil {
+		return x.SeenBy
+	}
+	return nil
+}
+
+func (x *Alarm) GetMute() *AlarmMute {
+	if x != nil {
+		return x.Mute
+	}
+	return nil
+}
+
+func (x *Alarm) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
+// AlarmMute keeps a known problem out of the verdict for a limited time.
+type AlarmMute struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// subject, kind, severity and device_count describe the alarm when it was muted.
+	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	Severity      AlarmSeverity          `protobuf:"varint,3,opt,name=severity,proto3,enum=port67.admin.v1.AlarmSeverity" json:"severity,omitempty"`
+	DeviceCount   uint32                 `protobuf:"varint,4,opt,name=device_count,json=deviceCount,proto3" json:"device_count,omitempty"`
+	EndTime       *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	Reason        string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	Author        string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmMute) Reset() {
+	*x = AlarmMute{}
+	mi := &file_admin_v1_event_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmMute) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmMute) ProtoMessage() {}
+
+func (x *AlarmMute) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_event_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmMute.ProtoReflect.Descriptor instead.
+func (*AlarmMute) Descriptor() ([]byte, []int) {
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *AlarmMute) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *AlarmMute) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *AlarmMute) GetSeverity() AlarmSeverity {
+	if x != nil {
+		return x.Severity
+	}
+	return AlarmSeverity_ALARM_SEVERITY_UNSPECIFIED
+}
+
+func (x *AlarmMute) GetDeviceCount() uint32 {
+	if x != nil {
+		return x.DeviceCount
+	}
+	return 0
+}
+
+func (x *AlarmMute) GetEndTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndTime
+	}
+	return nil
+}
+
+func (x *AlarmMute) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *AlarmMute) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
 // Receiver is an event receiver from the configuration.
 type Receiver struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -906,7 +1065,7 @@ type Receiver struct {
 
 func (x *Receiver) Reset() {
 	*x = Receiver{}
-	mi := &file_admin_v1_event_proto_msgTypes[6]
+	mi := &file_admin_v1_event_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -918,7 +1077,7 @@ func (x *Receiver) String() string {
 func (*Receiver) ProtoMessage() {}
 
 func (x *Receiver) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[6]
+	mi := &file_admin_v1_event_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -931,7 +1090,7 @@ func (x *Receiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receiver.ProtoReflect.Descriptor instead.
 func (*Receiver) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Receiver) GetName() string {
@@ -1014,7 +1173,7 @@ type ListReceiversRequest struct {
 
 func (x *ListReceiversRequest) Reset() {
 	*x = ListReceiversRequest{}
-	mi := &file_admin_v1_event_proto_msgTypes[7]
+	mi := &file_admin_v1_event_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1026,7 +1185,7 @@ func (x *ListReceiversRequest) String() string {
 func (*ListReceiversRequest) ProtoMessage() {}
 
 func (x *ListReceiversRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[7]
+	mi := &file_admin_v1_event_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1039,7 +1198,7 @@ func (x *ListReceiversRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReceiversRequest.ProtoReflect.Descriptor instead.
 func (*ListReceiversRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListReceiversRequest) GetStale() bool {
@@ -1058,7 +1217,7 @@ type ListReceiversResponse struct {
 
 func (x *ListReceiversResponse) Reset() {
 	*x = ListReceiversResponse{}
-	mi := &file_admin_v1_event_proto_msgTypes[8]
+	mi := &file_admin_v1_event_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1229,7 @@ func (x *ListReceiversResponse) String() string {
 func (*ListReceiversResponse) ProtoMessage() {}
 
 func (x *ListReceiversResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[8]
+	mi := &file_admin_v1_event_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,7 +1242,7 @@ func (x *ListReceiversResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReceiversResponse.ProtoReflect.Descriptor instead.
 func (*ListReceiversResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListReceiversResponse) GetReceivers() []*Receiver {
@@ -1102,7 +1261,7 @@ type TestReceiverRequest struct {
 
 func (x *TestReceiverRequest) Reset() {
 	*x = TestReceiverRequest{}
-	mi := &file_admin_v1_event_proto_msgTypes[9]
+	mi := &file_admin_v1_event_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1114,7 +1273,7 @@ func (x *TestReceiverRequest) String() string {
 func (*TestReceiverRequest) ProtoMessage() {}
 
 func (x *TestReceiverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[9]
+	mi := &file_admin_v1_event_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1127,7 +1286,7 @@ func (x *TestReceiverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestReceiverRequest.ProtoReflect.Descriptor instead.
 func (*TestReceiverRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{9}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TestReceiverRequest) GetName() string {
@@ -1147,7 +1306,7 @@ type TestReceiverResponse struct {
 
 func (x *TestReceiverResponse) Reset() {
 	*x = TestReceiverResponse{}
-	mi := &file_admin_v1_event_proto_msgTypes[10]
+	mi := &file_admin_v1_event_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1159,7 +1318,7 @@ func (x *TestReceiverResponse) String() string {
 func (*TestReceiverResponse) ProtoMessage() {}
 
 func (x *TestReceiverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[10]
+	mi := &file_admin_v1_event_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1172,7 +1331,7 @@ func (x *TestReceiverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestReceiverResponse.ProtoReflect.Descriptor instead.
 func (*TestReceiverResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{10}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TestReceiverResponse) GetTrouble() string {
@@ -1192,7 +1351,7 @@ type ResumeReceiverRequest struct {
 
 func (x *ResumeReceiverRequest) Reset() {
 	*x = ResumeReceiverRequest{}
-	mi := &file_admin_v1_event_proto_msgTypes[11]
+	mi := &file_admin_v1_event_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1204,7 +1363,7 @@ func (x *ResumeReceiverRequest) String() string {
 func (*ResumeReceiverRequest) ProtoMessage() {}
 
 func (x *ResumeReceiverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[11]
+	mi := &file_admin_v1_event_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1217,7 +1376,7 @@ func (x *ResumeReceiverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReceiverRequest.ProtoReflect.Descriptor instead.
 func (*ResumeReceiverRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{11}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ResumeReceiverRequest) GetName() string {
@@ -1242,7 +1401,7 @@ type ResumeReceiverResponse struct {
 
 func (x *ResumeReceiverResponse) Reset() {
 	*x = ResumeReceiverResponse{}
-	mi := &file_admin_v1_event_proto_msgTypes[12]
+	mi := &file_admin_v1_event_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1254,7 +1413,7 @@ func (x *ResumeReceiverResponse) String() string {
 func (*ResumeReceiverResponse) ProtoMessage() {}
 
 func (x *ResumeReceiverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[12]
+	mi := &file_admin_v1_event_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1267,7 +1426,7 @@ func (x *ResumeReceiverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReceiverResponse.ProtoReflect.Descriptor instead.
 func (*ResumeReceiverResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{12}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{13}
 }
 
 type PutReceiverKeyRequest struct {
@@ -1288,7 +1447,7 @@ type PutReceiverKeyRequest struct {
 
 func (x *PutReceiverKeyRequest) Reset() {
 	*x = PutReceiverKeyRequest{}
-	mi := &file_admin_v1_event_proto_msgTypes[13]
+	mi := &file_admin_v1_event_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1300,7 +1459,7 @@ func (x *PutReceiverKeyRequest) String() string {
 func (*PutReceiverKeyRequest) ProtoMessage() {}
 
 func (x *PutReceiverKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[13]
+	mi := &file_admin_v1_event_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1313,7 +1472,7 @@ func (x *PutReceiverKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceiverKeyRequest.ProtoReflect.Descriptor instead.
 func (*PutReceiverKeyRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{13}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PutReceiverKeyRequest) GetName() string {
@@ -1359,7 +1518,7 @@ type PutReceiverKeyResponse struct {
 
 func (x *PutReceiverKeyResponse) Reset() {
 	*x = PutReceiverKeyResponse{}
-	mi := &file_admin_v1_event_proto_msgTypes[14]
+	mi := &file_admin_v1_event_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1371,7 +1530,7 @@ func (x *PutReceiverKeyResponse) String() string {
 func (*PutReceiverKeyResponse) ProtoMessage() {}
 
 func (x *PutReceiverKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[14]
+	mi := &file_admin_v1_event_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1384,7 +1543,7 @@ func (x *PutReceiverKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceiverKeyResponse.ProtoReflect.Descriptor instead.
 func (*PutReceiverKeyResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{14}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{15}
 }
 
 type DeleteReceiverKeyRequest struct {
@@ -1397,7 +1556,7 @@ type DeleteReceiverKeyRequest struct {
 
 func (x *DeleteReceiverKeyRequest) Reset() {
 	*x = DeleteReceiverKeyRequest{}
-	mi := &file_admin_v1_event_proto_msgTypes[15]
+	mi := &file_admin_v1_event_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1409,7 +1568,7 @@ func (x *DeleteReceiverKeyRequest) String() string {
 func (*DeleteReceiverKeyRequest) ProtoMessage() {}
 
 func (x *DeleteReceiverKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[15]
+	mi := &file_admin_v1_event_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1422,7 +1581,7 @@ func (x *DeleteReceiverKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReceiverKeyRequest.ProtoReflect.Descriptor instead.
 func (*DeleteReceiverKeyRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{15}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DeleteReceiverKeyRequest) GetName() string {
@@ -1447,7 +1606,7 @@ type DeleteReceiverKeyResponse struct {
 
 func (x *DeleteReceiverKeyResponse) Reset() {
 	*x = DeleteReceiverKeyResponse{}
-	mi := &file_admin_v1_event_proto_msgTypes[16]
+	mi := &file_admin_v1_event_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1618,7 @@ func (x *DeleteReceiverKeyResponse) String() string {
 func (*DeleteReceiverKeyResponse) ProtoMessage() {}
 
 func (x *DeleteReceiverKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_event_proto_msgTypes[16]
+	mi := &file_admin_v1_event_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1631,7 @@ func (x *DeleteReceiverKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReceiverKeyResponse.ProtoReflect.Descriptor instead.
 func (*DeleteReceiverKeyResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_event_proto_rawDescGZIP(), []int{16}
+	return file_admin_v1_event_proto_rawDescGZIP(), []int{17}
 }
 
 var File_admin_v1_event_proto protoreflect.FileDescriptor
@@ -1511,7 +1670,7 @@ const file_admin_v1_event_proto_rawDesc = "" +
 	"\tNodeEvent\x122\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1e.port67.admin.v1.NodeEventKindR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\"\xe6\x04\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"\xa1\x06\n" +
 	"\x05Alarm\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x12\n" +
@@ -1533,8 +1692,23 @@ const file_admin_v1_event_proto_rawDesc = "" +
 	"\breceiver\x18R \x01(\tR\breceiver\x12\x16\n" +
 	"\x06client\x18S \x01(\tR\x06client\x12!\n" +
 	"\flink_address\x18T \x01(\tR\vlinkAddress\x12)\n" +
-	"\x10suggested_prefix\x18U \x01(\tR\x0fsuggestedPrefixB\x0f\n" +
-	"\r_device_count\"\xd7\x02\n" +
+	"\x10suggested_prefix\x18U \x01(\tR\x0fsuggestedPrefix\x12\x18\n" +
+	"\adetails\x18V \x01(\tR\adetails\x12\x12\n" +
+	"\x04page\x18W \x01(\tR\x04page\x12\x12\n" +
+	"\x04area\x18X \x01(\tR\x04area\x12\x14\n" +
+	"\x05cause\x18Y \x01(\tR\x05cause\x12\x17\n" +
+	"\aseen_by\x18Z \x03(\tR\x06seenBy\x12.\n" +
+	"\x04mute\x18[ \x01(\v2\x1a.port67.admin.v1.AlarmMuteR\x04mute\x12\x18\n" +
+	"\aoutcome\x18\\ \x01(\tR\aoutcomeB\x0f\n" +
+	"\r_device_count\"\xff\x01\n" +
+	"\tAlarmMute\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12:\n" +
+	"\bseverity\x18\x03 \x01(\x0e2\x1e.port67.admin.v1.AlarmSeverityR\bseverity\x12!\n" +
+	"\fdevice_count\x18\x04 \x01(\rR\vdeviceCount\x125\n" +
+	"\bend_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x16\n" +
+	"\x06author\x18\a \x01(\tR\x06author\"\xd7\x02\n" +
 	"\bReceiver\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12\x1b\n" +
@@ -1620,7 +1794,7 @@ func file_admin_v1_event_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_event_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_admin_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_admin_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_admin_v1_event_proto_goTypes = []any{
 	(EventKind)(0),                    // 0: port67.admin.v1.EventKind
 	(ReservationEventKind)(0),         // 1: port67.admin.v1.ReservationEventKind
@@ -1632,59 +1806,63 @@ var file_admin_v1_event_proto_goTypes = []any{
 	(*ReservationEvent)(nil),          // 7: port67.admin.v1.ReservationEvent
 	(*NodeEvent)(nil),                 // 8: port67.admin.v1.NodeEvent
 	(*Alarm)(nil),                     // 9: port67.admin.v1.Alarm
-	(*Receiver)(nil),                  // 10: port67.admin.v1.Receiver
-	(*ListReceiversRequest)(nil),      // 11: port67.admin.v1.ListReceiversRequest
-	(*ListReceiversResponse)(nil),     // 12: port67.admin.v1.ListReceiversResponse
-	(*TestReceiverRequest)(nil),       // 13: port67.admin.v1.TestReceiverRequest
-	(*TestReceiverResponse)(nil),      // 14: port67.admin.v1.TestReceiverResponse
-	(*ResumeReceiverRequest)(nil),     // 15: port67.admin.v1.ResumeReceiverRequest
-	(*ResumeReceiverResponse)(nil),    // 16: port67.admin.v1.ResumeReceiverResponse
-	(*PutReceiverKeyRequest)(nil),     // 17: port67.admin.v1.PutReceiverKeyRequest
-	(*PutReceiverKeyResponse)(nil),    // 18: port67.admin.v1.PutReceiverKeyResponse
-	(*DeleteReceiverKeyRequest)(nil),  // 19: port67.admin.v1.DeleteReceiverKeyRequest
-	(*DeleteReceiverKeyResponse)(nil), // 20: port67.admin.v1.DeleteReceiverKeyResponse
-	(*timestamppb.Timestamp)(nil),     // 21: google.protobuf.Timestamp
-	(*LeaseEvent)(nil),                // 22: port67.admin.v1.LeaseEvent
-	(*Revision)(nil),                  // 23: port67.admin.v1.Revision
-	(*HistoryGap)(nil),                // 24: port67.admin.v1.HistoryGap
-	(*durationpb.Duration)(nil),       // 25: google.protobuf.Duration
+	(*AlarmMute)(nil),                 // 10: port67.admin.v1.AlarmMute
+	(*Receiver)(nil),                  // 11: port67.admin.v1.Receiver
+	(*ListReceiversRequest)(nil),      // 12: port67.admin.v1.ListReceiversRequest
+	(*ListReceiversResponse)(nil),     // 13: port67.admin.v1.ListReceiversResponse
+	(*TestReceiverRequest)(nil),       // 14: port67.admin.v1.TestReceiverRequest
+	(*TestReceiverResponse)(nil),      // 15: port67.admin.v1.TestReceiverResponse
+	(*ResumeReceiverRequest)(nil),     // 16: port67.admin.v1.ResumeReceiverRequest
+	(*ResumeReceiverResponse)(nil),    // 17: port67.admin.v1.ResumeReceiverResponse
+	(*PutReceiverKeyRequest)(nil),     // 18: port67.admin.v1.PutReceiverKeyRequest
+	(*PutReceiverKeyResponse)(nil),    // 19: port67.admin.v1.PutReceiverKeyResponse
+	(*DeleteReceiverKeyRequest)(nil),  // 20: port67.admin.v1.DeleteReceiverKeyRequest
+	(*DeleteReceiverKeyResponse)(nil), // 21: port67.admin.v1.DeleteReceiverKeyResponse
+	(*timestamppb.Timestamp)(nil),     // 22: google.protobuf.Timestamp
+	(*LeaseEvent)(nil),                // 23: port67.admin.v1.LeaseEvent
+	(*Revision)(nil),                  // 24: port67.admin.v1.Revision
+	(*HistoryGap)(nil),                // 25: port67.admin.v1.HistoryGap
+	(*durationpb.Duration)(nil),       // 26: google.protobuf.Duration
 }
 var file_admin_v1_event_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.WatchEventsRequest.kinds:type_name -> port67.admin.v1.EventKind
 	6,  // 1: port67.admin.v1.WatchEventsResponse.event:type_name -> port67.admin.v1.Event
-	21, // 2: port67.admin.v1.Event.time:type_name -> google.protobuf.Timestamp
+	22, // 2: port67.admin.v1.Event.time:type_name -> google.protobuf.Timestamp
 	0,  // 3: port67.admin.v1.Event.kind:type_name -> port67.admin.v1.EventKind
-	22, // 4: port67.admin.v1.Event.lease:type_name -> port67.admin.v1.LeaseEvent
+	23, // 4: port67.admin.v1.Event.lease:type_name -> port67.admin.v1.LeaseEvent
 	8,  // 5: port67.admin.v1.Event.node:type_name -> port67.admin.v1.NodeEvent
-	23, // 6: port67.admin.v1.Event.config:type_name -> port67.admin.v1.Revision
+	24, // 6: port67.admin.v1.Event.config:type_name -> port67.admin.v1.Revision
 	9,  // 7: port67.admin.v1.Event.alarm:type_name -> port67.admin.v1.Alarm
 	7,  // 8: port67.admin.v1.Event.reservation:type_name -> port67.admin.v1.ReservationEvent
-	24, // 9: port67.admin.v1.Event.gap:type_name -> port67.admin.v1.HistoryGap
+	25, // 9: port67.admin.v1.Event.gap:type_name -> port67.admin.v1.HistoryGap
 	1,  // 10: port67.admin.v1.ReservationEvent.kind:type_name -> port67.admin.v1.ReservationEventKind
 	2,  // 11: port67.admin.v1.NodeEvent.kind:type_name -> port67.admin.v1.NodeEventKind
 	3,  // 12: port67.admin.v1.Alarm.severity:type_name -> port67.admin.v1.AlarmSeverity
-	21, // 13: port67.admin.v1.Alarm.start_time:type_name -> google.protobuf.Timestamp
-	25, // 14: port67.admin.v1.Alarm.age:type_name -> google.protobuf.Duration
-	21, // 15: port67.admin.v1.Receiver.waiting_time:type_name -> google.protobuf.Timestamp
-	21, // 16: port67.admin.v1.Receiver.trouble_time:type_name -> google.protobuf.Timestamp
-	10, // 17: port67.admin.v1.ListReceiversResponse.receivers:type_name -> port67.admin.v1.Receiver
-	4,  // 18: port67.admin.v1.EventService.WatchEvents:input_type -> port67.admin.v1.WatchEventsRequest
-	11, // 19: port67.admin.v1.EventService.ListReceivers:input_type -> port67.admin.v1.ListReceiversRequest
-	13, // 20: port67.admin.v1.EventService.TestReceiver:input_type -> port67.admin.v1.TestReceiverRequest
-	15, // 21: port67.admin.v1.EventService.ResumeReceiver:input_type -> port67.admin.v1.ResumeReceiverRequest
-	17, // 22: port67.admin.v1.EventService.PutReceiverKey:input_type -> port67.admin.v1.PutReceiverKeyRequest
-	19, // 23: port67.admin.v1.EventService.DeleteReceiverKey:input_type -> port67.admin.v1.DeleteReceiverKeyRequest
-	5,  // 24: port67.admin.v1.EventService.WatchEvents:output_type -> port67.admin.v1.WatchEventsResponse
-	12, // 25: port67.admin.v1.EventService.ListReceivers:output_type -> port67.admin.v1.ListReceiversResponse
-	14, // 26: port67.admin.v1.EventService.TestReceiver:output_type -> port67.admin.v1.TestReceiverResponse
-	16, // 27: port67.admin.v1.EventService.ResumeReceiver:output_type -> port67.admin.v1.ResumeReceiverResponse
-	18, // 28: port67.admin.v1.EventService.PutReceiverKey:output_type -> port67.admin.v1.PutReceiverKeyResponse
-	20, // 29: port67.admin.v1.EventService.DeleteReceiverKey:output_type -> port67.admin.v1.DeleteReceiverKeyResponse
-	24, // [24:30] is the sub-list for method output_type
-	18, // [18:24] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	22, // 13: port67.admin.v1.Alarm.start_time:type_name -> google.protobuf.Timestamp
+	26, // 14: port67.admin.v1.Alarm.age:type_name -> google.protobuf.Duration
+	10, // 15: port67.admin.v1.Alarm.mute:type_name -> port67.admin.v1.AlarmMute
+	3,  // 16: port67.admin.v1.AlarmMute.severity:type_name -> port67.admin.v1.AlarmSeverity
+	22, // 17: port67.admin.v1.AlarmMute.end_time:type_name -> google.protobuf.Timestamp
+	22, // 18: port67.admin.v1.Receiver.waiting_time:type_name -> google.protobuf.Timestamp
+	22, // 19: port67.admin.v1.Receiver.trouble_time:type_name -> google.protobuf.Timestamp
+	11, // 20: port67.admin.v1.ListReceiversResponse.receivers:type_name -> port67.admin.v1.Receiver
+	4,  // 21: port67.admin.v1.EventService.WatchEvents:input_type -> port67.admin.v1.WatchEventsRequest
+	12, // 22: port67.admin.v1.EventService.ListReceivers:input_type -> port67.admin.v1.ListReceiversRequest
+	14, // 23: port67.admin.v1.EventService.TestReceiver:input_type -> port67.admin.v1.TestReceiverRequest
+	16, // 24: port67.admin.v1.EventService.ResumeReceiver:input_type -> port67.admin.v1.ResumeReceiverRequest
+	18, // 25: port67.admin.v1.EventService.PutReceiverKey:input_type -> port67.admin.v1.PutReceiverKeyRequest
+	20, // 26: port67.admin.v1.EventService.DeleteReceiverKey:input_type -> port67.admin.v1.DeleteReceiverKeyRequest
+	5,  // 27: port67.admin.v1.EventService.WatchEvents:output_type -> port67.admin.v1.WatchEventsResponse
+	13, // 28: port67.admin.v1.EventService.ListReceivers:output_type -> port67.admin.v1.ListReceiversResponse
+	15, // 29: port67.admin.v1.EventService.TestReceiver:output_type -> port67.admin.v1.TestReceiverResponse
+	17, // 30: port67.admin.v1.EventService.ResumeReceiver:output_type -> port67.admin.v1.ResumeReceiverResponse
+	19, // 31: port67.admin.v1.EventService.PutReceiverKey:output_type -> port67.admin.v1.PutReceiverKeyResponse
+	21, // 32: port67.admin.v1.EventService.DeleteReceiverKey:output_type -> port67.admin.v1.DeleteReceiverKeyResponse
+	27, // [27:33] is the sub-list for method output_type
+	21, // [21:27] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_event_proto_init() }
@@ -1701,7 +1879,7 @@ func file_admin_v1_event_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_event_proto_rawDesc), len(file_admin_v1_event_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

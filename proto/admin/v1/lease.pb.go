@@ -2191,8 +2191,11 @@ func (x *QuarantineLeaseResponse) GetLease() *Lease {
 type ClearDeclinedRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// address is the address to clear. If it is empty, all declined addresses are cleared.
-	Address       string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	ValidateOnly  bool   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	Address      string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	ValidateOnly bool   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// force also ends the bookings of the addresses, as force in DeleteLeaseRequest does, so every node must be
+	// running. It includes declined addresses whose quarantine was ended earlier.
+	Force         bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2241,10 +2244,23 @@ func (x *ClearDeclinedRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *ClearDeclinedRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 type ClearDeclinedResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// addresses are the addresses whose quarantine was ended.
-	Addresses     []string `protobuf:"bytes,1,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// addresses are the addresses whose quarantine was ended or, with force, the addresses that were freed.
+	Addresses []string `protobuf:"bytes,1,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// booked is the number of declined addresses that other clients cannot get yet, because they are still
+	// booked. first_free_time and last_free_time are the ends of the first and the last of these bookings. They
+	// are unset for a booking without an end.
+	Booked        uint32                 `protobuf:"varint,2,opt,name=booked,proto3" json:"booked,omitempty"`
+	FirstFreeTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=first_free_time,json=firstFreeTime,proto3" json:"first_free_time,omitempty"`
+	LastFreeTime  *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=last_free_time,json=lastFreeTime,proto3" json:"last_free_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2282,6 +2298,27 @@ func (*ClearDeclinedResponse) Descriptor() ([]byte, []int) {
 func (x *ClearDeclinedResponse) GetAddresses() []string {
 	if x != nil {
 		return x.Addresses
+	}
+	return nil
+}
+
+func (x *ClearDeclinedResponse) GetBooked() uint32 {
+	if x != nil {
+		return x.Booked
+	}
+	return 0
+}
+
+func (x *ClearDeclinedResponse) GetFirstFreeTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FirstFreeTime
+	}
+	return nil
+}
+
+func (x *ClearDeclinedResponse) GetLastFreeTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastFreeTime
 	}
 	return nil
 }
@@ -2873,12 +2910,16 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\x12'\n" +
 	"\x0fexpected_client\x18\x03 \x01(\tR\x0eexpectedClient\"G\n" +
 	"\x17QuarantineLeaseResponse\x12,\n" +
-	"\x05lease\x18\x01 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\"U\n" +
+	"\x05lease\x18\x01 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\"k\n" +
 	"\x14ClearDeclinedRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12#\n" +
-	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"5\n" +
+	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\"\xd3\x01\n" +
 	"\x15ClearDeclinedResponse\x12\x1c\n" +
-	"\taddresses\x18\x01 \x03(\tR\taddresses\"\x9c\x01\n" +
+	"\taddresses\x18\x01 \x03(\tR\taddresses\x12\x16\n" +
+	"\x06booked\x18\x02 \x01(\rR\x06booked\x12B\n" +
+	"\x0ffirst_free_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\rfirstFreeTime\x12@\n" +
+	"\x0elast_free_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\flastFreeTime\"\x9c\x01\n" +
 	"\x12RenewLeasesRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x12\x10\n" +
@@ -3052,38 +3093,40 @@ var file_admin_v1_lease_proto_depIdxs = []int32{
 	6,  // 35: port67.admin.v1.ReleaseLeaseResponse.lease:type_name -> port67.admin.v1.Lease
 	6,  // 36: port67.admin.v1.DeleteLeaseResponse.lease:type_name -> port67.admin.v1.Lease
 	6,  // 37: port67.admin.v1.QuarantineLeaseResponse.lease:type_name -> port67.admin.v1.Lease
-	6,  // 38: port67.admin.v1.RenewLeasesResponse.lease:type_name -> port67.admin.v1.Lease
-	5,  // 39: port67.admin.v1.RenewLeasesResponse.result:type_name -> port67.admin.v1.RenewalResult
-	35, // 40: port67.admin.v1.ImportedLease.remaining:type_name -> google.protobuf.Duration
-	35, // 41: port67.admin.v1.ImportedLease.lease_time:type_name -> google.protobuf.Duration
-	35, // 42: port67.admin.v1.ImportedLease.age:type_name -> google.protobuf.Duration
-	30, // 43: port67.admin.v1.ImportLeasesRequest.leases:type_name -> port67.admin.v1.ImportedLease
-	32, // 44: port67.admin.v1.ImportLeasesResponse.results:type_name -> port67.admin.v1.ImportedResult
-	8,  // 45: port67.admin.v1.LeaseService.ListLeases:input_type -> port67.admin.v1.ListLeasesRequest
-	11, // 46: port67.admin.v1.LeaseService.GetLease:input_type -> port67.admin.v1.GetLeaseRequest
-	18, // 47: port67.admin.v1.LeaseService.ListLeaseHistory:input_type -> port67.admin.v1.ListLeaseHistoryRequest
-	13, // 48: port67.admin.v1.LeaseService.WatchLeases:input_type -> port67.admin.v1.WatchLeasesRequest
-	20, // 49: port67.admin.v1.LeaseService.ReleaseLease:input_type -> port67.admin.v1.ReleaseLeaseRequest
-	22, // 50: port67.admin.v1.LeaseService.DeleteLease:input_type -> port67.admin.v1.DeleteLeaseRequest
-	24, // 51: port67.admin.v1.LeaseService.QuarantineLease:input_type -> port67.admin.v1.QuarantineLeaseRequest
-	26, // 52: port67.admin.v1.LeaseService.ClearDeclined:input_type -> port67.admin.v1.ClearDeclinedRequest
-	28, // 53: port67.admin.v1.LeaseService.RenewLeases:input_type -> port67.admin.v1.RenewLeasesRequest
-	31, // 54: port67.admin.v1.LeaseService.ImportLeases:input_type -> port67.admin.v1.ImportLeasesRequest
-	9,  // 55: port67.admin.v1.LeaseService.ListLeases:output_type -> port67.admin.v1.ListLeasesResponse
-	12, // 56: port67.admin.v1.LeaseService.GetLease:output_type -> port67.admin.v1.GetLeaseResponse
-	19, // 57: port67.admin.v1.LeaseService.ListLeaseHistory:output_type -> port67.admin.v1.ListLeaseHistoryResponse
-	14, // 58: port67.admin.v1.LeaseService.WatchLeases:output_type -> port67.admin.v1.WatchLeasesResponse
-	21, // 59: port67.admin.v1.LeaseService.ReleaseLease:output_type -> port67.admin.v1.ReleaseLeaseResponse
-	23, // 60: port67.admin.v1.LeaseService.DeleteLease:output_type -> port67.admin.v1.DeleteLeaseResponse
-	25, // 61: port67.admin.v1.LeaseService.QuarantineLease:output_type -> port67.admin.v1.QuarantineLeaseResponse
-	27, // 62: port67.admin.v1.LeaseService.ClearDeclined:output_type -> port67.admin.v1.ClearDeclinedResponse
-	29, // 63: port67.admin.v1.LeaseService.RenewLeases:output_type -> port67.admin.v1.RenewLeasesResponse
-	33, // 64: port67.admin.v1.LeaseService.ImportLeases:output_type -> port67.admin.v1.ImportLeasesResponse
-	55, // [55:65] is the sub-list for method output_type
-	45, // [45:55] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	34, // 38: port67.admin.v1.ClearDeclinedResponse.first_free_time:type_name -> google.protobuf.Timestamp
+	34, // 39: port67.admin.v1.ClearDeclinedResponse.last_free_time:type_name -> google.protobuf.Timestamp
+	6,  // 40: port67.admin.v1.RenewLeasesResponse.lease:type_name -> port67.admin.v1.Lease
+	5,  // 41: port67.admin.v1.RenewLeasesResponse.result:type_name -> port67.admin.v1.RenewalResult
+	35, // 42: port67.admin.v1.ImportedLease.remaining:type_name -> google.protobuf.Duration
+	35, // 43: port67.admin.v1.ImportedLease.lease_time:type_name -> google.protobuf.Duration
+	35, // 44: port67.admin.v1.ImportedLease.age:type_name -> google.protobuf.Duration
+	30, // 45: port67.admin.v1.ImportLeasesRequest.leases:type_name -> port67.admin.v1.ImportedLease
+	32, // 46: port67.admin.v1.ImportLeasesResponse.results:type_name -> port67.admin.v1.ImportedResult
+	8,  // 47: port67.admin.v1.LeaseService.ListLeases:input_type -> port67.admin.v1.ListLeasesRequest
+	11, // 48: port67.admin.v1.LeaseService.GetLease:input_type -> port67.admin.v1.GetLeaseRequest
+	18, // 49: port67.admin.v1.LeaseService.ListLeaseHistory:input_type -> port67.admin.v1.ListLeaseHistoryRequest
+	13, // 50: port67.admin.v1.LeaseService.WatchLeases:input_type -> port67.admin.v1.WatchLeasesRequest
+	20, // 51: port67.admin.v1.LeaseService.ReleaseLease:input_type -> port67.admin.v1.ReleaseLeaseRequest
+	22, // 52: port67.admin.v1.LeaseService.DeleteLease:input_type -> port67.admin.v1.DeleteLeaseRequest
+	24, // 53: port67.admin.v1.LeaseService.QuarantineLease:input_type -> port67.admin.v1.QuarantineLeaseRequest
+	26, // 54: port67.admin.v1.LeaseService.ClearDeclined:input_type -> port67.admin.v1.ClearDeclinedRequest
+	28, // 55: port67.admin.v1.LeaseService.RenewLeases:input_type -> port67.admin.v1.RenewLeasesRequest
+	31, // 56: port67.admin.v1.LeaseService.ImportLeases:input_type -> port67.admin.v1.ImportLeasesRequest
+	9,  // 57: port67.admin.v1.LeaseService.ListLeases:output_type -> port67.admin.v1.ListLeasesResponse
+	12, // 58: port67.admin.v1.LeaseService.GetLease:output_type -> port67.admin.v1.GetLeaseResponse
+	19, // 59: port67.admin.v1.LeaseService.ListLeaseHistory:output_type -> port67.admin.v1.ListLeaseHistoryResponse
+	14, // 60: port67.admin.v1.LeaseService.WatchLeases:output_type -> port67.admin.v1.WatchLeasesResponse
+	21, // 61: port67.admin.v1.LeaseService.ReleaseLease:output_type -> port67.admin.v1.ReleaseLeaseResponse
+	23, // 62: port67.admin.v1.LeaseService.DeleteLease:output_type -> port67.admin.v1.DeleteLeaseResponse
+	25, // 63: port67.admin.v1.LeaseService.QuarantineLease:output_type -> port67.admin.v1.QuarantineLeaseResponse
+	27, // 64: port67.admin.v1.LeaseService.ClearDeclined:output_type -> port67.admin.v1.ClearDeclinedResponse
+	29, // 65: port67.admin.v1.LeaseService.RenewLeases:output_type -> port67.admin.v1.RenewLeasesResponse
+	33, // 66: port67.admin.v1.LeaseService.ImportLeases:output_type -> port67.admin.v1.ImportLeasesResponse
+	57, // [57:67] is the sub-list for method output_type
+	47, // [47:57] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_lease_proto_init() }

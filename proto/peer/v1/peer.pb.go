@@ -148,6 +148,7 @@ const (
 	ReportRequest_EXAMINATION     ReportRequest_Kind = 1
 	ReportRequest_TRAFFIC         ReportRequest_Kind = 2
 	ReportRequest_FOREIGN_SERVERS ReportRequest_Kind = 3
+	ReportRequest_NOTES           ReportRequest_Kind = 4
 	ReportRequest_BOOT_FETCHES    ReportRequest_Kind = 160 // the response is a Device
 )
 
@@ -158,6 +159,7 @@ var (
 		1:   "EXAMINATION",
 		2:   "TRAFFIC",
 		3:   "FOREIGN_SERVERS",
+		4:   "NOTES",
 		160: "BOOT_FETCHES",
 	}
 	ReportRequest_Kind_value = map[string]int32{
@@ -165,6 +167,7 @@ var (
 		"EXAMINATION":     1,
 		"TRAFFIC":         2,
 		"FOREIGN_SERVERS": 3,
+		"NOTES":           4,
 		"BOOT_FETCHES":    160,
 	}
 )
@@ -2906,7 +2909,9 @@ func (x *LastMessagesReply) GetNextPage() uint32 {
 type ReportRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          ReportRequest_Kind     `protobuf:"varint,1,opt,name=kind,proto3,enum=port67.peer.v1.ReportRequest_Kind" json:"kind,omitempty"`
-	Since         int64                  `protobuf:"varint,2,opt,name=since,proto3" json:"since,omitempty"`          // (activity) the first period
+	Since         int64                  `protobuf:"varint,2,opt,name=since,proto3" json:"since,omitempty"`          // (activity) the first period; (notes) the value latest of the previous reply
+	Life          int64                  `protobuf:"varint,3,opt,name=life,proto3" json:"life,omitempty"`            // (notes) the value life of the previous reply
+	Notes         []*Note                `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`           // (notes) for the answering node to store before it replies
 	Addresses     []string               `protobuf:"bytes,160,rep,name=addresses,proto3" json:"addresses,omitempty"` // (boot fetches) the addresses of the device
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2956,6 +2961,20 @@ func (x *ReportRequest) GetSince() int64 {
 	return 0
 }
 
+func (x *ReportRequest) GetLife() int64 {
+	if x != nil {
+		return x.Life
+	}
+	return 0
+}
+
+func (x *ReportRequest) GetNotes() []*Note {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
 func (x *ReportRequest) GetAddresses() []string {
 	if x != nil {
 		return x.Addresses
@@ -2967,8 +2986,11 @@ type ReportReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Response      []byte                 `protobuf:"bytes,1,opt,name=response,proto3" json:"response,omitempty"`        // (other kinds) the response of the admin API
 	Samples       []*ActivitySample      `protobuf:"bytes,2,rep,name=samples,proto3" json:"samples,omitempty"`          // (activity) of all nodes
-	Latest        int64                  `protobuf:"varint,3,opt,name=latest,proto3" json:"latest,omitempty"`           // (activity) the newest period of the answering node
+	Latest        int64                  `protobuf:"varint,3,opt,name=latest,proto3" json:"latest,omitempty"`           // (activity) the newest period of the answering node; (notes) a position
 	Waiting       []uint32               `protobuf:"fixed32,4,rep,packed,name=waiting,proto3" json:"waiting,omitempty"` // (activity) hashes of the clients to which it gave no address
+	Notes         []*Note                `protobuf:"bytes,5,rep,name=notes,proto3" json:"notes,omitempty"`              // (notes) those that have changed after the position since
+	Life          int64                  `protobuf:"varint,6,opt,name=life,proto3" json:"life,omitempty"`               // (notes) identifies the process, because positions begin anew with each
+	More          bool                   `protobuf:"varint,7,opt,name=more,proto3" json:"more,omitempty"`               // (notes) further notes follow the position latest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3031,6 +3053,345 @@ func (x *ReportReply) GetWaiting() []uint32 {
 	return nil
 }
 
+func (x *ReportReply) GetNotes() []*Note {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+func (x *ReportReply) GetLife() int64 {
+	if x != nil {
+		return x.Life
+	}
+	return 0
+}
+
+func (x *ReportReply) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+// Note is a fact about a period of time that the nodes remember outside the log. Notes with the same key
+// become one note if at most reach lies between them. Times are milliseconds, since 1970 for instants. Notes
+// are also stored in the data folder.
+type Note struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Key     string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Start   int64                  `protobuf:"varint,2,opt,name=start,proto3" json:"start,omitempty"`
+	End     int64                  `protobuf:"varint,3,opt,name=end,proto3" json:"end,omitempty"`
+	Reach   int64                  `protobuf:"varint,4,opt,name=reach,proto3" json:"reach,omitempty"`
+	Keep    int64                  `protobuf:"varint,5,opt,name=keep,proto3" json:"keep,omitempty"`     // the time after end for which the note is kept
+	Weight  uint32                 `protobuf:"varint,6,opt,name=weight,proto3" json:"weight,omitempty"` // a full store drops the lightest notes first
+	Rank    int64                  `protobuf:"varint,7,opt,name=rank,proto3" json:"rank,omitempty"`     // of two notes, the body with the higher rank remains
+	Body    []byte                 `protobuf:"bytes,8,opt,name=body,proto3" json:"body,omitempty"`      // a message whose type depends on the key
+	Devices uint32                 `protobuf:"varint,9,opt,name=devices,proto3" json:"devices,omitempty"`
+	SeenBy  []string               `protobuf:"bytes,10,rep,name=seen_by,json=seenBy,proto3" json:"seen_by,omitempty"`
+	Tallies map[string]*Tally      `protobuf:"bytes,11,rep,name=tallies,proto3" json:"tallies,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by the node that has counted
+	// The latest periods within the note in which its fact held, in the order of time. They do not overlap.
+	Spans         []*Span `protobuf:"bytes,12,rep,name=spans,proto3" json:"spans,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Note) Reset() {
+	*x = Note{}
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Note) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Note) ProtoMessage() {}
+
+func (x *Note) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Note.ProtoReflect.Descriptor instead.
+func (*Note) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *Note) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Note) GetStart() int64 {
+	if x != nil {
+		return x.Start
+	}
+	return 0
+}
+
+func (x *Note) GetEnd() int64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
+func (x *Note) GetReach() int64 {
+	if x != nil {
+		return x.Reach
+	}
+	return 0
+}
+
+func (x *Note) GetKeep() int64 {
+	if x != nil {
+		return x.Keep
+	}
+	return 0
+}
+
+func (x *Note) GetWeight() uint32 {
+	if x != nil {
+		return x.Weight
+	}
+	return 0
+}
+
+func (x *Note) GetRank() int64 {
+	if x != nil {
+		return x.Rank
+	}
+	return 0
+}
+
+func (x *Note) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *Note) GetDevices() uint32 {
+	if x != nil {
+		return x.Devices
+	}
+	return 0
+}
+
+func (x *Note) GetSeenBy() []string {
+	if x != nil {
+		return x.SeenBy
+	}
+	return nil
+}
+
+func (x *Note) GetTallies() map[string]*Tally {
+	if x != nil {
+		return x.Tallies
+	}
+	return nil
+}
+
+func (x *Note) GetSpans() []*Span {
+	if x != nil {
+		return x.Spans
+	}
+	return nil
+}
+
+type Span struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Start         int64                  `protobuf:"varint,1,opt,name=start,proto3" json:"start,omitempty"`
+	End           int64                  `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Span) Reset() {
+	*x = Span{}
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Span) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Span) ProtoMessage() {}
+
+func (x *Span) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Span.ProtoReflect.Descriptor instead.
+func (*Span) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *Span) GetStart() int64 {
+	if x != nil {
+		return x.Start
+	}
+	return 0
+}
+
+func (x *Span) GetEnd() int64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
+// Tally counts how often one node has seen an alarm begin, and for how many milliseconds it has seen the alarm.
+type Tally struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Time          int64                  `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Tally) Reset() {
+	*x = Tally{}
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tally) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tally) ProtoMessage() {}
+
+func (x *Tally) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tally.ProtoReflect.Descriptor instead.
+func (*Tally) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *Tally) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Tally) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+// PendingAudit is the body of a Note: an audit record that could not be committed yet.
+type PendingAudit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Author        string                 `protobuf:"bytes,1,opt,name=author,proto3" json:"author,omitempty"`
+	Role          uint32                 `protobuf:"varint,2,opt,name=role,proto3" json:"role,omitempty"`
+	Source        string                 `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
+	Method        string                 `protobuf:"bytes,4,opt,name=method,proto3" json:"method,omitempty"`
+	Subject       string                 `protobuf:"bytes,5,opt,name=subject,proto3" json:"subject,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PendingAudit) Reset() {
+	*x = PendingAudit{}
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PendingAudit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PendingAudit) ProtoMessage() {}
+
+func (x *PendingAudit) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PendingAudit.ProtoReflect.Descriptor instead.
+func (*PendingAudit) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *PendingAudit) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *PendingAudit) GetRole() uint32 {
+	if x != nil {
+		return x.Role
+	}
+	return 0
+}
+
+func (x *PendingAudit) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *PendingAudit) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
+}
+
+func (x *PendingAudit) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
 // ActivitySample is the work of one node in one period of two seconds.
 type ActivitySample struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3047,7 +3408,7 @@ type ActivitySample struct {
 
 func (x *ActivitySample) Reset() {
 	*x = ActivitySample{}
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3059,7 +3420,7 @@ func (x *ActivitySample) String() string {
 func (*ActivitySample) ProtoMessage() {}
 
 func (x *ActivitySample) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3072,7 +3433,7 @@ func (x *ActivitySample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivitySample.ProtoReflect.Descriptor instead.
 func (*ActivitySample) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ActivitySample) GetNode() string {
@@ -3132,7 +3493,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3144,7 +3505,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3157,7 +3518,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 type AlarmsReply struct {
@@ -3166,14 +3527,17 @@ type AlarmsReply struct {
 	UnservedClients [][]byte               `protobuf:"bytes,2,rep,name=unserved_clients,json=unservedClients,proto3" json:"unserved_clients,omitempty"`                                  // each is a port67.admin.v1.UnservedClients
 	Shared          []*SeenShared          `protobuf:"bytes,3,rep,name=shared,proto3" json:"shared,omitempty"`
 	// Each is a port67.admin.v1.Alarm: all fields for the subjects in alarms, and the ages of the other alarms.
-	Details       [][]byte `protobuf:"bytes,70,rep,name=details,proto3" json:"details,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Details [][]byte `protobuf:"bytes,70,rep,name=details,proto3" json:"details,omitempty"`
+	// The names and the fingerprint of the site's certificate, separated by a newline. It is empty if the node has
+	// no such certificate, and unset if it has no admin port or runs a release before 0.6.0.
+	SiteCertificate *string `protobuf:"bytes,71,opt,name=site_certificate,json=siteCertificate,proto3,oneof" json:"site_certificate,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AlarmsReply) Reset() {
 	*x = AlarmsReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3185,7 +3549,7 @@ func (x *AlarmsReply) String() string {
 func (*AlarmsReply) ProtoMessage() {}
 
 func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3198,7 +3562,7 @@ func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsReply.ProtoReflect.Descriptor instead.
 func (*AlarmsReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *AlarmsReply) GetAlarms() map[string]string {
@@ -3229,6 +3593,13 @@ func (x *AlarmsReply) GetDetails() [][]byte {
 	return nil
 }
 
+func (x *AlarmsReply) GetSiteCertificate() string {
+	if x != nil && x.SiteCertificate != nil {
+		return *x.SiteCertificate
+	}
+	return ""
+}
+
 // SeenShared is a storage.SharedAddress for which only the answering node has evidence.
 type SeenShared struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3243,7 +3614,7 @@ type SeenShared struct {
 
 func (x *SeenShared) Reset() {
 	*x = SeenShared{}
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3255,7 +3626,7 @@ func (x *SeenShared) String() string {
 func (*SeenShared) ProtoMessage() {}
 
 func (x *SeenShared) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3268,7 +3639,7 @@ func (x *SeenShared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared.ProtoReflect.Descriptor instead.
 func (*SeenShared) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SeenShared) GetAddr() []byte {
@@ -3316,7 +3687,7 @@ type ProgramRequest struct {
 
 func (x *ProgramRequest) Reset() {
 	*x = ProgramRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3328,7 +3699,7 @@ func (x *ProgramRequest) String() string {
 func (*ProgramRequest) ProtoMessage() {}
 
 func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3341,7 +3712,7 @@ func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramRequest.ProtoReflect.Descriptor instead.
 func (*ProgramRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ProgramRequest) GetCheck() bool {
@@ -3370,7 +3741,7 @@ type ProgramReply struct {
 
 func (x *ProgramReply) Reset() {
 	*x = ProgramReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_peer_v1_peer_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3382,7 +3753,7 @@ func (x *ProgramReply) String() string {
 func (*ProgramReply) ProtoMessage() {}
 
 func (x *ProgramReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_peer_v1_peer_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3395,7 +3766,7 @@ func (x *ProgramReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramReply.ProtoReflect.Descriptor instead.
 func (*ProgramReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ProgramReply) GetStopping() bool {
@@ -3436,7 +3807,7 @@ type RestartRequest struct {
 
 func (x *RestartRequest) Reset() {
 	*x = RestartRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3448,7 +3819,7 @@ func (x *RestartRequest) String() string {
 func (*RestartRequest) ProtoMessage() {}
 
 func (x *RestartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3461,7 +3832,7 @@ func (x *RestartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRequest.ProtoReflect.Descriptor instead.
 func (*RestartRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RestartRequest) GetId() string {
@@ -3486,7 +3857,7 @@ type RestartReply struct {
 
 func (x *RestartReply) Reset() {
 	*x = RestartReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3498,7 +3869,7 @@ func (x *RestartReply) String() string {
 func (*RestartReply) ProtoMessage() {}
 
 func (x *RestartReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3511,7 +3882,7 @@ func (x *RestartReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartReply.ProtoReflect.Descriptor instead.
 func (*RestartReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 type SeenShared_Machine struct {
@@ -3525,7 +3896,7 @@ type SeenShared_Machine struct {
 
 func (x *SeenShared_Machine) Reset() {
 	*x = SeenShared_Machine{}
-	mi := &file_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3537,7 +3908,7 @@ func (x *SeenShared_Machine) String() string {
 func (*SeenShared_Machine) ProtoMessage() {}
 
 func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3550,7 +3921,7 @@ func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared_Machine.ProtoReflect.Descriptor instead.
 func (*SeenShared_Machine) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53, 0}
 }
 
 func (x *SeenShared_Machine) GetHardware() []byte {
@@ -3782,22 +4153,57 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\bmessages\x18\x01 \x01(\fR\bmessages\x12 \n" +
 	"\tnext_page\x18\x02 \x01(\rH\x00R\bnextPage\x88\x01\x01B\f\n" +
 	"\n" +
-	"_next_page\"\xd8\x01\n" +
+	"_next_page\"\xa3\x02\n" +
 	"\rReportRequest\x126\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\".port67.peer.v1.ReportRequest.KindR\x04kind\x12\x14\n" +
-	"\x05since\x18\x02 \x01(\x03R\x05since\x12\x1d\n" +
-	"\taddresses\x18\xa0\x01 \x03(\tR\taddresses\"Z\n" +
+	"\x05since\x18\x02 \x01(\x03R\x05since\x12\x12\n" +
+	"\x04life\x18\x03 \x01(\x03R\x04life\x12*\n" +
+	"\x05notes\x18\x04 \x03(\v2\x14.port67.peer.v1.NoteR\x05notes\x12\x1d\n" +
+	"\taddresses\x18\xa0\x01 \x03(\tR\taddresses\"e\n" +
 	"\x04Kind\x12\f\n" +
 	"\bACTIVITY\x10\x00\x12\x0f\n" +
 	"\vEXAMINATION\x10\x01\x12\v\n" +
 	"\aTRAFFIC\x10\x02\x12\x13\n" +
-	"\x0fFOREIGN_SERVERS\x10\x03\x12\x11\n" +
-	"\fBOOT_FETCHES\x10\xa0\x01\"\x95\x01\n" +
+	"\x0fFOREIGN_SERVERS\x10\x03\x12\t\n" +
+	"\x05NOTES\x10\x04\x12\x11\n" +
+	"\fBOOT_FETCHES\x10\xa0\x01\"\xe9\x01\n" +
 	"\vReportReply\x12\x1a\n" +
 	"\bresponse\x18\x01 \x01(\fR\bresponse\x128\n" +
 	"\asamples\x18\x02 \x03(\v2\x1e.port67.peer.v1.ActivitySampleR\asamples\x12\x16\n" +
 	"\x06latest\x18\x03 \x01(\x03R\x06latest\x12\x18\n" +
-	"\awaiting\x18\x04 \x03(\aR\awaiting\"\xd0\x01\n" +
+	"\awaiting\x18\x04 \x03(\aR\awaiting\x12*\n" +
+	"\x05notes\x18\x05 \x03(\v2\x14.port67.peer.v1.NoteR\x05notes\x12\x12\n" +
+	"\x04life\x18\x06 \x01(\x03R\x04life\x12\x12\n" +
+	"\x04more\x18\a \x01(\bR\x04more\"\x99\x03\n" +
+	"\x04Note\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05start\x18\x02 \x01(\x03R\x05start\x12\x10\n" +
+	"\x03end\x18\x03 \x01(\x03R\x03end\x12\x14\n" +
+	"\x05reach\x18\x04 \x01(\x03R\x05reach\x12\x12\n" +
+	"\x04keep\x18\x05 \x01(\x03R\x04keep\x12\x16\n" +
+	"\x06weight\x18\x06 \x01(\rR\x06weight\x12\x12\n" +
+	"\x04rank\x18\a \x01(\x03R\x04rank\x12\x12\n" +
+	"\x04body\x18\b \x01(\fR\x04body\x12\x18\n" +
+	"\adevices\x18\t \x01(\rR\adevices\x12\x17\n" +
+	"\aseen_by\x18\n" +
+	" \x03(\tR\x06seenBy\x12;\n" +
+	"\atallies\x18\v \x03(\v2!.port67.peer.v1.Note.TalliesEntryR\atallies\x12*\n" +
+	"\x05spans\x18\f \x03(\v2\x14.port67.peer.v1.SpanR\x05spans\x1aQ\n" +
+	"\fTalliesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12+\n" +
+	"\x05value\x18\x02 \x01(\v2\x15.port67.peer.v1.TallyR\x05value:\x028\x01\".\n" +
+	"\x04Span\x12\x14\n" +
+	"\x05start\x18\x01 \x01(\x03R\x05start\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\x03R\x03end\"1\n" +
+	"\x05Tally\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\x12\n" +
+	"\x04time\x18\x02 \x01(\x03R\x04time\"\x84\x01\n" +
+	"\fPendingAudit\x12\x16\n" +
+	"\x06author\x18\x01 \x01(\tR\x06author\x12\x12\n" +
+	"\x04role\x18\x02 \x01(\rR\x04role\x12\x16\n" +
+	"\x06source\x18\x03 \x01(\tR\x06source\x12\x16\n" +
+	"\x06method\x18\x04 \x01(\tR\x06method\x12\x18\n" +
+	"\asubject\x18\x05 \x01(\tR\asubject\"\xd0\x01\n" +
 	"\x0eActivitySample\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06period\x18\x02 \x01(\x03R\x06period\x12\x16\n" +
@@ -3806,15 +4212,17 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\fanswer_nanos\x18\x05 \x01(\x03R\vanswerNanos\x12#\n" +
 	"\rlongest_nanos\x18\x06 \x01(\x03R\flongestNanos\x12\x18\n" +
 	"\awaiting\x18\a \x01(\rR\awaiting\"\x0f\n" +
-	"\rAlarmsRequest\"\x82\x02\n" +
+	"\rAlarmsRequest\"\xc7\x02\n" +
 	"\vAlarmsReply\x12?\n" +
 	"\x06alarms\x18\x01 \x03(\v2'.port67.peer.v1.AlarmsReply.AlarmsEntryR\x06alarms\x12)\n" +
 	"\x10unserved_clients\x18\x02 \x03(\fR\x0funservedClients\x122\n" +
 	"\x06shared\x18\x03 \x03(\v2\x1a.port67.peer.v1.SeenSharedR\x06shared\x12\x18\n" +
-	"\adetails\x18F \x03(\fR\adetails\x1a9\n" +
+	"\adetails\x18F \x03(\fR\adetails\x12.\n" +
+	"\x10site_certificate\x18G \x01(\tH\x00R\x0fsiteCertificate\x88\x01\x01\x1a9\n" +
 	"\vAlarmsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9e\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x13\n" +
+	"\x11_site_certificate\"\x9e\x02\n" +
 	"\n" +
 	"SeenShared\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
@@ -3892,7 +4300,7 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_peer_v1_peer_proto_goTypes = []any{
 	(CallFault)(0),               // 0: port67.peer.v1.CallFault
 	(ForwardedStatus)(0),         // 1: port67.peer.v1.ForwardedStatus
@@ -3943,17 +4351,22 @@ var file_peer_v1_peer_proto_goTypes = []any{
 	(*LastMessagesReply)(nil),    // 46: port67.peer.v1.LastMessagesReply
 	(*ReportRequest)(nil),        // 47: port67.peer.v1.ReportRequest
 	(*ReportReply)(nil),          // 48: port67.peer.v1.ReportReply
-	(*ActivitySample)(nil),       // 49: port67.peer.v1.ActivitySample
-	(*AlarmsRequest)(nil),        // 50: port67.peer.v1.AlarmsRequest
-	(*AlarmsReply)(nil),          // 51: port67.peer.v1.AlarmsReply
-	(*SeenShared)(nil),           // 52: port67.peer.v1.SeenShared
-	(*ProgramRequest)(nil),       // 53: port67.peer.v1.ProgramRequest
-	(*ProgramReply)(nil),         // 54: port67.peer.v1.ProgramReply
-	(*RestartRequest)(nil),       // 55: port67.peer.v1.RestartRequest
-	(*RestartReply)(nil),         // 56: port67.peer.v1.RestartReply
-	nil,                          // 57: port67.peer.v1.Vitals.FaultsEntry
-	nil,                          // 58: port67.peer.v1.AlarmsReply.AlarmsEntry
-	(*SeenShared_Machine)(nil),   // 59: port67.peer.v1.SeenShared.Machine
+	(*Note)(nil),                 // 49: port67.peer.v1.Note
+	(*Span)(nil),                 // 50: port67.peer.v1.Span
+	(*Tally)(nil),                // 51: port67.peer.v1.Tally
+	(*PendingAudit)(nil),         // 52: port67.peer.v1.PendingAudit
+	(*ActivitySample)(nil),       // 53: port67.peer.v1.ActivitySample
+	(*AlarmsRequest)(nil),        // 54: port67.peer.v1.AlarmsRequest
+	(*AlarmsReply)(nil),          // 55: port67.peer.v1.AlarmsReply
+	(*SeenShared)(nil),           // 56: port67.peer.v1.SeenShared
+	(*ProgramRequest)(nil),       // 57: port67.peer.v1.ProgramRequest
+	(*ProgramReply)(nil),         // 58: port67.peer.v1.ProgramReply
+	(*RestartRequest)(nil),       // 59: port67.peer.v1.RestartRequest
+	(*RestartReply)(nil),         // 60: port67.peer.v1.RestartReply
+	nil,                          // 61: port67.peer.v1.Vitals.FaultsEntry
+	nil,                          // 62: port67.peer.v1.Note.TalliesEntry
+	nil,                          // 63: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*SeenShared_Machine)(nil),   // 64: port67.peer.v1.SeenShared.Machine
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
 	3,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
@@ -3964,7 +4377,7 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	3,  // 5: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
 	3,  // 6: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
 	6,  // 7: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
-	57, // 8: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
+	61, // 8: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
 	14, // 9: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
 	14, // 10: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
 	14, // 11: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
@@ -3977,63 +4390,68 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	43, // 18: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
 	45, // 19: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
 	2,  // 20: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
-	49, // 21: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
-	58, // 22: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	52, // 23: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	59, // 24: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	59, // 25: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 26: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	4,  // 27: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	21, // 28: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	19, // 29: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
-	24, // 30: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	27, // 31: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	29, // 32: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	31, // 33: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	35, // 34: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	33, // 35: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
-	37, // 36: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	39, // 37: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	8,  // 38: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	10, // 39: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	41, // 40: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	44, // 41: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	50, // 42: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	47, // 43: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
-	13, // 44: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	16, // 45: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	15, // 46: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	53, // 47: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
-	55, // 48: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
-	31, // 49: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	5,  // 50: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	22, // 51: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	20, // 52: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
-	26, // 53: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	28, // 54: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	30, // 55: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	32, // 56: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	36, // 57: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	34, // 58: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
-	38, // 59: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	40, // 60: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	9,  // 61: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	11, // 62: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	42, // 63: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	46, // 64: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	51, // 65: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	48, // 66: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
-	13, // 67: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	17, // 68: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	14, // 69: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	54, // 70: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
-	56, // 71: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
-	32, // 72: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	50, // [50:73] is the sub-list for method output_type
-	27, // [27:50] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	49, // 21: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
+	53, // 22: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
+	49, // 23: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
+	62, // 24: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
+	50, // 25: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
+	63, // 26: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	56, // 27: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	64, // 28: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	64, // 29: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 30: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	51, // 31: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
+	4,  // 32: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	21, // 33: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	19, // 34: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	24, // 35: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	27, // 36: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	29, // 37: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	31, // 38: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	35, // 39: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	33, // 40: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
+	37, // 41: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	39, // 42: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	8,  // 43: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	10, // 44: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	41, // 45: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	44, // 46: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	54, // 47: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	47, // 48: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
+	13, // 49: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	16, // 50: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	15, // 51: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	57, // 52: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
+	59, // 53: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
+	31, // 54: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	5,  // 55: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	22, // 56: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	20, // 57: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	26, // 58: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	28, // 59: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	30, // 60: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	32, // 61: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	36, // 62: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	34, // 63: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
+	38, // 64: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	40, // 65: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	9,  // 66: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	11, // 67: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	42, // 68: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	46, // 69: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	55, // 70: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	48, // 71: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
+	13, // 72: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	17, // 73: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	14, // 74: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	58, // 75: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
+	60, // 76: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
+	32, // 77: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	55, // [55:78] is the sub-list for method output_type
+	32, // [32:55] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -4046,13 +4464,14 @@ func file_peer_v1_peer_proto_init() {
 	file_peer_v1_peer_proto_msgTypes[9].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[41].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[43].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[52].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   57,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -32,6 +32,7 @@ func NeedOf(method string) (Need, bool) {
 
 	case adminv1.ClusterService_DrainNode_FullMethodName, adminv1.ClusterService_UndrainNode_FullMethodName,
 		adminv1.ClusterService_TransferLeadership_FullMethodName, adminv1.ClusterService_ForgetRelay_FullMethodName,
+		adminv1.AlarmService_MuteAlarm_FullMethodName, adminv1.AlarmService_UnmuteAlarm_FullMethodName,
 		adminv1.NameService_RetryNames_FullMethodName, adminv1.EventService_ResumeReceiver_FullMethodName,
 		adminv1.SourceService_SyncSource_FullMethodName,  // the method checks the role for accept
 		adminv1.EventService_TestReceiver_FullMethodName, // this and the next method contact other servers
@@ -93,6 +94,7 @@ func viewersMay(method string) bool {
 		adminv1.SubnetService_DraftSubnet_FullMethodName, adminv1.SubnetService_DraftPool_FullMethodName,
 		adminv1.ClusterService_ListRelays_FullMethodName, adminv1.AlarmService_ListAlarms_FullMethodName,
 		adminv1.SearchService_Suggest_FullMethodName, adminv1.SourceService_ListSources_FullMethodName,
+		adminv1.AlarmService_ListAlarmHistory_FullMethodName,
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch",
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
 		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo":

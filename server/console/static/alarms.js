@@ -1,7 +1,7 @@
 // The list of active alarms, with the most urgent first.
-import { get } from "./api.js";
+import { get, may, post } from "./api.js";
 import { capitalised, newSubnet } from "./doctor.js";
-import { el, fill, many, span, when, word, write } from "./dom.js";
+import { ask, el, field, fill, many, span, when, word, write } from "./dom.js";
 import { deviceOf, pageOfSubnet } from "./links.js";
 
 /**
@@ -23,6 +23,9 @@ import { deviceOf, pageOfSubnet } from "./links.js";
  * @property {string} [client]
  * @property {string} [link_address]
  * @property {string} [suggested_prefix]
+ * @property {string} [page]
+ * @property {string} [cause]
+ * @property {{subject: string, end_time: string, reason: string, author: string} | null} [mute]
  */
 
 /** @typedef {{recovery?: string, rebuild_commands?: string[], can_take_over?: boolean}} Status */
@@ -32,7 +35,7 @@ const pause = 700; // ms between an answer and the next request
 const freshFor = 4000; // ms for which an answer counts as evidence
 
 /** @type {Record<string, string>} */
-const symbols = { critical: "◆", warning: "▲", notice: "●" };
+const symbols = { critical: "◆", warning: "▲", notice: "●", muted: "○" };
 
 /**
  * alarmList fills place with the active alarms, and keeps them current until left is aborted.
@@ -61,7 +64,7 @@ export function alarmList(place, left, choose = (all) => all) {
   let waited = false; // The first request has been answered, or is overdue.
 
   function draw() {
-    const all = [...alarms, ...recoveryNote(alarms, status)];
+    const all = alarms;
     const focused = document.activeElement;
     const hadFocus = place.contains(focused);
     for (const [key, row] of rows) {
@@ -143,16 +146,21 @@ function restoreFocus(place, was) {
 }
 
 const keyOf = (/** @type {Alarm} */ a) => `${a.kind} ${a.subject}`;
-const severityOf = (/** @type {Alarm} */ a) => word(a.severity, "ALARM_SEVERITY_");
+export const severityOf = (/** @type {Alarm} */ a) => (a.mute ? "muted" : word(a.severity, "ALARM_SEVERITY_"));
 
 /**
- * recoveryNote returns a row for a recovery that keeps no device waiting, and so raises no alarm.
- * @param {Alarm[]} alarms
- * @param {Status} status
- * @returns {Alarm[]}
+ * askToMute mutes an alarm after asking for the time and the reason, or ends its mute.
+ * @param {Alarm} a
  */
-const recoveryNote = (alarms, status) => (!status.recovery || alarms.some((a) => a.kind === "recovering") ? [] : [
-  { kind: "recovering", subject: "recovery", severity: "ALARM_SEVERITY_NOTICE", title: "The cluster is recovering after a restore", text: "" }]);
+function askToMute({ mute, subject, title }) {
+  if (mute) return ask(`End the mute of ${mute.subject}?`, [], "Unmute", () => post("/v1/alarms:unmute", { alarm: mute.subject }));
+  const hours = { "1 hour": 1, "8 hours": 8, "1 day": 24, "7 days": 168, "30 days": 720, "90 days": 2160 };
+  return ask(`Mute "${title}"?`, [
+    el("p", {}, "The alarm stays visible, but no longer counts for the verdict, the checks and the alerts. It returns when the time is over, or when it becomes more severe."),
+    el("label", {}, "For", el("select", { name: "duration" }, Object.entries(hours).map(([text, n]) => el("option", { value: `${n * 3600}s`, selected: n === 24 }, text)))),
+    field("reason", { required: true, example: "waits for a new disk" }, "Reason"),
+  ], "Mute", (/** @type {Record<string, string>} */ values) => post("/v1/alarms:mute", { alarm: subject, ...values }));
+}
 
 /** alarmRow creates the row of one alarm. Its elements stay the same, so that an update keeps the focus and the fold. */
 function alarmRow() {
@@ -160,8 +168,9 @@ function alarmRow() {
   const [devices, age] = [el("span.alarm-devices", {}), el("time.alarm-age", {})];
   const [body, client, button] = [el("div", {}), el("a.mono", {}), el("a.alarm-button", {})];
   const last = el("p", {}, "Last device: ", client);
+  const [page, muting] = [el("a", { target: "_blank" }, "Manual"), el("button", { type: "button", hidden: !may("ROLE_OPERATOR", true) })];
   const summary = el("summary", {}, el("span.alarm-severity", {}, symbol, " ", severity), " ", title, " ", devices, " ", age);
-  const item = el("li", {}, el("details", {}, summary, el("div.alarm-body", {}, body, last)), button);
+  const item = el("li", {}, el("details", {}, summary, el("div.alarm-body", {}, body, last, el("p.row", {}, muting, page))), button);
   /**
    * @param {Alarm} a
    * @param {Status} status
@@ -170,7 +179,10 @@ function alarmRow() {
     const [label, link] = actionOf(a);
     if (link === location.hash && !button.hidden) item.firstElementChild?.setAttribute("open", ""); // This page is the place of the remedy.
     button.hidden = link === location.hash;
-    item.className = severityOf(a);
+    item.className = severityOf(a) + (a.cause ? " caused" : "");
+    write(muting, a.mute ? "Unmute…" : "Mute…");
+    muting.onclick = () => askToMute(a);
+    page.setAttribute("href", "/manual/" + (a.page || "alarms.md"));
     write(symbol, symbols[severityOf(a)] ?? "");
     write(severity, capitalised(severityOf(a)));
     write(title, a.title);
@@ -216,9 +228,10 @@ function actionOf(a) {
  * @param {Status} status
  */
 function detailsOf(a, status) {
-  const text = a.kind === "recovering" && status.recovery ? capitalised(status.recovery) : a.kind === "quorum_lost" ? capitalised(a.text) : `${a.subject}: ${a.text}`;
+  const text = a.subject === "recovery" && status.recovery ? capitalised(status.recovery) : a.kind === "quorum_lost" ? capitalised(a.text) : `${a.subject}: ${a.text}`;
   return [
     el("p", {}, text),
+    a.mute && el("p", {}, el("b", {}, `Muted by ${a.mute.author} until ${when(a.mute.end_time)}: `), a.mute.reason),
     a.remedy && el("p", {}, el("b", {}, "What to do: "), capitalised(a.remedy)),
     a.kind === "quorum_lost" && withoutQuorum(status),
   ];

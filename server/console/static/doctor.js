@@ -5,6 +5,7 @@ import { pageOfSubnet } from "./links.js";
 import { table } from "./table.js";
 
 const verdicts = ["PROBLEM", "WARNING", "OK"].map((v) => "VERDICT_" + v); // most severe first
+const order = (f) => (f.alarm ? -1 : verdicts.indexOf(f.verdict)); // The nodes have ranked the alarms.
 const colours = { problem: "bad", warning: "warn", ok: "good" };
 
 export async function doctor(place) {
@@ -14,7 +15,7 @@ export async function doctor(place) {
   const show = (found, more) => {
     const bad = found.filter((f) => f.verdict !== "VERDICT_OK").length;
     fill(state, bad ? el("span.warn", {}, `${many(bad, "finding")} to look at.`) : el("span.good", {}, "No problems found."), " ", el("span.faint", {}, more));
-    fill(list, findingTable(found.toSorted((a, b) => verdicts.indexOf(a.verdict) - verdicts.indexOf(b.verdict))));
+    fill(list, findingTable(found.toSorted((a, b) => order(a) - order(b))));
   };
   const first = await findings();
   if (!may("ROLE_OPERATOR")) {
@@ -40,8 +41,8 @@ export const capitalised = (remedy) => remedy.replace(/^(?!dhcpctl|port67d|syste
 
 /** findingTable lists findings with their remedies. */
 const findingTable = (list, none) => table("Findings", ["Verdict", "Check", "Finding", "Remedy"], list.map((f) => {
-  const verdict = word(f.verdict, "VERDICT_");
-  return [el("span", { class: colours[verdict] }, verdict), el("span.tight", {}, f.check),
+  const verdict = f.alarm?.mute ? "muted" : f.alarm?.severity === "ALARM_SEVERITY_NOTICE" ? "notice" : word(f.verdict, "VERDICT_");
+  return [el("span", { class: colours[verdict] ?? "faint" }, verdict), el("span.tight", {}, f.check),
     [f.text, f.subnets.map((s) => [" ", el("a.mono", { href: pageOfSubnet(s) }, s)])],
     f.remedy && [el("span.lines", {}, capitalised(f.remedy)), f.suggested_prefix && [" ", el("a", { href: newSubnet(f) }, `Add subnet ${f.suggested_prefix}…`)]]];
 }), none);

@@ -36,7 +36,7 @@ export async function events(place, _, parameters, left) {
     due = null;
     if (paused) return;
     if (list) list.update(rows);
-    else fill(found, list = table("Events, newest first", columns, rows, "No recent events match. New events appear here as they happen.", { noun: "event", filter: false, size: most }));
+    else fill(found, list = table("Events, newest first", columns, rows, "No recent events match. New events appear here as they happen, and earlier problems are under Past alarms.", { noun: "event", filter: false, size: most }));
   };
   const show = (more) => {
     rows = [...more, ...rows].slice(0, most);
@@ -58,9 +58,9 @@ export async function events(place, _, parameters, left) {
       const { kind, search } = Object.fromEntries(new FormData(form));
       try {
         ({ node_name: name } = await get("/v1/cluster")); // A different node may have taken over this address.
-        const live = `Live at ${name}. Alarms that ended before you opened this page are not listed: an event receiver keeps them.`;
+        const live = el("span", {}, `Live at ${name}. Alarms that ended before you opened this page are under `, el("a", { href: "#/history" }, "Past alarms"), ".");
         for await (const { event } of follow("/v1/events", { after, kinds: kind && "EVENT_KIND_" + kind, search }, signal, silence)) {
-          if (state.textContent !== live) state.textContent = live;
+          if (!live.isConnected) fill(state, live);
           after = event.position;
           if (event.kind !== "EVENT_KIND_POSITION") show([cellsOf(event)]);
           else if (!list) show([]);

@@ -1,19 +1,22 @@
-// The graphs of the whole cluster's work in the last hour.
+// The graphs of the whole cluster's work in the last day, with marks for alarms and changes of the configuration.
 import { get } from "./api.js";
-import { count, el, fill, many, svg } from "./dom.js";
+import { count, el, fill, many, svg, word } from "./dom.js";
+import { pastAlarms } from "./history.js";
 
 /**
  * @typedef {{end_time: string, nodes: number, leases: string, mean_wait?: string, longest_wait?: string, waiting_devices: number}} Sample
  * @typedef {{end: number, leases: number, mean: number, longest: number, waiting: number, nodes: number}} Point in ms; NaN: no value
+ * @typedef {{from: number, to: number, tone: string, text: string}} Mark in ms; tone: a severity, or "config"
  * @typedef {{title: string, format: (value: number) => string, floor: number, lines: {name: string, of: (points: Point[]) => number}[]}} Graph
  */
 
-const hour = 3600_000, zoomed = 300_000, shortest = 60_000; // ms
+const day = 86_400_000, hour = 3600_000, zoomed = 300_000, shortest = 60_000; // ms
 const pause = 1000; // ms between two requests
 const wholeEvery = 60; // requests; a node learns of older samples when a cut line is mended
+const marksEvery = 10; // requests
 const recent = 3; // the number of samples in a current value
 const columns = 180; // the maximum number of points in a graph
-const width = 1000, height = 100; // of a graph's own coordinates
+const width = 1000, height = 100, markWidth = 5; // of a graph's own coordinates
 
 /** @param {number[]} values */
 const known = (values) => values.filter((v) => !Number.isNaN(v));
@@ -78,8 +81,9 @@ function panel(g, point) {
     event.preventDefault();
     point((before) => Math.min(1, Math.max(0, (before ?? 1) + by)));
   };
-  /** @param {{buckets: Point[][], short: boolean[], from: number, to: number, chosen: number, shown: Point[]}} view */
-  const draw = ({ buckets, short, from, to, chosen, shown }) => {
+  /** @param {{buckets: Point[][], short: boolean[], from: number, to: number, chosen: number, shown: Point[], marks: Mark[]}} view */
+  const draw = ({ buckets, short, from, to, chosen, shown, marks }) => {
+    const x = (/** @type {number} */ t) => Math.min(width - markWidth, Math.max(0, width * (t - from) / (to - from)));
     const series = g.lines.map((l) => buckets.map(l.of));
     const top = roundUp(most([g.floor, 1.05 * most(series.flat())]));
     const column = width / buckets.length;
@@ -88,6 +92,8 @@ function panel(g, point) {
       svg("path", { class: "short", d: short.map((is, i) => (is ? `M${i * column},0 h${column} V${height} h${-column}` : "")).join(" ") }),
       svg("path", { class: "grid", d: `M0,0 H${width} M0,${height / 2} H${width} M0,${height} H${width}` }), svg("path", { class: "area", d: paths[0].area }),
       ...paths.map((p, i) => svg("path", { class: "series s" + i, d: p.line })).reverse(),
+      ...marks.map((m) => svg("path", { class: "mark " + m.tone, d: m.tone === "config" ? `M${x(m.from)},0 V${height}`
+        : `M${x(m.from)},${m.tone === "critical" ? -11 : -6} H${x(m.to) + markWidth} v5 H${x(m.from)} z` }, svg("title", {}, m.text))),
       svg("path", { class: "cursor", d: chosen < 0 ? "" : `M${(chosen + 0.5) * column},0 V${height}` }));
     fill(scale, [top, top / 2].map((v) => el("span", {}, g.format(v))));
     fill(ends, [from, (from + to) / 2, to].map((t) => el("span", {}, clock(t))));
@@ -102,6 +108,35 @@ function panel(g, point) {
 }
 
 /**
+ * samplesSince fetches the samples of the last hour or, if ofDay is true, those of the last day.
+ * @param {number} since in ms
+ * @param {boolean} ofDay
+ * @returns {Promise<{period: number, points: Point[]}>}
+ */
+async function samplesSince(since, ofDay) {
+  /** @type {{period: string, samples: Sample[]}} */
+  const answer = await get("/v1/activity", { since: new Date(since).toISOString(), day: ofDay });
+  const period = 1000 * parseFloat(answer.period);
+  return { period, points: answer.samples.map((s) => ({
+    end: Date.parse(s.end_time), leases: 1000 * Number(s.leases) / period, waiting: s.waiting_devices, nodes: s.nodes,
+    mean: 1000 * parseFloat(s.mean_wait ?? ""), longest: 1000 * parseFloat(s.longest_wait ?? ""),
+  })) };
+}
+
+/**
+ * marksOfDay returns the warnings, the critical alarms and the changes of the configuration of the last day.
+ * @returns {Promise<Mark[]>}
+ */
+async function marksOfDay() {
+  /** @type {[import("./history.js").Entry[], {revisions: {revision: string, create_time: string, author: string}[]}]} */
+  const [entries, { revisions }] = await Promise.all([pastAlarms(Date.now() - day), get("/v1/config/revisions", { stale: true }).catch(() => ({ revisions: [] }))]);
+  return [
+    ...entries.map(({ alarm: a, end_time: end }) => ({ from: Date.parse(a.start_time), to: end ? Date.parse(end) : Infinity, tone: word(a.severity, "ALARM_SEVERITY_"), text: a.title })),
+    ...revisions.map((r) => ({ from: Date.parse(r.create_time), to: Date.parse(r.create_time), tone: "config", text: `Revision ${r.revision} by ${r.author}` })),
+  ].filter((m) => m.tone !== "notice");
+}
+
+/**
  * activityGraphs fills place with the graphs, and keeps them current until left is aborted. members returns the number of nodes.
  * @param {HTMLElement} place
  * @param {() => number} members
@@ -112,30 +147,36 @@ export function activityGraphs(place, members, left) {
   let points = [];
   /** @type {number | null} */
   let pointed = null;
-  let [period, range, current] = [2000, hour, false];
+  /** @type {Point[]} */
+  let minutes = [];
+  /** @type {Mark[]} */
+  let marks = [];
+  let [fine, range, current] = [2000, day, false];
   const panels = graphs.map((g) => panel(g, (at) => {
     pointed = at(pointed);
     draw();
   }));
-  const note = el("span.faint", {});
-  const choices = Object.entries({ "Last hour": hour, "Last 5 minutes": zoomed }).map(([title, ms]) => el("button", { "aria-pressed": String(ms === range), onclick: () => {
+  const [note, marked] = [el("span.faint", {}), el("p.marked.faint", {})];
+  const choices = Object.entries({ "Last 24 hours": day, "Last hour": hour, "Last 5 minutes": zoomed }).map(([title, ms]) => el("button", { "aria-pressed": String(ms === range), onclick: () => {
     range = ms;
     for (const b of choices) b.ariaPressed = String(b.textContent === title);
     draw();
   } }, title));
   fill(place, el("div.heading", {}, el("h2", {}, "All nodes together"), note, el("div.choice", { role: "group", "aria-label": "Period of the graphs" }, choices)),
-    el("div.graphs", {}, panels.map((p) => p.element)));
+    el("div.graphs", {}, panels.map((p) => p.element)), marked);
 
   function draw() {
-    // The axis begins with the first sample, so that the first minutes of a cluster fill the graph.
-    const last = points.at(-1)?.end ?? Date.now();
-    const span = Math.min(range, Math.max(shortest, last - (points[0]?.end ?? last) + period));
+    // The axis begins with the first sample, so that the first minutes of a cluster fill the graph. Only the last hour has fine samples.
+    const coarse = range > hour && minutes.length > 0 && minutes[0].end < (points[0]?.end ?? Infinity);
+    const [drawn, period] = coarse ? [minutes, shortest] : [points, fine];
+    const last = Math.max(points.at(-1)?.end ?? 0, drawn.at(-1)?.end ?? 0) || Date.now();
+    const span = Math.min(range, Math.max(shortest, last - (drawn[0]?.end ?? last) + period));
     const step = period * Math.ceil(span / period / columns);
     const to = Math.ceil(last / step) * step;
     const buckets = Array.from({ length: Math.ceil(span / step) }, () => /** @type {Point[]} */ ([]));
     const short = buckets.map(() => false);
     let usual = 0; // A node that joins is not missing before it has joined.
-    for (const p of points) {
+    for (const p of drawn) {
       const i = buckets.length - 1 - Math.floor((to - p.end) / step);
       usual = Math.min(members(), Math.max(usual, p.nodes));
       if (i < 0) continue;
@@ -144,22 +185,25 @@ export function activityGraphs(place, members, left) {
     }
     const chosen = pointed == null ? -1 : Math.max(0, Math.min(buckets.length - 1, Math.floor(pointed * buckets.length)));
     const shown = buckets[chosen] ?? (current ? points.slice(-recent) : []);
-    for (const p of panels) p.draw({ buckets, short, from: to - buckets.length * step, to, chosen, shown });
+    const from = to - buckets.length * step;
+    const within = (/** @type {number} */ a, /** @type {number} */ b) => marks.filter((m) => m.to >= a && m.from <= b);
+    for (const p of panels) p.draw({ buckets, short, from, to, chosen, shown, marks: within(from, to) });
+    const named = chosen < 0 ? Object.entries({ critical: "critical alarm", warning: "warning", config: "change of the configuration" })
+      .map(([tone, text]) => ({ tone, text })).filter(({ tone }) => within(from, to).some((m) => m.tone === tone))
+      : within(from + (chosen - 1) * step, from + (chosen + 2) * step);
+    fill(marked, named.map((m) => el("span", {}, el("i", { class: "mark " + m.tone }), m.text)));
     const reporting = points.at(-1)?.nodes ?? members();
     fill(note, short.includes(true) && [el("i.shaded", {}), "not all nodes reported"], reporting < members() && ` (now ${reporting} of ${many(members(), "node")})`);
   }
 
   /** @param {number} round */
   async function look(round) {
-    const since = round % wholeEvery && points.length ? points[points.length - 1].end - 10 * period : 0;
+    const since = round % wholeEvery && points.length ? points[points.length - 1].end - 10 * fine : 0;
     try {
-      /** @type {{period: string, samples: Sample[]}} */
-      const answer = await get("/v1/activity", { since: new Date(since).toISOString() });
-      period = 1000 * parseFloat(answer.period);
-      points = points.filter((p) => p.end < since).concat(answer.samples.map((s) => ({
-        end: Date.parse(s.end_time), leases: 1000 * Number(s.leases) / period, waiting: s.waiting_devices, nodes: s.nodes,
-        mean: 1000 * parseFloat(s.mean_wait ?? ""), longest: 1000 * parseFloat(s.longest_wait ?? ""),
-      })));
+      const answer = await samplesSince(since, false);
+      [fine, points] = [answer.period, points.filter((p) => p.end < since).concat(answer.points)];
+      if (round % wholeEvery === 0) minutes = (await samplesSince(0, true)).points;
+      if (round % marksEvery === 0) marks = await marksOfDay();
       current = true;
     } catch {
       current = false; // The top of the page says that the node is not responding.

@@ -17,6 +17,7 @@ import { menu } from "./menu.js";
 import { names } from "./names.js";
 import { nodes } from "./nodes.js";
 import { overview } from "./overview.js";
+import { alarmHistory } from "./history.js";
 import { reservations } from "./reservations.js";
 import { subnets } from "./subnets.js";
 
@@ -27,7 +28,7 @@ const tabs = [
   ["Devices", [["leases", "Leases", (at, rest, ...more) => (rest ? lease : leases)(at, rest, ...more)], ["reservations", "Reservations", reservations],
     ["names", "Names", names], ["explain", "Explain", explain], ["device", "Device", device]]],
   ["Subnets", [["subnets", "Subnets", byName(subnets)], ["map", "Address map", byName(map)]]],
-  ["Activity", [["events", "Events", eventsPage], ["audit", "Audit", audit]]],
+  ["Activity", [["events", "Events", eventsPage], ["history", "Past alarms", alarmHistory], ["audit", "Audit", audit]]],
   ["Settings", [["configuration", "Configuration", configuration], ["nodes", "Nodes", nodes], ["accounts", "Accounts", accounts, "ROLE_ADMINISTRATOR"]]],
 ];
 const unlisted = ["device", "map"]; // pages without a link in the navigation

@@ -15,6 +15,7 @@ const topics = {
   subnets: "operations/links.md",
   map: "operations/leases.md#status",
   events: "operations/events.md",
+  history: "alarms.md#history",
   audit: "operations/access.md#audit-trail",
   configuration: "operations/configuration.md",
   nodes: "operations/install.md#growing-shrinking-replacing",

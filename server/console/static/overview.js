@@ -20,7 +20,7 @@ export async function overview(place, _, __, left) {
   const picture = el("div.picture", {});
   const nodes = nodeTable();
   const subnets = Object.assign(subnetTable([], undefined, { size: most, summary: totalsOf, noun: "subnet" }), { hidden: true });
-  place.append(dev, verdict, el("div.glance", {}, el("section", {}, el("h2", {}, "Alarms"), alarms), el("section", {}, el("h2", {}, "Nodes and relay agents"), picture)), graphs,
+  place.append(dev, verdict, el("div.glance", {}, el("section", {}, el("h2", {}, "Alarms"), alarms, el("p", {}, el("a", { href: "#/history" }, "Past alarms"))), el("section", {}, el("h2", {}, "Nodes and relay agents"), picture)), graphs,
     el("h2", {}, "Nodes"), nodes, el("h2", {}, "Subnets, fullest first"), subnets);
 
   let status = await get("/v1/cluster");

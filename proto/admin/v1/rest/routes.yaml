@@ -63,6 +63,9 @@ http:
 
     - {selector: port67.admin.v1.EventService.WatchEvents, get: /v1/events}
     - {selector: port67.admin.v1.AlarmService.ListAlarms, get: /v1/alarms}
+    - {selector: port67.admin.v1.AlarmService.ListAlarmHistory, get: /v1/alarms/history}
+    - {selector: port67.admin.v1.AlarmService.MuteAlarm, post: "/v1/alarms:mute", body: "*"}
+    - {selector: port67.admin.v1.AlarmService.UnmuteAlarm, post: "/v1/alarms:unmute", body: "*"}
     - {selector: port67.admin.v1.EventService.ListReceivers, get: /v1/receivers}
     - {selector: port67.admin.v1.EventService.TestReceiver, post: "/v1/receivers/{name}:test"}
     - {selector: port67.admin.v1.EventService.ResumeReceiver, post: "/v1/receivers/{name}:resume", body: "*"}

@@ -66,6 +66,14 @@ func auditVerbs(method string) (verb, done string) {
 		return "retry", "retried"
 	case "ResumeReceiver":
 		return "resume", "resumed"
+	case "TakeOver":
+		return "take over", "took over"
+	case "ForgetRelay":
+		return "forget", "forgotten"
+	case "MuteAlarm":
+		return "mute", "muted"
+	case "UnmuteAlarm":
+		return "unmute", "unmuted"
 	case "RollbackConfig":
 		return "roll back", "rolled back"
 	}
@@ -101,7 +109,7 @@ func auditWords(r *access.Record, changes []string) string {
 	}
 	switch method {
 	case "UpdateReservation", "ChangeReservations", "ImportReservations", "SyncSource", "PauseSource",
-		"PutSourceKey":
+		"PutSourceKey", "TakeOver", "MuteAlarm":
 		return done + " " + what
 	}
 	return what + " " + done

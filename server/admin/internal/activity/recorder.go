@@ -1,8 +1,9 @@
-// Package activity records the work of all nodes in the last hour, for the graphs of the console.
+// Package activity records the work of all nodes in the last day, for the graphs of the console.
 //
 // Each node measures its own work, and copies the samples that the other nodes have, including their copies.
 // So the past of a node survives its failure and its restart, and passes a cut line by way of a third node.
-// The samples are not in the log, because they matter most while nothing can be committed.
+// The samples are not in the log, because they matter most while nothing can be committed. They are
+// kept for an hour. The sums of each minute are notes in the memory of the nodes (day.go).
 //
 // This package is a shell.
 package activity
@@ -20,6 +21,7 @@ import (
 	"port67/internal/beat"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
+	"port67/server/admin/internal/memory"
 	"port67/storage"
 	"port67/storage/membership"
 )
@@ -60,6 +62,7 @@ type Recorder struct {
 	}
 	Measure func() Work
 	Ask     func(context.Context, storage.NodeID, *peerv1.ReportRequest) (*peerv1.ReportReply, error)
+	Memory  *memory.Store
 
 	mu      sync.Mutex
 	samples map[int64]map[string]*peerv1.ActivitySample // by period and node; a sample never changes
@@ -68,6 +71,7 @@ type Recorder struct {
 	// latest is the newest period that this node has measured, and complete is the newest period for which it
 	// has asked the other nodes.
 	latest, complete int64
+	noted            int64 // the last period of the newest minute that is in Memory
 }
 
 // Run measures and copies samples until ctx ends.
@@ -76,6 +80,7 @@ func (r *Recorder) Run(ctx context.Context) error {
 		r.measure(time.Now().Add(settle).UnixNano() / int64(period))
 		if beat.Sleep(ctx, settle) {
 			r.copyFromPeers(ctx)
+			r.noteMinutes()
 		}
 	}
 	return nil
@@ -168,7 +173,7 @@ func (r *Recorder) Activity(since time.Time) *adminv1.GetActivityResponse {
 	resp := &adminv1.GetActivityResponse{Period: durationpb.New(period)}
 	for n := r.complete - kept; n <= r.complete; n++ {
 		if len(r.samples[n]) > 0 && !endOf(n).Before(since) {
-			resp.Samples = append(resp.Samples, r.sum(n))
+			resp.Samples = append(resp.Samples, r.sum(n, n))
 		}
 	}
 	return resp
@@ -178,20 +183,26 @@ func (r *Recorder) Activity(since time.Time) *adminv1.GetActivityResponse {
 func (r *Recorder) Waiting() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return int(r.sum(r.complete).GetWaitingDevices())
+	return int(r.sum(r.complete, r.complete).GetWaitingDevices())
 }
 
 func endOf(n int64) time.Time { return time.Unix(0, n*int64(period)) }
 
-// sum combines the samples of one period. Each sample already counts the waiting clients of all nodes.
-func (r *Recorder) sum(n int64) *adminv1.ActivitySample {
-	out := &adminv1.ActivitySample{EndTime: timestamppb.New(endOf(n)), Nodes: uint32(len(r.samples[n]))}
+// sum combines the samples of the periods from first to last. Each sample already counts the waiting clients
+// of all nodes. Nodes is the lowest number in a period for which any node has reported.
+func (r *Recorder) sum(first, last int64) *adminv1.ActivitySample {
+	out := &adminv1.ActivitySample{EndTime: timestamppb.New(endOf(last))}
 	var answers, total, longest int64
-	for _, s := range r.samples[n] {
-		out.Leases += s.GetLeases()
-		out.WaitingDevices = max(out.GetWaitingDevices(), s.GetWaiting())
-		answers, total = answers+int64(s.GetAnswers()), total+s.GetAnswerNanos()
-		longest = max(longest, s.GetLongestNanos())
+	for n := first; n <= last; n++ {
+		if nodes := uint32(len(r.samples[n])); nodes > 0 && (nodes < out.GetNodes() || out.GetNodes() == 0) {
+			out.Nodes = nodes
+		}
+		for _, s := range r.samples[n] {
+			out.Leases += s.GetLeases()
+			out.WaitingDevices = max(out.GetWaitingDevices(), s.GetWaiting())
+			answers, total = answers+int64(s.GetAnswers()), total+s.GetAnswerNanos()
+			longest = max(longest, s.GetLongestNanos())
+		}
 	}
 	if answers > 0 {
 		out.MeanWait = durationpb.New(time.Duration(total / answers))

@@ -90,8 +90,12 @@ func (b Backend) Propose(ctx context.Context, subject string, c storage.Command)
 	return r, nil
 }
 
-// NoteChange logs a change made by an administrator.
+// NoteChange logs a change made by an administrator. If the call writes no audit record itself, its record
+// gets this subject.
 func (b Backend) NoteChange(ctx context.Context, subject, what string) {
+	if r, ok := ctx.Value(receiptKey{}).(*Receipt); ok {
+		r.subject.Store(subject)
+	}
 	b.Log.InfoContext(ctx, "administrator's change", "author", AuthorOf(ctx), "what", what, "subject", subject)
 }
 

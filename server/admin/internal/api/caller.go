@@ -34,26 +34,35 @@ func audited(ctx context.Context, subject string, c storage.Command) storage.Com
 			return c
 		}
 	}
+	return storage.Audited{Command: c, Origin: caller.Origin(subject)}
+}
+
+// Origin returns the origin of a change that c makes now.
+func (c Caller) Origin(subject string) access.Origin {
 	source := "socket"
-	if caller.Source.IsValid() {
-		source = caller.Source.String()
+	if c.Source.IsValid() {
+		source = c.Source.String()
 	}
-	return storage.Audited{Command: c, Origin: access.Origin{
-		Author: caller.Name, Role: caller.Role, Source: source, Method: caller.Method, Subject: subject,
-		Wall: time.Now().Unix(),
-	}}
+	return access.Origin{
+		Author: c.Name, Role: c.Role, Source: source, Method: c.Method, Subject: subject, Wall: time.Now().Unix(),
+	}
 }
 
 // Propose implements Cluster.
 func (r AuditedCluster) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
-	return r.Cluster.Propose(ctx, audited(ctx, "", c))
+	c = audited(ctx, "", c)
+	result, err := r.Cluster.Propose(ctx, c)
+	if _, is := c.(storage.Audited); is && err == nil {
+		NeedsNoRecord(ctx)
+	}
+	return result, err
 }
 
 // Act writes the audit records before and after f, an action that needs several commands, or none. Below
 // feature.Conclusions, without a quorum, or if the result is unknown, only the first record is written.
 func (r AuditedCluster) Act(ctx context.Context, subject string, f func() error) error {
 	record, _ := audited(ctx, subject, storage.Tick{}).(storage.Audited)
-	if _, err := r.Cluster.Propose(ctx, record); err != nil {
+	if _, err := r.Propose(ctx, record); err != nil {
 		return err
 	}
 	err := f()

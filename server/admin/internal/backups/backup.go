@@ -14,6 +14,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/memory"
 	"port67/server/admin/internal/problems"
 	"port67/storage"
 	"port67/storage/backup"
@@ -32,6 +33,7 @@ type Service struct {
 	adminv1.UnimplementedBackupServiceServer
 	api.Backend
 	Snapshots api.Snapshots
+	Memory    *memory.Store
 }
 
 // CreateBackup streams a backup that includes everything committed before the call.
@@ -65,10 +67,10 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 	ctx := stream.Context()
 	// Take the time first, so that the backup contains everything up to that time.
 	m := backup.Manifest{Created: time.Now().UTC().Truncate(time.Second), Sealed: req.GetSealed()}
-	if len(req.GetAfter()) == 0 {
-		if err := s.record(ctx, req.GetStale()); err != nil {
-			return err
-		}
+	if len(req.GetAfter()) > 0 {
+		api.NeedsNoRecord(ctx) // An incremental backup has no keys, and a timer creates one every minute.
+	} else if err := s.record(ctx, req.GetStale()); err != nil {
+		return err
 	}
 	if !req.GetStale() {
 		if err := s.Barrier(ctx); err != nil {
@@ -83,12 +85,16 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 	if err := backup.Write(out, &m, content, key, recipients); err != nil {
 		return err
 	}
-	return out.Flush()
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	s.Memory.Add(problems.BackupNote(time.Now()))
+	return nil
 }
 
 // record writes the audit record for a full backup, because such a backup exports the cluster's keys. The
 // backup includes the record. Without a quorum the record cannot be committed. A stale backup is then still
-// created, and is noted only in the node's log.
+// created, and its record waits for a quorum.
 func (s *Service) record(ctx context.Context, stale bool) error {
 	if !stale {
 		return s.Cluster.Act(ctx, "backup", func() error { return nil })
@@ -96,7 +102,7 @@ func (s *Service) record(ctx context.Context, stale bool) error {
 	ctx, cancel := context.WithTimeout(ctx, api.BarrierTime)
 	defer cancel()
 	if err := s.Cluster.Act(ctx, "backup", func() error { return nil }); err != nil {
-		s.NoteChange(ctx, "backup", "no audit record: "+err.Error())
+		s.NoteChange(ctx, "backup", "the audit record waits for a quorum: "+err.Error())
 	}
 	return nil
 }

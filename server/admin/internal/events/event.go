@@ -333,7 +333,7 @@ func (s *Service) expired(l *lease.Lease) history.Entry {
 }
 
 // sendAlarms sends the alarms that were raised or cleared since the last check. An alarm whose text changes
-// is cleared and raised again.
+// is cleared and raised again. An alarm whose severity or mute changes is only raised again.
 func (f *subscriber) sendAlarms() error {
 	if time.Now().Before(f.alarmsAt) || !f.wants(adminv1.EventKind_EVENT_KIND_ALARM) {
 		return nil
@@ -350,9 +350,10 @@ func (f *subscriber) sendAlarms() error {
 		}
 	}
 	for _, subject := range slices.Sorted(maps.Keys(standing.Texts)) {
-		if f.known[subject] == nil {
-			f.known[subject] = standing.Alarm(subject)
-			if err := tell(f.known[subject]); err != nil {
+		a, told := standing.Alarm(subject), f.known[subject]
+		if told == nil || a.GetSeverity() != told.GetSeverity() || (a.GetMute() == nil) != (told.GetMute() == nil) {
+			f.known[subject] = a
+			if err := tell(a); err != nil {
 				return err
 			}
 		}

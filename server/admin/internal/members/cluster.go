@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -91,11 +92,15 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	resp.UnservedClients = problems.UnservedClientsOf(s.Finder.UnservedReports())
 	var reports map[storage.NodeID]*problems.NodeReport
 	if req.GetAllNodes() {
+		var asked sync.WaitGroup // Both calls wait for a node that has just frozen.
+		asked.Go(func() { resp.Problems = s.Finder.List() })
 		reports = s.Finder.AskNode.All(ctx, &st)
+		asked.Wait()
+		resp.Devices = s.countDevices()
 	}
 	resp.UnservedClients = append(resp.UnservedClients, problems.UnservedClientsIn(reports)...)
 	resp.SharedAddresses = problems.GroupShared(s.Finder.SharedAddresses(reports))
-	resp.Recovery, resp.RecoveryEndTime, resp.RecoveryClosedPools = s.recovery()
+	resp.Recovery, resp.RecoveryEndTime, resp.RecoveryClosedPools = s.Recovery()
 	if st.LossesBearable < 0 && s.WayBack != nil {
 		resp.RebuildCommands = s.WayBack()
 		resp.WayBack = resp.RebuildCommands
@@ -110,6 +115,29 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	}
 	problems.FitToCaller(ctx, resp)
 	return resp, nil
+}
+
+// countDevices returns the numbers of devices with and without an address, or nil if they are unknown.
+func (s *Service) countDevices() *adminv1.DeviceCounts {
+	if s.ErrUnapplied() != nil {
+		return nil
+	}
+	c := &adminv1.DeviceCounts{Waiting: uint32(s.Activity.Waiting())}
+	s.Cluster.Read(func(v storage.View) {
+		if v.Config() == nil {
+			return
+		}
+		all := func(first, last string) uint64 {
+			return v.Usage(lease.Range{First: netip.MustParseAddr(first), Last: netip.MustParseAddr(last)}).Bound
+		}
+		c.WithIpv4, c.WithIpv6 = all("0.0.0.0", "255.255.255.255"), all("::", strings.Repeat("ffff:", 7)+"ffff")
+		for _, p := range v.Config().AllPools() {
+			if p.Length > 0 {
+				c.WithIpv6 += v.PoolUsage(p).Bound
+			}
+		}
+	})
+	return c
 }
 
 // ListNodes returns the members, sorted by name. It needs no quorum.
@@ -190,12 +218,31 @@ func (s *Service) GetTraffic(ctx context.Context, req *adminv1.GetTrafficRequest
 // ExamineNode returns the condition of a node's machine.
 func (s *Service) ExamineNode(ctx context.Context, req *adminv1.ExamineNodeRequest,
 ) (*adminv1.ExamineNodeResponse, error) {
-	resp := &adminv1.ExamineNodeResponse{NodeName: s.SelfName(), Time: timestamppb.Now()}
+	resp := &adminv1.ExamineNodeResponse{}
 	if finished, err := s.fromOther(ctx, req.GetNode(), peerv1.ReportRequest_EXAMINATION, resp); finished {
 		return resp, err
 	}
-	resp.Interfaces = s.unservedInterfaces()
+	resp = s.Describe()
 	resp.UnservedClients = problems.UnservedClientsOf(s.Finder.UnservedReports())
+	resp.OmittedOptions, resp.Boot = s.Finder.OmittedOptions(), s.Finder.BootFolder()
+	resp.ReplacingAuthority = len(s.authorities()) > 1
+	if s.Examine != nil {
+		x, err := s.Examine()
+		if err != nil {
+			return nil, api.ErrState("DISK", "node", err.Error())
+		}
+		resp.DataFolder, resp.FreeBytes, resp.TotalBytes = x.DataFolder, x.FreeBytes, x.TotalBytes
+		resp.SyncTime = durationpb.New(x.SyncTime)
+		resp.CertificateExpireTime, resp.Time = timestamppb.New(x.CertificateExpires), timestamppb.New(x.Time)
+	}
+	return resp, nil
+}
+
+// Describe returns the part of the examination that costs little: the interfaces and the site's certificate.
+func (s *Service) Describe() *adminv1.ExamineNodeResponse {
+	resp := &adminv1.ExamineNodeResponse{
+		NodeName: s.SelfName(), Time: timestamppb.Now(), Interfaces: s.unservedInterfaces(),
+	}
 	if s.Explainer != nil {
 		for _, in := range s.Explainer.Served() {
 			if slices.ContainsFunc(resp.Interfaces, func(i *adminv1.ServedInterface) bool {
@@ -212,18 +259,7 @@ func (s *Service) ExamineNode(ctx context.Context, req *adminv1.ExamineNodeReque
 	}
 	s.describeUplinks(resp)
 	s.describeSite(resp)
-	resp.OmittedOptions, resp.Boot = s.Finder.OmittedOptions(), s.Finder.BootFolder()
-	resp.ReplacingAuthority = len(s.authorities()) > 1
-	if s.Examine != nil {
-		x, err := s.Examine()
-		if err != nil {
-			return nil, api.ErrState("DISK", "node", err.Error())
-		}
-		resp.DataFolder, resp.FreeBytes, resp.TotalBytes = x.DataFolder, x.FreeBytes, x.TotalBytes
-		resp.SyncTime = durationpb.New(x.SyncTime)
-		resp.CertificateExpireTime, resp.Time = timestamppb.New(x.CertificateExpires), timestamppb.New(x.Time)
-	}
-	return resp, nil
+	return resp
 }
 
 // unservedInterfaces returns the interfaces on which this node should serve clients but does not, sorted by

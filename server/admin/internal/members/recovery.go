@@ -19,9 +19,9 @@ import (
 // closedPoolsNamed is the maximum number of closed pools that the status names.
 const closedPoolsNamed = 3
 
-// recovery describes the recovery after a restore from a backup, and returns when it ends and the number of
+// Recovery describes the recovery after a restore from a backup, and returns when it ends and the number of
 // closed pools. All results are zero if the cluster is not recovering.
-func (s *Service) recovery() (words string, end *timestamppb.Timestamp, closedPools *uint32) {
+func (s *Service) Recovery() (words string, end *timestamppb.Timestamp, closedPools *uint32) {
 	var until, doubt lease.Instant
 	var closed []string
 	var pools int
@@ -78,7 +78,7 @@ func (s *Service) EndRecovery(ctx context.Context, req *adminv1.EndRecoveryReque
 	if old := s.Cluster.Status().Predecessor; old != "" {
 		return nil, api.ErrState("STATE", "recovery", "recovery: "+old+"; "+problems.PredecessorRemedy)
 	}
-	if words, _, _ := s.recovery(); words == "" {
+	if words, _, _ := s.Recovery(); words == "" {
 		return nil, api.ErrState("STATE", "recovery", "recovery: the cluster is not recovering")
 	}
 	if req.GetValidateOnly() {

@@ -18,9 +18,12 @@ import (
 // caller, and for nodes without an admin port.
 type AskReport func(context.Context, storage.NodeID, *peerv1.ReportRequest) (*peerv1.ReportReply, error)
 
-// GetActivity returns the work of all nodes in the last hour. It needs no quorum.
+// GetActivity returns the work of all nodes in the last hour, or the last day. It needs no quorum.
 func (s *Service) GetActivity(_ context.Context, req *adminv1.GetActivityRequest,
 ) (*adminv1.GetActivityResponse, error) {
+	if req.GetDay() {
+		return s.Activity.Day(req.GetSince().AsTime()), nil
+	}
 	return s.Activity.Activity(req.GetSince().AsTime()), nil
 }
 
@@ -31,6 +34,11 @@ func (s *Service) Report(ctx context.Context, req *peerv1.ReportRequest) (*peerv
 	switch req.GetKind() {
 	case peerv1.ReportRequest_ACTIVITY:
 		return s.Activity.Report(req.GetSince()), nil
+	case peerv1.ReportRequest_NOTES:
+		if len(req.GetNotes()) > 0 {
+			defer s.Finder.Reconsider()
+		}
+		return s.Finder.Memory.Report(req)
 	case peerv1.ReportRequest_EXAMINATION:
 		resp, err = s.ExamineNode(ctx, nil)
 	case peerv1.ReportRequest_TRAFFIC:

@@ -68,7 +68,7 @@ func (s *Service) ForgetRelay(ctx context.Context, req *adminv1.ForgetRelayReque
 	}
 	if !req.GetValidateOnly() {
 		s.Finder.Sources.Forget(&st, relay)
-		s.NoteChange(ctx, relay.String(), "forget relay agent")
+		s.NoteChange(ctx, "relay agent "+relay.String(), "forget")
 	}
 	return &adminv1.ForgetRelayResponse{}, nil
 }
@@ -86,7 +86,7 @@ func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 		return nil, err
 	}
 	if !req.GetValidateOnly() {
-		s.NoteChange(ctx, prose.List(absent, "and"), "take over from")
+		s.NoteChange(ctx, "the cluster without "+prose.List(absent, "and"), "take over")
 	}
 	return &adminv1.TakeOverResponse{Survivors: survivors, Absent: absent}, nil
 }

@@ -2,33 +2,39 @@ package problems
 
 import (
 	"cmp"
+	"fmt"
+	"math"
+	"net/netip"
 	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/server"
+	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/findings"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/lease"
 	"port67/storage/shortage"
 )
 
-// certificateLow is the remaining validity of this node's certificate below which an alarm is raised. The
-// certificate should have been renewed long before.
-const certificateLow = 14 * 24 * time.Hour
+// A pool has many declined addresses if they are at least declinedMin, and either a tenth of the pool or
+// declinedMany.
+const declinedMin, declinedMany = 5, 100
 
 // raised holds the alarms of one evaluation by subject. An alarm has an Age only if its source knows when the
 // problem began.
 type raised map[string]*Alarm
 
-// add adds a, which replaces an alarm with the same subject. Several nodes may count the same devices, so the
-// larger count and the higher severity remain.
+// add adds a, which replaces an alarm with the same subject, unless that alarm is of a more severe kind.
+// Several nodes may count the same devices, so the larger count and the higher severity remain.
 func (r raised) add(a *Alarm) {
 	if old := r[a.GetSubject()]; old.GetKind() == a.GetKind() {
 		a.DeviceCount = counted(int(max(a.GetDeviceCount(), old.GetDeviceCount())))
-		a.Severity = max(a.GetSeverity(), old.GetSeverity())
+		a.Severity, a.SeenBy = max(a.GetSeverity(), old.GetSeverity()), union(a.GetSeenBy(), old.GetSeenBy())
+	} else if old.GetSeverity() > a.GetSeverity() {
+		return
 	}
 	r[a.GetSubject()] = a
 }
@@ -37,28 +43,122 @@ func (r raised) add(a *Alarm) {
 // standing holds the previous texts by subject.
 func (fi *Finder) sharedAlarms(st *api.ClusterStatus, standing map[string]string) raised {
 	alarms, measured := raised{}, []string{ImpairedCommits, impairedDisk, impairedDistance}
-	if st.LossesBearable < 0 {
-		alarms.add(quorumLost.of("", &Alarm{
-			Subject: "quorum", Text: quorumMargin(*st), Remedy: "start nodes until a majority is running",
-		}))
-	}
+	outlook := fi.Outlook(st, FreshForAlarms)
+	fi.addCluster(alarms, st, outlook)
 	addMembers(alarms, st)
 	var e Exchanges
 	if fi.Exchanges != nil {
 		e.Listener = fi.Exchanges().Listener
 	}
-	for _, i := range append(Impairments(fi.Cluster, e), fi.Outlook(st, FreshForAlarms).Impairments()...) {
-		a := i.alarm()
+	for _, i := range append(Impairments(fi.Cluster, e), outlook.Impairments()...) {
+		a := i.alarm
 		if kindOf(a) == callsFail && kindOf(alarms["node "+a.GetNode()]) == nodeNotResponding {
 			continue // A frozen node is one problem.
 		}
 		// A text with a measurement stays as it was raised, because each new value would raise the alarm again.
 		if before, is := standing[i.Subject]; is && slices.Contains(measured, i.Kind) {
-			a.Text = before
+			a.Text, a.Details = before, a.GetSubject()+": "+a.GetText()
 		}
 		alarms.add(a)
 	}
 	return alarms
+}
+
+// addCluster adds the alarms about the quorum, the leader, and unfinished work on the cluster.
+func (fi *Finder) addCluster(alarms raised, st *api.ClusterStatus, outlook *Outlook) {
+	s := &adminv1.GetStatusResponse{
+		Nodes: NodesOf(*st), HasQuorum: st.LossesBearable >= 0 && st.Leader != "", Revision: st.Revision,
+		AppliedIndex: st.AppliedIndex, CommitIndex: st.CommitIndex, Level: st.Level, LevelCommon: math.MaxUint32,
+	}
+	if st.Leader != "" || st.LeaderOfOthers != "" || st.LossesBearable < 0 || fi.alarms.led.IsZero() {
+		fi.alarms.led = time.Now()
+	}
+	switch without := time.Since(fi.alarms.led); {
+	case st.LossesBearable < 0:
+		alarms.add(quorumLost.of("", &Alarm{
+			Subject: "quorum", Text: quorumMargin(*st),
+			Details: "the quorum is lost: new clients get no address, and existing leases gradually expire",
+		}))
+	case without > settleTime:
+		alarms.add(noLeader.of("", &Alarm{
+			Subject: "leader", Text: "new clients get no address, although a majority is running",
+			Age: knownAge(without),
+		}))
+	case st.Leader == "" && st.LeaderOfOthers != "":
+		alarms.add(callsFail.of(memberName(st, st.LeaderOfOthers), &Alarm{
+			Subject: "calls to " + memberName(st, st.LeaderOfOthers), Text: quorumMargin(*st),
+		}))
+	}
+	addMargin(alarms, st, s, outlook)
+	if findings.Unconfigured(s) {
+		alarms.add(noConfiguration.of("", &Alarm{
+			Subject: "configuration", Text: "there is no configuration, so no client is served",
+		}))
+	}
+	for _, n := range s.GetNodes() {
+		s.LevelCommon = min(s.GetLevelCommon(), n.GetLevel())
+		if name := n.GetName(); n.GetDrained() && n.GetAlive() && n.GetTrouble() == "" && !findings.Spare(s, n) {
+			alarms.add(nodeDrained.of(name, &Alarm{
+				Subject: "drain of " + name, Text: "node " + name + " is drained and serves no clients", Node: name,
+			}))
+		}
+	}
+	if a := (&Alarm{Subject: "upgrade"}); st.Unapplied == 0 && len(s.GetNodes()) > 0 &&
+		check("versions", &findings.Facts{Status: s}, a) != findings.OK {
+		alarms.add(upgradeUnfinished.of("", a))
+	}
+	fi.Cluster.Read(func(v storage.View) {
+		if trusted, _ := v.Authorities(); len(trusted) > 1 {
+			alarms.add(authorityUnfinished.of("", &Alarm{
+				Subject: "certificate authority", Text: "its replacement is not finished",
+				Remedy: "give the new ca.crt to all users and programs, then run dhcpctl cluster authority retire",
+			}))
+		}
+	})
+}
+
+// addRecovery adds the alarm about a recovery after a restore, or completes the alarm about its closed pools.
+func (fi *Finder) addRecovery(alarms raised) {
+	if fi.Recovery == nil {
+		return
+	}
+	words, _, closed := fi.Recovery()
+	if words == "" {
+		return
+	}
+	if alarms["recovery"] == nil {
+		alarms.add(recoveryRunning.of("", &Alarm{Subject: "recovery", Text: "not finished after a restore"}))
+	}
+	if a := alarms["recovery"]; *closed > 0 {
+		a.Remedy = "wait until the recovery ends. An earlier end risks an address conflict for a sleeping device " +
+			"whose lease was not restored. If new clients cannot wait: dhcpctl cluster recovery end --probe"
+	}
+	alarms["recovery"].Details = words
+}
+
+// addMargin adds the alarm about a cluster that cannot lose another node. s describes the same status as st.
+func addMargin(alarms raised, st *api.ClusterStatus, s *adminv1.GetStatusResponse, outlook *Outlook) {
+	a := &Alarm{Subject: "margin", Text: "if one more node fails, the quorum is lost"}
+	switch {
+	case st.LossesBearable < 0:
+		return
+	case st.LossesBearable > 0:
+		losses := outlook.Losses()
+		at := slices.IndexFunc(losses, func(l *adminv1.Loss) bool { return l.GetNode() != "" && l.GetQuorumLost() })
+		if at < 0 {
+			return
+		}
+		a.Text = "only " + losses[at].GetNode() + " serves clients: if it fails, there are no new leases anywhere"
+		a.Remedy = "let a second node serve clients: add a node, or set witness: off on one"
+	case findings.IsPair(s):
+		a.Text = "if one of the two nodes fails, new clients get no address until you act"
+		a.Remedy = findings.PairAdvice
+	case len(s.GetNodes()) >= 3 && learnerWords(*st) != "":
+		a.Text = "the cluster can lose no node until the new nodes have their votes"
+		a.Remedy = "wait: a new node gets its vote when it has kept up with the log for ten seconds"
+	}
+	a.Details = a.GetText()
+	alarms.add(noMargin.of("", a))
 }
 
 // addMembers adds the alarms about members that are not responding, or that report trouble.
@@ -71,12 +171,19 @@ func addMembers(alarms raised, st *api.ClusterStatus) {
 		n, kind := nodeOf(m, st.Self), nodeTrouble
 		a := &Alarm{
 			Subject: "node " + n.GetName(), Text: m.Trouble, Node: n.GetName(),
-			Remedy: findings.NodeRemedy(n, st.LossesBearable >= 0),
+			Remedy:  findings.NodeRemedy(n, st.LossesBearable >= 0),
+			Details: "node " + n.GetName() + " does not serve: " + m.Trouble,
 		}
-		if !m.Alive {
+		switch {
+		case !m.Alive:
 			kind, a.Text, a.Age = nodeNotResponding, "not responding", knownAge(m.LastSeen)
-		} else if m.Split {
+			if a.Details = a.GetSubject() + " is not responding"; m.LastSeen > 0 {
+				a.Details += ": no contact for " + m.LastSeen.Round(time.Second).String()
+			}
+		case m.Split:
 			kind = bothTookOver
+		case m.Lagging:
+			a.Details = a.GetSubject() + " answers clients from old data: it is " + m.Trouble
 		}
 		alarms.add(kind.of(n.GetName(), a))
 	}
@@ -90,55 +197,6 @@ func knownAge(d time.Duration) *durationpb.Duration {
 	return durationpb.New(d)
 }
 
-// ownAlarms returns the alarms that only this node can raise. reports describes its unserved clients.
-func (fi *Finder) ownAlarms(reports []unservedReport) raised {
-	alarms, self := raised{}, fi.SelfName()
-	if fi.Exchanges != nil {
-		if e := fi.Exchanges(); e.offersImpaired() {
-			alarms.add(offersUntaken.of(self, &Alarm{
-				Subject: ImpairedOffers, Text: "no client accepts the offers of " + self, Remedy: untakenRemedy,
-				Node: self, Age: knownAge(e.UntakenFor),
-			}))
-		}
-	}
-	fi.addUnserved(alarms, reports)
-	for _, i := range fi.BootImpairments() {
-		alarms.add(i.alarm())
-	}
-	if fi.Unserved != nil {
-		for name, why := range fi.Unserved() {
-			alarms.add(interfaceUnserved.of(name+" of "+self, &Alarm{
-				Subject: "interface " + name + " of " + self, Text: "its clients are not served: " + why, Node: self,
-				Remedy: "compare the key interfaces in the node file with the interfaces of the machine",
-			}))
-		}
-	}
-	if fi.Foreign != nil {
-		for _, f := range fi.Foreign() {
-			// Servers that only clients name are reported by addUnserved.
-			if !f.Known && f.Heard > 0 && !server.IsStray(f.Heard, f.Named) {
-				alarms.add(foreignServer.of(f.Addr.String(), &Alarm{
-					Subject: "DHCP server " + f.Addr.String(), Node: self, Remedy: foreignRemedy,
-					Text: "not part of this cluster, and not in known-servers",
-				}))
-			}
-		}
-	}
-	if fi.Identity != nil {
-		cert, _, err := fi.Identity()
-		if err == nil && cert.Leaf != nil && time.Until(cert.Leaf.NotAfter) < certificateLow {
-			alarms.add(certificateExpires.of(self, &Alarm{
-				Subject: "certificate of " + self, Node: self,
-				Text: "expires on " + cert.Leaf.NotAfter.Format(time.DateOnly) +
-					" and was not renewed; the log of the node says why",
-				Remedy: "read the log of the node, and check the system clocks of the node and the leader",
-				Age:    knownAge(certificateLow - time.Until(cert.Leaf.NotAfter)),
-			}))
-		}
-	}
-	return alarms
-}
-
 // addQuarantines adds alarms for reserved addresses that are out of service.
 func (fi *Finder) addQuarantines(alarms raised) {
 	fi.Cluster.Read(func(v storage.View) {
@@ -147,15 +205,43 @@ func (fi *Finder) addQuarantines(alarms raised) {
 		}
 		for _, sub := range v.Config().Subnets() {
 			for _, l := range shortage.OutOfService(v, sub) {
-				_, remedy := shortage.Quarantine(v, &l)
+				details, remedy := shortage.Quarantine(v, &l)
 				alarms.add(reservationBlocked.of(l.Addr.String(), &Alarm{
 					Subject: "address " + l.Addr.String(), Remedy: remedy, Address: l.Addr.String(),
 					Text:   "reserved, but out of service: " + shortage.Accuser(&l) + " found it in use",
-					Subnet: sub.Home().Prefix.String(),
+					Subnet: sub.Home().Prefix.String(), Details: details,
 				}))
 			}
 		}
+		addDeclines(alarms, v)
 	})
+}
+
+// addDeclines adds an alarm for each pool with many declined addresses. An address counts until other clients
+// can get it, even if its quarantine was ended.
+func addDeclines(alarms raised, v storage.View) {
+	count, free := map[*config.CompiledPool]uint64{}, map[*config.CompiledPool]lease.Instant{}
+	for _, l := range slices.AppendSeq(v.ClearedDeclines(), v.Declined(netip.Addr{})) {
+		sub, ok := v.Config().SubnetOf(l.Addr)
+		if !ok || l.FreeFrom() <= v.Clock() {
+			continue
+		}
+		for _, p := range sub.Pools {
+			if p.Range.Contains(l.Addr) {
+				count[p], free[p] = count[p]+1, max(free[p], l.FreeFrom())
+			}
+		}
+	}
+	for p, n := range count {
+		if size, name := p.Size(), p.Range.String(); n >= declinedMin && (n >= size/10 || n >= declinedMany) {
+			alarms.add(poolDeclined.of(cmp.Or(p.Name, name)+" of "+subnetName(p.Subnet), &Alarm{
+				Subject: "declines in " + name, Subnet: p.Subnet.Prefix.String(),
+				Text: "many addresses were declined or found in use, and are out of service",
+				Details: fmt.Sprintf("%d of the %d addresses of pool %s were declined or found in use; the last is free "+
+					"again in %s", n, size, name, shortage.Span(v.Clock().Until(free[p]))),
+			}))
+		}
+	}
 }
 
 // subnetName returns the name of a subnet, or its prefix if it has no name.

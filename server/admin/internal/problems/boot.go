@@ -38,7 +38,8 @@ func (fi *Finder) BootImpairments() []Impairment {
 		return nil
 	}
 	self := fi.SelfName()
-	return []Impairment{
-		impaired(impairedBoot, "boot files of "+self, trouble, remedy, about{kind: bootFilesMissing, node: self}),
-	}
+	return []Impairment{impaired(impairedBoot, bootFilesMissing.of(self, &Alarm{
+		Subject: "boot files of " + self, Text: trouble, Remedy: remedy, Node: self,
+		Details: "machines may not boot from node " + self + ": " + trouble,
+	}))}
 }

@@ -6,8 +6,12 @@ import (
 	"net/netip"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/memory"
 	"port67/storage"
 )
 
@@ -40,15 +44,25 @@ type Finder struct {
 	Omissions       func() []server.Omission
 	UnservedClients func() []server.UnservedClients
 	Waiting         func() int // the number of devices without an address in the whole cluster
+	// Describe returns the interfaces and the site's certificate of this node. Serves is true if the node is
+	// meant to serve an interface.
+	Describe func() *adminv1.ExamineNodeResponse
+	Serves   bool
+	// Site returns the site's certificate or nil. Site itself is nil if the node has no admin port.
+	Site func() (*tls.Certificate, error)
+	// Recovery describes the recovery after a restore, as GetStatusResponse does.
+	Recovery func() (words string, end *timestamppb.Timestamp, closedPools *uint32)
+	Memory   *memory.Store // must not be nil
 
 	alarms alarms
 }
 
 // Report returns the report of this node. It calls no other node.
-func (fi *Finder) Report() NodeReport {
-	list := fi.UnservedReports()
-	r := NodeReport{UnservedClients: UnservedClientsOf(list), Shared: fi.seen(nil)}
-	r.addAlarms(fi.ownAlarms(list), fi.alarms.last())
+func (fi *Finder) Report() (r NodeReport) {
+	defer func() { _ = recover() }() // The evaluation of the alarms has the same panic, and reports it.
+	list, st := fi.UnservedReports(), fi.Cluster.Status()
+	r = NodeReport{UnservedClients: UnservedClientsOf(list), Shared: fi.seen(nil), Site: fi.siteCertificate()}
+	r.addAlarms(fi.ownAlarms(&st, list), fi.alarms.last())
 	return r
 }
 

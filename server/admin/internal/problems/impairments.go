@@ -1,7 +1,6 @@
 package problems
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -48,9 +47,6 @@ const (
 
 const PredecessorRemedy = "stop every node of the old cluster, and move its data folder aside"
 
-const untakenRemedy = "check with dhcpctl capture whether its replies arrive, and with dhcpctl node " +
-	"foreign-servers whether another server answers"
-
 // UnappliedText describes a node whose ClusterStatus.Unapplied is not 0.
 const UnappliedText = "this node has restarted, and cannot apply its log without a quorum"
 
@@ -62,26 +58,12 @@ type Impairment struct {
 	Remedy  string
 	Subnet  string // the prefix, if the affected object is a subnet
 
-	about about
+	alarm *Alarm
 }
 
-// about holds the facts that the alarm of an Impairment needs. name is the object in the title.
-type about struct {
-	kind                               alarmKind
-	name, node, subnet, zone, receiver string
-	age                                time.Duration // 0: unknown
-}
-
-func impaired(kind, subject, text, remedy string, a about) Impairment {
-	return Impairment{Kind: kind, Subject: subject, Text: text, Remedy: remedy, about: a}
-}
-
-func (i *Impairment) alarm() *Alarm {
-	a := &i.about
-	return a.kind.of(cmp.Or(a.name, a.node, a.zone, a.receiver), &Alarm{
-		Subject: i.Subject, Text: i.Text, Remedy: i.Remedy, Age: knownAge(a.age),
-		Node: a.node, Subnet: a.subnet, Zone: a.zone, Receiver: a.receiver,
-	})
+// impaired returns the impairment of a kind that shows the alarm a.
+func impaired(kind string, a *Alarm) Impairment {
+	return Impairment{Kind: kind, Subject: a.GetSubject(), Text: a.GetText(), Remedy: a.GetRemedy(), alarm: a}
 }
 
 // Impairments returns the impairments of the cluster and of the local node.
@@ -91,44 +73,39 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 	// A lost quorum is reported elsewhere, and so is a node that is cut off from a leader that may be working.
 	if st.LossesBearable >= 0 && st.CommitWait > commitWaitMax && !apartFromLeader(&st) &&
 		st.LeaderOfOthers == "" {
-		out = append(out, impaired(
-			ImpairedCommits, "commits",
-			fmt.Sprintf("nothing has been committed for %v, although requests are waiting: new clients get no address",
-				st.CommitWait.Round(time.Second)),
-			"a leader that cannot commit stops by itself; if this leader does not, restart it and read its log",
-			about{kind: commitsStalled, node: memberName(&st, st.Leader), age: st.CommitWait},
-		))
+		out = append(out, impaired(ImpairedCommits, commitsStalled.of("", &Alarm{
+			Subject: "commits", Node: memberName(&st, st.Leader), Age: knownAge(st.CommitWait),
+			Text: fmt.Sprintf("nothing has been committed for %v, although requests are waiting: new clients get no "+
+				"address", st.CommitWait.Round(time.Second)),
+		})))
 	}
+	self := memberName(&st, st.Self)
 	if st.Unapplied > 0 && st.Leader == "" {
 		remedy := "start nodes until a majority runs"
 		if st.LossesBearable >= 0 || st.LeaderOfOthers != "" {
 			remedy = "wait for the election, or repair the calls or disks that are named here"
 		}
-		out = append(out, impaired(
-			ImpairedLog, "log", UnappliedText+", so it serves no client, and shows old data or none",
-			remedy+"; the leases and the configuration are still on the disk",
-			about{kind: logUnapplied, node: memberName(&st, st.Self)},
-		))
+		out = append(out, impaired(ImpairedLog, logUnapplied.of(self, &Alarm{
+			Subject: "log", Node: self, Text: UnappliedText + ", so it serves no client, and shows old data or none",
+			Remedy: remedy + "; the leases and the configuration are still on the disk",
+		})))
 	}
 	if st.Unplaced {
-		out = append(out, impaired(
-			impairedLevel, "level for "+memberName(&st, st.Self),
-			"the cluster does not store rooms and witnesses at this feature level, so a witness counts as a drained "+
-				"node",
-			"when all nodes run this release, run dhcpctl cluster upgrade finalize", about{kind: levelTooLow},
-		))
+		out = append(out, impaired(impairedLevel, levelTooLow.of("", &Alarm{
+			Subject: "level for " + self,
+			Text: "the cluster does not store rooms and witnesses at this feature level, so a witness counts as a " +
+				"drained node",
+		})))
 	}
 	if st.Predecessor != "" {
-		out = append(out, impaired(impairedPredecessor, "predecessor", st.Predecessor, PredecessorRemedy,
-			about{kind: oldCluster}))
+		out = append(out, impaired(impairedPredecessor,
+			oldCluster.of("", &Alarm{Subject: "predecessor", Text: st.Predecessor})))
 	}
 	if e.offersImpaired() {
-		out = append(out, impaired(
-			ImpairedOffers, "offers",
-			fmt.Sprintf("this node has made %d offers in %v, and no client has accepted one", e.Untaken,
-				e.UntakenFor.Round(time.Second)),
-			untakenRemedy, about{kind: offersUntaken, node: memberName(&st, st.Self)},
-		))
+		out = append(out, impaired(ImpairedOffers, offersUntaken.of(self, &Alarm{
+			Subject: "offers", Text: fmt.Sprintf("this node has made %d offers in %v, and no client has accepted one",
+				e.Untaken, e.UntakenFor.Round(time.Second)),
+		})))
 	}
 	var contested map[netip.Addr]string
 	if e.Listener != nil {
@@ -164,10 +141,10 @@ func failedDeliveries(c api.Cluster) (out []Impairment) {
 	})
 	for _, t := range troubles {
 		if time.Since(c.Wall(t.Since)) > zoneTroubleMin {
-			out = append(out, impaired(
-				ImpairedZone, "zone "+t.Zone, "names cannot be written to the zone: "+t.Why, "dhcpctl zone check "+t.Zone,
-				about{kind: zoneFailing, zone: t.Zone, age: ageOf(c, t.Since)},
-			))
+			out = append(out, impaired(ImpairedZone, zoneFailing.of(t.Zone, &Alarm{
+				Subject: "zone " + t.Zone, Text: "names cannot be written to the zone: " + t.Why, Zone: t.Zone,
+				Age: knownAge(ageOf(c, t.Since)),
+			})))
 		}
 	}
 	for i := range receivers {
@@ -176,10 +153,10 @@ func failedDeliveries(c api.Cluster) (out []Impairment) {
 			remedy = "to send events again, run dhcpctl receiver resume "
 		}
 		if r.Why != "" && (r.Stopped || time.Since(c.Wall(r.Since)) > zoneTroubleMin) {
-			out = append(out, impaired(
-				ImpairedReceiver, "receiver "+r.Name, "it gets no events: "+r.Why, remedy+r.Name,
-				about{kind: receiverFailing, receiver: r.Name, age: ageOf(c, r.Since)},
-			))
+			out = append(out, impaired(ImpairedReceiver, receiverFailing.of(r.Name, &Alarm{
+				Subject: "receiver " + r.Name, Text: "it gets no events: " + r.Why, Remedy: remedy + r.Name,
+				Receiver: r.Name, Age: knownAge(ageOf(c, r.Since)),
+			})))
 		}
 	}
 	return out
@@ -196,13 +173,14 @@ func ageOf(c api.Cluster, since lease.Instant) time.Duration {
 // partialFailures describes calls that fail, disks that are slow, and nodes that are far away.
 func partialFailures(causes []membership.Cause) (out []Impairment) {
 	for _, c := range causes {
-		i := impaired(impairedCalls, "calls to "+c.Node, c.Text, c.Remedy, about{kind: callsFail, node: c.Node})
+		word, kind, subject := impairedCalls, callsFail, "calls to "
 		if c.Disk {
-			i.Kind, i.Subject, i.about.kind = impairedDisk, "disk of "+c.Node, diskSlow
+			word, kind, subject = impairedDisk, diskSlow, "disk of "
 		} else if c.Far {
-			i.Kind, i.Subject, i.about.kind = impairedDistance, "distance to "+c.Node, nodeFar
+			word, kind, subject = impairedDistance, nodeFar, "distance to "
 		}
-		out = append(out, i)
+		out = append(out, impaired(word,
+			kind.of(c.Node, &Alarm{Subject: subject + c.Node, Text: c.Text, Remedy: c.Remedy, Node: c.Node})))
 	}
 	return out
 }
@@ -249,12 +227,12 @@ func unservedSubnets(subnets []*config.CompiledSubnet, members []api.MemberStatu
 	var out []Impairment
 	for _, s := range subnets {
 		if nodes := absent[s.Link]; len(nodes) > 0 && !served[s.Link] {
-			out = append(out, Impairment{
-				Kind: ImpairedSubnet, Subject: "subnet " + s.Prefix.String(), Subnet: s.Prefix.String(),
-				Text:   "no node serves its link: only " + strings.Join(nodes, ", ") + " had an address there",
-				Remedy: "start that node, or connect another node to the link",
-				about:  about{kind: linkDeserted, name: subnetName(s), node: nodes[0], subnet: s.Home().Prefix.String()},
-			})
+			i := impaired(ImpairedSubnet, linkDeserted.of(subnetName(s), &Alarm{
+				Subject: "subnet " + s.Prefix.String(), Subnet: s.Home().Prefix.String(), Node: nodes[0],
+				Text: "no node serves its link: only " + strings.Join(nodes, ", ") + " had an address there",
+			}))
+			i.Subnet = s.Prefix.String()
+			out = append(out, i)
 		}
 	}
 	return out

@@ -2,7 +2,6 @@ package problems
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
@@ -49,8 +48,11 @@ const (
 	bothTookOver alarmKind = iota
 	oldCluster
 	quorumLost
+	noLeader
+	disksFull
 	commitsStalled
 	logUnapplied
+	noConfiguration
 	recovering
 	linkDeserted
 	subnetFull
@@ -67,71 +69,187 @@ const (
 	interfaceUnserved
 	offersUntaken
 	serviceAddressTaken
+	diskFull
+	diskLow
 	diskSlow
 	nodeFar
+	noMargin
+	nodeDrained
 	linkAtRisk
 	roomAtRisk
+	poolDeclined
+	recoveryRunning
 	zoneFailing
 	sourceStale
 	bootFilesMissing
+	backupOverdue
 	unknownLink
 	relayRefused
 	noOpenPool
+	noPrefixPool
+	optionOmitted
+	strayReply
+	interfaceMismatch
 	certificateExpires
+	siteCertificate
+	siteCertificatesDiffer
+	authorityUnfinished
+	backupMissing
 	receiverFailing
+	upgradeUnfinished
 	levelTooLow
 	unknownKind
 )
 
-// alarmKinds has one entry for each alarmKind. NAME in a title stands for the affected object. The table
-// never changes.
+// alarmKinds has one entry for each alarmKind, and is the only place that decides a severity. area is the
+// check of the doctor that shows the kind, and page is a page of the manual. remedy applies unless the source
+// of an alarm knows a more specific remedy. NAME stands for the affected object. The table never changes.
 var alarmKinds = [...]struct {
-	word   string
-	effect effect
-	title  string
+	word                      string
+	effect                    effect
+	area, title, page, remedy string
 }{
-	bothTookOver:        {"both_took_over", stopsAll, "Both sides have taken over, so node NAME has stopped"},
-	oldCluster:          {"old_cluster", stopsAll, "The old cluster is still running"},
-	quorumLost:          {"quorum_lost", stopsAll, "The quorum is lost"},
-	commitsStalled:      {"commits_stalled", stopsAll, "The cluster stores no new leases"},
-	logUnapplied:        {"log_unapplied", stopsAll, "Node NAME serves no clients after its restart"},
-	recovering:          {"recovering", stopsAll, "Pools are closed to new devices after a restore"},
-	linkDeserted:        {"link_deserted", stopsSome, "No node serves NAME"},
-	subnetFull:          {"subnet_full", stopsSome, "Subnet NAME is full"},
-	poolFull:            {"pool_full", stopsSome, "Pool NAME is full"},
-	offersLost:          {"offers_lost", stopsSome, "Offers do not reach the devices in NAME"},
-	linkUnserved:        {"link_unserved", stopsSome, "Devices in NAME get no address"},
-	foreignServer:       {"foreign_server", stopsSome, "Another DHCP server answers: NAME"},
-	addressShared:       {"address_shared", stopsSome, "Several machines use NAME"},
-	addressesShared:     {"addresses_shared", stopsSome, "Machines share addresses in NAME"},
-	reservationBlocked:  {"reservation_blocked", stopsSome, "Another device uses the reserved address NAME"},
-	nodeNotResponding:   {"node_not_responding", weakens, "Node NAME is not responding"},
-	nodeTrouble:         {"node_trouble", weakens, "Node NAME does not serve normally"},
-	callsFail:           {"calls_fail", weakens, "Some nodes cannot reach node NAME"},
-	interfaceUnserved:   {"interface_unserved", weakens, "Interface NAME is not served"},
-	offersUntaken:       {"offers_untaken", weakens, "No device accepts the offers of node NAME"},
-	serviceAddressTaken: {"service_address_taken", weakens, "The cluster cannot move the service address NAME"},
-	diskSlow:            {"disk_slow", weakens, "The disk of node NAME is slow"},
-	nodeFar:             {"node_far", weakens, "Node NAME is too far away"},
-	linkAtRisk:          {"link_at_risk", weakens, "Too few nodes serve NAME"},
-	roomAtRisk:          {"room_at_risk", weakens, "The cluster cannot lose room NAME"},
-	zoneFailing:         {"zone_failing", weakens, "Names are not written to zone NAME"},
-	sourceStale:         {"source_stale", weakens, "Reservations do not follow source NAME"},
-	bootFilesMissing:    {"boot_files_missing", weakens, "Node NAME lacks boot files"},
-	unknownLink:         {"unknown_link", refusesStrays, "No subnet for the devices behind NAME"},
-	relayRefused:        {"relay_refused", refusesStrays, "Relay agent NAME is not accepted"},
-	noOpenPool:          {"no_open_pool", refusesStrays, "No pool in NAME is open to some devices"},
-	certificateExpires:  {"certificate_expires", sparesDevices, "The certificate of node NAME expires soon"},
-	receiverFailing:     {"receiver_failing", sparesDevices, "Receiver NAME gets no events"},
-	levelTooLow:         {"level_too_low", sparesDevices, "Rooms and witnesses need a higher feature level"},
-	unknownKind:         {"unknown", weakens, "NAME"},
+	bothTookOver: {"both_took_over", stopsAll, "cluster",
+		"Both sides have taken over, so node NAME has stopped", "datacentre.md#both-sides-have-taken-over",
+		"stop one side, and restore the cluster from the other"},
+	oldCluster: {"old_cluster", stopsAll, "cluster", "The old cluster is still running",
+		"operations/restore.md#the-old-cluster-is-still-running", PredecessorRemedy},
+	quorumLost: {"quorum_lost", stopsAll, "cluster", "The quorum is lost",
+		"operations/emergency.md#two-nodes-are-down", "start nodes until a majority is running"},
+	noLeader: {"no_leader", stopsAll, "cluster", "The cluster has no leader",
+		"operations/emergency.md#all-nodes-run-but-clients-get-no-address",
+		"no data is lost: check that the nodes can call each other's peer ports"},
+	disksFull: {"disks_full", stopsAll, "disk", "New leases are refused, because disks are nearly full",
+		"operations/capacity.md#disk", "free some space on the disks of the nodes, or enlarge them"},
+	commitsStalled: {"commits_stalled", stopsAll, "cluster", "The cluster stores no new leases",
+		"operations/emergency.md#all-nodes-run-but-clients-get-no-address",
+		"a leader that cannot commit stops by itself; if this leader does not, restart it and read its log"},
+	logUnapplied: {"log_unapplied", stopsAll, "cluster", "Node NAME serves no clients after its restart",
+		"operations/emergency.md#two-nodes-are-down", "start nodes until a majority runs"},
+	noConfiguration: {"no_configuration", stopsAll, "cluster", "The cluster has no configuration",
+		"operations/configuration.md", "dhcpctl config apply FILE"},
+	recovering: {"recovering", stopsAll, "cluster", "Pools are closed to new devices after a restore",
+		"operations/backup.md#recovery-after-a-restore", "wait until the recovery ends, or end it early"},
+	linkDeserted: {"link_deserted", stopsSome, "cluster", "No node serves NAME", "operations/relays.md",
+		"start that node, or connect another node to the link"},
+	subnetFull: {"subnet_full", stopsSome, "pools", "Subnet NAME is full", "operations/leases.md",
+		"free addresses, or enlarge the pool"},
+	poolFull: {"pool_full", stopsSome, "pools", "Pool NAME is full", "operations/leases.md",
+		"free addresses, or enlarge the pool"},
+	offersLost: {"offers_lost", stopsSome, "clients", "Offers do not reach the devices in NAME",
+		"operations/emergency.md#clients-get-no-address", "check the route from the nodes to the relay agent"},
+	linkUnserved: {"link_unserved", stopsSome, "clients", "Devices in NAME get no address", "outcomes.md",
+		"look up the outcome of their messages"},
+	foreignServer: {"foreign_server", stopsSome, "other servers", "Another DHCP server answers: NAME",
+		"operations/conflicts.md#other-dhcp-servers", foreignRemedy},
+	addressShared: {"address_shared", stopsSome, "addresses", "Several machines use NAME",
+		"operations/identity.md#cloned-machines", "give each machine its own identifier"},
+	addressesShared: {"addresses_shared", stopsSome, "addresses", "Machines share addresses in NAME",
+		"operations/identity.md#cloned-machines", "give each machine its own identifier"},
+	reservationBlocked: {"reservation_blocked", stopsSome, "pools",
+		"Another device uses the reserved address NAME", "operations/conflicts.md#addresses-in-use",
+		"find the other device"},
+	nodeNotResponding: {"node_not_responding", weakens, "cluster", "Node NAME is not responding",
+		"operations/emergency.md#one-node-is-down", "start the node, or check the network between the nodes"},
+	nodeTrouble: {"node_trouble", weakens, "cluster", "Node NAME does not serve normally",
+		"operations/emergency.md#one-node-is-down", "read the log of the node"},
+	callsFail: {"calls_fail", weakens, "cluster", "Some nodes cannot reach node NAME",
+		"operations/emergency.md#all-nodes-run-but-clients-get-no-address",
+		"repair the connections between the nodes"},
+	interfaceUnserved: {"interface_unserved", weakens, "interfaces", "Interface NAME is not served",
+		"operations/install.md#the-node-file",
+		"compare the key interfaces in the node file with the interfaces of the machine"},
+	offersUntaken: {"offers_untaken", weakens, "cluster", "No device accepts the offers of node NAME",
+		"operations/emergency.md#clients-get-no-address",
+		"check with dhcpctl capture whether its replies arrive, and with dhcpctl node foreign-servers " +
+			"whether another server answers"},
+	serviceAddressTaken: {"service_address_taken", weakens, "cluster",
+		"The cluster cannot move the service address NAME", "operations/service-address.md",
+		"when all nodes run this release, remove the address there; or choose another service-address"},
+	diskFull: {"disk_full", weakens, "disk", "The disk of node NAME is too full for new leases",
+		"operations/capacity.md#disk", freeRemedy},
+	diskLow: {"disk_low", weakens, "disk", "The disk of node NAME is filling up", "operations/capacity.md#disk",
+		freeRemedy},
+	diskSlow: {"disk_slow", weakens, "disk", "The disk of node NAME is slow", "operations/capacity.md#disk",
+		"stop other programs that write to the disk"},
+	nodeFar: {"node_far", weakens, "cluster", "Node NAME is too far away", "datacentre.md#distance",
+		"set peer.round-trip in the node files"},
+	noMargin: {"no_margin", weakens, "cluster", "One more failure stops new leases",
+		"datacentre.md#what-the-cluster-survives",
+		"start the nodes that are not responding, or add nodes (dhcpctl cluster token), so that there " +
+			"are three voters"},
+	nodeDrained: {"node_drained", weakens, "cluster", "Node NAME is drained, and few others serve",
+		"operations/upgrade.md", "dhcpctl node undrain NAME"},
+	linkAtRisk: {"link_at_risk", weakens, "cluster", "Too few nodes serve NAME", "operations/relays.md",
+		"dhcpctl relay list"},
+	roomAtRisk: {"room_at_risk", weakens, "cluster", "The cluster cannot lose room NAME",
+		"datacentre.md#two-rooms-and-a-witness",
+		"give each room less than half of the votes, for example with a witness at a third location " +
+			"(docs/datacentre.md)"},
+	poolDeclined: {"pool_declined", weakens, "pools", "Many addresses of pool NAME are declined",
+		"operations/conflicts.md#many-declined-addresses",
+		"find out why the clients decline (dhcpctl lease list --status declined); when no device uses " +
+			"these addresses, free them with dhcpctl lease clear-declined --all --force"},
+	recoveryRunning: {"recovery_running", weakens, "cluster", "The cluster is recovering after a restore",
+		"operations/backup.md#recovery-after-a-restore",
+		"nothing: all pools are open, and the probes end by themselves"},
+	zoneFailing: {"zone_failing", weakens, "cluster", "Names are not written to zone NAME",
+		"operations/zones.md", "dhcpctl zone check NAME"},
+	sourceStale: {"source_stale", weakens, "cluster", "Reservations do not follow source NAME",
+		"operations/inventory.md", "dhcpctl source show NAME"},
+	bootFilesMissing: {"boot_files_missing", weakens, "boot files", "Node NAME lacks boot files",
+		"operations/netboot.md#files-that-a-node-refuses", "copy the files to boot.folder"},
+	backupOverdue: {"backup_overdue", weakens, "backups", "Backups have stopped",
+		"operations/backup.md#scheduled-backups",
+		"check the job that runs dhcpctl backup create: systemctl status port67-backup.service"},
+	unknownLink: {"unknown_link", refusesStrays, "clients", "No subnet for the devices behind NAME",
+		"operations/relays.md", "add a subnet for the link"},
+	relayRefused: {"relay_refused", refusesStrays, "clients", "Relay agent NAME is not accepted",
+		"operations/relays.md", "add the relay agent to relays or relay-trust"},
+	noOpenPool: {"no_open_pool", refusesStrays, "clients", "No pool in NAME is open to some devices",
+		"operations/classes.md", "correct the classes, or reserve an address"},
+	noPrefixPool: {"no_prefix_pool", sparesDevices, "clients", "Devices in NAME ask for a delegated prefix",
+		"operations/ipv6.md", "add a prefix pool if routers should get prefixes"},
+	optionOmitted: {"option_omitted", sparesDevices, "clients", "An option does not fit into replies: NAME",
+		"options.md", OmissionRemedy},
+	strayReply: {"stray_reply", sparesDevices, "other servers",
+		"A single reply came from the DHCP server NAME", "operations/conflicts.md#other-dhcp-servers",
+		"if you do not know the server, locate it on the switches by its hardware address; if it is " +
+			"legitimate, add it to known-servers"},
+	interfaceMismatch: {"interface_mismatch", sparesDevices, "interfaces",
+		"The interfaces of node NAME do not match the subnets", "operations/links.md",
+		"compare the addresses of the node with the subnets"},
+	certificateExpires: {"certificate_expires", sparesDevices, "certificates",
+		"The certificate of node NAME expires soon", "security.md",
+		"read the log of the node, and check the system clocks of the node and the leader"},
+	siteCertificate: {"site_certificate", sparesDevices, "certificates",
+		"The site's certificate on node NAME needs attention", "operations/console.md#your-sites-certificate",
+		"replace the files in admin.tls-certificate and admin.tls-key"},
+	siteCertificatesDiffer: {"site_certificates_differ", sparesDevices, "certificates",
+		"The nodes differ in the site's certificate", "operations/console.md#your-sites-certificate",
+		"set admin.tls-certificate and admin.tls-key in each node file, and renew the files on all " +
+			"nodes together"},
+	authorityUnfinished: {"authority_unfinished", sparesDevices, "certificates",
+		"The old certificate authority is still trusted", "security.md#replacing-the-authority",
+		"dhcpctl cluster authority retire"},
+	backupMissing: {"backup_missing", sparesDevices, "backups", "The cluster has no regular backups",
+		"operations/backup.md#scheduled-backups", "dhcpctl backup schedule"},
+	receiverFailing: {"receiver_failing", sparesDevices, "cluster", "Receiver NAME gets no events",
+		"operations/events.md#sending-events-to-other-systems", "dhcpctl receiver test NAME"},
+	upgradeUnfinished: {"upgrade_unfinished", sparesDevices, "versions", "An upgrade is not finished",
+		"operations/upgrade.md", "dhcpctl cluster upgrade status"},
+	levelTooLow: {"level_too_low", sparesDevices, "cluster",
+		"Rooms and witnesses need a higher feature level", "operations/upgrade.md",
+		"when all nodes run this release, run dhcpctl cluster upgrade finalize"},
+	unknownKind: {"unknown", weakens, "cluster", "NAME", "alarms.md", "dhcpctl doctor shows the remedy"},
 }
 
-// of completes a with the kind, and with the title for the named object. It returns a.
+// of completes a with the facts of the kind, for the named object. It returns a.
 func (k alarmKind) of(name string, a *Alarm) *Alarm {
 	e := &alarmKinds[k]
-	a.Kind, a.Title = e.word, strings.Replace(e.title, "NAME", name, 1)
+	a.Kind, a.Title, a.Area, a.Page = e.word, strings.Replace(e.title, "NAME", name, 1), e.area, e.page
 	a.Severity = e.effect.severity(a.GetDeviceCount())
+	a.Remedy = cmp.Or(a.GetRemedy(), strings.Replace(e.remedy, "NAME", name, 1))
 	return a
 }
 
@@ -150,17 +268,4 @@ func counted(n int) *uint32 {
 		return nil
 	}
 	return new(uint32(n))
-}
-
-// rank sorts alarms so that the most urgent is first.
-func rank(list []*Alarm) {
-	reach := func(a *Alarm) effect { return min(alarmKinds[kindOf(a)].effect, stopsSome) }
-	slices.SortFunc(list, func(a, b *Alarm) int {
-		byDevices := cmp.Compare(b.GetDeviceCount(), a.GetDeviceCount())
-		if reach(a) == stopsAll { // These alarms concern the same devices.
-			byDevices = 0
-		}
-		return cmp.Or(cmp.Compare(b.GetSeverity(), a.GetSeverity()), cmp.Compare(reach(a), reach(b)), byDevices,
-			cmp.Compare(kindOf(a), kindOf(b)), strings.Compare(a.GetSubject(), b.GetSubject()))
-	})
 }

@@ -30,6 +30,8 @@ type NodeReport struct {
 	// Details has the other fields of Alarms, and the subject, kind and age of the node's other active alarms.
 	// Release 0.4.0 sends none.
 	Details []*adminv1.Alarm
+	// Site identifies the site's certificate on the node, as peerv1.AlarmsReply describes.
+	Site *string
 
 	arrived time.Time
 }
@@ -131,7 +133,10 @@ func (p *peerAlarms) addTo(alarms raised) {
 			if _, own := plain[a.GetSubject()]; own {
 				delete(plain, a.GetSubject())
 				a = proto.CloneOf(a)
-				a.Age = nil // It was the age at the time of the report.
+				a.Age = nil                                              // It was the age at the time of the report.
+				if a.SeenBy = []string{p.names[id]}; a.GetArea() == "" { // The node runs release 0.5.0.
+					a.Area, a.Page = alarmKinds[kindOf(a)].area, alarmKinds[kindOf(a)].page
+				}
 				alarms.add(a)
 			}
 		}
@@ -139,4 +144,18 @@ func (p *peerAlarms) addTo(alarms raised) {
 			alarms.add(r.fromSubject(subject, p.names[id], alarms[subject]))
 		}
 	}
+}
+
+// sites returns NodeReport.Site by the name of the node, with own for the node self.
+func (p *peerAlarms) sites(self string, own *string) map[string]string {
+	sites := map[string]string{}
+	if own != nil {
+		sites[self] = *own
+	}
+	for id, r := range p.reports {
+		if r != nil && r.Site != nil {
+			sites[p.names[id]] = *r.Site
+		}
+	}
+	return sites
 }

@@ -11,7 +11,7 @@ import (
 // fromSubject returns the alarm that a node of release 0.4.0 reports only by subject and text. same is this
 // node's alarm with that subject, and may be nil. Such a subject begins with the type of the affected object.
 func (r *NodeReport) fromSubject(subject, node string, same *Alarm) *Alarm {
-	a := &Alarm{Subject: subject, Text: r.Alarms[subject], Remedy: "dhcpctl doctor shows the remedy"}
+	a := &Alarm{Subject: subject, Text: r.Alarms[subject], SeenBy: []string{node}}
 	if same != nil {
 		same.Text = a.GetText()
 		return same

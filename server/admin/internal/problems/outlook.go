@@ -191,22 +191,20 @@ func (o *Outlook) Impairments() (out []Impairment) {
 	}
 	for n, kind := range []string{ImpairedSubnet, impairedRelay} {
 		if more := count[kind] - findingsMax; more > 0 {
-			out = append(out, impaired(
-				kind, "more of kind "+kind, fmt.Sprint(more, " more relay agents or links have such a problem"),
-				"dhcpctl relay list",
-				about{kind: []alarmKind{linkDeserted, linkAtRisk}[n], name: fmt.Sprint(more, " more links")},
-			))
+			k := []alarmKind{linkDeserted, linkAtRisk}[n]
+			out = append(out, impaired(kind, k.of(fmt.Sprint(more, " more links"), &Alarm{
+				Subject: "more of kind " + kind, Remedy: "dhcpctl relay list",
+				Text: fmt.Sprint(more, " more relay agents or links have such a problem"),
+			})))
 		}
 	}
 	for _, room := range o.Rooms() {
 		// The votes of two machines are always equal, and the status explains that by itself.
 		if in, all := o.Votes(o.In(room)); 2*in >= all && in < all && all > 2 {
-			out = append(out, impaired(
-				impairedRoom, "room "+room,
-				fmt.Sprintf("the cluster cannot lose this room, which has %d of %d votes", in, all),
-				"give each room less than half of the votes, for example with a witness at a third location "+
-					"(docs/datacentre.md)", about{kind: roomAtRisk, name: room},
-			))
+			out = append(out, impaired(impairedRoom, roomAtRisk.of(room, &Alarm{
+				Subject: "room " + room,
+				Text:    fmt.Sprintf("the cluster cannot lose this room, which has %d of %d votes", in, all),
+			})))
 		}
 	}
 	return out
@@ -217,8 +215,10 @@ func (o *Outlook) Impairments() (out []Impairment) {
 func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
 	maybe, subnets := g.Hear|g.Unproven, SubnetsOn(g.Link)
-	i := Impairment{Subject: "link " + some(subnets), Remedy: o.remedyFor(g, regular&^maybe)}
-	i.about = about{kind: linkAtRisk, name: some(subnets), subnet: g.Link.Subnets[0].Home().Prefix.String()}
+	i := &Alarm{
+		Subject: "link " + some(subnets), Remedy: o.remedyFor(g, regular&^maybe),
+		Subnet: g.Link.Subnets[0].Home().Prefix.String(),
+	}
 	if len(g.Relays) > 0 {
 		i.Subject = "relay agent " + some(RelayWords(g)) + " for " + some(subnets)
 	}
@@ -228,17 +228,16 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 			detached && time.Since(time.UnixMilli(g.Last)) > desertedFor {
 			return Impairment{}
 		}
-		i.Kind, i.Text = ImpairedSubnet, "its clients get no answer: no node can reply to them"
-		i.about.kind = linkDeserted
+		i.Text = "its clients get no answer: no node can reply to them"
 		if names := prose.List(o.Names(maybe), "and"); names != "" {
-			i.about.node = o.Names(maybe)[0]
+			i.Node = o.Names(maybe)[0]
 			i.Text = "its clients get no answer: their messages reach only " + names
 			if len(g.Faults) > 0 {
 				i.Text += ", and nodes that cannot reply"
 			}
 			i.Remedy = strings.TrimSuffix("bring "+names+" back into service; or "+i.Remedy, "; or ")
 		}
-		return i
+		return impaired(ImpairedSubnet, linkDeserted.of(some(subnets), i))
 	}
 	// A node that is down has an alarm of its own. Clients on a link in one room fail together with that room.
 	name := ""
@@ -251,16 +250,18 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 		}
 	}
 	if name != "" {
-		i.Kind, i.Text = impairedRelay, "depends on "+name+": if "+name+" fails, "+GetNoAnswer(subnets)
+		i.Text = "depends on " + name + ": if " + name + " fails, " + GetNoAnswer(subnets)
 	} else if len(g.Relays) > 0 && len(g.Faults) > 0 {
 		var mute survival.Set
 		for member := range g.Faults {
 			mute |= survival.Only(member)
 		}
-		i.Kind, i.Text = impairedRelay, prose.List(o.Names(mute), "and")+" cannot reply to its clients"
+		i.Text = prose.List(o.Names(mute), "and") + " cannot reply to its clients"
 		i.Remedy = o.remedyFor(g, mute)
+	} else {
+		return Impairment{}
 	}
-	return i
+	return impaired(impairedRelay, linkAtRisk.of(some(subnets), i))
 }
 
 // remedyFor returns the steps after which the members in deaf serve a segment.

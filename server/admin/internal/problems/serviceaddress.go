@@ -33,11 +33,8 @@ func contestedAddresses(subnets []*config.CompiledSubnet, members []api.MemberSt
 		} else {
 			continue
 		}
-		out = append(out, impaired(
-			ImpairedAddress, "address "+a.String(), text,
-			"when all nodes run this release, remove the address there; or choose another service-address",
-			about{kind: serviceAddressTaken, name: a.String(), subnet: s.Prefix.String()},
-		))
+		out = append(out, impaired(ImpairedAddress, serviceAddressTaken.of(a.String(),
+			&Alarm{Subject: "address " + a.String(), Text: text, Subnet: s.Prefix.String()})))
 	}
 	return out
 }

@@ -226,19 +226,23 @@ func describeGroup(g []*SharedAddress, what string) *adminv1.SharedAddress {
 // addShared adds the alarms for list. Their texts name no machine, because an alarm whose text changes is
 // raised again, and three or more clones take turns.
 func addShared(alarms raised, list []SharedAddress) {
-	count := map[netip.Prefix]int{}
+	groups := map[netip.Prefix][]*SharedAddress{}
 	for i := range list {
-		count[list[i].subnet]++
+		groups[list[i].subnet] = append(groups[list[i].subnet], &list[i])
 	}
-	for i := range list {
-		if s := &list[i]; count[s.subnet] > sharedSinglyMax {
-			alarms.add(addressesShared.of(s.subnet.String(), &Alarm{
-				Subject: "shared addresses in " + s.subnet.String(), Remedy: s.remedy,
+	for subnet, g := range groups {
+		if len(g) > sharedSinglyMax {
+			d := describeGroup(g, "addresses in "+subnet.String())
+			alarms.add(addressesShared.of(subnet.String(), &Alarm{
+				Subject: "shared addresses in " + subnet.String(), Remedy: d.GetRemedy(), Details: d.GetText(),
 				Text: "several machines use each of them; dhcpctl doctor shows the machines and the remedy",
 			}))
-		} else {
+			continue
+		}
+		for _, s := range g {
+			d := s.Describe()
 			alarms.add(addressShared.of(s.unit, &Alarm{
-				Subject: "shared address " + s.unit, Remedy: s.Describe().GetRemedy(), Address: s.unit,
+				Subject: "shared address " + s.unit, Remedy: d.GetRemedy(), Address: s.unit, Details: d.GetText(),
 				Text: "several machines use it; dhcpctl device " + s.unit + " shows the machines and the remedy",
 			}))
 		}

@@ -61,8 +61,9 @@ func SourceReports(c api.Cluster) (out []SourceReport) {
 func staleSources(c api.Cluster) (out []Impairment) {
 	for _, r := range SourceReports(c) {
 		if r.Trouble != "" && r.age >= r.patience {
-			out = append(out, impaired(impairedSource, "source "+r.Source.Name, r.Trouble, r.Remedy,
-				about{kind: sourceStale, name: r.Source.Name, age: r.age}))
+			out = append(out, impaired(impairedSource, sourceStale.of(r.Source.Name, &Alarm{
+				Subject: "source " + r.Source.Name, Text: r.Trouble, Remedy: r.Remedy, Age: knownAge(r.age),
+			})))
 		}
 	}
 	return out

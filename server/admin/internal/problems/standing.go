@@ -1,8 +1,10 @@
 package problems
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"port67/internal/beat"
+	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 )
 
@@ -23,6 +26,8 @@ const (
 	// for full pools, up to idlePauseMax.
 	scanShare    = 200
 	idlePauseMax = 10 * time.Second
+	// askedScanShare is like scanShare for operators who ask.
+	askedScanShare = 10
 )
 
 // Standing is the result of one evaluation of the alarms. It never changes.
@@ -31,9 +36,13 @@ type Standing struct {
 	Texts map[string]string
 
 	alarms raised
+	mutes  []*Mute
 	began  map[string]beginning // by subject
 	looked time.Time
-	scan   time.Duration // of the search for full pools
+	// revision and bearable are from the status at that time.
+	revision uint64
+	bearable int
+	scan     time.Duration // of the search for full pools
 	// informed is true if this node has had a leader and a current state since it started.
 	informed bool
 }
@@ -66,6 +75,12 @@ func (b beginning) stamp(a *Alarm) *Alarm {
 type alarms struct {
 	mu    sync.Mutex // held during an evaluation, which calls other nodes
 	peers peerAlarms
+	diary diary
+	led   time.Time // when the cluster last had a leader, or no quorum
+	// audited is the number of the last audit record that was searched for backups.
+	audited uint64
+	// outdated is true if a mute or the configuration has changed since the last evaluation began.
+	outdated atomic.Bool
 	// standing can be read without mu, so that two nodes that ask each other do not wait for each other.
 	standing atomic.Pointer[Standing]
 }
@@ -89,13 +104,28 @@ func (fi *Finder) Run(ctx context.Context) error {
 // AlarmsNow returns the active alarms. The result is cached for AlarmPause.
 func (fi *Finder) AlarmsNow() *Standing { return fi.alarmsWithin(AlarmPause, reportPause) }
 
-// RankedAlarms returns the active alarms for an operator who asks, with the most urgent first.
-func (fi *Finder) RankedAlarms() (list []*Alarm) {
-	s := fi.alarmsWithin(FreshForOperators, FreshForOperators)
-	for subject := range s.alarms {
-		list = append(list, s.Alarm(subject))
+// List returns the active alarms for an operator who asks, with the most urgent first, and the verdict.
+func (fi *Finder) List() *adminv1.ListAlarmsResponse {
+	return fi.freshAlarms().List()
+}
+
+// freshAlarms returns the alarms for an operator, who may have just removed a cause. An earlier result counts
+// only if the search for full pools is expensive, and the quorum and the configuration are the same.
+func (fi *Finder) freshAlarms() *Standing {
+	st, last := fi.Cluster.Status(), fi.alarms.last()
+	if st.Revision != last.revision || st.LossesBearable != last.bearable {
+		fi.Reconsider()
 	}
-	rank(list)
+	return fi.alarmsWithin(min(FreshForOperators, askedScanShare*last.scan), FreshForOperators)
+}
+
+// List returns copies of the alarms, with the most urgent first, and the verdict.
+func (s *Standing) List() *adminv1.ListAlarmsResponse {
+	list := &adminv1.ListAlarmsResponse{Mutes: s.mutes}
+	for _, a := range s.alarms.ranked() {
+		list.Alarms = append(list.Alarms, s.Alarm(a.GetSubject()))
+	}
+	list.Severity, list.Verdict = verdictOf(list.GetAlarms())
 	return list
 }
 
@@ -105,21 +135,48 @@ func (fi *Finder) alarmsWithin(own, peers time.Duration) *Standing {
 	a := &fi.alarms
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if last := a.last(); time.Since(last.looked) >= own || time.Since(a.peers.asked) >= peers {
+	last := a.last()
+	if a.outdated.Swap(false) || time.Since(last.looked) >= own || time.Since(a.peers.asked) >= peers {
 		a.standing.Store(fi.evaluate(last, peers))
 	}
 	return a.last()
 }
 
+// failed returns the result of an evaluation that has panicked: the earlier alarms, and one that says so. A
+// bug in the alarms must not stop DHCP.
+func (fi *Finder) failed(last *Standing, cause any) *Standing {
+	a := unknownKind.of("The alarms are out of date", &Alarm{
+		Subject: "alarms", Text: "their evaluation has failed", Details: "the evaluation of the alarms has failed",
+		Remedy: "report this bug, with the log of this node",
+	})
+	s := &Standing{Texts: map[string]string{}, alarms: raised{}, began: map[string]beginning{}}
+	s.looked = time.Now()
+	s.Texts["alarms"], s.alarms["alarms"], s.began["alarms"] = a.GetText(), a, beginning{time: time.Now()}
+	maps.Copy(s.Texts, last.Texts)
+	maps.Copy(s.alarms, last.alarms)
+	maps.Copy(s.began, last.began)
+	if last.alarms["alarms"] == nil {
+		fi.Log.Error("the alarms cannot be evaluated", "panic", cause, "stack", string(debug.Stack()))
+	}
+	return s
+}
+
 // evaluate finds the active alarms. The caller holds alarms.mu.
-func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) *Standing {
+func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			s = fi.failed(last, cause)
+		}
+	}()
 	st, now, peers := fi.Cluster.Status(), time.Now(), &fi.alarms.peers
-	s := &Standing{alarms: fi.sharedAlarms(&st, last.Texts), Texts: map[string]string{}}
+	s = &Standing{alarms: fi.sharedAlarms(&st, last.Texts), Texts: map[string]string{}}
+	s.revision, s.bearable = st.Revision, st.LossesBearable
 	began := time.Now()
 	for _, short := range fi.shortages() {
-		addShortage(s.alarms, short, nil)
+		addShortage(s.alarms, short, nil, nil)
 	}
 	fi.addQuarantines(s.alarms)
+	fi.addBackups(s.alarms, &st)
 	s.scan = time.Since(began)
 	// Another node may have seen a new alarm earlier, or the configuration may have removed a cause.
 	if time.Since(peers.asked) >= reportAge || peers.revision != st.Revision || s.hasNewSince(last) {
@@ -127,17 +184,27 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) *Standing {
 	}
 	peers.addTo(s.alarms)
 	addShared(s.alarms, fi.SharedAddresses(peers.reports))
-	for _, a := range fi.ownAlarms(fi.UnservedReports()) {
+	for _, a := range fi.ownAlarms(&st, fi.UnservedReports()) {
 		s.alarms.add(a)
 	}
+	self := memberName(&st, st.Self)
+	fi.addRecovery(s.alarms)
+	addDesertedInterfaces(s.alarms, &st)
+	addSiteDifferences(s.alarms, peers.sites(self, fi.siteCertificate()))
+	s.alarms.explain()
 	waiting := sync.OnceValue(fi.waiting)
 	for subject, a := range s.alarms {
-		s.Texts[subject] = a.GetText()
-		if k := kindOf(a); k == quorumLost || k == commitsStalled {
-			a.DeviceCount = counted(waiting())
+		s.Texts[subject], a.Details = a.GetText(), cmp.Or(a.GetDetails(), subject+": "+a.GetText())
+		if k := kindOf(a); k >= quorumLost && k <= commitsStalled {
+			a.DeviceCount = counted(max(waiting(), int(a.GetDeviceCount())))
+		}
+		if len(a.GetSeenBy()) == 0 {
+			a.SeenBy = []string{self}
 		}
 	}
+	s.mutes = fi.applyMutes(s.alarms)
 	s.findBeginnings(last, peers, &st, now)
+	fi.alarms.diary.write(fi.Memory, s, &st, false)
 	s.looked = time.Now()
 	return s
 }

@@ -225,9 +225,11 @@ func RangesOf(s *shortage.Shortage) (out []string) {
 	return out
 }
 
-// addShortage adds the alarms about the pools that lack addresses. r describes the clients that have met the
-// shortage, and may be nil.
-func addShortage(alarms raised, short *shortage.Shortage, r *unservedReport) {
+// addShortage adds the alarms about the pools that lack addresses. r and described are the clients that have
+// met the shortage, and may be nil.
+func addShortage(alarms raised, short *shortage.Shortage, r *unservedReport,
+	described *adminv1.UnservedClients,
+) {
 	if short.Waits() {
 		alarms.add(recoveryAlarm(0))
 		return
@@ -236,9 +238,10 @@ func addShortage(alarms raised, short *shortage.Shortage, r *unservedReport) {
 		home := p.Subnet.Home()
 		a := &Alarm{
 			Subject: "subnet " + home.Prefix.String(), Text: short.Brief(), Remedy: short.Remedy(),
-			Subnet: home.Prefix.String(),
+			Subnet: home.Prefix.String(), Details: short.What(),
 		}
 		if r != nil {
+			a.Details, a.Remedy, a.Outcome = described.GetText(), described.GetRemedy(), described.GetOutcome()
 			a.Text, a.Client, a.DeviceCount = r.alarmBeginning()+a.GetText(), r.Last.Client, counted(r.Devices)
 		}
 		if p.Subnet.Delegates || short.Open < short.Pools {
@@ -274,8 +277,11 @@ func (fi *Finder) addUnserved(alarms raised, reports []unservedReport) {
 			waiting += r.Devices
 			alarms.add(recoveryAlarm(waiting))
 		case at >= 0:
-			addShortage(alarms, shortages()[at], r)
+			addShortage(alarms, shortages()[at], r, described[i])
 		case r.lacksPrefixPool(): // Phones and home automation hubs ask for prefixes on ordinary links.
+			alarms.add(noPrefixPool.of(r.place(), &Alarm{
+				Subject: "prefixes on " + r.place(), Text: r.reason, Details: described[i].GetText(), Remedy: r.remedy,
+			}))
 		default:
 			reason, remedy := r.about(&r.Confirming)
 			described[i].Remedy = remedy
@@ -302,7 +308,7 @@ func linkSubject(place string, o outcome.Outcome) string {
 // linkAlarm completes a as the alarm about the clients u, whose messages end in o. name is the name of their
 // link.
 func linkAlarm(o outcome.Outcome, name string, u *adminv1.UnservedClients, a *Alarm) *Alarm {
-	a.Remedy, a.Client = u.GetRemedy(), u.GetClient()
+	a.Remedy, a.Client, a.Details, a.Outcome = u.GetRemedy(), u.GetClient(), u.GetText(), u.GetOutcome()
 	a.LinkAddress, a.SuggestedPrefix = u.GetLinkAddress(), u.GetSuggestedPrefix()
 	if len(u.GetSubnets()) > 0 {
 		a.Subnet = u.GetSubnets()[0]

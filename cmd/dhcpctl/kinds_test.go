@@ -1,0 +1,283 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/netip"
+	"testing"
+	"time"
+
+	"port67/internal/server/hearing"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server"
+	"port67/server/admin"
+	"port67/server/admin/admintest"
+	"port67/server/outcome"
+	"port67/storage"
+	"port67/storage/access"
+	"port67/storage/lease"
+	"port67/storage/membership"
+	"port67/storage/receiver"
+	"port67/storage/shortage"
+)
+
+// troubled is the sample cluster at the newest feature level, in which a test causes a problem.
+type troubled struct {
+	*admintest.Cluster
+	t       *testing.T
+	options admin.Options
+	status  func(*admin.ClusterStatus)
+	ago     time.Duration // the age of every instant in the state
+}
+
+func newTroubled(t *testing.T) *troubled {
+	c, err := admintest.Sample()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range c.Status().Members {
+		m.Node.Level = storage.Level
+		c.Apply(storage.PutNode{Node: m.Node})
+	}
+	c.Apply(storage.SetLevel{Level: storage.Level})
+	return &troubled{Cluster: c, t: t, status: func(*admin.ClusterStatus) {}}
+}
+
+func (c *troubled) Status() admin.ClusterStatus {
+	st := c.Cluster.Status()
+	c.status(&st)
+	return st
+}
+
+func (c *troubled) Wall(lease.Instant) time.Time { return time.Now().Add(-c.ago) }
+
+func (c *troubled) must(commands ...storage.Command) {
+	c.t.Helper()
+	for i, r := range c.Apply(commands...) {
+		if r.Refusal != storage.Granted {
+			c.t.Fatalf("%T: %v %s", commands[i], r.Refusal, r.Detail)
+		}
+	}
+}
+
+func (c *troubled) configure(source string) {
+	c.t.Helper()
+	conf, err := admintest.Parse(source)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if r := c.Configure(conf, source); r.Refusal != storage.Granted {
+		c.t.Fatal(r.Detail)
+	}
+}
+
+// clones lets two machines with one identifier take turns on each of n addresses.
+func (c *troubled) clones(n uint8) {
+	for i := range n {
+		for turn, mode := range []storage.Mode{storage.Selecting, storage.Selecting, storage.Renewing} {
+			m := admintest.Client(100+2*i+uint8(turn%2), "")
+			m.Key = lease.ClientIDKey([]byte{'v', 'm', i})
+			c.Advance(time.Minute)
+			c.must(storage.Bind{Client: m, Link: "10.67.0.0/16", Addr: netip.AddrFrom4([4]byte{10, 67, 1, 20 + i}), Mode: mode})
+		}
+	}
+}
+
+// A cause causes a problem.
+type cause func(*troubled)
+
+func seen(change func(*admin.ClusterStatus)) cause { return func(c *troubled) { c.status = change } }
+
+func partial(p membership.Cause) cause {
+	p.Node, p.Text = "n2", "measured"
+	return seen(func(st *admin.ClusterStatus) { st.Causes = []membership.Cause{p} })
+}
+
+// refused makes two devices on the link of 10.68.0.0/24 ask in vain.
+func refused(o outcome.Outcome, pools int, prefixes bool) cause {
+	return func(c *troubled) {
+		last := server.Attempt{Time: time.Now(), Client: "02:67:00:00:00:09", Interface: "eth0"}
+		u := server.UnservedClients{Last: last, Confirming: last, Devices: 2, Shortage: &shortage.Shortage{Pools: pools}}
+		u.UnservedCause = server.UnservedCause{Outcome: o, Link: "10.68.0.0/24", Prefixes: prefixes}
+		c.Read(func(v storage.View) { u.Subnets = v.Config().Subnets()[1:] })
+		if o == outcome.UnknownLink {
+			u.Link, u.Subnets, u.Addr = "", nil, netip.MustParseAddr("10.71.0.1")
+		}
+		c.options.UnservedClients = func() []server.UnservedClients { return []server.UnservedClients{u} }
+	}
+}
+
+func overheard(replies uint64) cause {
+	return func(c *troubled) {
+		c.options.Foreign = func() []admin.ForeignServer {
+			return []admin.ForeignServer{{Addr: netip.MustParseAddr("192.168.1.1"), Interface: "eth0", Heard: replies}}
+		}
+	}
+}
+
+func reported(r admin.NodeReport) cause {
+	return func(c *troubled) {
+		c.options.AskNode = func(context.Context, storage.NodeID) (admin.NodeReport, error) { return r, nil }
+	}
+}
+
+func missingInterface(c *troubled) {
+	c.options.Unserved = func() map[string]string { return map[string]string{"eth7": "it is gone"} }
+}
+
+// oneRelay is a relay agent that only n1 receives, because the other nodes have no route to it.
+type oneRelay struct{}
+
+func (oneRelay) Forget(*admin.ClusterStatus, netip.Addr) {}
+
+func (oneRelay) Reports(st *admin.ClusterStatus, _ time.Duration) map[storage.NodeID]*hearing.Report {
+	all, now := map[storage.NodeID]*hearing.Report{}, time.Now().UnixMilli()
+	for i, m := range st.Members {
+		s := hearing.Source{Link: "10.68.0.0/24", Relay: netip.MustParseAddr("10.68.0.1"), Evidence: hearing.Evidence{Last: now}}
+		if i > 0 {
+			s.Fault = "it has no route"
+		}
+		all[m.Node.ID] = &hearing.Report{At: now, Sources: []hearing.Source{s}}
+	}
+	return all
+}
+
+type noBootFiles struct{}
+
+func (noBootFiles) Trouble() (trouble, remedy string)     { return "ipxe.efi is missing", "copy it" }
+func (noBootFiles) Serves() bool                          { return true }
+func (noBootFiles) Folder() *adminv1.BootFolder           { return nil }
+func (noBootFiles) Fetches([]string) []*adminv1.BootFetch { return nil }
+
+// causes has a cause for each kind of alarm.
+func causes() map[string]cause {
+	all := causesInState()
+	for kind, f := range map[string]cause{
+		"both_took_over":  seen(func(st *admin.ClusterStatus) { st.Members[1].Trouble, st.Members[1].Split = "split", true }),
+		"old_cluster":     seen(func(st *admin.ClusterStatus) { st.Predecessor = "n9 runs" }),
+		"no_leader":       seen(func(st *admin.ClusterStatus) { st.Leader = "" }),
+		"disks_full":      seen(func(st *admin.ClusterStatus) { st.DisksFull = true }),
+		"commits_stalled": seen(func(st *admin.ClusterStatus) { st.CommitWait = time.Minute }),
+		"log_unapplied":   seen(func(st *admin.ClusterStatus) { st.Leader, st.LossesBearable, st.Unapplied = "", -1, 9 }),
+		"disk_full":       seen(func(st *admin.ClusterStatus) { st.Disk.Free, st.Disk.Total = 90<<20, 1000<<20 }),
+		"disk_low":        seen(func(st *admin.ClusterStatus) { st.Disk.Free, st.Disk.Total = 120<<20, 1000<<20 }),
+		"no_margin":       seen(func(st *admin.ClusterStatus) { st.Members, st.LossesBearable = st.Members[:1], 0 }),
+		"level_too_low":   seen(func(st *admin.ClusterStatus) { st.Unplaced = true }),
+		"node_trouble":    seen(func(st *admin.ClusterStatus) { st.Members[1].Trouble = "its state differs" }),
+		"node_not_responding": seen(func(st *admin.ClusterStatus) {
+			st.Members[2].Alive, st.Members[2].LastSeen, st.LossesBearable = false, time.Minute, 0
+		}),
+		"node_drained":       seen(func(st *admin.ClusterStatus) { st.Members, st.Members[1].Node.Drained = st.Members[:2], true }),
+		"room_at_risk":       seen(func(st *admin.ClusterStatus) { st.Members[0].Node.Room, st.Members[1].Node.Room = "east", "east" }),
+		"upgrade_unfinished": seen(func(st *admin.ClusterStatus) { st.Members[1].Node.Version = "v0.0.9" }),
+		"calls_fail":         partial(membership.Cause{}),
+		"disk_slow":          partial(membership.Cause{Disk: true}),
+		"node_far":           partial(membership.Cause{Far: true}),
+		"offers_lost":        refused(outcome.Offered, 1, false),
+		"link_unserved":      refused(outcome.NoIdentifier, 1, false),
+		"unknown_link":       refused(outcome.UnknownLink, 0, false),
+		"relay_refused":      refused(outcome.UnknownRelay, 1, false),
+		"no_open_pool":       refused(outcome.NoOpenPool, 1, false),
+		"no_prefix_pool":     refused(outcome.NoOpenPool, 0, true),
+		"foreign_server":     overheard(9),
+		"stray_reply":        overheard(1),
+		"unknown":            reported(admin.NodeReport{Alarms: map[string]string{"weather": "it rains"}}),
+		"interface_unserved": missingInterface,
+		"link_at_risk":       func(c *troubled) { c.options.Sources = oneRelay{} },
+		"boot_files_missing": func(c *troubled) { c.options.Boot = noBootFiles{} },
+		"link_deserted": func(c *troubled) {
+			missingInterface(c)
+			c.status = func(st *admin.ClusterStatus) { st.Members, st.LossesBearable = st.Members[:1], 0 }
+		},
+		"offers_untaken": func(c *troubled) {
+			c.options.Exchanges = func() admin.Exchanges { return admin.Exchanges{Untaken: 90, UntakenFor: time.Hour} }
+		},
+		"option_omitted": func(c *troubled) {
+			c.options.Omissions = func() []server.Omission { return []server.Omission{{Code: 43, Replies: 1, Size: 576}} }
+		},
+		"certificate_expires": func(c *troubled) {
+			c.options.Identity = func() (tls.Certificate, *x509.CertPool, error) {
+				return tls.Certificate{Leaf: &x509.Certificate{NotAfter: time.Now().Add(time.Hour)}}, nil, nil
+			}
+		},
+		"site_certificate": func(c *troubled) {
+			c.options.Site = func() (*tls.Certificate, error) { return nil, errors.New("permission denied") }
+		},
+		"site_certificates_differ": func(c *troubled) {
+			c.options.AskNode = func(_ context.Context, id storage.NodeID) (admin.NodeReport, error) {
+				return admin.NodeReport{Site: new("dhcp.example.org\n" + string(id))}, nil
+			}
+		},
+	} {
+		all[kind] = f
+	}
+	return all
+}
+
+// causesInState has the causes that change the replicated state.
+func causesInState() map[string]cause {
+	configured := func(source string) cause { return func(c *troubled) { c.configure(source) } }
+	return map[string]cause{
+		"quorum_lost":      func(c *troubled) { c.Lose(storage.ErrNoLeader) },
+		"no_configuration": func(c *troubled) { c.Cluster = admintest.New() },
+		"recovering":       func(c *troubled) { c.Restore() },
+		"recovery_running": func(c *troubled) { c.Restore(); c.must(storage.EndRecovery{Probe: true}) },
+		"address_shared":   func(c *troubled) { c.clones(1) },
+		"addresses_shared": func(c *troubled) { c.clones(4) },
+		"backup_missing":   func(c *troubled) { c.Advance(25 * time.Hour) },
+		"subnet_full":      configured("subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.5]}]"),
+		"pool_full": configured("classes: [{name: a, test: 'true'}, {name: b, test: 'false'}]\nsubnets: [{prefix: 10.67.0.0/16, " +
+			"pools: [{range: 10.67.1.5-10.67.1.7, classes: [a]}, {range: 10.67.2.0/24, classes: [b]}]}]"),
+		"service_address_taken": func(c *troubled) {
+			c.configure("subnets: [{prefix: 10.67.0.0/16, service-address: 10.67.0.67}]")
+			c.status = func(st *admin.ClusterStatus) {
+				st.Members[1].Node.Addresses = []netip.Addr{netip.MustParseAddr("10.67.0.67")}
+			}
+		},
+		"interface_mismatch": func(c *troubled) {
+			c.configure("subnets: [{prefix: 10.67.0.0/20}]")
+			c.options.Explainer = c.Explainer()
+		},
+		"reservation_blocked": func(c *troubled) {
+			printer := admintest.Client(1, "")
+			c.must(admintest.Bind(printer, "10.67.0.0/16", "10.67.0.100"), storage.Decline{Addr: netip.MustParseAddr("10.67.0.100"), Key: printer.Key})
+		},
+		"pool_declined": func(c *troubled) {
+			for n := range uint8(10) {
+				client, a := admintest.Client(50+n, ""), fmt.Sprint("10.67.1.", 50+n)
+				c.must(admintest.Bind(client, "10.67.0.0/16", a), storage.Decline{Addr: netip.MustParseAddr(a), Key: client.Key})
+			}
+		},
+		"zone_failing": func(c *troubled) {
+			c.Cluster, _ = admintest.Sample() // AddZones sets the feature level.
+			if c.ago = time.Hour; c.AddZones() != nil {
+				c.t.Fatal("the zones were refused")
+			}
+		},
+		"source_stale": func(c *troubled) {
+			c.configure(admintest.Source + "reservation-sources: [{name: netbox}]")
+			c.must(storage.NoteSource{Name: "netbox", Status: storage.SourceStatus{Records: 9, Losses: 9, Digest: "d"}})
+		},
+		"receiver_failing": func(c *troubled) {
+			c.configure(admintest.Source + `event-receivers: [{name: ipam, url: "https://ipam.example.org/"}]`)
+			var r receiver.Receiver
+			c.Read(func(v storage.View) { r = v.Receivers()[0] })
+			r.Why, r.Stopped = "it answers 410", true
+			c.must(storage.NoteReceivers{Receivers: []receiver.Receiver{r}})
+		},
+		"authority_unfinished": func(c *troubled) {
+			c.must(storage.ChangeAuthority{Step: storage.AuthorityAdded, Cert: []byte("next"), Key: []byte("key")})
+		},
+		"backup_overdue": func(c *troubled) {
+			c.Advance(25 * time.Hour)
+			for _, daysAgo := range []int{5, 4, 3} {
+				c.must(storage.Audited{Command: storage.Tick{}, Origin: access.Origin{
+					Method: "BackupService/CreateBackup", Wall: time.Now().AddDate(0, 0, -daysAgo).Unix(),
+				}})
+			}
+		},
+	}
+}

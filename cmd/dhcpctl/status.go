@@ -1,0 +1,156 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"port67/internal/thousands"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/findings"
+)
+
+// problemsShownMax is the number of problems that a status shows without -o wide, so that it fits on a
+// screen.
+const problemsShownMax = 6
+
+// statusCommand returns the command that says whether anything is wrong.
+func (t *tool) statusCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "status",
+		Short: "Show whether anything is wrong, and what to do first",
+		Long: `Show the verdict of the nodes, the failures that the cluster survives, the number of
+devices with and without an address, and the problems with the most urgent first. The
+command works on any node, and without a quorum.
+
+A problem that follows from another problem is indented below it. -o wide shows all
+problems, each with its details and its remedy. The exit code is 0 whatever the verdict
+is; monitoring systems use dhcpctl check cluster.`,
+		Example: "  dhcpctl status\n  dhcpctl status -o json | jq -r .problems.severity", Args: exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			st, err := t.judgedStatus(c)
+			if err != nil {
+				return err
+			}
+			return t.show(st, func(wide bool) error { return t.printStatus(st, wide) })
+		},
+	}
+}
+
+// judgedStatus fetches the status with the problems of the whole cluster.
+func (t *tool) judgedStatus(c *cobra.Command) (*adminv1.GetStatusResponse, error) {
+	st, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
+		&adminv1.GetStatusRequest{AllNodes: true})
+	if err == nil && st.GetProblems() == nil {
+		lacking, _ := t.bootAlarms(c) // The status of such a node has only its own.
+		st.Problems = problemsOfOlderNode(st, lacking, c.Parent().Name() == "check")
+	}
+	return st, err
+}
+
+// problemsOfOlderNode judges the status of a node before release 0.6.0, which sends no verdict. more are
+// further alarms. The checks of those releases judge pools only by their usage.
+func problemsOfOlderNode(st *adminv1.GetStatusResponse, more []*adminv1.Alarm, forCheck bool,
+) *adminv1.ListAlarmsResponse {
+	list := &adminv1.ListAlarmsResponse{Verdict: "judged by dhcpctl, because the node runs an earlier release"}
+	for _, f := range findings.Examine(&findings.Facts{Status: st}) {
+		a := &adminv1.Alarm{Area: f.Check, Title: f.Text, Details: f.Text, Remedy: f.Remedy, Severity: warning}
+		switch {
+		case f.Verdict == findings.OK, forCheck && f.Check == "pools":
+			continue
+		case f.Verdict == findings.Problem:
+			a.Severity = critical
+		case f.Check == "versions", f.Outcome == "no_open_pool", f.Outcome == "untrusted_relay":
+			a.Severity = adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE // Clients are often excluded on purpose.
+		}
+		list.Alarms = append(list.Alarms, a)
+	}
+	list.Alarms = append(list.Alarms, more...)
+	slices.SortStableFunc(list.Alarms, func(a, b *adminv1.Alarm) int {
+		return cmp.Compare(b.GetSeverity(), a.GetSeverity())
+	})
+	if len(list.GetAlarms()) > 0 {
+		list.Severity = list.GetAlarms()[0].GetSeverity()
+	}
+	return list
+}
+
+// printStatus prints the first screen.
+func (t *tool) printStatus(st *adminv1.GetStatusResponse, wide bool) error {
+	list := st.GetProblems()
+	fmt.Fprintf(t.out, "%v: %s\n\n", levelOf(list.GetSeverity()), list.GetVerdict())
+	var p pairs
+	p.add("nodes", fmt.Sprintf("%d of %d running; leader: %s; answered by %s", runningNodes(st),
+		len(st.GetNodes()), cmp.Or(st.GetLeaderName(), "none known"), nameOr(st.GetNodeName(), st.GetNodeId())))
+	p.add("survives", st.GetQuorumMargin())
+	if d := st.GetDevices(); d != nil {
+		v4, v6 := thousands.Format(int(d.GetWithIpv4())), thousands.Format(int(d.GetWithIpv6()))
+		have := v4 + " with an address"
+		if d.GetWithIpv6() > 0 {
+			have = v4 + " with an IPv4 address, " + v6 + " IPv6 leases"
+		}
+		p.add("devices", have+"; "+thousands.Format(int(d.GetWaiting()))+" without one in the last 10 minutes")
+	}
+	if err := p.print(t.out); err != nil {
+		return err
+	}
+	if all := list.GetAlarms(); len(all) > 0 {
+		fmt.Fprintln(t.out)
+		if err := t.printProblems(all, wide); err != nil {
+			return err
+		}
+	}
+	if words := findings.WayBack(st); words != "" {
+		fmt.Fprintln(t.out, "\nThe quorum is lost: "+words)
+	}
+	_, err := fmt.Fprintln(t.err, "\nEarlier problems: dhcpctl alarm history")
+	return err
+}
+
+// printProblems prints a line for each problem. The first problem also has its details and its remedy.
+func (t *tool) printProblems(all []*adminv1.Alarm, wide bool) error {
+	var p pairs
+	for i, a := range all {
+		if i == problemsShownMax && !wide {
+			p.add("", fmt.Sprintf("and %d more: dhcpctl alarm list", len(all)-i))
+			break
+		}
+		var facts []string
+		if a.DeviceCount != nil {
+			facts = append(facts, count(uint64(a.GetDeviceCount()), "device"))
+		}
+		if a.GetAge() != nil {
+			facts = append(facts, "for "+alarmAge(a))
+		}
+		line, indent := a.GetTitle(), ""
+		if len(facts) > 0 {
+			line += " (" + strings.Join(facts, ", ") + ")"
+		}
+		if a.GetCause() != "" {
+			indent = "  "
+		}
+		p.add(severityWord(a), indent+line)
+		if i == 0 && a.GetMute() == nil || wide {
+			if a.GetDetails() != a.GetTitle() {
+				p.add("", indent+a.GetDetails())
+			}
+			p.add("", indent+"→ "+a.GetRemedy())
+			if a.GetPage() != "" {
+				p.add("", indent+"see docs/"+a.GetPage())
+			}
+		}
+	}
+	return p.print(t.out)
+}
+
+func runningNodes(st *adminv1.GetStatusResponse) (n int) {
+	for _, node := range st.GetNodes() {
+		if node.GetAlive() {
+			n++
+		}
+	}
+	return n
+}

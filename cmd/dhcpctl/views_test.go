@@ -1,0 +1,257 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin"
+	"port67/server/admin/admintest"
+	"port67/server/metrics"
+	"port67/storage"
+)
+
+// views are the ways in which a node shows its problems.
+type views struct {
+	t      *testing.T
+	node   *admin.Server
+	socket string
+}
+
+func (c *troubled) views() *views {
+	c.options.Cluster, c.options.Socket = c, filepath.Join(c.t.TempDir(), "s")
+	return &views{c.t, admintest.Serve(c.t, c.options), c.options.Socket}
+}
+
+// run runs dhcpctl without an examination of this machine, and returns its output and its exit code.
+func (v *views) run(args ...string) (string, int) {
+	var out strings.Builder
+	code := run(append(args, "--socket", v.socket), terminal{
+		in: strings.NewReader(""), out: &out, err: v.t.Output(), getenv: func(string) string { return "" }, notLinux: true,
+	})
+	return out.String(), code
+}
+
+type listedAlarm struct{ Kind, Subject, Title, Details, Remedy, Page, Cause, Severity string }
+
+// list returns the alarms, with the word that the views must show as the severity.
+func (v *views) list() (all []listedAlarm) {
+	out, _ := v.run("alarm", "list", "-o", "json")
+	var list struct {
+		Alarms []struct {
+			listedAlarm
+			Mute any
+		}
+	}
+	if err := json.Unmarshal([]byte(out), &list); err != nil {
+		v.t.Fatal(err, out)
+	}
+	for _, a := range list.Alarms {
+		if a.Severity = strings.ToLower(strings.TrimPrefix(a.Severity, "ALARM_SEVERITY_")); a.Mute != nil {
+			a.Severity = "muted"
+		}
+		all = append(all, a.listedAlarm)
+	}
+	return all
+}
+
+// await returns the alarm of a kind, which may need some seconds to begin.
+func (v *views) await(kind string) listedAlarm {
+	v.t.Helper()
+	for end := time.Now().Add(20 * time.Second); ; <-time.After(200 * time.Millisecond) {
+		all := v.list()
+		if at := slices.IndexFunc(all, func(a listedAlarm) bool { return a.Kind == kind }); at >= 0 {
+			return all[at]
+		} else if time.Now().After(end) {
+			v.t.Fatalf("got %+v, want an alarm of the kind %s", all, kind)
+		}
+	}
+}
+
+// agree checks that every view shows every alarm with its severity, and has the verdict of the worst.
+func (v *views) agree() {
+	v.t.Helper()
+	all, worst := v.list(), 0
+	if len(all) == 0 {
+		v.t.Fatal("there is no alarm")
+	}
+	for _, a := range all {
+		worst = max(worst, map[string]int{"warning": 1, "critical": 2}[a.Severity])
+	}
+	verdict := []string{"OK", "WARNING", "CRITICAL"}[worst]
+	status, _ := v.run("status", "-o", "wide")
+	cluster, _ := v.run("cluster", "status", "-o", "wide")
+	doctor, doctorCode := v.run("doctor")
+	check, checkCode := v.run("check", "cluster")
+	_, poolsCode := v.run("check", "pools", "--warning", "100", "--critical", "100")
+	events, _ := v.run("events", "--kind", "alarm", "--count", fmt.Sprint(len(all)), "-o", "json")
+	scraped := httptest.NewRecorder()
+	metrics.New(metrics.Options{Problems: v.node.Alarms}).Handler().ServeHTTP(scraped,
+		httptest.NewRequestWithContext(v.t.Context(), http.MethodGet, "/metrics", http.NoBody))
+	if !strings.HasPrefix(status, verdict+": ") || !strings.HasPrefix(check, "DHCP "+verdict) || checkCode != worst ||
+		doctorCode != worst/2 {
+		v.t.Errorf("want the verdict %s, but doctor exits with %d, and check with %d:\n%s%s", verdict, doctorCode, checkCode, check, status)
+	}
+	for _, a := range all {
+		figures := regexp.MustCompile(`\d+`) // They change between the calls.
+		details := figures.ReplaceAllString(regexp.QuoteMeta(a.Details), `\d+`)
+		metric := fmt.Sprintf(`muted="false",severity="%s"`, a.Severity)
+		if a.Severity == "muted" {
+			metric = `muted="true"`
+		}
+		for _, view := range [][3]string{
+			{"status", status, `(?m)^` + a.Severity + ` +` + regexp.QuoteMeta(a.Title)},
+			{"cluster status", cluster, `(?m)^problem +` + details + ` \(` + a.Severity + `\)`},
+			{"doctor", doctor, `(?m)^` + strings.Replace(a.Severity, "critical", "problem", 1) + ` .* ` + details},
+			{"events", events, `"kind": ?"` + a.Kind + `"`},
+			{"metrics", scraped.Body.String(), `port67_problems\{kind="` + a.Kind + `",` + metric},
+		} {
+			if !regexp.MustCompile(view[2]).MatchString(view[1]) {
+				v.t.Errorf("%s lacks %s:\n%s", view[0], view[2], view[1])
+			}
+		}
+		told := v.node.Teller().Alarm(a.Subject)
+		if severityWord(told) != a.Severity || told.GetKind() != a.Kind {
+			v.t.Errorf("receivers get %v, want %+v", told, a)
+		}
+		if told.GetArea() == "pools" && poolsCode < int(levelOf(told.GetSeverity())) && a.Severity != "muted" {
+			v.t.Errorf("check pools exits with %d beside %+v", poolsCode, a)
+		}
+	}
+}
+
+// Each kind of alarm is raised by its cause, and all views agree about it, before and after it is muted.
+func TestViews_AgreeOnEveryKind(t *testing.T) {
+	page, err := os.ReadFile("../../docs/alarms.md") // A test of package problems compares it with the table.
+	if err != nil {
+		t.Fatal(err)
+	}
+	severities := map[string]string{}
+	for _, row := range regexp.MustCompile("(?m)^\\| [^|]+ \\| (critical|warning|notice)[a-z ]* \\| `(\\w+)` \\|").FindAllStringSubmatch(string(page), -1) {
+		severities[row[2]] = row[1]
+	}
+	if got, want := slices.Sorted(maps.Keys(causes())), slices.Sorted(maps.Keys(severities)); !slices.Equal(got, want) {
+		t.Fatalf("there are causes for %q, want %q", got, want)
+	}
+	for kind, cause := range causes() {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			c := newTroubled(t)
+			cause(c)
+			v := c.views()
+			a := v.await(kind)
+			if a.Severity != severities[kind] || a.Remedy == "" || a.Page == "" || a.Details == "" {
+				t.Errorf("got %+v, want the severity %s, a remedy, a page and details", a, severities[kind])
+			}
+			v.agree()
+			if out, code := v.run("alarm", "mute", a.Subject, "--for", "1h", "--reason", "known"); code != 0 {
+				t.Fatal(out)
+			}
+			if a = v.await(kind); a.Severity != "muted" {
+				t.Errorf("after the mute: got %+v", a)
+			}
+			v.agree()
+		})
+	}
+}
+
+func TestViews_OfAHealthyCluster(t *testing.T) {
+	got, code := newTroubled(t).views().run("status")
+	const want = `OK: no problem is known
+
+nodes     3 of 3 running; leader: n1; answered by n1
+survives  can lose 1 more node
+devices   2 with an address; 0 without one in the last 10 minutes
+`
+	if got != want || code != 0 {
+		t.Errorf("exit code %d:\n%swant:\n%s", code, got, want)
+	}
+}
+
+// The views show a kind of a later release with the severity that its node has given it.
+func TestViews_OfAnUnknownKind(t *testing.T) {
+	for _, severity := range []adminv1.AlarmSeverity{adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE, warning, critical} {
+		c := newTroubled(t)
+		reported(admin.NodeReport{Alarms: map[string]string{"fan": "it stands"}, Details: []*adminv1.Alarm{{
+			Subject: "fan", Text: "it stands", Kind: "fan_failed", Title: "A fan has failed", Severity: severity, Area: "hardware",
+		}}})(c)
+		v := c.views()
+		if a := v.await("fan_failed"); a.Severity != enumWord(severity, "ALARM_SEVERITY_") {
+			t.Errorf("got %+v, want %v", a, severity)
+		}
+		v.agree()
+	}
+}
+
+// A cause stands above its consequences, and replaces the guess that offers are lost.
+func TestViews_CausesComeFirst(t *testing.T) {
+	for name, tt := range map[string]struct {
+		causes []string
+		want   string
+	}{
+		"full disks":     {[]string{"offers_lost", "disks_full"}, "disks_full"},
+		"a lost quorum":  {[]string{"offers_lost", "quorum_lost"}, "quorum_lost node_not_responding node_not_responding"},
+		"a stopped node": {[]string{"node_not_responding", "boot_files_missing"}, "node_not_responding no_margin<node n3 boot_files_missing"},
+	} {
+		c := newTroubled(t)
+		for _, kind := range tt.causes {
+			causes()[kind](c)
+		}
+		var got []string
+		for _, a := range c.views().list() {
+			got = append(got, strings.TrimSuffix(a.Kind+"<"+a.Cause, "<"))
+		}
+		if strings.Join(got, " ") != tt.want {
+			t.Errorf("%s: got %q, want %s", name, got, tt.want)
+		}
+	}
+}
+
+// Declined addresses stay booked after their quarantine. The command says so, and names the command that frees them.
+func TestClearDeclined_Force(t *testing.T) {
+	c := newTroubled(t)
+	causes()["pool_declined"](c)
+	v := c.views()
+	out, _ := v.run("lease", "clear-declined", "--all", "--yes")
+	_, advice, _ := strings.Cut(out, "free them now: dhcpctl ")
+	if strings.Contains(out, "back in service") || !strings.Contains(out, "declined: 11, free for other clients") || advice == "" {
+		t.Fatalf("got %s, want the number and the end of the bookings, and a command", out)
+	}
+	v.await("pool_declined")
+	next := admintest.Bind(admintest.Client(200, ""), "10.67.0.0/16", "10.67.1.50")
+	force := append(strings.Fields(advice), "--yes")
+
+	silent := *c
+	causes()["node_not_responding"](&silent)
+	if _, code := silent.views().run(force...); code != exitRefused || c.Apply(next)[0].Refusal == storage.Granted {
+		t.Errorf("while a node is not responding: exit code %d, want a refusal that frees nothing", code)
+	}
+	if out, code := v.run(force...); code != 0 || !strings.HasPrefix(out, "back in service: 10.67.1.7, 10.67.1.50") {
+		t.Errorf("exit code %d: %s", code, out)
+	}
+	c.must(next)
+	if r := c.Apply(admintest.Bind(admintest.Client(201, ""), "10.67.0.0/16", "10.67.1.6"))[0]; r.Refusal == storage.Granted {
+		t.Error("an address that was only released has lost its booking")
+	}
+}
+
+// A bug in a source of alarms stops neither the node nor the list, and the list is not green.
+func TestViews_OfAPanic(t *testing.T) {
+	c := newTroubled(t)
+	c.options.Foreign = func() []admin.ForeignServer { panic("a bug") }
+	v := c.views()
+	v.node.NodeReport()
+	if out, code := v.run("check", "cluster"); code != int(levelWarning) || !strings.Contains(out, "report this bug") {
+		t.Errorf("exit code %d: %s", code, out)
+	}
+}

@@ -1,0 +1,10 @@
+package admin
+
+import (
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/events"
+)
+
+// AlarmsOf and ClusterOf return services of s, for tests in virtual time, which cannot use sockets.
+func AlarmsOf(s *Server) adminv1.AlarmServiceServer    { return &events.Alarms{Finder: s.finder} }
+func ClusterOf(s *Server) adminv1.ClusterServiceServer { return s.members }

@@ -1,0 +1,126 @@
+package memory
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+)
+
+const (
+	// headerLen is the length of the two numbers before each note in the file: its length and its CRC-32.
+	headerLen = 8
+	// growthMax is the number of bytes by which the file may exceed twice the size at its last rewrite.
+	growthMax = 256 << 10
+)
+
+// noteFile is the state of the file. Changed notes are appended, because a later version of a note absorbs
+// the earlier versions when the file is read.
+type noteFile struct {
+	mu       sync.Mutex
+	position int64 // of the last change that the file has
+	// room is the number of bytes that may still be appended. If it is not positive, the file is rewritten.
+	room   int
+	failed bool
+}
+
+// Load reads the file. It skips damaged parts, and the other nodes supply what they have.
+func (s *Store) Load() {
+	b, err := os.ReadFile(s.Path)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		s.Log.Warn("the history of alarms cannot be read; leases are not affected", "error", err)
+	}
+	notes, skipped := decode(b)
+	if skipped > 0 {
+		s.Log.Warn("a part of the history of alarms is damaged; leases are not affected", "file", s.Path,
+			"bytes", skipped)
+	}
+	s.Add(notes...)
+}
+
+// decode returns the notes of a file, and the number of bytes that belong to no intact note.
+func decode(b []byte) (notes []*Note, skipped int) {
+	for len(b) > headerLen {
+		size, n := int(binary.BigEndian.Uint32(b)), new(Note)
+		if rest := b[headerLen:]; size > 0 && size <= min(len(rest), pageMax) &&
+			crc32.ChecksumIEEE(rest[:size]) == binary.BigEndian.Uint32(b[4:]) &&
+			proto.Unmarshal(rest[:size], n) == nil {
+			notes, b = append(notes, n), rest[size:]
+		} else {
+			skipped, b = skipped+1, b[1:]
+		}
+	}
+	return notes, skipped + len(b)
+}
+
+// Save makes all notes durable. After a failure, the next call writes the whole file again.
+func (s *Store) Save() error {
+	f := &s.file
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	whole, from := f.room <= 0, f.position
+	s.mu.Lock()
+	changed := s.position > from
+	if changed && whole {
+		now := time.Now().UnixMilli()
+		s.remove(func(n *Note) bool { return expired(n, now) })
+		from = 0
+	}
+	notes, position := s.after(from), s.position
+	s.mu.Unlock()
+	if !changed || s.Path == "" {
+		return nil
+	}
+	var b []byte
+	for _, n := range notes {
+		body := Encode(n.Note)
+		b = binary.BigEndian.AppendUint32(b, uint32(len(body)))
+		b = append(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(body)), body...)
+	}
+	var err error
+	if whole {
+		f.room, err = len(b)+growthMax, replace(s.Path, b)
+	} else {
+		f.room, err = f.room-len(b), write(s.Path, os.O_APPEND, b)
+	}
+	if err == nil {
+		f.position, f.failed = position, false
+		return nil
+	}
+	if !f.failed {
+		s.Log.Warn("the history of alarms cannot be saved; leases are not affected", "error", err)
+	}
+	f.room, f.failed = 0, true
+	return err
+}
+
+// replace gives the file a new content, so that a crash leaves either the old content or the new.
+func replace(path string, b []byte) error {
+	next := path + ".new"
+	if err := write(next, os.O_CREATE|os.O_TRUNC, b); err != nil {
+		_ = os.Remove(next) // It would take space from the log.
+		return err
+	}
+	if err := os.Rename(next, path); err != nil {
+		return err
+	}
+	folder, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(folder.Sync(), folder.Close())
+}
+
+func write(path string, flags int, b []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|flags, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(b)
+	return errors.Join(err, f.Sync(), f.Close())
+}

@@ -1,0 +1,255 @@
+package problems
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"port67/internal/prose"
+	"port67/internal/storage/diskspace"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server"
+	"port67/server/admin/internal/api"
+	"port67/server/findings"
+	"port67/storage"
+)
+
+const freeRemedy = "free some space, enlarge the disk, or set a smaller history.size in the node file"
+
+// ownAlarms returns the alarms that only this node can raise. reports describes its unserved clients.
+func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) raised {
+	alarms, self := raised{}, fi.SelfName()
+	if fi.Exchanges != nil {
+		if e := fi.Exchanges(); e.offersImpaired() {
+			alarms.add(offersUntaken.of(self, &Alarm{
+				Subject: ImpairedOffers, Text: "no client accepts the offers of " + self, Node: self,
+				Age: knownAge(e.UntakenFor),
+			}))
+		}
+	}
+	fi.addUnserved(alarms, reports)
+	for _, i := range fi.BootImpairments() {
+		alarms.add(i.alarm)
+	}
+	for _, o := range fi.OmittedOptions() {
+		alarms.add(optionOmitted.of(strings.TrimPrefix(o.GetSubject(), "option "), &Alarm{
+			Subject: o.GetSubject(), Text: "did not fit into replies", Details: o.GetSubject() + " " + o.GetText(),
+		}))
+	}
+	fi.addForeign(alarms, self)
+	fi.addDisk(alarms, st, self)
+	if fi.Describe != nil {
+		fi.addExamined(alarms, st, self)
+	}
+	for _, a := range alarms {
+		a.SeenBy = []string{self}
+	}
+	return alarms
+}
+
+// addForeign adds the other DHCP servers whose replies this node has seen. addUnserved adds the servers that
+// only clients name.
+func (fi *Finder) addForeign(alarms raised, self string) {
+	if fi.Foreign == nil {
+		return
+	}
+	for _, f := range fi.Foreign() {
+		a := &Alarm{
+			Subject: "DHCP server " + f.Addr.String(), Node: self,
+			Text: "not part of this cluster, and not in known-servers",
+		}
+		where := fmt.Sprintf("the DHCP server %v (%s) on %s", f.Addr,
+			strings.ReplaceAll(fmt.Sprintf("% x", f.Hardware), " ", ":"), f.Interface)
+		switch {
+		case f.Known || f.Heard == 0:
+		case server.IsStray(f.Heard, f.Named):
+			a.Details = "node " + self + " has seen a stray reply from " + where
+			alarms.add(strayReply.of(f.Addr.String(), a))
+		default:
+			a.Details = "node " + self + " sees replies from " + where + ": clients may get unusable addresses from it"
+			alarms.add(foreignServer.of(f.Addr.String(), a))
+		}
+	}
+}
+
+// addDisk adds the alarm about this node's disk and, on the leader, about new leases that it refuses.
+func (fi *Finder) addDisk(alarms raised, st *api.ClusterStatus, self string) {
+	d := st.Disk
+	if low := diskspace.Low(d.Free, d.Total); low || diskspace.Tight(d.Free, d.Total) {
+		kind, text := diskLow, "filling up: new clients get no address when most nodes have less than 10 % free"
+		if low {
+			kind = diskFull
+			text = "too full for new leases: new clients get an address only while most nodes have space"
+		}
+		details := fmt.Sprintf("the disk with %s of node %s has %d MiB free, %d %%, and is %s",
+			filepath.Dir(fi.Memory.Path), self, d.Free>>20, d.Free*100/d.Total, text)
+		if d.NoFiles {
+			details = "the disk of node " + self + " has no inodes left (df -i), and is " + text
+		}
+		alarms.add(kind.of(self,
+			&Alarm{Subject: "disk space of " + self, Text: text, Details: details, Node: self}))
+	}
+	if st.DisksFull {
+		alarms.add(disksFull.of("", &Alarm{
+			Subject: "disks",
+			Text:    "new clients get no address, because too few nodes have enough disk space; renewals continue",
+		}))
+	}
+}
+
+// addExamined adds what the checks of package findings say about this node's interfaces and certificates.
+func (fi *Finder) addExamined(alarms raised, st *api.ClusterStatus, self string) {
+	x := fi.Describe()
+	all := x.GetInterfaces()
+	x.Interfaces = slices.DeleteFunc(slices.Clone(all), func(i *adminv1.ServedInterface) bool {
+		if i.GetTrouble() != "" {
+			alarms.add(interfaceUnserved.of(i.GetName()+" of "+self, &Alarm{
+				Subject: "interface " + i.GetName() + " of " + self, Node: self,
+				Text:    "its clients are not served: " + i.GetTrouble(),
+				Details: "node " + self + " does not serve clients on " + i.GetName() + ": " + i.GetTrouble(),
+			}))
+		}
+		return i.GetTrouble() != ""
+	})
+	f := &findings.Facts{
+		Now: time.Now(), Nodes: []findings.Node{{ExamineNodeResponse: x}},
+		Status: &adminv1.GetStatusResponse{NodeName: self, Revision: st.Revision, Nodes: NodesOf(*st)},
+	}
+	if fi.Serves && st.Revision > 0 && (len(x.GetInterfaces()) > 0 || len(all) == 0) {
+		f.Subnets = fi.subnetsOf(x)
+		a := &Alarm{Subject: "interfaces of " + self, Node: self}
+		if worst := check("interfaces", f, a); worst == findings.Problem {
+			alarms.add(interfaceUnserved.of("of node "+self, a))
+		} else if worst == findings.Warning {
+			alarms.add(interfaceMismatch.of(self, a))
+		}
+	}
+	if a := (&Alarm{Subject: "site certificate of " + self, Node: self}); check("certificates", f, a) > 0 {
+		alarms.add(siteCertificate.of(self, a))
+	}
+	if fi.Identity == nil {
+		return
+	}
+	cert, _, err := fi.Identity()
+	if err != nil || cert.Leaf == nil {
+		return
+	}
+	end, a := cert.Leaf.NotAfter, &Alarm{Subject: "certificate of " + self, Node: self}
+	f.Nodes[0].ExamineNodeResponse = &adminv1.ExamineNodeResponse{
+		NodeName: self, CertificateExpireTime: timestamppb.New(end),
+	}
+	if check("certificates", f, a) != findings.OK {
+		a.Text = "expires on " + end.Format(time.DateOnly) + " and was not renewed; the log of the node says why"
+		alarms.add(certificateExpires.of(self, a))
+	}
+}
+
+// check runs one check of package findings. It gives a the texts and remedies of the findings, and returns
+// their worst verdict.
+func check(name string, f *findings.Facts, a *Alarm) findings.Verdict {
+	all, r := findings.Checks(), &findings.Report{}
+	all[slices.IndexFunc(all, func(c findings.Check) bool { return c.Name == name })].Look(f, r)
+	a.Text = strings.Join(prose.Each(r.Findings, func(x findings.Finding) string { return x.Text }), "; ")
+	remedies := slices.Compact(prose.Each(r.Findings, func(x findings.Finding) string { return x.Remedy }))
+	a.Details, a.Remedy = a.GetText(), strings.Join(remedies, "; ")
+	return findings.Worst(r.Findings)
+}
+
+// subnetsOf returns the subnets that the check of the interfaces in x needs, with the fields that it reads.
+func (fi *Finder) subnetsOf(x *adminv1.ExamineNodeResponse) (out []*adminv1.Subnet) {
+	var own []netip.Addr
+	for _, i := range x.GetInterfaces() {
+		for _, text := range i.GetPrefixes() {
+			p, _ := netip.ParsePrefix(text) // Describe has written the text.
+			own = append(own, p.Addr())
+		}
+	}
+	six := false
+	fi.Cluster.Read(func(v storage.View) {
+		for _, s := range v.Config().Subnets() {
+			first := !six && s.Prefix.Addr().Is6() && len(s.Pools) > 0
+			if s.Delegates || !first && len(s.Interfaces) == 0 && !slices.ContainsFunc(own, s.Prefix.Contains) {
+				continue
+			}
+			sub := &adminv1.Subnet{
+				Prefix: s.Prefix.String(), Interfaces: s.Interfaces, Classes: s.Classes,
+				Pools: make([]*adminv1.Pool, len(s.Pools)),
+			}
+			if s.Link.Name != sub.GetPrefix() {
+				sub.SharedNetwork = s.Link.Name
+			}
+			out, six = append(out, sub), six || first
+		}
+	})
+	return out
+}
+
+// addDesertedInterfaces adds an alarm for each interface that none of the running nodes serves.
+func addDesertedInterfaces(alarms raised, st *api.ClusterStatus) {
+	var running int
+	for i := range st.Members {
+		if m := &st.Members[i]; m.Alive && !m.Node.Removed && !m.Node.Witness {
+			running++
+		}
+	}
+	count := map[string]int{}
+	for _, a := range slices.SortedFunc(maps.Values(alarms), byUrgency) {
+		name := strings.TrimSuffix(a.GetSubject(), " of "+a.GetNode())
+		if kindOf(a) != interfaceUnserved {
+			continue
+		}
+		if count[name]++; count[name] == running && st.LossesBearable >= 0 { // Otherwise others may run.
+			alarms.add(linkDeserted.of("its "+name, &Alarm{
+				Subject: name, Text: "the clients there get no answer from any node", Remedy: a.GetRemedy(),
+			}))
+		}
+	}
+}
+
+// siteCertificate returns the value of NodeReport.Site for this node.
+func (fi *Finder) siteCertificate() *string {
+	if fi.Site == nil {
+		return nil
+	}
+	cert, _ := fi.Site()
+	if cert == nil {
+		return new("")
+	}
+	names := slices.Concat(cert.Leaf.DNSNames, prose.Each(cert.Leaf.IPAddresses, net.IP.String))
+	return new(fmt.Sprintf("%s\n%x", strings.Join(sortedOnce(names), ", "), sha256.Sum256(cert.Leaf.Raw)))
+}
+
+// addSiteDifferences adds an alarm if only some nodes have the site's certificate, or if nodes have different
+// certificates for the same names. Nodes may have certificates for different names. sites is by node.
+func addSiteDifferences(alarms raised, sites map[string]string) {
+	var with, without []string
+	var text string
+	first := map[string]string{} // the first node, by the names in its certificate
+	for _, node := range slices.Sorted(maps.Keys(sites)) {
+		if sites[node] == "" {
+			without = append(without, node)
+			continue
+		}
+		names, _, _ := strings.Cut(sites[node], "\n")
+		with, first[names] = append(with, node), cmp.Or(first[names], node)
+		if sites[first[names]] != sites[node] {
+			text = first[names] + " and " + node + " have different certificates for " + names
+		}
+	}
+	if len(with) > 0 && len(without) > 0 {
+		text = "it is missing on " + prose.List(without, "and") + ", so browsers accept only " +
+			prose.List(with, "and")
+	}
+	if text != "" {
+		alarms.add(siteCertificatesDiffer.of("", &Alarm{Subject: "site certificate", Text: text}))
+	}
+}
