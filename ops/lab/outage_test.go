@@ -89,7 +89,7 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 	p.shows(t, `ALERTS{alertname="Port67NoMargin"}`, true)
 	b = newBrowser(t, func(any) {})
 	b.logIn(l.Node(2), "ada", "correct horse")
-	b.until(`document.querySelector(".plot .mark.critical") && text(".marked").includes("critical alarm")`)
+	b.until(`document.querySelector(".plot .mark.critical") && text(".mark-legend").includes("critical alarm")`)
 	b.do("unfold the alarm", click(`//summary[contains(., "Node n1 is not responding")]`))
 	b.do("mute it", click(`//details[@open]//button[text()="Mute…"]`))
 	b.do("a reason", chromedp.SetValue("dialog [name=reason]", "waits for a new disk"))

@@ -156,7 +156,7 @@ export function activityGraphs(place, members, left) {
     pointed = at(pointed);
     draw();
   }));
-  const [note, marked] = [el("span.faint", {}), el("p.marked.faint", {})];
+  const [note, marked] = [el("span.faint", {}), el("p.mark-legend.faint", {})];
   const choices = Object.entries({ "Last 24 hours": day, "Last hour": hour, "Last 5 minutes": zoomed }).map(([title, ms]) => el("button", { "aria-pressed": String(ms === range), onclick: () => {
     range = ms;
     for (const b of choices) b.ariaPressed = String(b.textContent === title);
