@@ -114,7 +114,8 @@ func (t *tool) explainStatus(s *status.Status) int {
 	}
 	fmt.Fprintf(t.err, "dhcpctl: %s\n", s.Message())
 	if s.Code() == codes.Unimplemented {
-		fmt.Fprintln(t.err, "The node runs an older release than this dhcpctl: use the dhcpctl of that release.")
+		fmt.Fprintln(t.err, "The node runs an older release than this dhcpctl: ask an upgraded node, or use "+
+			"the dhcpctl of that release.")
 	}
 	return exitRefused
 }

@@ -55,7 +55,9 @@ func (t *tool) judgedStatus(c *cobra.Command) (*adminv1.GetStatusResponse, error
 // further alarms. The checks of those releases judge pools only by their usage.
 func problemsOfOlderNode(st *adminv1.GetStatusResponse, more []*adminv1.Alarm, forCheck bool,
 ) *adminv1.ListAlarmsResponse {
-	list := &adminv1.ListAlarmsResponse{Verdict: "judged by dhcpctl, because the node runs an earlier release"}
+	list := &adminv1.ListAlarmsResponse{
+		Verdict: "as far as dhcpctl can judge a node before 0.6.0; an upgraded node knows more problems",
+	}
 	for _, f := range findings.Examine(&findings.Facts{Status: st}) {
 		a := &adminv1.Alarm{Area: f.Check, Title: f.Text, Details: f.Text, Remedy: f.Remedy, Severity: warning}
 		switch {

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	adminv1 "port67/proto/admin/v1"
 )
 
 // checkBoot checks that every node has the boot files that the configuration names, and that the nodes have
@@ -14,7 +16,14 @@ func checkBoot(f *Facts, r *Report) {
 	for _, n := range slices.Concat(f.Nodes, f.BootOnly) {
 		b := n.GetBoot()
 		if b.GetTrouble() != "" {
-			r.Add(Problem, b.GetRemedy(), "machines may not boot from node %s: %s", n.GetNodeName(), b.GetTrouble())
+			const text = "machines may not boot from node %s: %s"
+			r.Add(Problem, b.GetRemedy(), text, n.GetNodeName(), b.GetTrouble())
+			// A node looks at its folder only now and then, so the examination can be the first to know.
+			if r.listed && !slices.ContainsFunc(f.Status.GetProblems().GetAlarms(), func(a *adminv1.Alarm) bool {
+				return a.GetArea() == r.Check && a.GetNode() == n.GetNodeName()
+			}) {
+				r.examined(Warning, b.GetRemedy(), text, n.GetNodeName(), b.GetTrouble())
+			}
 		}
 		if b.GetTruncated() {
 			r.examined(Warning, "keep only boot programs in boot.folder",

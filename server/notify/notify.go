@@ -1,5 +1,5 @@
 // Package notify sends events to the configured receivers, as webhooks and syslog messages. It runs on the
-// leader.
+// leader, except for the alarm about a lost quorum.
 //
 // Each receiver has a goroutine and a queue of undelivered events in log order, which alarms overtake
 // (queue.go). It gets the next events after it has confirmed the previous ones (stream.go). Its progress is
@@ -9,6 +9,7 @@
 //	notify.go   the set of receivers, and the notes of their progress
 //	queue.go    the undelivered events of one receiver
 //	alarm.go    the events for alarms
+//	deputy.go   the alarm about a lost quorum, which no leader can send
 //	stream.go   delivery, retries and refusals
 //	client.go   connections; webhook.go, syslog.go: the two protocols
 //	chat.go     the bodies of webhooks for chats
@@ -20,6 +21,7 @@ import (
 	"context"
 	"log/slog"
 	"reflect"
+	"sync"
 	"time"
 
 	"port67/internal/beat"
@@ -112,9 +114,17 @@ func New(o Options) *Notifier {
 
 // Run delivers events until ctx ends. It stays idle while no receiver is configured.
 func (n *Notifier) Run(ctx context.Context) error {
+	var deliveries sync.WaitGroup
+	defer deliveries.Wait()
 	for {
-		if n.opt.Leads() && len(n.wanted()) > 0 {
+		switch {
+		case len(n.wanted()) == 0:
+		case n.opt.Leads():
 			n.lead(ctx)
+		default:
+			if a := n.lostQuorum(); a != nil {
+				n.deputise(ctx, a, &deliveries)
+			}
 		}
 		if !beat.Wait(ctx, lookEvery) {
 			return nil

@@ -266,8 +266,11 @@ type PastAlarm struct {
 	// end_time is the last time at which a node saw the alarm. It is unset while the alarm is active.
 	EndTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// count is the number of times that the alarm began, and duration is the total time for which it was active.
-	Count         uint32               `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
-	Duration      *durationpb.Duration `protobuf:"bytes,4,opt,name=duration,proto3" json:"duration,omitempty"`
+	Count    uint32               `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	Duration *durationpb.Duration `protobuf:"bytes,4,opt,name=duration,proto3" json:"duration,omitempty"`
+	// spans are the last 32 periods in which the alarm was active, oldest first. They are empty for a change of the
+	// leader, and for a time in which no node ran.
+	Spans         []*AlarmSpan `protobuf:"bytes,5,rep,name=spans,proto3" json:"spans,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -330,6 +333,66 @@ func (x *PastAlarm) GetDuration() *durationpb.Duration {
 	return nil
 }
 
+func (x *PastAlarm) GetSpans() []*AlarmSpan {
+	if x != nil {
+		return x.Spans
+	}
+	return nil
+}
+
+// AlarmSpan is a period in which an alarm was active without a break.
+type AlarmSpan struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	StartTime     *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	EndTime       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmSpan) Reset() {
+	*x = AlarmSpan{}
+	mi := &file_admin_v1_alarm_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmSpan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmSpan) ProtoMessage() {}
+
+func (x *AlarmSpan) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_alarm_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmSpan.ProtoReflect.Descriptor instead.
+func (*AlarmSpan) Descriptor() ([]byte, []int) {
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *AlarmSpan) GetStartTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartTime
+	}
+	return nil
+}
+
+func (x *AlarmSpan) GetEndTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndTime
+	}
+	return nil
+}
+
 type MuteAlarmRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// alarm is the subject of an active alarm, or its kind if only one alarm has that kind.
@@ -345,7 +408,7 @@ type MuteAlarmRequest struct {
 
 func (x *MuteAlarmRequest) Reset() {
 	*x = MuteAlarmRequest{}
-	mi := &file_admin_v1_alarm_proto_msgTypes[5]
+	mi := &file_admin_v1_alarm_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -357,7 +420,7 @@ func (x *MuteAlarmRequest) String() string {
 func (*MuteAlarmRequest) ProtoMessage() {}
 
 func (x *MuteAlarmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_alarm_proto_msgTypes[5]
+	mi := &file_admin_v1_alarm_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -370,7 +433,7 @@ func (x *MuteAlarmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MuteAlarmRequest.ProtoReflect.Descriptor instead.
 func (*MuteAlarmRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *MuteAlarmRequest) GetAlarm() string {
@@ -410,7 +473,7 @@ type MuteAlarmResponse struct {
 
 func (x *MuteAlarmResponse) Reset() {
 	*x = MuteAlarmResponse{}
-	mi := &file_admin_v1_alarm_proto_msgTypes[6]
+	mi := &file_admin_v1_alarm_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -422,7 +485,7 @@ func (x *MuteAlarmResponse) String() string {
 func (*MuteAlarmResponse) ProtoMessage() {}
 
 func (x *MuteAlarmResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_alarm_proto_msgTypes[6]
+	mi := &file_admin_v1_alarm_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -435,7 +498,7 @@ func (x *MuteAlarmResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MuteAlarmResponse.ProtoReflect.Descriptor instead.
 func (*MuteAlarmResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *MuteAlarmResponse) GetMute() *AlarmMute {
@@ -456,7 +519,7 @@ type UnmuteAlarmRequest struct {
 
 func (x *UnmuteAlarmRequest) Reset() {
 	*x = UnmuteAlarmRequest{}
-	mi := &file_admin_v1_alarm_proto_msgTypes[7]
+	mi := &file_admin_v1_alarm_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -468,7 +531,7 @@ func (x *UnmuteAlarmRequest) String() string {
 func (*UnmuteAlarmRequest) ProtoMessage() {}
 
 func (x *UnmuteAlarmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_alarm_proto_msgTypes[7]
+	mi := &file_admin_v1_alarm_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -481,7 +544,7 @@ func (x *UnmuteAlarmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmuteAlarmRequest.ProtoReflect.Descriptor instead.
 func (*UnmuteAlarmRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *UnmuteAlarmRequest) GetAlarm() string {
@@ -508,7 +571,7 @@ type UnmuteAlarmResponse struct {
 
 func (x *UnmuteAlarmResponse) Reset() {
 	*x = UnmuteAlarmResponse{}
-	mi := &file_admin_v1_alarm_proto_msgTypes[8]
+	mi := &file_admin_v1_alarm_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -520,7 +583,7 @@ func (x *UnmuteAlarmResponse) String() string {
 func (*UnmuteAlarmResponse) ProtoMessage() {}
 
 func (x *UnmuteAlarmResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_alarm_proto_msgTypes[8]
+	mi := &file_admin_v1_alarm_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -533,7 +596,7 @@ func (x *UnmuteAlarmResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmuteAlarmResponse.ProtoReflect.Descriptor instead.
 func (*UnmuteAlarmResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_alarm_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *UnmuteAlarmResponse) GetMute() *AlarmMute {
@@ -562,12 +625,17 @@ const file_admin_v1_alarm_proto_rawDesc = "" +
 	"\x18ListAlarmHistoryResponse\x124\n" +
 	"\aentries\x18\x01 \x03(\v2\x1a.port67.admin.v1.PastAlarmR\aentries\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +
-	"\adropped\x18\x03 \x01(\x04R\adropped\"\xbd\x01\n" +
+	"\adropped\x18\x03 \x01(\x04R\adropped\"\xef\x01\n" +
 	"\tPastAlarm\x12,\n" +
 	"\x05alarm\x18\x01 \x01(\v2\x16.port67.admin.v1.AlarmR\x05alarm\x125\n" +
 	"\bend_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\rR\x05count\x125\n" +
-	"\bduration\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\bduration\"\x9c\x01\n" +
+	"\bduration\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\bduration\x120\n" +
+	"\x05spans\x18\x05 \x03(\v2\x1a.port67.admin.v1.AlarmSpanR\x05spans\"}\n" +
+	"\tAlarmSpan\x129\n" +
+	"\n" +
+	"start_time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x125\n" +
+	"\bend_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\"\x9c\x01\n" +
 	"\x10MuteAlarmRequest\x12\x14\n" +
 	"\x05alarm\x18\x01 \x01(\tR\x05alarm\x125\n" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x16\n" +
@@ -599,48 +667,52 @@ func file_admin_v1_alarm_proto_rawDescGZIP() []byte {
 	return file_admin_v1_alarm_proto_rawDescData
 }
 
-var file_admin_v1_alarm_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_admin_v1_alarm_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_admin_v1_alarm_proto_goTypes = []any{
 	(*ListAlarmsRequest)(nil),        // 0: port67.admin.v1.ListAlarmsRequest
 	(*ListAlarmsResponse)(nil),       // 1: port67.admin.v1.ListAlarmsResponse
 	(*ListAlarmHistoryRequest)(nil),  // 2: port67.admin.v1.ListAlarmHistoryRequest
 	(*ListAlarmHistoryResponse)(nil), // 3: port67.admin.v1.ListAlarmHistoryResponse
 	(*PastAlarm)(nil),                // 4: port67.admin.v1.PastAlarm
-	(*MuteAlarmRequest)(nil),         // 5: port67.admin.v1.MuteAlarmRequest
-	(*MuteAlarmResponse)(nil),        // 6: port67.admin.v1.MuteAlarmResponse
-	(*UnmuteAlarmRequest)(nil),       // 7: port67.admin.v1.UnmuteAlarmRequest
-	(*UnmuteAlarmResponse)(nil),      // 8: port67.admin.v1.UnmuteAlarmResponse
-	(*Alarm)(nil),                    // 9: port67.admin.v1.Alarm
-	(AlarmSeverity)(0),               // 10: port67.admin.v1.AlarmSeverity
-	(*AlarmMute)(nil),                // 11: port67.admin.v1.AlarmMute
-	(*timestamppb.Timestamp)(nil),    // 12: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 13: google.protobuf.Duration
+	(*AlarmSpan)(nil),                // 5: port67.admin.v1.AlarmSpan
+	(*MuteAlarmRequest)(nil),         // 6: port67.admin.v1.MuteAlarmRequest
+	(*MuteAlarmResponse)(nil),        // 7: port67.admin.v1.MuteAlarmResponse
+	(*UnmuteAlarmRequest)(nil),       // 8: port67.admin.v1.UnmuteAlarmRequest
+	(*UnmuteAlarmResponse)(nil),      // 9: port67.admin.v1.UnmuteAlarmResponse
+	(*Alarm)(nil),                    // 10: port67.admin.v1.Alarm
+	(AlarmSeverity)(0),               // 11: port67.admin.v1.AlarmSeverity
+	(*AlarmMute)(nil),                // 12: port67.admin.v1.AlarmMute
+	(*timestamppb.Timestamp)(nil),    // 13: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 14: google.protobuf.Duration
 }
 var file_admin_v1_alarm_proto_depIdxs = []int32{
-	9,  // 0: port67.admin.v1.ListAlarmsResponse.alarms:type_name -> port67.admin.v1.Alarm
-	10, // 1: port67.admin.v1.ListAlarmsResponse.severity:type_name -> port67.admin.v1.AlarmSeverity
-	11, // 2: port67.admin.v1.ListAlarmsResponse.mutes:type_name -> port67.admin.v1.AlarmMute
-	12, // 3: port67.admin.v1.ListAlarmHistoryRequest.since:type_name -> google.protobuf.Timestamp
+	10, // 0: port67.admin.v1.ListAlarmsResponse.alarms:type_name -> port67.admin.v1.Alarm
+	11, // 1: port67.admin.v1.ListAlarmsResponse.severity:type_name -> port67.admin.v1.AlarmSeverity
+	12, // 2: port67.admin.v1.ListAlarmsResponse.mutes:type_name -> port67.admin.v1.AlarmMute
+	13, // 3: port67.admin.v1.ListAlarmHistoryRequest.since:type_name -> google.protobuf.Timestamp
 	4,  // 4: port67.admin.v1.ListAlarmHistoryResponse.entries:type_name -> port67.admin.v1.PastAlarm
-	9,  // 5: port67.admin.v1.PastAlarm.alarm:type_name -> port67.admin.v1.Alarm
-	12, // 6: port67.admin.v1.PastAlarm.end_time:type_name -> google.protobuf.Timestamp
-	13, // 7: port67.admin.v1.PastAlarm.duration:type_name -> google.protobuf.Duration
-	13, // 8: port67.admin.v1.MuteAlarmRequest.duration:type_name -> google.protobuf.Duration
-	11, // 9: port67.admin.v1.MuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
-	11, // 10: port67.admin.v1.UnmuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
-	0,  // 11: port67.admin.v1.AlarmService.ListAlarms:input_type -> port67.admin.v1.ListAlarmsRequest
-	2,  // 12: port67.admin.v1.AlarmService.ListAlarmHistory:input_type -> port67.admin.v1.ListAlarmHistoryRequest
-	5,  // 13: port67.admin.v1.AlarmService.MuteAlarm:input_type -> port67.admin.v1.MuteAlarmRequest
-	7,  // 14: port67.admin.v1.AlarmService.UnmuteAlarm:input_type -> port67.admin.v1.UnmuteAlarmRequest
-	1,  // 15: port67.admin.v1.AlarmService.ListAlarms:output_type -> port67.admin.v1.ListAlarmsResponse
-	3,  // 16: port67.admin.v1.AlarmService.ListAlarmHistory:output_type -> port67.admin.v1.ListAlarmHistoryResponse
-	6,  // 17: port67.admin.v1.AlarmService.MuteAlarm:output_type -> port67.admin.v1.MuteAlarmResponse
-	8,  // 18: port67.admin.v1.AlarmService.UnmuteAlarm:output_type -> port67.admin.v1.UnmuteAlarmResponse
-	15, // [15:19] is the sub-list for method output_type
-	11, // [11:15] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	10, // 5: port67.admin.v1.PastAlarm.alarm:type_name -> port67.admin.v1.Alarm
+	13, // 6: port67.admin.v1.PastAlarm.end_time:type_name -> google.protobuf.Timestamp
+	14, // 7: port67.admin.v1.PastAlarm.duration:type_name -> google.protobuf.Duration
+	5,  // 8: port67.admin.v1.PastAlarm.spans:type_name -> port67.admin.v1.AlarmSpan
+	13, // 9: port67.admin.v1.AlarmSpan.start_time:type_name -> google.protobuf.Timestamp
+	13, // 10: port67.admin.v1.AlarmSpan.end_time:type_name -> google.protobuf.Timestamp
+	14, // 11: port67.admin.v1.MuteAlarmRequest.duration:type_name -> google.protobuf.Duration
+	12, // 12: port67.admin.v1.MuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
+	12, // 13: port67.admin.v1.UnmuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
+	0,  // 14: port67.admin.v1.AlarmService.ListAlarms:input_type -> port67.admin.v1.ListAlarmsRequest
+	2,  // 15: port67.admin.v1.AlarmService.ListAlarmHistory:input_type -> port67.admin.v1.ListAlarmHistoryRequest
+	6,  // 16: port67.admin.v1.AlarmService.MuteAlarm:input_type -> port67.admin.v1.MuteAlarmRequest
+	8,  // 17: port67.admin.v1.AlarmService.UnmuteAlarm:input_type -> port67.admin.v1.UnmuteAlarmRequest
+	1,  // 18: port67.admin.v1.AlarmService.ListAlarms:output_type -> port67.admin.v1.ListAlarmsResponse
+	3,  // 19: port67.admin.v1.AlarmService.ListAlarmHistory:output_type -> port67.admin.v1.ListAlarmHistoryResponse
+	7,  // 20: port67.admin.v1.AlarmService.MuteAlarm:output_type -> port67.admin.v1.MuteAlarmResponse
+	9,  // 21: port67.admin.v1.AlarmService.UnmuteAlarm:output_type -> port67.admin.v1.UnmuteAlarmResponse
+	18, // [18:22] is the sub-list for method output_type
+	14, // [14:18] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_alarm_proto_init() }
@@ -655,7 +727,7 @@ func file_admin_v1_alarm_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_alarm_proto_rawDesc), len(file_admin_v1_alarm_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

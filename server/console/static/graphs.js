@@ -131,7 +131,9 @@ async function marksOfDay() {
   /** @type {[import("./history.js").Entry[], {revisions: {revision: string, create_time: string, author: string}[]}]} */
   const [entries, { revisions }] = await Promise.all([pastAlarms(Date.now() - day), get("/v1/config/revisions", { stale: true }).catch(() => ({ revisions: [] }))]);
   return [
-    ...entries.map(({ alarm: a, end_time: end }) => ({ from: Date.parse(a.start_time), to: end ? Date.parse(end) : Infinity, tone: word(a.severity, "ALARM_SEVERITY_"), text: a.title })),
+    ...entries.flatMap(({ alarm: a, end_time: end, spans }) => (spans.length ? spans : [{ start_time: a.start_time, end_time: end ?? "" }]).map((s, i, list) => ({
+      from: Date.parse(s.start_time), to: !end && i === list.length - 1 ? Infinity : Date.parse(s.end_time), tone: word(a.severity, "ALARM_SEVERITY_"), text: a.title,
+    }))),
     ...revisions.map((r) => ({ from: Date.parse(r.create_time), to: Date.parse(r.create_time), tone: "config", text: `Revision ${r.revision} by ${r.author}` })),
   ].filter((m) => m.tone !== "notice");
 }

@@ -4,7 +4,7 @@ import { all } from "./api.js";
 import { el, fill, span, when } from "./dom.js";
 import { table } from "./table.js";
 
-/** @typedef {{alarm: import("./alarms.js").Alarm & {start_time: string, seen_by: string[]}, end_time?: string | null, count: number, duration: string}} Entry */
+/** @typedef {{alarm: import("./alarms.js").Alarm & {start_time: string, seen_by: string[]}, end_time?: string | null, count: number, duration: string, spans: {start_time: string, end_time: string}[]}} Entry */
 
 const every = 5000; // ms between two requests
 /** @type {Record<string, string>} */

@@ -253,6 +253,10 @@ func entryOf(n *memory.Note, a *Alarm) *adminv1.PastAlarm {
 		e.Count, total = uint32(len(spans)), 0
 		for _, s := range spans {
 			total += s.GetEnd() - s.GetStart()
+			e.Spans = append(e.Spans, &adminv1.AlarmSpan{
+				StartTime: timestamppb.New(time.UnixMilli(s.GetStart())),
+				EndTime:   timestamppb.New(time.UnixMilli(s.GetEnd())),
+			})
 		}
 	}
 	if len(n.GetSpans()) == memory.SpansMax { // Only the tallies know the earlier spans.
