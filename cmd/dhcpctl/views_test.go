@@ -257,3 +257,13 @@ func TestViews_OfAPanic(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 }
+
+// A node that only relay agents reach has no subnet on its interface, and that is no problem.
+func TestViews_OfANodeBehindRelayAgents(t *testing.T) {
+	c := newTroubled(t)
+	c.configure("subnets: [{prefix: 10.68.0.0/24}]")
+	c.options.Explainer = c.Explainer()
+	if got := c.views().list(); len(got) > 0 {
+		t.Errorf("got %+v, want no alarm", got)
+	}
+}

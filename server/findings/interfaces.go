@@ -171,7 +171,7 @@ func checkInterface(node string, i *adminv1.ServedInterface, subnets []*adminv1.
 		r.Add(Problem, "ip address add ADDRESS/LENGTH dev "+i.GetName()+"; or "+name,
 			"node %s has no address on %s: clients there get no answer", node, i.GetName())
 	case len(there) == 0:
-		r.Add(Warning, "add a subnet for that link, or "+name+", or remove the interface from the node file",
+		r.examined(Warning, "add a subnet for that link, or "+name+", or remove the interface from the node file",
 			"no subnet contains an address of node %s on %s: clients there get no answer (unknown_link)", node,
 			i.GetName())
 	}

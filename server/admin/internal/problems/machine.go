@@ -118,6 +118,9 @@ func (fi *Finder) addExamined(alarms raised, st *api.ClusterStatus, self string)
 				Details: "node " + self + " does not serve clients on " + i.GetName() + ": " + i.GetTrouble(),
 			}))
 		}
+		// An interface without a subnet may be the way to relay agents that have not sent anything yet. If clients
+		// ask on it, they raise their own alarm.
+		i.RoutedAddresses = append(i.RoutedAddresses, i.GetPrefixes()...)
 		return i.GetTrouble() != ""
 	})
 	f := &findings.Facts{
