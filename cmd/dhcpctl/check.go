@@ -321,8 +321,8 @@ func (t *tool) checkCluster() *cobra.Command {
 		Short: "Check for any problem of the cluster",
 		Long: `Check for any problem of the cluster. The state is the highest severity in dhcpctl alarm
 list: CRITICAL if devices get no address or a wrong one, and WARNING if the service is at
-risk or incomplete. Notices and muted alarms are OK. The first problem is shown with its
-remedy.`,
+risk or incomplete. Notices and muted alarms are OK. The most urgent problem is shown with
+its remedy.`,
 		Example: "  dhcpctl check cluster -o nagios",
 	}, func(c *cobra.Command) (checkResult, error) {
 		st, err := t.judgedStatus(c)
@@ -342,7 +342,11 @@ func clusterResult(st *adminv1.GetStatusResponse) checkResult {
 	}}
 	more := len(all)
 	if out.level != levelOK {
-		out.text, more = alarmWithRemedy(all[0]), more-1
+		// The first alarm may be a less severe cause, whose remedy its consequences share.
+		worst := slices.IndexFunc(all, func(a *adminv1.Alarm) bool {
+			return a.GetMute() == nil && a.GetSeverity() == st.GetProblems().GetSeverity()
+		})
+		out.text, more = alarmWithRemedy(all[max(worst, 0)]), more-1
 	} else { // Without alarms, the first finding describes the nodes.
 		quiet := proto.CloneOf(st)
 		quiet.Problems = &adminv1.ListAlarmsResponse{}

@@ -43,3 +43,17 @@ func TestCheckCluster_CountsWhatClientsGet(t *testing.T) {
 		}
 	}
 }
+
+// A warning that explains a critical alarm stands above it, but the check must say why it is critical.
+func TestCheckCluster_NamesTheWorstAlarm(t *testing.T) {
+	got := clusterResult(&adminv1.GetStatusResponse{Problems: &adminv1.ListAlarmsResponse{
+		Severity: critical,
+		Alarms: []*adminv1.Alarm{
+			{Severity: warning, Details: "the disk is slow", Remedy: "replace the disk"},
+			{Severity: critical, Details: "nothing is committed", Remedy: "replace the disk"},
+		},
+	}})
+	if want := "nothing is committed: replace the disk (and 1 more: dhcpctl status)"; got.text != want {
+		t.Errorf("got %q, want %q", got.text, want)
+	}
+}

@@ -181,7 +181,7 @@ func (r *Report) Add(v Verdict, remedy, format string, args ...any) {
 }
 
 // nodes returns the examined nodes. While the caller checks a node of an earlier release, whose alarms lack
-// its disk and its site's certificate, Add adds all findings.
+// its disk, its subnets and its site's certificate, Add adds all findings.
 func (r *Report) nodes(f *Facts) iter.Seq[Node] {
 	return func(yield func(Node) bool) {
 		listed := r.listed

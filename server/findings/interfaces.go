@@ -19,7 +19,7 @@ func checkInterfaces(f *Facts, r *Report) {
 			checkInterface(self, i, nil, r)
 		}
 	}
-	for _, n := range f.Nodes {
+	for n := range r.nodes(f) {
 		if len(n.GetInterfaces()) == 0 && !f.isWitness(n.GetNodeName()) {
 			r.Add(Problem, "check interfaces in its node file, and the output of ip address", "node %s serves no "+
 				"interface",

@@ -216,7 +216,7 @@ var table = []row{
 		"server/dnsupdate/gss", shell, []string{"internal/shellword", "storage/config", "storage/zone"},
 		[]string{"github.com/jcmturner/gokrb5/v8/...", "github.com/miekg/dns", "golang.org/x/sync/singleflight"}, "Kerberos",
 	},
-	{"server/findings", shell, []string{"internal/feature", "proto/admin/v1"}, []string{"google.golang.org/protobuf/..."}, "evaluates the data that nodes report through the API"},
+	{"server/findings", shell, []string{"internal/feature", "internal/storage/diskspace", "proto/admin/v1"}, []string{"google.golang.org/protobuf/..."}, "evaluates the data that nodes report through the API"},
 	{"server/admin/gate", shell, []string{"internal/recent", "proto/admin/v1", "storage/access"}, []string{"golang.org/x/crypto/argon2"}, "password hashing"},
 	{"server/admin", shell, []string{"internal/beat", "internal/certs", "server/reservationapi", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin", "server/tap", "storage", "storage/access", "storage/config", "storage/history", "storage/lease", "storage/receiver", "storage/zone", "server/admin/internal/..."}, []string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/accounts", shell, []string{"server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/gate", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/reservations", "server/admin/signin", "storage", "storage/access", "storage/history", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},

@@ -59,7 +59,15 @@ type Finder struct {
 
 // Report returns the report of this node. It calls no other node.
 func (fi *Finder) Report() (r NodeReport) {
-	defer func() { _ = recover() }() // The evaluation of the alarms has the same panic, and reports it.
+	defer func() {
+		if recover() != nil { // The evaluation has the same panic. It keeps the earlier alarms, and adds one.
+			last, own := fi.alarms.last(), raised{}
+			for subject := range last.alarms {
+				own[subject] = last.Alarm(subject)
+			}
+			r.addAlarms(own, last)
+		}
+	}()
 	list, st := fi.UnservedReports(), fi.Cluster.Status()
 	r = NodeReport{UnservedClients: UnservedClientsOf(list), Shared: fi.seen(nil), Site: fi.siteCertificate()}
 	r.addAlarms(fi.ownAlarms(&st, list), fi.alarms.last())

@@ -21,6 +21,7 @@ import (
 	"port67/server/admin/internal/api"
 	"port67/server/findings"
 	"port67/storage"
+	"port67/storage/config"
 )
 
 const freeRemedy = "free some space, enlarge the disk, or set a smaller history.size in the node file"
@@ -68,7 +69,7 @@ func (fi *Finder) addForeign(alarms raised, self string) {
 			Text: "not part of this cluster, and not in known-servers",
 		}
 		where := fmt.Sprintf("the DHCP server %v (%s) on %s", f.Addr,
-			strings.ReplaceAll(fmt.Sprintf("% x", f.Hardware), " ", ":"), f.Interface)
+			config.FormatHardware([]byte(f.Hardware)), f.Interface)
 		switch {
 		case f.Known || f.Heard == 0:
 		case server.IsStray(f.Heard, f.Named):

@@ -28,9 +28,14 @@ func (k alarmKind) explains(other alarmKind) bool {
 // clients keep asking, so a known cause replaces them, and counts their devices.
 func (r raised) explain() {
 	list := slices.SortedFunc(maps.Values(r), byUrgency)
+	causes := map[alarmKind]int{} // There may be thousands of alarms, but they have few kinds.
 	for _, a := range list {
 		k := kindOf(a)
-		at := slices.IndexFunc(list, func(c *Alarm) bool { return kindOf(c).explains(k) })
+		at, known := causes[k]
+		if !known {
+			at = slices.IndexFunc(list, func(c *Alarm) bool { return kindOf(c).explains(k) })
+			causes[k] = at
+		}
 		switch {
 		case at < 0:
 		case k == offersLost || k == offersUntaken:
