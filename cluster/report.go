@@ -134,7 +134,9 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 	r.health.SetAnswered(id, reply.Answered)
 	for _, h := range reply.GetHealth() {
 		r.health.SetAnswered(storage.NodeID(h.GetId()), h.Answered)
+		r.health.SetDiskLow(storage.NodeID(h.GetId()), h.GetDiskLow())
 	}
+	r.health.SetDiskLow(id, reply.GetDiskLow())
 	if at := r.replica.position().index; reply.GetMembersIndex() > at && r.members.Learn(reply.GetMembers()) {
 		r.members.NoteChange()
 	}
@@ -346,6 +348,7 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 		Applied:  position.index,
 		Commit:   n.raft.CommitIndex(),
 		Answered: n.reporter.answered(),
+		DiskLow:  n.data.space.low(),
 	}
 	if position.index > in.GetApplied() {
 		reply.MembersIndex = position.index
@@ -370,7 +373,7 @@ func (r *reporter) healthOfOthers() []*peerv1.MemberHealth {
 		h := &peerv1.MemberHealth{
 			Id: string(m.ID), Applied: p.Applied, Trouble: p.Trouble, Voter: voters[m.ID], LastContactMillis: -1,
 			Mark: fence.ToProto(m.ID, r.fence.marks.Get(m.ID)), Answered: p.Answered, Deaf: r.leadership.deaf(m.ID),
-			Split: p.Split,
+			Split: p.Split, DiskLow: p.DiskLow,
 		}
 		if !p.LastContact.IsZero() {
 			h.LastContactMillis = time.Since(p.LastContact).Milliseconds()

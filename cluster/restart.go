@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/internal/feature"
+	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -173,6 +174,10 @@ func (n *Node) restartRefusal(ctx context.Context, id storage.NodeID) string {
 	}
 	if st.LossesBearable < 1 {
 		return "the cluster cannot tolerate the loss of a node; at a quiet time, run systemctl restart port67 there"
+	}
+	site := survival.SiteOf(st.Members)
+	if i := site.Index(id); i >= 0 && site.FullDisks(0) == 0 && site.FullDisks(survival.Only(i)) != 0 {
+		return "without it, too few disks have room for new leases; dhcpctl status names the full disks"
 	}
 	return ""
 }

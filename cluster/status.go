@@ -101,7 +101,7 @@ func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) Me
 	m := MemberStatus{Node: node, Leader: node.ID == leader.id}
 	if node.ID == n.id {
 		m.Alive, m.Trouble, m.Split, m.Answered = true, n.trouble(), n.isSplit(), n.reporter.answered()
-		m.Lag = top - min(top, n.replica.position().index)
+		m.Lag, m.DiskLow = top-min(top, n.replica.position().index), n.data.space.low()
 		return m
 	}
 	p := n.health.Peer(node.ID)
@@ -114,7 +114,7 @@ func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) Me
 		m.Answered = p.Answered
 	}
 	m.Trouble, m.Lagging = n.health.Diagnose(node.ID)
-	m.Split = p.Split
+	m.Split, m.DiskLow = p.Split, p.DiskLow
 	return m
 }
 

@@ -30,7 +30,7 @@
 //	unserved.go               counters of the links whose clients get no address
 //	waiting.go                the clients that are still without an address
 //	recovery.go               the outcome for pools that are closed after a restore
-//	untaken.go                the count of offers that no client accepts
+//	results.go                the evidence of whether clients get addresses from this node's answers
 //	report.go                 reporting of outcomes to the observer and the log
 //	remember.go               recording of each client's last message (package lastseen)
 //	explain.go explain6.go    dry runs of a message (package explanation has the wording)

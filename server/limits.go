@@ -1,8 +1,6 @@
 package server
 
 import (
-	"time"
-
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/server/wire4"
@@ -13,9 +11,7 @@ import (
 // Admit before any other work, so Admit reads only the first octets, never waits, and keeps no reference.
 func (s *Server) Admit(in Datagram) bool {
 	g := glance(&in)
-	if s.broadcasts != nil && (g.Purpose == answering.Discover || g.Purpose == answering.Request) {
-		s.noteBroadcast(&in, g)
-	}
+	s.noteBroadcast(&in, g)
 	l, name := s.limits.Check(&in.Ingress, in.Heard, &g)
 	if l == 0 {
 		return true
@@ -23,20 +19,6 @@ func (s *Server) Admit(in Datagram) bool {
 	s.limited(l, name, &in, &g)
 	s.observer.Ended(g.Kind, outcome.RateLimited, 0)
 	return false
-}
-
-// broadcastTable records the sources of broadcasts. Note must not block, or keep its arguments' slices.
-type broadcastTable interface {
-	Note(answering.Ingress, answering.PacketSummary, time.Time)
-}
-
-// noteBroadcast tells Options.Broadcasts. A DHCPv6 relay agent without a link-address is known by its
-// source.
-func (s *Server) noteBroadcast(in *Datagram, g answering.PacketSummary) {
-	if in.Ingress.Dst.Is6() && wire6.Relayed(in.Payload) && !g.Relay.IsGlobalUnicast() {
-		g.Relay = in.Ingress.Src.Addr()
-	}
-	s.broadcasts.Note(in.Ingress, g, in.Heard)
 }
 
 // glance summarizes a DHCPv4 or DHCPv6 datagram without parsing it fully.

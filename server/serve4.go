@@ -56,7 +56,7 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 		}
 		o = s.blameRecovery4(b, o)
 		s.remember4(b, began, o)
-		s.untaken.note4(b, o, began)
+		s.noteResult4(b, o, err)
 	}
 	o = s.ended(&b.query, in, began, o, err)
 	s.countUnserved4(b, o, err)
@@ -164,7 +164,7 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 	d := &b.decision
 	for range offerTries {
 		now := s.clock.Now()
-		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.balancer.Handover(self.Leader, now)
+		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.handover(self.Leader, &b.in, now)
 		offers := s.offers.At(now, b.exchange)
 		self.Offers = offers
 		s.look(b, offers)

@@ -37,7 +37,7 @@ func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 		o, err = s.exchange6(ctx, b)
 		o = s.blameRecovery6(b, o)
 		s.remember6(b, began, o)
-		s.untaken.note6(b, o, began)
+		s.noteResult6(b, o, err)
 	}
 	s.ended6(b, began, o, err)
 	b.decision, b.given, b.noPrefix = dhcp6.Decision{}, [2]lastseen.Lease{}, 0
@@ -132,7 +132,7 @@ func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 	self.Upper, self.Anchored = s.time.Upper()
 	for range offerTries {
 		now := s.clock.Now()
-		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.balancer.Handover(self.Leader, now)
+		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.handover(self.Leader, &b.in, now)
 		offers := s.offers.At(now, b.exchange)
 		self.Offers = offers
 		s.look(b, offers)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"port67/internal/recent"
+	"port67/internal/server/results"
 	"port67/internal/warnings"
 	"port67/server/answering"
 	"port67/server/dhcp4"
@@ -212,12 +213,13 @@ type Server struct {
 	omissions  omissionTable
 	unserved   unservedTable
 	waiting    waitingTable
-	untaken    untakenOffers
+	pauses     results.Pauses
 	clones     *exchange.Clones
 	sightings  sightings
 	seen       *lastseen.Store
 
 	broadcasts  broadcastTable
+	results     resultTable // broadcasts, if it has these methods
 	canHandOver atomic.Bool // answering.CanHandOver at the last decision
 }
 
@@ -233,7 +235,7 @@ func New(o Options) *Server {
 		o.Turns = noTurns{}
 	}
 	watched := limit(o.WatchedMax, 65_536)
-	return &Server{
+	s := &Server{
 		self: o.Self, cluster: o.Cluster,
 		reader: o.Reader, proposer: o.Proposer, time: o.Timekeeper, notifier: o.Notifier,
 		sender: o.Sender, sender6: o.Sender6, turns: o.Turns, broadcasts: o.Broadcasts,
@@ -255,6 +257,10 @@ func New(o Options) *Server {
 		balancer: exchange.NewBalancer(o.Self, cmp.Or(o.BalanceInterval, exchange.BalanceInterval),
 			limit(o.BalanceMessages, exchange.BalanceMessages)),
 	}
+	if s.results, _ = o.Broadcasts.(resultTable); s.results != nil {
+		s.results.CompareWith(s.peers.Reported)
+	}
+	return s
 }
 
 // noTurns implements Turns for callers that serve one message at a time.
@@ -278,7 +284,10 @@ func (s *Server) HeardBy(from storage.NodeID, x answering.Exchange, heard bool) 
 }
 
 // Connected records that the connection from another node was opened or closed.
-func (s *Server) Connected(from storage.NodeID, is bool) { s.peers.Connected(from, is) }
+func (s *Server) Connected(from storage.NodeID, is bool) {
+	s.peers.Connected(from, is)
+	s.pauses.Reset()
+}
 
 // OfferedElsewhere records that another node has offered an address to the client of x. If offered is
 // invalid, that node has answered x without an offer.

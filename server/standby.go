@@ -145,7 +145,8 @@ func (s *Server) count(m *pendingMessage, o outcome.Outcome) {
 // answer.
 func (s *Server) assign(m *pendingMessage) {
 	m.first = ""
-	turn := answering.Turn{Node: s.self, Leader: m.roles.leader, Handover: m.roles.handover, Peers: s.peers}
+	turn := answering.Turn{Node: s.self, Leader: m.roles.leader, Peers: s.peers}
+	turn.Handover = max(m.roles.handover, s.pauses.Handover(m.in.Heard))
 	if m.in.Ingress.Dst.Is6() {
 		b := s.buffers6.Get().(*buffers6)
 		defer s.buffers6.Put(b)

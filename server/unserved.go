@@ -25,8 +25,8 @@ const (
 	// So a stray packet and its duplicates raise no alarm (design/admin.md#clients-without-an-address).
 	messagesMin    = 3
 	persistenceMin = 10 * time.Second
-	// An offer counts as an attempt if its client has been trying for retryingSecs. A client that receives the
-	// offer has accepted it after acceptMax.
+	// A client that gets offers counts as waiting if it has been trying for retryingSecs. A client that receives
+	// an offer has accepted it after acceptMax.
 	retryingSecs = 10
 	acceptMax    = 5 * time.Second
 	// unservedMemory is the time after the last message at which a cause is forgotten. Clients without an
@@ -204,13 +204,10 @@ func (s *Server) countUnserved4(b *buffers4, o outcome.Outcome, err error) {
 	if q.Type != dhcp4.Discover && q.Type != dhcp4.Request && q.Type != 0 {
 		return
 	}
-	if failsInCluster(o) && d.Path.Link != "" && q.CIAddr.IsUnspecified() {
+	if waits(o, q.Secs) && d.Path.Link != "" && q.CIAddr.IsUnspecified() {
 		s.noteWaiting(d.Key, UnservedCause{Outcome: o})
 	}
-	if o != outcome.Offered || q.Secs < retryingSecs {
-		o = causeOf(o)
-	}
-	if o == 0 {
+	if o = causeOf(o); o == 0 {
 		return
 	}
 	cause := UnservedCause{Outcome: o, Link: d.Path.Link}
@@ -243,7 +240,7 @@ func (s *Server) countUnserved6(b *buffers6, o outcome.Outcome, err error) {
 	if o == outcome.OtherServer || !asks && o != outcome.SendFailed {
 		return
 	}
-	if failsInCluster(o) && q.Has(dhcp6.IANA) {
+	if waits(o, q.Elapsed()/100) && q.Has(dhcp6.IANA) {
 		s.noteWaiting(dhcp6.Machine(q), UnservedCause{Outcome: o})
 	}
 	count := func(o outcome.Outcome, prefixes bool) {
@@ -264,10 +261,7 @@ func (s *Server) countUnserved6(b *buffers6, o outcome.Outcome, err error) {
 	if b.noPrefix != 0 {
 		count(b.noPrefix, true)
 	}
-	if o != outcome.Offered || q.Elapsed() < retryingSecs*100 {
-		o = causeOf(o)
-	}
-	if o == 0 {
+	if o = causeOf(o); o == 0 {
 		return
 	}
 	if onlyPrefixes := q.Has(dhcp6.IAPD) && !q.Has(dhcp6.IANA); !onlyPrefixes || b.noPrefix == 0 {
@@ -361,10 +355,6 @@ func (c *unservedCounter) persists(v storage.View, offers answering.Offers) bool
 	case outcome.OtherServer:
 		_, member := v.OwnerOfAddress(c.Addr)
 		return c.confirmed && !member && !isKnown(v, c.Addr)
-	case outcome.Offered: // One client that ignores offers, such as a monitoring check, is not a broken link.
-		if len(c.clients) < messagesMin || c.overdue.Time.IsZero() || c.overdue.servedSince(v, c.Prefixes) {
-			return false
-		}
 	case outcome.SendFailed: // The lease of a lost ACK is no proof that its client was served.
 		return c.confirmed && !slices.ContainsFunc(v.Held(c.Last.key), func(l lease.Lease) bool {
 			return l.Status == lease.Bound && l.Last > c.Last.upper

@@ -51,6 +51,12 @@ func failsInCluster(o outcome.Outcome) bool {
 	return false
 }
 
+// waits reports whether a client that has been trying for some seconds is without an address after the
+// outcome o, although its link has no cause for that.
+func waits(o outcome.Outcome, seconds uint16) bool {
+	return failsInCluster(o) || o == outcome.Offered && seconds >= retryingSecs
+}
+
 // noteWaiting records that a client has just got no address.
 func (s *Server) noteWaiting(key lease.Key, cause UnservedCause) {
 	since := waitingSince{cause: cause, time: s.clock.Now()}

@@ -161,6 +161,15 @@ func (t *Table) SetAnswered(id storage.NodeID, count *uint64) {
 	t.peers[id] = p
 }
 
+// SetDiskLow records what the answer to a report says about the disk of a member.
+func (t *Table) SetDiskLow(id storage.NodeID, low bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.peers[id]
+	p.DiskLow = low
+	t.peers[id] = p
+}
+
 // RunsTwice reports whether two processes have reported as one member since the given time. One of them then
 // runs on a copy of the other's data folder.
 func (t *Table) RunsTwice(id storage.NodeID, since time.Time) bool {

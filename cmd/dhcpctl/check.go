@@ -350,7 +350,7 @@ func clusterResult(st *adminv1.GetStatusResponse) checkResult {
 	} else { // Without alarms, the first finding describes the nodes.
 		quiet := proto.CloneOf(st)
 		quiet.Problems = &adminv1.ListAlarmsResponse{}
-		out.text = findings.Examine(&findings.Facts{Status: quiet})[0].Text
+		out.text = findings.Examine(&findings.Facts{Status: quiet})[0].Text + confirmationOf(st.GetProblems())
 	}
 	if more > 0 && out.level == levelOK {
 		out.text += fmt.Sprintf(" (notices and muted alarms: %d)", more)

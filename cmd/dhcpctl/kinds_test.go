@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"port67/internal/server/hearing"
+	"port67/internal/server/results"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -130,19 +131,19 @@ func missingInterface(c *troubled) {
 	c.options.Unserved = func() map[string]string { return map[string]string{"eth7": "it is gone"} }
 }
 
-// oneRelay is a relay agent that only n1 receives, because the other nodes have no route to it.
-type oneRelay struct{}
+// oneRelay is a relay agent that sends to all nodes. The function completes the source of a member.
+type oneRelay func(s *hearing.Source, member int)
+
+func measured(f oneRelay) cause { return func(c *troubled) { c.options.Sources = f } }
 
 func (oneRelay) Forget(*admin.ClusterStatus, netip.Addr) {}
 
-func (oneRelay) Reports(st *admin.ClusterStatus, _ time.Duration) map[storage.NodeID]*hearing.Report {
+func (f oneRelay) Reports(st *admin.ClusterStatus, _ time.Duration) map[storage.NodeID]*hearing.Report {
 	all, now := map[storage.NodeID]*hearing.Report{}, time.Now().UnixMilli()
 	for i, m := range st.Members {
 		s := hearing.Source{Link: "10.68.0.0/24", Relay: netip.MustParseAddr("10.68.0.1"), Evidence: hearing.Evidence{Last: now}}
-		if i > 0 {
-			s.Fault = "it has no route"
-		}
-		all[m.Node.ID] = &hearing.Report{At: now, Sources: []hearing.Source{s}}
+		f(&s, i)
+		all[m.Node.ID] = &hearing.Report{At: now, Sources: []hearing.Source{s}, Addresses: []netip.Addr{netip.MustParseAddr("10.67.0.67")}}
 	}
 	return all
 }
@@ -178,7 +179,9 @@ func causes() map[string]cause {
 		"calls_fail":         partial(membership.Cause{}),
 		"disk_slow":          partial(membership.Cause{Disk: true}),
 		"node_far":           partial(membership.Cause{Far: true}),
-		"offers_lost":        refused(outcome.Offered, 1, false),
+		"offers_lost": measured(func(s *hearing.Source, _ int) {
+			s.Results.Stuck = results.Stuck{Clients: 3, Since: s.Last, Last: s.Last}
+		}),
 		"link_unserved":      refused(outcome.NoIdentifier, 1, false),
 		"unknown_link":       refused(outcome.UnknownLink, 0, false),
 		"relay_refused":      refused(outcome.UnknownRelay, 1, false),
@@ -188,14 +191,23 @@ func causes() map[string]cause {
 		"stray_reply":        overheard(1),
 		"unknown":            reported(admin.NodeReport{Alarms: map[string]string{"weather": "it rains"}}),
 		"interface_unserved": missingInterface,
-		"link_at_risk":       func(c *troubled) { c.options.Sources = oneRelay{} },
+		"link_at_risk": measured(func(s *hearing.Source, member int) {
+			if member > 0 {
+				s.Fault = "it has no route"
+			}
+		}),
 		"boot_files_missing": func(c *troubled) { c.options.Boot = noBootFiles{} },
 		"link_deserted": func(c *troubled) {
 			missingInterface(c)
 			c.status = func(st *admin.ClusterStatus) { st.Members, st.LossesBearable = st.Members[:1], 0 }
 		},
-		"offers_untaken": func(c *troubled) {
-			c.options.Exchanges = func() admin.Exchanges { return admin.Exchanges{Untaken: 90, UntakenFor: time.Hour} }
+		"offers_untaken": measured(func(s *hearing.Source, member int) {
+			if s.Results.Finished = s.Last - 1000; member == 0 {
+				s.To, s.Results.Stuck = netip.MustParseAddr("10.67.0.67"), results.Stuck{Since: s.Last - 2000, Until: s.Last + 1000}
+			}
+		}),
+		"port_closed": func(c *troubled) {
+			c.options.ClosedPorts = func() map[string]string { return map[string]string{"kea.listen": "in use"} }
 		},
 		"option_omitted": func(c *troubled) {
 			c.options.Omissions = func() []server.Omission { return []server.Omission{{Code: 43, Replies: 1, Size: 576}} }

@@ -21,7 +21,7 @@ func (t *tool) relayForget() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:   "forget ADDRESS",
 		Short: "Forget a relay agent that is gone",
-		Long: `Make the running nodes forget a relay agent, for example one that was given up, or that
+		Long: `Make the nodes forget a relay agent, for example one that was given up, or that
 only a test has used. Otherwise they remember it for seven days. Clients are not affected,
 and the next message of the agent adds it again.`,
 		Example: "  dhcpctl relay forget 10.70.0.1",
@@ -48,7 +48,10 @@ links to which nodes are attached. Agents that forward the same clients share a 
 
 HEARD BY lists the nodes that receive the messages, or would receive them through an
 anycast or service address. A node with a question mark has no evidence yet, for example
-because it has started after the last message. The command works without a quorum.`,
+because it has started after the last message. The command works without a quorum.
+
+With -o wide, PROVEN lists the nodes whose replies are known to reach the clients, and
+CONFIRMED is the time at which the last new client got an address.`,
 		Example: "  dhcpctl relay list",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -70,8 +73,8 @@ because it has started after the last message. The command works without a quoru
 
 // relayTable prints relay agents as a table.
 func (t *tool) relayTable(relays []*adminv1.Relay, wide bool) error {
-	table := columns{names: []string{"RELAY AGENT", "SUBNETS", "HEARD BY", "LAST MESSAGE", "+MISSED " +
-		"BY", "PROBLEM"}}
+	table := columns{names: []string{"RELAY AGENT", "SUBNETS", "HEARD BY", "LAST MESSAGE", "+MISSED BY",
+		"PROBLEM", "+PROVEN", "+CONFIRMED"}}
 	for _, r := range relays {
 		ways, nodes, last, problem := slices.Clone(r.GetAddresses()), slices.Clone(r.GetHeardBy()), none, none
 		if r.GetDirect() {
@@ -86,8 +89,12 @@ func (t *tool) relayTable(relays []*adminv1.Relay, wide bool) error {
 		if r.GetProblem() != "" {
 			problem = r.GetProblem() + "; " + r.GetRemedy()
 		}
+		confirmed := none
+		if r.GetConfirmTime() != nil {
+			confirmed = clock(r.GetConfirmTime())
+		}
 		table.add(joinWords(ways), joinWords(r.GetSubnets()), orNone(joinWords(nodes)), last,
-			orNone(joinWords(r.GetMissedBy())), problem)
+			orNone(joinWords(r.GetMissedBy())), problem, orNone(joinWords(r.GetProven())), confirmed)
 	}
 	return table.print(t.out, wide)
 }

@@ -83,7 +83,7 @@ func problemsOfOlderNode(st *adminv1.GetStatusResponse, more []*adminv1.Alarm, f
 // printStatus prints the first screen.
 func (t *tool) printStatus(st *adminv1.GetStatusResponse, wide bool) error {
 	list := st.GetProblems()
-	fmt.Fprintf(t.out, "%v: %s\n\n", levelOf(list.GetSeverity()), list.GetVerdict())
+	fmt.Fprintf(t.out, "%v: %s%s\n\n", levelOf(list.GetSeverity()), list.GetVerdict(), confirmationOf(list))
 	var p pairs
 	p.add("nodes", fmt.Sprintf("%d of %d running; leader: %s; answered by %s", runningNodes(st),
 		len(st.GetNodes()), cmp.Or(st.GetLeaderName(), "none known"), nameOr(st.GetNodeName(), st.GetNodeId())))
@@ -110,6 +110,14 @@ func (t *tool) printStatus(st *adminv1.GetStatusResponse, wide bool) error {
 	}
 	_, err := fmt.Fprintln(t.err, "\nEarlier problems: dhcpctl alarm history")
 	return err
+}
+
+// confirmationOf returns the clause that says on which evidence a green verdict rests.
+func confirmationOf(list *adminv1.ListAlarmsResponse) string {
+	if list.GetConfirmation() == "" || levelOf(list.GetSeverity()) != levelOK {
+		return ""
+	}
+	return "; " + list.GetConfirmation()
 }
 
 // printProblems prints a line for each problem. The first problem also has its details and its remedy.

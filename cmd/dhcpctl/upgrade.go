@@ -290,6 +290,8 @@ func obstaclesOfLosses(losses []*adminv1.Loss, allowOutage bool) (out []string) 
 		effect := "if node " + l.GetNode() + " is stopped, " + l.GetText()
 		switch {
 		case l.GetNode() == "":
+		case l.GetRemedy() != "":
+			return []string{effect + "; " + l.GetRemedy()}
 		case l.GetQuorumLost():
 			return []string{effect + "; let a second node serve clients, or restart the nodes by hand at a quiet time"}
 		case len(l.GetSubnets()) > 0 && !allowOutage:

@@ -169,7 +169,7 @@ func TestViews_AgreeOnEveryKind(t *testing.T) {
 
 func TestViews_OfAHealthyCluster(t *testing.T) {
 	got, code := newTroubled(t).views().run("status")
-	const want = `OK: no problem is known
+	const want = `OK: no problem is known; not confirmed: no new client has got an address yet
 
 nodes     3 of 3 running; leader: n1; answered by n1
 survives  can lose 1 more node

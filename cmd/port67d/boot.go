@@ -74,7 +74,7 @@ func (s *nodeSettings) secrets() []bootserver.Secret {
 }
 
 // listenForBoot opens the sockets for boot files.
-func (n *node) listenForBoot() error {
+func (n *node) listenForBoot() {
 	s, rate := n.settings, int64(0)
 	if s.BootFolder != "" { // A host can have thousands of interfaces.
 		rate = s.bootRate("/sys/class/net")
@@ -85,6 +85,7 @@ func (n *node) listenForBoot() error {
 	n.boot = bootserver.New(bootserver.Options{
 		Node: s.Name, Folder: s.BootFolder, Rate: rate, Read: n.Read, Count: n.counts.BootRequest, Log: n.log,
 		Witness: s.Witness, InTouch: func() bool { return n.cluster.InTouch() }, Secrets: s.secrets(),
+		Opened: func(err error) { n.closed.note("boot.folder", err) },
 	})
-	return n.boot.Listen()
+	n.boot.Listen()
 }

@@ -1,11 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -52,6 +52,7 @@ type node struct {
 	admin     *admin.Server
 	counts    *metrics.Metrics
 	readiness readiness
+	closed    closedPorts
 	pages     net.Listener   // listener for /metrics, /healthz and /readyz; nil if off
 	leaseLog  *leaselog.Log  // nil if the lease log is off
 	tracer    *traces.Tracer // nil if tracing is off
@@ -78,6 +79,7 @@ func build(s nodeSettings, log *slog.Logger, logDropped func() uint64) (*node, e
 
 func (n *node) open() (err error) {
 	s, log := n.settings, n.log
+	n.closed.log, n.closed.why = log, map[string]string{}
 	n.readiness = readiness{file: s.ReadyFile, why: n.unready, log: log}
 	n.counts = metrics.New(metrics.Options{
 		Version: version(), Reader: n, Stats: n.stats, Alive: n.alive, Ready: n.readiness.check, Profiles: s.Profiles,
@@ -87,14 +89,14 @@ func (n *node) open() (err error) {
 		Unserved: func() map[string]string { return n.listener.Unserved() }, Impairments: n.impairments,
 		UnservedClients: func() []server.UnservedClients { return n.server.UnservedClients() },
 		SharedAddresses: func() map[string]int { return n.admin.CountSharedAddresses() },
-		Untaken:         func() (uint64, time.Duration) { return n.server.UntakenOffers() },
 	})
 	warnOfAddresses(s, log)
 	messages := new(tap.Tap)
 	n.seen, n.sources = newLastMessages(s, log), n.newSources()
-	if err = errors.Join(n.listen(messages), n.listenForBoot()); err != nil {
+	if err = n.listen(messages); err != nil {
 		return err
 	}
+	n.listenForBoot()
 	promoteAfter, _ := time.ParseDuration(voteAfter) // An empty text gives 0, which selects the default.
 	n.cluster.Node, err = cluster.Open(s.Virtual.adapt(breakable(cluster.Options{
 		Dir: s.Data, Node: info(s, n.listener.Addresses()), Logger: log, Observer: n.counts,
@@ -136,7 +138,7 @@ func (n *node) openForOperators(messages *tap.Tap) (err error) {
 	_, _ = site.current() // It logs the result.
 	n.admin, err = admin.NewServer(admin.Options{
 		Site: site.current, Names: s.AdminNames, Certificates: n.cluster,
-		Cluster: n.cluster, ListenTCP: listenTCP,
+		Cluster: n.cluster, ListenTCP: n.listenForAdmin, ClosedPorts: n.closed.list,
 		Socket: s.AdminSocket, SocketGroup: s.AdminGroup, Listen: s.AdminListen,
 		Identity: n.cluster.identity, Log: log, Explainer: explainer{n.server, n.listener, n.cluster, n.uplinks},
 		Unserved: n.listener.Unserved, Recaller: n.server, Tap: messages, Web: web, SignIn: provider,
@@ -153,17 +155,10 @@ func (n *node) openForOperators(messages *tap.Tap) (err error) {
 		AskReport: n.cluster.AskReport, Work: n.work, Omissions: n.server.Omissions, Boot: n.boot,
 		Memory: filepath.Join(s.Data, memoryFile),
 	})
-	if err != nil || s.MetricsListen == "" {
-		return err
+	if err == nil && s.MetricsListen != "" {
+		n.pages = gate.Bound(n.closed.listen("metrics.listen", s.MetricsListen))
 	}
-	pages, err := listenTCP("tcp", s.MetricsListen)
-	if err != nil {
-		return fmt.Errorf("metrics listen %s: %w: choose another address or stop the process that uses "+
-			"it (ss -ltnp)",
-			s.MetricsListen, err)
-	}
-	n.pages = gate.Bound(pages)
-	return nil
+	return err
 }
 
 // listen opens the sockets for clients.
@@ -184,6 +179,7 @@ func (n *node) listen(messages *tap.Tap) (err error) {
 		Tap:      messages,
 		Overhear: func(r server.OverheardReply) { n.server.Overhear(r) },
 		Admit:    func(in server.Datagram) bool { return n.server.Admit(in) },
+		Arrived:  func(in server.Datagram) { n.server.Arrived(in) },
 		Observer: n.counts, LinksOf: n.linksOf, Standby: standby{n},
 		Congested: func() bool { return n.server.Congested() },
 		RARP: listen.RARPOptions{
@@ -303,6 +299,7 @@ func (n *node) unready() error {
 	if now.unheard == "" && !now.shares {
 		now.unheard = n.unfit()
 	}
+	now.unheard = cmp.Or(now.unheard, n.sources.Fitness().Ready)
 	if now.unheard == "" {
 		if why := n.sources.Table.Useless(n.host(), time.Now()); why != "" {
 			now.unheard = "this node cannot reply to any of its recent clients: " + why
@@ -409,7 +406,6 @@ func (n *node) traffic() []admin.Traffic {
 // exchanges returns the exchange counters of the metrics for the admin API.
 func (n *node) exchanges() (e admin.Exchanges) {
 	e.Ended, e.Answered, e.AnswerTime = n.counts.Exchanges()
-	e.Untaken, e.UntakenFor = n.counts.Untaken()
 	e.Listener = n.listener
 	return e
 }

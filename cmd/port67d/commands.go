@@ -11,7 +11,9 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"os/user"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -299,7 +301,11 @@ does not hold.`,
 			}
 			if err == nil {
 				_, unusable := newSiteCertificate(&s, slog.New(slog.DiscardHandler)).current()
-				err = errors.Join(checkHost(s), unusable)
+				warnings, taken := checkPorts(&s)
+				for _, w := range warnings {
+					fmt.Fprintf(out, "warning: %s; the node would serve DHCP without this part\n", w)
+				}
+				err = errors.Join(checkHost(s), unusable, taken)
 			}
 			if wrong = append(wrong, err); err == nil {
 				fmt.Fprintf(out, "%s: good\n", node.Value)
@@ -357,12 +363,17 @@ func prefixesOf(i net.Interface) (out []netip.Prefix) {
 	return out
 }
 
-// checkHost checks that this host has the interfaces and the peer address of s.
+// checkHost checks that this host has the interfaces, the peer address and the group of s.
 func checkHost(s nodeSettings) error {
 	var wrong []error
 	for _, name := range s.Interfaces {
 		if _, err := net.InterfaceByName(name); err != nil {
 			wrong = append(wrong, fmt.Errorf("interfaces: %s: this host has no such interface; see: ip link", name))
+		}
+	}
+	if _, numeric := strconv.Atoi(s.AdminGroup); s.AdminGroup != "" && s.AdminSocket != "" && numeric != nil {
+		if _, err := user.LookupGroup(s.AdminGroup); err != nil {
+			wrong = append(wrong, fmt.Errorf("admin.group: %s: this host has no such group; see: getent group", s.AdminGroup))
 		}
 	}
 	addrs, err := net.InterfaceAddrs()

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"port67/internal/beat"
@@ -11,6 +13,7 @@ import (
 	"port67/server/answering"
 	"port67/server/listen"
 	"port67/storage"
+	"port67/storage/config"
 )
 
 // clientListener connects a node to its DHCP clients. listen.Listener implements it with sockets and
@@ -72,12 +75,14 @@ func (n *node) stuck() error {
 const holdEvery, lookEvery = 125 * time.Millisecond, 500 * time.Millisecond
 
 // holdAddresses keeps the service addresses that are assigned to this node on this machine. A node that has
-// lost contact with the leader releases them, because another node has taken them over by then.
+// lost contact with the leader holds those that no other node has.
 func (n *node) holdAddresses(ctx context.Context) error {
 	told := ""
 	for {
 		var mine, all []netip.Addr
 		var others [][]netip.Addr
+		var patience time.Duration
+		var outdone string
 		every, inTouch := lookEvery, n.cluster.InTouch()
 		n.cluster.Read(func(v storage.View) {
 			if v.Config() == nil || !v.Config().HasServiceAddresses() {
@@ -85,6 +90,11 @@ func (n *node) holdAddresses(ctx context.Context) error {
 			}
 			if every = holdEvery; inTouch {
 				mine, others = serviceAddresses(v, n.cluster.Self())
+			} else {
+				patience = patienceOf(v, n.cluster.Self())
+			}
+			if why := n.sources.Fitness().Service; why != "" && !isLastHolder(v, n.cluster.Self()) {
+				outdone = why
 			}
 			for _, subnet := range v.Config().Subnets() {
 				if subnet.ServiceAddress.IsValid() {
@@ -92,9 +102,13 @@ func (n *node) holdAddresses(ctx context.Context) error {
 				}
 			}
 		})
-		n.checkServiceLinks(all)
+		n.checkServiceLinks(all, outdone)
+		hold := func() error { return n.listener.HoldAmong(mine, others) }
+		if l, ok := n.listener.(*listen.Listener); ok && !inTouch && n.cluster.Serving() && outdone == "" {
+			hold = func() error { return l.HoldAlone(all, patience) }
+		}
 		trouble := ""
-		if err := n.listener.HoldAmong(mine, others); err != nil {
+		if err := hold(); err != nil {
 			trouble = err.Error()
 		}
 		if trouble != told && trouble != "" {
@@ -107,8 +121,34 @@ func (n *node) holdAddresses(ctx context.Context) error {
 	}
 }
 
-// checkServiceLinks records whether clients could reach all service addresses on this node.
-func (n *node) checkServiceLinks(all []netip.Addr) {
+// isLastHolder reports whether some service address would be on no node if the member self gave up its buckets.
+func isLastHolder(v storage.View, self storage.NodeID) bool {
+	serving, _ := v.Serving()
+	return slices.ContainsFunc(v.Config().Subnets(), func(s *config.CompiledSubnet) bool {
+		own, other := false, false
+		for _, m := range v.Nodes() {
+			if s.ServiceAddress.IsValid() && slices.ContainsFunc(m.Addresses, s.Prefix.Contains) {
+				own, other = own || m.ID == self, other || m.ID != self && slices.Contains(serving, m.ID)
+			}
+		}
+		return own && !other
+	})
+}
+
+// patienceOf returns how long a node without a leader waits before it takes a free service address. Each member
+// has another time, so that two members do not take the address at once.
+func patienceOf(v storage.View, self storage.NodeID) (d time.Duration) {
+	for _, m := range v.Nodes() {
+		if m.ID < self && !m.Removed && !m.Witness {
+			d += 2 * time.Second
+		}
+	}
+	return d
+}
+
+// checkServiceLinks records whether clients could reach all service addresses on this node. outdone is
+// the reason why other nodes serve their clients better, or "".
+func (n *node) checkServiceLinks(all []netip.Addr, outdone string) {
 	why := ""
 	if l, ok := n.listener.(interface{ Unheard(netip.Addr) string }); ok {
 		for _, a := range all {
@@ -117,7 +157,7 @@ func (n *node) checkServiceLinks(all []netip.Addr) {
 			}
 		}
 	}
-	n.serviceTrouble.Store(why)
+	n.serviceTrouble.Store(cmp.Or(why, outdone))
 }
 
 // unfit implements cluster.Options.Unfit.

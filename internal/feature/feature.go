@@ -89,4 +89,6 @@ const (
 	Provisional = 6
 	// Memory means that every node notes when it runs, so a time without such a note was an outage.
 	Memory = 6
+	// Turns lets followers answer a client now and then, so that their replies are proven.
+	Turns = 6
 )

@@ -22,6 +22,7 @@ import (
 // crowd6 simulates routers that each request an address and a prefix, through a simulated relay agent on the
 // servers' link. It uses a different codec than the servers, and checks their replies.
 type crowd6 struct {
+	host  *Host
 	relay clients.Path6
 	inbox clients.Inbox[*dhcpv6.Message]
 	start time.Time
@@ -64,6 +65,7 @@ func newCrowd6(t *testing.T, l *Lab) *crowd6 {
 		t.Fatal(err)
 	}
 	c := &crowd6{
+		host:  host,
 		relay: clients.Path6{Conn: conn, To: clients.AllServers6(zone), Link: netip.MustParseAddr("2001:db8:67::20")},
 		inbox: clients.Inbox[*dhcpv6.Message]{Parse: clients.Parse6, Exchange: exchangeOf},
 		start: time.Now(), claims: map[netip.Prefix]claim6{}, since: map[int]time.Duration{}, asked: map[int]uint16{},

@@ -83,7 +83,7 @@ groups:
       - alert: Port67OffersUntaken
         expr: job:port67_problems:max{kind="offers_untaken"}
         for: 10m
-        annotations: {summary: Clients do not accept the offers of a node, description: *status}
+        annotations: {summary: The replies of a node do not reach clients, description: *status}
 
       - alert: Port67SubnetDependsOnOneNode
         expr: job:port67_problems:max{kind="link_at_risk"}

@@ -113,6 +113,8 @@ type Options struct {
 	Foreign func() []ForeignServer
 	// Boot serves the boot files of this node. It may be nil.
 	Boot problems.BootServer
+	// ClosedPorts returns the optional parts that cannot open their ports, with the reasons. It may be nil.
+	ClosedPorts func() map[string]string
 	// Omissions returns the options that did not fit into replies of this node. It may be nil.
 	Omissions func() []server.Omission
 	// Exchanges returns this node's exchange counters since it started. It may be nil.
@@ -198,7 +200,7 @@ func NewServer(opt Options) (*Server, error) {
 		Backend: s.backend, Sources: opt.Sources, AskNode: opt.AskNode, Foreign: opt.Foreign,
 		Identity: opt.Identity, Exchanges: opt.Exchanges, SeenShared: opt.SeenShared, Unserved: opt.Unserved,
 		UnservedClients: opt.UnservedClients, Omissions: opt.Omissions, Boot: opt.Boot,
-		Serves: opt.Explainer != nil,
+		Serves: opt.Explainer != nil, ClosedPorts: opt.ClosedPorts,
 	}
 	if opt.Listen != "" {
 		s.finder.Site = opt.Site

@@ -11,7 +11,6 @@ import (
 	"port67/server/admin/admintest"
 	"port67/server/outcome"
 	"port67/storage"
-	"port67/storage/lease"
 )
 
 // campus6 has a link without a prefix pool, and a link with only two prefixes.
@@ -50,9 +49,9 @@ func (s *relaySite) send6(n byte, relay string, kind byte, options string, want 
 	s.xid++
 	in := new(admintest.Explainer).Served()[0]
 	in.Src, in.Dst = netip.AddrPortFrom(netip.MustParseAddr(relay), 547), netip.MustParseAddr("2001:db8:67::2")
-	got := s.server.Serve6(s.t.Context(), server.Datagram{
+	got := s.server.Serve6(s.t.Context(), s.admit(server.Datagram{
 		Payload: relayed6(n, relay, kind, s.xid, options), Ingress: in, Heard: s.Now(),
-	})
+	}))
 	if got != want {
 		s.t.Fatalf("client %d behind %s: %v, want %v", n, relay, got, want)
 	}
@@ -70,21 +69,25 @@ func TestUnserved6_AdvertisesThatDoNotArrive(t *testing.T) {
 	t.Parallel()
 	s := newRelaySite(t)
 	s.configure(campus6)
+	s.record()
 	ask := func(options string) {
-		for _, s.ago = range []time.Duration{s.ago, s.ago - 6*time.Second} {
+		for range 3 {
+			s.ago -= 6 * time.Second
 			for n := range byte(3) {
 				s.send6(n, "2001:db8:70::1", solicit, options, outcome.Offered)
 			}
 		}
+		s.ago -= time.Second
 	}
 	s.ago = time.Minute
 	ask(iaNA)
-	s.wantQuiet("clients that have just started")
+	s.wantQuiet("clients that say that they have just started")
 	ask(iaNA + retrying)
-	s.wantFinding("through 2001:db8:70::1 (homes): it gets offers, but keeps asking", 1)
+	s.wantLost("relay agent 2001:db8:70::1 for homes")
 	for n := range byte(3) {
 		s.send6(n, "2001:db8:70::1", request6, iaNA+serverID6(s.Cluster), outcome.Acknowledged)
 	}
+	s.ago -= 10 * time.Second
 	s.wantQuiet("the clients have accepted")
 }
 
@@ -121,42 +124,4 @@ func TestUnserved6_RoutersWithoutPrefix(t *testing.T) {
 	}
 	s.send6(2, "2001:db8:71::1", solicit, iaNA+iaPD, outcome.ExhaustedTold)
 	s.wantFinding("through 2001:db8:71::1 (shops): no free prefix", 1)
-}
-
-// Only an accepted offer resets the count of untaken offers, and one client alone does not count.
-func TestUntakenOffers(t *testing.T) {
-	s := newRelaySite(t)
-	s.configure(campus6)
-	want := func(when string, offers uint64) {
-		t.Helper()
-		if got, _ := s.server.UntakenOffers(); got != offers {
-			t.Errorf("%s: %d untaken offers, want %d", when, got, offers)
-		}
-	}
-	ask := func() {
-		for n := range byte(3) {
-			s.send(n, "10.67.0.1", outcome.Offered)
-		}
-	}
-	s.ago = 11 * time.Minute
-	ask()
-	s.ago = 0
-	want("eleven minutes later", 0)
-	for range 4 {
-		s.send(1, "10.67.0.1", outcome.Offered)
-	}
-	want("one client", 0)
-	ask()
-	want("three clients", 7)
-	holder := admintest.Client(9, "")
-	holder.Key = lease.HardwareKey(1, []byte(holder.CHAddr))
-	s.Apply(admintest.Bind(holder, "10.67.0.0/16", "10.67.1.99"))
-	s.send(9, "10.67.0.1", outcome.Renewed, 53, 1, 3, 50, 4, 10, 67, 1, 99)
-	s.send(4, "10.73.0.1", outcome.OtherServer, elsewhere...)
-	want("a client keeps its lease, and another client chooses another server", 7)
-	s.send(8, "10.70.0.1", outcome.Acknowledged, 53, 1, 3, 50, 4, 10, 70, 0, 10, 54, 4, 10, 67, 0, 2)
-	want("a client accepts", 0)
-	ask()
-	s.send6(1, "2001:db8:70::1", request6, iaNA+serverID6(s.Cluster), outcome.Acknowledged)
-	want("a DHCPv6 client accepts", 0)
 }

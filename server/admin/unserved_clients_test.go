@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/server/hearing"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -20,6 +21,7 @@ import (
 	wallclock "port67/server/clock"
 	"port67/server/outcome"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -41,7 +43,8 @@ type relaySite struct {
 	server          *server.Server
 	ago             time.Duration
 	xid             byte
-	longer          byte // seconds that are added to the field secs
+	table           *hearing.Table // nil unless record was called
+	longer          byte           // seconds that are added to the field secs
 }
 
 func (s *relaySite) Now() time.Time                                     { return time.Now().Add(-s.ago) }
@@ -69,11 +72,58 @@ func newRelaySite(t *testing.T) *relaySite {
 	}
 	s.Apply(storage.SetLevel{Level: storage.Level})
 	s.configure(campus)
-	s.server = server.New(server.Options{
+	s.server = server.New(s.options())
+	return s
+}
+
+func (s *relaySite) options() server.Options {
+	return server.Options{
 		Self: admintest.Self, Cluster: admintest.ClusterID, Reader: s, Proposer: s, Timekeeper: s, Notifier: s,
 		Sender: s, Sender6: s, Observer: s, Clock: s, Logger: slog.New(slog.DiscardHandler),
-	})
-	return s
+	}
+}
+
+// record restarts the server with a record of results. The site is then the admin.Sources of its alarms.
+func (s *relaySite) record() {
+	o := s.options()
+	s.table = hearing.NewTable(s.config, s.Now())
+	o.Broadcasts = s.table
+	s.server = server.New(o)
+}
+
+func (s *relaySite) config() (c *config.Compiled) {
+	s.Read(func(v storage.View) { c = v.Config() })
+	return c
+}
+
+func (*relaySite) Forget(*admin.ClusterStatus, netip.Addr) {}
+
+func (s *relaySite) Reports(*admin.ClusterStatus, time.Duration) map[storage.NodeID]*hearing.Report {
+	if s.table == nil {
+		return nil
+	}
+	h := &hearing.Host{Config: s.config(), Attached: new(admintest.Explainer).Served()}
+	h.Addresses = []netip.Addr{h.Attached[0].Local}
+	h.Obstacle = func(_, _ netip.Addr, _ int) string { return "" }
+	return map[storage.NodeID]*hearing.Report{admintest.Self: s.table.Report(h, s.Now())}
+}
+
+// admit passes a message to the record of results, as a listener does.
+func (s *relaySite) admit(in server.Datagram) server.Datagram {
+	if s.table != nil && !s.server.Admit(in) {
+		s.t.Fatal("the message exceeds a limit")
+	}
+	return in
+}
+
+// wantLost checks that the only alarm about clients says that replies do not reach a subnet.
+func (s *relaySite) wantLost(subject string) {
+	s.t.Helper()
+	const want = "its clients get no address: they are answered, but keep asking"
+	found, alarms := s.look()
+	if len(found) != 1 || found[0].GetVerdict() != adminv1.Verdict_VERDICT_PROBLEM || alarms[subject] != want {
+		s.t.Errorf("findings %v, alarms %v, want one problem about %s", found, alarms, subject)
+	}
 }
 
 func (s *relaySite) configure(source string) {
@@ -99,9 +149,9 @@ func (s *relaySite) send(n byte, relay string, want outcome.Outcome, options ...
 	copy(b[24:], append(agent.AsSlice(), 2, 0x67, 0, 0, 0, n))
 	in := new(admintest.Explainer).Served()[0]
 	in.Src, in.Dst = netip.AddrPortFrom(agent, 67), in.Local
-	got := s.server.Serve4(s.t.Context(), server.Datagram{
+	got := s.server.Serve4(s.t.Context(), s.admit(server.Datagram{
 		Payload: slices.Concat(b, []byte{99, 130, 83, 99}, options, []byte{255}), Ingress: in, Heard: s.Now(),
-	})
+	}))
 	if got != want {
 		s.t.Fatalf("client %d behind %s: %v, want %v", n, relay, got, want)
 	}
@@ -110,7 +160,7 @@ func (s *relaySite) send(n byte, relay string, want outcome.Outcome, options ...
 // look returns the findings about clients, and the alarms.
 func (s *relaySite) look() (found []*adminv1.Finding, alarms map[string]string) {
 	s.t.Helper()
-	opt := admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()}
+	opt := admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow(), Sources: s}
 	resp, err := adminv1.NewDoctorServiceClient(serveWith(s.t, opt)).ListFindings(deadline(s.t), &adminv1.ListFindingsRequest{})
 	if err != nil {
 		s.t.Fatal(err)
@@ -130,29 +180,31 @@ func (s *relaySite) wantQuiet(when string) {
 // A link whose offers never arrive is reported, although clients on other links accept their offers.
 func TestUnserved_OffersThatDoNotArrive(t *testing.T) {
 	s := newRelaySite(t)
+	s.record()
 	ask := func(clients ...byte) {
-		for _, s.ago = range []time.Duration{s.ago, s.ago - 6*time.Second} {
+		for range 3 {
+			s.ago -= 6 * time.Second
 			for _, n := range clients {
 				s.send(n, "10.67.0.1", outcome.Offered)
 			}
 		}
+		s.ago -= time.Second
 	}
-	s.ago = time.Minute
-	ask(1, 2, 3)
-	s.wantQuiet("clients that have just started")
+	s.ago = 3 * time.Minute
+	ask(4, 5, 6)
+	s.wantQuiet("clients that say that they have just started")
 	s.longer = 20
-	ask(1)
 	ask(1)
 	s.wantQuiet("one client that ignores offers")
 	ask(2, 3)
-	s.Apply(admintest.Bind(admintest.Client(99, ""), "10.70.0.0/24", "10.70.0.10"))
-	s.configure(strings.Replace(campus, "[10.70.0.10]", "[10.70.0.10-10.70.0.99]", 1))
-	found, alarms := s.look()
-	const want = "through 10.67.0.1 (10.67.0.0/16): it gets offers, but keeps asking"
-	if len(found) != 1 || !strings.HasSuffix(found[0].GetText(), want) || alarms["link 10.67.0.0/16 (offered)"] == "" {
-		t.Errorf("findings %v, alarms %v, want one of each that ends with %q", found, alarms, want)
+	s.send(8, "10.73.0.1", outcome.Acknowledged, 53, 1, 3, 50, 4, 10, 73, 0, 10, 54, 4, 10, 67, 0, 2)
+	s.ago -= 10 * time.Second
+	s.wantLost("relay agent 10.67.0.1 for 10.67.0.0/16")
+	if clients, since := s.server.UntakenOffers(); clients != 3 || since < 30*time.Second {
+		t.Errorf("%d clients have been stuck for %v, want 3 for more than 30 s", clients, since)
 	}
-	s.Apply(admintest.Bind(admintest.Client(3, ""), "10.67.0.0/16", "10.67.1.3"))
+	s.send(3, "10.67.0.1", outcome.Acknowledged, 53, 1, 3, 50, 4, 10, 67, 1, 3, 54, 4, 10, 67, 0, 2)
+	s.ago -= 10 * time.Second
 	s.wantQuiet("the last client has accepted an offer")
 }
 

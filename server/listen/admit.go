@@ -263,6 +263,7 @@ func (l *Listener) refuseNew(ctx context.Context, s *socket) {
 	_ = quiet.Control(raw, func(fd int) error { return door.Close(fd, s.addr.Is6()) })
 	l.workers.Go(func() {
 		defer s.refusing.Store(false)
+		defer func() { l.overflowed.Store(time.Now().UnixNano()) }()
 		for end := time.Now().Add(discoverMax); ctx.Err() == nil && time.Now().Before(end); {
 			if time.Sleep(doorEvery); l.gate.waitingNew() == 0 {
 				break

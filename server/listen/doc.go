@@ -4,7 +4,8 @@
 // Read listen.go first, then udp4.go for receiving, admit.go for overload control, and send4.go for sending.
 // udp6.go and send6.go contain the differences for IPv6. senders.go and routed.go keep replies from being
 // lost for lack of a hardware address. vrf.go and uplinks.go serve routed hosts. rarp.go serves RARP, which
-// does not use UDP. standby.go handles the datagrams that other nodes should answer.
+// does not use UDP. standby.go handles the datagrams that other nodes should answer, and arrivals.go finds
+// those that the machine's firewall drops.
 //
 // This package is a shell.
 package listen

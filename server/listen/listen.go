@@ -68,6 +68,9 @@ type Options struct {
 	// goroutine, before any work is spent on the datagram, and must not block. Admit itself counts the
 	// datagrams that it refuses.
 	Admit func(server.Datagram) bool
+	// Arrived gets a sample of the datagrams that arrive in front of the machine's firewall, each after Admit
+	// would have had it. It may be nil, and must not block.
+	Arrived func(server.Datagram)
 	// Standby takes the datagrams that other nodes should answer; nil: all datagrams are served.
 	Standby Standby
 	// Congested reports whether an exchange in progress has waited so long for the log that others should stay
@@ -138,6 +141,10 @@ type Listener struct {
 	hops               nextHops
 	unlisted           unlisted
 
+	arrivals   []*os.File   // packet sockets that receive requests
+	overflowed atomic.Int64 // when the kernel was last found to have dropped requests, in Unix nanoseconds
+
+	alone     bool                 // the last call was HoldAlone
 	claims    map[netip.Addr]claim // only Hold uses it
 	contested atomic.Pointer[map[netip.Addr]string]
 
@@ -202,8 +209,14 @@ func (l *Listener) open() (err error) {
 		l.opt.Log.Warn("routed replies have no UDP checksum, and some firewalls drop them", "error", err,
 			"remedy", rawRemedy)
 	}
-	if err = l.openSockets(); err != nil || l.opt.Overhear == nil {
+	if err = l.openSockets(); err != nil {
 		return err
+	}
+	if l.opt.Arrived != nil {
+		l.openArrivals()
+	}
+	if l.opt.Overhear == nil {
+		return nil
 	}
 	if l.replies, err = openReplies(); err != nil {
 		l.opt.Log.Warn("this node cannot detect other DHCP servers", "error", err, "remedy", rawRemedy)
@@ -225,6 +238,9 @@ func (l *Listener) Run(ctx context.Context) error {
 	helpers.Go(func() { l.sockets.watchReaders(watch) })
 	if l.replies != nil {
 		helpers.Go(func() { l.overhear(watch) })
+	}
+	for _, socket := range l.arrivals {
+		helpers.Go(func() { l.watchArrivals(watch, socket) })
 	}
 	if l.opt.RARP.Serve != nil {
 		helpers.Go(func() { l.runRARP(watch) })
@@ -269,7 +285,7 @@ func (l *Listener) close() {
 	if l.hops.kernel != nil {
 		l.hops.kernel.Close()
 	}
-	for _, f := range []*os.File{l.raw, l.rawIP, l.events, l.replies, l.raw6} {
+	for _, f := range append([]*os.File{l.raw, l.rawIP, l.events, l.replies, l.raw6}, l.arrivals...) {
 		if f != nil {
 			_ = f.Close()
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"port67/internal/storage/survival"
 	"port67/server/dhcp4"
 )
 
@@ -32,6 +33,8 @@ const (
 	// yieldTime is the time for which no other host must have answered before a node takes an address that it
 	// had left to one. It is longer than a failover of VRRP, which takes up to four seconds by default.
 	yieldTime = 10 * time.Second
+	// aloneTime is like yieldTime for a node without a leader, for which the other host is usually a node.
+	aloneTime = 4500 * time.Millisecond
 )
 
 // serviceAddress is a service address that this machine holds.
@@ -39,6 +42,7 @@ type serviceAddress struct {
 	on        *link
 	renewed   time.Time
 	announced int
+	told      time.Time // of the last announcement
 }
 
 // claim is the result of asking by ARP whether another host has a service address.
@@ -46,6 +50,7 @@ type claim struct {
 	asked time.Time
 	rival string    // hardware address of the other host; empty if there is none
 	heard time.Time // when the rival last answered
+	free  time.Time // from when HoldAlone may take the address
 }
 
 // Hold is HoldAmong for a caller that knows no other nodes.
@@ -55,7 +60,47 @@ func (l *Listener) Hold(wanted []netip.Addr) error { return l.HoldAmong(wanted, 
 // The kernel removes them if HoldAmong is not called for serviceLifetime seconds. members lists the permanent
 // addresses of each other node. Calls must not overlap.
 func (l *Listener) HoldAmong(wanted []netip.Addr, members [][]netip.Addr) error {
-	wanted = l.uncontested(wanted, members)
+	l.setAlone(false)
+	return l.hold(l.uncontested(wanted, members))
+}
+
+// HoldAlone is HoldAmong for a node without a leader, which can still renew leases. It keeps the wanted
+// addresses until any other host answers for them, and takes those for which none has answered for the time
+// patience.
+func (l *Listener) HoldAlone(wanted []netip.Addr, patience time.Duration) error {
+	l.setAlone(true)
+	t, now := l.links.now(), time.Now()
+	wanted = slices.DeleteFunc(slices.Clone(wanted), func(a netip.Addr) bool {
+		return t.own(a) || t.linkOf(a) == nil || l.Unheard(a) != ""
+	})
+	due := slices.DeleteFunc(slices.Clone(wanted), func(a netip.Addr) bool {
+		return now.Sub(l.claims[a].asked) < renewEvery
+	})
+	for i, hardware := range l.askARP(due) {
+		c, known := l.claims[due[i]]
+		if hardware != "" {
+			c.free = now.Add(aloneTime + patience)
+		} else if !known && l.holdings[due[i]] == nil {
+			c.free = now.Add(patience)
+		}
+		c.asked = now
+		l.claims[due[i]] = c
+	}
+	taken := func(a netip.Addr) bool { return l.claims[a].asked.Before(l.claims[a].free) }
+	return l.hold(slices.DeleteFunc(wanted, taken))
+}
+
+// setAlone forgets the claims when the node loses or finds a leader, because other rules apply from then on.
+func (l *Listener) setAlone(alone bool) {
+	if l.alone != alone {
+		l.alone = alone
+		clear(l.claims)
+		l.contested.Store(nil)
+	}
+}
+
+// hold assigns exactly the wanted service addresses to this machine.
+func (l *Listener) hold(wanted []netip.Addr) error {
 	var errs []error
 	for _, a := range slices.SortedFunc(maps.Keys(l.holdings), netip.Addr.Compare) {
 		if !slices.Contains(wanted, a) {
@@ -77,7 +122,7 @@ func (l *Listener) Unheard(a netip.Addr) string {
 		return ""
 	}
 	if why := t.whyUnserved(on); why != "" {
-		return "it cannot hold the service address " + a.String() + " on " + on.name + ": " + why
+		return survival.CannotHold + a.String() + " on " + on.name + ": " + why
 	}
 	return ""
 }
@@ -200,10 +245,12 @@ func (l *Listener) keep(a netip.Addr) error {
 		l.holdings[a] = h
 	}
 	h.on, h.renewed = on, time.Now()
-	if h.announced == announcements {
+	// Neighbours may have learned the address from a node that was cut off, so the node with a leader repeats
+	// it.
+	if h.announced == announcements && (l.alone || time.Since(h.told) < askEvery) {
 		return nil
 	}
-	h.announced++
+	h.announced, h.told = min(h.announced+1, announcements), h.renewed
 	return announce(on, a)
 }
 

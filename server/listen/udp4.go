@@ -261,6 +261,7 @@ func timespec(b []byte) time.Time {
 func (l *Listener) countOverflow(last *uint32, total uint32) {
 	if lost := total - *last; lost != 0 {
 		*last = total
+		l.overflowed.Store(time.Now().UnixNano())
 		l.opt.Observer.Overflowed(lost)
 	}
 }

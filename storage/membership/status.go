@@ -82,6 +82,8 @@ type Member struct {
 	Lagging, Split bool
 	// Deaf is true if the member does not acknowledge the leader's entries.
 	Deaf bool
+	// DiskLow is true if its disk has too little free space for new leases.
+	DiskLow bool
 	// Apart are the running members that it cannot call, or that cannot call it.
 	Apart []storage.NodeID
 }

@@ -7,7 +7,6 @@ package bootserver
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -65,7 +64,9 @@ type Options struct {
 	InTouch func() bool
 	// Count is called for each request that has ended.
 	Count func(protocol, result string)
-	Log   *slog.Logger
+	// Opened is told why the ports cannot be opened, or nil. It may be nil.
+	Opened func(error)
+	Log    *slog.Logger
 }
 
 // Server serves the boot files of one node.
@@ -77,6 +78,7 @@ type Server struct {
 	fetches fetches
 	digests digests
 	trouble atomic.Pointer[[2]string] // the latest result of check
+	closed  atomic.Bool               // the ports could not be opened
 
 	mu      sync.Mutex
 	running map[netip.Addr]int
@@ -94,8 +96,13 @@ func New(opt Options) *Server {
 	}}
 }
 
-// Listen opens the sockets, if there is a folder. Run closes them.
-func (s *Server) Listen() error { return s.listen("", "", tftpPort, config.BootHTTPPort) }
+// Listen opens the sockets, if there is a folder. If it fails, Run keeps trying. Run closes the sockets.
+func (s *Server) Listen() {
+	err := s.listen("", "", tftpPort, config.BootHTTPPort)
+	if s.closed.Store(err != nil); s.opt.Opened != nil {
+		s.opt.Opened(err)
+	}
+}
 
 func (s *Server) listen(host4, host6 string, tftp, http int) (err error) {
 	if s.opt.Folder == "" {
@@ -108,15 +115,14 @@ func (s *Server) listen(host4, host6 string, tftp, http int) (err error) {
 			continue
 		} else if err != nil {
 			s.Close()
-			return fmt.Errorf("boot.folder: %w: stop the other TFTP server (ss -lunp), or remove the key", err)
+			return err
 		}
 		s.udp = append(s.udp, c.(*net.UDPConn))
 	}
 	if s.tcp, err = net.Listen("tcp", net.JoinHostPort(host4, strconv.Itoa(http))); err != nil {
 		s.Close()
-		return fmt.Errorf("boot.folder: %w: stop the process that uses the port (ss -ltnp), or remove the key", err)
 	}
-	return nil
+	return err
 }
 
 // Close closes the sockets of a Server that was never run.
@@ -127,6 +133,7 @@ func (s *Server) Close() {
 	if s.tcp != nil {
 		_ = s.tcp.Close()
 	}
+	s.udp, s.tcp = nil, nil
 }
 
 // Run serves until ctx is done, and then gives running transfers stopWait to end.
@@ -134,6 +141,9 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	transfers, abort := context.WithCancel(context.WithoutCancel(ctx))
 	defer abort()
 	context.AfterFunc(ctx, func() { time.AfterFunc(stopWait, abort) })
+	for s.closed.Load() && beat.Sleep(ctx, checkEvery) {
+		s.Listen()
+	}
 	var all sync.WaitGroup
 	for _, c := range s.udp {
 		all.Go(func() { s.runTFTP(ctx, transfers, c) })
@@ -163,10 +173,10 @@ func (s *Server) Trouble() (trouble, remedy string) {
 	return "", ""
 }
 
-// Broken reports whether Trouble returns a reason.
+// Broken reports whether Trouble returns a reason, or the ports are not open.
 func (s *Server) Broken() bool {
 	trouble, _ := s.Trouble()
-	return trouble != ""
+	return trouble != "" || s.closed.Load()
 }
 
 // Serves reports whether the node has a folder.

@@ -10,8 +10,10 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"port67/internal/beat"
 	"port67/internal/storage/survival"
 	"port67/storage"
 	"port67/storage/membership"
@@ -21,6 +23,9 @@ const (
 	// askEvery is the interval at which a node fetches the reports although nobody asks, so that it knows the
 	// sources of a member that fails. When another node asks, it fetches them if they are older than askSoon.
 	askEvery, askSoon = 30 * time.Second, 2 * time.Second
+	// newsPause is the minimum time between two fetches for evidence of a fault. A Record needs as long to sum
+	// up.
+	newsPause = 500 * time.Millisecond
 	// savePause is the time per source for which a node waits before it writes its file again.
 	savePause = 10 * time.Millisecond
 	askMax    = time.Second
@@ -42,6 +47,8 @@ type Collector struct {
 	wake   chan struct{} // capacity 1; signals that another node has fetched the reports
 	failed bool          // the last attempt to write the file has failed
 
+	fitness atomic.Pointer[Fitness]
+
 	mu      sync.Mutex
 	reports map[storage.NodeID]*Report // replaced, never modified
 	asked   time.Time
@@ -50,7 +57,7 @@ type Collector struct {
 // Encode returns this node's Report for another node. It first forgets a relay agent, if that address is
 // valid.
 func (c *Collector) Encode(forget netip.Addr) []byte {
-	if c.Table.forget(forget); !forget.IsValid() {
+	if c.Table.forget(forget, time.Now().UnixMilli()); !forget.IsValid() {
 		select {
 		case c.wake <- struct{}{}:
 		default:
@@ -75,7 +82,7 @@ func (c *Collector) Reports(st *membership.Status, maxAge time.Duration) map[sto
 func (c *Collector) Forget(st *membership.Status, relay netip.Addr) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.Table.forget(relay)
+	c.Table.forget(relay, time.Now().UnixMilli())
 	c.collect(st, relay)
 }
 
@@ -100,12 +107,29 @@ func (c *Collector) collect(st *membership.Status, forget netip.Addr) {
 			delete(next, m.ID)
 		} else if r != nil {
 			next[m.ID] = r
+			for relay, at := range r.Forgotten {
+				c.Table.forget(relay, at)
+			}
 		}
+	}
+	forgotten := c.Table.forgottenAgents(time.Now())
+	for id, r := range next {
+		next[id] = r.without(forgotten)
 	}
 	c.reports, c.asked = next, time.Now()
 	if site, now := survival.SiteOf(st.Members), c.Table.config(); now != nil && site.Index(st.Self) >= 0 {
-		c.Table.learn(Segments(site, now, next), site.Index(st.Self))
+		segments, self := Segments(site, now, next), site.Index(st.Self)
+		c.Table.learn(segments, self)
+		c.fitness.Store(new(fitnessOf(site, segments, self, c.asked)))
 	}
+}
+
+// Fitness returns the result of the last comparison with the other members. It never blocks.
+func (c *Collector) Fitness() Fitness {
+	if f := c.fitness.Load(); f != nil {
+		return *f
+	}
+	return Fitness{}
 }
 
 func (c *Collector) ask(ctx context.Context, id storage.NodeID, forget netip.Addr) *Report {
@@ -140,14 +164,21 @@ func (c *Collector) Load() {
 func (c *Collector) Run(ctx context.Context) error {
 	var due time.Time
 	for last := false; !last; {
+		maxAge, every := askSoon, askEvery
+		if c.Fitness() != (Fitness{}) {
+			every = askSoon // The node should return soon after a repair, or when the others fail too.
+		}
 		select {
 		case <-ctx.Done():
 			last = true
 		case <-c.wake:
-		case <-time.After(askEvery):
+		case <-c.Table.news:
+			maxAge = 0
+			beat.Sleep(ctx, newsPause)
+		case <-time.After(every):
 		}
 		st := c.Status()
-		c.Reports(&st, askSoon)
+		c.Reports(&st, maxAge)
 		if now := time.Now(); last || now.After(due) {
 			due = now.Add(time.Duration(c.save(now)) * savePause)
 		}
@@ -158,8 +189,8 @@ func (c *Collector) Run(ctx context.Context) error {
 // save writes the file, and returns the number of sources. It does not sync, because the log would have to
 // wait.
 func (c *Collector) save(now time.Time) int {
-	content := saved{c.Table.list(time.Time{}, now), c.Table.misses(now)}
-	count := len(content.Entries) + len(content.Missed)
+	content := saved{c.Table.list(time.Time{}, now), c.Table.misses(now), c.Table.forgottenAgents(now)}
+	count := len(content.Entries) + len(content.Missed) + len(content.Forgotten)
 	if count == 0 {
 		_ = os.Remove(c.Path) // It exists only if all sources were forgotten.
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"port67/internal/server/results"
 	"port67/server/answering"
 	"port67/storage/config"
 )
@@ -15,6 +16,9 @@ type Report struct {
 	At, Started int64
 	Addresses   []netip.Addr // as in Host
 	Sources     []Source
+	Forgotten   map[netip.Addr]int64 `json:",omitempty"` // as in Table
+	// Measures is false for releases before 0.6.0, whose sources have no results.
+	Measures bool `json:",omitzero"`
 
 	unsure int64 // each time may really have been later by this much
 }
@@ -28,7 +32,16 @@ type Source struct {
 	Fault string `json:",omitzero"`
 	// Missed is set if the node has not received these messages. Evidence is then that of another node.
 	Missed bool `json:",omitzero"`
+	// Back is the address to which replies are routed. If Missed is set too, the node would receive the messages
+	// through a shared address, and Fault says whether it has a route.
+	Back    netip.Addr      `json:",omitzero"`
+	Results results.Summary `json:",omitzero"`
+	// Measured is true if Fault comes from the results. Suspect stays true when such a fault expires.
+	Measured, Suspect bool `json:",omitzero"`
 }
+
+// tried is like entry.tried.
+func (s *Source) tried() int64 { return max(s.Last, s.Results.Doubted) }
 
 // links returns the names of the links that the clients of e may be on. in is the interface of e.
 func (e *entry) links(c *config.Compiled, in *answering.Ingress) (names []string) {
@@ -76,6 +89,18 @@ func onInterface(c *config.Compiled, in *answering.Ingress) []*config.CompiledSu
 	return out
 }
 
+// back returns the address to which the replies for e are routed. It is invalid if they need no route.
+func (e *entry) back(c *config.Compiled) netip.Addr {
+	to := e.Relay
+	if r := c.Relay(e.Relay, e.From); to.IsValid() && (e.IPv6 || r != nil && r.ReplyTo == config.RelaySource) {
+		to = e.From
+	}
+	if to.IsLinkLocalUnicast() {
+		return netip.Addr{}
+	}
+	return to
+}
+
 // lostAddress begins the fault of a node to whose former address a relay agent has sent.
 const lostAddress = "it no longer has the address "
 
@@ -92,16 +117,13 @@ func (e *entry) examine(h *Host) (links []string, fault string) {
 		}
 		return links, ""
 	}
-	from, to := netip.Addr{}, e.Relay
-	if r := h.Config.Relay(e.Relay, e.From); e.IPv6 || r != nil && r.ReplyTo == config.RelaySource {
-		to = e.From
-	}
+	from, to := netip.Addr{}, e.back(h.Config)
 	if slices.Contains(h.Addresses, e.To) {
 		from = e.To
 	} else if _, lent := h.Config.ServiceAddress(e.To); e.Own && !lent {
 		return links, lostAddress + e.To.String()
 	}
-	if to.IsLinkLocalUnicast() {
+	if !to.IsValid() {
 		return links, ""
 	}
 	return links, h.Obstacle(from, to, h.Attached[i].VRF)
@@ -110,15 +132,25 @@ func (e *entry) examine(h *Host) (links []string, fault string) {
 // Report returns this node's Report. A link with addresses to give is a source of its interface even without
 // any message.
 func (t *Table) Report(h *Host, now time.Time) *Report {
-	r := &Report{At: now.UnixMilli(), Started: t.since().UnixMilli(), Addresses: h.Addresses}
-	if h.Config == nil {
+	r := &Report{At: now.UnixMilli(), Started: t.since().UnixMilli(), Addresses: h.Addresses, Measures: true}
+	if r.Forgotten = t.forgottenAgents(now); h.Config == nil {
 		return r
 	}
 	r.Sources = t.misses(now)
+	for i := range r.Sources {
+		if s := &r.Sources[i]; s.Back.IsValid() {
+			s.Fault = h.obstacleTo(s)
+		}
+	}
 	for _, e := range t.list(time.Time{}, now) {
-		links, fault := e.examine(h)
-		for _, link := range links {
-			r.Sources = append(r.Sources, Source{Link: link, Relay: e.Relay, Evidence: e.Evidence, Fault: fault})
+		s := Source{Relay: e.Relay, Evidence: e.Evidence, Back: e.back(h.Config), Results: e.Results.Summary}
+		var links []string
+		if links, s.Fault = e.examine(h); s.Fault == "" {
+			s.Fault = e.measured(now)
+			s.Measured, s.Suspect = s.Fault != "", e.Results.Fault(e.Urgent, 0) != results.None
+		}
+		for _, s.Link = range links {
+			r.Sources = append(r.Sources, s)
 		}
 	}
 	for i := range h.Attached {
@@ -129,6 +161,18 @@ func (t *Table) Report(h *Host, now time.Time) *Report {
 		}
 	}
 	return r
+}
+
+// without returns r without the messages of forgotten relay agents.
+func (r *Report) without(forgotten map[netip.Addr]int64) *Report {
+	if len(forgotten) == 0 {
+		return r
+	}
+	rest := *r
+	rest.Sources = slices.DeleteFunc(slices.Clone(r.Sources), func(s Source) bool {
+		return s.Relay.IsValid() && s.tried() <= forgotten[s.Relay]
+	})
+	return &rest
 }
 
 // HasAddresses reports whether a link has a pool, or a reservation in the configuration.
@@ -167,7 +211,11 @@ func (r *Report) shift(asked, arrived time.Time) {
 	by := asked.UnixMilli() - r.At
 	r.unsure = arrived.Sub(asked).Milliseconds()
 	r.At, r.Started = r.At+by, r.Started+by
+	for relay := range r.Forgotten {
+		r.Forgotten[relay] += by
+	}
 	for i := range r.Sources {
+		r.Sources[i].Results.Shift(by)
 		if s := &r.Sources[i]; s.Last != 0 {
 			s.Last += by
 			for k := range s.Bursts {

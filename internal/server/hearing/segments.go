@@ -31,6 +31,20 @@ type Segment struct {
 	Hear, Unproven survival.Set
 	// Faults holds by member why it cannot serve the segment, although it has received messages.
 	Faults map[int]string
+	// Measured are the members whose fault was found with the messages of clients. Unheeded is the part of them
+	// whose replies leave the machine, but do not reach the clients.
+	Measured, Unheeded survival.Set
+	// Proven are the members whose replies have reached a client, and have not failed since. Suspect are those
+	// whose measured fault may have expired, but was never disproved.
+	Proven, Suspect survival.Set
+	// Confirmed is the last time at which a new client got an address, or 0. Stuck is the number of clients that
+	// have kept asking since then although they are answered, if they are enough to prove a fault.
+	Confirmed int64
+	Stuck     int
+
+	// Shared is the service or anycast address to which the messages go, if they do.
+	Shared  netip.Addr
+	Service bool
 
 	sources []witnessed
 }
@@ -43,9 +57,13 @@ type witnessed struct {
 
 // Segments compares the reports of the members, and returns the segments by link and relay agent.
 func Segments(site *survival.Site, c *config.Compiled, reports map[storage.NodeID]*Report) (out []*Segment) {
-	byLink := map[string][]witnessed{}
+	byLink, owners, now := map[string][]witnessed{}, map[netip.Addr]survival.Set{}, int64(0)
 	for i := range site.Members {
 		if r := reports[site.Members[i].Node.ID]; r != nil {
+			now = max(now, r.At)
+			for _, a := range r.Addresses {
+				owners[a] |= survival.Only(i)
+			}
 			for k := range r.Sources {
 				byLink[r.Sources[k].Link] = append(byLink[r.Sources[k].Link], witnessed{&r.Sources[k], i})
 			}
@@ -53,6 +71,8 @@ func Segments(site *survival.Site, c *config.Compiled, reports map[storage.NodeI
 	}
 	for _, link := range c.Links {
 		for _, g := range group(link, byLink[link.Name]) {
+			g.findShared(c, owners)
+			g.addResults(now)
 			for i := range site.Members {
 				if n := &site.Members[i].Node; !n.Witness {
 					g.judge(i, n, c, reports[n.ID])
@@ -95,7 +115,7 @@ func group(link *config.Link, sources []witnessed) (out []*Segment) {
 			g = &Segment{Link: link, Faults: map[int]string{}}
 			segments[i], out = g, append(out, g)
 		}
-		g.sources, g.Last = append(g.sources, s), max(g.Last, s.Last)
+		g.sources, g.Last = append(g.sources, s), max(g.Last, s.tried())
 		if !s.Relay.IsValid() {
 			g.Direct = g.Direct || !s.Missed
 		} else if !slices.Contains(g.Relays, s.Relay) {
@@ -105,6 +125,16 @@ func group(link *config.Link, sources []witnessed) (out []*Segment) {
 	return out
 }
 
+// findShared sets Shared and Service. owners holds the members that have each address.
+func (g *Segment) findShared(c *config.Compiled, owners map[netip.Addr]survival.Set) {
+	for _, s := range g.sources {
+		_, service := c.ServiceAddress(s.To)
+		if s.Relay.IsValid() && s.tried()+burstMillis >= g.Last && (service || owners[s.To].Len() > 1) {
+			g.Shared, g.Service = s.To, service
+		}
+	}
+}
+
 // judge decides whether the member i, with the record n and the report r, receives the messages of g.
 func (g *Segment) judge(i int, n *storage.Node, c *config.Compiled, r *Report) {
 	if r == nil {
@@ -112,18 +142,30 @@ func (g *Segment) judge(i int, n *storage.Node, c *config.Compiled, r *Report) {
 		return
 	}
 	var last, known int64 // the last message that the member has received, and is known to have missed
-	usable, shared, fault := false, false, ""
+	if fault := g.measuredFault(i, r); fault != "" {
+		g.Faults[i], g.Measured = fault, g.Measured|survival.Only(i)
+		if fault == bypassedFault || fault == stuckFault {
+			g.Unheeded |= survival.Only(i)
+		}
+		return
+	}
+	usable, shared, proven, fault := false, false, !r.Measures, ""
 	for _, s := range g.sources {
 		switch {
 		case s.member != i:
-			shared = shared || s.Fault == "" && s.Last+burstMillis >= g.Last && g.shares(i, n, c, r, s.To)
+			shared = shared || !strings.HasPrefix(s.Fault, lostAddress) && s.tried()+burstMillis >= g.Last &&
+				g.shares(i, n, c, r, s.To)
+		case s.Fault != "":
+			fault = cmp.Or(fault, s.Fault)
+		case s.Missed && s.Back.IsValid():
 		case s.Missed:
 			known = max(known, s.Last)
-		case s.Fault == "":
-			usable, last = true, max(last, s.Last)
 		default:
-			fault = cmp.Or(fault, s.Fault)
+			usable, last, proven = true, max(last, s.Last), proven || g.proves(s)
 		}
+	}
+	if proven {
+		g.Proven, g.Suspect = g.Proven|survival.Only(i), g.Suspect&^survival.Only(i)
 	}
 	switch {
 	case shared && (fault == "" || strings.HasPrefix(fault, lostAddress)):

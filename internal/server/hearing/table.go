@@ -1,10 +1,11 @@
-// Package hearing finds out which nodes receive the broadcasts of which clients
-// (design/rooms.md#relay-agents). It only informs operators: no decision about an address depends on it.
+// Package hearing finds out which nodes receive the broadcasts of which clients, and whether their answers
+// reach these clients (design/results.md). No decision about a client's address depends on it.
 //
 //	table.go      what this node has received
 //	report.go     the same for other nodes, with the links and the faults of this moment
 //	collector.go  the file of the table, and the reports of the other nodes
 //	segments.go   the comparison of the reports
+//	results.go    what the clients show about each node, and which nodes should have shared addresses
 //
 // This package is a shell.
 package hearing
@@ -17,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"port67/internal/server/results"
 	"port67/server/answering"
 	"port67/storage/config"
 )
@@ -73,7 +75,14 @@ type entry struct {
 	Interface string     // on which it arrived
 	Links     []string   // as last found in the configuration
 	Own       bool       // To was an address of this node
+	// Urgent is true if To is a service address or may be an anycast address, so that only one node receives
+	// each message.
+	Urgent  bool           `json:",omitzero"`
+	Results results.Record `json:",omitzero"`
 }
+
+// tried returns the time of the last message, even if the firewall has dropped it.
+func (e *entry) tried() int64 { return max(e.Last, e.Results.Doubted) }
 
 // Host holds the facts about this node that say whether it can still serve a source.
 type Host struct {
@@ -88,13 +97,21 @@ type Host struct {
 // Table holds the sources from which this node has received broadcasts. It is safe for concurrent use.
 type Table struct {
 	config func() *config.Compiled
+	news   chan struct{} // capacity 1; signals evidence of a fault on an urgent path
 
 	mu      sync.Mutex
 	started time.Time // since when the table can record new sources
 	entries map[key]*entry
 	// missed holds the sources of other nodes that this node has been found to miss. So the finding outlasts a
-	// restart of this node, and the removal of the other.
+	// restart of this node, and the removal of the other. It also holds the sources that send to a shared
+	// address.
 	missed map[path]Source
+	// forgotten holds the time at which an operator has had a relay agent forgotten. Its earlier messages do not
+	// count, whichever node reports them.
+	forgotten map[netip.Addr]int64
+	ignored   int64 // the time of the last message whose source got no entry
+	received  bool  // any source has reached this node
+	all       results.Shared
 }
 
 // path identifies a Source.
@@ -105,29 +122,65 @@ type path struct {
 
 // saved is the content of the file of a Table.
 type saved struct {
-	Entries []entry
-	Missed  []Source
+	Entries   []entry
+	Missed    []Source
+	Forgotten map[netip.Addr]int64 `json:",omitempty"`
 }
 
 // NewTable returns an empty Table. current returns the active configuration, or nil.
 func NewTable(current func() *config.Compiled, now time.Time) *Table {
-	return &Table{config: current, started: now, entries: map[key]*entry{}, missed: map[path]Source{}}
+	return &Table{
+		config: current, news: make(chan struct{}, 1), started: now, entries: map[key]*entry{},
+		missed: map[path]Source{}, forgotten: map[netip.Addr]int64{},
+		all: results.Shared{Elsewhere: func(answering.Exchange) bool { return false }},
+	}
 }
 
-// Note records a message that all servers should receive. A unicast from a client proves nothing, and is
-// ignored. So is a relay agent without a subnet, because forged agents would fill the table.
-func (t *Table) Note(in answering.Ingress, g answering.PacketSummary, at time.Time) {
-	k := key{Relay: g.Relay, Selection: g.Selection, IPv6: in.Dst.Is6()}
-	if !k.Relay.IsValid() || k.Relay.IsUnspecified() || k.Relay.IsLinkLocalUnicast() {
-		if !in.Dst.IsMulticast() && in.Dst != netip.AddrFrom4([4]byte{255, 255, 255, 255}) {
-			return
-		}
-		k = key{On: in.Interface, IPv6: k.IPv6}
+// keyOf returns the source of a message that all servers should receive. A unicast from a client proves
+// nothing, and has no source.
+func keyOf(in *answering.Ingress, g *answering.PacketSummary) (k key, ok bool) {
+	if g.Relay.IsValid() && !g.Relay.IsUnspecified() && !g.Relay.IsLinkLocalUnicast() {
+		return key{Relay: g.Relay, Selection: g.Selection, IPv6: in.Dst.Is6()}, true
 	}
+	return key{On: in.Interface, IPv6: in.Dst.Is6()},
+		in.Dst.IsMulticast() || in.Dst == netip.AddrFrom4([4]byte{255, 255, 255, 255})
+}
+
+// clientOf returns the hash of a message's client, which is never 0.
+func clientOf(g *answering.PacketSummary) uint32 {
 	hash := fnv.New32a()
 	_, _ = hash.Write(g.Client) // It never fails.
+	return hash.Sum32() | 1
+}
+
+// Note is Asked for a caller that knows only the summary.
+func (t *Table) Note(in answering.Ingress, g answering.PacketSummary, at time.Time) {
+	t.Asked(&in, &g, results.Question{Request: g.Purpose == answering.Request}, at)
+}
+
+// Asked records a message that has reached this node.
+func (t *Table) Asked(in *answering.Ingress, g *answering.PacketSummary, q results.Question, at time.Time) {
+	k, ok := keyOf(in, g)
+	if !ok {
+		return
+	}
+	q.Client = clientOf(g)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	e := t.enter(k, in, at)
+	if e == nil {
+		t.ignored = at.UnixMilli()
+		return
+	}
+	t.received = true
+	if e.note(q.Client, at.UnixMilli()); e.Results.Asked(q, at.UnixMilli()) {
+		t.tell(e)
+	}
+}
+
+// enter returns the entry of k, with the addresses of a message. It returns nil for a relay agent without a
+// subnet, because forged agents would fill the table. t.mu is held.
+func (t *Table) enter(k key, in *answering.Ingress, at time.Time) *entry {
 	e := t.entries[k]
 	if e == nil {
 		c := t.config()
@@ -135,16 +188,17 @@ func (t *Table) Note(in answering.Ingress, g answering.PacketSummary, at time.Ti
 			t.started = at
 		}
 		e = &entry{key: k, From: in.Src.Addr()}
-		if e.Links = e.links(c, &in); len(e.Links) == 0 || len(t.entries) >= sourcesMax {
-			return
+		if e.Links = e.links(c, in); len(e.Links) == 0 || len(t.entries) >= sourcesMax {
+			return nil
 		}
 		t.entries[k] = e
 	}
-	if e.To != in.Dst {
+	if e.To != in.Dst || at.UnixMilli()-e.Bursts[0].At >= burstMillis {
 		e.Own = slices.Contains(in.Loopback, in.Dst) || has(in.Prefixes, in.Dst) || has(in.Prefixes6, in.Dst)
+		e.Urgent = t.urgent(in)
 	}
 	e.To, e.From, e.Interface = in.Dst, in.Src.Addr(), in.Interface
-	e.note(hash.Sum32()|1, at.UnixMilli())
+	return e
 }
 
 // Relayed returns the addresses of this node to which relay agents have sent, by receiving interface.
@@ -172,23 +226,44 @@ func has(own []netip.Prefix, a netip.Addr) bool {
 func (t *Table) list(after, now time.Time) (out []entry) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	maps.DeleteFunc(t.entries, func(_ key, e *entry) bool { return now.Sub(time.UnixMilli(e.Last)) > keepFor })
+	t.remove(func(e *entry) bool { return now.Sub(time.UnixMilli(e.tried())) > keepFor })
 	for _, e := range t.entries {
-		if e.Last >= after.UnixMilli() {
+		if e.Results.Sweep(&t.all, now.UnixMilli()); e.tried() >= after.UnixMilli() {
 			out = append(out, *e)
 		}
 	}
 	return out
 }
 
-// forget removes the entries of a relay agent, if its address is valid.
-func (t *Table) forget(relay netip.Addr) {
+// remove removes entries. t.mu is held.
+func (t *Table) remove(doomed func(*entry) bool) {
+	for k, e := range t.entries {
+		if doomed(e) {
+			e.Results.Close(&t.all)
+			delete(t.entries, k)
+		}
+	}
+}
+
+// forget removes what is known about a relay agent up to a time, if its address is valid.
+func (t *Table) forget(relay netip.Addr, until int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if relay.IsValid() {
-		maps.DeleteFunc(t.entries, func(k key, _ *entry) bool { return k.Relay == relay })
-		maps.DeleteFunc(t.missed, func(p path, _ Source) bool { return p.relay == relay })
+	if relay.IsValid() && until > t.forgotten[relay] {
+		t.forgotten[relay] = until
+		t.remove(func(e *entry) bool { return e.Relay == relay && e.tried() <= until })
+		maps.DeleteFunc(t.missed, func(p path, s Source) bool { return p.relay == relay && s.tried() <= until })
 	}
+}
+
+// forgottenAgents returns a copy of forgotten, without the agents that all nodes have forgotten anyway.
+func (t *Table) forgottenAgents(now time.Time) map[netip.Addr]int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.forgotten, func(_ netip.Addr, at int64) bool {
+		return now.Sub(time.UnixMilli(at)) > keepFor
+	})
+	return maps.Clone(t.forgotten)
 }
 
 // learn records which segments this node, the member self, misses and receives.
@@ -198,11 +273,18 @@ func (t *Table) learn(segments []*Segment, self int) {
 	for _, g := range segments {
 		misses := !(g.Hear | g.Unproven).Has(self) && g.Faults[self] == ""
 		for _, s := range g.sources {
-			switch p := (path{s.Link, s.Relay}); {
-			case g.Hear.Has(self):
+			p := path{s.Link, s.Relay}
+			newer := s.member != self && !s.Missed && s.tried() > t.forgotten[s.Relay] &&
+				s.tried() > t.missed[p].Last && len(t.missed) < sourcesMax
+			copied := Source{Link: s.Link, Relay: s.Relay, Evidence: s.Evidence, Missed: true}
+			switch copied.Last = s.tried(); {
+			case newer && !misses && s.To == g.Shared && s.Back.IsValid():
+				copied.Back = s.Back
+				t.missed[p] = copied
+			case g.Hear.Has(self) && (!t.missed[p].Back.IsValid() || !g.Shared.IsValid()):
 				delete(t.missed, p)
-			case misses && s.member != self && !s.Missed && s.Last > t.missed[p].Last && len(t.missed) < sourcesMax:
-				t.missed[p] = Source{Link: s.Link, Relay: s.Relay, Evidence: s.Evidence, Missed: true}
+			case newer && misses:
+				t.missed[p] = copied
 			}
 		}
 	}
@@ -221,8 +303,11 @@ func (t *Table) restore(old *saved) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range old.Entries {
+		old.Entries[i].Results.Restore()
+		t.received = t.received || old.Entries[i].Last != 0
 		t.entries[old.Entries[i].key] = &old.Entries[i]
 	}
+	maps.Copy(t.forgotten, old.Forgotten)
 	for _, s := range old.Missed {
 		t.missed[path{s.Link, s.Relay}] = s
 	}

@@ -25,6 +25,10 @@ func (s Set) Has(i int) bool { return s&Only(i) != 0 }
 // Len returns the number of members in s.
 func (s Set) Len() int { return bits.OnesCount64(uint64(s)) }
 
+// CannotHold begins the trouble of a member that gives up its buckets only so that another member gets a
+// service address. Such a member still answers clients.
+const CannotHold = "it cannot hold the service address "
+
 // Site holds the members of a cluster, and the calls that work between them.
 type Site struct {
 	// Members are those that are not removed, sorted by name.
@@ -53,7 +57,9 @@ func SiteOf(all []membership.Member) *Site {
 		return m.Alive && !m.Deaf || leader >= 0 && slices.Contains(m.Apart, s.Members[leader].Node.ID)
 	})
 	s.regular = s.Where(func(m *membership.Member) bool { return !m.Node.Witness })
-	s.Answering = s.up & s.regular & s.Where(func(m *membership.Member) bool { return m.Trouble == "" })
+	s.Answering = s.up & s.regular & s.Where(func(m *membership.Member) bool {
+		return m.Trouble == "" || strings.HasPrefix(m.Trouble, CannotHold)
+	})
 	for i := range s.Members {
 		apart := s.Members[i].Apart
 		s.reach = append(s.reach, s.Where(func(m *membership.Member) bool {
@@ -115,6 +121,17 @@ func (s *Site) HasQuorum(lost Set) bool {
 		}
 	}
 	return false
+}
+
+// FullDisks returns the voters whose nearly full disks stop new leases after the members in lost have failed.
+// It is empty if a majority has room, and follows policy.Cluster.MostDisksLow.
+func (s *Site) FullDisks(lost Set) Set {
+	left := s.up & s.voters &^ lost & s.Where(func(m *membership.Member) bool { return m.Trouble == "" })
+	full := left & s.Where(func(m *membership.Member) bool { return m.DiskLow })
+	if (left &^ full).Len() > s.voters.Len()/2 {
+		return 0
+	}
+	return full
 }
 
 // Tolerance returns the largest number of voters that can fail without loss of the quorum, whichever they

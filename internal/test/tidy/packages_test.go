@@ -78,7 +78,8 @@ var table = []row{
 		"internal/server/bootserver", shell, []string{"internal/beat", "internal/server/boot", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease"},
 		[]string{"github.com/pin/tftp/v3", "golang.org/x/net/netutil", "golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "TFTP and HTTP for boot files",
 	},
-	{"internal/server/hearing", shell, []string{"internal/storage/survival", "server/answering", "storage", "storage/config", "storage/membership"}, nil, ""},
+	{"internal/server/results", spine, []string{"internal/recent", "server/answering"}, nil, "a table under a mutex; times are arguments"},
+	{"internal/server/hearing", shell, []string{"internal/beat", "internal/server/results", "internal/storage/survival", "server/answering", "storage", "storage/config", "storage/membership"}, nil, ""},
 	{"internal/server/hearing/routes", shell, nil, []string{"github.com/vishvananda/netlink/...", "golang.org/x/sys/unix"}, "reads routes and neighbours from the kernel"},
 	{
 		"cluster/internal/takeover", shell,
@@ -173,7 +174,7 @@ var table = []row{
 	{
 		"server", spine,
 		[]string{
-			"internal/recent", "internal/warnings", "server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/exchange", "server/explanation", "server/forcerenew",
+			"internal/recent", "internal/server/results", "internal/warnings", "server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/exchange", "server/explanation", "server/forcerenew",
 			"server/lastseen", "server/leasequery", "server/outcome", "server/rarp", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/shortage",
 		}, nil,
 		"keeps tables under a mutex; time is a port",
@@ -203,7 +204,7 @@ var table = []row{
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
 	{
 		"server/listen", shell,
-		[]string{"internal/beat", "internal/recent", "internal/server/hearing/routes", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/listen/internal/door", "server/listen/quiet", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
+		[]string{"internal/beat", "internal/recent", "internal/server/hearing/routes", "internal/storage/survival", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/listen/internal/door", "server/listen/quiet", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
 		[]string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix", "github.com/mdlayher/packet", "golang.org/x/net/..."},
 		"sockets and interfaces",
 	},
@@ -231,7 +232,7 @@ var table = []row{
 	{"server/admin/internal/lastmessage", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/lastseen", "server/outcome", "storage/config", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/leases", shell, []string{"internal/storage/consent", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/hostname", "server/lastseen", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/reservation"}, []string{"golang.org/x/sync/errgroup", "google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/members", shell, []string{"internal/certs", "internal/server/hearing", "internal/storage/consent", "internal/storage/survival", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/internal/activity", "server/admin/internal/api", "server/admin/internal/problems", "server/admin/internal/subnets", "server/findings", "storage", "storage/access", "storage/config", "storage/lease", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/problems", shell, []string{"storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/findings", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/problems", shell, []string{"internal/server/results", "storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/findings", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/reservations", shell, []string{"internal/beat", "server/admin/internal/problems", "server/internal/outbound", "server/notify", "storage/receiver", "server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/reservationapi", "server/spreadsheet", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/reservation", "storage/table", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/subnets", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/problems", "server/classify", "storage", "storage/config", "storage/configfile", "storage/option", "storage/option6", "storage/shortage", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{

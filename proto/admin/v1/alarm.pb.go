@@ -71,7 +71,11 @@ type ListAlarmsResponse struct {
 	// verdict says in a few words what that severity means for devices.
 	Verdict string `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	// mutes lists all mutes that are in force, including those whose alarm is not active now.
-	Mutes         []*AlarmMute `protobuf:"bytes,4,rep,name=mutes,proto3" json:"mutes,omitempty"`
+	Mutes []*AlarmMute `protobuf:"bytes,4,rep,name=mutes,proto3" json:"mutes,omitempty"`
+	// confirm_time is the last time at which a new client got an address and stopped asking. It is unset if none has.
+	ConfirmTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=confirm_time,json=confirmTime,proto3" json:"confirm_time,omitempty"`
+	// confirmation says that in words, such as "not confirmed for 3 h".
+	Confirmation  string `protobuf:"bytes,6,opt,name=confirmation,proto3" json:"confirmation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -132,6 +136,20 @@ func (x *ListAlarmsResponse) GetMutes() []*AlarmMute {
 		return x.Mutes
 	}
 	return nil
+}
+
+func (x *ListAlarmsResponse) GetConfirmTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ConfirmTime
+	}
+	return nil
+}
+
+func (x *ListAlarmsResponse) GetConfirmation() string {
+	if x != nil {
+		return x.Confirmation
+	}
+	return ""
 }
 
 type ListAlarmHistoryRequest struct {
@@ -611,12 +629,14 @@ var File_admin_v1_alarm_proto protoreflect.FileDescriptor
 const file_admin_v1_alarm_proto_rawDesc = "" +
 	"\n" +
 	"\x14admin/v1/alarm.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x13\n" +
-	"\x11ListAlarmsRequest\"\xcc\x01\n" +
+	"\x11ListAlarmsRequest\"\xaf\x02\n" +
 	"\x12ListAlarmsResponse\x12.\n" +
 	"\x06alarms\x18\x01 \x03(\v2\x16.port67.admin.v1.AlarmR\x06alarms\x12:\n" +
 	"\bseverity\x18\x02 \x01(\x0e2\x1e.port67.admin.v1.AlarmSeverityR\bseverity\x12\x18\n" +
 	"\averdict\x18\x03 \x01(\tR\averdict\x120\n" +
-	"\x05mutes\x18\x04 \x03(\v2\x1a.port67.admin.v1.AlarmMuteR\x05mutes\"\x87\x01\n" +
+	"\x05mutes\x18\x04 \x03(\v2\x1a.port67.admin.v1.AlarmMuteR\x05mutes\x12=\n" +
+	"\fconfirm_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\vconfirmTime\x12\"\n" +
+	"\fconfirmation\x18\x06 \x01(\tR\fconfirmation\"\x87\x01\n" +
 	"\x17ListAlarmHistoryRequest\x120\n" +
 	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
@@ -689,30 +709,31 @@ var file_admin_v1_alarm_proto_depIdxs = []int32{
 	10, // 0: port67.admin.v1.ListAlarmsResponse.alarms:type_name -> port67.admin.v1.Alarm
 	11, // 1: port67.admin.v1.ListAlarmsResponse.severity:type_name -> port67.admin.v1.AlarmSeverity
 	12, // 2: port67.admin.v1.ListAlarmsResponse.mutes:type_name -> port67.admin.v1.AlarmMute
-	13, // 3: port67.admin.v1.ListAlarmHistoryRequest.since:type_name -> google.protobuf.Timestamp
-	4,  // 4: port67.admin.v1.ListAlarmHistoryResponse.entries:type_name -> port67.admin.v1.PastAlarm
-	10, // 5: port67.admin.v1.PastAlarm.alarm:type_name -> port67.admin.v1.Alarm
-	13, // 6: port67.admin.v1.PastAlarm.end_time:type_name -> google.protobuf.Timestamp
-	14, // 7: port67.admin.v1.PastAlarm.duration:type_name -> google.protobuf.Duration
-	5,  // 8: port67.admin.v1.PastAlarm.spans:type_name -> port67.admin.v1.AlarmSpan
-	13, // 9: port67.admin.v1.AlarmSpan.start_time:type_name -> google.protobuf.Timestamp
-	13, // 10: port67.admin.v1.AlarmSpan.end_time:type_name -> google.protobuf.Timestamp
-	14, // 11: port67.admin.v1.MuteAlarmRequest.duration:type_name -> google.protobuf.Duration
-	12, // 12: port67.admin.v1.MuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
-	12, // 13: port67.admin.v1.UnmuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
-	0,  // 14: port67.admin.v1.AlarmService.ListAlarms:input_type -> port67.admin.v1.ListAlarmsRequest
-	2,  // 15: port67.admin.v1.AlarmService.ListAlarmHistory:input_type -> port67.admin.v1.ListAlarmHistoryRequest
-	6,  // 16: port67.admin.v1.AlarmService.MuteAlarm:input_type -> port67.admin.v1.MuteAlarmRequest
-	8,  // 17: port67.admin.v1.AlarmService.UnmuteAlarm:input_type -> port67.admin.v1.UnmuteAlarmRequest
-	1,  // 18: port67.admin.v1.AlarmService.ListAlarms:output_type -> port67.admin.v1.ListAlarmsResponse
-	3,  // 19: port67.admin.v1.AlarmService.ListAlarmHistory:output_type -> port67.admin.v1.ListAlarmHistoryResponse
-	7,  // 20: port67.admin.v1.AlarmService.MuteAlarm:output_type -> port67.admin.v1.MuteAlarmResponse
-	9,  // 21: port67.admin.v1.AlarmService.UnmuteAlarm:output_type -> port67.admin.v1.UnmuteAlarmResponse
-	18, // [18:22] is the sub-list for method output_type
-	14, // [14:18] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	13, // 3: port67.admin.v1.ListAlarmsResponse.confirm_time:type_name -> google.protobuf.Timestamp
+	13, // 4: port67.admin.v1.ListAlarmHistoryRequest.since:type_name -> google.protobuf.Timestamp
+	4,  // 5: port67.admin.v1.ListAlarmHistoryResponse.entries:type_name -> port67.admin.v1.PastAlarm
+	10, // 6: port67.admin.v1.PastAlarm.alarm:type_name -> port67.admin.v1.Alarm
+	13, // 7: port67.admin.v1.PastAlarm.end_time:type_name -> google.protobuf.Timestamp
+	14, // 8: port67.admin.v1.PastAlarm.duration:type_name -> google.protobuf.Duration
+	5,  // 9: port67.admin.v1.PastAlarm.spans:type_name -> port67.admin.v1.AlarmSpan
+	13, // 10: port67.admin.v1.AlarmSpan.start_time:type_name -> google.protobuf.Timestamp
+	13, // 11: port67.admin.v1.AlarmSpan.end_time:type_name -> google.protobuf.Timestamp
+	14, // 12: port67.admin.v1.MuteAlarmRequest.duration:type_name -> google.protobuf.Duration
+	12, // 13: port67.admin.v1.MuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
+	12, // 14: port67.admin.v1.UnmuteAlarmResponse.mute:type_name -> port67.admin.v1.AlarmMute
+	0,  // 15: port67.admin.v1.AlarmService.ListAlarms:input_type -> port67.admin.v1.ListAlarmsRequest
+	2,  // 16: port67.admin.v1.AlarmService.ListAlarmHistory:input_type -> port67.admin.v1.ListAlarmHistoryRequest
+	6,  // 17: port67.admin.v1.AlarmService.MuteAlarm:input_type -> port67.admin.v1.MuteAlarmRequest
+	8,  // 18: port67.admin.v1.AlarmService.UnmuteAlarm:input_type -> port67.admin.v1.UnmuteAlarmRequest
+	1,  // 19: port67.admin.v1.AlarmService.ListAlarms:output_type -> port67.admin.v1.ListAlarmsResponse
+	3,  // 20: port67.admin.v1.AlarmService.ListAlarmHistory:output_type -> port67.admin.v1.ListAlarmHistoryResponse
+	7,  // 21: port67.admin.v1.AlarmService.MuteAlarm:output_type -> port67.admin.v1.MuteAlarmResponse
+	9,  // 22: port67.admin.v1.AlarmService.UnmuteAlarm:output_type -> port67.admin.v1.UnmuteAlarmResponse
+	19, // [19:23] is the sub-list for method output_type
+	15, // [15:19] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_alarm_proto_init() }

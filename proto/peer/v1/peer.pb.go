@@ -447,7 +447,8 @@ type HealthReportReply struct {
 	Health          []*MemberHealth        `protobuf:"bytes,10,rep,name=health,proto3" json:"health,omitempty"`                                 // (leader) the leader's view of the other members
 	// (leader) The index of a snapshot that the caller was sent repeatedly and cannot use; 0: none.
 	UnusableSnapshot uint64  `protobuf:"varint,12,opt,name=unusable_snapshot,json=unusableSnapshot,proto3" json:"unusable_snapshot,omitempty"`
-	Answered         *uint64 `protobuf:"varint,13,opt,name=answered,proto3,oneof" json:"answered,omitempty"` // the answering node's count, as in HealthReportRequest
+	Answered         *uint64 `protobuf:"varint,13,opt,name=answered,proto3,oneof" json:"answered,omitempty"`        // the answering node's count, as in HealthReportRequest
+	DiskLow          bool    `protobuf:"varint,14,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"` // about the answering node, as in HealthReportRequest
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -564,6 +565,13 @@ func (x *HealthReportReply) GetAnswered() uint64 {
 		return *x.Answered
 	}
 	return 0
+}
+
+func (x *HealthReportReply) GetDiskLow() bool {
+	if x != nil {
+		return x.DiskLow
+	}
+	return false
 }
 
 // HighWaterMark is the highest log position that a node has seen a member reach.
@@ -899,9 +907,10 @@ type MemberHealth struct {
 	Trouble           string                 `protobuf:"bytes,4,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	Voter             bool                   `protobuf:"varint,5,opt,name=voter,proto3" json:"voter,omitempty"`
 	Mark              *HighWaterMark         `protobuf:"bytes,6,opt,name=mark,proto3" json:"mark,omitempty"`
-	Answered          *uint64                `protobuf:"varint,7,opt,name=answered,proto3,oneof" json:"answered,omitempty"` // as in HealthReportRequest
-	Deaf              bool                   `protobuf:"varint,8,opt,name=deaf,proto3" json:"deaf,omitempty"`               // it does not acknowledge the leader's entries
-	Split             bool                   `protobuf:"varint,9,opt,name=split,proto3" json:"split,omitempty"`             // as in HealthReportRequest
+	Answered          *uint64                `protobuf:"varint,7,opt,name=answered,proto3,oneof" json:"answered,omitempty"`         // as in HealthReportRequest
+	Deaf              bool                   `protobuf:"varint,8,opt,name=deaf,proto3" json:"deaf,omitempty"`                       // it does not acknowledge the leader's entries
+	Split             bool                   `protobuf:"varint,9,opt,name=split,proto3" json:"split,omitempty"`                     // as in HealthReportRequest
+	DiskLow           bool                   `protobuf:"varint,10,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"` // as in HealthReportRequest
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -995,6 +1004,13 @@ func (x *MemberHealth) GetDeaf() bool {
 func (x *MemberHealth) GetSplit() bool {
 	if x != nil {
 		return x.Split
+	}
+	return false
+}
+
+func (x *MemberHealth) GetDiskLow() bool {
+	if x != nil {
+		return x.DiskLow
 	}
 	return false
 }
@@ -3976,7 +3992,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"process_id\x18\a \x01(\tR\tprocessId\x12\x1f\n" +
 	"\banswered\x18\b \x01(\x04H\x00R\banswered\x88\x01\x01\x12\x14\n" +
 	"\x05split\x18\t \x01(\bR\x05splitB\v\n" +
-	"\t_answered\"\xc6\x03\n" +
+	"\t_answered\"\xe1\x03\n" +
 	"\x11HealthReportReply\x12\x18\n" +
 	"\aleading\x18\x01 \x01(\bR\aleading\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x12\n" +
@@ -3991,7 +4007,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x06health\x18\n" +
 	" \x03(\v2\x1c.port67.peer.v1.MemberHealthR\x06health\x12+\n" +
 	"\x11unusable_snapshot\x18\f \x01(\x04R\x10unusableSnapshot\x12\x1f\n" +
-	"\banswered\x18\r \x01(\x04H\x00R\banswered\x88\x01\x01B\v\n" +
+	"\banswered\x18\r \x01(\x04H\x00R\banswered\x88\x01\x01\x12\x19\n" +
+	"\bdisk_low\x18\x0e \x01(\bR\adiskLowB\v\n" +
 	"\t_answeredJ\x04\b\v\x10\f\"_\n" +
 	"\rHighWaterMark\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -4012,7 +4029,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x04node\x18\x02 \x01(\v2\x16.port67.peer.v1.MemberR\x04node\"b\n" +
 	"\fReplaceReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x120\n" +
-	"\amembers\x18\x02 \x03(\v2\x16.port67.peer.v1.MemberR\amembers\"\xa3\x02\n" +
+	"\amembers\x18\x02 \x03(\v2\x16.port67.peer.v1.MemberR\amembers\"\xbe\x02\n" +
 	"\fMemberHealth\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12.\n" +
@@ -4022,7 +4039,9 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x04mark\x18\x06 \x01(\v2\x1d.port67.peer.v1.HighWaterMarkR\x04mark\x12\x1f\n" +
 	"\banswered\x18\a \x01(\x04H\x00R\banswered\x88\x01\x01\x12\x12\n" +
 	"\x04deaf\x18\b \x01(\bR\x04deaf\x12\x14\n" +
-	"\x05split\x18\t \x01(\bR\x05splitB\v\n" +
+	"\x05split\x18\t \x01(\bR\x05split\x12\x19\n" +
+	"\bdisk_low\x18\n" +
+	" \x01(\bR\adiskLowB\v\n" +
 	"\t_answered\"\xf5\x03\n" +
 	"\x06Vitals\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x16\n" +

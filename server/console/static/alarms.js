@@ -59,6 +59,7 @@ export function alarmList(place, left, choose = (all) => all) {
   let alarms = [];
   /** @type {Status} */
   let status = {};
+  let confirmation = "";
   let unfolded = false;
   let fresh = false;
   let waited = false; // The first request has been answered, or is overdue.
@@ -88,7 +89,7 @@ export function alarmList(place, left, choose = (all) => all) {
     write(more, unfolded ? "Show fewer alarms" : `Show ${many(all.length - shownMax, "more alarm")}`);
     if (waited) {
       state.className = "alarm-state " + (fresh ? "good" : "warn");
-      write(state, fresh ? (all.length ? "" : "✓ No alarms") : `This node is not responding, so ${all.length ? "these alarms may be out of date" : "the alarms are unknown"}.`);
+      write(state, fresh ? (all.length ? "" : `✓ No alarms${confirmation && "; " + confirmation}`) : `This node is not responding, so ${all.length ? "these alarms may be out of date" : "the alarms are unknown"}.`);
     }
     if (hadFocus && document.activeElement !== focused) restoreFocus(place, focused);
   }
@@ -107,7 +108,8 @@ export function alarmList(place, left, choose = (all) => all) {
     draw();
   }, { signal: left });
   expectAnswer();
-  poll(left, (answer) => {
+  poll(left, (answer, confirmed = "") => {
+    confirmation = confirmed;
     [alarms, fresh, waited] = [answer ? choose(answer) : alarms, Boolean(answer), true];
     expectAnswer();
     draw();
@@ -123,14 +125,14 @@ export const criticalOf = (alarms) => alarms.filter((a) => severityOf(a) === "cr
 /**
  * poll passes each list of alarms to receive, or nothing if a request has failed. Each request stands alone, so any node can answer it.
  * @param {AbortSignal} left
- * @param {(alarms?: Alarm[]) => void} receive
+ * @param {(alarms?: Alarm[], confirmation?: string) => void} receive
  */
 async function poll(left, receive) {
   const after = (/** @type {number} */ ms) => new Promise((resolve) => { setTimeout(resolve, ms); });
   while (!left.aborted) {
     const answer = await get("/v1/alarms", {}, AbortSignal.any([left, AbortSignal.timeout(freshFor)])).catch((e) => e);
     if (left.aborted || answer.status === 401) return; // The login page replaces this page.
-    receive(answer.alarms);
+    receive(answer.alarms, answer.confirmation);
     await after(pause);
   }
 }

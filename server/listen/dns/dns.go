@@ -48,6 +48,8 @@ type Options struct {
 	Answers func(message []byte, from netip.Addr) (replies iter.Seq[[]byte], whole bool)
 	// Transferred counts zone transfers by result. It may be nil.
 	Transferred func(result string)
+	// Opened is told at each look why a port cannot be opened, or nil. It may be nil.
+	Opened func(error)
 	// Wanted reports whether there are names to serve.
 	Wanted func() bool
 	// Addresses returns the local addresses on which queries are answered.
@@ -108,6 +110,7 @@ func (l *Listener) follow(ctx context.Context, wanted []netip.Addr) {
 			l.opt.Log.Info("stopped listening for DNS queries", "address", a)
 		}
 	}
+	var failure error
 	for _, a := range wanted {
 		if l.open[a] != nil {
 			continue
@@ -121,10 +124,14 @@ func (l *Listener) follow(ctx context.Context, wanted []netip.Addr) {
 				"address", a, "error", err,
 				"remedy", "stop the DNS server that uses port 53 on this address, or configure it to "+
 					"listen on other addresses; port67d keeps retrying")
+			failure = cmp.Or(failure, err)
 			continue
 		}
 		l.open[a] = s
 		l.opt.Log.Info("listening for DNS queries", "address", a)
+	}
+	if l.opt.Opened != nil {
+		l.opt.Opened(failure)
 	}
 }
 

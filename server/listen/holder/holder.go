@@ -1,4 +1,4 @@
-// Package holder finds the processes that use a UDP port.
+// Package holder finds the processes that use a port.
 //
 // This package is a shell.
 package holder
@@ -6,6 +6,7 @@ package holder
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -58,6 +59,17 @@ func UDP(port uint16) []Holder { return holders(port, syscall.AF_INET, "udp") }
 // UDP6 is like UDP, for an IPv6 port.
 func UDP6(port uint16) []Holder { return holders(port, syscall.AF_INET6, "udp6") }
 
+// TCP returns the processes that listen on a TCP port, on any address.
+func TCP(port uint16) (out []Holder) {
+	for _, s := range append(socketsFromProc(port, "tcp"), socketsFromProc(port, "tcp6")...) {
+		if s.listens {
+			process, _ := processOf(s.inode)
+			out = append(out, Holder{Process: cmp.Or(process, Unknown)})
+		}
+	}
+	return out
+}
+
 // holders returns the holders of a UDP port of an address family. table names the family's file in /proc,
 // which is the fallback.
 func holders(port uint16, family uint8, table string) []Holder {
@@ -82,11 +94,12 @@ func holders(port uint16, family uint8, table string) []Holder {
 	return out
 }
 
-// socket is a UDP socket.
+// socket is a UDP or TCP socket.
 type socket struct {
 	inode, device string
 	port          uint16
 	addr          netip.Addr
+	listens       bool // TCP only
 }
 
 func nameOf(index int) string {
@@ -157,7 +170,7 @@ func interfaceAt(a netip.Addr) string {
 	return ""
 }
 
-// socketsFromProc reads a table of UDP sockets in /proc. These tables do not show interfaces.
+// socketsFromProc reads a table of sockets in /proc. These tables do not show interfaces.
 func socketsFromProc(port uint16, name string) []socket {
 	table, err := os.Open("/proc/thread-self/net/" + name)
 	if err != nil {
@@ -169,7 +182,7 @@ func socketsFromProc(port uint16, name string) []socket {
 		// sl local_address rem_address st tx_queue:rx_queue tr:tm->when retrnsmt uid timeout inode …
 		columns := strings.Fields(lines.Text())
 		if len(columns) > 9 && strings.HasSuffix(columns[1], fmt.Sprintf(":%04X", port)) {
-			out = append(out, socket{inode: columns[9], port: port})
+			out = append(out, socket{inode: columns[9], port: port, listens: columns[3] == "0A"})
 		}
 	}
 	return out

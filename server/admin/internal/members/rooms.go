@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"port67/internal/prose"
 	"port67/internal/server/hearing"
@@ -32,6 +33,9 @@ func (s *Service) ListRelays(_ context.Context, req *adminv1.ListRelaysRequest,
 			Addresses: problems.RelayWords(g), Direct: g.Direct, Subnets: problems.SubnetsOn(g.Link),
 			HeardBy:  o.Names(g.Hear),
 			MissedBy: o.Names(regular &^ g.Hear &^ g.Unproven), Unproven: o.Names(g.Unproven),
+		}
+		if r.Proven = o.Names(g.Hear & g.Proven); g.Confirmed != 0 {
+			r.ConfirmTime = timestamppb.New(time.UnixMilli(g.Confirmed))
 		}
 		if g.Last != 0 {
 			r.LastMessage = durationpb.New(max(0, time.Since(time.UnixMilli(g.Last))).Round(time.Millisecond))
@@ -112,6 +116,8 @@ func (s *Service) warningsOfLoss(name string, removed bool) (warnings []string) 
 	}
 	l := o.Loss(survival.Only(i))
 	switch {
+	case !removed && strings.HasPrefix(l.GetText(), problems.ProbablyNothing):
+		return nil
 	case !removed && n.GetAlive() && (l.GetQuorumLost() || len(l.GetSubnets())+len(l.GetUnprovenSubnets()) > 0):
 		return []string{"if " + n.GetName() + " is stopped: " + l.GetText()}
 	case !removed:

@@ -6,10 +6,12 @@ import (
 	"math"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/findings"
@@ -41,9 +43,8 @@ func (r raised) add(a *Alarm) {
 
 // sharedAlarms returns the alarms that every node derives from its state and from its view of the members.
 // standing holds the previous texts by subject.
-func (fi *Finder) sharedAlarms(st *api.ClusterStatus, standing map[string]string) raised {
+func (fi *Finder) sharedAlarms(st *api.ClusterStatus, outlook *Outlook, standing map[string]string) raised {
 	alarms, measured := raised{}, []string{ImpairedCommits, impairedDisk, impairedDistance}
-	outlook := fi.Outlook(st, FreshForAlarms)
 	fi.addCluster(alarms, st, outlook)
 	addMembers(alarms, st)
 	var e Exchanges
@@ -144,7 +145,9 @@ func addMargin(alarms raised, st *api.ClusterStatus, s *adminv1.GetStatusRespons
 		return
 	case st.LossesBearable > 0:
 		losses := outlook.Losses()
-		at := slices.IndexFunc(losses, func(l *adminv1.Loss) bool { return l.GetNode() != "" && l.GetQuorumLost() })
+		at := slices.IndexFunc(losses, func(l *adminv1.Loss) bool {
+			return l.GetNode() != "" && l.GetQuorumLost() && l.GetRemedy() == "" // A full disk has its own alarm.
+		})
 		if at < 0 {
 			return
 		}
@@ -182,6 +185,9 @@ func addMembers(alarms raised, st *api.ClusterStatus) {
 			}
 		case m.Split:
 			kind = bothTookOver
+		case strings.HasPrefix(m.Trouble, survival.CannotHold):
+			a.Details = a.GetSubject() + " leaves its clients to the other nodes: " + m.Trouble
+			a.Remedy = "repair that. The node returns by itself, or at once if you restart it"
 		case m.Lagging:
 			a.Details = a.GetSubject() + " answers clients from old data: it is " + m.Trouble
 		}

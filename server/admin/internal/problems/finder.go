@@ -22,7 +22,7 @@ type Exchanges struct {
 	// AnswerTime is the total duration of the answered exchanges.
 	AnswerTime time.Duration
 	// Untaken is the number of offers made since a client last accepted an offer, and UntakenFor is their
-	// period.
+	// period. A node leaves them 0, because its Sources know which clients ask again.
 	Untaken    uint64
 	UntakenFor time.Duration
 	// Listener knows the service addresses that the node leaves to other hosts, with their hardware addresses.
@@ -41,6 +41,7 @@ type Finder struct {
 	Exchanges       func() Exchanges
 	SeenShared      func() []storage.SharedAddress
 	Unserved        func() map[string]string
+	ClosedPorts     func() map[string]string
 	Omissions       func() []server.Omission
 	UnservedClients func() []server.UnservedClients
 	Waiting         func() int // the number of devices without an address in the whole cluster

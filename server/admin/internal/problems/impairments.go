@@ -101,7 +101,7 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 		out = append(out, impaired(impairedPredecessor,
 			oldCluster.of("", &Alarm{Subject: "predecessor", Text: st.Predecessor})))
 	}
-	if e.offersImpaired() {
+	if e.Untaken >= untakenMin && e.UntakenFor > untakenTime {
 		out = append(out, impaired(ImpairedOffers, offersUntaken.of(self, &Alarm{
 			Subject: "offers", Text: fmt.Sprintf("this node has made %d offers in %v, and no client has accepted one",
 				e.Untaken, e.UntakenFor.Round(time.Second)),
@@ -183,11 +183,6 @@ func partialFailures(causes []membership.Cause) (out []Impairment) {
 			kind.of(c.Node, &Alarm{Subject: subject + c.Node, Text: c.Text, Remedy: c.Remedy, Node: c.Node})))
 	}
 	return out
-}
-
-// offersImpaired reports whether clients accept none of the node's offers.
-func (e Exchanges) offersImpaired() bool {
-	return e.Untaken >= untakenMin && e.UntakenFor > untakenTime
 }
 
 // CountImpairments counts impairments by kind. Kinds that do not occur have the count 0.

@@ -82,6 +82,7 @@ const (
 	zoneFailing
 	sourceStale
 	bootFilesMissing
+	portClosed
 	backupOverdue
 	unknownLink
 	relayRefused
@@ -136,8 +137,8 @@ var alarmKinds = [...]struct {
 		"free addresses, or enlarge the pool"},
 	poolFull: {"pool_full", stopsSome, "pools", "Pool NAME is full", "operations/leases.md",
 		"free addresses, or enlarge the pool"},
-	offersLost: {"offers_lost", stopsSome, "clients", "Offers do not reach the devices in NAME",
-		"operations/emergency.md#clients-get-no-address", "check the route from the nodes to the relay agent"},
+	offersLost: {"offers_lost", stopsSome, "clients", "Replies do not reach the devices in NAME",
+		"operations/emergency.md#clients-get-no-address", lostRemedy},
 	linkUnserved: {"link_unserved", stopsSome, "clients", "Devices in NAME get no address", "outcomes.md",
 		"look up the outcome of their messages"},
 	foreignServer: {"foreign_server", stopsSome, "other servers", "Another DHCP server answers: NAME",
@@ -159,10 +160,8 @@ var alarmKinds = [...]struct {
 	interfaceUnserved: {"interface_unserved", weakens, "interfaces", "Interface NAME is not served",
 		"operations/install.md#the-node-file",
 		"compare the key interfaces in the node file with the interfaces of the machine"},
-	offersUntaken: {"offers_untaken", weakens, "cluster", "No device accepts the offers of node NAME",
-		"operations/emergency.md#clients-get-no-address",
-		"check with dhcpctl capture whether its replies arrive, and with dhcpctl node foreign-servers " +
-			"whether another server answers"},
+	offersUntaken: {"offers_untaken", weakens, "cluster", "The replies of node NAME do not reach devices",
+		"operations/emergency.md#clients-get-no-address", lostRemedy},
 	serviceAddressTaken: {"service_address_taken", weakens, "cluster",
 		"The cluster cannot move the service address NAME", "operations/service-address.md",
 		"when all nodes run this release, remove the address there; or choose another service-address"},
@@ -199,6 +198,9 @@ var alarmKinds = [...]struct {
 		"operations/inventory.md", "dhcpctl source show NAME"},
 	bootFilesMissing: {"boot_files_missing", weakens, "boot files", "Node NAME lacks boot files",
 		"operations/netboot.md#files-that-a-node-refuses", "copy the files to boot.folder"},
+	portClosed: {"port_closed", weakens, "cluster", "The port for NAME cannot be opened",
+		"operations/install.md#the-node-file",
+		"stop the process that uses the port (ss -ltunp), or change the node file; the node keeps trying"},
 	backupOverdue: {"backup_overdue", weakens, "backups", "Backups have stopped",
 		"operations/backup.md#scheduled-backups",
 		"check the job that runs dhcpctl backup create: systemctl status port67-backup.service"},

@@ -29,11 +29,10 @@ const freeRemedy = "free some space, enlarge the disk, or set a smaller history.
 // ownAlarms returns the alarms that only this node can raise. reports describes its unserved clients.
 func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) raised {
 	alarms, self := raised{}, fi.SelfName()
-	if fi.Exchanges != nil {
-		if e := fi.Exchanges(); e.offersImpaired() {
-			alarms.add(offersUntaken.of(self, &Alarm{
-				Subject: ImpairedOffers, Text: "no client accepts the offers of " + self, Node: self,
-				Age: knownAge(e.UntakenFor),
+	if fi.ClosedPorts != nil {
+		for part, why := range fi.ClosedPorts() {
+			alarms.add(portClosed.of(part+" on node "+self, &Alarm{
+				Subject: part + " on " + self, Text: "the node serves DHCP without it: " + why, Node: self,
 			}))
 		}
 	}

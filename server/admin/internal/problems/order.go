@@ -5,8 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"port67/internal/server/results"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/lastmessage"
 )
 
 // explains reports whether a problem of kind k accounts for a problem of the kind other.
@@ -24,7 +27,7 @@ func (k alarmKind) explains(other alarmKind) bool {
 	return false
 }
 
-// explain links each alarm to the most urgent alarm that explains it. The alarms about offers only guess why
+// explain links each alarm to the most urgent alarm that explains it. The alarms about replies only guess why
 // clients keep asking, so a known cause replaces them, and counts their devices.
 func (r raised) explain() {
 	list := slices.SortedFunc(maps.Values(r), byUrgency)
@@ -113,4 +116,16 @@ func verdictOf(list []*Alarm) (worst adminv1.AlarmSeverity, verdict string) {
 		return worst, "nothing is urgent"
 	}
 	return worst, "no problem is known"
+}
+
+// confirmation says how recent the evidence is that clients get addresses. at is zero if there is none.
+func confirmation(at time.Time) string {
+	age := max(0, time.Since(at))
+	switch {
+	case at.IsZero():
+		return "not confirmed: no new client has got an address yet"
+	case age > results.Memory*time.Millisecond:
+		return "not confirmed for " + lastmessage.AgeWords(age)
+	}
+	return "confirmed by a new client " + lastmessage.AgeWords(age) + " ago"
 }

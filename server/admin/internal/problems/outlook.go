@@ -13,6 +13,7 @@ import (
 	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/membership"
@@ -27,6 +28,9 @@ const (
 	desertedFor = time.Hour
 	// wordsMax is the maximum number of subnets or relay agents in one text, and of findings about them.
 	wordsMax, findingsMax = 3, 10
+
+	lostRemedy = "check the route from the nodes to the clients, the firewalls on that route, and DHCP " +
+		"snooping on the switches; dhcpctl capture shows the replies"
 
 	impairedRelay    = "relay"
 	impairedRoom     = "room"
@@ -72,6 +76,16 @@ func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook 
 	return o
 }
 
+// Confirmed returns the last time at which a new client is known to have got an address, or the zero time.
+func (o *Outlook) Confirmed() (at time.Time) {
+	for _, g := range o.Segments {
+		if t := time.UnixMilli(g.Confirmed); g.Confirmed != 0 && t.After(at) {
+			at = t
+		}
+	}
+	return at
+}
+
 // SubnetsOn returns the subnets of a link, by name if they have one.
 func SubnetsOn(l *config.Link) (names []string) {
 	for _, s := range l.Subnets {
@@ -82,26 +96,40 @@ func SubnetsOn(l *config.Link) (names []string) {
 	return names
 }
 
+// ProbablyNothing begins the text of a Loss for which only the replies of the other nodes are unproven. That
+// is normal for a while after a start, and if a relay agent sends to a shared address.
+const ProbablyNothing = "clients should notice nothing, but no other node has served a client yet in "
+
 // Loss returns the forecast for the failure of some members.
 func (o *Outlook) Loss(lost survival.Set) *adminv1.Loss {
 	l, serving := &adminv1.Loss{QuorumLost: !o.HasQuorum(lost)}, o.Serving(lost)
+	var unheard []string // the part of the unproven subnets for which more than the replies is unproven
 	for _, g := range o.Segments {
-		switch {
-		case survival.Served(serving, g.Hear), !survival.Served(o.now, g.Hear|g.Unproven):
-		case survival.Served(serving, g.Hear|g.Unproven):
-			l.UnprovenSubnets = append(l.UnprovenSubnets, SubnetsOn(g.Link)...)
+		switch heard := survival.Served(serving, g.Hear&^g.Suspect); {
+		case !survival.Served(o.now, g.Hear|g.Unproven):
+		case survival.Served(serving, g.Hear) && (g.Last == 0 || g.Hear&lost == 0):
+		case survival.Served(serving, g.Hear&g.Proven):
+		case survival.Served(serving, (g.Hear|g.Unproven)&^g.Suspect):
+			if l.UnprovenSubnets = append(l.UnprovenSubnets, SubnetsOn(g.Link)...); !heard {
+				unheard = append(unheard, SubnetsOn(g.Link)...)
+			}
 		default:
 			l.Subnets = append(l.Subnets, SubnetsOn(g.Link)...)
 		}
 	}
 	l.Subnets, l.UnprovenSubnets = sortedOnce(l.Subnets), sortedOnce(l.UnprovenSubnets)
-	switch {
+	switch full := o.Names(o.FullDisks(lost)); {
 	case l.GetQuorumLost() || o.Answering&^lost == 0:
 		l.QuorumLost, l.Text = true, "no new leases anywhere"
+	case len(full) > 0:
+		l.QuorumLost, l.Text = true, "no new leases anywhere, because too few disks have room"
+		l.Remedy = "free some space on " + prose.List(full, "or")
 	case len(l.GetSubnets()) > 0:
 		l.Text = GetNoAnswer(l.GetSubnets())
+	case len(unheard) > 0:
+		l.Text = "not proven yet that another node receives the broadcasts of " + some(sortedOnce(unheard))
 	case len(l.GetUnprovenSubnets()) > 0:
-		l.Text = "not proven yet that another node receives the broadcasts of " + some(l.GetUnprovenSubnets())
+		l.Text = ProbablyNothing + some(l.GetUnprovenSubnets())
 	default:
 		l.Text = "clients notice nothing"
 	}
@@ -189,9 +217,9 @@ func (o *Outlook) Impairments() (out []Impairment) {
 			}
 		}
 	}
-	for n, kind := range []string{ImpairedSubnet, impairedRelay} {
+	for n, kind := range []string{ImpairedSubnet, impairedRelay, ImpairedOffers} {
 		if more := count[kind] - findingsMax; more > 0 {
-			k := []alarmKind{linkDeserted, linkAtRisk}[n]
+			k := []alarmKind{linkDeserted, linkAtRisk, linkAtRisk}[n]
 			out = append(out, impaired(kind, k.of(fmt.Sprint(more, " more links"), &Alarm{
 				Subject: "more of kind " + kind, Remedy: "dhcpctl relay list",
 				Text: fmt.Sprint(more, " more relay agents or links have such a problem"),
@@ -222,6 +250,11 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	if len(g.Relays) > 0 {
 		i.Subject = "relay agent " + some(RelayWords(g)) + " for " + some(subnets)
 	}
+	if g.Stuck > 0 {
+		i.Text = "its clients get no address: they are answered, but keep asking"
+		i.Remedy, i.DeviceCount, i.Outcome = lostRemedy, counted(g.Stuck), outcome.Offered.String()
+		return impaired(ImpairedSubnet, offersLost.of(some(subnets), i))
+	}
 	if !survival.Served(o.now, maybe) {
 		detached := maybe == 0 && len(g.Relays) == 0 && (len(g.Faults) > 0 || !g.Direct)
 		if !o.Quorate || o.Answering == 0 || g.Last == 0 ||
@@ -229,6 +262,9 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 			return Impairment{}
 		}
 		i.Text = "its clients get no answer: no node can reply to them"
+		if g.Measured != 0 {
+			i.Text = "its clients get no answer: no node can serve them"
+		}
 		if names := prose.List(o.Names(maybe), "and"); names != "" {
 			i.Node = o.Names(maybe)[0]
 			i.Text = "its clients get no answer: their messages reach only " + names
@@ -238,6 +274,18 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 			i.Remedy = strings.TrimSuffix("bring "+names+" back into service; or "+i.Remedy, "; or ")
 		}
 		return impaired(ImpairedSubnet, linkDeserted.of(some(subnets), i))
+	}
+	return o.riskOf(g, i)
+}
+
+// riskOf is ImpairmentOf for a segment that is served. i has the subject and the remedy.
+func (o *Outlook) riskOf(g *hearing.Segment, i *Alarm) Impairment {
+	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
+	maybe, subnets := g.Hear|g.Unproven, SubnetsOn(g.Link)
+	if names := o.Names(g.Unheeded); len(names) > 0 {
+		i.Text = "the replies of " + prose.List(names, "and") + " do not reach its clients"
+		i.Node, i.Remedy = names[0], lostRemedy
+		return impaired(ImpairedOffers, offersUntaken.of(prose.List(names, "and"), i))
 	}
 	// A node that is down has an alarm of its own. Clients on a link in one room fail together with that room.
 	name := ""
@@ -251,12 +299,15 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	}
 	if name != "" {
 		i.Text = "depends on " + name + ": if " + name + " fails, " + GetNoAnswer(subnets)
-	} else if len(g.Relays) > 0 && len(g.Faults) > 0 {
+	} else if len(g.Relays) > 0 && len(g.Faults) > 0 || g.Measured != 0 {
 		var mute survival.Set
 		for member := range g.Faults {
 			mute |= survival.Only(member)
 		}
 		i.Text = prose.List(o.Names(mute), "and") + " cannot reply to its clients"
+		if g.Measured != 0 {
+			i.Text = prose.List(o.Names(mute), "and") + " cannot serve its clients"
+		}
 		i.Remedy = o.remedyFor(g, mute)
 	} else {
 		return Impairment{}

@@ -39,6 +39,8 @@ type Standing struct {
 	mutes  []*Mute
 	began  map[string]beginning // by subject
 	looked time.Time
+	// confirmed is the result of Outlook.Confirmed.
+	confirmed time.Time
 	// revision and bearable are from the status at that time.
 	revision uint64
 	bearable int
@@ -126,6 +128,9 @@ func (s *Standing) List() *adminv1.ListAlarmsResponse {
 		list.Alarms = append(list.Alarms, s.Alarm(a.GetSubject()))
 	}
 	list.Severity, list.Verdict = verdictOf(list.GetAlarms())
+	if list.Confirmation = confirmation(s.confirmed); !s.confirmed.IsZero() {
+		list.ConfirmTime = timestamppb.New(s.confirmed)
+	}
 	return list
 }
 
@@ -169,8 +174,9 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 		}
 	}()
 	st, now, peers := fi.Cluster.Status(), time.Now(), &fi.alarms.peers
-	s = &Standing{alarms: fi.sharedAlarms(&st, last.Texts), Texts: map[string]string{}}
-	s.revision, s.bearable = st.Revision, st.LossesBearable
+	outlook := fi.Outlook(&st, FreshForAlarms)
+	s = &Standing{alarms: fi.sharedAlarms(&st, outlook, last.Texts), Texts: map[string]string{}}
+	s.revision, s.bearable, s.confirmed = st.Revision, st.LossesBearable, outlook.Confirmed()
 	began := time.Now()
 	for _, short := range fi.shortages() {
 		addShortage(s.alarms, short, nil, nil)

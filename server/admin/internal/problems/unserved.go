@@ -77,10 +77,6 @@ func describeUnserved(v storage.View, u *server.UnservedClients) unservedReport 
 	case outcome.OtherServer:
 		r.reason = "it chose the DHCP server " + u.Addr.String() + ", which is not part of this cluster"
 		r.remedy = foreignRemedy
-	case outcome.Offered:
-		r.reason = "it gets offers, but keeps asking"
-		r.remedy = "the offers probably do not reach the clients: check the route from the nodes to the relay " +
-			"agent, the firewalls on that route, and DHCP snooping on the switches"
 	case outcome.UnknownRelay:
 		r.reason = "the relay agent is not in the subnet's list of relays"
 	case outcome.UntrustedRelay:
@@ -321,7 +317,7 @@ func linkAlarm(o outcome.Outcome, name string, u *adminv1.UnservedClients, a *Al
 		kind = relayRefused
 	case outcome.NoOpenPool:
 		kind = noOpenPool
-	case outcome.Offered:
+	case outcome.Offered: // from a node of an earlier release
 		kind = offersLost
 	case outcome.OtherServer:
 		kind, name = foreignServer, u.GetServer()

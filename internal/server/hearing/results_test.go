@@ -1,0 +1,310 @@
+package hearing
+
+import (
+	"fmt"
+	"hash/fnv"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"port67/internal/server/results"
+	"port67/internal/storage/survival"
+	"port67/server/answering"
+	"port67/storage"
+)
+
+const agent, service = "10.70.0.1", "10.67.0.67"
+
+// street is a scene with clients behind one relay agent. A client retransmits every four seconds. Its first
+// message is answered by one node, and its repeats by all that receive them.
+type street struct {
+	*scene
+	first             int  // the node that answers first
+	shared            bool // the agent sends to the service address, which first has
+	noReplies, noAcks []int
+	closed            []int // the nodes whose firewall drops the messages
+	answered          map[answering.Exchange][]int
+	clients           []*client
+}
+
+type client struct {
+	name             string
+	deaf, firmware   bool // it accepts no offer
+	restarts, known  bool // it begins anew instead of repeating its request; it has had a lease
+	noSecs           bool
+	patient          bool // it doubles its interval, up to 64 s
+	due              time.Time
+	began            time.Time
+	requesting, done bool
+	tries            int
+	xid              uint32
+}
+
+func newStreet(t *testing.T) *street {
+	s := &street{scene: newScene(t), first: 1, answered: map[answering.Exchange][]int{}}
+	for i, table := range s.tables {
+		table.CompareWith(func(x answering.Exchange) bool {
+			return slices.ContainsFunc(s.answered[x], func(node int) bool { return node != i })
+		})
+	}
+	return s
+}
+
+// come adds n clients like c, and lets all clients ask for some seconds.
+func (s *street) come(n int, c client, seconds int) {
+	for range n {
+		c.name, c.began = fmt.Sprint("client ", len(s.clients)*2), s.now
+		s.clients = append(s.clients, new(c))
+	}
+	for ; seconds > 0; seconds -= 4 {
+		for _, c := range s.clients {
+			for !c.done && !c.due.After(s.now) && s.ask(c) {
+			}
+		}
+		s.now = s.now.Add(4 * time.Second)
+		s.segments() // Nodes look at their records every second.
+	}
+}
+
+// ask sends one message, and reports whether the client got further.
+func (s *street) ask(c *client) bool {
+	if c.restarts && c.requesting && c.tries > 0 {
+		c.requesting, c.xid = false, c.xid+1
+	}
+	s.now = s.now.Add(time.Millisecond)
+	g, hash := &answering.PacketSummary{Client: []byte(c.name), Relay: addr(agent)}, fnv.New64()
+	hash.Write(fmt.Append(nil, c.name, c.requesting))
+	a := results.Answer{Exchange: answering.Exchange{Client: hash.Sum64(), XID: c.xid}, Firmware: c.firmware, Known: c.known}
+	if a.Request, a.XID = c.requesting, c.xid; c.requesting {
+		a.Kind = results.Ack
+	}
+	if !c.noSecs {
+		a.Trying = s.now.Sub(c.began).Milliseconds()
+	}
+	got := false
+	s.answered[a.Exchange] = nil
+	for i := 1; i <= 3; i++ {
+		in := s.hosts[i].Attached[0]
+		if in.Dst, in.Src = s.hosts[i].Addresses[0], netip.AddrPortFrom(addr(agent), 67); s.shared {
+			in.Dst = addr(service)
+		}
+		if s.shared && i != s.first {
+			continue
+		}
+		if !slices.Contains(s.closed, i) {
+			s.tables[i].Asked(&in, g, a.Question, s.now)
+			if i == s.first || c.tries > 0 || a.Trying >= results.Retrying {
+				s.tables[i].Answered(&in, g, a, s.now)
+				s.answered[a.Exchange] = append(s.answered[a.Exchange], i)
+				got = got || !slices.Contains(s.noReplies, i) && (!c.requesting || !slices.Contains(s.noAcks, i))
+			}
+		}
+		s.tables[i].Arrived(&in, g, a.Question, s.now)
+	}
+	if c.tries++; !got || c.deaf {
+		if c.patient {
+			c.due = s.now.Add(2 * time.Second << min(c.tries, 5)).Add(-time.Second)
+		}
+		return false
+	}
+	c.done, c.requesting, c.tries = c.requesting, true, 0
+	return true
+}
+
+// String describes the only segment: its proven and faulty nodes, its stuck clients, and the nodes that should
+// not have the service address.
+func (s *street) String() string {
+	site, segments := s.segments()
+	site.Answering = 7
+	g := segments[0]
+	var faulty, unfit survival.Set
+	for i := range 3 {
+		if g.Faults[i] != "" {
+			faulty |= survival.Only(i)
+		}
+		if fitnessOf(site, segments, i, s.now).Service != "" {
+			unfit |= survival.Only(i)
+		}
+	}
+	return fmt.Sprintf("proven %v, faulty %v, stuck %d, unfit %v", site.Names(g.Hear&g.Proven), site.Names(faulty), g.Stuck,
+		site.Names(unfit))
+}
+
+func TestResults(t *testing.T) {
+	all := []int{1, 2, 3}
+	const quiet, onlyLeader = "proven [], faulty [], stuck 0, unfit []", "proven [1], faulty [], stuck 0, unfit []"
+	const outage = "proven [], faulty [1 2 3], stuck 3, unfit []"
+	for name, tt := range map[string]struct {
+		play func(*street)
+		want string
+	}{
+		"a client is served":         {func(s *street) { s.come(1, client{}, 12) }, onlyLeader},
+		"a follower has its turn":    {func(s *street) { s.come(1, client{}, 12); s.first = 2; s.come(1, client{}, 12) }, "proven [1 2], faulty [], stuck 0, unfit []"},
+		"all replies are lost":       {func(s *street) { s.noReplies = all; s.come(3, client{}, 20) }, outage},
+		"all ACKs are lost":          {func(s *street) { s.noAcks = all; s.come(3, client{}, 20) }, outage},
+		"and the clients begin anew": {func(s *street) { s.noAcks = all; s.come(3, client{restarts: true}, 20) }, outage},
+		"and they count no seconds":  {func(s *street) { s.noAcks = all; s.come(3, client{noSecs: true}, 20) }, outage},
+		"and they wait longer each time": {func(s *street) {
+			s.noAcks = all
+			s.come(3, client{patient: true}, 300)
+		}, outage},
+		"a glitch, after which all nodes answer": {
+			func(s *street) { s.noReplies = all; s.come(3, client{}, 8); s.noReplies = nil; s.come(0, client{}, 16) }, quiet,
+		},
+		"the clock was set back": {func(s *street) {
+			s.come(1, client{}, 12)
+			s.now, s.noReplies = s.now.Add(-time.Hour), all
+			s.come(3, client{}, 24)
+		}, outage},
+		"the other router of a pair is idle": {func(s *street) {
+			s.shared = true
+			s.arrive("client 0", "10.70.0.2", service, 1)
+			s.come(1, client{}, 12)
+			s.closed = []int{1}
+			s.come(1, client{}, 4)
+		}, "proven [], faulty [1], stuck 0, unfit [1]"},
+		"a restart proves nothing": {func(s *street) {
+			s.shared = true
+			s.come(1, client{}, 12)
+			s.noReplies = []int{1}
+			s.come(3, client{}, 20)
+			s.restart(t, 1)
+		}, quiet},
+		"two known clients are stuck": {
+			func(s *street) { s.noReplies = all; s.come(2, client{known: true}, 20) }, "proven [], faulty [1 2 3], stuck 2, unfit []",
+		},
+		"the replies are repaired": {
+			func(s *street) {
+				s.noReplies = all
+				s.come(3, client{}, 20)
+				s.noReplies = nil
+				s.come(1, client{}, 12)
+			}, onlyLeader,
+		},
+		"one packet is lost": {
+			func(s *street) {
+				s.noReplies = all
+				s.come(1, client{}, 4)
+				s.noReplies = nil
+				s.come(0, client{}, 12)
+				s.come(1, client{}, 12)
+			},
+			onlyLeader,
+		},
+		"the replies of the leader are lost": {
+			func(s *street) { s.come(1, client{}, 12); s.noReplies = []int{1}; s.come(3, client{}, 16) }, "proven [], faulty [1], stuck 0, unfit []",
+		},
+		"so are its ACKs": {func(s *street) { s.noAcks = []int{1}; s.come(3, client{}, 28) }, "proven [], faulty [1], stuck 0, unfit []"},
+		"a follower fails in its turn": {func(s *street) {
+			s.first = 2
+			s.come(1, client{}, 12)
+			s.noReplies = []int{2}
+			s.come(1, client{}, 16)
+		}, quiet},
+		"all firewalls are closed": {func(s *street) { s.closed = all; s.come(1, client{}, 12) }, "proven [], faulty [1 2 3], stuck 0, unfit []"},
+		"one firewall is opened":   {func(s *street) { s.closed = all; s.come(1, client{}, 12); s.closed = all[1:]; s.come(0, client{}, 12) }, "proven [1], faulty [2 3], stuck 0, unfit []"},
+
+		"two broken devices":          {func(s *street) { s.come(2, client{deaf: true}, 600) }, quiet},
+		"firmware waits for a proxy":  {func(s *street) { s.come(50, client{deaf: true, firmware: true}, 60) }, quiet},
+		"a scanner counts no seconds": {func(s *street) { s.come(50, client{deaf: true, noSecs: true}, 60) }, quiet},
+		"deaf devices beside a served one": {
+			func(s *street) { s.come(50, client{deaf: true}, 4); s.come(1, client{}, 3600) }, onlyLeader,
+		},
+		"an outage beside deaf devices": {func(s *street) {
+			s.come(50, client{deaf: true}, 4)
+			s.come(1, client{}, 60)
+			s.noReplies = all
+			s.come(3, client{}, 20)
+		}, "proven [], faulty [1 2 3], stuck 3, unfit []"},
+
+		"the holder has a firewall": {
+			func(s *street) { s.shared, s.closed = true, []int{1}; s.come(1, client{}, 4) }, "proven [], faulty [1], stuck 0, unfit [1]",
+		},
+		"the holder's replies are lost": {func(s *street) {
+			s.shared, s.noReplies = true, []int{1}
+			s.come(3, client{}, 20)
+			s.first = 2
+			s.come(0, client{}, 12)
+		}, "proven [2], faulty [1], stuck 0, unfit [1]"},
+		"its fault ends by itself": {func(s *street) {
+			s.shared, s.closed = true, []int{1}
+			s.come(1, client{}, 4)
+			s.first = 2
+			s.come(0, client{}, 604)
+		}, "proven [2], faulty [], stuck 0, unfit []"},
+		"no holder is better": {func(s *street) {
+			s.shared = true
+			s.come(3, client{deaf: true}, 0)
+			for _, s.first = range all {
+				s.come(0, client{}, 20)
+			}
+		}, outage},
+		"a spare node has no route": {func(s *street) {
+			s.shared, s.hosts[3].Obstacle = true, noRouteTo(addr(agent))
+			s.come(1, client{}, 12)
+			s.collect()
+		}, "proven [1], faulty [3], stuck 0, unfit [3]"},
+	} {
+		s := newStreet(t)
+		if tt.play(s); s.String() != tt.want {
+			t.Errorf("%s: got %q, want %q", name, s.String(), tt.want)
+		}
+	}
+}
+
+// A firewall that admits only the real relay agents drops the probes of scanners and monitoring checks.
+func TestResults_FirewallDropsAScanner(t *testing.T) {
+	s := newStreet(t)
+	s.arrive("x", "10.71.0.1", service, 1)
+	s.closed = []int{1, 2, 3}
+	for _, s.shared = range []bool{true, false} {
+		s.come(5, client{noSecs: true}, 60)
+	}
+	if _, segments := s.segments(); len(segments) != 1 || len(segments[0].Faults) > 0 {
+		t.Errorf("got %d segments, the first with the faults %v; want only that of the real agent", len(segments), segments[0].Faults)
+	}
+}
+
+// A flood through one agent watches a bounded number of clients, and a client that is served still counts.
+func TestResults_Flood(t *testing.T) {
+	s := newStreet(t)
+	for range 3 {
+		s.clients = nil
+		s.come(2000, client{deaf: true}, 4)
+	}
+	s.clients = make([]*client, 0)
+	s.come(1, client{}, 0)
+	s.clients[0].name = "real"
+	if s.come(0, client{}, 12); !strings.HasPrefix(s.String(), "proven [1], faulty [], stuck 0") {
+		t.Errorf("got %q, want the leader proven", s.String())
+	}
+}
+
+// A node must not learn a forgotten agent again from a report that was made before, and a node that was down
+// must forget it, too.
+func TestForget_Lasts(t *testing.T) {
+	s := newScene(t)
+	s.arrive("x", agent, "", 1)
+	s.collect()
+	_, before := s.segments()
+	s.now = s.now.Add(2 * time.Second)
+	s.tables[2].forget(addr(agent), s.now.UnixMilli())
+	s.tables[2].learn(before, 1)
+	if got := s.tables[2].misses(s.now); len(got) > 0 {
+		t.Errorf("the node has learned %v again", got)
+	}
+	s.restart(t, 2)
+	forgotten := s.tables[2].Report(s.hosts[2], s.now).Forgotten
+	site, _ := s.segments()
+	listed := func() int {
+		return len(Segments(site, s.config, map[storage.NodeID]*Report{"1": s.tables[1].Report(s.hosts[1], s.now).without(forgotten)}))
+	}
+	if listed() != 0 {
+		t.Error("the report of a node that was down brings the agent back")
+	}
+	if s.arrive("y", agent, "", 1); listed() != 1 {
+		t.Error("a new message does not bring the agent back")
+	}
+}

@@ -1,0 +1,55 @@
+package results
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"testing"
+	"time"
+)
+
+// Followers answer about every two minutes at any rate of clients, and two nodes agree on which clients these are,
+// although their clocks and the delays of the messages differ.
+func TestPauses(t *testing.T) {
+	for _, mean := range []time.Duration{time.Second, 10 * time.Second, time.Minute} {
+		var leader, follower Pauses
+		dice, path := rand.New(rand.NewPCG(67, 0)), Path{Relay: netip.MustParseAddr("10.70.0.1")}
+		began, turns, disputes := time.Unix(1_800_000_000, 0), 0, 0
+		for now := began; now.Sub(began) < 24*time.Hour; {
+			now = now.Add(time.Duration(dice.ExpFloat64() * float64(mean)))
+			theirs := now.Add(time.Hour + time.Duration(dice.IntN(200))*time.Microsecond)
+			leader.Note(path, now, func() bool { return true })
+			follower.Note(path, theirs, func() bool { return true })
+			bucket := uint8(dice.IntN(256))
+			if leader.Handover(now).Has(bucket) {
+				turns++
+			}
+			if leader.Handover(now).Has(bucket) != follower.Handover(theirs).Has(bucket) {
+				disputes++
+			}
+		}
+		if turns < 24*10 || turns > 24*36 || disputes > 0 {
+			t.Errorf("a client every %v: %d turns and %d disputes in a day, want a turn every 2 to 6 minutes", mean, turns, disputes)
+		}
+	}
+}
+
+func TestPauses_NoTurnWithoutAgreement(t *testing.T) {
+	var p Pauses
+	now := time.Unix(1_800_000_000, 0)
+	for _, step := range []struct {
+		what          string
+		reset, agreed bool
+		turn          bool
+	}{
+		{"the first client", false, true, false}, {"an old release", false, false, false},
+		{"a pause", false, true, true}, {"a node has connected", true, true, false},
+	} {
+		if now = now.Add(time.Hour); step.reset {
+			p.Reset()
+		}
+		p.Note(Path{}, now, func() bool { return step.agreed })
+		if got := p.Handover(now); (got == bucketsMax) != step.turn || got != 0 && !step.turn {
+			t.Errorf("%s: %d buckets are handed over", step.what, got)
+		}
+	}
+}

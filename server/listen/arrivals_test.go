@@ -1,0 +1,33 @@
+package listen
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A packet that the kernel drops for its own defects must not count against the firewall.
+func TestDatagramIn(t *testing.T) {
+	payload := strings.Repeat("request ", 30)
+	for _, ends := range [][2]string{{"10.70.0.1:67", "10.67.0.2:67"}, {"[fe80::1]:546", "[ff02::1:2]:547"}} {
+		f := frame{src: netip.MustParseAddrPort(ends[0]), dst: netip.MustParseAddrPort(ends[1]), payload: []byte(payload)}
+		packet := f.appendTo(nil)[etherLen:]
+		if src, dst, got := datagramIn(append(packet, 0, 0), false); src != f.src || dst != f.dst.Addr() || string(got) != payload {
+			t.Errorf("got %v, %v and %q, want %v", src, dst, got, ends)
+		}
+		for n := range packet {
+			if _, _, got := datagramIn(packet[:n], true); got != nil {
+				t.Errorf("%v: the first %d octets are accepted", ends, n)
+			}
+		}
+		damaged := slices.Clone(packet)
+		damaged[len(damaged)-1]++
+		if _, _, got := datagramIn(damaged, false); got != nil {
+			t.Errorf("%v: a wrong checksum is accepted", ends)
+		}
+		if _, _, got := datagramIn(damaged, true); got == nil {
+			t.Errorf("%v: a packet whose checksum is left to the network card is refused", ends)
+		}
+	}
+}
