@@ -118,7 +118,7 @@ const bulky = "^Test(Writer_ModelOfClientsServersAndLeaders|Writer_ManyClientsOf
 	"Notifier_GoesOnWithTheNextLeader|Lent_InParts|ImportReservations_InSteps)$"
 
 // race runs the unit tests under the race detector, except for tests in which it can find nothing. A quick
-// run also leaves out the bulky tests and the test tools, which would take a third of its time.
+// run also leaves out the bulky tests, the test tools and dhcpctl, which would take half of its time.
 func race(quick bool) part {
 	return part{"race", func(ctx context.Context, log io.Writer) []result {
 		concurrent, err := concurrentPackages(".")
@@ -130,7 +130,7 @@ func race(quick bool) part {
 		const passphrases = "-skip=^TestScripts$/^backup$|^TestRestore_ByPassphrase$"
 		skip := passphrases
 		if quick {
-			skip, concurrent = skip+"|"+bulky, slices.DeleteFunc(concurrent, testTool.MatchString)
+			skip, concurrent = skip+"|"+bulky, slices.DeleteFunc(concurrent, outsideNode.MatchString)
 		}
 		// The package storage is pure, but these tests read its state while it changes.
 		const readers = "-run=^Test(Views_BesideEachOther|Apply_AnyHistory)_"
@@ -140,8 +140,9 @@ func race(quick bool) part {
 	}}
 }
 
-// testTool matches the packages that only tests and benchmarks run.
-var testTool = regexp.MustCompile(`^\./(internal/test|ops/(bench|chaos|conformance|lab|migration))(/|$)`)
+// outsideNode matches dhcpctl, and the packages that only tests and benchmarks run.
+var outsideNode = regexp.MustCompile(
+	`^\./(cmd/dhcpctl|internal/test|ops/(bench|chaos|conformance|lab|migration))(/|$)`)
 
 // sequential matches the comment of a package that may not start goroutines; internal/test/tidy enforces that
 // rule.
