@@ -79,9 +79,10 @@ formatted:
 
 # internal/test/suite runs the parts of these targets. They compile everything with the flags of a release (ops/deploy/build),
 # so that they share one copy of each library in the build cache. Only the race detector needs cgo and a second copy.
+# Debug information would take a tenth of the compiler's time, and is never linked.
 # They do not ask git for the version, because git refuses root in a clone that belongs to another user.
 SUITES := test ci verify lab race
-$(SUITES): export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -tags=grpcnotrace -buildvcs=false
+$(SUITES): export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -tags=grpcnotrace -buildvcs=false -gcflags=all=-dwarf=false
 $(SUITES): export GOWORK = off
 $(SUITES): export CGO_ENABLED = 0
 $(SUITES): export PATH := $(PATH):$(CURDIR)/build/bin
