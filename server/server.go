@@ -258,7 +258,7 @@ func New(o Options) *Server {
 			limit(o.BalanceMessages, exchange.BalanceMessages)),
 	}
 	if s.results, _ = o.Broadcasts.(resultTable); s.results != nil {
-		s.results.CompareWith(s.peers.Reported)
+		s.results.CompareWith(s.peers.ReportedSince)
 	}
 	return s
 }

@@ -180,7 +180,7 @@ func causes() map[string]cause {
 		"disk_slow":          partial(membership.Cause{Disk: true}),
 		"node_far":           partial(membership.Cause{Far: true}),
 		"offers_lost": measured(func(s *hearing.Source, _ int) {
-			s.Results.Stuck = results.Stuck{Clients: 3, Since: s.Last, Last: s.Last}
+			s.Results.Stuck = results.Stuck{Clients: 3, Since: s.Last, Ends: s.Last + 1000}
 		}),
 		"link_unserved":      refused(outcome.NoIdentifier, 1, false),
 		"unknown_link":       refused(outcome.UnknownLink, 0, false),
@@ -205,6 +205,9 @@ func causes() map[string]cause {
 			if s.Results.Finished = s.Last - 1000; member == 0 {
 				s.To, s.Results.Stuck = netip.MustParseAddr("10.67.0.67"), results.Stuck{Since: s.Last - 2000, Until: s.Last + 1000}
 			}
+		}),
+		"devices_stuck": measured(func(s *hearing.Source, _ int) {
+			s.Results.Few = results.Stuck{Clients: 1, Since: s.Last, Ends: s.Last + 1000}
 		}),
 		"port_closed": func(c *troubled) {
 			c.options.ClosedPorts = func() map[string]string { return map[string]string{"kea.listen": "in use"} }

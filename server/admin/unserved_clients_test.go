@@ -195,7 +195,9 @@ func TestUnserved_OffersThatDoNotArrive(t *testing.T) {
 	s.wantQuiet("clients that say that they have just started")
 	s.longer = 20
 	ask(1)
-	s.wantQuiet("one client that ignores offers")
+	if found, _ := s.look(); len(found) != 1 || found[0].GetVerdict() != adminv1.Verdict_VERDICT_WARNING {
+		t.Errorf("one client ignores offers: got %v, want a warning", found)
+	}
 	ask(2, 3)
 	s.send(8, "10.73.0.1", outcome.Acknowledged, 53, 1, 3, 50, 4, 10, 73, 0, 10, 54, 4, 10, 67, 0, 2)
 	s.ago -= 10 * time.Second

@@ -225,6 +225,14 @@ func (n *Peers) Reported(x answering.Exchange) bool {
 	return ok && m.reportedFor(x.XID, time.Unix(0, m.heard))
 }
 
+// ReportedSince is like Reported, but also counts an answer to a later message of the same client and kind.
+func (n *Peers) ReportedSince(x answering.Exchange) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	m, ok := n.find(conversationOf(x))
+	return ok && (m.reportedFor(x.XID, time.Unix(0, m.heard)) || m.reported > m.heard)
+}
+
 // HeardBy records whether node id has also received x. If it has not, exchanges on the same path stop waiting
 // for that node.
 func (n *Peers) HeardBy(id storage.NodeID, x answering.Exchange, heard bool) {

@@ -17,8 +17,6 @@ type Report struct {
 	Addresses   []netip.Addr // as in Host
 	Sources     []Source
 	Forgotten   map[netip.Addr]int64 `json:",omitempty"` // as in Table
-	// Measures is false for releases before 0.6.0, whose sources have no results.
-	Measures bool `json:",omitzero"`
 
 	unsure int64 // each time may really have been later by this much
 }
@@ -132,7 +130,7 @@ func (e *entry) examine(h *Host) (links []string, fault string) {
 // Report returns this node's Report. A link with addresses to give is a source of its interface even without
 // any message.
 func (t *Table) Report(h *Host, now time.Time) *Report {
-	r := &Report{At: now.UnixMilli(), Started: t.since().UnixMilli(), Addresses: h.Addresses, Measures: true}
+	r := &Report{At: now.UnixMilli(), Started: t.since().UnixMilli(), Addresses: h.Addresses}
 	if r.Forgotten = t.forgottenAgents(now); h.Config == nil {
 		return r
 	}

@@ -117,19 +117,33 @@ func (g *Segment) addResults(now int64) {
 	for _, s := range g.sources {
 		g.Confirmed = max(g.Confirmed, s.Results.Finished)
 	}
-	for _, s := range g.sources {
-		if stuck := s.Results.Stuck; stuck.Since > g.Confirmed && now-stuck.Last < results.Memory {
-			// A node that has not seen the last success also counts clients that ignore all answers.
-			g.Stuck = min(cmp.Or(g.Stuck, stuck.Clients), stuck.Clients)
+	// A node that has not seen the last success also counts clients that ignore all answers.
+	least := func(count *int, stuck results.Stuck) {
+		if stuck.Since > g.Confirmed && now < stuck.Ends && !g.excused(stuck) {
+			*count = min(cmp.Or(*count, stuck.Clients), stuck.Clients)
 		}
 	}
+	for _, s := range g.sources {
+		least(&g.Stuck, s.Results.Stuck)
+		least(&g.Few, s.Results.Few)
+	}
+}
+
+// excused reports whether a witness is known to ignore the answers of a node that serves other clients.
+func (g *Segment) excused(stuck results.Stuck) bool {
+	return slices.ContainsFunc(g.sources, func(s witnessed) bool {
+		return s.Last >= stuck.Last-burstMillis && slices.ContainsFunc(s.Results.Deaf, func(client uint32) bool {
+			return slices.Contains(stuck.Witnesses[:], client)
+		})
+	})
 }
 
 // blames reports whether stuck clients speak against the member of s. If they ask all nodes, they ignore the
 // answers of a node that has served others, too. Behind a shared address, they have asked only this member.
 func (g *Segment) blames(s witnessed) bool {
-	since := s.Results.Stuck.Since
-	return since > s.Results.Confirmed && (g.Shared.IsValid() || since > g.Confirmed)
+	stuck := s.Results.Stuck
+	return stuck.Since > s.Results.Confirmed && (g.Shared.IsValid() || stuck.Since > g.Confirmed) &&
+		!g.excused(stuck)
 }
 
 // proves reports whether the replies of the member of s are known to reach the clients.
@@ -148,7 +162,11 @@ func (g *Segment) measuredFault(i int, r *Report) (fault string) {
 		if s.Suspect || g.blames(s) {
 			g.Suspect |= survival.Only(i)
 		}
-		switch stuck := g.blames(s) && r.At < s.Results.Stuck.Until; {
+		until := s.Results.Stuck.Ends
+		if g.Shared.IsValid() {
+			until = s.Results.Stuck.Until
+		}
+		switch stuck := g.blames(s) && r.At < until; {
 		case s.Measured && s.tried() > failed:
 			fault, failed = s.Fault, s.tried()
 		case s.Fault == "" && stuck && s.tried() > failed:
@@ -179,8 +197,8 @@ func fitnessOf(site *survival.Site, segments []*Segment, self int, now time.Time
 			return now.Sub(time.UnixMilli(g.Last)) > recently || !is(g)
 		})
 	}
-	if g := outdone(where(func(g *Segment) bool { return g.Service }), self, others); g != nil {
-		f.Service = survival.CannotHold + g.Shared.String() + ": " + g.Faults[self]
+	if g := outdone(where(func(g *Segment) bool { return g.Service.IsValid() }), self, others); g != nil {
+		f.Service = survival.CannotHold + g.Service.String() + ": " + g.Faults[self]
 	}
 	g := outdone(where(func(g *Segment) bool { return g.Shared.IsValid() }), self, others)
 	if len(where(func(g *Segment) bool { return g.Hear.Has(self) })) == 0 {
@@ -192,16 +210,23 @@ func fitnessOf(site *survival.Site, segments []*Segment, self int, now time.Time
 	return f
 }
 
-// outdone returns a segment that self cannot serve, and that one of the others serves who has fewer faults.
+// outdone returns a segment that self cannot serve, and that one of the others may serve who has fewer
+// faults. A fault that a member sees itself outweighs all that only clients suggest.
 func outdone(segments []*Segment, self int, others survival.Set) *Segment {
 	faults := map[int]int{}
 	for _, g := range segments {
 		for member := range g.Faults {
-			faults[member]++
+			if faults[member]++; !g.Unheeded.Has(member) {
+				faults[member] += len(segments)
+			}
 		}
 	}
 	for _, g := range segments {
-		for i, better := 0, g.Hear&others; g.Faults[self] != "" && better>>i != 0; i++ {
+		better := g.Hear & others
+		if !g.Unheeded.Has(self) {
+			better |= g.Unheeded & others
+		}
+		for i := 0; g.Faults[self] != "" && better>>i != 0; i++ {
 			if better.Has(i) && faults[i] < faults[self] {
 				return g
 			}

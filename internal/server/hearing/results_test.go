@@ -241,6 +241,28 @@ func TestResults(t *testing.T) {
 				s.come(0, client{}, 20)
 			}
 		}, outage},
+		"a firewall outweighs deaf devices": {func(s *street) {
+			s.shared = true
+			s.come(3, client{deaf: true}, 0)
+			for _, s.first = range all {
+				s.come(0, client{}, 20)
+			}
+			s.closed = []int{3}
+			s.come(0, client{}, 4)
+		}, "proven [], faulty [1 2 3], stuck 3, unfit [3]"},
+		"a served client clears the earlier holder": {func(s *street) {
+			s.shared = true
+			s.come(3, client{deaf: true}, 20)
+			s.first = 2
+			s.come(0, client{}, 4)
+			s.come(1, client{}, 16)
+		}, "proven [2], faulty [], stuck 0, unfit []"},
+		"a client repeats its request at the next holder": {func(s *street) {
+			s.shared, s.noAcks = true, []int{1}
+			s.come(1, client{}, 4)
+			s.first = 2
+			s.come(0, client{}, 24)
+		}, "proven [2], faulty [], stuck 0, unfit []"},
 		"a spare node has no route": {func(s *street) {
 			s.shared, s.hosts[3].Obstacle = true, noRouteTo(addr(agent))
 			s.come(1, client{}, 12)

@@ -41,10 +41,12 @@ type Segment struct {
 	// have kept asking since then although they are answered, if they are enough to prove a fault.
 	Confirmed int64
 	Stuck     int
+	Few       int // like Stuck, if they are too few
 
 	// Shared is the service or anycast address to which the messages go, if they do.
-	Shared  netip.Addr
-	Service bool
+	Shared netip.Addr
+	// Service is the service address to which the messages go, or at which clients on the nodes' link renew.
+	Service netip.Addr
 
 	sources []witnessed
 }
@@ -130,8 +132,13 @@ func (g *Segment) findShared(c *config.Compiled, owners map[netip.Addr]survival.
 	for _, s := range g.sources {
 		_, service := c.ServiceAddress(s.To)
 		if s.Relay.IsValid() && s.tried()+burstMillis >= g.Last && (service || owners[s.To].Len() > 1) {
-			g.Shared, g.Service = s.To, service
+			if g.Shared = s.To; service {
+				g.Service = s.To
+			}
 		}
+	}
+	for i := 0; i < len(g.Link.Subnets) && g.Direct; i++ {
+		g.Service = cmp.Or(g.Service, g.Link.Subnets[i].ServiceAddress)
 	}
 }
 
@@ -149,7 +156,7 @@ func (g *Segment) judge(i int, n *storage.Node, c *config.Compiled, r *Report) {
 		}
 		return
 	}
-	usable, shared, proven, fault := false, false, !r.Measures, ""
+	usable, shared, proven, fault := false, false, false, ""
 	for _, s := range g.sources {
 		switch {
 		case s.member != i:

@@ -27,6 +27,7 @@ const (
 	relapsesMax = 3
 	// witnessesMin is the number of clients that prove a fault, because one or two may be broken themselves.
 	witnessesMin = 3
+	deafMax      = 16 // limits Summary.Deaf
 
 	// Between two sweeps, a Record begins to watch at most sampleMax clients after an offer, and as many after
 	// an ACK. Clients that have been trying for a while are watched beyond that, up to watchedMax.
@@ -56,7 +57,10 @@ type Summary struct {
 	Confirmed, Finished int64 `json:",omitzero"`
 	// Doubted is the last time at which a message or an answer of this node was evidently lost.
 	Doubted int64 `json:",omitzero"`
-	Stuck   Stuck `json:",omitzero"`
+	// Stuck is set if enough clients are stuck to prove a fault, and Few if fewer are.
+	Stuck, Few Stuck `json:",omitzero"`
+	// Deaf holds the hashes of some clients that are stuck although others are served. It is never modified.
+	Deaf []uint32 `json:",omitempty"`
 }
 
 // Stuck describes clients that keep asking although this node answers them.
@@ -65,14 +69,18 @@ type Stuck struct {
 	// Since is the time after which enough of them have begun to ask. If a client has got an address after that,
 	// the path works, and the stuck clients ignore their answers.
 	Since int64
-	// Last is the time of their last message. Until is the time for which the node counts as faulty.
-	Last, Until int64
+	// Last is the time of their last message. If no other message follows, they count as waiting until Ends, and
+	// a node that has given a shared address away counts as faulty until Until.
+	Last, Ends, Until int64
+	Witnesses         [witnessesMin]uint32 // the hashes of the newest
 }
 
 // Shift moves all times to another clock.
 func (s *Summary) Shift(by int64) {
-	stuck := &s.Stuck
-	for _, t := range []*int64{&s.Confirmed, &s.Finished, &s.Doubted, &stuck.Since, &stuck.Last, &stuck.Until} {
+	a, b := &s.Stuck, &s.Few
+	for _, t := range []*int64{
+		&s.Confirmed, &s.Finished, &s.Doubted, &a.Since, &a.Last, &a.Ends, &a.Until, &b.Since, &b.Last, &b.Ends,
+	} {
 		if *t != 0 {
 			*t += by
 		}
@@ -245,20 +253,27 @@ func (r *Record) countStuck(stuck []*watch) {
 	slices.SortFunc(stuck, func(a, b *watch) int { return cmp.Compare(b.first, a.first) })
 	var found Stuck
 	weight := 0
+	r.Deaf, r.Few = nil, Stuck{}
 	for _, w := range stuck {
 		if w.first <= r.Confirmed || w.first <= r.accepted && !w.accepted {
+			if len(r.Deaf) < deafMax {
+				r.Deaf = append(r.Deaf, w.client)
+			}
 			continue
 		}
-		found.Clients, found.Last = found.Clients+1, max(found.Last, w.last)
-		if weight += w.weight(); weight >= witnessesMin && found.Since == 0 {
-			found.Since = w.first
+		if weight < witnessesMin {
+			found.Witnesses[found.Clients], found.Since = w.client, w.first
 		}
+		found.Clients, weight = found.Clients+1, weight+w.weight()
+		found.Last, found.Ends = max(found.Last, w.last), max(found.Ends, w.last+w.patience())
 	}
-	if found.Since != 0 {
-		r.fail(found.Last)
-		found.Until = found.Last + r.duration()
-		r.Stuck = found
+	if weight < witnessesMin {
+		r.Few = found
+		return
 	}
+	r.fail(found.Last)
+	found.Until = found.Last + r.duration()
+	r.Stuck = found
 }
 
 // Fault returns the fault that this node can judge alone. One lost message is enough for an urgent path, on
@@ -283,7 +298,7 @@ func (r *Record) Restore() {
 	if r.Stuck.Since > r.Confirmed {
 		r.Doubted = max(r.Doubted, r.Stuck.Last)
 	}
-	r.Stuck = Stuck{}
+	r.Stuck, r.Few, r.Deaf = Stuck{}, Stuck{}, nil
 }
 
 // Close ends all watches of a Record that is discarded.

@@ -54,6 +54,7 @@ type Answer struct {
 
 // watch follows one client that this node has answered.
 type watch struct {
+	client      uint32
 	first, last int64 // the first answer, and the last message or answer
 	over        bool
 
@@ -86,7 +87,7 @@ func (w *watch) stage() Kind {
 
 func (w *watch) answered(a *Answer, at int64) {
 	if w.over {
-		*w = watch{first: at, since: at, began: at - a.Trying}
+		*w = watch{client: a.Client, first: at, since: at, began: at - a.Trying}
 	} else if a.Request != w.latest.Request {
 		w.began = at
 	}
@@ -122,8 +123,7 @@ func (w *watch) asked(q Question, at int64) (accepts bool) {
 		w.over = true // It has its lease, and begins another exchange, as the stages of a boot do.
 	}
 	if w.again > before {
-		shared := w.at-w.began >= allAnswer || w.latest.Trying >= Retrying
-		w.ignored, w.ignoredAll = w.ignored || !shared, w.ignoredAll || shared
+		w.ignored, w.ignoredAll = w.ignored || !w.repeated(), w.ignoredAll || w.repeated()
 	}
 	w.at, w.last = 0, at
 	if q.Request {
@@ -134,13 +134,16 @@ func (w *watch) asked(q Question, at int64) (accepts bool) {
 	return accepts
 }
 
+// repeated reports whether all nodes that have received the message of latest have answered it.
+func (w *watch) repeated() bool { return w.at-w.began >= allAnswer || w.latest.Trying >= Retrying }
+
 // patience returns the time for which the client may be silent before it is forgotten.
 func (w *watch) patience() int64 {
+	if w.requests > 0 {
+		return repeatMax + firstRepeat
+	}
 	if w.weight() > 0 {
 		return Memory
-	}
-	if w.requests > 0 {
-		return 2 * repeatMax
 	}
 	return offerRepeat << min(w.again, 1)
 }
@@ -180,6 +183,10 @@ func (w *watch) verdict(all *Shared, now int64) (v verdict) {
 	alone := acked && !all.Elsewhere(w.latest.Exchange)
 	if w.lostAcks > 1 && (alone || w.ignoredAll) { // It may have given up.
 		w.over = silence > w.patience()
+		return v
+	}
+	if acked && !alone && !w.repeated() { // It has asked again, at a node that has the shared address now.
+		w.over = true
 		return v
 	}
 	chosen := w.offered && (acked && w.latest.Named || !all.Elsewhere(w.offer))

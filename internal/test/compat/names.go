@@ -21,16 +21,18 @@ func newNames() map[string]string {
 		"port67/cluster.Status.DisksFull":             "an alias of the previous name",
 		"port67/server/admin.ClusterStatus.DisksFull": "an alias of the previous name",
 
-		"port67/server.Server.Arrived":             "package cmd/port67d connects the listener to the server",
-		"port67/server/listen.Options.Arrived":     "package cmd/port67d connects the listener to the server",
-		"port67/server/listen.Listener.HoldAlone":  "package cmd/port67d knows whether there is a leader",
-		"port67/server/listen/dns.Options.Opened":  "package cmd/port67d collects the closed ports",
-		"port67/server/admin.Options.ClosedPorts":  "package cmd/port67d collects the closed ports",
-		"port67/server/listen/holder.TCP":          "it shares the search for a socket's process with UDP",
-		"port67/cluster/health.Table.SetDiskLow":   "package cluster receives the answers to reports",
-		"port67/storage/membership.Member.DiskLow": "the status is the only way from package cluster to the API",
-		"port67/cluster.MemberStatus.DiskLow":      "an alias of the previous name",
-		"port67/server/admin.MemberStatus.DiskLow": "an alias of the previous name",
+		"port67/server.Server.Arrived":                    "cmd/port67d connects listener and server",
+		"port67/server/admin/admintest.Explainer.Arrived": "it embeds the server",
+		"port67/server/exchange.Peers.ReportedSince":      "only this table has the notices of other nodes",
+		"port67/server/listen.Options.Arrived":            "cmd/port67d connects listener and server",
+		"port67/server/listen.Listener.HoldAlone":         "package cmd/port67d knows whether there is a leader",
+		"port67/server/listen/dns.Options.Opened":         "package cmd/port67d collects the closed ports",
+		"port67/server/admin.Options.ClosedPorts":         "package cmd/port67d collects the closed ports",
+		"port67/server/listen/holder.TCP":                 "it shares the search for a socket's process with UDP",
+		"port67/cluster/health.Table.SetDiskLow":          "package cluster receives the answers to reports",
+		"port67/storage/membership.Member.DiskLow":        "the status leads from the cluster to the API",
+		"port67/cluster.MemberStatus.DiskLow":             "an alias of the previous name",
+		"port67/server/admin.MemberStatus.DiskLow":        "an alias of the previous name",
 	}
 }
 

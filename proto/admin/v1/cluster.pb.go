@@ -1058,7 +1058,7 @@ type Relay struct {
 	// problem is empty unless the clients depend on one node or get no answer. remedy describes the fix.
 	Problem string `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
 	Remedy  string `protobuf:"bytes,9,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	// proven is the part of heard_by whose replies are known to reach the clients. Nodes before 0.6.0 count as proven.
+	// proven is the part of heard_by whose replies are known to reach the clients.
 	Proven []string `protobuf:"bytes,10,rep,name=proven,proto3" json:"proven,omitempty"`
 	// confirm_time is the last time at which a new client got an address on this path. It may be unset.
 	ConfirmTime   *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=confirm_time,json=confirmTime,proto3" json:"confirm_time,omitempty"`

@@ -96,7 +96,7 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		asked.Go(func() { resp.Problems = s.Finder.List() })
 		reports = s.Finder.AskNode.All(ctx, &st)
 		asked.Wait()
-		resp.Devices = s.countDevices()
+		resp.Devices = s.countDevices(ahead.Stuck())
 	}
 	resp.UnservedClients = append(resp.UnservedClients, problems.UnservedClientsIn(reports)...)
 	resp.SharedAddresses = problems.GroupShared(s.Finder.SharedAddresses(reports))
@@ -117,12 +117,13 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	return resp, nil
 }
 
-// countDevices returns the numbers of devices with and without an address, or nil if they are unknown.
-func (s *Service) countDevices() *adminv1.DeviceCounts {
+// countDevices returns the numbers of devices with and without an address, or nil if they are unknown. The
+// log has a lease for a stuck device whose ACK was lost.
+func (s *Service) countDevices(stuck int) *adminv1.DeviceCounts {
 	if s.ErrUnapplied() != nil {
 		return nil
 	}
-	c := &adminv1.DeviceCounts{Waiting: uint32(s.Activity.Waiting())}
+	c := &adminv1.DeviceCounts{Waiting: uint32(max(stuck, s.Activity.Waiting()))}
 	s.Cluster.Read(func(v storage.View) {
 		if v.Config() == nil {
 			return

@@ -187,7 +187,7 @@ func addMembers(alarms raised, st *api.ClusterStatus) {
 			kind = bothTookOver
 		case strings.HasPrefix(m.Trouble, survival.CannotHold):
 			a.Details = a.GetSubject() + " leaves its clients to the other nodes: " + m.Trouble
-			a.Remedy = "repair that. The node returns by itself, or at once if you restart it"
+			a.Remedy = "repair that, and restart the node; or wait until it tries again, after ten minutes or more"
 		case m.Lagging:
 			a.Details = a.GetSubject() + " answers clients from old data: it is " + m.Trouble
 		}

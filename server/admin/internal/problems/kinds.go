@@ -68,6 +68,7 @@ const (
 	callsFail
 	interfaceUnserved
 	offersUntaken
+	devicesStuck
 	serviceAddressTaken
 	diskFull
 	diskLow
@@ -162,6 +163,9 @@ var alarmKinds = [...]struct {
 		"compare the key interfaces in the node file with the interfaces of the machine"},
 	offersUntaken: {"offers_untaken", weakens, "cluster", "The replies of node NAME do not reach devices",
 		"operations/emergency.md#clients-get-no-address", lostRemedy},
+	devicesStuck: {"devices_stuck", weakens, "clients", "A device in NAME keeps asking",
+		"operations/emergency.md#clients-get-no-address",
+		"start another client there. If it gets no address either, " + lostRemedy},
 	serviceAddressTaken: {"service_address_taken", weakens, "cluster",
 		"The cluster cannot move the service address NAME", "operations/service-address.md",
 		"when all nodes run this release, remove the address there; or choose another service-address"},

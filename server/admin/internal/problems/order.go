@@ -15,7 +15,7 @@ import (
 // explains reports whether a problem of kind k accounts for a problem of the kind other.
 func (k alarmKind) explains(other alarmKind) bool {
 	switch other {
-	case offersLost, offersUntaken:
+	case offersLost, offersUntaken, devicesStuck:
 		return k >= quorumLost && k <= logUnapplied
 	case logUnapplied:
 		return k == quorumLost || k == noLeader
@@ -41,7 +41,7 @@ func (r raised) explain() {
 		}
 		switch {
 		case at < 0:
-		case k == offersLost || k == offersUntaken:
+		case k == offersLost || k == offersUntaken || k == devicesStuck:
 			list[at].DeviceCount = counted(int(max(list[at].GetDeviceCount(), a.GetDeviceCount())))
 			delete(r, a.GetSubject())
 		case k == logUnapplied:

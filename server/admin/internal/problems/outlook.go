@@ -86,6 +86,14 @@ func (o *Outlook) Confirmed() (at time.Time) {
 	return at
 }
 
+// Stuck returns the number of clients that are answered, but keep asking.
+func (o *Outlook) Stuck() (clients int) {
+	for _, g := range o.Segments {
+		clients += max(g.Stuck, g.Few)
+	}
+	return clients
+}
+
 // SubnetsOn returns the subnets of a link, by name if they have one.
 func SubnetsOn(l *config.Link) (names []string) {
 	for _, s := range l.Subnets {
@@ -282,6 +290,11 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 func (o *Outlook) riskOf(g *hearing.Segment, i *Alarm) Impairment {
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
 	maybe, subnets := g.Hear|g.Unproven, SubnetsOn(g.Link)
+	if g.Few > 0 {
+		i.Text = "one or two clients are answered, but keep asking, and no other client has asked since"
+		i.Remedy, i.DeviceCount = "", counted(g.Few)
+		return impaired(ImpairedOffers, devicesStuck.of(some(subnets), i))
+	}
 	if names := o.Names(g.Unheeded); len(names) > 0 {
 		i.Text = "the replies of " + prose.List(names, "and") + " do not reach its clients"
 		i.Node, i.Remedy = names[0], lostRemedy
@@ -337,6 +350,9 @@ func (o *Outlook) remedyFor(g *hearing.Segment, deaf survival.Set) string {
 			"pass its messages")
 	default:
 		steps = append(steps, "connect "+names+" to the link, or add a relay agent there")
+	}
+	if g.Measured&deaf != 0 {
+		steps = append(steps, "the next new client that reaches a repaired node ends its fault")
 	}
 	if len(g.Relays) > 0 && time.Since(time.UnixMilli(g.Last)) > time.Minute {
 		steps = append(steps, "if the agent is gone: dhcpctl relay forget "+g.Relays[0].String())
