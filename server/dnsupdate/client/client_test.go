@@ -34,15 +34,8 @@ type server struct {
 // start starts a server for example.org, and returns its Target with a key that the server knows.
 func (s *server) start(t *testing.T) Target {
 	t.Helper()
-	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := packets.LocalAddr().(*net.UDPAddr).AddrPort()
-	stream, err := net.Listen("tcp", at.String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	packets, stream := listenBoth(t)
+	at := netip.MustParseAddrPort(stream.Addr().String())
 	secrets := map[string]string{"port67.": base64.StdEncoding.EncodeToString([]byte(secret))}
 	for _, l := range []*dns.Server{
 		{PacketConn: packets, Handler: s, TsigSecret: secrets, MsgAcceptFunc: accept},
@@ -56,6 +49,23 @@ func (s *server) start(t *testing.T) Target {
 	}
 	key := zone.Key{Name: "port67", Algorithm: "hmac-sha256", Secret: []byte(secret)}
 	return Target{Server: config.ZoneServer{Addr: at}, Zone: "example.org", Key: &key}
+}
+
+// listenBoth opens one port for UDP and TCP. The kernel chooses a port that is free for only one of them.
+func listenBoth(t *testing.T) (packets net.PacketConn, stream net.Listener) {
+	t.Helper()
+	var err error
+	for range 100 {
+		if stream, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+			break
+		}
+		if packets, err = net.ListenPacket("udp", stream.Addr().String()); err == nil {
+			return packets, stream
+		}
+		_ = stream.Close()
+	}
+	t.Fatal(err)
+	return nil, nil
 }
 
 func accept(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept }
