@@ -271,6 +271,8 @@ func (c *memberChanges) clusterView(listening time.Time) *policy.Cluster {
 			m.Trouble, m.DiskLow, m.Applied = c.reportedTrouble(), c.space.low(), c.replica.position().index
 		} else {
 			c.health.Describe(&m, listening, now)
+			ack := c.raft.transport.LastAck(raft.ServerID(m.ID))
+			m.Deaf = now.Sub(ack.Began) > aliveMax || ack.Index+policy.CaughtUp < c.raft.LastIndex()
 			if m.Voter && c.leadership.deaf(m.ID) {
 				m.Trouble = cmp.Or(m.Trouble, deafTrouble)
 			}

@@ -57,6 +57,7 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 		o = s.blameRecovery4(b, o)
 		s.remember4(b, began, o)
 		s.noteResult4(b, o, err)
+		s.noteRival(b.exchange.Client, accepts4(&b.query), o, in.Heard)
 	}
 	o = s.ended(&b.query, in, began, o, err)
 	s.countUnserved4(b, o, err)

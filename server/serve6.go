@@ -38,6 +38,7 @@ func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 		o = s.blameRecovery6(b, o)
 		s.remember6(b, began, o)
 		s.noteResult6(b, o, err)
+		s.noteRival(b.exchange.Client, b.query.Type == dhcp6.Request, o, in.Heard)
 	}
 	s.ended6(b, began, o, err)
 	b.decision, b.given, b.noPrefix = dhcp6.Decision{}, [2]lastseen.Lease{}, 0

@@ -209,6 +209,7 @@ type Server struct {
 	warnings   warnings.Limiter
 	probes     *probeCache
 	foreign    foreignTable
+	rival      rivalSigns
 	overrides  overrideTable
 	omissions  omissionTable
 	unserved   unservedTable

@@ -146,6 +146,10 @@ func (s *State) dispatch(c Command) Result {
 		return s.advanceTime(c)
 	case EndRecovery:
 		return s.endRecovery(c)
+	case BeginRecovery:
+		return s.beginRecovery(c)
+	case ForgetOldMembers:
+		return s.forgetOldMembers()
 	case Batch:
 		return s.joint(c)
 	}
@@ -159,6 +163,9 @@ func (s *State) dispatchCluster(c Command) Result {
 	case PutNode:
 		return s.putNode(c.Node)
 	case RemoveNode:
+		if i, known := s.findNode(c.ID); known && c.Sought && !s.nodes[i].Removed {
+			s.predecessor.addMember(s, s.nodes[i])
+		}
 		return s.removeNode(c.ID)
 	case ReplaceNode:
 		return s.replaceNode(c)

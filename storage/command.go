@@ -223,7 +223,11 @@ type (
 	PutNode struct{ Node Node }
 
 	// RemoveNode removes a member. Its ID can never be used again.
-	RemoveNode struct{ ID NodeID }
+	RemoveNode struct {
+		ID NodeID
+		// Sought adds the member to View.OldMembers, because it may have taken over on its own side (level 6).
+		Sought bool
+	}
 
 	// ReplaceNode removes member Old and adds Node for the same host, which has lost its identity as Old. It is
 	// refused if a node of that name was replaced less than ReplaceWait ago.

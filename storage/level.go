@@ -83,6 +83,10 @@ var commandLevels = []levelRow{
 	when(feature.Rooms, "a room or a witness", func(c PutNode) bool { return c.Node.placed() }),
 	when(feature.Rooms, "a room or a witness", func(c UseToken) bool { return c.Node.placed() }),
 	when(feature.Rooms, "a room or a witness", func(c ReplaceNode) bool { return c.Node.placed() }),
+
+	kind[BeginRecovery](feature.Rivals, "a recovery after a take-over"),
+	kind[ForgetOldMembers](feature.Rivals, "the search for old nodes"),
+	when(feature.Rivals, "the search for old nodes", func(c RemoveNode) bool { return c.Sought }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

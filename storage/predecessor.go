@@ -5,12 +5,13 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
 
-// predecessor holds what a restored cluster knows of the old cluster, until the recovery ends (level 5). Its
-// slices are never changed in place.
+// predecessor holds what a cluster knows of the nodes that it has continued without, by a restore (level 5)
+// or a take-over (level 6). Its slices are never changed in place.
 type predecessor struct {
 	// unjudged is the feature level of the backup until the cluster first serves, and 0 afterwards.
 	unjudged uint32
@@ -18,33 +19,76 @@ type predecessor struct {
 	// bookings are the firm bookings that the old cluster made after the restored moment, and that certainly
 	// outlasted it. They are sorted by address, and are not leases of this cluster.
 	bookings []lease.Lease
+	// began is the wall time at which the last recovery began to serve. tookOver is the term of the take-over
+	// that began it, or 0 if a restore did. Both are 0 below level 6.
+	began    int64
+	tookOver uint64
 }
 
-// OldMember is a member of a cluster from which this cluster was restored.
+// OldMember is a node that shares its past with this cluster, and may serve clients without it: a member of a
+// cluster from which this one was restored, or a member that was removed after a take-over.
 type OldMember struct {
 	ClusterID string
 	CACert    string // of that cluster's authority, DER
 	Name      string
 	PeerAddr  string
+	// Warrant proves to the node that this cluster was restored from its data. It may be empty.
+	Warrant string
 }
 
-// OldMembers returns the members of the clusters from which this cluster was restored, as long as the
-// recovery lasts.
+// OldMembers returns the nodes that this cluster looks for. Below level 6, the search ends with the recovery.
 func (v View) OldMembers() []OldMember {
-	if !v.s.awaitsOldClients() {
+	if v.s.level < feature.Rivals && !v.s.awaitsOldClients() {
 		return nil
 	}
 	return slices.Clone(v.s.predecessor.members)
 }
 
+// LastRecovery returns the wall time at which the last recovery began to serve, or 0 if that is unknown.
+// tookOver is true if a take-over began it.
+func (v View) LastRecovery() (began int64, tookOver bool) {
+	return v.s.predecessor.began, v.s.predecessor.tookOver != 0
+}
+
+// SetWarrant stores the warrant for the members of the old cluster with that ID. It is called after Prepare,
+// before the state is in a log.
+func (s *State) SetWarrant(clusterID string, warrant []byte) {
+	p := &s.predecessor
+	p.members = slices.Clone(p.members)
+	for i := range p.members {
+		if p.members[i].ClusterID == clusterID && s.level >= feature.Rivals {
+			p.members[i].Warrant = string(warrant)
+		}
+	}
+	s.settled.changed()
+}
+
 // addMembers adds the members of s.
 func (p *predecessor) addMembers(s *State) {
 	for _, n := range s.nodes {
-		m := OldMember{s.identity.clusterID, string(s.identity.caCert), n.Name, n.PeerAddr}
-		if !n.Removed && !slices.Contains(p.members, m) {
-			p.members = append(slices.Clip(p.members), m)
+		if !n.Removed {
+			p.addMember(s, n)
 		}
 	}
+}
+
+func (p *predecessor) addMember(s *State, n Node) {
+	m := OldMember{ClusterID: s.identity.clusterID, CACert: string(s.identity.caCert)}
+	if m.Name, m.PeerAddr = n.Name, n.PeerAddr; !slices.Contains(p.members, m) {
+		p.members = append(slices.Clip(p.members), m)
+	}
+}
+
+// ForgetOldMembers is the command that ends the search for View.OldMembers, because an operator states that
+// they are wiped.
+type ForgetOldMembers struct{}
+
+func (ForgetOldMembers) command() {}
+
+func (s *State) forgetOldMembers() Result {
+	s.predecessor.members = nil
+	s.settled.changed()
+	return Result{}
 }
 
 // FirstCommand returns the command that a new leader commits before any other. wall is the wall time in
@@ -58,13 +102,17 @@ func (v View) FirstCommand(wall int64) Command {
 }
 
 // notePredecessor is called with the wall time of each checkpoint. The first call judges the backup, and the
-// first call after the recovery forgets the old cluster.
+// first call after the recovery forgets what only the recovery needs.
 func (s *State) notePredecessor(wall int64) {
 	switch p := &s.predecessor; {
 	case p.unjudged != 0:
 		s.judgeBackup(wall)
-	case len(p.members) > 0 && !s.awaitsOldClients():
+	case s.awaitsOldClients():
+	case s.level < feature.Rivals && len(p.members) > 0:
 		*p = predecessor{}
+		s.settled.changed()
+	case len(p.bookings) > 0:
+		p.bookings = nil
 		s.settled.changed()
 	}
 }
@@ -79,9 +127,12 @@ func (c *linkClient) wentToAnother(sub *config.CompiledSubnet, a netip.Addr) boo
 	return found && !c.holds(sub, &all[i])
 }
 
-// append appends p for snapshots and digests; nothing if p is empty, as below level 5.
+// append appends p for snapshots and digests; nothing if p is empty, as below level 5. The parts of level 6
+// come last, and only if there are any.
 func (p *predecessor) append(b []byte) []byte {
-	if p.unjudged == 0 && len(p.members) == 0 {
+	warranted := slices.ContainsFunc(p.members, func(m OldMember) bool { return m.Warrant != "" })
+	level6 := warranted || p.began != 0 || p.tookOver != 0
+	if p.unjudged == 0 && len(p.members)+len(p.bookings) == 0 && !level6 {
 		return b
 	}
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(p.unjudged)), uint64(len(p.members)))
@@ -92,13 +143,19 @@ func (p *predecessor) append(b []byte) []byte {
 	for i := range p.bookings {
 		b = appendText(b, p.bookings[i].Append(nil))
 	}
+	if level6 {
+		b = binary.AppendUvarint(binary.AppendVarint(b, p.began), p.tookOver)
+		for _, m := range p.members {
+			b = appendText(b, m.Warrant)
+		}
+	}
 	return b
 }
 
 func parsePredecessor(p *parser) (out predecessor) {
 	out.unjudged = p.uint32()
 	for range p.count() {
-		out.members = append(out.members, OldMember{p.text(), p.text(), p.text(), p.text()})
+		out.members = append(out.members, OldMember{p.text(), p.text(), p.text(), p.text(), ""})
 	}
 	for range p.count() {
 		l, err := lease.ParseLease(p.text())
@@ -106,6 +163,12 @@ func parsePredecessor(p *parser) (out predecessor) {
 			p.fail(err)
 		}
 		out.bookings = append(out.bookings, l)
+	}
+	if len(p.rest) > 0 {
+		out.began, out.tookOver = p.varint(), p.uvarint()
+		for i := range out.members {
+			out.members[i].Warrant = p.text()
+		}
 	}
 	return out
 }

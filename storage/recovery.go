@@ -47,20 +47,16 @@ func (s *State) Prepare(f Found, wall int64) Result {
 		return refuse(WrongLevel, "a restore needs a node that supports feature level 4")
 	}
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
-	if !s.awaitsOldClients() {
-		s.predecessor.members, s.predecessor.bookings = nil, nil
+	if s.predecessor.members = ViewOf(s).OldMembers(); !s.awaitsOldClients() {
+		s.predecessor.bookings = nil
 	}
+	s.predecessor.began, s.predecessor.tookOver = 0, 0
 	s.predecessor.addMembers(s)
 	s.predecessor.unjudged = cmp.Or(s.predecessor.unjudged, s.level)
 	s.index, s.digestHistory = 1, digestHistory{}
 	s.raiseLevel(f.Node.Level)
 	s.recompile()
-	if s.config != nil {
-		s.awaitLeases(s.config)
-		if len(s.config.NameDomains()) > 0 {
-			s.serials.Begin(wall)
-		}
-	}
+	s.closePools(wall)
 	clock := s.useHindsight()
 	s.keepBookings(s.dated.latest(wall, clock))
 	s.identity = identity{
@@ -76,6 +72,58 @@ func (s *State) Prepare(f Found, wall int64) Result {
 		s.predecessor = predecessor{}
 	}
 	return s.putNode(f.Node)
+}
+
+// closePools begins a recovery under the current configuration.
+func (s *State) closePools(wall int64) {
+	if s.config == nil {
+		return
+	}
+	s.awaitLeases(s.config)
+	if len(s.config.NameDomains()) > 0 {
+		s.serials.Begin(wall)
+	}
+}
+
+// BeginRecovery is the command that closes the pools as a restore does, after a take-over whose log may lack
+// leases. See View.AfterTakeOver.
+type BeginRecovery struct {
+	Term  uint64        // identifies the take-over; the command has no effect for the same or an earlier one
+	Since lease.Instant // leases that have changed from then on may never have been committed
+	Wall  int64         // seconds since 1970
+}
+
+func (BeginRecovery) command() {}
+
+// uncommittedMax is the time before the last entry of a log in which entries may be uncommitted. A leader
+// without a majority steps down long before.
+const uncommittedMax lease.Instant = 60
+
+// AfterTakeOver returns the command that a new leader commits before any other, if nodes that could not prove
+// that their log was current have taken over in a term. It returns false once that command is applied. wall is
+// the wall time in seconds since 1970.
+func (v View) AfterTakeOver(term uint64, wall int64) (Command, bool) {
+	due := v.s.level >= feature.Rivals && term > v.s.predecessor.tookOver
+	return BeginRecovery{Term: term, Since: v.s.clock - min(v.s.clock, uncommittedMax), Wall: wall}, due
+}
+
+// beginRecovery treats the state like a backup that is restored now. The last entries before the take-over
+// may have been replaced on the other side, so their leases are uncertain.
+func (s *State) beginRecovery(c BeginRecovery) Result {
+	if c.Term <= s.predecessor.tookOver {
+		return Result{}
+	}
+	s.predecessor.tookOver, s.predecessor.began = c.Term, c.Wall
+	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
+	s.closePools(c.Wall)
+	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
+		if l.Last >= c.Since {
+			s.distrust(l)
+		}
+	}
+	s.keepBookings(s.dated.latest(c.Wall, s.clock))
+	s.settled.changed()
+	return Result{}
 }
 
 // out returns the end, including the grace period, of a lease that is granted now for span under c and is

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -113,6 +114,9 @@ func (s *State) judgeBackup(wall int64) {
 	s.keepBookings(s.dated.latest(wall, s.clock))
 	s.dated = clockAnchor{}
 	s.noteWall(wall)
+	if s.level >= feature.Rivals {
+		s.predecessor.began = wall
+	}
 	s.settled.changed()
 }
 

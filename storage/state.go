@@ -31,7 +31,7 @@
 //	recovery.go            the recovery after a restore from a backup
 //	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
 //	hindsight.go           what a restore has read besides the restored state
-//	predecessor.go         what a restored cluster keeps of the old cluster
+//	predecessor.go         what a cluster keeps of the nodes that it has continued without
 //	view.go                read-only access to the state; traces of address searches
 //	uncommitted.go         bookings in the last entries of a surviving node's log
 //	snapshot.go encode.go  serialization of the state
@@ -89,7 +89,7 @@ type State struct {
 	// reassigned holds, in order, the addresses and the first addresses of prefixes whose reservations are
 	// newer than the backup. It is kept until the recovery ends (level 3).
 	reassigned []netip.Addr
-	// predecessor describes the cluster from which this one was restored (level 5).
+	// predecessor describes the nodes that this cluster has continued without.
 	predecessor predecessor
 	// hindsight is empty except in a state that is being restored.
 	hindsight hindsight

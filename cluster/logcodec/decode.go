@@ -66,7 +66,7 @@ func (d *decoder) command(m *raftlogv1.Command) storage.Command {
 		return d.clientCommand(m)
 	case *raftlogv1.Command_SetConfig, *raftlogv1.Command_DeleteLease, *raftlogv1.Command_ReleaseLease,
 		*raftlogv1.Command_TakeLease, *raftlogv1.Command_ClearDeclined, *raftlogv1.Command_AdvanceTime,
-		*raftlogv1.Command_EndRecovery:
+		*raftlogv1.Command_EndRecovery, *raftlogv1.Command_BeginRecovery, *raftlogv1.Command_ForgetOldMembers:
 		return d.operatorCommand(m)
 	case *raftlogv1.Command_SetBuckets:
 		d.check("SetBuckets", k.SetBuckets)
@@ -173,6 +173,13 @@ func (d *decoder) operatorCommand(m *raftlogv1.Command) storage.Command {
 	case *raftlogv1.Command_EndRecovery:
 		d.check("EndRecovery", k.EndRecovery)
 		return storage.EndRecovery{Author: string(k.EndRecovery.Author), Probe: k.EndRecovery.Probe}
+	case *raftlogv1.Command_BeginRecovery:
+		c := k.BeginRecovery
+		d.check("BeginRecovery", c)
+		return storage.BeginRecovery{Term: c.Term, Since: lease.Instant(c.Since), Wall: c.Wall}
+	case *raftlogv1.Command_ForgetOldMembers:
+		d.check("ForgetOldMembers", k.ForgetOldMembers)
+		return storage.ForgetOldMembers{}
 	}
 	return nil
 }
@@ -193,7 +200,7 @@ func (d *decoder) clusterCommand(m *raftlogv1.Command) storage.Command {
 		return storage.PutNode{Node: d.node(k.PutNode.Node)}
 	case *raftlogv1.Command_RemoveNode:
 		d.check("RemoveNode", k.RemoveNode)
-		return storage.RemoveNode{ID: storage.NodeID(k.RemoveNode.Id)}
+		return storage.RemoveNode{ID: storage.NodeID(k.RemoveNode.Id), Sought: k.RemoveNode.Sought}
 	case *raftlogv1.Command_ReplaceNode:
 		d.check("ReplaceNode", k.ReplaceNode)
 		return storage.ReplaceNode{Old: storage.NodeID(k.ReplaceNode.Old), Node: d.node(k.ReplaceNode.Node)}

@@ -17,7 +17,8 @@ func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command
 		storage.Conflict:
 		e.clientCommand(m, c)
 	case storage.DeleteLease, storage.ReleaseLease, storage.TakeLease, storage.ClearDeclined,
-		storage.AdvanceTime, storage.EndRecovery, storage.SetConfig:
+		storage.AdvanceTime, storage.EndRecovery, storage.SetConfig, storage.BeginRecovery,
+		storage.ForgetOldMembers:
 		e.operatorCommand(m, c)
 	default:
 		e.clusterCommand(m, c)
@@ -105,6 +106,12 @@ func (e *encoder) operatorCommand(m *raftlogv1.Command, c storage.Command) {
 		m.Kind = &raftlogv1.Command_EndRecovery{EndRecovery: &raftlogv1.EndRecovery{
 			Author: []byte(c.Author), Probe: c.Probe,
 		}}
+	case storage.BeginRecovery:
+		m.Kind = &raftlogv1.Command_BeginRecovery{BeginRecovery: &raftlogv1.BeginRecovery{
+			Term: c.Term, Since: int64(c.Since), Wall: c.Wall,
+		}}
+	case storage.ForgetOldMembers:
+		m.Kind = &raftlogv1.Command_ForgetOldMembers{ForgetOldMembers: &raftlogv1.ForgetOldMembers{}}
 	}
 }
 
@@ -121,7 +128,7 @@ func (e *encoder) clusterCommand(m *raftlogv1.Command, c storage.Command) {
 	case storage.PutNode:
 		m.Kind = &raftlogv1.Command_PutNode{PutNode: &raftlogv1.PutNode{Node: e.node(c.Node)}}
 	case storage.RemoveNode:
-		m.Kind = &raftlogv1.Command_RemoveNode{RemoveNode: &raftlogv1.RemoveNode{Id: []byte(c.ID)}}
+		m.Kind = &raftlogv1.Command_RemoveNode{RemoveNode: &raftlogv1.RemoveNode{Id: []byte(c.ID), Sought: c.Sought}}
 	case storage.ReplaceNode:
 		m.Kind = &raftlogv1.Command_ReplaceNode{ReplaceNode: &raftlogv1.ReplaceNode{
 			Old: []byte(c.Old), Node: e.node(c.Node),

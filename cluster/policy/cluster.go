@@ -27,6 +27,9 @@ type Member struct {
 	Applied uint64
 	Trouble string // why it does not serve clients; empty if it does
 	DiskLow bool   // too little free space for new bindings
+	// Deaf is true unless it has just acknowledged nearly all of the leader's log. Reports prove only that it
+	// can call the leader.
+	Deaf bool
 
 	// Silent is the time since the last contact, in milliseconds, or Never if there was none.
 	Silent int64

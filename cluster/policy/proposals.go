@@ -17,7 +17,8 @@ func Idempotent(c storage.Command) bool {
 		storage.UseToken, storage.ReplaceNode, storage.EndRecovery, storage.LeadZones, storage.NoteRecords,
 		storage.PutZoneKey, storage.DeleteZoneKey, storage.RetryNames, storage.NoteReceivers,
 		storage.PutReceiverKey, storage.DeleteReceiverKey, storage.ResumeReceiver, storage.ChangeAuthority,
-		storage.Conclude, storage.NoteSource, storage.PauseSource, storage.PutSourceKey:
+		storage.Conclude, storage.NoteSource, storage.PauseSource, storage.PutSourceKey, storage.BeginRecovery,
+		storage.ForgetOldMembers:
 		return true
 	}
 	return false

@@ -51,7 +51,7 @@ func SnapshotDue(applied, newest, octets uint64, place, nodes int, l SnapshotLim
 	return entries >= l.Entries/2 && (applied+turn)/l.Entries > (newest+turn)/l.Entries
 }
 
-// Promotions chooses the new members that get a vote: those that have kept up with the log for
+// Promotions chooses the new members that get a vote: those that have acknowledged and applied the log for
 // Timing.Promote (safety.md G10). A voter that is far behind would count for the quorum and could not help
 // to make one.
 type Promotions struct {
@@ -66,7 +66,7 @@ func (p *Promotions) Observe(c *Cluster, index uint64, now int64) (promote []sto
 	since := map[storage.NodeID]int64{}
 	for i := range c.Members {
 		m := &c.Members[i]
-		if !m.HasLog || m.Voter || m.Removed || m.Silent > c.Timing.Contact || m.Trouble != "" ||
+		if !m.HasLog || m.Voter || m.Removed || m.Silent > c.Timing.Contact || m.Trouble != "" || m.Deaf ||
 			m.Applied+CaughtUp < index {
 			continue
 		}

@@ -43,7 +43,8 @@ func (s Startup) Silent() (silent []storage.NodeID) {
 
 // Confirmed reports whether the node may vote and serve. All other voters must have answered or, if Late is
 // set, enough of them to form a majority with this node. It does not wait for members without a vote, because
-// its knowledge of them may be outdated. A node that knows no voters waits for all members.
+// its knowledge of them may be outdated. A node that knows no voters waits for all members, and the only voter
+// gives them time to answer, because no other node can know that it is outdated.
 func (s Startup) Confirmed() bool {
 	voters := s.voters()
 	known := map[storage.NodeID]bool{s.Self: true}
@@ -62,6 +63,9 @@ func (s Startup) Confirmed() bool {
 		if !known[id] { // It cannot be asked, but its vote counts.
 			others++
 		}
+	}
+	if others == 0 {
+		return s.Late || len(s.Silent()) == 0
 	}
 	return answered == others || s.Late && answered >= (others+1)/2
 }

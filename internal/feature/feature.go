@@ -91,4 +91,7 @@ const (
 	Memory = 6
 	// Turns lets followers answer a client now and then, so that their replies are proven.
 	Turns = 6
+	// Rivals lets a take-over begin a recovery, and keeps the search for old nodes going until an operator ends
+	// it.
+	Rivals = 6
 )

@@ -46,6 +46,23 @@ func (s *Site) TakeOver() (t TakeOver, refusal string) {
 	return t, ""
 }
 
+// Doubt returns why a survivor cannot prove that its log is current, or "" if it can. A take-over in doubt
+// begins a recovery.
+//
+// followed is true if the survivor's process has had a leader, and its clocks have run steadily since: only
+// then have the others confirmed its disk, and only then has it heard all that happened afterwards.
+// servedElsewhere is true if it has any sign that the absent nodes have served alone.
+func Doubt(name string, followed, servedElsewhere bool) string {
+	switch {
+	case servedElsewhere:
+		return name + " has noticed that the absent nodes have served clients without it"
+	case !followed:
+		return name + " has had no leader since it started or its clock was set, so its disk may be from an old " +
+			"image, or the absent nodes may have served alone"
+	}
+	return ""
+}
+
 func (s *Site) answer(voters Set) string {
 	verb := prose.Plural(voters.Len(), "answers", "answer")
 	return fmt.Sprintf("%d of %d voters %s", voters.Len(), s.voters.Len(), verb)
