@@ -9,9 +9,11 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
+	"port67/internal/server/hearing"
 	"port67/server/answering"
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
+	"port67/server/outcome"
 	"port67/server/wire4"
 	"port67/server/wire6"
 	"port67/storage"
@@ -73,6 +75,42 @@ func BenchmarkServe4(b *testing.B) {
 	for b.Loop() {
 		s.dora(b)
 	}
+}
+
+// BenchmarkResults measures the admission of a new client's DISCOVER and REQUEST together with the record of
+// their results, alone and as a part of the whole exchange.
+func BenchmarkResults(b *testing.B) {
+	s := newShop(b)
+	var c *config.Compiled
+	s.Read(func(v storage.View) { c = v.Config() })
+	s.server.results = hearing.NewTable(func() *config.Compiled { return c }, s.Now())
+	s.dora(b)
+	outcomes, parsed := []outcome.Outcome{outcome.Offered, outcome.Acknowledged}, make([]buffers4, 2)
+	for i, payload := range [][]byte{s.discover, s.request} {
+		parsed[i].in, parsed[i].decision.Config = Datagram{Payload: payload, Ingress: s.in, Heard: s.Now()}, c
+		if err := wire4.ParseInto(&parsed[i].query, payload); err != nil {
+			b.Fatal(err)
+		}
+	}
+	admit := func(in *Datagram, client uint32) {
+		if binary.BigEndian.PutUint32(in.Payload[30:], client); !s.server.Admit(*in) {
+			b.Fatalf("client %d exceeds a limit", client)
+		}
+	}
+	stages(b, []stage{
+		{"alone", func() {
+			s.xid++
+			for i, o := range outcomes {
+				admit(&parsed[i].in, s.xid)
+				s.server.noteResult4(&parsed[i], o, nil)
+			}
+		}},
+		{"exchange", func() {
+			admit(&parsed[0].in, s.xid+1)
+			admit(&parsed[1].in, s.xid+1)
+			s.dora(b)
+		}},
+	})
 }
 
 // shop6 is a shop for DHCPv6. It serves one router after another behind a relay agent, each with an IA for an
