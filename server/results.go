@@ -16,17 +16,18 @@ import (
 )
 
 // broadcastTable records the sources of broadcasts. Note must not block, or keep its arguments' slices.
+// Other programs can implement this interface, so it must not change.
 type broadcastTable interface {
 	Note(answering.Ingress, answering.PacketSummary, time.Time)
 }
 
 // resultTable is a broadcastTable that also records whether clients get addresses. hearing.Table documents
-// the methods.
+// the methods. They take values, because a pointer would move each message to the heap.
 type resultTable interface {
 	CompareWith(elsewhere func(answering.Exchange) bool)
-	Arrived(*answering.Ingress, *answering.PacketSummary, results.Question, time.Time)
-	Asked(*answering.Ingress, *answering.PacketSummary, results.Question, time.Time)
-	Answered(*answering.Ingress, *answering.PacketSummary, results.Answer, time.Time)
+	Arrived(answering.Ingress, answering.PacketSummary, results.Question, time.Time)
+	Asked(answering.Ingress, answering.PacketSummary, results.Question, time.Time)
+	Answered(answering.Ingress, answering.PacketSummary, results.Answer, time.Time)
 	Stuck(time.Time) (clients uint64, since time.Duration)
 }
 
@@ -64,7 +65,7 @@ func (s *Server) noteBroadcast(in *Datagram, g answering.PacketSummary) {
 		s.pauses.Note(path, in.Heard, s.takesTurns)
 	}
 	if s.results != nil {
-		s.results.Asked(&in.Ingress, &g, questionOf(in, &g), in.Heard)
+		s.results.Asked(in.Ingress, g, questionOf(in, &g), in.Heard)
 	} else if s.broadcasts != nil {
 		s.broadcasts.Note(in.Ingress, g, in.Heard)
 	}
@@ -96,19 +97,19 @@ func (s *Server) Arrived(in Datagram) {
 			q.Trying = int64(b.query.Elapsed()) * 10
 		}
 	}
-	s.results.Arrived(&in.Ingress, &g, q, in.Heard)
+	s.results.Arrived(in.Ingress, g, q, in.Heard)
 }
 
 // noteResult4 records the answer of a DHCPv4 exchange that ended in o.
 func (s *Server) noteResult4(b *buffers4, o outcome.Outcome, err error) {
 	if q := &b.query; s.results != nil && o != outcome.HandledElsewhere {
 		a := results.Answer{Exchange: b.exchange, Firmware: q.Firmware()}
+		a.XID, a.Trying = q.XID, int64(q.Secs)*1000
 		if id, names := q.ServerID(); names && o != outcome.OtherServer {
 			a.Named = id == b.in.Ingress.Local || id == b.in.Ingress.Dst && !slices.Contains(b.in.Ingress.Loopback, id)
 			a.Named = a.Named && b.decision.Config != nil && !b.decision.Config.IsSharedIdentifier(id)
 		}
-		a.Trying = int64(q.Secs) * 1000
-		s.noteResult(&b.in, a, b.decision.Key, o, err)
+		s.noteResult(&b.in, &a, func() lease.Key { return b.decision.Key }, o, err)
 	}
 }
 
@@ -117,11 +118,14 @@ func (s *Server) noteResult6(b *buffers6, o outcome.Outcome, err error) {
 	if q := &b.query; s.results != nil && o != outcome.HandledElsewhere && q.Type != dhcp6.Confirm {
 		a := results.Answer{Exchange: b.exchange, Firmware: q.Firmware()}
 		a.Trying = int64(q.Elapsed()) * 10
-		s.noteResult(&b.in, a, dhcp6.Machine(q), o, err)
+		s.noteResult(&b.in, &a, func() lease.Key { return dhcp6.Machine(q) }, o, err)
 	}
 }
 
-func (s *Server) noteResult(in *Datagram, a results.Answer, client lease.Key, o outcome.Outcome, err error) {
+// noteResult completes a and records it. It calls client only for the rare client that has asked before.
+func (s *Server) noteResult(in *Datagram, a *results.Answer, client func() lease.Key, o outcome.Outcome,
+	err error,
+) {
 	switch failure := sendError(err); {
 	case o == outcome.Offered:
 		a.Kind = results.Offer
@@ -136,18 +140,19 @@ func (s *Server) noteResult(in *Datagram, a results.Answer, client lease.Key, o 
 	default:
 		a.Kind = results.Nothing
 	}
-	g := glance(in)
-	if !seeks(in, &g) {
-		return
+	g := glance(in) // The table knows the client and its path by the summary, which a full parse may not match.
+	if seeks(in, &g) {
+		a.Request = g.Purpose == answering.Request
+		a.Known = a.Kind == results.Offer && a.Trying >= results.Retrying && s.hasLease(client())
+		s.results.Answered(in.Ingress, g, *a, s.clock.Now())
 	}
-	q := questionOf(in, &g)
-	a.Request, a.XID = q.Request, q.XID
-	if a.Kind == results.Offer && a.Trying >= results.Retrying {
-		s.reader.Read(func(v storage.View) {
-			a.Known = slices.ContainsFunc(v.Held(client), func(l lease.Lease) bool { return l.Status == lease.Bound })
-		})
-	}
-	s.results.Answered(&in.Ingress, &g, a, s.clock.Now())
+}
+
+func (s *Server) hasLease(client lease.Key) (yes bool) {
+	s.reader.Read(func(v storage.View) {
+		yes = slices.ContainsFunc(v.Held(client), func(l lease.Lease) bool { return l.Status == lease.Bound })
+	})
+	return yes
 }
 
 // UntakenOffers returns the number of clients that keep asking although this node answers them, and for how

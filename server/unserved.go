@@ -271,11 +271,8 @@ func (s *Server) countUnserved6(b *buffers6, o outcome.Outcome, err error) {
 
 // sendError returns the SendError in err, or nil.
 func sendError(err error) *outcome.SendError {
-	var failure *outcome.SendError
-	if errors.As(err, &failure) {
-		return failure
-	}
-	return nil
+	failure, _ := errors.AsType[*outcome.SendError](err)
+	return failure
 }
 
 // countUnserved completes an attempt and counts it. An interface without a subnet is not counted, because it

@@ -31,8 +31,8 @@ func (t *Table) CompareWith(elsewhere func(answering.Exchange) bool) { t.all.Els
 
 // Arrived records a message that was seen in front of the machine's firewall. If Asked has not had a message
 // from its source since then, the firewall drops them.
-func (t *Table) Arrived(in *answering.Ingress, g *answering.PacketSummary, q results.Question, at time.Time) {
-	k, ok := keyOf(in, g)
+func (t *Table) Arrived(in answering.Ingress, g answering.PacketSummary, q results.Question, at time.Time) {
+	k, ok := keyOf(&in, &g)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	early, e := at.UnixMilli()-arrivalSlack, t.entries[k]
@@ -42,9 +42,9 @@ func (t *Table) Arrived(in *answering.Ingress, g *answering.PacketSummary, q res
 	switch {
 	case !ok, e == nil && early <= max(t.ignored, t.forgotten[k.Relay]), known && e.Last >= early:
 	case known && k.Relay.IsValid() && e.From != in.Src.Addr():
-	case !known && q.Trying < results.Retrying && (t.received || !t.urgent(in)):
+	case !known && q.Trying < results.Retrying && (t.received || !t.urgent(&in)):
 	default:
-		if e = t.enter(k, in, at); e != nil {
+		if e = t.enter(k, &in, at); e != nil {
 			e.Results.Dropped(at.UnixMilli())
 			t.tell(e)
 		}
@@ -60,9 +60,9 @@ func (t *Table) urgent(in *answering.Ingress) (is bool) {
 }
 
 // Answered records this node's answer to a message that Asked has had.
-func (t *Table) Answered(in *answering.Ingress, g *answering.PacketSummary, a results.Answer, at time.Time) {
-	k, ok := keyOf(in, g)
-	a.Client = clientOf(g)
+func (t *Table) Answered(in answering.Ingress, g answering.PacketSummary, a results.Answer, at time.Time) {
+	k, ok := keyOf(&in, &g)
+	a.Client = clientOf(&g)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if e := t.entries[k]; ok && e != nil && e.Results.Answered(&t.all, &a, at.UnixMilli()) {

@@ -94,14 +94,14 @@ func (s *street) ask(c *client) bool {
 			continue
 		}
 		if !slices.Contains(s.closed, i) {
-			s.tables[i].Asked(&in, g, a.Question, s.now)
+			s.tables[i].Asked(in, *g, a.Question, s.now)
 			if i == s.first || c.tries > 0 || a.Trying >= results.Retrying {
-				s.tables[i].Answered(&in, g, a, s.now)
+				s.tables[i].Answered(in, *g, a, s.now)
 				s.answered[a.Exchange] = append(s.answered[a.Exchange], i)
 				got = got || !slices.Contains(s.noReplies, i) && (!c.requesting || !slices.Contains(s.noAcks, i))
 			}
 		}
-		s.tables[i].Arrived(&in, g, a.Question, s.now)
+		s.tables[i].Arrived(in, *g, a.Question, s.now)
 	}
 	if c.tries++; !got || c.deaf {
 		if c.patient {

@@ -155,19 +155,19 @@ func clientOf(g *answering.PacketSummary) uint32 {
 
 // Note is Asked for a caller that knows only the summary.
 func (t *Table) Note(in answering.Ingress, g answering.PacketSummary, at time.Time) {
-	t.Asked(&in, &g, results.Question{Request: g.Purpose == answering.Request}, at)
+	t.Asked(in, g, results.Question{Request: g.Purpose == answering.Request}, at)
 }
 
 // Asked records a message that has reached this node.
-func (t *Table) Asked(in *answering.Ingress, g *answering.PacketSummary, q results.Question, at time.Time) {
-	k, ok := keyOf(in, g)
+func (t *Table) Asked(in answering.Ingress, g answering.PacketSummary, q results.Question, at time.Time) {
+	k, ok := keyOf(&in, &g)
 	if !ok {
 		return
 	}
-	q.Client = clientOf(g)
+	q.Client = clientOf(&g)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	e := t.enter(k, in, at)
+	e := t.enter(k, &in, at)
 	if e == nil {
 		t.ignored = at.UnixMilli()
 		return
