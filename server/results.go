@@ -76,10 +76,9 @@ func (s *Server) takesTurns() (yes bool) {
 	return yes
 }
 
-// handover returns the buckets that followers answer for a message: those of a busy leader, or those that
-// prove their replies.
+// handover returns the buckets that followers answer for a message.
 func (s *Server) handover(leader storage.NodeID, in *Datagram, now time.Time) answering.Handover {
-	return max(s.balancer.Handover(leader, now), s.pauses.Handover(in.Heard))
+	return s.pauses.Handover(in.Heard, s.balancer.Handover(leader, now))
 }
 
 // Arrived records a datagram that a packet socket has seen in front of the machine's firewall. The caller

@@ -146,7 +146,7 @@ func (s *Server) count(m *pendingMessage, o outcome.Outcome) {
 func (s *Server) assign(m *pendingMessage) {
 	m.first = ""
 	turn := answering.Turn{Node: s.self, Leader: m.roles.leader, Peers: s.peers}
-	turn.Handover = max(m.roles.handover, s.pauses.Handover(m.in.Heard))
+	turn.Handover = s.pauses.Handover(m.in.Heard, m.roles.handover)
 	if m.in.Ingress.Dst.Is6() {
 		b := s.buffers6.Get().(*buffers6)
 		defer s.buffers6.Put(b)

@@ -60,20 +60,21 @@ func (p *Pauses) Note(path Path, heard time.Time, agreed func() bool) {
 	}
 }
 
-// Handover returns the buckets that followers answer for the message that arrived at heard.
-func (p *Pauses) Handover(heard time.Time) answering.Handover {
+// Handover returns the buckets that followers answer for the message that arrived at heard: those of its
+// turn, or those that a busy leader hands over anyway, whichever are more.
+func (p *Pauses) Handover(heard time.Time, busy answering.Handover) answering.Handover {
 	at := heard.UnixNano()
 	if at > p.newest.Load() {
-		return 0
+		return busy
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, t := range p.turns {
 		if t.heard == at {
-			return t.handover
+			return max(t.handover, busy)
 		}
 	}
-	return 0
+	return busy
 }
 
 // Reset forgets all paths. Nodes do that when they connect, because one of them may have missed messages.

@@ -20,10 +20,10 @@ func TestPauses(t *testing.T) {
 			leader.Note(path, now, func() bool { return true })
 			follower.Note(path, theirs, func() bool { return true })
 			bucket := uint8(dice.IntN(256))
-			if leader.Handover(now).Has(bucket) {
+			if leader.Handover(now, 0).Has(bucket) {
 				turns++
 			}
-			if leader.Handover(now).Has(bucket) != follower.Handover(theirs).Has(bucket) {
+			if leader.Handover(now, 0).Has(bucket) != follower.Handover(theirs, 0).Has(bucket) {
 				disputes++
 			}
 		}
@@ -48,8 +48,11 @@ func TestPauses_NoTurnWithoutAgreement(t *testing.T) {
 			p.Reset()
 		}
 		p.Note(Path{}, now, func() bool { return step.agreed })
-		if got := p.Handover(now); (got == bucketsMax) != step.turn || got != 0 && !step.turn {
+		if got := p.Handover(now, 0); (got == bucketsMax) != step.turn || got != 0 && !step.turn {
 			t.Errorf("%s: %d buckets are handed over", step.what, got)
+		}
+		if got := p.Handover(now, bucketsMax+1); got != bucketsMax+1 {
+			t.Errorf("%s: a busy leader hands over %d buckets, want %d", step.what, got, bucketsMax+1)
 		}
 	}
 }
