@@ -114,9 +114,9 @@ func (s *Service) warningsOfLoss(name string, removed bool) (warnings []string) 
 	if i < 0 || !o.Quorate {
 		return nil
 	}
-	l := o.Loss(survival.Only(i))
+	l, harmless := o.Loss(survival.Only(i))
 	switch {
-	case !removed && strings.HasPrefix(l.GetText(), problems.ProbablyNothing):
+	case !removed && harmless:
 		return nil
 	case !removed && n.GetAlive() && (l.GetQuorumLost() || len(l.GetSubnets())+len(l.GetUnprovenSubnets()) > 0):
 		return []string{"if " + n.GetName() + " is stopped: " + l.GetText()}

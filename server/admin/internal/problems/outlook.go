@@ -104,12 +104,10 @@ func SubnetsOn(l *config.Link) (names []string) {
 	return names
 }
 
-// ProbablyNothing begins the text of a Loss for which only the replies of the other nodes are unproven. That
-// is normal for a while after a start, and if a relay agent sends to a shared address.
-const ProbablyNothing = "clients should notice nothing, but no other node has served a client yet in "
-
-// Loss returns the forecast for the failure of some members.
-func (o *Outlook) Loss(lost survival.Set) *adminv1.Loss {
+// Loss returns the forecast for the failure of some members. harmless is true if only the replies of the
+// other nodes are unproven. That is normal for a while after a start, and if a relay agent sends to a shared
+// address.
+func (o *Outlook) Loss(lost survival.Set) (l *adminv1.Loss, harmless bool) {
 	l, serving := &adminv1.Loss{QuorumLost: !o.HasQuorum(lost)}, o.Serving(lost)
 	var unheard []string // the part of the unproven subnets for which more than the replies is unproven
 	for _, g := range o.Segments {
@@ -137,11 +135,13 @@ func (o *Outlook) Loss(lost survival.Set) *adminv1.Loss {
 	case len(unheard) > 0:
 		l.Text = "not proven yet that another node receives the broadcasts of " + some(sortedOnce(unheard))
 	case len(l.GetUnprovenSubnets()) > 0:
-		l.Text = ProbablyNothing + some(l.GetUnprovenSubnets())
+		l.Text = "clients should notice nothing, but no other node has served a client yet in " +
+			some(l.GetUnprovenSubnets())
+		return l, true
 	default:
 		l.Text = "clients notice nothing"
 	}
-	return l
+	return l, false
 }
 
 func sortedOnce(words []string) []string { return slices.Compact(slices.Sorted(slices.Values(words))) }
@@ -170,13 +170,13 @@ func (o *Outlook) Losses() (out []*adminv1.Loss) {
 	alive := o.Where(func(m *membership.Member) bool { return m.Alive })
 	for i := range o.Members {
 		if alive.Has(i) {
-			l := o.Loss(survival.Only(i))
+			l, _ := o.Loss(survival.Only(i))
 			l.Node, out = o.Members[i].Node.Name, append(out, l)
 		}
 	}
 	for _, room := range o.Rooms() {
 		if o.In(room)&alive != 0 {
-			l := o.Loss(o.In(room))
+			l, _ := o.Loss(o.In(room))
 			l.Room, out = room, append(out, l)
 		}
 	}
