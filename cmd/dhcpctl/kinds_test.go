@@ -8,11 +8,13 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"testing"
 	"time"
 
 	"port67/internal/server/hearing"
+	"port67/internal/server/ports"
 	"port67/internal/server/results"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
@@ -210,7 +212,8 @@ func causes() map[string]cause {
 			s.Results.Few = results.Stuck{Clients: 1, Since: s.Last, Ends: s.Last + 1000}
 		}),
 		"port_closed": func(c *troubled) {
-			c.options.ClosedPorts = func() map[string]string { return map[string]string{"kea.listen": "in use"} }
+			c.options.ClosedPorts = ports.New(slog.New(slog.DiscardHandler), nil)
+			c.options.ClosedPorts.Note("kea.listen", errors.New("in use"))
 		},
 		"option_omitted": func(c *troubled) {
 			c.options.Omissions = func() []server.Omission { return []server.Omission{{Code: 43, Replies: 1, Size: 576}} }

@@ -80,7 +80,7 @@ func (n *node) newNames() *dns.Listener {
 		},
 		Transferred: n.counts.Transferred,
 		Wanted:      n.hasNames, Log: n.log,
-		Opened: func(err error) { n.closed.note("DNS names", err) },
+		Opened: func(err error) { n.closed.Note("DNS names", err) },
 		Addresses: func() []netip.Addr {
 			own := slices.Concat(n.listener.Addresses(), n.listener.Addresses6())
 			if l, ok := n.listener.(interface{ Routed() []netip.Addr }); ok {

@@ -85,7 +85,7 @@ func (n *node) listenForBoot() {
 	n.boot = bootserver.New(bootserver.Options{
 		Node: s.Name, Folder: s.BootFolder, Rate: rate, Read: n.Read, Count: n.counts.BootRequest, Log: n.log,
 		Witness: s.Witness, InTouch: func() bool { return n.cluster.InTouch() }, Secrets: s.secrets(),
-		Opened: func(err error) { n.closed.note("boot.folder", err) },
+		Opened: func(err error) { n.closed.Note("boot.folder", err) },
 	})
 	n.boot.Listen()
 }

@@ -20,6 +20,7 @@ import (
 	"port67/internal/beat"
 	"port67/internal/server/bootserver"
 	"port67/internal/server/hearing"
+	"port67/internal/server/ports"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -52,7 +53,7 @@ type node struct {
 	admin     *admin.Server
 	counts    *metrics.Metrics
 	readiness readiness
-	closed    closedPorts
+	closed    *ports.Closed
 	pages     net.Listener   // listener for /metrics, /healthz and /readyz; nil if off
 	leaseLog  *leaselog.Log  // nil if the lease log is off
 	tracer    *traces.Tracer // nil if tracing is off
@@ -79,7 +80,7 @@ func build(s nodeSettings, log *slog.Logger, logDropped func() uint64) (*node, e
 
 func (n *node) open() (err error) {
 	s, log := n.settings, n.log
-	n.closed.log, n.closed.why = log, map[string]string{}
+	n.closed = ports.New(log, listenTCP)
 	n.readiness = readiness{file: s.ReadyFile, why: n.unready, log: log}
 	n.counts = metrics.New(metrics.Options{
 		Version: version(), Reader: n, Stats: n.stats, Alive: n.alive, Ready: n.readiness.check, Profiles: s.Profiles,
@@ -138,7 +139,7 @@ func (n *node) openForOperators(messages *tap.Tap) (err error) {
 	_, _ = site.current() // It logs the result.
 	n.admin, err = admin.NewServer(admin.Options{
 		Site: site.current, Names: s.AdminNames, Certificates: n.cluster,
-		Cluster: n.cluster, ListenTCP: n.listenForAdmin, ClosedPorts: n.closed.list,
+		Cluster: n.cluster, ListenTCP: listenTCP, ClosedPorts: n.closed,
 		Socket: s.AdminSocket, SocketGroup: s.AdminGroup, Listen: s.AdminListen,
 		Identity: n.cluster.identity, Log: log, Explainer: explainer{n.server, n.listener, n.cluster, n.uplinks},
 		Unserved: n.listener.Unserved, Recaller: n.server, Tap: messages, Web: web, SignIn: provider,
@@ -156,7 +157,7 @@ func (n *node) openForOperators(messages *tap.Tap) (err error) {
 		Memory: filepath.Join(s.Data, memoryFile),
 	})
 	if err == nil && s.MetricsListen != "" {
-		n.pages = gate.Bound(n.closed.listen("metrics.listen", s.MetricsListen))
+		n.pages = gate.Bound(n.closed.Listen("metrics.listen", s.MetricsListen))
 	}
 	return err
 }

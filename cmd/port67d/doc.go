@@ -21,7 +21,7 @@
 //	listener.go                 the choice between real sockets and the virtual link
 //	witness.go                  the settings for rooms and witnesses; the listener of a witness
 //	tcp.go                      TCP listeners on addresses that the host may not have yet
-//	ports.go                    optional parts whose ports are taken, and the check of the ports
+//	ports.go                    the check whether other programs have the ports
 //	sources.go                  which relay agents and links the nodes receive
 //	dev.go sample.go            port67d dev, and its configuration for a real link
 //	devconsole.go               the link to the console that port67d dev prints for a real link

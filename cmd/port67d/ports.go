@@ -4,131 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
-	"maps"
 	"net"
 	"net/netip"
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
-	"time"
 
 	"port67/server/listen/holder"
 	"port67/storage/config"
 )
-
-// reopenEvery is the interval at which a node tries to open the port of an optional part.
-const reopenEvery = time.Second
-
-// closedPorts holds the optional parts that cannot open their ports. The node serves DHCP without them.
-type closedPorts struct {
-	log *slog.Logger
-
-	mu  sync.Mutex
-	why map[string]string // by part
-}
-
-// note records the result of an attempt to open the ports of a part.
-func (c *closedPorts) note(part string, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	_, was := c.why[part]
-	switch {
-	case err == nil && was:
-		c.log.Info("port opened", "part", part)
-		delete(c.why, part)
-	case err != nil:
-		if !was {
-			c.log.Warn("a port cannot be opened; the node serves DHCP without it, and keeps trying", "part", part,
-				"error", err, "remedy", "stop the process that uses the port (ss -ltunp), or change the node file")
-		}
-		c.why[part] = err.Error()
-	}
-}
-
-// list returns the reasons by part.
-func (c *closedPorts) list() map[string]string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return maps.Clone(c.why)
-}
-
-// listen returns a listener for a part even if its port cannot be opened yet.
-func (c *closedPorts) listen(part, address string) net.Listener {
-	p := &optionalPort{part: part, address: address, all: c, closed: make(chan struct{})}
-	p.open()
-	return p
-}
-
-// optionalPort is a TCP listener whose Accept waits until the port can be opened.
-type optionalPort struct {
-	part, address string
-	all           *closedPorts
-
-	mu       sync.Mutex
-	listener net.Listener // nil until the port is open
-	closed   chan struct{}
-	ended    bool
-}
-
-// open returns the listener, or nil if the port cannot be opened now.
-func (p *optionalPort) open() net.Listener {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.listener == nil && !p.ended {
-		var err error
-		p.listener, err = listenTCP("tcp", p.address)
-		p.all.note(p.part, err)
-	}
-	return p.listener
-}
-
-// Accept implements net.Listener.
-func (p *optionalPort) Accept() (net.Conn, error) {
-	for {
-		if l := p.open(); l != nil {
-			return l.Accept()
-		}
-		select {
-		case <-p.closed:
-			return nil, net.ErrClosed
-		case <-time.After(reopenEvery):
-		}
-	}
-}
-
-// Close implements net.Listener.
-func (p *optionalPort) Close() error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.ended {
-		p.ended = true
-		close(p.closed)
-	}
-	if p.listener == nil {
-		return nil
-	}
-	return p.listener.Close()
-}
-
-// Addr implements net.Listener.
-func (p *optionalPort) Addr() net.Addr {
-	if l := p.open(); l != nil {
-		return l.Addr()
-	}
-	return &net.TCPAddr{}
-}
-
-// listenForAdmin opens admin.listen or kea.listen. Only the second is optional, because a node that nobody can
-// manage should not start unnoticed.
-func (n *node) listenForAdmin(network, address string) (net.Listener, error) {
-	if address == n.settings.KeaListen && address != n.settings.AdminListen {
-		return n.closed.listen("kea.listen", address), nil
-	}
-	return listenTCP(network, address)
-}
 
 // checkPorts returns an error if another program has a port without which the node does not start, and
 // warnings for the ports of optional parts.

@@ -20,8 +20,10 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
 
+	"port67/internal/server/ports"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
+	"port67/server/admin/gate"
 	"port67/server/admin/internal/accounts"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/backups"
@@ -113,8 +115,9 @@ type Options struct {
 	Foreign func() []ForeignServer
 	// Boot serves the boot files of this node. It may be nil.
 	Boot problems.BootServer
-	// ClosedPorts returns the optional parts that cannot open their ports, with the reasons. It may be nil.
-	ClosedPorts func() map[string]string
+	// ClosedPorts holds the optional parts that cannot open their ports. If it is set, Other is such a part.
+	// Listen never is, because a node that nobody can manage should not start unnoticed.
+	ClosedPorts *ports.Closed
 	// Omissions returns the options that did not fit into replies of this node. It may be nil.
 	Omissions func() []server.Omission
 	// Exchanges returns this node's exchange counters since it started. It may be nil.
@@ -219,6 +222,10 @@ func NewServer(opt Options) (*Server, error) {
 		to           *net.Listener
 	}{{"admin listen", opt.Listen, &s.tcp}, {opt.Other.Key, opt.Other.Listen, &s.other}} {
 		if port.address == "" {
+			continue
+		}
+		if port.to == &s.other && opt.ClosedPorts != nil {
+			s.other = gate.Bound(opt.ClosedPorts.Listen(port.key, port.address))
 			continue
 		}
 		l, err := s.openPort(port.key, port.address)

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/server/ports"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/internal/api"
@@ -41,7 +42,7 @@ type Finder struct {
 	Exchanges       func() Exchanges
 	SeenShared      func() []storage.SharedAddress
 	Unserved        func() map[string]string
-	ClosedPorts     func() map[string]string
+	ClosedPorts     *ports.Closed
 	Omissions       func() []server.Omission
 	UnservedClients func() []server.UnservedClients
 	Waiting         func() int // the number of devices without an address in the whole cluster

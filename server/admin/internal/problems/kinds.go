@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"port67/internal/server/ports"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -203,8 +204,7 @@ var alarmKinds = [...]struct {
 	bootFilesMissing: {"boot_files_missing", weakens, "boot files", "Node NAME lacks boot files",
 		"operations/netboot.md#files-that-a-node-refuses", "copy the files to boot.folder"},
 	portClosed: {"port_closed", weakens, "cluster", "The port for NAME cannot be opened",
-		"operations/install.md#the-node-file",
-		"stop the process that uses the port (ss -ltunp), or change the node file; the node keeps trying"},
+		"operations/install.md#the-node-file", ports.Remedy + "; the node keeps trying"},
 	backupOverdue: {"backup_overdue", weakens, "backups", "Backups have stopped",
 		"operations/backup.md#scheduled-backups",
 		"check the job that runs dhcpctl backup create: systemctl status port67-backup.service"},

@@ -30,7 +30,7 @@ const freeRemedy = "free some space, enlarge the disk, or set a smaller history.
 func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) raised {
 	alarms, self := raised{}, fi.SelfName()
 	if fi.ClosedPorts != nil {
-		for part, why := range fi.ClosedPorts() {
+		for part, why := range fi.ClosedPorts.List() {
 			alarms.add(portClosed.of(part+" on node "+self, &Alarm{
 				Subject: part + " on " + self, Text: "the node serves DHCP without it: " + why, Node: self,
 			}))
