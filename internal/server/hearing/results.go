@@ -138,8 +138,10 @@ func (g *Segment) excused(stuck results.Stuck) bool {
 	})
 }
 
-// blames reports whether stuck clients speak against the member of s. If they ask all nodes, they ignore the
-// answers of a node that has served others, too. Behind a shared address, they have asked only this member.
+// blames reports whether the stuck clients of s show a fault of the member that reported s. They do not if
+// they are excused, or if that member has served a client since they began to ask. If all nodes receive the
+// messages, a client that any node has served clears the member too, because the stuck clients ignore that
+// node as well. Behind a shared address, they have asked only this member, so other nodes cannot clear it.
 func (g *Segment) blames(s witnessed) bool {
 	stuck := s.Results.Stuck
 	return stuck.Since > s.Results.Confirmed && (g.Shared.IsValid() || stuck.Since > g.Confirmed) &&
@@ -210,8 +212,13 @@ func fitnessOf(site *survival.Site, segments []*Segment, self int, now time.Time
 	return f
 }
 
-// outdone returns a segment that self cannot serve, and that one of the others may serve who has fewer
-// faults. A fault that a member sees itself outweighs all that only clients suggest.
+// outdone returns a segment on which the member self has a fault, and for which one of others is the better
+// choice. It returns nil if there is none.
+//
+// A member is the better choice if it has fewer faults on all segments together, and can serve the segment.
+// A fault that a member detects itself counts for more than all its Unheeded faults together, because those
+// may be faults of the clients. So if self has detected its fault on the segment, a member whose fault there
+// is Unheeded also counts as able to serve.
 func outdone(segments []*Segment, self int, others survival.Set) *Segment {
 	faults := map[int]int{}
 	for _, g := range segments {
