@@ -32,7 +32,8 @@
 //	members.go             memberChanges: operators' changes to members; the current list of members
 //	fence.go               startupCheck: checks whether this node has lost data
 //	rejoin.go              rejoiner: makes a node that has lost data a new member
-//	halves.go              the take-over by half of the voters
+//	halves.go              the take-over by half of the voters; one of two voters that stops
+//	old.go                 the search for nodes that this cluster has continued without
 //	restart.go             restarts: checks installed programs, and restarts one node at a time
 //	status.go              the cluster as this node sees it, and its lease history
 //

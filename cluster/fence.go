@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/cluster/fence"
+	"port67/cluster/internal/takeover"
 	"port67/cluster/members"
 	"port67/cluster/policy"
 	peerv1 "port67/proto/peer/v1"
@@ -35,6 +36,9 @@ type startupCheck struct {
 	members  *members.Directory
 	peers    *peers
 	rejoiner *rejoiner
+	taker    *takeover.Taker
+	// removedBy is Node.removedBy.
+	removedBy func(storage.NodeID)
 }
 
 // loadMarks reads the high-water marks of the other members from the data folder.
@@ -121,7 +125,7 @@ func (f fencedNode) AskMember(ctx context.Context, id storage.NodeID) (fence.Ans
 	reply, err := client.Recall(ctx, &peerv1.HighWaterMarkRequest{})
 	if err != nil {
 		if status.Code(err) == codes.PermissionDenied {
-			f.rejoiner.membershipEnded()
+			f.removedBy(id)
 		}
 		return fence.Answer{}, err
 	}
@@ -129,6 +133,12 @@ func (f fencedNode) AskMember(ctx context.Context, id storage.NodeID) (fence.Ans
 		Mark:   fence.FromProto(reply.GetMark()),
 		LogEnd: policy.LogPosition{Term: reply.GetLastTerm(), Index: reply.GetLastIndex()},
 		Voters: map[storage.NodeID]bool{},
+	}
+	if theirs := reply.GetStanding(); theirs != nil {
+		f.taker.Meet(id, theirs) // Before the fence opens, in case this node is the only voter.
+		if f.taker.Awaits(id, theirs) {
+			answer.Mark = policy.LogPosition{} // It is from before the take-over, so the member itself judges it.
+		}
 	}
 	for _, id := range reply.GetVoters() {
 		answer.Voters[storage.NodeID(id)] = true
@@ -149,6 +159,7 @@ func (s *service) Recall(ctx context.Context, _ *peerv1.HighWaterMarkRequest,
 	end := s.n.raft.end()
 	reply := &peerv1.HighWaterMarkReply{
 		Mark: fence.ToProto(id, s.n.fence.marks.Get(id)), LastTerm: end.Term, LastIndex: end.Index,
+		Standing: s.n.taker.Standing(),
 	}
 	for id := range s.n.members.Voters() {
 		reply.Voters = append(reply.Voters, string(id))

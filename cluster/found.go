@@ -3,25 +3,22 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
+	"port67/cluster/internal/former"
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
 	"port67/cluster/salvage"
 	"port67/cluster/trust"
-	"port67/internal/beat"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/disk"
@@ -129,92 +126,6 @@ func createCluster(dir string, info NodeInfo, first *FirstConfig, old *storage.S
 	}, func(f *disk.Folder) error { return bootstrap(f, node, old, entries) })
 }
 
-// ErrPredecessor means that a restored cluster has found a running node of the cluster that it replaces.
-var ErrPredecessor = errors.New("the old cluster is still running, and two clusters would give the same " +
-	"addresses to different clients")
-
-const (
-	// seekMax is the time for which a member of the old cluster may take to answer. It allows for one lost SYN.
-	seekMax = 1500 * time.Millisecond
-	// seekEvery is the interval at which a running node looks for the old cluster during the recovery.
-	seekEvery = 5 * time.Second
-)
-
-// seekOld dials all members at once. It returns ErrPredecessor if any of them proves by its certificate that
-// it belongs to its old cluster. An open port proves nothing, because new nodes often reuse the old
-// addresses.
-func seekOld(ctx context.Context, old []storage.OldMember) error {
-	ctx, cancel := context.WithTimeout(ctx, seekMax)
-	defer cancel()
-	running := make([]string, len(old))
-	var dials sync.WaitGroup
-	for i, m := range old {
-		dials.Go(func() {
-			pinned := trust.Token{Cluster: m.ClusterID, Pin: sha256.Sum256([]byte(m.CACert))}
-			if conn, err := trust.DialToJoin(ctx, m.PeerAddr, pinned); err == nil {
-				_ = conn.Close()
-				running[i] = fmt.Sprintf("node %s of cluster %s answers at %s", m.Name, m.ClusterID, m.PeerAddr)
-			}
-		})
-	}
-	dials.Wait()
-	if running = slices.DeleteFunc(running, func(s string) bool { return s == "" }); len(running) > 0 {
-		return fmt.Errorf("%s: %w", strings.Join(running, ", "), ErrPredecessor)
-	}
-	return nil
-}
-
-// oldMembers returns the members of the old cluster while the recovery lasts. It omits this node's own
-// address, which no other node can have.
-func (n *Node) oldMembers() (old []storage.OldMember) {
-	n.replica.read(func(v storage.View) { old = v.OldMembers() })
-	return slices.DeleteFunc(old, func(m storage.OldMember) bool { return m.PeerAddr == n.info.advertise() })
-}
-
-// refuseBesideOld returns an error if this node starts during a recovery, and the old cluster answers. A
-// starting node has applied only its snapshot, so fileRecovered shows whether the recovery has ended since.
-func (n *Node) refuseBesideOld() error {
-	if n.data.folder.Has(fileRecovered) {
-		return nil
-	}
-	if err := seekOld(context.Background(), n.oldMembers()); err != nil {
-		return fmt.Errorf("data folder %s is restored from another cluster: %w. Stop every node of the old "+
-			"cluster permanently, move its data folder aside, and start this node again. To keep the old cluster "+
-			"instead, move this data folder aside", n.data.folder.Dir(), err)
-	}
-	return nil
-}
-
-// watchOld reports members of the old cluster that come back during the recovery, and records the end of the
-// recovery. This node keeps serving, because it has the newer leases.
-func (n *Node) watchOld(ctx context.Context) error {
-	restored, sought := false, time.Now()
-	defer n.predecessor.Store("")
-	for !n.data.folder.Has(fileRecovered) {
-		var recovers, founded bool
-		n.replica.read(func(v storage.View) { recovers, founded = len(v.OldMembers()) > 0, v.ClusterID() != "" })
-		switch restored = restored || recovers; {
-		case founded && !restored:
-			return nil
-		case founded && !recovers:
-			_ = n.data.folder.WriteFile(fileRecovered, nil) // After an error, the next round tries again.
-		case time.Since(sought) >= seekEvery:
-			found := ""
-			if err := seekOld(ctx, n.oldMembers()); err != nil {
-				found = err.Error()
-				n.perMinute.Error("a node of the cluster from which this one was restored is running", "error", err,
-					"remedy", "stop that node, and move its data folder aside")
-			}
-			sought = time.Now()
-			n.predecessor.Store(found)
-		}
-		if !beat.Sleep(ctx, beat.Until(time.Second)) {
-			return ctx.Err()
-		}
-	}
-	return nil
-}
-
 func (i NodeInfo) check() error { return checkMember(i.Name, i.advertise()) }
 
 // ValidName reports whether name is a valid node name.
@@ -258,9 +169,11 @@ func firstEntries(id string, a *trust.Authority, node storage.Node, first *First
 	found := storage.Found{ClusterID: id, CACert: a.CertDER(), CAKey: key, Node: node}
 	commands, revision := []storage.Command{found}, uint64(0)
 	if old != nil {
+		was, warrant := storage.ViewOf(old).ClusterID(), former.Warrant(storage.ViewOf(old), now)
 		if r := old.Prepare(found, now.Unix()); r.Refusal != storage.Granted {
 			return nil, fmt.Errorf("backup: refused (%d): %s", r.Refusal, r.Detail)
 		}
+		old.SetWarrant(was, warrant)
 		commands, revision = nil, storage.ViewOf(old).Revision()
 	}
 	if first != nil {

@@ -11,29 +11,81 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/cluster/fence"
 	"port67/cluster/internal/takeover"
 	"port67/internal/beat"
-	"port67/internal/prose"
+	"port67/internal/feature"
+	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
 
-// TakeOver continues the cluster after exactly half of its voters have failed, and returns the names of the
-// voters that continue and of the absent members. It must never be called on both halves.
-// afterRestart states that the other half has not taken over while this node was down.
+// TakeOver is Continue for callers that need no details.
 func (n *Node) TakeOver(ctx context.Context, afterRestart, validateOnly bool,
 ) (survivors, absent []string, err error) {
-	if _, absent, err = n.taker.TakeOver(ctx, true); err != nil {
-		return nil, nil, err
+	c, err := n.Continue(ctx, survival.Wish{AfterRestart: afterRestart, ValidateOnly: validateOnly})
+	return c.Survivors, c.Absent, err
+}
+
+// Continue continues the cluster after exactly half of its voters have failed. It must never be called on both
+// halves while both run.
+func (n *Node) Continue(ctx context.Context, wish survival.Wish) (survival.Continued, error) {
+	return n.taker.TakeOver(ctx, wish)
+}
+
+// abstain gives up this node's vote if it is one of two voters, so that the other keeps a quorum when this node
+// stops. The leader gives the vote back when the node has returned and caught up.
+func (n *Node) abstain(ctx context.Context) error {
+	for voters := n.members.Voters(); len(voters) == 2 && voters[n.id]; voters = n.members.Voters() {
+		err := errNotLeader
+		if client, self := n.peers.client(n.Leader()); self == nil && n.Leader() != "" {
+			_, err = client.Abstain(ctx, &peerv1.AbstainRequest{})
+			if code := status.Code(err); code == codes.Unimplemented {
+				return nil
+			}
+			err = fromStatus(err)
+		}
+		if errors.Is(err, storage.ErrRefused) || !beat.Sleep(ctx, 20*time.Millisecond) {
+			return err
+		}
 	}
-	if !afterRestart && !n.gauge.HadLeader() {
-		return nil, nil, fmt.Errorf("%w: %s has had no leader since it started, so %s may have taken over while "+
-			"it was down. Their newer leases would then be lost, and addresses would be given twice: start those "+
-			"nodes instead, or restore the cluster from their disks or a backup. If you are sure that they have "+
-			"not taken over, repeat the command with "+
-			"--after-restart", storage.ErrRefused, n.info.Name, prose.List(absent, "and"))
+	return nil
+}
+
+// Abstain is part of peerv1.PeerServer.
+func (s *service) Abstain(ctx context.Context, _ *peerv1.AbstainRequest) (*peerv1.AbstainReply, error) {
+	n, id := s.n, callerOf(ctx)
+	switch voters := n.members.Voters(); {
+	case !n.leader.current().ready:
+		return nil, toStatus(errNotLeader)
+	case len(voters) != 2 || !voters[id]:
+		return &peerv1.AbstainReply{}, nil
+	case n.restarts.stopping.Load() || !n.Serving() || n.info.Witness:
+		return nil, toStatus(fmt.Errorf("%w: the vote stays, because %s would serve no clients alone",
+			storage.ErrRefused, n.info.Name))
 	}
-	return n.taker.TakeOver(ctx, validateOnly)
+	err := n.taker.Release(ctx, id)
+	if err == nil {
+		n.logger.Info("the other node stops, so this node is the only voter until it is back",
+			"peer", n.members.Name(id))
+	}
+	return &peerv1.AbstainReply{}, toStatus(err)
+}
+
+// removedBy is called when a member answers that this node was removed. A node that has served without that
+// member keeps running, so that the other side can find it.
+func (n *Node) removedBy(id storage.NodeID) {
+	if n.taker.Without(id) {
+		n.taker.Outdone(n.members.Name(id))
+	} else {
+		n.rejoiner.membershipEnded()
+	}
+}
+
+// recovers reports whether a take-over can begin a recovery. A node that has just started knows the feature
+// level only from its folder.
+func (n *Node) recovers() bool {
+	return max(n.replica.level(), n.data.folder.Format()) >= feature.Rivals
 }
 
 // TakeOver is part of peerv1.PeerServer.
@@ -43,7 +95,7 @@ func (s *service) TakeOver(ctx context.Context, in *peerv1.TakeOverRequest) (*pe
 }
 
 // loadTaker creates the part of a node that takes over.
-func (n *Node) loadTaker() (err error) {
+func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 	var saved []byte
 	if n.data.folder.Has(fileTakeOver) {
 		if saved, err = n.data.folder.ReadFile(fileTakeOver); err != nil {
@@ -54,7 +106,16 @@ func (n *Node) loadTaker() (err error) {
 		Self: n.id, Logger: n.logger, Members: n.judgedMembers, Voters: n.members.Voters, Committed: n.committed,
 		Terms:  func() (uint64, uint64) { return n.raft.CurrentTerm(), n.raft.end().Term },
 		Member: n.members.Get, Ask: n.askTakeOver, InTouch: n.InTouch, Open: n.fence.Open, Halt: n.halt,
-		ClaimOf: func(id storage.NodeID) (*peerv1.TakeOverClaim, bool) { return n.mesh.Claim(id) },
+		Others: n.members.Others, Serving: n.Serving, Served: n.former.Served, Now: n.Time, Recovers: n.recovers,
+		StandingOf: func(id storage.NodeID) (*peerv1.Standing, bool, bool) { return n.mesh.Standing(id) },
+		Position:   func() *peerv1.HighWaterMark { return fence.ToProto(n.id, fencedNode{n.fence}.Position()) },
+		Lost: func(p *peerv1.HighWaterMark) bool {
+			return n.fence.marks.Get(storage.NodeID(p.GetId())).Ahead(fence.FromProto(p))
+		},
+		Doubt: func(claimed bool) string {
+			_, followed := n.clusterClock.LeaderBound()
+			return survival.Doubt(n.info.Name, followed, claimed || servedElsewhere != nil && servedElsewhere())
+		},
 		Leads: func() bool {
 			library := n.raft.started.Load()
 			return library != nil && library.State() == raft.Leader
@@ -66,6 +127,7 @@ func (n *Node) loadTaker() (err error) {
 		Recheck:       func() { n.port.Recheck() },
 		Save:          func(b []byte) error { return n.data.folder.WriteFile(fileTakeOver, b) },
 	}, saved)
+	n.fence.taker = n.taker
 	if err != nil {
 		n.logger.Warn("file damaged and replaced by a new one", "file", n.data.folder.Path(fileTakeOver),
 			"error", err, "remedy", "check the disk")
@@ -74,7 +136,7 @@ func (n *Node) loadTaker() (err error) {
 }
 
 // judgedMembers returns the members for a take-over. It first waits until this node has called them for long
-// enough to know which of them are absent.
+// enough to know which of them are absent. A member that can only call this node is absent, too.
 func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error) {
 	failing := func(m storage.Node) bool {
 		return !n.mesh.Calls(m.ID) && time.Since(n.mesh.Heard(m.ID)) < aliveMax
@@ -91,11 +153,17 @@ func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error
 	voters := n.members.Voters()
 	for _, node := range n.members.All() {
 		if !n.members.ToldRemoved(node.ID) { // The state of a node that has just started is outdated.
-			alive := node.ID == n.id || time.Since(n.mesh.Heard(node.ID)) < aliveMax
-			all = append(all, MemberStatus{Node: node, Voter: voters[node.ID], Alive: alive})
+			alive := node.ID == n.id || n.mesh.Calls(node.ID)
+			all = append(all, MemberStatus{Node: node, Voter: voters[node.ID], Alive: alive, Halted: n.isHalted(node.ID)})
 		}
 	}
 	return all, nil
+}
+
+// isHalted reports whether a member runs, but serves no clients until an operator acts.
+func (n *Node) isHalted(id storage.NodeID) bool {
+	s, _, current := n.mesh.Standing(id)
+	return current && s.GetHalted() || id == n.id && !n.Serving()
 }
 
 // committed implements takeover.Options.Committed.

@@ -107,8 +107,14 @@ func (n *Node) startTerm(ctx context.Context) bool {
 	}
 	position := n.replica.position()
 	n.clusterClock.StartLeading(term, position.clock, position.term)
-	var first storage.Command // A tick, unless a restored cluster serves for the first time.
-	n.replica.read(func(v storage.View) { first = v.FirstCommand(time.Now().Unix()) })
+	var first storage.Command // A tick, unless a recovery begins.
+	doubted, wall := n.taker.Doubted(term), time.Now().Unix()
+	n.replica.read(func(v storage.View) {
+		var due bool
+		if first, due = v.AfterTakeOver(doubted, wall); !due {
+			first = v.FirstCommand(wall)
+		}
+	})
 	_, err := n.proposer.commitEntry(ctx, []storage.Command{first})
 	return err == nil && n.raft.CurrentTerm() == term
 }

@@ -15,11 +15,13 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/health"
 	"port67/cluster/internal/mesh"
+	"port67/cluster/internal/takeover"
 	"port67/cluster/members"
 	"port67/cluster/policy"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
 	"port67/internal/beat"
+	"port67/internal/feature"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/lease"
@@ -99,9 +101,9 @@ func (n *Node) Drain(ctx context.Context, id storage.NodeID, drained bool) error
 }
 
 // Leave prepares a planned stop: it proposes the queued booking extensions, and moves this node's buckets and
-// leadership to the other nodes. Call it while Run is running, and stop Run afterwards. After its next start,
-// the node gets buckets again automatically. Leave tries until ctx is done. The node may stop even if Leave
-// fails.
+// leadership to the other nodes. One of two voters also gives up its vote. Call it while Run is running, and
+// stop Run afterwards. After its next start, the node gets buckets and its vote again automatically. Leave
+// tries until ctx is done. The node may stop even if Leave fails.
 func (n *Node) Leave(ctx context.Context) error {
 	n.restarts.stopping.Store(true)
 	n.proposer.flush(ctx)
@@ -119,7 +121,10 @@ func (n *Node) Leave(ctx context.Context) error {
 			return err
 		}
 	}
-	return n.Drain(ctx, n.id, true)
+	if err := n.Drain(ctx, n.id, true); err != nil {
+		return err
+	}
+	return n.abstain(ctx)
 }
 
 // endDrain ends the drain that Leave started before the last stop. A witness drains itself instead, for
@@ -155,6 +160,7 @@ type memberChanges struct {
 	proposer     *proposer
 	certificates *certificates
 	leadership   *leadership
+	taker        *takeover.Taker
 	// replacing is held while this node, as leader, replaces a member, so that replacements do not overlap.
 	replacing sync.Mutex
 }
@@ -210,7 +216,9 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 		}
 		return errNotLeader
 	}
-	if time.Since(c.health.Peer(id).LastContact) < c.timing.ContactTimeout {
+	silent := time.Since(c.health.Peer(id).LastContact) >= c.timing.ContactTimeout
+	sought := silent && c.taker.Without(id) && !c.taker.Claim().GetYielded() && c.replica.level() >= feature.Rivals
+	if !silent {
 		if _, err := c.proposer.propose(ctx, storage.DrainNode{ID: id, Drained: true}); err != nil {
 			return err
 		}
@@ -227,7 +235,7 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 		}
 		return fmt.Errorf("node %s: %w", id, err)
 	}
-	r, err := c.proposer.propose(ctx, storage.RemoveNode{ID: id})
+	r, err := c.proposer.propose(ctx, storage.RemoveNode{ID: id, Sought: sought})
 	if err == nil && r.Refusal != storage.Granted {
 		err = fmt.Errorf("%w: node %s: %s", storage.ErrRefused, id, r.Detail)
 	}

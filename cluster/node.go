@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -16,6 +15,7 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/fence"
 	"port67/cluster/health"
+	"port67/cluster/internal/former"
 	"port67/cluster/internal/mesh"
 	"port67/cluster/internal/takeover"
 	"port67/cluster/journal"
@@ -88,7 +88,7 @@ type Node struct {
 	memberChanges *memberChanges
 	taker         *takeover.Taker
 
-	predecessor atomic.Value // Status.Predecessor; it changes during a recovery
+	former *former.Watch // looks for nodes that this cluster has continued without
 }
 
 // newNode creates the parts of a node that need no data folder.
@@ -199,7 +199,8 @@ func (n *Node) loadIdentity(o Options) error {
 		Read: n.replica.read, Servers: n.raft.servers,
 		OnUnknown: func(id storage.NodeID) { n.fence.unknownMember(id) },
 	})
-	n.loadAddresses(o.connect(identity))
+	n.loadFormer(o, identity)
+	n.loadAddresses(o.connect(n.former.Knocking(identity.Dial)))
 	n.peers = newPeers(n.id, n.dialer.Dial, n.members.Addr, n.leader)
 	n.peers.onHandled, n.peers.onConnected, n.peers.hasHeard = o.OnHandled, o.OnConnected, o.HasHeard
 	n.restarts.program = o.Program
@@ -222,9 +223,9 @@ func (n *Node) loadIdentity(o Options) error {
 	n.rejoiner.underway.Store(n.data.folder.Has(fileSuccessor))
 	n.fence = &startupCheck{
 		localNode: n.localNode, Fence: fence.New(), data: n.data, raft: n.raft, leader: n.leader,
-		members: n.members, peers: n.peers, rejoiner: n.rejoiner,
+		members: n.members, peers: n.peers, rejoiner: n.rejoiner, removedBy: n.removedBy,
 	}
-	return errors.Join(n.fence.loadMarks(), n.loadMembers(), n.loadTaker())
+	return errors.Join(n.fence.loadMarks(), n.loadMembers(), n.loadTaker(o.ServedElsewhere))
 }
 
 // addParts creates the parts that depend on the members and on the free disk space.
@@ -241,7 +242,7 @@ func (n *Node) addParts() {
 	n.memberChanges = &memberChanges{
 		localNode: n.localNode, raft: n.raft, replica: n.replica, clusterClock: n.clusterClock, members: n.members,
 		health: n.health, space: n.data.space, peers: n.peers, proposer: n.proposer, certificates: n.certificates,
-		leadership: n.leadership,
+		leadership: n.leadership, taker: n.taker,
 	}
 	n.reporter = &reporter{
 		localNode: n.localNode, data: n.data, raft: n.raft, replica: n.replica, clusterClock: n.clusterClock,
@@ -297,6 +298,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 		return fmt.Errorf("data folder %s: %w", n.data.folder.Dir(), err)
 	}
 	n.replica.start()
+	n.mesh.Publish(n.taker.Standing())
 	n.data.snapshotter = &snapshotter{
 		self: n.id, raft: n.raft, store: n.data.store, snapshots: n.data.snapshots, replica: n.replica,
 		space: n.data.space, limits: o.LogLimits.withDefaults(), folder: n.data.folder.Dir(), logger: n.logger,
@@ -334,7 +336,8 @@ func (n *Node) Run(ctx context.Context) error {
 		n.port.Run, n.follow, n.proposer.run, n.proposer.extend, n.data.snapshotter.run, n.journal.Run,
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
 		n.certificates.keepRenewed, n.endDrain, n.rejoiner.run, n.data.watch, n.states.watch,
-		n.leadership.watchCommits, n.raft.watchLeader, n.mesh.Run, n.taker.Run, n.watchOld, n.awaitFatal,
+		n.leadership.watchCommits, n.raft.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,
+		n.awaitFatal,
 	} {
 		group.Go(func() error { return f(ctx) })
 	}

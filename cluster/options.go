@@ -114,6 +114,9 @@ type Options struct {
 	// Unfit returns the reason why the other nodes should get this node's buckets, or "". The node keeps
 	// answering clients. Unfit may be nil, and must not block.
 	Unfit func() string
+	// ServedElsewhere reports whether clients have evidently got new leases from another member since this node
+	// lost its quorum; nil: never.
+	ServedElsewhere func() bool
 	// Answered returns the number of leases that this process has granted or renewed; nil: none.
 	Answered func() uint64
 	// Observer receives measurements. It may be nil.
@@ -178,16 +181,16 @@ func (o Options) listen(network, address string) (net.Listener, error) {
 }
 
 // connect returns the function that connects to members.
-func (o Options) connect(identity *trust.NodeIdentity) transport.Dialer {
+func (o Options) connect(dial transport.Dialer) transport.Dialer {
 	if o.Via == nil {
-		return identity.Dial
+		return dial
 	}
 	return func(ctx context.Context, addr, want, proto string) (net.Conn, error) {
 		addr, err := o.Via(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
-		return identity.Dial(ctx, addr, want, proto)
+		return dial(ctx, addr, want, proto)
 	}
 }
 

@@ -126,7 +126,7 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 	reply, err := client.Pulse(ctx, request)
 	if err != nil {
 		if status.Code(err) == codes.PermissionDenied {
-			r.rejoiner.membershipEnded()
+			r.fence.removedBy(id)
 		}
 		return nil, err
 	}

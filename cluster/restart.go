@@ -172,11 +172,15 @@ func (n *Node) restartRefusal(ctx context.Context, id storage.NodeID) string {
 			return name + " does not serve clients yet; wait until it does"
 		}
 	}
-	if st.LossesBearable < 1 {
+	site := survival.SiteOf(st.Members)
+	i := site.Index(id)
+	if st.Yields && i >= 0 {
+		site = site.Yielded(i)
+	}
+	if spared := st.Yields && i >= 0 && site.Answering&^survival.Only(i) != 0; st.LossesBearable < 1 && !spared {
 		return "the cluster cannot tolerate the loss of a node; at a quiet time, run systemctl restart port67 there"
 	}
-	site := survival.SiteOf(st.Members)
-	if i := site.Index(id); i >= 0 && site.FullDisks(0) == 0 && site.FullDisks(survival.Only(i)) != 0 {
+	if i >= 0 && site.FullDisks(0) == 0 && site.FullDisks(survival.Only(i)) != 0 {
 		return "without it, too few disks have room for new leases; dhcpctl status names the full disks"
 	}
 	return ""

@@ -40,7 +40,7 @@ func (n *Node) Status() Status {
 		Causes: n.mesh.Causes(), LeaderOfOthers: n.mesh.LeaderOfOthers(),
 		DisksFull: leader.id == n.id && n.data.space.refusesBindings(),
 	}
-	s.Predecessor, _ = n.predecessor.Load().(string)
+	s.Predecessor, s.Successor = n.former.Found()
 	count := map[storage.NodeID]int{}
 	var nodes []storage.Node
 	n.Read(func(v storage.View) {
@@ -61,13 +61,21 @@ func (n *Node) Status() Status {
 	voters := n.members.Voters()
 	top := max(s.AppliedIndex, n.health.Peer(leader.id).Applied)
 	s.Unplaced = s.Level > 0 && s.Level < feature.Rooms && (n.info.Room != "" || n.info.Witness)
+	s.Yields = len(voters) == 2
 	alive, apart := 0, n.mesh.Apart()
 	for _, node := range nodes {
 		m := n.memberStatus(node, leader, top)
 		m.Voter, m.Buckets = voters[node.ID], count[node.ID]
 		m.Deaf, m.Apart = !m.Alive || n.leadership.deaf(node.ID) || n.mesh.Astray(node.ID), apart[node.ID]
 		n.addContact(&m)
-		if m.Voter && m.Alive {
+		if m.Halted = n.isHalted(node.ID); m.Halted { // A node with a quorum of its own sends no reports.
+			m.Trouble = cmp.Or(m.Trouble, "it has stopped itself: dhcpctl status on that node says why")
+		}
+		if _, earlier, _ := n.mesh.Standing(node.ID); m.Voter && node.ID != n.id && earlier {
+			s.Yields = false
+		}
+		// A node that has halted may vote, so only the missing leader shows that it does not.
+		if m.Voter && m.Alive && !(m.Halted && leader.id == "") {
 			alive++
 		}
 		s.Members = append(s.Members, m)
@@ -75,6 +83,8 @@ func (n *Node) Status() Status {
 	s.LossesBearable = -1
 	if alive > len(voters)/2 { // Nothing is lost while a majority can be reached.
 		s.LossesBearable = survival.SiteOf(s.Members).Tolerance()
+	} else {
+		s.Doubt = n.taker.Doubt()
 	}
 	return s
 }

@@ -202,7 +202,7 @@ func newMesh(n *Node) *mesh.Mesh {
 		Local: func() mesh.Local {
 			l := mesh.Local{
 				Leader: n.Leader(), Term: n.raft.CurrentTerm(), Voters: n.members.Voters(), Members: n.members.All(),
-				Busy: n.peers.busy(), Writing: n.data.store.Stuck(), Claim: n.taker.Claim(),
+				Busy: n.peers.busy(), Writing: n.data.store.Stuck(), Standing: n.taker.Standing(),
 			}
 			if l.Leader == n.id {
 				l.Sending, l.Unfit = n.raft.transport.LongestTransfer(l.Voters), map[storage.NodeID]bool{}
@@ -222,6 +222,7 @@ func newMesh(n *Node) *mesh.Mesh {
 			}
 		},
 		Rejected: func() { n.port.Recheck() },
+		Removed:  n.removedBy,
 		HandOver: n.leadership.transfer,
 		Stretch:  func(silence, ballot time.Duration) { n.raft.stretch(n.timing.silence()+silence, ballot) },
 	})
@@ -233,7 +234,7 @@ func (n *Node) admit(id trust.Identity, proto string) error {
 		return fmt.Errorf("%s: a majority cannot get commands committed through this leader", id)
 	}
 	if proto == trust.ProtoRaft && !n.taker.Admits(storage.NodeID(id.Name)) {
-		return fmt.Errorf("%s: it was absent at a take-over, and has not shown that it has not taken over too", id)
+		return fmt.Errorf("%s: its log and this node's may differ since a take-over", id)
 	}
 	return n.members.Admit(id, proto)
 }

@@ -21,10 +21,10 @@ func (t *tool) clusterNoun() *cobra.Command {
 	return noun("cluster", "Show the cluster, and change its members",
 		"Show the state of the cluster, add and remove nodes, and change the leader.",
 		t.clusterStatus(), t.clusterToken(), t.clusterRemove(), t.clusterTransfer(), t.clusterTakeOver(),
-		t.clusterAdvanceTime(), t.authorityNoun(),
-		noun("recovery", "End the recovery after a restore early",
-			`End the recovery early. The recovery is the period after a restore in which new clients
-get no address from the pools.`,
+		t.clusterForgetOld(), t.clusterAdvanceTime(), t.authorityNoun(),
+		noun("recovery", "End the recovery after a restore or a take-over early",
+			`End the recovery early. The recovery is the period after a restore, or after a take-over
+that may lack leases, in which new clients get no address from the pools.`,
 			t.clusterRecoveryEnd()),
 		noun("upgrade", "Run an upgrade, show its progress, and finish it",
 			"Run a rolling upgrade, show its progress, wait before the next node, and finish the upgrade.",
@@ -99,6 +99,9 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 			until = "until " + clock(st.GetRecoveryEndTime())
 		}
 		p.add("recovery", st.GetRecovery()+", "+until)
+	}
+	if old := st.GetOldNodes(); len(old) > 0 {
+		p.add("old nodes", strings.Join(old, ", ")+"; when their old data is wiped: dhcpctl cluster forget-old")
 	}
 	for i, a := range st.GetProblems().GetAlarms() {
 		if i == problemsShownMax && !wide {

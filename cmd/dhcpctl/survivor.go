@@ -42,45 +42,109 @@ func (t *tool) warn(warnings []string) {
 
 // clusterTakeOver returns the command that continues the cluster with half of its voters.
 func (t *tool) clusterTakeOver() *cobra.Command {
-	var afterRestart bool
+	request := &adminv1.TakeOverRequest{}
 	c := t.asks(&cobra.Command{
 		Use:   "take-over",
 		Short: "Continue after one of two nodes, or two of four, have failed",
 		Long: `Continue the service after exactly half of the voters have failed: one of two, or two of
-four. The survivors have every lease that the cluster has acknowledged, so nothing is
-lost, and no pool is closed. The absent nodes join again by themselves when they are back.
+four. The absent nodes join again by themselves when they are back.
 
-Run the command on one side only. If both sides take over, they can give one address to
-two clients, and all nodes stop serving when the sides meet. It does no harm if the
-absent nodes are only cut off, provided that nobody takes over there.
+If the survivors can prove that they have every lease, new clients are served at once.
+They cannot after a restart, or if they have noticed that the absent nodes have served
+alone. A recovery then begins, as after a restore: leases and reservations are served at
+once, and each pool opens when its unknown leases have ended. The command prints the time.
 
-The command is refused if a majority answers, or if the absent nodes may have leases that
-the survivors lack. A node that has restarted since the failure cannot know whether the
-absent nodes have taken over meanwhile, and needs --after-restart.`,
+It does no harm if the absent nodes are only cut off. If they serve alone too, the two
+sides can give one address to two clients, and all nodes stop serving when they meet.
+If you cannot rule out that the absent nodes served alone before they failed, use
+--close-pools.`,
 		Example: "  dhcpctl cluster take-over --dry-run\n  dhcpctl cluster take-over",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			takeOver := func(validateOnly bool) (*adminv1.TakeOverResponse, error) {
+				request.ValidateOnly = validateOnly
 				return call(t, c, waitLong, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.TakeOver,
-					&adminv1.TakeOverRequest{ValidateOnly: validateOnly, AfterRestart: afterRestart})
+					request)
 			}
 			resp, err := takeOver(true)
 			if err != nil {
 				return err
 			}
-			here, there := prose.List(resp.GetSurvivors(), "and"), prose.List(resp.GetAbsent(), "and")
-			err = t.confirm(c, "Continue with %s, and without %s? That is safe only if nobody has run this command "+
-				"on %s since the failure, or will. Are you sure?", here, there, prose.List(resp.GetAbsent(), "or"))
-			if err == nil && !t.dryRun {
+			if err = t.confirm(c, "%s", takeOverQuestion(resp)); err == nil && !t.dryRun {
 				resp, err = takeOver(false)
 			}
 			if err != nil {
 				return err
 			}
-			return t.report(resp, "the cluster continues with %s; %s will join again automatically", here, there)
+			return t.report(resp, "%s", takeOverResult(resp))
 		},
 	})
-	c.Flags().BoolVar(&afterRestart, "after-restart", false,
-		"state that the absent nodes have not taken over while this node was down")
+	c.Flags().BoolVar(&request.ClosePools, "close-pools", false,
+		"begin a recovery in any case, because the absent nodes may have served alone")
+	c.Flags().BoolVar(&request.AfterRestart, "after-restart", false,
+		"below feature level 6: state that no lease is missing, although this node cannot prove it")
 	return c
+}
+
+func takeOverQuestion(r *adminv1.TakeOverResponse) string {
+	absent := prose.List(r.GetAbsent(), "or")
+	question := fmt.Sprintf("Continue with %s, and without %s? ", prose.List(r.GetSurvivors(), "and"),
+		prose.List(r.GetAbsent(), "and"))
+	if r.GetDoubt() == "" {
+		return question + "That is safe only if nobody has run this command on " + absent + " since the failure, " +
+			"or will. If you cannot rule out the past, answer no, and use --close-pools. Are you sure?"
+	}
+	return question + "Leases may be missing here, because " + r.GetDoubt() + ". So new clients get no address " +
+		"from a pool for about twice its lease time. That is safe if the clock here is right, and " + absent +
+		" does not serve alone from now on. Are you sure?"
+}
+
+func takeOverResult(r *adminv1.TakeOverResponse) string {
+	here, there := prose.List(r.GetSurvivors(), "and"), prose.List(r.GetAbsent(), "and")
+	if r.GetDoubt() == "" {
+		return "the cluster continues with " + here + "; " + there + " will join again automatically"
+	}
+	return "the cluster continues with " + here + ", and without " + there + "\n" +
+		"leases may be missing, because " + r.GetDoubt() + "\n" +
+		cmp.Or(r.GetRecovery(), "each pool stays closed for about twice its lease time") + "\n" +
+		"recent changes of reservations or settings may be missing too: check them now, because a reserved " +
+		"address is served at once\n" +
+		"if new clients cannot wait, run dhcpctl cluster recovery end --probe; a sleeping device may then lose " +
+		"its address"
+}
+
+// clusterForgetOld returns the command that ends the search for old nodes.
+func (t *tool) clusterForgetOld() *cobra.Command {
+	return t.asks(&cobra.Command{
+		Use:   "forget-old",
+		Short: "Stop looking for old nodes that you have wiped",
+		Long: `Stop looking for old nodes. After a restore, and after the removal of a node that was
+absent at a take-over, the cluster keeps calling the old nodes, because they could start
+with their old data and give the same addresses to other clients. dhcpctl cluster status
+lists them. Run this command when their data folders are wiped or destroyed.`,
+		Example: "  dhcpctl cluster forget-old --dry-run\n  dhcpctl cluster forget-old",
+		Args:    exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			forget := func(validateOnly bool) (*adminv1.ForgetOldNodesResponse, error) {
+				return call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+					adminv1.ClusterServiceClient.ForgetOldNodes, &adminv1.ForgetOldNodesRequest{ValidateOnly: validateOnly})
+			}
+			resp, err := forget(true)
+			if err != nil {
+				return err
+			}
+			old := prose.List(resp.GetOldNodes(), "and")
+			if old == "" {
+				return t.report(resp, "the cluster looks for no old node")
+			}
+			if err = t.confirm(c, "Is the old data of %s wiped? A dark machine may still have it.", old); err == nil &&
+				!t.dryRun {
+				resp, err = forget(false)
+			}
+			if err != nil {
+				return err
+			}
+			return t.report(resp, "the cluster no longer looks for %s", old)
+		},
+	})
 }

@@ -272,6 +272,9 @@ func obstaclesIn(st *adminv1.GetStatusResponse, allowOutage bool) []string {
 			out = append(out, fmt.Sprintf("node %s: %d log entries behind", name, n.GetLag()))
 		}
 	}
+	if len(out) == 0 && len(st.GetCleanStops()) > 0 {
+		return obstaclesOfLosses(st.GetCleanStops(), allowOutage)
+	}
 	if len(out) == 0 && st.GetLossesBearable() > 0 {
 		out = obstaclesOfLosses(st.GetLosses(), allowOutage)
 	}

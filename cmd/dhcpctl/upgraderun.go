@@ -234,7 +234,7 @@ func (t *tool) programs(c *cobra.Command) ([]*adminv1.Program, error) {
 
 // warnOfOutage names the subnets that get no answer while a node is stopped.
 func (t *tool) warnOfOutage(st *adminv1.GetStatusResponse, name string) {
-	for _, l := range st.GetLosses() {
+	for _, l := range st.GetLosses() { // A clean stop leaves the same subnets without an answer.
 		if l.GetNode() == name && len(l.GetSubnets()) > 0 {
 			fmt.Fprintf(t.err, "warning: while node %s is stopped, %s\n", name, l.GetText())
 		}

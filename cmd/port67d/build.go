@@ -107,6 +107,7 @@ func (n *node) open() (err error) {
 		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms, Unfit: n.unfit,
 		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip, PromoteAfter: promoteAfter},
 		OnConfig: n.prepareConfig, Program: installedProgram(), Report: n.report,
+		ServedElsewhere: func() bool { return n.server.ServedElsewhere() },
 	})))
 	if err != nil {
 		return err
@@ -152,7 +153,7 @@ func (n *node) openForOperators(messages *tap.Tap) (err error) {
 		Exchanges: n.exchanges, Examine: n.examine, Traffic: n.traffic, CheckZone: checkZone, CheckKey: checkKey,
 		TestReceiver: n.testReceiver, LastMessages: n.seen.ask, UnservedClients: n.server.UnservedClients,
 		Foreign: func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
-		AskNode: n.askAlarms, SeenShared: n.server.SeenShared, Sources: n.sources, TakeOver: n.cluster.TakeOver,
+		AskNode: n.askAlarms, SeenShared: n.server.SeenShared, Sources: n.sources, Continue: n.cluster.Continue,
 		AskReport: n.cluster.AskReport, Work: n.work, Omissions: n.server.Omissions, Boot: n.boot,
 		Memory: filepath.Join(s.Data, memoryFile),
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/admin/internal/activity"
@@ -34,9 +35,15 @@ func (s *Server) newMembers() *members.Service {
 	}
 	s.memory = &memory.Store{Path: o.Memory, Cluster: o.Cluster, Ask: o.AskReport, Log: o.Log}
 	s.memory.Load()
+	if plain := o.TakeOver; o.Continue == nil && plain != nil {
+		o.Continue = func(ctx context.Context, w survival.Wish) (c survival.Continued, err error) {
+			c.Survivors, c.Absent, err = plain(ctx, w.AfterRestart, w.ValidateOnly)
+			return c, err
+		}
+	}
 	return &members.Service{
 		Backend: s.backend, Finder: s.finder, Members: o.Cluster, Examine: o.Examine, Traffic: o.Traffic,
-		Explainer: o.Explainer, WayBack: o.WayBack, Continue: o.TakeOver, Restarter: o.Restarter,
+		Explainer: o.Explainer, WayBack: o.WayBack, Continue: o.Continue, Restarter: o.Restarter,
 		Certificates: o.Certificates, Site: o.Site, AskReport: o.AskReport,
 		Activity: &activity.Recorder{Cluster: o.Cluster, Measure: o.Work, Ask: o.AskReport, Memory: s.memory},
 	}

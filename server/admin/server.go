@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"port67/internal/server/ports"
+	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/gate"
@@ -107,6 +108,8 @@ type Options struct {
 	// TakeOver continues the cluster with half of its voters, and returns the names of both halves. It may be
 	// nil.
 	TakeOver func(ctx context.Context, afterRestart, validateOnly bool) (survivors, absent []string, err error)
+	// Continue is TakeOver with all choices and results, and takes precedence. It may be nil.
+	Continue func(context.Context, survival.Wish) (survival.Continued, error)
 	// Restarter checks the installed programs, and restarts nodes. It may be nil.
 	Restarter Restarter
 	// SeenShared returns this node's evidence of clones, which the log may lack. It may be nil.

@@ -81,8 +81,8 @@ func checkCluster(f *Facts, r *Report) {
 }
 
 // PairAdvice explains the choice that a cluster of two nodes has.
-const PairAdvice = "after a failure, run dhcpctl cluster take-over on the other node, which loses no " +
-	"lease. To survive a failure without that command, add a witness at a third location (docs/datacentre.md)"
+const PairAdvice = "after a failure, run dhcpctl cluster take-over on the other node. " +
+	"To survive a failure without that command, add a witness at a third location (docs/datacentre.md)"
 
 // IsPair reports whether the cluster consists of two running voters that serve clients.
 func IsPair(s *adminv1.GetStatusResponse) bool {

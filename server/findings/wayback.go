@@ -10,10 +10,15 @@ import (
 // there is a quorum, and if the node does not send the commands. It reads the old field way_back, because
 // earlier releases send only that field.
 func WayBack(s *adminv1.GetStatusResponse) string {
-	if s.GetCanTakeOver() {
-		return "start the other nodes or, to continue without them, run dhcpctl cluster take-over on this side " +
-			"only. That loses no lease, provided that nobody has taken over on the other side, or will. See " +
-			"docs/datacentre.md."
+	const takeOver = "start the other nodes or, to continue without them, run dhcpctl cluster take-over on this " +
+		"side only. "
+	switch doubt := s.GetTakeOverDoubt(); {
+	case s.GetCanTakeOver() && doubt != "":
+		return takeOver + "Leases may be missing here, so new clients will have to wait: " + doubt +
+			". See docs/datacentre.md."
+	case s.GetCanTakeOver():
+		return takeOver + "That loses no lease, provided that nobody has taken over on the other side, or will. " +
+			"See docs/datacentre.md."
 	}
 	if len(s.GetWayBack()) == 0 {
 		return ""

@@ -279,6 +279,12 @@ func (f *Folder) Raise(format uint32) error {
 	return f.WriteFile(formatFile, fmt.Appendf(nil, formatText, format))
 }
 
+// Format returns the format of the folder, or 0 if it cannot be read.
+func (f *Folder) Format() uint32 {
+	format, _ := f.formatNow()
+	return format
+}
+
 // restrictMode restricts the folder to its owner, because it contains the cluster's keys.
 func (f *Folder) restrictMode() error {
 	info, err := os.Stat(f.dir)

@@ -47,6 +47,12 @@ type Status struct {
 	Members   []Member
 	// Predecessor names the running nodes of the cluster from which this one was restored; empty: none.
 	Predecessor string
+	// Successor describes a running cluster that has continued without this node; empty: none.
+	Successor string
+	// Doubt is the reason why a take-over by this node would begin a recovery, or be refused; empty: none.
+	Doubt string
+	// Yields is true if there are two voters, and each gives up its vote when it stops cleanly.
+	Yields bool
 	// CommitTime is the usual time from a proposal of this node to its result; 0: unknown.
 	CommitTime time.Duration
 	// Causes are the partial failures that this node knows.
@@ -80,6 +86,8 @@ type Member struct {
 	// Lagging is true if the trouble is that the member does not keep up with the log, so it serves clients from
 	// old data. Split is true if the trouble is that both sides have taken over.
 	Lagging, Split bool
+	// Halted is true if the member serves no clients until an operator acts.
+	Halted bool
 	// Deaf is true if the member does not acknowledge the leader's entries.
 	Deaf bool
 	// DiskLow is true if its disk has too little free space for new leases.

@@ -13,8 +13,7 @@ const failsAfter = 3 * time.Second
 // Gauge measures this node's commit path: whether the leader answers, whether commands are committed, and
 // how long that takes. The zero Gauge is ready to use.
 type Gauge struct {
-	fails     atomic.Bool
-	hadLeader atomic.Bool
+	fails atomic.Bool
 
 	mu       sync.Mutex
 	reached  time.Time     // the last confirmed answer of the leader that this node follows
@@ -36,12 +35,8 @@ func (g *Gauge) Reached() {
 		g.returned = now
 	}
 	g.reached = now
-	g.hadLeader.Store(true)
 	g.judge(now)
 }
-
-// HadLeader reports whether Reached was ever called.
-func (g *Gauge) HadLeader() bool { return g.hadLeader.Load() }
 
 // Asked records a proposal, and returns the argument for Answered.
 func (g *Gauge) Asked() time.Time {

@@ -54,8 +54,8 @@ type Local struct {
 	Writing time.Duration // the age of the current write to the log
 	Busy    bool          // the cluster is short of processor time
 	// Unfit holds the voters that report a trouble or a nearly full disk to this leader.
-	Unfit map[storage.NodeID]bool
-	Claim *peerv1.TakeOverClaim // for the other members; nil: none
+	Unfit    map[storage.NodeID]bool
+	Standing *peerv1.Standing // for the other members
 }
 
 // Options connect a Mesh to its node.
@@ -77,6 +77,8 @@ type Options struct {
 	Probe func(context.Context)
 	// Rejected is called when Rejects has become true for a node.
 	Rejected func()
+	// Removed is called when a member answers that this node was removed. It may be nil.
+	Removed func(by storage.NodeID)
 	// HandOver transfers this node's leadership.
 	HandOver func(to storage.NodeID) error
 	// Stretch is told after each judgement how much longer the leader may be silent, and how long an election of
@@ -258,6 +260,9 @@ func (m *Mesh) exchange(ctx context.Context, id storage.NodeID, padding int) (*p
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
 	theirs, err := client.Check(ctx, own)
+	if status.Code(err) == codes.PermissionDenied && m.o.Removed != nil {
+		m.o.Removed(id)
+	}
 	return theirs, err == nil || status.Code(err) == codes.Unimplemented
 }
 
@@ -272,6 +277,13 @@ func (m *Mesh) Check(from storage.NodeID, theirs *peerv1.Vitals) *peerv1.Vitals 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.own
+}
+
+// Publish sets the standing that this node shows until its first round.
+func (m *Mesh) Publish(s *peerv1.Standing) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.own = &peerv1.Vitals{Standing: s, Claim: s.GetClaim()}
 }
 
 // Reported records a health report from a member. A node of an earlier release makes no other calls: it
@@ -291,16 +303,19 @@ func (m *Mesh) Calls(id storage.NodeID) (yes bool) {
 	return yes
 }
 
-// Claim returns the claim of a member, and whether this node has just received the member's measurements.
-func (m *Mesh) Claim(id storage.NodeID) (claim *peerv1.TakeOverClaim, current bool) {
+// Standing returns the latest standing of a member, and whether this node has just received it. For a release
+// before 0.6.0, earlier is true, and the standing has only a claim.
+func (m *Mesh) Standing(id storage.NodeID) (s *peerv1.Standing, earlier, current bool) {
 	m.with(id, func(p *peer) {
 		last := p.heard()
 		if p.vitals == nil { // Only the answer to a call proves an earlier release.
 			last = p.called
 		}
-		claim, current = p.vitals.GetClaim(), time.Since(last) < lasting
+		if s, current = p.vitals.GetStanding(), time.Since(last) < lasting; s == nil {
+			s, earlier = &peerv1.Standing{Claim: p.vitals.GetClaim()}, true
+		}
 	})
-	return claim, current
+	return s, earlier, current
 }
 
 func (m *Mesh) with(id storage.NodeID, f func(*peer)) {

@@ -106,7 +106,8 @@ func (m *Mesh) decide(now time.Time) (v verdict) {
 	m.own = &peerv1.Vitals{
 		Leader: string(m.local.Leader), Doubts: doubts, Stalled: stalled, Rejected: string(j.rejected),
 		SyncMicros: r.sync.Microseconds(), AsLeaderMicros: m.asLeader(r.sync, now).Microseconds(),
-		SendingMicros: m.local.Sending.Microseconds(), Faults: m.faults(now), Claim: m.local.Claim,
+		SendingMicros: m.local.Sending.Microseconds(), Faults: m.faults(now), Standing: m.local.Standing,
+		Claim: m.local.Standing.GetClaim(),
 	}
 	m.own.Running, m.own.Reaches = m.contacts(now)
 	return v

@@ -4,7 +4,8 @@
 // Raft, and that leader takes the vote from the absent node. Half of the voters overlap every majority, so no
 // committed entry is lost, and the other half cannot commit anything, unless it takes over too.
 //
-//	takeover.go   the command, and the claim that exposes a take-over on both sides
+//	takeover.go   the command, and a voter that gives up its vote
+//	claims.go     the claim, which exposes a take-over on both sides, or by a node that has lost data
 //	transport.go  the answers for the absent voter
 //
 // This package is a shell.
@@ -13,9 +14,9 @@ package takeover
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -54,14 +55,26 @@ type Options struct {
 	Committed func(floor uint64) (index uint64, settled bool)
 	// Terms returns the current term, and the term of the last log entry.
 	Terms func() (term, logTerm uint64)
-	// Member returns the record of a member. ClaimOf returns its claim, and whether that is current.
-	Member  func(storage.NodeID) (storage.Node, bool)
-	ClaimOf func(storage.NodeID) (*peerv1.TakeOverClaim, bool)
+	// Position returns this node's own position, and Lost reports whether a member was once ahead of a position.
+	Position func() *peerv1.HighWaterMark
+	Lost     func(*peerv1.HighWaterMark) bool
+	// Doubt returns why this node cannot prove that its log is current, or "". claimed is true if it has seen a
+	// claim against itself. Recovers reports whether the feature level lets a take-over begin a recovery.
+	Doubt    func(claimed bool) string
+	Recovers func() bool
+	// Member returns the record of a member, and Others the other members that are not removed.
+	Member func(storage.NodeID) (storage.Node, bool)
+	Others func() []storage.Node
+	// StandingOf is mesh.Mesh.Standing.
+	StandingOf func(storage.NodeID) (s *peerv1.Standing, earlier, current bool)
 	// Ask calls Join on another member.
 	Ask func(context.Context, storage.NodeID, *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error)
 
 	Leads   func() bool // according to Raft
 	InTouch func() bool
+	Serving func() bool
+	Served  func() int64 // when this node last had a quorum
+	Now     func() time.Time
 	Demote  func(context.Context, storage.NodeID) error
 	// Open lets this node vote, although the absent members have not confirmed its data.
 	Open func()
@@ -97,14 +110,10 @@ func New(o Options, saved []byte) (*Taker, error) {
 	if err != nil {
 		record.Reset()
 	}
-	if t.record.Store(record); record.GetRival() != "" {
-		t.split(record.GetRival())
-	}
+	t.record.Store(record)
+	t.haltIfStopped()
 	return t, err
 }
-
-// Claim returns the claim that this node shows to the other members, or nil.
-func (t *Taker) Claim() *peerv1.TakeOverClaim { return t.record.Load().GetClaim() }
 
 // standsFor reports whether this node counts an absent voter as present now.
 func (t *Taker) standsFor(id storage.NodeID) bool {
@@ -116,29 +125,6 @@ func (t *Taker) standsFor(id storage.NodeID) bool {
 func (t *Taker) running() bool {
 	a := t.armed.Load()
 	return a != nil && t.standsFor(a.standIn)
-}
-
-// Admits reports whether this node may exchange Raft calls with a member. A member that was absent at a
-// take-over must first show that it has not taken over too, because one log would overwrite the other. While
-// the take-over runs, it is not admitted at all, so that the stand-in completes a quorum only with all
-// survivors.
-func (t *Taker) Admits(id storage.NodeID) bool {
-	own := t.Claim()
-	if !slices.Contains(own.GetAbsent(), string(id)) {
-		return true
-	}
-	if n, _ := t.o.Member(id); n.Removed { // The peer port refuses it anyway.
-		return true
-	}
-	theirs, current := t.o.ClaimOf(id)
-	return current && !t.conflicts(own, theirs) && !t.running()
-}
-
-// conflicts reports whether two claims come from halves that have each continued without the other. They do
-// not if one half had received entries from the other half after the other's take-over.
-func (t *Taker) conflicts(own, theirs *peerv1.TakeOverClaim) bool {
-	return slices.Contains(theirs.GetAbsent(), string(t.o.Self)) &&
-		theirs.GetLogTerm() <= own.GetTerm() && own.GetLogTerm() <= theirs.GetTerm()
 }
 
 // plan returns the take-over that is possible in this node's view, and the request that describes it.
@@ -154,14 +140,17 @@ func (t *Taker) plan(ctx context.Context,
 		why = "the members were being changed when the quorum was lost, so the absent nodes may have a majority " +
 			"of their own: start more nodes, or restore the cluster as docs/operations/emergency.md describes"
 	}
-	if why == "" && t.o.Leads() {
-		why = "this node is the leader, so a majority answers, and the cluster needs no take-over"
+	if why == "" && (t.o.Leads() || t.o.InTouch()) {
+		why = "this node has a leader, so a majority answers, and the cluster needs no take-over"
+	}
+	if name, now := t.claimant(); why == "" && now {
+		why = name + " has continued without this node, and is running: repair the calls between the two"
 	}
 	if why != "" {
 		return nil, plan, nil, fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
-	request := &peerv1.TakeOverRequest{Claim: &peerv1.TakeOverClaim{}}
-	request.Claim.Term, request.Claim.LogTerm = t.o.Terms()
+	request := &peerv1.TakeOverRequest{Claim: t.newClaim()}
+	request.Claim.Positions, request.Claim.Doubt = []*peerv1.HighWaterMark{t.o.Position()}, t.Doubt()
 	for i := range site.Members {
 		id := string(site.Members[i].Node.ID)
 		if site.Members[i].Voter {
@@ -175,37 +164,69 @@ func (t *Taker) plan(ctx context.Context,
 	slices.Sort(request.Claim.Absent)
 	// After an attempt that was interrupted, the log may end with entries of that attempt.
 	if old := t.Claim(); slices.Equal(old.GetAbsent(), request.Claim.GetAbsent()) {
-		request.Claim.LogTerm = old.GetLogTerm()
+		request.Claim.LogTerm, request.Claim.Positions = old.GetLogTerm(), old.GetPositions()
 	}
 	return site, plan, request, nil
 }
 
-// TakeOver makes the running members continue without the absent members, and returns the names of both.
-// Every running member must see the same voters and the same absent members.
-func (t *Taker) TakeOver(ctx context.Context, validateOnly bool) (survivors, absent []string, err error) {
+// newClaim returns a claim with this node's terms that names nobody yet.
+func (t *Taker) newClaim() *peerv1.TakeOverClaim {
+	claim := &peerv1.TakeOverClaim{Id: rand.Uint64() | 1, Began: t.o.Now().Unix()}
+	claim.Term, claim.LogTerm = t.o.Terms()
+	return claim
+}
+
+// Doubt returns why a take-over by this node would have to begin a recovery, or "".
+func (t *Taker) Doubt() string {
+	name, _ := t.claimant()
+	return t.o.Doubt(name != "")
+}
+
+// TakeOver makes the running members continue without the absent members. Every running member must see the
+// same voters and the same absent members.
+func (t *Taker) TakeOver(ctx context.Context, wish survival.Wish) (survival.Continued, error) {
 	site, plan, request, err := t.plan(ctx)
-	if err != nil {
-		return nil, nil, err
+	if err == nil {
+		err = t.askAll(ctx, site, plan, request, true)
 	}
-	survivors, absent = site.Names(plan.Survivors), site.Names(plan.Absent)
-	if err := t.askAll(ctx, site, plan, request, true); err != nil || validateOnly {
-		return survivors, absent, err
+	if err != nil {
+		return survival.Continued{}, err
+	}
+	out := survival.Continued{Survivors: site.Names(plan.Survivors), Absent: site.Names(plan.Absent)}
+	if why := out.Decide(wish, request.GetClaim().GetDoubt(), t.o.Recovers()); why != "" {
+		return survival.Continued{}, fmt.Errorf("%w: %s", storage.ErrRefused, why)
+	}
+	if request.Claim.Doubt = out.Doubt; wish.ValidateOnly {
+		return out, nil
 	}
 	if err := t.askAll(ctx, site, plan, request, false); err != nil {
-		return nil, nil, err
+		return survival.Continued{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, armedFor)
 	defer cancel()
 	for !t.o.InTouch() { // Only real answers confirm a leader.
 		if !beat.Sleep(ctx, pollEvery) {
-			return nil, nil, fmt.Errorf("%w: the survivors have elected no leader within %v: run dhcpctl cluster "+
-				"status, and repeat the command on this side only", storage.ErrRefused, armedFor)
+			return survival.Continued{}, fmt.Errorf("%w: the survivors have elected no leader within %v: run dhcpctl "+
+				"cluster status, and repeat the command on this side only", storage.ErrRefused, armedFor)
 		}
 	}
-	return survivors, absent, nil
+	return out, nil
 }
 
-// askAll sends a request to the running members, and raises its terms to theirs.
+// Release takes the vote from the other of two voters at its own request. This node must be the leader. The
+// claim covers the case that the other node never learns of the change, and takes over later.
+func (t *Taker) Release(ctx context.Context, id storage.NodeID) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	claim := t.newClaim()
+	claim.Absent, claim.Yielded = []string{string(id)}, true
+	if err := t.change(func(r *peerv1.TakeOverRecord) { r.Claim = claim }); err != nil {
+		return err
+	}
+	return t.o.Demote(ctx, id)
+}
+
+// askAll sends a request to the running members. The first round adds their claims to that of the request.
 func (t *Taker) askAll(ctx context.Context, site *survival.Site, plan survival.TakeOver,
 	request *peerv1.TakeOverRequest, validateOnly bool,
 ) (err error) {
@@ -224,8 +245,16 @@ func (t *Taker) askAll(ctx context.Context, site *survival.Site, plan survival.T
 		if err != nil {
 			return err
 		}
-		request.Claim.Term = max(request.Claim.GetTerm(), theirs.GetTerm())
-		request.Claim.LogTerm = max(request.Claim.GetLogTerm(), theirs.GetLogTerm())
+		c := request.GetClaim()
+		c.Term, c.LogTerm = max(c.GetTerm(), theirs.GetTerm()), max(c.GetLogTerm(), theirs.GetLogTerm())
+		if validateOnly && site.Members[i].Node.ID != t.o.Self {
+			c.Doubt = cmp.Or(c.GetDoubt(), theirs.GetDoubt())
+			for _, p := range theirs.GetPositions() {
+				if p.GetId() == string(site.Members[i].Node.ID) {
+					c.Positions = append(c.Positions, p)
+				}
+			}
+		}
 	}
 	return nil
 }
@@ -247,7 +276,7 @@ func (t *Taker) Join(ctx context.Context, in *peerv1.TakeOverRequest) (*peerv1.T
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err := t.save(t.record.Load().GetCommitted(), proto.CloneOf(in.GetClaim())); err != nil {
+	if err := t.change(func(r *peerv1.TakeOverRecord) { r.Claim = proto.CloneOf(in.GetClaim()) }); err != nil {
 		return nil, err
 	}
 	t.armed.Store(&arming{plan.StandIn, configuration, time.Now().Add(armedFor)})
@@ -258,16 +287,15 @@ func (t *Taker) Join(ctx context.Context, in *peerv1.TakeOverRequest) (*peerv1.T
 	default:
 	}
 	t.o.Logger.Warn("taking over: this half of the voters continues alone",
-		"absent", prose.List(site.Names(plan.Absent), "and"),
+		"absent", prose.List(site.Names(plan.Absent), "and"), "pools_closed_because", in.GetClaim().GetDoubt(),
 		"remedy", "never take over on the absent nodes as well; they join again when they are back")
 	return own.GetClaim(), nil
 }
 
-func (t *Taker) save(committed uint64, claim *peerv1.TakeOverClaim) error {
-	return t.write(&peerv1.TakeOverRecord{Committed: committed, Claim: claim, Rival: t.record.Load().GetRival()})
-}
-
-func (t *Taker) write(next *peerv1.TakeOverRecord) error {
+// change stores a changed record. The caller holds mu.
+func (t *Taker) change(edit func(*peerv1.TakeOverRecord)) error {
+	next := proto.CloneOf(t.record.Load())
+	edit(next)
 	b, err := proto.Marshal(next)
 	if err == nil {
 		err = t.o.Save(b)
@@ -288,8 +316,13 @@ func (t *Taker) Run(ctx context.Context) error {
 			t.complete(ctx)
 		case <-beat.After(time.Second):
 		}
+		for _, n := range t.o.Others() {
+			if theirs, _, current := t.o.StandingOf(n.ID); current {
+				t.Meet(n.ID, theirs)
+			}
+		}
 		now, saved := t.o.Configuration(), t.Saved()
-		if (!saved || t.Claim() != nil) && t.review(!saved) {
+		if (!saved || t.record.Load().GetClaim() != nil) && t.review(!saved) {
 			t.saved.Store(now)
 		}
 	}
@@ -313,8 +346,8 @@ func (t *Taker) complete(ctx context.Context) {
 	}
 }
 
-// review halts this node if the other half has taken over too. It ends the claim when the absent members have
-// their votes again, and with renew it saves what is committed. It reports whether the record is up to date.
+// review ends the claim when the absent members have their votes again, and with renew it saves what is
+// committed. It reports whether the record is up to date.
 func (t *Taker) review(renew bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -322,15 +355,11 @@ func (t *Taker) review(renew bool) bool {
 		return false
 	}
 	t.armed.Store(nil)
-	claim, voters := t.Claim(), t.o.Voters()
+	claim, voters := t.record.Load().GetClaim(), t.o.Voters()
 	over := claim != nil && t.o.InTouch()
 	for _, word := range claim.GetAbsent() {
 		id := storage.NodeID(word)
-		theirs, current := t.o.ClaimOf(id)
 		n, known := t.o.Member(id)
-		if current && t.conflicts(claim, theirs) && !n.Removed {
-			t.split(cmp.Or(n.Name, word))
-		}
 		over = over && (known && n.Removed || voters[id] && t.Admits(id))
 	}
 	if claim != nil {
@@ -342,18 +371,6 @@ func (t *Taker) review(renew bool) bool {
 	} else if !renew || !settled {
 		return settled
 	}
-	return t.save(index, claim) == nil // After an error, the next round tries again.
-}
-
-// ErrSplit is the reason why a node halts if a rival has taken over too.
-var ErrSplit = errors.New("both sides have taken over")
-
-// split halts this node because a rival has taken over too. A restart does not undo the damage, so the node
-// records the rival, and halts again at each start.
-func (t *Taker) split(rival string) {
-	t.o.Halt(fmt.Errorf("%w, this node and %s", ErrSplit, rival))
-	if record := proto.CloneOf(t.record.Load()); record.GetRival() == "" {
-		record.Rival = rival
-		_ = t.write(record) // After an error, the next round tries again.
-	}
+	// After an error, the next round tries again.
+	return t.change(func(r *peerv1.TakeOverRecord) { r.Committed, r.Claim = index, claim }) == nil
 }

@@ -20,10 +20,10 @@ type TakeOver struct {
 //
 // Every committed entry is on a majority of the voters, so the survivors have it if they overlap every
 // majority. An absent member without a vote counts too, because it may have got its vote without their
-// knowledge.
+// knowledge. A member that has halted counts as absent.
 func (s *Site) TakeOver() (t TakeOver, refusal string) {
-	alive := s.Where(func(m *membership.Member) bool { return m.Alive })
-	t.Survivors, t.Absent = alive&s.voters, s.Where(func(m *membership.Member) bool { return !m.Alive })
+	alive := s.Where(func(m *membership.Member) bool { return m.Alive && !m.Halted })
+	t.Survivors, t.Absent = alive&s.voters, s.Where(func(m *membership.Member) bool { return !m.Alive || m.Halted })
 	switch {
 	case t.Survivors.Len() > s.voters.Len()/2:
 		return t, s.answer(t.Survivors) + ", which is a majority, so the cluster needs no take-over; if a node " +
@@ -59,6 +59,50 @@ func Doubt(name string, followed, servedElsewhere bool) string {
 	case !followed:
 		return name + " has had no leader since it started or its clock was set, so its disk may be from an old " +
 			"image, or the absent nodes may have served alone"
+	}
+	return ""
+}
+
+// Yielded returns the site after member i has given up its vote and its leadership, as one of two voters does
+// before it stops.
+func (s *Site) Yielded(i int) *Site {
+	all := slices.Clone(s.Members)
+	all[i].Voter, all[i].Leader = false, false
+	return SiteOf(all)
+}
+
+// Wish is an operator's request for a take-over.
+type Wish struct {
+	ValidateOnly bool
+	// ClosePools begins a recovery although the survivors have no doubt.
+	ClosePools bool
+	// AfterRestart states that no lease is missing. It counts only if no recovery is possible.
+	AfterRestart bool
+}
+
+// Continued is the result of a take-over.
+type Continued struct {
+	Survivors, Absent []string
+	Doubt             string // why a recovery begins; empty: none does
+}
+
+// Decide sets Doubt from the doubt of the survivors, or returns why the take-over is refused. recovers is true
+// if the feature level lets a take-over begin a recovery.
+func (c *Continued) Decide(w Wish, doubt string, recovers bool) (refusal string) {
+	if w.ClosePools && doubt == "" {
+		doubt = "you have asked for it"
+	}
+	switch {
+	case recovers:
+		c.Doubt = doubt
+	case w.ClosePools:
+		return "a take-over can close the pools only from feature level 6 on: restore the cluster from this " +
+			"node's data folder instead, as docs/operations/emergency.md describes"
+	case doubt != "" && !w.AfterRestart:
+		return fmt.Sprintf("%s. Addresses could then be given twice, and below feature level 6 a take-over cannot "+
+			"close the pools: start %s instead, or restore the cluster from a data folder or a backup. If you are "+
+			"sure that no disk was set back and that nobody has taken over there, repeat the command with "+
+			"--after-restart", doubt, prose.List(c.Absent, "and"))
 	}
 	return ""
 }

@@ -83,6 +83,11 @@ var table = []row{
 	{"internal/server/hearing", shell, []string{"internal/beat", "internal/server/results", "internal/storage/survival", "server/answering", "storage", "storage/config", "storage/membership"}, nil, ""},
 	{"internal/server/hearing/routes", shell, nil, []string{"github.com/vishvananda/netlink/...", "golang.org/x/sys/unix"}, "reads routes and neighbours from the kernel"},
 	{
+		"cluster/internal/former", shell,
+		[]string{"cluster/transport", "cluster/trust", "internal/beat", "proto/peer/v1", "storage", "storage/disk"},
+		[]string{"google.golang.org/grpc/..."}, "calls nodes of another cluster",
+	},
+	{
 		"cluster/internal/takeover", shell,
 		[]string{"cluster/transport", "internal/beat", "internal/storage/survival", "proto/peer/v1", "storage", "storage/membership"},
 		[]string{"github.com/hashicorp/raft", "google.golang.org/protobuf/..."}, "answers Raft's calls for an absent voter",
@@ -111,7 +116,7 @@ var table = []row{
 	{
 		"cluster", shell,
 		[]string{
-			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/mesh", "cluster/internal/takeover", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
+			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/former", "cluster/internal/mesh", "cluster/internal/takeover", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/storage/consent", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 			"storage/access", "storage/membership",
 		},

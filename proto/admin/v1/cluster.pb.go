@@ -478,7 +478,16 @@ type GetStatusResponse struct {
 	// has received a broadcast from there.
 	UnjudgedSubnets []string `protobuf:"bytes,47,rep,name=unjudged_subnets,json=unjudgedSubnets,proto3" json:"unjudged_subnets,omitempty"`
 	// can_take_over is true if the quorum is lost, and the running nodes are enough for TakeOver.
-	CanTakeOver   bool `protobuf:"varint,48,opt,name=can_take_over,json=canTakeOver,proto3" json:"can_take_over,omitempty"`
+	CanTakeOver bool `protobuf:"varint,48,opt,name=can_take_over,json=canTakeOver,proto3" json:"can_take_over,omitempty"`
+	// take_over_doubt is the reason why the answering node cannot prove that it has every lease. It is set only
+	// while the quorum is lost.
+	TakeOverDoubt string `protobuf:"bytes,51,opt,name=take_over_doubt,json=takeOverDoubt,proto3" json:"take_over_doubt,omitempty"`
+	// old_nodes are the nodes that the cluster has continued without, by a restore or by a removal after a
+	// take-over. The cluster keeps calling them, because they could serve clients with their old data.
+	OldNodes []string `protobuf:"bytes,52,rep,name=old_nodes,json=oldNodes,proto3" json:"old_nodes,omitempty"`
+	// clean_stops forecasts the effect of a clean stop of each node, where that differs from losses: one of two
+	// voters gives up its vote before it stops.
+	CleanStops    []*Loss `protobuf:"bytes,53,rep,name=clean_stops,json=cleanStops,proto3" json:"clean_stops,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -770,6 +779,27 @@ func (x *GetStatusResponse) GetCanTakeOver() bool {
 		return x.CanTakeOver
 	}
 	return false
+}
+
+func (x *GetStatusResponse) GetTakeOverDoubt() string {
+	if x != nil {
+		return x.TakeOverDoubt
+	}
+	return ""
+}
+
+func (x *GetStatusResponse) GetOldNodes() []string {
+	if x != nil {
+		return x.OldNodes
+	}
+	return nil
+}
+
+func (x *GetStatusResponse) GetCleanStops() []*Loss {
+	if x != nil {
+		return x.CleanStops
+	}
+	return nil
 }
 
 // DeviceCounts counts the devices that have an address, and those that lack one.
@@ -1264,9 +1294,11 @@ func (*ForgetRelayResponse) Descriptor() ([]byte, []int) {
 type TakeOverRequest struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	ValidateOnly bool                   `protobuf:"varint,1,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// after_restart states that the absent nodes have not taken over while the answering node was down. It is
-	// required if that node has had no leader since it started.
-	AfterRestart  bool `protobuf:"varint,2,opt,name=after_restart,json=afterRestart,proto3" json:"after_restart,omitempty"`
+	// after_restart states that no lease is missing, although a survivor cannot prove it. It is required only
+	// below feature level 6, where no recovery can begin, and has no effect from that level on.
+	AfterRestart bool `protobuf:"varint,2,opt,name=after_restart,json=afterRestart,proto3" json:"after_restart,omitempty"`
+	// close_pools begins a recovery in any case. Set it if the absent nodes may have served alone unnoticed.
+	ClosePools    bool `protobuf:"varint,3,opt,name=close_pools,json=closePools,proto3" json:"close_pools,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1315,11 +1347,22 @@ func (x *TakeOverRequest) GetAfterRestart() bool {
 	return false
 }
 
+func (x *TakeOverRequest) GetClosePools() bool {
+	if x != nil {
+		return x.ClosePools
+	}
+	return false
+}
+
 type TakeOverResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// survivors are the names of the nodes that continue, and absent are those of the other members.
-	Survivors     []string `protobuf:"bytes,1,rep,name=survivors,proto3" json:"survivors,omitempty"`
-	Absent        []string `protobuf:"bytes,2,rep,name=absent,proto3" json:"absent,omitempty"`
+	Survivors []string `protobuf:"bytes,1,rep,name=survivors,proto3" json:"survivors,omitempty"`
+	Absent    []string `protobuf:"bytes,2,rep,name=absent,proto3" json:"absent,omitempty"`
+	// doubt is the reason why a recovery begins. It is empty if the pools stay open.
+	Doubt string `protobuf:"bytes,3,opt,name=doubt,proto3" json:"doubt,omitempty"`
+	// recovery is GetStatusResponse.recovery after the take-over.
+	Recovery      string `protobuf:"bytes,4,opt,name=recovery,proto3" json:"recovery,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1366,6 +1409,20 @@ func (x *TakeOverResponse) GetAbsent() []string {
 		return x.Absent
 	}
 	return nil
+}
+
+func (x *TakeOverResponse) GetDoubt() string {
+	if x != nil {
+		return x.Doubt
+	}
+	return ""
+}
+
+func (x *TakeOverResponse) GetRecovery() string {
+	if x != nil {
+		return x.Recovery
+	}
+	return ""
 }
 
 // SharedAddress describes an address that several machines use at the same time, or a group of such addresses.
@@ -3829,6 +3886,95 @@ func (*EndRecoveryResponse) Descriptor() ([]byte, []int) {
 	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
+type ForgetOldNodesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ValidateOnly  bool                   `protobuf:"varint,1,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetOldNodesRequest) Reset() {
+	*x = ForgetOldNodesRequest{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetOldNodesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetOldNodesRequest) ProtoMessage() {}
+
+func (x *ForgetOldNodesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetOldNodesRequest.ProtoReflect.Descriptor instead.
+func (*ForgetOldNodesRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *ForgetOldNodesRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+type ForgetOldNodesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// old_nodes are the nodes that the cluster no longer looks for.
+	OldNodes      []string `protobuf:"bytes,1,rep,name=old_nodes,json=oldNodes,proto3" json:"old_nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetOldNodesResponse) Reset() {
+	*x = ForgetOldNodesResponse{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetOldNodesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetOldNodesResponse) ProtoMessage() {}
+
+func (x *ForgetOldNodesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetOldNodesResponse.ProtoReflect.Descriptor instead.
+func (*ForgetOldNodesResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *ForgetOldNodesResponse) GetOldNodes() []string {
+	if x != nil {
+		return x.OldNodes
+	}
+	return nil
+}
+
 type FinalizeUpgradeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// level is the new feature level. 0 means the highest level that all members support. Requesting the
@@ -3841,7 +3987,7 @@ type FinalizeUpgradeRequest struct {
 
 func (x *FinalizeUpgradeRequest) Reset() {
 	*x = FinalizeUpgradeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[53]
+	mi := &file_admin_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3853,7 +3999,7 @@ func (x *FinalizeUpgradeRequest) String() string {
 func (*FinalizeUpgradeRequest) ProtoMessage() {}
 
 func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[53]
+	mi := &file_admin_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3866,7 +4012,7 @@ func (x *FinalizeUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *FinalizeUpgradeRequest) GetLevel() uint32 {
@@ -3893,7 +4039,7 @@ type FinalizeUpgradeResponse struct {
 
 func (x *FinalizeUpgradeResponse) Reset() {
 	*x = FinalizeUpgradeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[54]
+	mi := &file_admin_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3905,7 +4051,7 @@ func (x *FinalizeUpgradeResponse) String() string {
 func (*FinalizeUpgradeResponse) ProtoMessage() {}
 
 func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[54]
+	mi := &file_admin_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3918,7 +4064,7 @@ func (x *FinalizeUpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeUpgradeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeUpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *FinalizeUpgradeResponse) GetPreviousLevel() uint32 {
@@ -3943,7 +4089,7 @@ type ListProgramsRequest struct {
 
 func (x *ListProgramsRequest) Reset() {
 	*x = ListProgramsRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	mi := &file_admin_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3955,7 +4101,7 @@ func (x *ListProgramsRequest) String() string {
 func (*ListProgramsRequest) ProtoMessage() {}
 
 func (x *ListProgramsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[55]
+	mi := &file_admin_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3968,7 +4114,7 @@ func (x *ListProgramsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProgramsRequest.ProtoReflect.Descriptor instead.
 func (*ListProgramsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 type ListProgramsResponse struct {
@@ -3980,7 +4126,7 @@ type ListProgramsResponse struct {
 
 func (x *ListProgramsResponse) Reset() {
 	*x = ListProgramsResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	mi := &file_admin_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3992,7 +4138,7 @@ func (x *ListProgramsResponse) String() string {
 func (*ListProgramsResponse) ProtoMessage() {}
 
 func (x *ListProgramsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[56]
+	mi := &file_admin_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4005,7 +4151,7 @@ func (x *ListProgramsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProgramsResponse.ProtoReflect.Descriptor instead.
 func (*ListProgramsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListProgramsResponse) GetPrograms() []*Program {
@@ -4032,7 +4178,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[57]
+	mi := &file_admin_v1_cluster_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4044,7 +4190,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[57]
+	mi := &file_admin_v1_cluster_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4057,7 +4203,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{57}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Program) GetNodeId() string {
@@ -4105,7 +4251,7 @@ type RestartNodeRequest struct {
 
 func (x *RestartNodeRequest) Reset() {
 	*x = RestartNodeRequest{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[58]
+	mi := &file_admin_v1_cluster_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4117,7 +4263,7 @@ func (x *RestartNodeRequest) String() string {
 func (*RestartNodeRequest) ProtoMessage() {}
 
 func (x *RestartNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[58]
+	mi := &file_admin_v1_cluster_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4130,7 +4276,7 @@ func (x *RestartNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodeRequest.ProtoReflect.Descriptor instead.
 func (*RestartNodeRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{58}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RestartNodeRequest) GetNode() string {
@@ -4157,7 +4303,7 @@ type RestartNodeResponse struct {
 
 func (x *RestartNodeResponse) Reset() {
 	*x = RestartNodeResponse{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[59]
+	mi := &file_admin_v1_cluster_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4169,7 +4315,7 @@ func (x *RestartNodeResponse) String() string {
 func (*RestartNodeResponse) ProtoMessage() {}
 
 func (x *RestartNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[59]
+	mi := &file_admin_v1_cluster_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4182,7 +4328,7 @@ func (x *RestartNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodeResponse.ProtoReflect.Descriptor instead.
 func (*RestartNodeResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{59}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RestartNodeResponse) GetNode() *Node {
@@ -4210,7 +4356,7 @@ type BootFolder struct {
 
 func (x *BootFolder) Reset() {
 	*x = BootFolder{}
-	mi := &file_admin_v1_cluster_proto_msgTypes[60]
+	mi := &file_admin_v1_cluster_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4222,7 +4368,7 @@ func (x *BootFolder) String() string {
 func (*BootFolder) ProtoMessage() {}
 
 func (x *BootFolder) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_cluster_proto_msgTypes[60]
+	mi := &file_admin_v1_cluster_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4235,7 +4381,7 @@ func (x *BootFolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootFolder.ProtoReflect.Descriptor instead.
 func (*BootFolder) Descriptor() ([]byte, []int) {
-	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{60}
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *BootFolder) GetPath() string {
@@ -4303,7 +4449,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x05apart\x18\x15 \x03(\tR\x05apartB\v\n" +
 	"\t_answered\"/\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
-	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xa1\f\n" +
+	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\x9e\r\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -4346,7 +4492,11 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x10shared_addresses\x18- \x03(\v2\x1e.port67.admin.v1.SharedAddressR\x0fsharedAddresses\x12-\n" +
 	"\x06losses\x18. \x03(\v2\x15.port67.admin.v1.LossR\x06losses\x12)\n" +
 	"\x10unjudged_subnets\x18/ \x03(\tR\x0funjudgedSubnets\x12\"\n" +
-	"\rcan_take_over\x180 \x01(\bR\vcanTakeOverB\x18\n" +
+	"\rcan_take_over\x180 \x01(\bR\vcanTakeOver\x12&\n" +
+	"\x0ftake_over_doubt\x183 \x01(\tR\rtakeOverDoubt\x12\x1b\n" +
+	"\told_nodes\x184 \x03(\tR\boldNodes\x126\n" +
+	"\vclean_stops\x185 \x03(\v2\x15.port67.admin.v1.LossR\n" +
+	"cleanStopsB\x18\n" +
 	"\x16_recovery_closed_pools\"b\n" +
 	"\fDeviceCounts\x12\x1b\n" +
 	"\twith_ipv4\x18\x01 \x01(\x04R\bwithIpv4\x12\x1b\n" +
@@ -4384,13 +4534,17 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x12ForgetRelayRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"\x15\n" +
-	"\x13ForgetRelayResponse\"[\n" +
+	"\x13ForgetRelayResponse\"|\n" +
 	"\x0fTakeOverRequest\x12#\n" +
 	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\x12#\n" +
-	"\rafter_restart\x18\x02 \x01(\bR\fafterRestart\"H\n" +
+	"\rafter_restart\x18\x02 \x01(\bR\fafterRestart\x12\x1f\n" +
+	"\vclose_pools\x18\x03 \x01(\bR\n" +
+	"closePools\"z\n" +
 	"\x10TakeOverResponse\x12\x1c\n" +
 	"\tsurvivors\x18\x01 \x03(\tR\tsurvivors\x12\x16\n" +
-	"\x06absent\x18\x02 \x03(\tR\x06absent\"\x7f\n" +
+	"\x06absent\x18\x02 \x03(\tR\x06absent\x12\x14\n" +
+	"\x05doubt\x18\x03 \x01(\tR\x05doubt\x12\x1a\n" +
+	"\brecovery\x18\x04 \x01(\tR\brecovery\"\x7f\n" +
 	"\rSharedAddress\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
@@ -4557,7 +4711,11 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x12EndRecoveryRequest\x12#\n" +
 	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\x12\x14\n" +
 	"\x05probe\x18\x02 \x01(\bR\x05probe\"\x15\n" +
-	"\x13EndRecoveryResponse\"S\n" +
+	"\x13EndRecoveryResponse\"<\n" +
+	"\x15ForgetOldNodesRequest\x12#\n" +
+	"\rvalidate_only\x18\x01 \x01(\bR\fvalidateOnly\"5\n" +
+	"\x16ForgetOldNodesResponse\x12\x1b\n" +
+	"\told_nodes\x18\x01 \x03(\tR\boldNodes\"S\n" +
 	"\x16FinalizeUpgradeRequest\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"V\n" +
@@ -4597,7 +4755,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x18TROUBLE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18TROUBLE_KIND_NOT_SERVING\x10\x01\x12\x18\n" +
 	"\x14TROUBLE_KIND_LAGGING\x10\x02\x12\x1e\n" +
-	"\x1aTROUBLE_KIND_AWAITS_QUORUM\x10\x032\x8d\x12\n" +
+	"\x1aTROUBLE_KIND_AWAITS_QUORUM\x10\x032\xf0\x12\n" +
 	"\x0eClusterService\x12R\n" +
 	"\tGetStatus\x12!.port67.admin.v1.GetStatusRequest\x1a\".port67.admin.v1.GetStatusResponse\x12R\n" +
 	"\tListNodes\x12!.port67.admin.v1.ListNodesRequest\x1a\".port67.admin.v1.ListNodesResponse\x12L\n" +
@@ -4617,7 +4775,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\fAddAuthority\x12$.port67.admin.v1.AddAuthorityRequest\x1a%.port67.admin.v1.AddAuthorityResponse\x12d\n" +
 	"\x0fRetireAuthority\x12'.port67.admin.v1.RetireAuthorityRequest\x1a(.port67.admin.v1.RetireAuthorityResponse\x12X\n" +
 	"\vAdvanceTime\x12#.port67.admin.v1.AdvanceTimeRequest\x1a$.port67.admin.v1.AdvanceTimeResponse\x12X\n" +
-	"\vEndRecovery\x12#.port67.admin.v1.EndRecoveryRequest\x1a$.port67.admin.v1.EndRecoveryResponse\x12d\n" +
+	"\vEndRecovery\x12#.port67.admin.v1.EndRecoveryRequest\x1a$.port67.admin.v1.EndRecoveryResponse\x12a\n" +
+	"\x0eForgetOldNodes\x12&.port67.admin.v1.ForgetOldNodesRequest\x1a'.port67.admin.v1.ForgetOldNodesResponse\x12d\n" +
 	"\x0fFinalizeUpgrade\x12'.port67.admin.v1.FinalizeUpgradeRequest\x1a(.port67.admin.v1.FinalizeUpgradeResponse\x12[\n" +
 	"\fListPrograms\x12$.port67.admin.v1.ListProgramsRequest\x1a%.port67.admin.v1.ListProgramsResponse\x12X\n" +
 	"\vRestartNode\x12#.port67.admin.v1.RestartNodeRequest\x1a$.port67.admin.v1.RestartNodeResponse\x12[\n" +
@@ -4641,7 +4800,7 @@ func file_admin_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_admin_v1_cluster_proto_goTypes = []any{
 	(NodeRole)(0),                      // 0: port67.admin.v1.NodeRole
 	(TroubleKind)(0),                   // 1: port67.admin.v1.TroubleKind
@@ -4698,122 +4857,127 @@ var file_admin_v1_cluster_proto_goTypes = []any{
 	(*AdvanceTimeResponse)(nil),        // 52: port67.admin.v1.AdvanceTimeResponse
 	(*EndRecoveryRequest)(nil),         // 53: port67.admin.v1.EndRecoveryRequest
 	(*EndRecoveryResponse)(nil),        // 54: port67.admin.v1.EndRecoveryResponse
-	(*FinalizeUpgradeRequest)(nil),     // 55: port67.admin.v1.FinalizeUpgradeRequest
-	(*FinalizeUpgradeResponse)(nil),    // 56: port67.admin.v1.FinalizeUpgradeResponse
-	(*ListProgramsRequest)(nil),        // 57: port67.admin.v1.ListProgramsRequest
-	(*ListProgramsResponse)(nil),       // 58: port67.admin.v1.ListProgramsResponse
-	(*Program)(nil),                    // 59: port67.admin.v1.Program
-	(*RestartNodeRequest)(nil),         // 60: port67.admin.v1.RestartNodeRequest
-	(*RestartNodeResponse)(nil),        // 61: port67.admin.v1.RestartNodeResponse
-	(*BootFolder)(nil),                 // 62: port67.admin.v1.BootFolder
-	nil,                                // 63: port67.admin.v1.BootFolder.DigestsEntry
-	(*durationpb.Duration)(nil),        // 64: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 65: google.protobuf.Timestamp
-	(*ListAlarmsResponse)(nil),         // 66: port67.admin.v1.ListAlarmsResponse
-	(*GetActivityRequest)(nil),         // 67: port67.admin.v1.GetActivityRequest
-	(*GetActivityResponse)(nil),        // 68: port67.admin.v1.GetActivityResponse
+	(*ForgetOldNodesRequest)(nil),      // 55: port67.admin.v1.ForgetOldNodesRequest
+	(*ForgetOldNodesResponse)(nil),     // 56: port67.admin.v1.ForgetOldNodesResponse
+	(*FinalizeUpgradeRequest)(nil),     // 57: port67.admin.v1.FinalizeUpgradeRequest
+	(*FinalizeUpgradeResponse)(nil),    // 58: port67.admin.v1.FinalizeUpgradeResponse
+	(*ListProgramsRequest)(nil),        // 59: port67.admin.v1.ListProgramsRequest
+	(*ListProgramsResponse)(nil),       // 60: port67.admin.v1.ListProgramsResponse
+	(*Program)(nil),                    // 61: port67.admin.v1.Program
+	(*RestartNodeRequest)(nil),         // 62: port67.admin.v1.RestartNodeRequest
+	(*RestartNodeResponse)(nil),        // 63: port67.admin.v1.RestartNodeResponse
+	(*BootFolder)(nil),                 // 64: port67.admin.v1.BootFolder
+	nil,                                // 65: port67.admin.v1.BootFolder.DigestsEntry
+	(*durationpb.Duration)(nil),        // 66: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 67: google.protobuf.Timestamp
+	(*ListAlarmsResponse)(nil),         // 68: port67.admin.v1.ListAlarmsResponse
+	(*GetActivityRequest)(nil),         // 69: port67.admin.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),        // 70: port67.admin.v1.GetActivityResponse
 }
 var file_admin_v1_cluster_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.Node.role:type_name -> port67.admin.v1.NodeRole
-	64, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
+	66, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
 	1,  // 2: port67.admin.v1.Node.trouble_kind:type_name -> port67.admin.v1.TroubleKind
 	2,  // 3: port67.admin.v1.GetStatusResponse.nodes:type_name -> port67.admin.v1.Node
-	65, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
-	64, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
+	67, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
+	66, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
 	16, // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
-	66, // 7: port67.admin.v1.GetStatusResponse.problems:type_name -> port67.admin.v1.ListAlarmsResponse
+	68, // 7: port67.admin.v1.GetStatusResponse.problems:type_name -> port67.admin.v1.ListAlarmsResponse
 	5,  // 8: port67.admin.v1.GetStatusResponse.devices:type_name -> port67.admin.v1.DeviceCounts
 	40, // 9: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
 	15, // 10: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
 	14, // 11: port67.admin.v1.GetStatusResponse.shared_addresses:type_name -> port67.admin.v1.SharedAddress
 	6,  // 12: port67.admin.v1.GetStatusResponse.losses:type_name -> port67.admin.v1.Loss
-	9,  // 13: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
-	64, // 14: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
-	65, // 15: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
-	64, // 16: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
-	2,  // 17: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
-	2,  // 18: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
-	23, // 19: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
-	65, // 20: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
-	65, // 21: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
-	65, // 22: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
-	40, // 23: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
-	64, // 24: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
-	65, // 25: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
-	15, // 26: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	65, // 27: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
-	16, // 28: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
-	62, // 29: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
-	65, // 30: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
-	28, // 31: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
-	28, // 32: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	28, // 33: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	39, // 34: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
-	2,  // 35: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 36: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 37: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 38: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	64, // 39: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	65, // 40: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	64, // 41: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
-	59, // 42: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
-	2,  // 43: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
-	63, // 44: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
-	3,  // 45: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
-	17, // 46: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
-	19, // 47: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
-	41, // 48: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
-	43, // 49: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
-	45, // 50: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
-	47, // 51: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
-	12, // 52: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
-	7,  // 53: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
-	10, // 54: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
-	49, // 55: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
-	26, // 56: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
-	29, // 57: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
-	31, // 58: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
-	33, // 59: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
-	51, // 60: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
-	53, // 61: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
-	55, // 62: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	57, // 63: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
-	60, // 64: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
-	35, // 65: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	21, // 66: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	24, // 67: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	37, // 68: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	67, // 69: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
-	4,  // 70: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	18, // 71: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	20, // 72: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	42, // 73: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	44, // 74: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	46, // 75: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	48, // 76: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	13, // 77: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
-	8,  // 78: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
-	11, // 79: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
-	50, // 80: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	27, // 81: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
-	30, // 82: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
-	32, // 83: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
-	34, // 84: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
-	52, // 85: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	54, // 86: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	56, // 87: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	58, // 88: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
-	61, // 89: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
-	36, // 90: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	22, // 91: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	25, // 92: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	38, // 93: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	68, // 94: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
-	70, // [70:95] is the sub-list for method output_type
-	45, // [45:70] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	6,  // 13: port67.admin.v1.GetStatusResponse.clean_stops:type_name -> port67.admin.v1.Loss
+	9,  // 14: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
+	66, // 15: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
+	67, // 16: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
+	66, // 17: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
+	2,  // 18: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
+	2,  // 19: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
+	23, // 20: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
+	67, // 21: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
+	67, // 22: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
+	67, // 23: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
+	40, // 24: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
+	66, // 25: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
+	67, // 26: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
+	15, // 27: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	67, // 28: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
+	16, // 29: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
+	64, // 30: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
+	67, // 31: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
+	28, // 32: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
+	28, // 33: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	28, // 34: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	39, // 35: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
+	2,  // 36: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 37: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 38: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 39: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
+	66, // 40: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	67, // 41: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	66, // 42: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	61, // 43: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
+	2,  // 44: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
+	65, // 45: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
+	3,  // 46: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
+	17, // 47: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
+	19, // 48: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
+	41, // 49: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
+	43, // 50: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
+	45, // 51: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
+	47, // 52: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
+	12, // 53: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
+	7,  // 54: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
+	10, // 55: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
+	49, // 56: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
+	26, // 57: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
+	29, // 58: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
+	31, // 59: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
+	33, // 60: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
+	51, // 61: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
+	53, // 62: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
+	55, // 63: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
+	57, // 64: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	59, // 65: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
+	62, // 66: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
+	35, // 67: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	21, // 68: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	24, // 69: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	37, // 70: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	69, // 71: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
+	4,  // 72: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	18, // 73: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	20, // 74: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	42, // 75: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	44, // 76: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	46, // 77: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	48, // 78: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	13, // 79: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	8,  // 80: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	11, // 81: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	50, // 82: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	27, // 83: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
+	30, // 84: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
+	32, // 85: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
+	34, // 86: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
+	52, // 87: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	54, // 88: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	56, // 89: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
+	58, // 90: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	60, // 91: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
+	63, // 92: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
+	36, // 93: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	22, // 94: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	25, // 95: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	38, // 96: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	70, // 97: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
+	72, // [72:98] is the sub-list for method output_type
+	46, // [46:72] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_cluster_proto_init() }
@@ -4831,7 +4995,7 @@ func file_admin_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_cluster_proto_rawDesc), len(file_admin_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   62,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -36,6 +36,7 @@ const (
 	ClusterService_RetireAuthority_FullMethodName    = "/port67.admin.v1.ClusterService/RetireAuthority"
 	ClusterService_AdvanceTime_FullMethodName        = "/port67.admin.v1.ClusterService/AdvanceTime"
 	ClusterService_EndRecovery_FullMethodName        = "/port67.admin.v1.ClusterService/EndRecovery"
+	ClusterService_ForgetOldNodes_FullMethodName     = "/port67.admin.v1.ClusterService/ForgetOldNodes"
 	ClusterService_FinalizeUpgrade_FullMethodName    = "/port67.admin.v1.ClusterService/FinalizeUpgrade"
 	ClusterService_ListPrograms_FullMethodName       = "/port67.admin.v1.ClusterService/ListPrograms"
 	ClusterService_RestartNode_FullMethodName        = "/port67.admin.v1.ClusterService/RestartNode"
@@ -65,9 +66,9 @@ type ClusterServiceClient interface {
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
 	// TransferLeadership transfers leadership to the given node, or to the most up-to-date follower.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
-	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. No lease
-	// is lost, and the missing nodes join again when they are back. Never call it on both halves. It needs no
-	// quorum, and is refused if a missing node answers or may have leases that the survivors lack.
+	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
+	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
+	// recovery begins as after a restore. Never call it while the other half serves alone. It needs no quorum.
 	TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverResponse, error)
 	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the last
 	// seven days, and the nodes that receive them.
@@ -94,6 +95,9 @@ type ClusterServiceClient interface {
 	AdvanceTime(ctx context.Context, in *AdvanceTimeRequest, opts ...grpc.CallOption) (*AdvanceTimeResponse, error)
 	// EndRecovery ends the recovery that follows a restore ahead of time, so that new clients get addresses.
 	EndRecovery(ctx context.Context, in *EndRecoveryRequest, opts ...grpc.CallOption) (*EndRecoveryResponse, error)
+	// ForgetOldNodes ends the search for the nodes in GetStatusResponse.old_nodes. Call it only when their data
+	// is wiped. It is refused while one of them serves clients.
+	ForgetOldNodes(ctx context.Context, in *ForgetOldNodesRequest, opts ...grpc.CallOption) (*ForgetOldNodesResponse, error)
 	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
 	// support the new level. The level is raised only if all members support the new level, respond, and have
 	// the same state.
@@ -299,6 +303,16 @@ func (c *clusterServiceClient) EndRecovery(ctx context.Context, in *EndRecoveryR
 	return out, nil
 }
 
+func (c *clusterServiceClient) ForgetOldNodes(ctx context.Context, in *ForgetOldNodesRequest, opts ...grpc.CallOption) (*ForgetOldNodesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForgetOldNodesResponse)
+	err := c.cc.Invoke(ctx, ClusterService_ForgetOldNodes_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *clusterServiceClient) FinalizeUpgrade(ctx context.Context, in *FinalizeUpgradeRequest, opts ...grpc.CallOption) (*FinalizeUpgradeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(FinalizeUpgradeResponse)
@@ -398,9 +412,9 @@ type ClusterServiceServer interface {
 	RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
 	// TransferLeadership transfers leadership to the given node, or to the most up-to-date follower.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
-	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. No lease
-	// is lost, and the missing nodes join again when they are back. Never call it on both halves. It needs no
-	// quorum, and is refused if a missing node answers or may have leases that the survivors lack.
+	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
+	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
+	// recovery begins as after a restore. Never call it while the other half serves alone. It needs no quorum.
 	TakeOver(context.Context, *TakeOverRequest) (*TakeOverResponse, error)
 	// ListRelays returns the relay agents and the links from which broadcasts of clients have arrived in the last
 	// seven days, and the nodes that receive them.
@@ -427,6 +441,9 @@ type ClusterServiceServer interface {
 	AdvanceTime(context.Context, *AdvanceTimeRequest) (*AdvanceTimeResponse, error)
 	// EndRecovery ends the recovery that follows a restore ahead of time, so that new clients get addresses.
 	EndRecovery(context.Context, *EndRecoveryRequest) (*EndRecoveryResponse, error)
+	// ForgetOldNodes ends the search for the nodes in GetStatusResponse.old_nodes. Call it only when their data
+	// is wiped. It is refused while one of them serves clients.
+	ForgetOldNodes(context.Context, *ForgetOldNodesRequest) (*ForgetOldNodesResponse, error)
 	// FinalizeUpgrade raises the feature level permanently. Afterwards, a node stops if its release does not
 	// support the new level. The level is raised only if all members support the new level, respond, and have
 	// the same state.
@@ -512,6 +529,9 @@ func (UnimplementedClusterServiceServer) AdvanceTime(context.Context, *AdvanceTi
 }
 func (UnimplementedClusterServiceServer) EndRecovery(context.Context, *EndRecoveryRequest) (*EndRecoveryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method EndRecovery not implemented")
+}
+func (UnimplementedClusterServiceServer) ForgetOldNodes(context.Context, *ForgetOldNodesRequest) (*ForgetOldNodesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ForgetOldNodes not implemented")
 }
 func (UnimplementedClusterServiceServer) FinalizeUpgrade(context.Context, *FinalizeUpgradeRequest) (*FinalizeUpgradeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method FinalizeUpgrade not implemented")
@@ -864,6 +884,24 @@ func _ClusterService_EndRecovery_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_ForgetOldNodes_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForgetOldNodesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).ForgetOldNodes(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_ForgetOldNodes_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).ForgetOldNodes(ctx, req.(*ForgetOldNodesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ClusterService_FinalizeUpgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(FinalizeUpgradeRequest)
 	if err := dec(in); err != nil {
@@ -1082,6 +1120,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "EndRecovery",
 			Handler:    _ClusterService_EndRecovery_Handler,
+		},
+		{
+			MethodName: "ForgetOldNodes",
+			Handler:    _ClusterService_ForgetOldNodes_Handler,
 		},
 		{
 			MethodName: "FinalizeUpgrade",

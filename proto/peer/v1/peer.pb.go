@@ -196,7 +196,218 @@ func (x ReportRequest_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ReportRequest_Kind.Descriptor instead.
 func (ReportRequest_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49, 0}
+}
+
+type MeetRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// sought is the ID of the answering node's cluster, if the caller serves clients in its place.
+	Sought     string `protobuf:"bytes,1,opt,name=sought,proto3" json:"sought,omitempty"`
+	Warrant    []byte `protobuf:"bytes,2,opt,name=warrant,proto3" json:"warrant,omitempty"`                          // proves that the caller's cluster was restored from that cluster; may be empty
+	AgeSeconds int64  `protobuf:"varint,3,opt,name=age_seconds,json=ageSeconds,proto3" json:"age_seconds,omitempty"` // the time since the caller's recovery began; 0: unknown
+	// knocks is the ID of the caller's cluster, if the caller has found a stranger at a member's address. A node
+	// that looks for that cluster calls its members at once.
+	Knocks        string `protobuf:"bytes,4,opt,name=knocks,proto3" json:"knocks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MeetRequest) Reset() {
+	*x = MeetRequest{}
+	mi := &file_peer_v1_peer_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MeetRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MeetRequest) ProtoMessage() {}
+
+func (x *MeetRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MeetRequest.ProtoReflect.Descriptor instead.
+func (*MeetRequest) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *MeetRequest) GetSought() string {
+	if x != nil {
+		return x.Sought
+	}
+	return ""
+}
+
+func (x *MeetRequest) GetWarrant() []byte {
+	if x != nil {
+		return x.Warrant
+	}
+	return nil
+}
+
+func (x *MeetRequest) GetAgeSeconds() int64 {
+	if x != nil {
+		return x.AgeSeconds
+	}
+	return 0
+}
+
+func (x *MeetRequest) GetKnocks() string {
+	if x != nil {
+		return x.Knocks
+	}
+	return ""
+}
+
+type MeetReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stopped       bool                   `protobuf:"varint,1,opt,name=stopped,proto3" json:"stopped,omitempty"`                   // it serves no clients, even after a restart
+	Leader        string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`                      // the ID of its leader; empty: it has no quorum
+	TookOver      bool                   `protobuf:"varint,3,opt,name=took_over,json=tookOver,proto3" json:"took_over,omitempty"` // it has continued without half of the voters
+	Served        int64                  `protobuf:"varint,4,opt,name=served,proto3" json:"served,omitempty"`                     // when it last had a quorum, in seconds since 1970
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MeetReply) Reset() {
+	*x = MeetReply{}
+	mi := &file_peer_v1_peer_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MeetReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MeetReply) ProtoMessage() {}
+
+func (x *MeetReply) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MeetReply.ProtoReflect.Descriptor instead.
+func (*MeetReply) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *MeetReply) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
+func (x *MeetReply) GetLeader() string {
+	if x != nil {
+		return x.Leader
+	}
+	return ""
+}
+
+func (x *MeetReply) GetTookOver() bool {
+	if x != nil {
+		return x.TookOver
+	}
+	return false
+}
+
+func (x *MeetReply) GetServed() int64 {
+	if x != nil {
+		return x.Served
+	}
+	return 0
+}
+
+type AbstainRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbstainRequest) Reset() {
+	*x = AbstainRequest{}
+	mi := &file_peer_v1_peer_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbstainRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbstainRequest) ProtoMessage() {}
+
+func (x *AbstainRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbstainRequest.ProtoReflect.Descriptor instead.
+func (*AbstainRequest) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{2}
+}
+
+type AbstainReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbstainReply) Reset() {
+	*x = AbstainReply{}
+	mi := &file_peer_v1_peer_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbstainReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbstainReply) ProtoMessage() {}
+
+func (x *AbstainReply) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbstainReply.ProtoReflect.Descriptor instead.
+func (*AbstainReply) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{3}
 }
 
 // Member is the replicated record of a node.
@@ -219,7 +430,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_peer_v1_peer_proto_msgTypes[0]
+	mi := &file_peer_v1_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -231,7 +442,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[0]
+	mi := &file_peer_v1_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -244,7 +455,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Member) GetId() string {
@@ -342,7 +553,7 @@ type HealthReportRequest struct {
 
 func (x *HealthReportRequest) Reset() {
 	*x = HealthReportRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[1]
+	mi := &file_peer_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -354,7 +565,7 @@ func (x *HealthReportRequest) String() string {
 func (*HealthReportRequest) ProtoMessage() {}
 
 func (x *HealthReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[1]
+	mi := &file_peer_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -367,7 +578,7 @@ func (x *HealthReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReportRequest.ProtoReflect.Descriptor instead.
 func (*HealthReportRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{1}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *HealthReportRequest) GetSelf() *Member {
@@ -455,7 +666,7 @@ type HealthReportReply struct {
 
 func (x *HealthReportReply) Reset() {
 	*x = HealthReportReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[2]
+	mi := &file_peer_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -467,7 +678,7 @@ func (x *HealthReportReply) String() string {
 func (*HealthReportReply) ProtoMessage() {}
 
 func (x *HealthReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[2]
+	mi := &file_peer_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -480,7 +691,7 @@ func (x *HealthReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReportReply.ProtoReflect.Descriptor instead.
 func (*HealthReportReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{2}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *HealthReportReply) GetLeading() bool {
@@ -587,7 +798,7 @@ type HighWaterMark struct {
 
 func (x *HighWaterMark) Reset() {
 	*x = HighWaterMark{}
-	mi := &file_peer_v1_peer_proto_msgTypes[3]
+	mi := &file_peer_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -599,7 +810,7 @@ func (x *HighWaterMark) String() string {
 func (*HighWaterMark) ProtoMessage() {}
 
 func (x *HighWaterMark) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[3]
+	mi := &file_peer_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -612,7 +823,7 @@ func (x *HighWaterMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HighWaterMark.ProtoReflect.Descriptor instead.
 func (*HighWaterMark) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *HighWaterMark) GetId() string {
@@ -653,7 +864,7 @@ type HighWaterMarks struct {
 
 func (x *HighWaterMarks) Reset() {
 	*x = HighWaterMarks{}
-	mi := &file_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_peer_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +876,7 @@ func (x *HighWaterMarks) String() string {
 func (*HighWaterMarks) ProtoMessage() {}
 
 func (x *HighWaterMarks) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[4]
+	mi := &file_peer_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +889,7 @@ func (x *HighWaterMarks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HighWaterMarks.ProtoReflect.Descriptor instead.
 func (*HighWaterMarks) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{4}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *HighWaterMarks) GetMarks() []*HighWaterMark {
@@ -696,7 +907,7 @@ type HighWaterMarkRequest struct {
 
 func (x *HighWaterMarkRequest) Reset() {
 	*x = HighWaterMarkRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_peer_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +919,7 @@ func (x *HighWaterMarkRequest) String() string {
 func (*HighWaterMarkRequest) ProtoMessage() {}
 
 func (x *HighWaterMarkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_peer_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +932,7 @@ func (x *HighWaterMarkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HighWaterMarkRequest.ProtoReflect.Descriptor instead.
 func (*HighWaterMarkRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 type HighWaterMarkReply struct {
@@ -729,16 +940,17 @@ type HighWaterMarkReply struct {
 	Mark  *HighWaterMark         `protobuf:"bytes,1,opt,name=mark,proto3" json:"mark,omitempty"` // the caller's mark
 	// The voters according to the answering node's log, and the end of that log. The caller may have missed the
 	// removal of members.
-	Voters        []string `protobuf:"bytes,2,rep,name=voters,proto3" json:"voters,omitempty"`
-	LastTerm      uint64   `protobuf:"varint,3,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
-	LastIndex     uint64   `protobuf:"varint,4,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	Voters        []string  `protobuf:"bytes,2,rep,name=voters,proto3" json:"voters,omitempty"`
+	LastTerm      uint64    `protobuf:"varint,3,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
+	LastIndex     uint64    `protobuf:"varint,4,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	Standing      *Standing `protobuf:"bytes,5,opt,name=standing,proto3" json:"standing,omitempty"` // unset before release 0.6.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HighWaterMarkReply) Reset() {
 	*x = HighWaterMarkReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_peer_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +962,7 @@ func (x *HighWaterMarkReply) String() string {
 func (*HighWaterMarkReply) ProtoMessage() {}
 
 func (x *HighWaterMarkReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_peer_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +975,7 @@ func (x *HighWaterMarkReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HighWaterMarkReply.ProtoReflect.Descriptor instead.
 func (*HighWaterMarkReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *HighWaterMarkReply) GetMark() *HighWaterMark {
@@ -794,6 +1006,13 @@ func (x *HighWaterMarkReply) GetLastIndex() uint64 {
 	return 0
 }
 
+func (x *HighWaterMarkReply) GetStanding() *Standing {
+	if x != nil {
+		return x.Standing
+	}
+	return nil
+}
+
 type ReplaceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Csr           []byte                 `protobuf:"bytes,1,opt,name=csr,proto3" json:"csr,omitempty"`   // DER
@@ -804,7 +1023,7 @@ type ReplaceRequest struct {
 
 func (x *ReplaceRequest) Reset() {
 	*x = ReplaceRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_peer_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -816,7 +1035,7 @@ func (x *ReplaceRequest) String() string {
 func (*ReplaceRequest) ProtoMessage() {}
 
 func (x *ReplaceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_peer_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -829,7 +1048,7 @@ func (x *ReplaceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceRequest.ProtoReflect.Descriptor instead.
 func (*ReplaceRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReplaceRequest) GetCsr() []byte {
@@ -856,7 +1075,7 @@ type ReplaceReply struct {
 
 func (x *ReplaceReply) Reset() {
 	*x = ReplaceReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_peer_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -868,7 +1087,7 @@ func (x *ReplaceReply) String() string {
 func (*ReplaceReply) ProtoMessage() {}
 
 func (x *ReplaceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_peer_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -881,7 +1100,7 @@ func (x *ReplaceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceReply.ProtoReflect.Descriptor instead.
 func (*ReplaceReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReplaceReply) GetCertificate() []byte {
@@ -917,7 +1136,7 @@ type MemberHealth struct {
 
 func (x *MemberHealth) Reset() {
 	*x = MemberHealth{}
-	mi := &file_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_peer_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -929,7 +1148,7 @@ func (x *MemberHealth) String() string {
 func (*MemberHealth) ProtoMessage() {}
 
 func (x *MemberHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_peer_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -942,7 +1161,7 @@ func (x *MemberHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberHealth.ProtoReflect.Descriptor instead.
 func (*MemberHealth) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MemberHealth) GetId() string {
@@ -1030,13 +1249,14 @@ type Vitals struct {
 	Reaches        []string               `protobuf:"bytes,10,rep,name=reaches,proto3" json:"reaches,omitempty"`                                                                                                       // the members in running with which it has calls in both directions
 	Running        []string               `protobuf:"bytes,11,rep,name=running,proto3" json:"running,omitempty"`                                                                                                       // the members with which it has been in contact for some seconds
 	Claim          *TakeOverClaim         `protobuf:"bytes,12,opt,name=claim,proto3" json:"claim,omitempty"`                                                                                                           // unset unless it has taken over from members that are not back yet
+	Standing       *Standing              `protobuf:"bytes,13,opt,name=standing,proto3" json:"standing,omitempty"`                                                                                                     // unset before release 0.6.0, which knows only the claim
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Vitals) Reset() {
 	*x = Vitals{}
-	mi := &file_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_peer_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1048,7 +1268,7 @@ func (x *Vitals) String() string {
 func (*Vitals) ProtoMessage() {}
 
 func (x *Vitals) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_peer_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1061,7 +1281,7 @@ func (x *Vitals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Vitals.ProtoReflect.Descriptor instead.
 func (*Vitals) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Vitals) GetLeader() string {
@@ -1148,19 +1368,100 @@ func (x *Vitals) GetClaim() *TakeOverClaim {
 	return nil
 }
 
+func (x *Vitals) GetStanding() *Standing {
+	if x != nil {
+		return x.Standing
+	}
+	return nil
+}
+
+// Standing is a node's position towards take-overs.
+type Standing struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Claim         *TakeOverClaim         `protobuf:"bytes,1,opt,name=claim,proto3" json:"claim,omitempty"`
+	Accepted      []uint64               `protobuf:"fixed64,2,rep,packed,name=accepted,proto3" json:"accepted,omitempty"` // the IDs of the latest claims that cost this node no committed entry
+	Served        int64                  `protobuf:"varint,3,opt,name=served,proto3" json:"served,omitempty"`             // when it last had a quorum, in seconds since 1970
+	Halted        bool                   `protobuf:"varint,4,opt,name=halted,proto3" json:"halted,omitempty"`             // it serves no clients until an operator acts
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Standing) Reset() {
+	*x = Standing{}
+	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Standing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Standing) ProtoMessage() {}
+
+func (x *Standing) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Standing.ProtoReflect.Descriptor instead.
+func (*Standing) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Standing) GetClaim() *TakeOverClaim {
+	if x != nil {
+		return x.Claim
+	}
+	return nil
+}
+
+func (x *Standing) GetAccepted() []uint64 {
+	if x != nil {
+		return x.Accepted
+	}
+	return nil
+}
+
+func (x *Standing) GetServed() int64 {
+	if x != nil {
+		return x.Served
+	}
+	return 0
+}
+
+func (x *Standing) GetHalted() bool {
+	if x != nil {
+		return x.Halted
+	}
+	return false
+}
+
 // TakeOverClaim says that some voters have continued the cluster without the others.
 type TakeOverClaim struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Absent        []string               `protobuf:"bytes,1,rep,name=absent,proto3" json:"absent,omitempty"`                   // the members that did not answer
 	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`                      // the highest term among the survivors before they continued
 	LogTerm       uint64                 `protobuf:"varint,3,opt,name=log_term,json=logTerm,proto3" json:"log_term,omitempty"` // the highest term of their last log entries at that time
+	Id            uint64                 `protobuf:"fixed64,4,opt,name=id,proto3" json:"id,omitempty"`                         // random; 0 before release 0.6.0
+	Positions     []*HighWaterMark       `protobuf:"bytes,5,rep,name=positions,proto3" json:"positions,omitempty"`             // of the running members before they continued
+	Doubt         string                 `protobuf:"bytes,6,opt,name=doubt,proto3" json:"doubt,omitempty"`                     // why their log may lack leases, so that a recovery begins; empty: it lacks none
+	Began         int64                  `protobuf:"varint,7,opt,name=began,proto3" json:"began,omitempty"`                    // seconds since 1970
+	Yielded       bool                   `protobuf:"varint,8,opt,name=yielded,proto3" json:"yielded,omitempty"`                // the absent member has given up its vote itself
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TakeOverClaim) Reset() {
 	*x = TakeOverClaim{}
-	mi := &file_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1172,7 +1473,7 @@ func (x *TakeOverClaim) String() string {
 func (*TakeOverClaim) ProtoMessage() {}
 
 func (x *TakeOverClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1185,7 +1486,7 @@ func (x *TakeOverClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverClaim.ProtoReflect.Descriptor instead.
 func (*TakeOverClaim) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TakeOverClaim) GetAbsent() []string {
@@ -1209,6 +1510,41 @@ func (x *TakeOverClaim) GetLogTerm() uint64 {
 	return 0
 }
 
+func (x *TakeOverClaim) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *TakeOverClaim) GetPositions() []*HighWaterMark {
+	if x != nil {
+		return x.Positions
+	}
+	return nil
+}
+
+func (x *TakeOverClaim) GetDoubt() string {
+	if x != nil {
+		return x.Doubt
+	}
+	return ""
+}
+
+func (x *TakeOverClaim) GetBegan() int64 {
+	if x != nil {
+		return x.Began
+	}
+	return 0
+}
+
+func (x *TakeOverClaim) GetYielded() bool {
+	if x != nil {
+		return x.Yielded
+	}
+	return false
+}
+
 type TakeOverRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Voters        []string               `protobuf:"bytes,1,rep,name=voters,proto3" json:"voters,omitempty"` // according to the caller, sorted
@@ -1220,7 +1556,7 @@ type TakeOverRequest struct {
 
 func (x *TakeOverRequest) Reset() {
 	*x = TakeOverRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1232,7 +1568,7 @@ func (x *TakeOverRequest) String() string {
 func (*TakeOverRequest) ProtoMessage() {}
 
 func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1245,7 +1581,7 @@ func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverRequest.ProtoReflect.Descriptor instead.
 func (*TakeOverRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TakeOverRequest) GetVoters() []string {
@@ -1279,7 +1615,7 @@ type SourcesRequest struct {
 
 func (x *SourcesRequest) Reset() {
 	*x = SourcesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1291,7 +1627,7 @@ func (x *SourcesRequest) String() string {
 func (*SourcesRequest) ProtoMessage() {}
 
 func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1304,7 +1640,7 @@ func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesRequest.ProtoReflect.Descriptor instead.
 func (*SourcesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SourcesRequest) GetNode() string {
@@ -1330,7 +1666,7 @@ type SourcesReply struct {
 
 func (x *SourcesReply) Reset() {
 	*x = SourcesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1342,7 +1678,7 @@ func (x *SourcesReply) String() string {
 func (*SourcesReply) ProtoMessage() {}
 
 func (x *SourcesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1355,7 +1691,7 @@ func (x *SourcesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesReply.ProtoReflect.Descriptor instead.
 func (*SourcesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SourcesReply) GetReport() []byte {
@@ -1367,17 +1703,20 @@ func (x *SourcesReply) GetReport() []byte {
 
 // TakeOverRecord is the content of the file "take-over" in a node's data folder.
 type TakeOverRecord struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Committed     uint64                 `protobuf:"varint,1,opt,name=committed,proto3" json:"committed,omitempty"` // a log index that is committed, and covers the latest known change of the members
-	Claim         *TakeOverClaim         `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`
-	Rival         string                 `protobuf:"bytes,3,opt,name=rival,proto3" json:"rival,omitempty"` // the name of a member that has taken over too; empty: none
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Committed uint64                 `protobuf:"varint,1,opt,name=committed,proto3" json:"committed,omitempty"` // a log index that is committed, and covers the latest known change of the members
+	Claim     *TakeOverClaim         `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`
+	Rival     string                 `protobuf:"bytes,3,opt,name=rival,proto3" json:"rival,omitempty"`                // the name of a member that has taken over too; empty: none
+	Accepted  []uint64               `protobuf:"fixed64,4,rep,packed,name=accepted,proto3" json:"accepted,omitempty"` // as in Standing
+	// outdone_by is the name of a member that has continued without entries that only this node has.
+	OutdoneBy     string `protobuf:"bytes,5,opt,name=outdone_by,json=outdoneBy,proto3" json:"outdone_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TakeOverRecord) Reset() {
 	*x = TakeOverRecord{}
-	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1389,7 +1728,7 @@ func (x *TakeOverRecord) String() string {
 func (*TakeOverRecord) ProtoMessage() {}
 
 func (x *TakeOverRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1402,7 +1741,7 @@ func (x *TakeOverRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverRecord.ProtoReflect.Descriptor instead.
 func (*TakeOverRecord) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TakeOverRecord) GetCommitted() uint64 {
@@ -1426,6 +1765,20 @@ func (x *TakeOverRecord) GetRival() string {
 	return ""
 }
 
+func (x *TakeOverRecord) GetAccepted() []uint64 {
+	if x != nil {
+		return x.Accepted
+	}
+	return nil
+}
+
+func (x *TakeOverRecord) GetOutdoneBy() string {
+	if x != nil {
+		return x.OutdoneBy
+	}
+	return ""
+}
+
 type PrepareRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Command       []byte                 `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
@@ -1435,7 +1788,7 @@ type PrepareRequest struct {
 
 func (x *PrepareRequest) Reset() {
 	*x = PrepareRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1800,7 @@ func (x *PrepareRequest) String() string {
 func (*PrepareRequest) ProtoMessage() {}
 
 func (x *PrepareRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1813,7 @@ func (x *PrepareRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PrepareRequest) GetCommand() []byte {
@@ -1478,7 +1831,7 @@ type PrepareReply struct {
 
 func (x *PrepareReply) Reset() {
 	*x = PrepareReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1490,7 +1843,7 @@ func (x *PrepareReply) String() string {
 func (*PrepareReply) ProtoMessage() {}
 
 func (x *PrepareReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1503,7 +1856,7 @@ func (x *PrepareReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareReply.ProtoReflect.Descriptor instead.
 func (*PrepareReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 type ForwardRequest struct {
@@ -1515,7 +1868,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1527,7 +1880,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1540,7 +1893,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ForwardRequest) GetCommands() [][]byte {
@@ -1559,7 +1912,7 @@ type ForwardReply struct {
 
 func (x *ForwardReply) Reset() {
 	*x = ForwardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1571,7 +1924,7 @@ func (x *ForwardReply) String() string {
 func (*ForwardReply) ProtoMessage() {}
 
 func (x *ForwardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1584,7 +1937,7 @@ func (x *ForwardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardReply.ProtoReflect.Descriptor instead.
 func (*ForwardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ForwardReply) GetResults() []*ForwardedResult {
@@ -1606,7 +1959,7 @@ type ForwardedResult struct {
 
 func (x *ForwardedResult) Reset() {
 	*x = ForwardedResult{}
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1618,7 +1971,7 @@ func (x *ForwardedResult) String() string {
 func (*ForwardedResult) ProtoMessage() {}
 
 func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1631,7 +1984,7 @@ func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardedResult.ProtoReflect.Descriptor instead.
 func (*ForwardedResult) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ForwardedResult) GetStatus() ForwardedStatus {
@@ -1667,7 +2020,7 @@ type ExchangesRequest struct {
 
 func (x *ExchangesRequest) Reset() {
 	*x = ExchangesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1679,7 +2032,7 @@ func (x *ExchangesRequest) String() string {
 func (*ExchangesRequest) ProtoMessage() {}
 
 func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1692,7 +2045,7 @@ func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesRequest.ProtoReflect.Descriptor instead.
 func (*ExchangesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ExchangesRequest) GetExchanges() []*Exchange {
@@ -1738,7 +2091,7 @@ type Exchange struct {
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +2103,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +2116,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Exchange) GetClient() uint64 {
@@ -1816,7 +2169,7 @@ type ExchangesReply struct {
 
 func (x *ExchangesReply) Reset() {
 	*x = ExchangesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1828,7 +2181,7 @@ func (x *ExchangesReply) String() string {
 func (*ExchangesReply) ProtoMessage() {}
 
 func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1841,7 +2194,7 @@ func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesReply.ProtoReflect.Descriptor instead.
 func (*ExchangesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 type HeardRequest struct {
@@ -1853,7 +2206,7 @@ type HeardRequest struct {
 
 func (x *HeardRequest) Reset() {
 	*x = HeardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1865,7 +2218,7 @@ func (x *HeardRequest) String() string {
 func (*HeardRequest) ProtoMessage() {}
 
 func (x *HeardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1878,7 +2231,7 @@ func (x *HeardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardRequest.ProtoReflect.Descriptor instead.
 func (*HeardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *HeardRequest) GetExchange() *Exchange {
@@ -1897,7 +2250,7 @@ type HeardReply struct {
 
 func (x *HeardReply) Reset() {
 	*x = HeardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1909,7 +2262,7 @@ func (x *HeardReply) String() string {
 func (*HeardReply) ProtoMessage() {}
 
 func (x *HeardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1922,7 +2275,7 @@ func (x *HeardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReply.ProtoReflect.Descriptor instead.
 func (*HeardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *HeardReply) GetHeard() bool {
@@ -1941,7 +2294,7 @@ type DigestAtRequest struct {
 
 func (x *DigestAtRequest) Reset() {
 	*x = DigestAtRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1953,7 +2306,7 @@ func (x *DigestAtRequest) String() string {
 func (*DigestAtRequest) ProtoMessage() {}
 
 func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1966,7 +2319,7 @@ func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtRequest.ProtoReflect.Descriptor instead.
 func (*DigestAtRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DigestAtRequest) GetIndex() uint64 {
@@ -1987,7 +2340,7 @@ type DigestAtReply struct {
 
 func (x *DigestAtReply) Reset() {
 	*x = DigestAtReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1999,7 +2352,7 @@ func (x *DigestAtReply) String() string {
 func (*DigestAtReply) ProtoMessage() {}
 
 func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2012,7 +2365,7 @@ func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtReply.ProtoReflect.Descriptor instead.
 func (*DigestAtReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DigestAtReply) GetKnown() bool {
@@ -2047,7 +2400,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2059,7 +2412,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2072,7 +2425,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *JoinRequest) GetSecret() []byte {
@@ -2111,7 +2464,7 @@ type JoinReply struct {
 
 func (x *JoinReply) Reset() {
 	*x = JoinReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2476,7 @@ func (x *JoinReply) String() string {
 func (*JoinReply) ProtoMessage() {}
 
 func (x *JoinReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2489,7 @@ func (x *JoinReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinReply.ProtoReflect.Descriptor instead.
 func (*JoinReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *JoinReply) GetCertificate() []byte {
@@ -2183,7 +2536,7 @@ type UpdateTrustRequest struct {
 
 func (x *UpdateTrustRequest) Reset() {
 	*x = UpdateTrustRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2195,7 +2548,7 @@ func (x *UpdateTrustRequest) String() string {
 func (*UpdateTrustRequest) ProtoMessage() {}
 
 func (x *UpdateTrustRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2208,7 +2561,7 @@ func (x *UpdateTrustRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTrustRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTrustRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UpdateTrustRequest) GetRenew() bool {
@@ -2227,7 +2580,7 @@ type UpdateTrustReply struct {
 
 func (x *UpdateTrustReply) Reset() {
 	*x = UpdateTrustReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2239,7 +2592,7 @@ func (x *UpdateTrustReply) String() string {
 func (*UpdateTrustReply) ProtoMessage() {}
 
 func (x *UpdateTrustReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2252,7 +2605,7 @@ func (x *UpdateTrustReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTrustReply.ProtoReflect.Descriptor instead.
 func (*UpdateTrustReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UpdateTrustReply) GetCertificate() []byte {
@@ -2272,7 +2625,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2284,7 +2637,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2297,7 +2650,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RenewRequest) GetCsr() []byte {
@@ -2323,7 +2676,7 @@ type RenewReply struct {
 
 func (x *RenewReply) Reset() {
 	*x = RenewReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2335,7 +2688,7 @@ func (x *RenewReply) String() string {
 func (*RenewReply) ProtoMessage() {}
 
 func (x *RenewReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2348,7 +2701,7 @@ func (x *RenewReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewReply.ProtoReflect.Descriptor instead.
 func (*RenewReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RenewReply) GetCertificate() []byte {
@@ -2367,7 +2720,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2379,7 +2732,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2392,7 +2745,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -2410,7 +2763,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2775,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +2788,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 type TransferRequest struct {
@@ -2447,7 +2800,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2459,7 +2812,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2472,7 +2825,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -2490,7 +2843,7 @@ type TransferReply struct {
 
 func (x *TransferReply) Reset() {
 	*x = TransferReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2502,7 +2855,7 @@ func (x *TransferReply) String() string {
 func (*TransferReply) ProtoMessage() {}
 
 func (x *TransferReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2515,7 +2868,7 @@ func (x *TransferReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferReply.ProtoReflect.Descriptor instead.
 func (*TransferReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 type HistoryRequest struct {
@@ -2529,7 +2882,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2541,7 +2894,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2554,7 +2907,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *HistoryRequest) GetIndex() uint64 {
@@ -2588,7 +2941,7 @@ type HistoryReply struct {
 
 func (x *HistoryReply) Reset() {
 	*x = HistoryReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2600,7 +2953,7 @@ func (x *HistoryReply) String() string {
 func (*HistoryReply) ProtoMessage() {}
 
 func (x *HistoryReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2613,7 +2966,7 @@ func (x *HistoryReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryReply.ProtoReflect.Descriptor instead.
 func (*HistoryReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *HistoryReply) GetEvents() []*HistoryEvent {
@@ -2644,7 +2997,7 @@ type HistoryEvent struct {
 
 func (x *HistoryEvent) Reset() {
 	*x = HistoryEvent{}
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2656,7 +3009,7 @@ func (x *HistoryEvent) String() string {
 func (*HistoryEvent) ProtoMessage() {}
 
 func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2669,7 +3022,7 @@ func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEvent.ProtoReflect.Descriptor instead.
 func (*HistoryEvent) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *HistoryEvent) GetIndex() uint64 {
@@ -2732,7 +3085,7 @@ type LastMessagesRequest struct {
 
 func (x *LastMessagesRequest) Reset() {
 	*x = LastMessagesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2744,7 +3097,7 @@ func (x *LastMessagesRequest) String() string {
 func (*LastMessagesRequest) ProtoMessage() {}
 
 func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2757,7 +3110,7 @@ func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesRequest.ProtoReflect.Descriptor instead.
 func (*LastMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *LastMessagesRequest) GetHolders() []*LeaseHolder {
@@ -2827,7 +3180,7 @@ type LeaseHolder struct {
 
 func (x *LeaseHolder) Reset() {
 	*x = LeaseHolder{}
-	mi := &file_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2839,7 +3192,7 @@ func (x *LeaseHolder) String() string {
 func (*LeaseHolder) ProtoMessage() {}
 
 func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2852,7 +3205,7 @@ func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseHolder.ProtoReflect.Descriptor instead.
 func (*LeaseHolder) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *LeaseHolder) GetClient() []byte {
@@ -2880,7 +3233,7 @@ type LastMessagesReply struct {
 
 func (x *LastMessagesReply) Reset() {
 	*x = LastMessagesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2892,7 +3245,7 @@ func (x *LastMessagesReply) String() string {
 func (*LastMessagesReply) ProtoMessage() {}
 
 func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2905,7 +3258,7 @@ func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesReply.ProtoReflect.Descriptor instead.
 func (*LastMessagesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LastMessagesReply) GetMessages() []byte {
@@ -2935,7 +3288,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2947,7 +3300,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2960,7 +3313,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReportRequest) GetKind() ReportRequest_Kind {
@@ -3013,7 +3366,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3025,7 +3378,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3038,7 +3391,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReportReply) GetResponse() []byte {
@@ -3114,7 +3467,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3126,7 +3479,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3139,7 +3492,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Note) GetKey() string {
@@ -3236,7 +3589,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3601,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3614,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Span) GetStart() int64 {
@@ -3289,7 +3642,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3654,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3314,7 +3667,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Tally) GetCount() uint32 {
@@ -3345,7 +3698,7 @@ type PendingAudit struct {
 
 func (x *PendingAudit) Reset() {
 	*x = PendingAudit{}
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3357,7 +3710,7 @@ func (x *PendingAudit) String() string {
 func (*PendingAudit) ProtoMessage() {}
 
 func (x *PendingAudit) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3370,7 +3723,7 @@ func (x *PendingAudit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingAudit.ProtoReflect.Descriptor instead.
 func (*PendingAudit) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PendingAudit) GetAuthor() string {
@@ -3424,7 +3777,7 @@ type ActivitySample struct {
 
 func (x *ActivitySample) Reset() {
 	*x = ActivitySample{}
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3436,7 +3789,7 @@ func (x *ActivitySample) String() string {
 func (*ActivitySample) ProtoMessage() {}
 
 func (x *ActivitySample) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3449,7 +3802,7 @@ func (x *ActivitySample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivitySample.ProtoReflect.Descriptor instead.
 func (*ActivitySample) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ActivitySample) GetNode() string {
@@ -3509,7 +3862,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3521,7 +3874,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3534,7 +3887,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{56}
 }
 
 type AlarmsReply struct {
@@ -3553,7 +3906,7 @@ type AlarmsReply struct {
 
 func (x *AlarmsReply) Reset() {
 	*x = AlarmsReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_peer_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3565,7 +3918,7 @@ func (x *AlarmsReply) String() string {
 func (*AlarmsReply) ProtoMessage() {}
 
 func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_peer_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3578,7 +3931,7 @@ func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsReply.ProtoReflect.Descriptor instead.
 func (*AlarmsReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AlarmsReply) GetAlarms() map[string]string {
@@ -3630,7 +3983,7 @@ type SeenShared struct {
 
 func (x *SeenShared) Reset() {
 	*x = SeenShared{}
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3642,7 +3995,7 @@ func (x *SeenShared) String() string {
 func (*SeenShared) ProtoMessage() {}
 
 func (x *SeenShared) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3655,7 +4008,7 @@ func (x *SeenShared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared.ProtoReflect.Descriptor instead.
 func (*SeenShared) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SeenShared) GetAddr() []byte {
@@ -3703,7 +4056,7 @@ type ProgramRequest struct {
 
 func (x *ProgramRequest) Reset() {
 	*x = ProgramRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_peer_v1_peer_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3715,7 +4068,7 @@ func (x *ProgramRequest) String() string {
 func (*ProgramRequest) ProtoMessage() {}
 
 func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_peer_v1_peer_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3728,7 +4081,7 @@ func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramRequest.ProtoReflect.Descriptor instead.
 func (*ProgramRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{54}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ProgramRequest) GetCheck() bool {
@@ -3757,7 +4110,7 @@ type ProgramReply struct {
 
 func (x *ProgramReply) Reset() {
 	*x = ProgramReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_peer_v1_peer_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3769,7 +4122,7 @@ func (x *ProgramReply) String() string {
 func (*ProgramReply) ProtoMessage() {}
 
 func (x *ProgramReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_peer_v1_peer_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3782,7 +4135,7 @@ func (x *ProgramReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramReply.ProtoReflect.Descriptor instead.
 func (*ProgramReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{55}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ProgramReply) GetStopping() bool {
@@ -3823,7 +4176,7 @@ type RestartRequest struct {
 
 func (x *RestartRequest) Reset() {
 	*x = RestartRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3835,7 +4188,7 @@ func (x *RestartRequest) String() string {
 func (*RestartRequest) ProtoMessage() {}
 
 func (x *RestartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3848,7 +4201,7 @@ func (x *RestartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRequest.ProtoReflect.Descriptor instead.
 func (*RestartRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{56}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RestartRequest) GetId() string {
@@ -3873,7 +4226,7 @@ type RestartReply struct {
 
 func (x *RestartReply) Reset() {
 	*x = RestartReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_peer_v1_peer_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3885,7 +4238,7 @@ func (x *RestartReply) String() string {
 func (*RestartReply) ProtoMessage() {}
 
 func (x *RestartReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_peer_v1_peer_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3898,7 +4251,7 @@ func (x *RestartReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartReply.ProtoReflect.Descriptor instead.
 func (*RestartReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{57}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{62}
 }
 
 type SeenShared_Machine struct {
@@ -3912,7 +4265,7 @@ type SeenShared_Machine struct {
 
 func (x *SeenShared_Machine) Reset() {
 	*x = SeenShared_Machine{}
-	mi := &file_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_peer_v1_peer_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3924,7 +4277,7 @@ func (x *SeenShared_Machine) String() string {
 func (*SeenShared_Machine) ProtoMessage() {}
 
 func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_peer_v1_peer_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3937,7 +4290,7 @@ func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared_Machine.ProtoReflect.Descriptor instead.
 func (*SeenShared_Machine) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58, 0}
 }
 
 func (x *SeenShared_Machine) GetHardware() []byte {
@@ -3965,7 +4318,20 @@ var File_peer_v1_peer_proto protoreflect.FileDescriptor
 
 const file_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x12peer/v1/peer.proto\x12\x0eport67.peer.v1\"\x98\x02\n" +
+	"\x12peer/v1/peer.proto\x12\x0eport67.peer.v1\"x\n" +
+	"\vMeetRequest\x12\x16\n" +
+	"\x06sought\x18\x01 \x01(\tR\x06sought\x12\x18\n" +
+	"\awarrant\x18\x02 \x01(\fR\awarrant\x12\x1f\n" +
+	"\vage_seconds\x18\x03 \x01(\x03R\n" +
+	"ageSeconds\x12\x16\n" +
+	"\x06knocks\x18\x04 \x01(\tR\x06knocks\"r\n" +
+	"\tMeetReply\x12\x18\n" +
+	"\astopped\x18\x01 \x01(\bR\astopped\x12\x16\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n" +
+	"\ttook_over\x18\x03 \x01(\bR\btookOver\x12\x16\n" +
+	"\x06served\x18\x04 \x01(\x03R\x06served\"\x10\n" +
+	"\x0eAbstainRequest\"\x0e\n" +
+	"\fAbstainReply\"\x98\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -4017,13 +4383,14 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05voted\x18\x04 \x01(\x04R\x05voted\"E\n" +
 	"\x0eHighWaterMarks\x123\n" +
 	"\x05marks\x18\x01 \x03(\v2\x1d.port67.peer.v1.HighWaterMarkR\x05marks\"\x16\n" +
-	"\x14HighWaterMarkRequest\"\x9b\x01\n" +
+	"\x14HighWaterMarkRequest\"\xd1\x01\n" +
 	"\x12HighWaterMarkReply\x121\n" +
 	"\x04mark\x18\x01 \x01(\v2\x1d.port67.peer.v1.HighWaterMarkR\x04mark\x12\x16\n" +
 	"\x06voters\x18\x02 \x03(\tR\x06voters\x12\x1b\n" +
 	"\tlast_term\x18\x03 \x01(\x04R\blastTerm\x12\x1d\n" +
 	"\n" +
-	"last_index\x18\x04 \x01(\x04R\tlastIndex\"N\n" +
+	"last_index\x18\x04 \x01(\x04R\tlastIndex\x124\n" +
+	"\bstanding\x18\x05 \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\"N\n" +
 	"\x0eReplaceRequest\x12\x10\n" +
 	"\x03csr\x18\x01 \x01(\fR\x03csr\x12*\n" +
 	"\x04node\x18\x02 \x01(\v2\x16.port67.peer.v1.MemberR\x04node\"b\n" +
@@ -4042,7 +4409,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05split\x18\t \x01(\bR\x05split\x12\x19\n" +
 	"\bdisk_low\x18\n" +
 	" \x01(\bR\adiskLowB\v\n" +
-	"\t_answered\"\xf5\x03\n" +
+	"\t_answered\"\xab\x04\n" +
 	"\x06Vitals\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x16\n" +
 	"\x06doubts\x18\x02 \x01(\bR\x06doubts\x12\x18\n" +
@@ -4057,14 +4424,25 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\areaches\x18\n" +
 	" \x03(\tR\areaches\x12\x18\n" +
 	"\arunning\x18\v \x03(\tR\arunning\x123\n" +
-	"\x05claim\x18\f \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x1aT\n" +
+	"\x05claim\x18\f \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x124\n" +
+	"\bstanding\x18\r \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\x1aT\n" +
 	"\vFaultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
-	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01\"V\n" +
+	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01\"\x8b\x01\n" +
+	"\bStanding\x123\n" +
+	"\x05claim\x18\x01 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x1a\n" +
+	"\baccepted\x18\x02 \x03(\x06R\baccepted\x12\x16\n" +
+	"\x06served\x18\x03 \x01(\x03R\x06served\x12\x16\n" +
+	"\x06halted\x18\x04 \x01(\bR\x06halted\"\xe9\x01\n" +
 	"\rTakeOverClaim\x12\x16\n" +
 	"\x06absent\x18\x01 \x03(\tR\x06absent\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
-	"\blog_term\x18\x03 \x01(\x04R\alogTerm\"\x83\x01\n" +
+	"\blog_term\x18\x03 \x01(\x04R\alogTerm\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\x06R\x02id\x12;\n" +
+	"\tpositions\x18\x05 \x03(\v2\x1d.port67.peer.v1.HighWaterMarkR\tpositions\x12\x14\n" +
+	"\x05doubt\x18\x06 \x01(\tR\x05doubt\x12\x14\n" +
+	"\x05began\x18\a \x01(\x03R\x05began\x12\x18\n" +
+	"\ayielded\x18\b \x01(\bR\ayielded\"\x83\x01\n" +
 	"\x0fTakeOverRequest\x12\x16\n" +
 	"\x06voters\x18\x01 \x03(\tR\x06voters\x123\n" +
 	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12#\n" +
@@ -4073,11 +4451,14 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06forget\x18\x02 \x01(\fR\x06forget\"&\n" +
 	"\fSourcesReply\x12\x16\n" +
-	"\x06report\x18\x01 \x01(\fR\x06report\"y\n" +
+	"\x06report\x18\x01 \x01(\fR\x06report\"\xb4\x01\n" +
 	"\x0eTakeOverRecord\x12\x1c\n" +
 	"\tcommitted\x18\x01 \x01(\x04R\tcommitted\x123\n" +
 	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x14\n" +
-	"\x05rival\x18\x03 \x01(\tR\x05rival\"*\n" +
+	"\x05rival\x18\x03 \x01(\tR\x05rival\x12\x1a\n" +
+	"\baccepted\x18\x04 \x03(\x06R\baccepted\x12\x1d\n" +
+	"\n" +
+	"outdone_by\x18\x05 \x01(\tR\toutdoneBy\"*\n" +
 	"\x0ePrepareRequest\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\"\x0e\n" +
 	"\fPrepareReply\",\n" +
@@ -4279,7 +4660,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x1aFORWARDED_STATUS_COMMITTED\x10\x01\x12\x1e\n" +
 	"\x1aFORWARDED_STATUS_NO_LEADER\x10\x02\x12\x1f\n" +
 	"\x1bFORWARDED_STATUS_OVERLOADED\x10\x03\x12\x1c\n" +
-	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\xd9\f\n" +
+	"\x18FORWARDED_STATUS_UNKNOWN\x10\x042\xa2\r\n" +
 	"\x04Peer\x12O\n" +
 	"\x05Pulse\x12#.port67.peer.v1.HealthReportRequest\x1a!.port67.peer.v1.HealthReportReply\x12G\n" +
 	"\aForward\x12\x1e.port67.peer.v1.ForwardRequest\x1a\x1c.port67.peer.v1.ForwardReply\x12G\n" +
@@ -4301,10 +4682,12 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05Check\x12\x16.port67.peer.v1.Vitals\x1a\x16.port67.peer.v1.Vitals\x12G\n" +
 	"\aSources\x12\x1e.port67.peer.v1.SourcesRequest\x1a\x1c.port67.peer.v1.SourcesReply\x12J\n" +
 	"\bTakeOver\x12\x1f.port67.peer.v1.TakeOverRequest\x1a\x1d.port67.peer.v1.TakeOverClaim\x12G\n" +
+	"\aAbstain\x12\x1e.port67.peer.v1.AbstainRequest\x1a\x1c.port67.peer.v1.AbstainReply\x12G\n" +
 	"\aProgram\x12\x1e.port67.peer.v1.ProgramRequest\x1a\x1c.port67.peer.v1.ProgramReply\x12G\n" +
-	"\aRestart\x12\x1e.port67.peer.v1.RestartRequest\x1a\x1c.port67.peer.v1.RestartReply2I\n" +
+	"\aRestart\x12\x1e.port67.peer.v1.RestartRequest\x1a\x1c.port67.peer.v1.RestartReply2\x89\x01\n" +
 	"\aJoining\x12>\n" +
-	"\x04Join\x12\x1b.port67.peer.v1.JoinRequest\x1a\x19.port67.peer.v1.JoinReplyB\x1dZ\x1bport67/proto/peer/v1;peerv1b\x06proto3"
+	"\x04Join\x12\x1b.port67.peer.v1.JoinRequest\x1a\x19.port67.peer.v1.JoinReply\x12>\n" +
+	"\x04Meet\x12\x1b.port67.peer.v1.MeetRequest\x1a\x19.port67.peer.v1.MeetReplyB\x1dZ\x1bport67/proto/peer/v1;peerv1b\x06proto3"
 
 var (
 	file_peer_v1_peer_proto_rawDescOnce sync.Once
@@ -4319,158 +4702,171 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
 var file_peer_v1_peer_proto_goTypes = []any{
 	(CallFault)(0),               // 0: port67.peer.v1.CallFault
 	(ForwardedStatus)(0),         // 1: port67.peer.v1.ForwardedStatus
 	(ReportRequest_Kind)(0),      // 2: port67.peer.v1.ReportRequest.Kind
-	(*Member)(nil),               // 3: port67.peer.v1.Member
-	(*HealthReportRequest)(nil),  // 4: port67.peer.v1.HealthReportRequest
-	(*HealthReportReply)(nil),    // 5: port67.peer.v1.HealthReportReply
-	(*HighWaterMark)(nil),        // 6: port67.peer.v1.HighWaterMark
-	(*HighWaterMarks)(nil),       // 7: port67.peer.v1.HighWaterMarks
-	(*HighWaterMarkRequest)(nil), // 8: port67.peer.v1.HighWaterMarkRequest
-	(*HighWaterMarkReply)(nil),   // 9: port67.peer.v1.HighWaterMarkReply
-	(*ReplaceRequest)(nil),       // 10: port67.peer.v1.ReplaceRequest
-	(*ReplaceReply)(nil),         // 11: port67.peer.v1.ReplaceReply
-	(*MemberHealth)(nil),         // 12: port67.peer.v1.MemberHealth
-	(*Vitals)(nil),               // 13: port67.peer.v1.Vitals
-	(*TakeOverClaim)(nil),        // 14: port67.peer.v1.TakeOverClaim
-	(*TakeOverRequest)(nil),      // 15: port67.peer.v1.TakeOverRequest
-	(*SourcesRequest)(nil),       // 16: port67.peer.v1.SourcesRequest
-	(*SourcesReply)(nil),         // 17: port67.peer.v1.SourcesReply
-	(*TakeOverRecord)(nil),       // 18: port67.peer.v1.TakeOverRecord
-	(*PrepareRequest)(nil),       // 19: port67.peer.v1.PrepareRequest
-	(*PrepareReply)(nil),         // 20: port67.peer.v1.PrepareReply
-	(*ForwardRequest)(nil),       // 21: port67.peer.v1.ForwardRequest
-	(*ForwardReply)(nil),         // 22: port67.peer.v1.ForwardReply
-	(*ForwardedResult)(nil),      // 23: port67.peer.v1.ForwardedResult
-	(*ExchangesRequest)(nil),     // 24: port67.peer.v1.ExchangesRequest
-	(*Exchange)(nil),             // 25: port67.peer.v1.Exchange
-	(*ExchangesReply)(nil),       // 26: port67.peer.v1.ExchangesReply
-	(*HeardRequest)(nil),         // 27: port67.peer.v1.HeardRequest
-	(*HeardReply)(nil),           // 28: port67.peer.v1.HeardReply
-	(*DigestAtRequest)(nil),      // 29: port67.peer.v1.DigestAtRequest
-	(*DigestAtReply)(nil),        // 30: port67.peer.v1.DigestAtReply
-	(*JoinRequest)(nil),          // 31: port67.peer.v1.JoinRequest
-	(*JoinReply)(nil),            // 32: port67.peer.v1.JoinReply
-	(*UpdateTrustRequest)(nil),   // 33: port67.peer.v1.UpdateTrustRequest
-	(*UpdateTrustReply)(nil),     // 34: port67.peer.v1.UpdateTrustReply
-	(*RenewRequest)(nil),         // 35: port67.peer.v1.RenewRequest
-	(*RenewReply)(nil),           // 36: port67.peer.v1.RenewReply
-	(*RemoveRequest)(nil),        // 37: port67.peer.v1.RemoveRequest
-	(*RemoveReply)(nil),          // 38: port67.peer.v1.RemoveReply
-	(*TransferRequest)(nil),      // 39: port67.peer.v1.TransferRequest
-	(*TransferReply)(nil),        // 40: port67.peer.v1.TransferReply
-	(*HistoryRequest)(nil),       // 41: port67.peer.v1.HistoryRequest
-	(*HistoryReply)(nil),         // 42: port67.peer.v1.HistoryReply
-	(*HistoryEvent)(nil),         // 43: port67.peer.v1.HistoryEvent
-	(*LastMessagesRequest)(nil),  // 44: port67.peer.v1.LastMessagesRequest
-	(*LeaseHolder)(nil),          // 45: port67.peer.v1.LeaseHolder
-	(*LastMessagesReply)(nil),    // 46: port67.peer.v1.LastMessagesReply
-	(*ReportRequest)(nil),        // 47: port67.peer.v1.ReportRequest
-	(*ReportReply)(nil),          // 48: port67.peer.v1.ReportReply
-	(*Note)(nil),                 // 49: port67.peer.v1.Note
-	(*Span)(nil),                 // 50: port67.peer.v1.Span
-	(*Tally)(nil),                // 51: port67.peer.v1.Tally
-	(*PendingAudit)(nil),         // 52: port67.peer.v1.PendingAudit
-	(*ActivitySample)(nil),       // 53: port67.peer.v1.ActivitySample
-	(*AlarmsRequest)(nil),        // 54: port67.peer.v1.AlarmsRequest
-	(*AlarmsReply)(nil),          // 55: port67.peer.v1.AlarmsReply
-	(*SeenShared)(nil),           // 56: port67.peer.v1.SeenShared
-	(*ProgramRequest)(nil),       // 57: port67.peer.v1.ProgramRequest
-	(*ProgramReply)(nil),         // 58: port67.peer.v1.ProgramReply
-	(*RestartRequest)(nil),       // 59: port67.peer.v1.RestartRequest
-	(*RestartReply)(nil),         // 60: port67.peer.v1.RestartReply
-	nil,                          // 61: port67.peer.v1.Vitals.FaultsEntry
-	nil,                          // 62: port67.peer.v1.Note.TalliesEntry
-	nil,                          // 63: port67.peer.v1.AlarmsReply.AlarmsEntry
-	(*SeenShared_Machine)(nil),   // 64: port67.peer.v1.SeenShared.Machine
+	(*MeetRequest)(nil),          // 3: port67.peer.v1.MeetRequest
+	(*MeetReply)(nil),            // 4: port67.peer.v1.MeetReply
+	(*AbstainRequest)(nil),       // 5: port67.peer.v1.AbstainRequest
+	(*AbstainReply)(nil),         // 6: port67.peer.v1.AbstainReply
+	(*Member)(nil),               // 7: port67.peer.v1.Member
+	(*HealthReportRequest)(nil),  // 8: port67.peer.v1.HealthReportRequest
+	(*HealthReportReply)(nil),    // 9: port67.peer.v1.HealthReportReply
+	(*HighWaterMark)(nil),        // 10: port67.peer.v1.HighWaterMark
+	(*HighWaterMarks)(nil),       // 11: port67.peer.v1.HighWaterMarks
+	(*HighWaterMarkRequest)(nil), // 12: port67.peer.v1.HighWaterMarkRequest
+	(*HighWaterMarkReply)(nil),   // 13: port67.peer.v1.HighWaterMarkReply
+	(*ReplaceRequest)(nil),       // 14: port67.peer.v1.ReplaceRequest
+	(*ReplaceReply)(nil),         // 15: port67.peer.v1.ReplaceReply
+	(*MemberHealth)(nil),         // 16: port67.peer.v1.MemberHealth
+	(*Vitals)(nil),               // 17: port67.peer.v1.Vitals
+	(*Standing)(nil),             // 18: port67.peer.v1.Standing
+	(*TakeOverClaim)(nil),        // 19: port67.peer.v1.TakeOverClaim
+	(*TakeOverRequest)(nil),      // 20: port67.peer.v1.TakeOverRequest
+	(*SourcesRequest)(nil),       // 21: port67.peer.v1.SourcesRequest
+	(*SourcesReply)(nil),         // 22: port67.peer.v1.SourcesReply
+	(*TakeOverRecord)(nil),       // 23: port67.peer.v1.TakeOverRecord
+	(*PrepareRequest)(nil),       // 24: port67.peer.v1.PrepareRequest
+	(*PrepareReply)(nil),         // 25: port67.peer.v1.PrepareReply
+	(*ForwardRequest)(nil),       // 26: port67.peer.v1.ForwardRequest
+	(*ForwardReply)(nil),         // 27: port67.peer.v1.ForwardReply
+	(*ForwardedResult)(nil),      // 28: port67.peer.v1.ForwardedResult
+	(*ExchangesRequest)(nil),     // 29: port67.peer.v1.ExchangesRequest
+	(*Exchange)(nil),             // 30: port67.peer.v1.Exchange
+	(*ExchangesReply)(nil),       // 31: port67.peer.v1.ExchangesReply
+	(*HeardRequest)(nil),         // 32: port67.peer.v1.HeardRequest
+	(*HeardReply)(nil),           // 33: port67.peer.v1.HeardReply
+	(*DigestAtRequest)(nil),      // 34: port67.peer.v1.DigestAtRequest
+	(*DigestAtReply)(nil),        // 35: port67.peer.v1.DigestAtReply
+	(*JoinRequest)(nil),          // 36: port67.peer.v1.JoinRequest
+	(*JoinReply)(nil),            // 37: port67.peer.v1.JoinReply
+	(*UpdateTrustRequest)(nil),   // 38: port67.peer.v1.UpdateTrustRequest
+	(*UpdateTrustReply)(nil),     // 39: port67.peer.v1.UpdateTrustReply
+	(*RenewRequest)(nil),         // 40: port67.peer.v1.RenewRequest
+	(*RenewReply)(nil),           // 41: port67.peer.v1.RenewReply
+	(*RemoveRequest)(nil),        // 42: port67.peer.v1.RemoveRequest
+	(*RemoveReply)(nil),          // 43: port67.peer.v1.RemoveReply
+	(*TransferRequest)(nil),      // 44: port67.peer.v1.TransferRequest
+	(*TransferReply)(nil),        // 45: port67.peer.v1.TransferReply
+	(*HistoryRequest)(nil),       // 46: port67.peer.v1.HistoryRequest
+	(*HistoryReply)(nil),         // 47: port67.peer.v1.HistoryReply
+	(*HistoryEvent)(nil),         // 48: port67.peer.v1.HistoryEvent
+	(*LastMessagesRequest)(nil),  // 49: port67.peer.v1.LastMessagesRequest
+	(*LeaseHolder)(nil),          // 50: port67.peer.v1.LeaseHolder
+	(*LastMessagesReply)(nil),    // 51: port67.peer.v1.LastMessagesReply
+	(*ReportRequest)(nil),        // 52: port67.peer.v1.ReportRequest
+	(*ReportReply)(nil),          // 53: port67.peer.v1.ReportReply
+	(*Note)(nil),                 // 54: port67.peer.v1.Note
+	(*Span)(nil),                 // 55: port67.peer.v1.Span
+	(*Tally)(nil),                // 56: port67.peer.v1.Tally
+	(*PendingAudit)(nil),         // 57: port67.peer.v1.PendingAudit
+	(*ActivitySample)(nil),       // 58: port67.peer.v1.ActivitySample
+	(*AlarmsRequest)(nil),        // 59: port67.peer.v1.AlarmsRequest
+	(*AlarmsReply)(nil),          // 60: port67.peer.v1.AlarmsReply
+	(*SeenShared)(nil),           // 61: port67.peer.v1.SeenShared
+	(*ProgramRequest)(nil),       // 62: port67.peer.v1.ProgramRequest
+	(*ProgramReply)(nil),         // 63: port67.peer.v1.ProgramReply
+	(*RestartRequest)(nil),       // 64: port67.peer.v1.RestartRequest
+	(*RestartReply)(nil),         // 65: port67.peer.v1.RestartReply
+	nil,                          // 66: port67.peer.v1.Vitals.FaultsEntry
+	nil,                          // 67: port67.peer.v1.Note.TalliesEntry
+	nil,                          // 68: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*SeenShared_Machine)(nil),   // 69: port67.peer.v1.SeenShared.Machine
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
-	3,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
-	3,  // 1: port67.peer.v1.HealthReportReply.members:type_name -> port67.peer.v1.Member
-	12, // 2: port67.peer.v1.HealthReportReply.health:type_name -> port67.peer.v1.MemberHealth
-	6,  // 3: port67.peer.v1.HighWaterMarks.marks:type_name -> port67.peer.v1.HighWaterMark
-	6,  // 4: port67.peer.v1.HighWaterMarkReply.mark:type_name -> port67.peer.v1.HighWaterMark
-	3,  // 5: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
-	3,  // 6: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
-	6,  // 7: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
-	61, // 8: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
-	14, // 9: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
-	14, // 10: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
-	14, // 11: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
-	23, // 12: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
-	1,  // 13: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
-	25, // 14: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
-	25, // 15: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
-	3,  // 16: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
-	3,  // 17: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
-	43, // 18: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
-	45, // 19: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	2,  // 20: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
-	49, // 21: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
-	53, // 22: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
-	49, // 23: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
-	62, // 24: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
-	50, // 25: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
-	63, // 26: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	56, // 27: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	64, // 28: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	64, // 29: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 30: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	51, // 31: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
-	4,  // 32: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	21, // 33: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	19, // 34: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
-	24, // 35: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	27, // 36: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	29, // 37: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	31, // 38: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	35, // 39: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	33, // 40: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
-	37, // 41: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	39, // 42: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	8,  // 43: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	10, // 44: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	41, // 45: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	44, // 46: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	54, // 47: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	47, // 48: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
-	13, // 49: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	16, // 50: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	15, // 51: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	57, // 52: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
-	59, // 53: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
-	31, // 54: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	5,  // 55: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	22, // 56: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	20, // 57: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
-	26, // 58: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	28, // 59: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	30, // 60: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	32, // 61: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	36, // 62: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	34, // 63: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
-	38, // 64: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	40, // 65: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	9,  // 66: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	11, // 67: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	42, // 68: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	46, // 69: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	55, // 70: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	48, // 71: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
-	13, // 72: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	17, // 73: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	14, // 74: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	58, // 75: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
-	60, // 76: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
-	32, // 77: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	55, // [55:78] is the sub-list for method output_type
-	32, // [32:55] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	7,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
+	7,  // 1: port67.peer.v1.HealthReportReply.members:type_name -> port67.peer.v1.Member
+	16, // 2: port67.peer.v1.HealthReportReply.health:type_name -> port67.peer.v1.MemberHealth
+	10, // 3: port67.peer.v1.HighWaterMarks.marks:type_name -> port67.peer.v1.HighWaterMark
+	10, // 4: port67.peer.v1.HighWaterMarkReply.mark:type_name -> port67.peer.v1.HighWaterMark
+	18, // 5: port67.peer.v1.HighWaterMarkReply.standing:type_name -> port67.peer.v1.Standing
+	7,  // 6: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
+	7,  // 7: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
+	10, // 8: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
+	66, // 9: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
+	19, // 10: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
+	18, // 11: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
+	19, // 12: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
+	10, // 13: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
+	19, // 14: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
+	19, // 15: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
+	28, // 16: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
+	1,  // 17: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
+	30, // 18: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
+	30, // 19: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
+	7,  // 20: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
+	7,  // 21: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
+	48, // 22: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
+	50, // 23: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
+	2,  // 24: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
+	54, // 25: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
+	58, // 26: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
+	54, // 27: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
+	67, // 28: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
+	55, // 29: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
+	68, // 30: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	61, // 31: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	69, // 32: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	69, // 33: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 34: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	56, // 35: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
+	8,  // 36: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	26, // 37: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	24, // 38: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	29, // 39: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	32, // 40: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	34, // 41: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	36, // 42: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	40, // 43: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	38, // 44: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
+	42, // 45: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	44, // 46: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	12, // 47: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	14, // 48: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	46, // 49: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	49, // 50: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	59, // 51: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	52, // 52: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
+	17, // 53: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	21, // 54: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	20, // 55: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	5,  // 56: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
+	62, // 57: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
+	64, // 58: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
+	36, // 59: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	3,  // 60: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
+	9,  // 61: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	27, // 62: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	25, // 63: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	31, // 64: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	33, // 65: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	35, // 66: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	37, // 67: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	41, // 68: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	39, // 69: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
+	43, // 70: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	45, // 71: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	13, // 72: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	15, // 73: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	47, // 74: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	51, // 75: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	60, // 76: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	53, // 77: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
+	17, // 78: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	22, // 79: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	19, // 80: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	6,  // 81: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
+	63, // 82: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
+	65, // 83: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
+	37, // 84: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	4,  // 85: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
+	61, // [61:86] is the sub-list for method output_type
+	36, // [36:61] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -4478,19 +4874,19 @@ func file_peer_v1_peer_proto_init() {
 	if File_peer_v1_peer_proto != nil {
 		return
 	}
-	file_peer_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[2].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[9].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[41].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[43].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[52].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[5].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[6].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[13].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[46].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[48].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[57].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   62,
+			NumMessages:   67,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -41,6 +41,7 @@ const (
 	Peer_Check_FullMethodName        = "/port67.peer.v1.Peer/Check"
 	Peer_Sources_FullMethodName      = "/port67.peer.v1.Peer/Sources"
 	Peer_TakeOver_FullMethodName     = "/port67.peer.v1.Peer/TakeOver"
+	Peer_Abstain_FullMethodName      = "/port67.peer.v1.Peer/Abstain"
 	Peer_Program_FullMethodName      = "/port67.peer.v1.Peer/Program"
 	Peer_Restart_FullMethodName      = "/port67.peer.v1.Peer/Restart"
 )
@@ -97,6 +98,8 @@ type PeerClient interface {
 	Sources(ctx context.Context, in *SourcesRequest, opts ...grpc.CallOption) (*SourcesReply, error)
 	// TakeOver asks this node to continue the cluster without half of its voters.
 	TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*TakeOverClaim, error)
+	// Abstain asks the leader to take the vote from the caller, which is one of two voters and is about to stop.
+	Abstain(ctx context.Context, in *AbstainRequest, opts ...grpc.CallOption) (*AbstainReply, error)
 	// Program reports on the program that this node would run after a restart, and can restart the node.
 	Program(ctx context.Context, in *ProgramRequest, opts ...grpc.CallOption) (*ProgramReply, error)
 	// Restart asks the leader to restart a member, if the cluster can spare it.
@@ -314,6 +317,16 @@ func (c *peerClient) TakeOver(ctx context.Context, in *TakeOverRequest, opts ...
 	return out, nil
 }
 
+func (c *peerClient) Abstain(ctx context.Context, in *AbstainRequest, opts ...grpc.CallOption) (*AbstainReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AbstainReply)
+	err := c.cc.Invoke(ctx, Peer_Abstain_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerClient) Program(ctx context.Context, in *ProgramRequest, opts ...grpc.CallOption) (*ProgramReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ProgramReply)
@@ -386,6 +399,8 @@ type PeerServer interface {
 	Sources(context.Context, *SourcesRequest) (*SourcesReply, error)
 	// TakeOver asks this node to continue the cluster without half of its voters.
 	TakeOver(context.Context, *TakeOverRequest) (*TakeOverClaim, error)
+	// Abstain asks the leader to take the vote from the caller, which is one of two voters and is about to stop.
+	Abstain(context.Context, *AbstainRequest) (*AbstainReply, error)
 	// Program reports on the program that this node would run after a restart, and can restart the node.
 	Program(context.Context, *ProgramRequest) (*ProgramReply, error)
 	// Restart asks the leader to restart a member, if the cluster can spare it.
@@ -459,6 +474,9 @@ func (UnimplementedPeerServer) Sources(context.Context, *SourcesRequest) (*Sourc
 }
 func (UnimplementedPeerServer) TakeOver(context.Context, *TakeOverRequest) (*TakeOverClaim, error) {
 	return nil, status.Error(codes.Unimplemented, "method TakeOver not implemented")
+}
+func (UnimplementedPeerServer) Abstain(context.Context, *AbstainRequest) (*AbstainReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Abstain not implemented")
 }
 func (UnimplementedPeerServer) Program(context.Context, *ProgramRequest) (*ProgramReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Program not implemented")
@@ -836,6 +854,24 @@ func _Peer_TakeOver_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_Abstain_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AbstainRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).Abstain(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_Abstain_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).Abstain(ctx, req.(*AbstainRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Peer_Program_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ProgramRequest)
 	if err := dec(in); err != nil {
@@ -956,6 +992,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Peer_TakeOver_Handler,
 		},
 		{
+			MethodName: "Abstain",
+			Handler:    _Peer_Abstain_Handler,
+		},
+		{
 			MethodName: "Program",
 			Handler:    _Peer_Program_Handler,
 		},
@@ -976,6 +1016,7 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 
 const (
 	Joining_Join_FullMethodName = "/port67.peer.v1.Joining/Join"
+	Joining_Meet_FullMethodName = "/port67.peer.v1.Joining/Meet"
 )
 
 // JoiningClient is the client API for Joining service.
@@ -986,6 +1027,8 @@ const (
 type JoiningClient interface {
 	// Join adds the caller as a non-voting member, signs its certificate, and invalidates the token.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinReply, error)
+	// Meet is called by a node that shares its past with this node, and belongs to another cluster by now.
+	Meet(ctx context.Context, in *MeetRequest, opts ...grpc.CallOption) (*MeetReply, error)
 }
 
 type joiningClient struct {
@@ -1006,6 +1049,16 @@ func (c *joiningClient) Join(ctx context.Context, in *JoinRequest, opts ...grpc.
 	return out, nil
 }
 
+func (c *joiningClient) Meet(ctx context.Context, in *MeetRequest, opts ...grpc.CallOption) (*MeetReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MeetReply)
+	err := c.cc.Invoke(ctx, Joining_Meet_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // JoiningServer is the server API for Joining service.
 // All implementations must embed UnimplementedJoiningServer
 // for forward compatibility.
@@ -1014,6 +1067,8 @@ func (c *joiningClient) Join(ctx context.Context, in *JoinRequest, opts ...grpc.
 type JoiningServer interface {
 	// Join adds the caller as a non-voting member, signs its certificate, and invalidates the token.
 	Join(context.Context, *JoinRequest) (*JoinReply, error)
+	// Meet is called by a node that shares its past with this node, and belongs to another cluster by now.
+	Meet(context.Context, *MeetRequest) (*MeetReply, error)
 	mustEmbedUnimplementedJoiningServer()
 }
 
@@ -1026,6 +1081,9 @@ type UnimplementedJoiningServer struct{}
 
 func (UnimplementedJoiningServer) Join(context.Context, *JoinRequest) (*JoinReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Join not implemented")
+}
+func (UnimplementedJoiningServer) Meet(context.Context, *MeetRequest) (*MeetReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Meet not implemented")
 }
 func (UnimplementedJoiningServer) mustEmbedUnimplementedJoiningServer() {}
 func (UnimplementedJoiningServer) testEmbeddedByValue()                 {}
@@ -1066,6 +1124,24 @@ func _Joining_Join_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Joining_Meet_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MeetRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JoiningServer).Meet(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Joining_Meet_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JoiningServer).Meet(ctx, req.(*MeetRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Joining_ServiceDesc is the grpc.ServiceDesc for Joining service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1076,6 +1152,10 @@ var Joining_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Join",
 			Handler:    _Joining_Join_Handler,
+		},
+		{
+			MethodName: "Meet",
+			Handler:    _Joining_Meet_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -68,7 +68,7 @@ func auditVerbs(method string) (verb, done string) {
 		return "resume", "resumed"
 	case "TakeOver":
 		return "take over", "took over"
-	case "ForgetRelay":
+	case "ForgetRelay", "ForgetOldNodes":
 		return "forget", "forgotten"
 	case "MuteAlarm":
 		return "mute", "muted"

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"port67/internal/storage/consent"
+	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server"
@@ -50,7 +51,7 @@ type Service struct {
 	Activity  *activity.Recorder
 	AskReport AskReport
 	Restarter Restarter // may be nil
-	Continue  func(ctx context.Context, afterRestart, validateOnly bool) (here, absent []string, _ error)
+	Continue  func(context.Context, survival.Wish) (survival.Continued, error)
 
 	Certificates Certificates                     // may be nil
 	Site         func() (*tls.Certificate, error) // may be nil
@@ -73,7 +74,7 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		Revision:       st.Revision,
 		HasQuorum:      st.LossesBearable >= 0 && st.Leader != "",
 		LossesBearable: int32(st.LossesBearable), FailureTolerance: int32(st.LossesBearable),
-		CanTakeOver:  canTakeOver(&st),
+		CanTakeOver: canTakeOver(&st), TakeOverDoubt: st.Doubt, OldNodes: s.oldNodes(),
 		ClusterClock: int64(st.Clock),
 		LevelOutlook: levelSupportOf(st).outlook(st.Level),
 		LevelCommon:  levelSupportOf(st).common,
@@ -86,6 +87,9 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	}
 	ahead := s.Finder.Outlook(&st, problems.FreshForOperators)
 	resp.Losses, resp.UnjudgedSubnets = ahead.Losses(), ahead.Unjudged
+	if st.Yields {
+		resp.CleanStops = ahead.CleanStops()
+	}
 	resp.QuorumMargin, resp.Unserved = problems.MarginWith(&st, resp.Losses), s.unservedInterfaces()
 	resp.Impairments = problems.ImpairmentsOf(slices.Concat(problems.Impairments(s.Cluster, e),
 		ahead.Impairments(), s.Finder.BootImpairments()))

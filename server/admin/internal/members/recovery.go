@@ -19,14 +19,18 @@ import (
 // closedPoolsNamed is the maximum number of closed pools that the status names.
 const closedPoolsNamed = 3
 
-// Recovery describes the recovery after a restore from a backup, and returns when it ends and the number of
+// Recovery describes the recovery after a restore or a take-over, and returns when it ends and the number of
 // closed pools. All results are zero if the cluster is not recovering.
 func (s *Service) Recovery() (words string, end *timestamppb.Timestamp, closedPools *uint32) {
 	var until, doubt lease.Instant
 	var closed []string
 	var pools int
+	restored := "after a restore, "
 	s.Cluster.Read(func(v storage.View) {
 		until, doubt = v.Recovery(), v.Doubt()
+		if _, tookOver := v.LastRecovery(); tookOver {
+			restored = "after a take-over, "
+		}
 		for _, p := range v.SlowPools() {
 			until = max(until, p.Until)
 		}
@@ -40,14 +44,13 @@ func (s *Service) Recovery() (words string, end *timestamppb.Timestamp, closedPo
 			}
 		}
 	})
-	const restored = "after a restore, "
 	switch n := len(closed); {
 	case n > 0:
 		if n > closedPoolsNamed {
 			closed = append(closed[:closedPoolsNamed], fmt.Sprintf("and %d more", n-closedPoolsNamed))
 		}
-		return fmt.Sprintf(restored+"clients keep their addresses, but new clients get none from %d of %d "+
-			"pools (%s)", n, pools, strings.Join(closed, "; ")), s.Wall(until), new(uint32(n))
+		return fmt.Sprintf("%sclients keep their addresses, but new clients get none from %d of %d "+
+			"pools (%s)", restored, n, pools, strings.Join(closed, "; ")), s.Wall(until), new(uint32(n))
 	case until == 0 && doubt == 0:
 		return "", nil, nil
 	}
@@ -91,4 +94,33 @@ func (s *Service) EndRecovery(ctx context.Context, req *adminv1.EndRecoveryReque
 		return nil, err
 	}
 	return &adminv1.EndRecoveryResponse{}, nil
+}
+
+// oldNodes names the nodes that the cluster looks for.
+func (s *Service) oldNodes() (names []string) {
+	s.Cluster.Read(func(v storage.View) {
+		for _, m := range v.OldMembers() {
+			names = append(names, m.Name+" at "+m.PeerAddr)
+		}
+	})
+	return names
+}
+
+// ForgetOldNodes ends the search for old nodes at an operator's request.
+func (s *Service) ForgetOldNodes(ctx context.Context, req *adminv1.ForgetOldNodesRequest,
+) (*adminv1.ForgetOldNodesResponse, error) {
+	if err := s.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	if old := s.Cluster.Status().Predecessor; old != "" {
+		return nil, api.ErrState("STATE", "old nodes", old+"; "+problems.PredecessorRemedy)
+	}
+	resp := &adminv1.ForgetOldNodesResponse{OldNodes: s.oldNodes()}
+	if req.GetValidateOnly() || len(resp.GetOldNodes()) == 0 {
+		return resp, nil
+	}
+	if _, err := s.Propose(ctx, "old nodes", storage.ForgetOldMembers{}); err != nil {
+		return nil, err
+	}
+	return resp, nil
 }

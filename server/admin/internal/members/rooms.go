@@ -85,20 +85,26 @@ func (s *Service) TakeOver(ctx context.Context, req *adminv1.TakeOverRequest,
 	}
 	ctx, cancel := context.WithTimeout(ctx, membershipTime)
 	defer cancel()
-	survivors, absent, err := s.Continue(ctx, req.GetAfterRestart(), req.GetValidateOnly())
+	c, err := s.Continue(ctx, survival.Wish{
+		ValidateOnly: req.GetValidateOnly(), ClosePools: req.GetClosePools(), AfterRestart: req.GetAfterRestart(),
+	})
 	if err != nil {
 		return nil, err
 	}
+	resp := &adminv1.TakeOverResponse{Survivors: c.Survivors, Absent: c.Absent, Doubt: c.Doubt}
 	if !req.GetValidateOnly() {
-		s.NoteChange(ctx, "the cluster without "+prose.List(absent, "and"), "take over")
+		s.NoteChange(ctx, "the cluster without "+prose.List(c.Absent, "and"), "take over")
+		_ = s.Barrier(ctx) // Without it, only the description of the recovery may be missing.
+		resp.Recovery, _, _ = s.Recovery()
 	}
-	return &adminv1.TakeOverResponse{Survivors: survivors, Absent: absent}, nil
+	return resp, nil
 }
 
 // canTakeOver reports whether the quorum is lost, and the running members could continue alone.
 func canTakeOver(st *api.ClusterStatus) bool {
 	_, refusal := survival.SiteOf(st.Members).TakeOver()
-	return st.LossesBearable < 0 && refusal == ""
+	halted := func(m api.MemberStatus) bool { return m.Node.ID == st.Self && m.Halted }
+	return st.LossesBearable < 0 && refusal == "" && !slices.ContainsFunc(st.Members, halted)
 }
 
 // warningsOfLoss says what clients notice when the member with a name stops. If it is to be removed, the
@@ -115,6 +121,9 @@ func (s *Service) warningsOfLoss(name string, removed bool) (warnings []string) 
 		return nil
 	}
 	l, harmless := o.Loss(survival.Only(i))
+	if st.Yields {
+		l, harmless = o.Yielded(i).Loss(survival.Only(i))
+	}
 	switch {
 	case !removed && harmless:
 		return nil

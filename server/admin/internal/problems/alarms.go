@@ -128,7 +128,7 @@ func (fi *Finder) addRecovery(alarms raised) {
 		return
 	}
 	if alarms["recovery"] == nil {
-		alarms.add(recoveryRunning.of("", &Alarm{Subject: "recovery", Text: "not finished after a restore"}))
+		alarms.add(recoveryRunning.of("", &Alarm{Subject: "recovery", Text: "not finished"}))
 	}
 	if a := alarms["recovery"]; *closed > 0 {
 		a.Remedy = "wait until the recovery ends. An earlier end risks an address conflict for a sleeping device " +
@@ -164,6 +164,15 @@ func addMargin(alarms raised, st *api.ClusterStatus, s *adminv1.GetStatusRespons
 	alarms.add(noMargin.of("", a))
 }
 
+// longDown is the silence after which a node counts as down for long.
+const longDown = 10 * time.Minute
+
+// isThirdVoter reports whether m is one of three voters, and the other two have a quorum.
+func isThirdVoter(st *api.ClusterStatus, m *api.MemberStatus) bool {
+	voters := survival.SiteOf(st.Members).Where(func(m *api.MemberStatus) bool { return m.Voter })
+	return m.Voter && voters.Len() == 3 && st.LossesBearable == 0
+}
+
 // addMembers adds the alarms about members that are not responding, or that report trouble.
 func addMembers(alarms raised, st *api.ClusterStatus) {
 	for i := range st.Members {
@@ -182,6 +191,11 @@ func addMembers(alarms raised, st *api.ClusterStatus) {
 			kind, a.Text, a.Age = nodeNotResponding, "not responding", knownAge(m.LastSeen)
 			if a.Details = a.GetSubject() + " is not responding"; m.LastSeen > 0 {
 				a.Details += ": no contact for " + m.LastSeen.Round(time.Second).String()
+			}
+			// LastSeen is 0 if the node has been down since before this process started.
+			if (m.LastSeen > longDown || m.LastSeen == 0) && isThirdVoter(st, m) {
+				a.Remedy += ". Remove it also if the repair takes long: a take-over after another failure is possible " +
+					"with two voters, but not with three"
 			}
 		case m.Split:
 			kind = bothTookOver

@@ -101,6 +101,10 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 		out = append(out, impaired(impairedPredecessor,
 			oldCluster.of("", &Alarm{Subject: "predecessor", Text: st.Predecessor})))
 	}
+	if st.Successor != "" {
+		out = append(out, impaired(impairedPredecessor,
+			newCluster.of("", &Alarm{Subject: "successor", Text: st.Successor})))
+	}
 	if e.Untaken >= untakenMin && e.UntakenFor > untakenTime {
 		out = append(out, impaired(ImpairedOffers, offersUntaken.of(self, &Alarm{
 			Subject: "offers", Text: fmt.Sprintf("this node has made %d offers in %v, and no client has accepted one",

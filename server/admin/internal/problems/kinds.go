@@ -48,6 +48,7 @@ type alarmKind uint8
 const (
 	bothTookOver alarmKind = iota
 	oldCluster
+	newCluster
 	quorumLost
 	noLeader
 	disksFull
@@ -117,6 +118,9 @@ var alarmKinds = [...]struct {
 		"stop one side, and restore the cluster from the other"},
 	oldCluster: {"old_cluster", stopsAll, "cluster", "The old cluster is still running",
 		"operations/restore.md#the-old-cluster-is-still-running", PredecessorRemedy},
+	newCluster: {"new_cluster", stopsAll, "cluster", "Another cluster serves in place of this one",
+		"operations/restore.md#the-old-cluster-is-still-running",
+		"keep only one of the two clusters: stop every node of the other, and move its data folder aside"},
 	quorumLost: {"quorum_lost", stopsAll, "cluster", "The quorum is lost",
 		"operations/emergency.md#two-nodes-are-down", "start nodes until a majority is running"},
 	noLeader: {"no_leader", stopsAll, "cluster", "The cluster has no leader",
@@ -131,7 +135,7 @@ var alarmKinds = [...]struct {
 		"operations/emergency.md#two-nodes-are-down", "start nodes until a majority runs"},
 	noConfiguration: {"no_configuration", stopsAll, "cluster", "The cluster has no configuration",
 		"operations/configuration.md", "dhcpctl config apply FILE"},
-	recovering: {"recovering", stopsAll, "cluster", "Pools are closed to new devices after a restore",
+	recovering: {"recovering", stopsAll, "cluster", "Pools are closed to new devices during a recovery",
 		"operations/backup.md#recovery-after-a-restore", "wait until the recovery ends, or end it early"},
 	linkDeserted: {"link_deserted", stopsSome, "cluster", "No node serves NAME", "operations/relays.md",
 		"start that node, or connect another node to the link"},
@@ -194,7 +198,7 @@ var alarmKinds = [...]struct {
 		"operations/conflicts.md#many-declined-addresses",
 		"find out why the clients decline (dhcpctl lease list --status declined); when no device uses " +
 			"these addresses, free them with dhcpctl lease clear-declined --all --force"},
-	recoveryRunning: {"recovery_running", weakens, "cluster", "The cluster is recovering after a restore",
+	recoveryRunning: {"recovery_running", weakens, "cluster", "The cluster is recovering after a restore or a take-over",
 		"operations/backup.md#recovery-after-a-restore",
 		"nothing: all pools are open, and the probes end by themselves"},
 	zoneFailing: {"zone_failing", weakens, "cluster", "Names are not written to zone NAME",

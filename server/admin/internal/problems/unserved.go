@@ -63,7 +63,7 @@ func describeUnserved(v storage.View, u *server.UnservedClients) unservedReport 
 			r.reason = "no free prefix"
 		}
 	case outcome.Recovering:
-		r.reason = "its pool is closed while the cluster recovers after a restore"
+		r.reason = "its pool is closed while the cluster recovers after a restore or a take-over"
 	case outcome.NoOpenPool:
 		r.describeClosedPools(v)
 	case outcome.UnknownLink:
@@ -253,7 +253,7 @@ func addShortage(alarms raised, short *shortage.Shortage, r *unservedReport,
 func recoveryAlarm(devices int) *Alarm {
 	return recovering.of("", &Alarm{
 		Subject: "recovery", Remedy: outcome.Recovering.Remedy(), DeviceCount: counted(devices),
-		Text: "new clients get no address from pools that wait for the end of the recovery after a restore",
+		Text: "new clients get no address from pools that wait for the end of a recovery",
 	})
 }
 

@@ -1,0 +1,238 @@
+// Package former lets two clusters with one past notice each other (design/backups.md#the-old-cluster). A
+// cluster that was restored, or that has removed a member after a take-over, keeps calling the old nodes. The
+// calls need no common authority, but only a verified answer or warrant can stop a node.
+//
+//	former.go   the search, and its consequences on both sides
+//	call.go     the calls
+//	service.go  the periods in which this node has had a quorum
+//
+// This package is a shell.
+package former
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/peer"
+
+	"port67/cluster/transport"
+	"port67/cluster/trust"
+	"port67/internal/beat"
+	peerv1 "port67/proto/peer/v1"
+	"port67/storage"
+	"port67/storage/disk"
+)
+
+const (
+	// seekEvery is the pause between two searches. A successor counts as running for heardFor after its call.
+	seekEvery = 2 * time.Second
+	heardFor  = 5 * seekEvery
+	// knocksMax bounds the knocks that a node makes or answers at the same time.
+	knocksMax = 4
+
+	fileServed     = "served"     // the periods with a quorum
+	fileSuperseded = "superseded" // the address of the cluster that has stopped this node
+)
+
+// Options connect a Watch to its node.
+type Options struct {
+	Cluster string
+	Folder  *disk.Folder
+	Logger  *slog.Logger // for warnings that repeat
+	Now     func() time.Time
+	Via     via
+	InTouch func() bool
+	// Sought returns the old nodes, and the wall time at which the last recovery began, or 0.
+	Sought   func() (old []storage.OldMember, began int64)
+	IsMember func(storage.NodeID) bool
+	// Verify returns the identity in a certificate that an authority of this cluster has signed.
+	Verify func(*x509.Certificate) (trust.Identity, error)
+	Halt   func(error)
+	// Split stops this node, because a removed member has served clients too.
+	Split func(rival string)
+}
+
+// Watch is one node's part in the search. It is safe for concurrent use.
+type Watch struct {
+	o      Options
+	knocks chan struct{} // a semaphore
+
+	mu          sync.Mutex
+	service     service
+	superseded  bool
+	predecessor string    // the old nodes that may serve clients
+	successor   string    // the address from which a successor has last called
+	called      time.Time // when it did
+}
+
+// New returns a Watch, and halts the node if a successor has stopped it earlier.
+func New(o Options) *Watch {
+	w := &Watch{o: o, knocks: make(chan struct{}, knocksMax)}
+	if b, err := o.Folder.ReadFile(fileServed); err == nil && json.Unmarshal(b, &w.service.periods) != nil {
+		w.service.periods = nil // A successor then raises an alarm, instead of stopping this node.
+	}
+	if from, err := o.Folder.ReadFile(fileSuperseded); err == nil {
+		w.halt(string(from))
+	}
+	return w
+}
+
+func (w *Watch) halt(from string) {
+	w.superseded = true
+	w.o.Halt(fmt.Errorf("this cluster was replaced by a restored one, at %s, while this node was off or had no "+
+		"quorum: move the contents of %s aside, and join the new cluster. To keep this cluster instead, wipe the "+
+		"restored one, delete %s, and restart this node", from, w.o.Folder.Dir(), w.o.Folder.Path(fileSuperseded)))
+}
+
+// Served returns when this node last had a quorum, in seconds since 1970, or 0 if that is unknown.
+func (w *Watch) Served() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.service.served()
+}
+
+// Found describes the old nodes that may serve clients, and the cluster that serves in place of this one.
+func (w *Watch) Found() (predecessor, successor string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if time.Since(w.called) < heardFor && !w.superseded {
+		successor = "a node at " + w.successor + " belongs to a cluster that has continued without this one, and " +
+			"two clusters would give the same addresses to different clients"
+	}
+	return w.predecessor, successor
+}
+
+// Run searches, and records this node's periods with a quorum, until ctx is done.
+func (w *Watch) Run(ctx context.Context) error {
+	var search sync.WaitGroup
+	defer search.Wait()
+	search.Go(func() {
+		for beat.Sleep(ctx, beat.Until(seekEvery)) {
+			w.search(ctx)
+		}
+	})
+	for more := true; more; {
+		more = beat.Sleep(ctx, beat.Until(time.Second))
+		quorum := w.o.InTouch()
+		w.mu.Lock()
+		content := w.service.note(quorum, w.o.Now().Unix(), !more)
+		w.mu.Unlock()
+		if content != nil {
+			_ = w.o.Folder.WriteFile(fileServed, content) // Other parts report a disk that fails.
+		}
+	}
+	return ctx.Err()
+}
+
+// search calls the old nodes once.
+func (w *Watch) search(ctx context.Context) {
+	old, began := w.o.Sought()
+	var request *peerv1.MeetRequest
+	if w.o.InTouch() { // Otherwise the state may be outdated, and this cluster may be the one that has ended.
+		request = &peerv1.MeetRequest{}
+		if began != 0 {
+			request.AgeSeconds = max(1, w.o.Now().Unix()-began)
+		}
+	}
+	var running []string
+	for _, a := range Seek(ctx, old, request, w.o.Via) {
+		if a.ClusterID == w.o.Cluster && request != nil && w.isRival(a, began) ||
+			a.ClusterID != w.o.Cluster && !a.Reply.GetStopped() {
+			running = append(running, a.String())
+		}
+	}
+	found := ""
+	if len(running) > 0 {
+		found = strings.Join(running, ", ") + ": the old cluster is still running, and two clusters would give the " +
+			"same addresses to different clients"
+		w.o.Logger.Error("a node that this cluster has continued without is running", "error", found,
+			"remedy", "stop that node, and move its data folder aside")
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.predecessor = found
+}
+
+// isRival reports whether a removed member has served clients that the recovery from began does not cover. If
+// its answer is verified, this node stops as after any take-over on both sides.
+func (w *Watch) isRival(a *Answer, began int64) bool {
+	r := a.Reply
+	named, _ := trust.IdentityOf(a.Cert)
+	leads := r.GetLeader() != "" && !w.o.IsMember(storage.NodeID(r.GetLeader()))
+	covered := r.GetServed() != 0 && r.GetServed() < began
+	if w.o.IsMember(storage.NodeID(named.Name)) || !leads && (!r.GetTookOver() || covered) {
+		return false
+	}
+	if _, err := w.o.Verify(a.Cert); err == nil {
+		w.o.Split(a.Name)
+	}
+	return true
+}
+
+// Meet answers the call of another cluster. The caller adds what only it knows to the reply.
+func (w *Watch) Meet(ctx context.Context, in *peerv1.MeetRequest) *peerv1.MeetReply {
+	old, _ := w.o.Sought()
+	if slices.ContainsFunc(old, func(m storage.OldMember) bool { return m.ClusterID == in.GetKnocks() }) {
+		w.limited(func() { w.search(ctx) })
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if p, ok := peer.FromContext(ctx); ok && in.GetSought() == w.o.Cluster && !w.superseded {
+		w.successor, _, _ = net.SplitHostPort(p.Addr.String())
+		w.called = time.Now()
+		if age := in.GetAgeSeconds(); age > 0 && w.service.missed(w.o.Now().Unix(), age) && w.warrants(in) {
+			w.halt(w.successor)
+			_ = w.o.Folder.WriteFile(fileSuperseded, []byte(w.successor)) // Otherwise the next call repeats it.
+		}
+	}
+	return &peerv1.MeetReply{Stopped: w.superseded, Served: w.service.served()}
+}
+
+func (w *Watch) warrants(in *peerv1.MeetRequest) bool {
+	cert, err := x509.ParseCertificate(in.GetWarrant())
+	if err != nil {
+		return false
+	}
+	id, err := w.o.Verify(cert)
+	return err == nil && id.Name == warrantName
+}
+
+// Knocking returns dial, which also knocks wherever a stranger has a member's address. A successor then calls
+// at once, so that old nodes stop before they have elected a leader.
+func (w *Watch) Knocking(dial transport.Dialer) transport.Dialer {
+	return func(ctx context.Context, addr, want, proto string) (net.Conn, error) {
+		conn, err := dial(ctx, addr, want, proto)
+		var handshake interface{ Unacknowledged() bool }
+		if proto != trust.ProtoPeer || !errors.As(err, &handshake) || errors.Is(err, context.DeadlineExceeded) {
+			return conn, err
+		}
+		w.limited(func() {
+			call(ctx, addr, nil, func(cluster string, _ *x509.Certificate) *peerv1.MeetRequest {
+				if w.o.Folder.Has(fileSuperseded) || cluster == w.o.Cluster {
+					return nil
+				}
+				return &peerv1.MeetRequest{Knocks: w.o.Cluster}
+			})
+		})
+		return nil, err
+	}
+}
+
+// limited calls f unless knocksMax such calls are running.
+func (w *Watch) limited(f func()) {
+	select {
+	case w.knocks <- struct{}{}:
+		f()
+		<-w.knocks
+	default:
+	}
+}

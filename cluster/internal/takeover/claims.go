@@ -1,0 +1,185 @@
+package takeover
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	peerv1 "port67/proto/peer/v1"
+	"port67/storage"
+)
+
+// acceptedMax is the number of accepted claims that a node remembers.
+const acceptedMax = 4
+
+// ErrSplit is the reason why a node halts if a rival has taken over too.
+var ErrSplit = errors.New("both sides have taken over")
+
+func names(c *peerv1.TakeOverClaim, id storage.NodeID) bool {
+	return slices.Contains(c.GetAbsent(), string(id))
+}
+
+// Claim returns the claim that this node shows to the other members, or nil.
+func (t *Taker) Claim() *peerv1.TakeOverClaim {
+	c := t.record.Load().GetClaim()
+	if c.GetYielded() && t.o.Voters()[storage.NodeID(c.GetAbsent()[0])] {
+		return nil // The change has failed, or is already undone.
+	}
+	return c
+}
+
+// Standing returns this node's standing, for the other members.
+func (t *Taker) Standing() *peerv1.Standing {
+	s := &peerv1.Standing{Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Serving()}
+	if s.GetClaim() != nil {
+		s.Served = t.o.Served()
+	}
+	return s
+}
+
+// Stopped reports whether a take-over has stopped this node permanently.
+func (t *Taker) Stopped() bool {
+	r := t.record.Load()
+	return r.GetRival() != "" || r.GetOutdoneBy() != ""
+}
+
+// Without reports whether this node has continued without a member, and so may have leases that it lacks.
+func (t *Taker) Without(id storage.NodeID) bool { return names(t.Claim(), id) && t.Alone() }
+
+// Alone reports whether this node has continued without some voter, or has stopped because of that.
+func (t *Taker) Alone() bool {
+	voters := t.o.Voters()
+	return t.record.Load().GetRival() != "" ||
+		slices.ContainsFunc(t.Claim().GetAbsent(), func(id string) bool { return !voters[storage.NodeID(id)] })
+}
+
+// Admits reports whether this node may exchange Raft calls with a member. A member that was absent at a
+// take-over must first accept the claim, because one log could overwrite committed entries of the other. While
+// the take-over runs, it is not admitted at all, so that the stand-in completes a quorum only with all
+// survivors.
+func (t *Taker) Admits(id storage.NodeID) bool {
+	own := t.Claim()
+	switch {
+	case t.record.Load().GetOutdoneBy() != "":
+		return false
+	case !names(own, id):
+		return true
+	}
+	if n, _ := t.o.Member(id); n.Removed { // The peer port refuses it anyway.
+		return true
+	}
+	theirs, earlier, current := t.o.StandingOf(id)
+	return current && !t.running() && !t.conflicts(own, theirs) && (earlier || !t.Awaits(id, theirs))
+}
+
+// Awaits reports whether a member that was absent at a take-over has yet to accept this node's claim.
+func (t *Taker) Awaits(id storage.NodeID, theirs *peerv1.Standing) bool {
+	own := t.Claim()
+	return names(own, id) && own.GetId() != 0 && !own.GetYielded() &&
+		!slices.Contains(theirs.GetAccepted(), own.GetId())
+}
+
+// conflicts reports whether two claims come from halves that have each continued without the other. They do
+// not if one half has accepted the other's claim, and has received entries afterwards. The terms alone prove
+// nothing if a disk was set back.
+func (t *Taker) conflicts(own *peerv1.TakeOverClaim, s *peerv1.Standing) bool {
+	theirs := s.GetClaim()
+	unseen := own.GetId() != 0 && theirs.GetId() != 0 && !slices.Contains(s.GetAccepted(), own.GetId()) &&
+		!slices.Contains(t.record.Load().GetAccepted(), theirs.GetId())
+	return names(theirs, t.o.Self) &&
+		(unseen || theirs.GetLogTerm() <= own.GetTerm() && own.GetLogTerm() <= theirs.GetTerm())
+}
+
+// outlasts reports whether a claim has begun a recovery after the other side last served, so that the recovery
+// covers all leases of that side.
+func outlasts(c *peerv1.TakeOverClaim, other *peerv1.Standing) bool {
+	return c.GetDoubt() != "" && other.GetServed() != 0 && other.GetServed() < c.GetBegan()
+}
+
+// Meet judges the claim of a member against this node. This node accepts the claim, or stops permanently.
+func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing) {
+	claim := theirs.GetClaim()
+	n, _ := t.o.Member(id)
+	if !names(claim, t.o.Self) || n.Removed || t.Stopped() {
+		return
+	}
+	name, own := cmp.Or(n.Name, string(id)), t.Standing()
+	switch conflict := names(own.GetClaim(), id) && t.conflicts(own.GetClaim(), theirs); {
+	case conflict && outlasts(claim, own):
+		t.Outdone(name)
+	case conflict && !outlasts(own.GetClaim(), theirs):
+		t.Split(name)
+	case conflict, claim.GetId() == 0, claim.GetYielded(), slices.Contains(own.GetAccepted(), claim.GetId()):
+	case slices.ContainsFunc(claim.GetPositions(), t.o.Lost):
+		t.Outdone(name)
+	default:
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		_ = t.change(func(r *peerv1.TakeOverRecord) { // After an error, the next round tries again.
+			r.Accepted = append(r.GetAccepted()[max(0, len(r.GetAccepted())+1-acceptedMax):], claim.GetId())
+		})
+	}
+}
+
+// claimant returns the name of a member whose last known claim is against this node, and whether that member
+// runs and serves.
+func (t *Taker) claimant() (name string, now bool) {
+	for _, n := range t.o.Others() {
+		if s, _, current := t.o.StandingOf(n.ID); names(s.GetClaim(), t.o.Self) {
+			return cmp.Or(n.Name, string(n.ID)), current && !s.GetHalted() && t.Claim() == nil
+		}
+	}
+	return "", false
+}
+
+// Doubted returns the highest term below limit in which members have taken over in doubt, or 0. It includes
+// the claims of other members, because an absent node may return and lead before the recovery has begun.
+func (t *Taker) Doubted(limit uint64) (term uint64) {
+	claims := []*peerv1.TakeOverClaim{t.Claim()}
+	for _, n := range t.o.Others() {
+		if s, _, _ := t.o.StandingOf(n.ID); !t.Stopped() && !s.GetHalted() {
+			claims = append(claims, s.GetClaim())
+		}
+	}
+	for _, c := range claims {
+		if c.GetDoubt() != "" && c.GetTerm() < limit {
+			term = max(term, c.GetTerm())
+		}
+	}
+	return term
+}
+
+// Split stops this node permanently, because a rival has taken over too.
+func (t *Taker) Split(rival string) { t.stop(func(r *peerv1.TakeOverRecord) { r.Rival = rival }) }
+
+// Outdone stops this node permanently, because a member has continued without entries that it has committed.
+func (t *Taker) Outdone(by string) { t.stop(func(r *peerv1.TakeOverRecord) { r.OutdoneBy = by }) }
+
+// stop records a reason to halt, because a restart does not undo the damage.
+func (t *Taker) stop(edit func(*peerv1.TakeOverRecord)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.Stopped() {
+		return
+	}
+	if t.change(edit) != nil { // The next start finds the cause again.
+		next := proto.CloneOf(t.record.Load())
+		edit(next)
+		t.record.Store(next)
+	}
+	t.haltIfStopped()
+	t.o.Recheck()
+}
+
+func (t *Taker) haltIfStopped() {
+	switch r := t.record.Load(); {
+	case r.GetRival() != "":
+		t.o.Halt(fmt.Errorf("%w, this node and %s", ErrSplit, r.GetRival()))
+	case r.GetOutdoneBy() != "":
+		t.o.Halt(fmt.Errorf("%s has taken over without leases that only this node has; they stay in its data "+
+			"folder. Follow \"A node has leases that the cluster lacks\" in docs/datacentre.md", r.GetOutdoneBy()))
+	}
+}
