@@ -64,6 +64,7 @@ func (s *service) Abstain(ctx context.Context, _ *peerv1.AbstainRequest) (*peerv
 		return nil, toStatus(fmt.Errorf("%w: the vote stays, because %s would serve no clients alone",
 			storage.ErrRefused, n.info.Name))
 	}
+	n.memberChanges.abstained.Store(new(time.Now()))
 	err := n.taker.Release(ctx, id)
 	if err == nil {
 		n.logger.Info("the other node stops, so this node is the only voter until it is back",
@@ -110,7 +111,8 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 		StandingOf: func(id storage.NodeID) (*peerv1.Standing, bool, bool) { return n.mesh.Standing(id) },
 		Position:   func() *peerv1.HighWaterMark { return fence.ToProto(n.id, fencedNode{n.fence}.Position()) },
 		Lost: func(p *peerv1.HighWaterMark) bool {
-			return n.fence.marks.Get(storage.NodeID(p.GetId())).Ahead(fence.FromProto(p))
+			// A node that follows a leader has marks from after the take-over.
+			return n.Leader() == "" && n.fence.marks.Get(storage.NodeID(p.GetId())).Ahead(fence.FromProto(p))
 		},
 		Doubt: func(claimed bool) string {
 			_, followed := n.clusterClock.LeaderBound()

@@ -3,11 +3,13 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"port67/internal/storage/survival"
 	"port67/storage"
 )
 
@@ -33,11 +35,12 @@ func whole(t *testing.T, all []*member) {
 }
 
 // takesOver repeats the command until the absent nodes have been silent for long enough.
-func (m *member) takesOver() {
+func (m *member) takesOver() (c survival.Continued) {
 	m.t.Helper()
 	var last string
 	eventually(m.t, m.info.Name+" takes over", func() bool {
-		_, _, err := m.TakeOver(patient(m.t), true, false)
+		var err error
+		c, err = m.Continue(patient(m.t), survival.Wish{})
 		if refusal := fmt.Sprint(err); refusal != last {
 			m.t.Log("take-over:", refusal)
 			last = refusal
@@ -47,6 +50,55 @@ func (m *member) takesOver() {
 		}
 		return err == nil
 	})
+	return c
+}
+
+// wantRecovery checks whether the pools are closed, and opens them.
+func (m *member) wantRecovery(want bool) {
+	m.t.Helper()
+	if err := m.Barrier(patient(m.t)); err != nil {
+		m.t.Fatal(err)
+	}
+	m.Read(func(v storage.View) {
+		if got := v.Recovery() != 0; got != want {
+			m.t.Errorf("%s: recovering is %v, want %v", m.info.Name, got, want)
+		}
+	})
+	m.mustPropose(storage.EndRecovery{})
+}
+
+func (m *member) stopsBecause(why string) {
+	m.t.Helper()
+	eventually(m.t, m.info.Name+" stops because "+why, func() bool { return strings.Contains(m.trouble(), why) })
+}
+
+// hasOnDisk stops the node, and checks that its data folder has the lease of client i.
+func (m *member) hasOnDisk(i int) {
+	m.t.Helper()
+	_ = m.kill()
+	s, err := Salvage(m.dir)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	if _, has := storage.ViewOf(s).Lease(bind(i).Addr); !has {
+		m.t.Errorf("%s has lost the lease of client %d", m.info.Name, i)
+	}
+}
+
+// image copies the data folder of a node, and returns a function that sets the stopped node back to the copy.
+func (m *member) image() (setBack func()) {
+	m.t.Helper()
+	_ = m.kill()
+	image := m.t.TempDir()
+	if err := os.CopyFS(image, os.DirFS(m.dir)); err != nil {
+		m.t.Fatal(err)
+	}
+	m.back()
+	return func() {
+		if err := errors.Join(os.RemoveAll(m.dir), os.CopyFS(m.dir, os.DirFS(image))); err != nil {
+			m.t.Fatal(err)
+		}
+	}
 }
 
 func (m *member) back() {
@@ -87,6 +139,7 @@ func TestTakeOver_P2(t *testing.T) {
 					m.back()
 				}
 				here[0].takesOver()
+				here[0].wantRecovery(turn == 1)
 				here[0].mustPropose(bind(2*turn + 1))
 				for _, m := range absent {
 					m.back()
@@ -117,8 +170,31 @@ func TestTakeOver_RefusedForAMinorityAndAMajority(t *testing.T) {
 	refusedBecause("only 1 of 3 voters answers, and n2 and n3 may have acknowledged leases")
 }
 
-// Neither log overwrites the other, and both nodes stop serving.
-func TestTakeOver_BothSides(t *testing.T) {
+// A node from an old image takes over. The other node keeps the leases that it would have to drop.
+func TestTakeOver_P1_FromAnImage(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	setBack := all[0].image()
+	all[1].mustPropose(bind(0))
+	pass(time.Second) // The marks follow the next report.
+	_, _ = all[1].kill(), all[0].kill()
+	setBack()
+	all[0].back()
+	if c := all[0].takesOver(); !strings.Contains(c.Doubt, "old image") {
+		t.Errorf("the doubt is %q", c.Doubt)
+	}
+	all[0].wantRecovery(true)
+	for range 2 {
+		all[1].back()
+		all[1].stopsBecause("n1 has taken over without leases")
+		pass(2 * time.Second)
+		all[1].hasOnDisk(0)
+	}
+	all[0].mustPropose(bind(1))
+}
+
+// The recovery of the second take-over covers the first, so only the node that returns stops.
+func TestTakeOver_P1_OneAfterTheOther(t *testing.T) {
 	t.Parallel()
 	all := clusterOf(t, 2)
 	_ = all[1].kill()
@@ -126,26 +202,83 @@ func TestTakeOver_BothSides(t *testing.T) {
 	all[0].mustPropose(bind(0))
 	_ = all[0].kill()
 	all[1].back()
-	if _, _, err := all[1].TakeOver(patient(t), false, false); !strings.Contains(fmt.Sprint(err), "n1 may have taken over") {
-		t.Fatalf("after a restart: got %v, want a refusal", err)
-	}
 	all[1].takesOver()
-	all[1].mustPropose(bind(1))
+	all[1].wantRecovery(true)
 	all[0].back()
-	pass(3 * time.Second) // Without the claims, the higher term would have won by now.
-	for i, m := range all {
-		eventually(t, m.info.Name+" stops serving", func() bool { return strings.HasPrefix(m.trouble(), "both sides") })
-		if !slices.ContainsFunc(m.Status().Members, func(s MemberStatus) bool { return s.Split }) {
-			t.Errorf("%s: no member of the status is marked as split", m.info.Name)
-		}
-		m.Read(func(v storage.View) {
-			if _, has := v.Lease(bind(1 - i).Addr); has {
-				t.Errorf("n%d has applied the log of the other side", i+1)
+	all[0].stopsBecause("n2 has taken over without leases")
+	pass(3 * time.Second)
+	all[1].mustPropose(bind(1))
+	all[0].hasOnDisk(0)
+}
+
+// Neither log overwrites the other, and both nodes stop serving, even if one has removed the other.
+func TestTakeOver_BothSides(t *testing.T) {
+	t.Parallel()
+	for name, removes := range map[string]bool{"as members": false, "after a removal": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			all := clusterOf(t, 2)
+			ids := []storage.NodeID{all[0].id, all[1].id}
+			for i, m := range all { // Each serves before and after the take-over of the other.
+				_, _ = all[0].kill(), all[1].kill()
+				m.back()
+				m.takesOver()
+				m.wantRecovery(true)
+				m.mustPropose(bind(i))
+				if removes && i == 1 {
+					eventually(t, "the removal", func() bool { return m.RemoveNode(patient(t), ids[0]) == nil })
+				}
+			}
+			_ = all[1].kill()
+			all[0].back()
+			pass(2 * time.Second)
+			all[0].mustPropose(bind(2))
+			all[1].back()
+			all[1].stopsBecause("both sides")
+			all[0].stopsBecause("taken over")
+			if !slices.ContainsFunc(all[1].Status().Members, func(s MemberStatus) bool { return s.Split }) {
+				t.Error("no member of the status is marked as split")
+			}
+			for i, m := range all {
+				m.hasOnDisk(i)
+			}
+			if all[1].back(); all[1].Serving() {
+				t.Error("n2 serves again after a restart")
 			}
 		})
 	}
-	_, _ = all[0].kill(), all[1].kill()
-	if all[0].back(); all[0].Serving() {
-		t.Error("n1 serves again after a restart")
+}
+
+// A node that waits to rejoin has no vote that counts.
+func TestTakeOver_BesideANodeThatHasLostData(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	setBack := all[1].image()
+	all[0].mustPropose(bind(0))
+	pass(time.Second)
+	_ = all[1].kill()
+	setBack()
+	all[1].back()
+	all[1].stopsBecause("rolled back")
+	eventually(t, "a lost quorum", func() bool { return all[0].Status().LossesBearable < 0 })
+	all[0].takesOver()
+	all[0].wantRecovery(false)
+	all[0].wantLeases(0, 1)
+}
+
+// Each of two voters stops cleanly in turn, and the other keeps its quorum.
+func TestLeave_OneOfTwoGivesUpItsVote(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	for i, m := range all {
+		eventually(t, "buckets", func() bool { return all[1-i].Shares() })
+		if err := errors.Join(m.Leave(patient(t)), m.kill()); err != nil {
+			t.Fatal(err)
+		}
+		pass(time.Second)
+		all[1-i].mustPropose(bind(i))
+		m.back()
+		whole(t, all)
+		m.wantLeases(0, i+1)
 	}
 }

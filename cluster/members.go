@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -147,7 +148,7 @@ func (n *Node) endDrain(ctx context.Context) error {
 }
 
 // memberChanges adds, replaces and removes members while this node leads. cluster/policy decides whether a
-// change is allowed. All fields except replacing are constant.
+// change is allowed. All fields except the last two are constant.
 type memberChanges struct {
 	*localNode
 	raft         *raftNode
@@ -163,6 +164,8 @@ type memberChanges struct {
 	taker        *takeover.Taker
 	// replacing is held while this node, as leader, replaces a member, so that replacements do not overlap.
 	replacing sync.Mutex
+	// abstained is the time at which the other of two voters has last given up its vote; nil: never.
+	abstained atomic.Pointer[time.Time]
 }
 
 // waitDrained waits until id owns no buckets, or no other node may own any.
@@ -281,6 +284,9 @@ func (c *memberChanges) clusterView(listening time.Time) *policy.Cluster {
 			c.health.Describe(&m, listening, now)
 			ack := c.raft.transport.LastAck(raft.ServerID(m.ID))
 			m.Deaf = now.Sub(ack.Began) > aliveMax || ack.Index+policy.CaughtUp < c.raft.LastIndex()
+			if at := c.abstained.Load(); at != nil && c.health.Peer(m.ID).StableSince.Before(*at) {
+				m.Deaf = true // This process is about to stop, so only its successor can have the vote.
+			}
 			if m.Voter && c.leadership.deaf(m.ID) {
 				m.Trouble = cmp.Or(m.Trouble, deafTrouble)
 			}

@@ -189,6 +189,9 @@ func seenByLeader(all []*peerv1.MemberHealth) []health.MemberHealth {
 // has restored it as many times, replication is stuck, so this node gives up its membership (G5).
 func (r *reporter) learnFromLeader(leader storage.NodeID, reply *peerv1.HealthReportReply) {
 	term := reply.GetTerm()
+	if leader != r.leader.current().id {
+		return // It may have taken over, and this node must judge that by its earlier marks.
+	}
 	r.fence.marks.Raise(leader, policy.LogPosition{Term: term, Index: reply.GetApplied(), Voted: term})
 	for _, h := range reply.GetHealth() {
 		if id := storage.NodeID(h.GetId()); id != r.id {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"port67/cluster/logcodec"
 	"port67/storage"
@@ -153,17 +154,63 @@ func TestRevive_P1_RefusesBesideTheOldCluster(t *testing.T) {
 	refused("second start", open())
 	stop(old)
 	again(m)
-	again(old)
-	eventually(t, "a report of the old node", func() bool {
-		return strings.Contains(m.Status().Predecessor, old.info.PeerListen)
-	})
-	stop(old)
-	eventually(t, "the end of the report", func() bool { return m.Status().Predecessor == "" })
 	m.mustPropose(storage.EndRecovery{})
 	eventually(t, "a record of the end", func() bool { return m.data.folder.Has(fileRecovered) })
 	stop(m)
 	again(old)
 	again(m)
+}
+
+// A node that was off during a restore stops when it meets the new cluster, even after the recovery.
+func TestRevive_P1_StopsANodeThatWasOff(t *testing.T) {
+	t.Parallel()
+	old, m := found(t), newMember(t, "new")
+	backup := stateOf(t, old)
+	eventually(t, "a record of the quorum", func() bool { return old.former.Served() != 0 })
+	_ = old.kill()
+	pass(3 * time.Second)
+	if _, err := Revive(m.dir, m.info, nil, backup); err != nil {
+		t.Fatal(err)
+	}
+	m.start()
+	m.mustPropose(storage.EndRecovery{})
+	pass(2 * time.Second)
+	old.back()
+	old.stopsBecause("replaced by a restored one")
+	eventually(t, "no alarm", func() bool { return m.Status().Predecessor == "" })
+	_, _ = old.kill(), m.kill()
+	if old.back(); old.Serving() {
+		t.Error("the old node serves again after a restart")
+	}
+}
+
+// A cluster that has served during a restore keeps serving, and both clusters report the other.
+func TestRevive_P1_NeverStopsAWorkingCluster(t *testing.T) {
+	t.Parallel()
+	old, m := found(t), newMember(t, "new")
+	_ = old.kill()
+	backup, err := Salvage(old.dir)
+	if err == nil {
+		_, err = Revive(m.dir, m.info, nil, backup)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	hidden := newMember(t, "hidden") // The old node serves at an address that the new cluster does not know.
+	old.listen = hidden.listen
+	old.start()
+	pass(4 * time.Second)
+	m.start()
+	m.mustPropose(storage.Tick{})
+	pass(2 * time.Second)
+	_ = old.kill()
+	old.back()
+	eventually(t, "both reports", func() bool {
+		return strings.Contains(m.Status().Predecessor, old.info.PeerListen) && old.Status().Successor != ""
+	})
+	old.mustPropose(bind(0))
+	m.mustPropose(storage.ForgetOldMembers{})
+	eventually(t, "the end of the search", func() bool { return m.Status().Predecessor == "" })
 }
 
 // TestSeekOld_OnlyTheOldClusterCounts: the addresses of the old members may be closed, silent, or in use by

@@ -16,6 +16,7 @@ import (
 
 	"port67/cluster/ctime"
 	"port67/cluster/fence"
+	"port67/cluster/internal/takeover"
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
 	"port67/cluster/transport"
@@ -101,6 +102,7 @@ func (s *seat) begin(id string) {
 	s.members.Learn(others)
 	s.fence = &startupCheck{Fence: fence.New()}
 	s.fence.Open()
+	s.taker, _ = takeover.New(takeover.Options{Others: func() []storage.Node { return nil }}, nil)
 	s.addParts()
 	s.data.store = disk.NewLog(s.logs, nil)
 	s.data.store.SendAhead(s.raft.leadsOthers)

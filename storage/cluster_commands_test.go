@@ -53,13 +53,13 @@ func TestNodes(t *testing.T) {
 	}
 	w.want(Internal, PutNode{Node{}})
 	w.want(WrongLevel, PutNode{node("node-c", func(n *Node) { n.Level = 0 })})
-	w.want(NoSuchNode, RemoveNode{"node-c"})
+	w.want(NoSuchNode, RemoveNode{ID: "node-c"})
 	w.want(NoSuchNode, DrainNode{"node-c", true})
-	w.must(RemoveNode{nodeB})
-	w.must(RemoveNode{nodeB})
+	w.must(RemoveNode{ID: nodeB})
+	w.must(RemoveNode{ID: nodeB})
 	w.want(NoSuchNode, PutNode{node(nodeB)})
 	w.want(NoSuchNode, DrainNode{nodeB, true})
-	w.want(Internal, RemoveNode{nodeA})
+	w.want(Internal, RemoveNode{ID: nodeA})
 	if id, ok := w.view().OwnerOfAddress(addr("192.0.2.1")); !ok || id != nodeB {
 		t.Errorf("192.0.2.1 belongs to %q: a removed node's identifier stays ours (HA-001)", id)
 	}
@@ -148,7 +148,7 @@ func TestSetLevel_P16(t *testing.T) {
 	w.want(WrongLevel, SetLevel{Level + 2})
 	w.must(SetLevel{Level + 1})
 	w.want(WrongLevel, PutNode{node("node-c")})
-	w.must(RemoveNode{nodeB})
+	w.must(RemoveNode{ID: nodeB})
 	w.must(SetLevel{Level + 2})
 	w.must(SetLevel{Level + 2})
 	w.want(WrongLevel, SetLevel{Level + 1})
@@ -194,7 +194,7 @@ func TestSetConfig_P16_NeedsItsLevel(t *testing.T) {
 func everyKind() []Command {
 	return []Command{
 		Offer{}, Bind{}, Extend{}, Release{}, Decline{}, Tick{}, SetConfig{}, DeleteLease{}, ReleaseLease{},
-		TakeLease{}, ClearDeclined{}, AdvanceTime{}, EndRecovery{}, SetBuckets{}, Found{}, PutNode{}, RemoveNode{}, DrainNode{},
+		TakeLease{}, ClearDeclined{}, AdvanceTime{}, EndRecovery{}, BeginRecovery{}, ForgetOldMembers{}, SetBuckets{}, Found{}, PutNode{}, RemoveNode{}, DrainNode{},
 		AddToken{}, UseToken{}, SetLevel{}, Checkpoint{}, ReplaceNode{}, PutAccount{}, DeleteAccount{},
 		AddAPIToken{}, RevokeAPIToken{}, Audited{Command: Tick{}},
 		LeadZones{}, NoteRecords{}, PutZoneKey{}, DeleteZoneKey{}, RetryNames{}, Conclude{}, ChangeAuthority{},

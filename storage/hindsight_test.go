@@ -107,7 +107,7 @@ func TestHindsight_P1_AnUncommittedCheckpoint(t *testing.T) {
 	w.startedAt(noon+2*hour).want(HolderWaits, selecting(4, aKnown))
 }
 
-func TestPredecessor_IsKnownUntilTheRecoveryEnds(t *testing.T) {
+func TestPredecessor_IsKnownUntilItIsForgotten(t *testing.T) {
 	old := officeWithClient4(t)
 	joined := Node{ID: "joined", Name: "n9", PeerAddr: "n9:1", Level: Level}
 	w := preparedAt(t, noon, old.backupAtNoon(), foreseen(1, PutNode{joined})).startedAt(noon)
@@ -117,7 +117,31 @@ func TestPredecessor_IsKnownUntilTheRecoveryEnds(t *testing.T) {
 	}
 	w.must(EndRecovery{})
 	w.must(w.view().Checkpoint(noon + 60))
-	if len(w.view().OldMembers()) > 0 || len(w.restored().s.predecessor.members) > 0 {
-		t.Error("the old members are kept after the recovery")
+	if got := w.restored().view().OldMembers(); len(got) != want {
+		t.Errorf("after the recovery: old members %+v, want %d", got, want)
+	}
+	if w.must(ForgetOldMembers{}); len(w.restored().view().OldMembers()) > 0 {
+		t.Error("the old members are kept although they are wiped")
+	}
+}
+
+// A take-over in doubt treats the state like a backup, once. The other side may have replaced the last entries.
+func TestAfterTakeOver_P1(t *testing.T) {
+	const late, unknown = "10.67.0.13", "10.67.0.14"
+	w := officeWithClient4(t)
+	w.after(600, selecting(5, late))
+	w.must(w.view().Checkpoint(noon))
+	begin, due := w.view().AfterTakeOver(3, noon+60)
+	if w.must(begin); !due {
+		t.Fatal("no recovery is due")
+	}
+	w = w.restored()
+	w.must(selecting(4, aKnown))
+	w.want(HolderWaits, selecting(5, late))
+	w.want(HolderWaits, selecting(6, unknown))
+	w.must(bindIn(Renewing, 6, unknown))
+	w.must(EndRecovery{})
+	if _, due := w.view().AfterTakeOver(3, noon+hour); due || w.must(begin).Refusal != Granted || w.view().Recovery() != 0 {
+		t.Error("the same take-over begins a second recovery")
 	}
 }

@@ -76,6 +76,8 @@ func story() []storage.Entry {
 	level4.Level = 4
 	level5 := latest
 	level5.Level = 5
+	level6 := level5
+	level6.Level = 6
 	authority := []byte{0x30, 0x83}
 	host, router := clients[0], clients[0]
 	host.Key = lease.AddressesKey(1, []byte("\x00\x04duid"))
@@ -232,6 +234,9 @@ func story() []storage.Entry {
 				Records: 67, Refused: 1, Problems: "row 2: no address", Ended: true, Losses: 12, Digest: "0a1b", Trouble: "status 403",
 			}},
 			storage.PauseSource{Name: "netbox", Paused: true}),
+		one(t+480, storage.PutNode{Node: level6}, storage.SetLevel{Level: 6},
+			storage.BeginRecovery{Term: 7, Since: t + 420, Wall: 1_800_000_480}, storage.ForgetOldMembers{},
+			storage.RemoveNode{ID: n2.ID, Sought: true}),
 	}
 }
 

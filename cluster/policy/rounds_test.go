@@ -82,6 +82,7 @@ func TestPromotions_G10(t *testing.T) {
 		{"it was behind", func(m *Member) { m.Applied -= CaughtUp + 1 }, "[]"},
 		{"it was a little behind", func(m *Member) { m.Applied -= CaughtUp }, "[10 11 12]"},
 		{"it was silent", func(m *Member) { m.Silent = 1001 }, "[]"},
+		{"it could not be called", func(m *Member) { m.Deaf = true }, "[]"},
 		{"it was in trouble", func(m *Member) { m.Trouble = "ill" }, "[]"},
 		{"it is removed", func(m *Member) { m.Removed = true }, "[]"},
 	} {

@@ -382,14 +382,14 @@ func (t *tool) clusterRecoveryEnd() *cobra.Command {
 	var probe bool
 	c := &cobra.Command{
 		Use:   "end",
-		Short: "Let new clients get addresses after a restore",
-		Long: `End the recovery after a restore, so that new clients get addresses at once. Without
-this command, each pool opens when all leases that it may have granted after the backup
-have expired; dhcpctl cluster status shows the time. Clients keep the leases that are in
-the backup in either case.
+		Short: "Let new clients get addresses during a recovery",
+		Long: `End the recovery after a restore or a take-over, so that new clients get addresses at
+once. Without this command, each pool opens when all leases have expired that the cluster
+may not know; dhcpctl cluster status shows the time. Clients keep the leases that the
+cluster knows in either case.
 
 Ending the recovery is safe if this cluster knows every address that is in use, for
-example because all devices were off or all have renewed since the restore. Otherwise
+example because all devices were off or all have renewed since it began. Otherwise
 two devices may get the same address.
 
 With --probe, the cluster first checks each IPv4 address with ARP and ping, even if

@@ -163,6 +163,7 @@ func causes() map[string]cause {
 	for kind, f := range map[string]cause{
 		"both_took_over":  seen(func(st *admin.ClusterStatus) { st.Members[1].Trouble, st.Members[1].Split = "split", true }),
 		"old_cluster":     seen(func(st *admin.ClusterStatus) { st.Predecessor = "n9 runs" }),
+		"new_cluster":     seen(func(st *admin.ClusterStatus) { st.Successor = "a node at 10.67.0.9 runs" }),
 		"no_leader":       seen(func(st *admin.ClusterStatus) { st.Leader = "" }),
 		"disks_full":      seen(func(st *admin.ClusterStatus) { st.DisksFull = true }),
 		"commits_stalled": seen(func(st *admin.ClusterStatus) { st.CommitWait = time.Minute }),

@@ -282,11 +282,14 @@ func TestLayout_TwoMachines(t *testing.T) {
 	r.must(r.Partition(t.Context(), 2, Peers))
 	takeOver("the other node is only cut off", leader, func() { r.must(r.Heal(t.Context(), 2)) })
 
-	for _, n := range r.Nodes() { // An upgrade pauses new leases while each node restarts.
+	for _, n := range r.Nodes() { // Each node gives up its vote before it stops.
 		began := time.Now()
 		r.must(n.Terminate(t.Context()))
+		r.served("while "+n.Name+" is stopped", servedWithin)
 		n.Daemon = nextRelease(t)
 		r.restart(n.Index)
+		r.must(r.WaitVoters(t.Context(), n.Index, 2))
+		r.says(n.Index, "cluster upgrade wait --steady 1s", `the next node can be upgraded`)
 		r.served("upgrade of "+n.Name, servedWithin)
 		t.Logf("FIGURE the upgrade of %s takes %v", n.Name, time.Since(began).Round(100*time.Millisecond))
 	}

@@ -29,7 +29,7 @@ groups:
         annotations: {summary: The cluster commits nothing, description: *status}
 
       - alert: Port67OldCluster
-        expr: job:port67_problems:max{kind="old_cluster"}
+        expr: job:port67_problems:max{kind=~"old_cluster|new_cluster"}
         for: 15s
         annotations: {summary: A node of the old cluster is running, description: *status}
 

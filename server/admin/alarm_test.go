@@ -192,7 +192,7 @@ func TestRecovery_IsNotExhaustion(t *testing.T) {
 	}
 	s.send(5, "10.72.0.1", outcome.NoOpenPool)
 	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()},
-		"CRITICAL Pools are closed to new devices after a restore (9)", "WARNING One more failure stops new leases")
+		"CRITICAL Pools are closed to new devices during a recovery (9)", "WARNING One more failure stops new leases")
 	found, _ := s.look()
 	for _, f := range found {
 		if text := f.GetText() + f.GetOutcome(); strings.Contains(text, "free") || strings.Contains(text, "exhausted") {

@@ -132,7 +132,7 @@ func changingCalls(recipient string) [][2]string {
 		{"RenewCertificate", `node: "n2"`}, {"AddAuthority", ""}, {"RetireAuthority", ""},
 		{"TransferLeadership", `node: "n2"`}, {"ForgetRelay", `address: "10.68.0.1"`}, {"TakeOver", ""},
 		{"RemoveNode", `node: "n3"`}, {"MuteAlarm", `alarm: "no_margin" duration {seconds: 600} reason: "a pair"`},
-		{"UnmuteAlarm", `alarm: "no_margin"`}, {"EndRecovery", ""},
+		{"UnmuteAlarm", `alarm: "no_margin"`}, {"EndRecovery", ""}, {"ForgetOldNodes", ""},
 	}
 }
 

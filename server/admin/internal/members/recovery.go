@@ -3,6 +3,7 @@ package members
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -96,11 +97,14 @@ func (s *Service) EndRecovery(ctx context.Context, req *adminv1.EndRecoveryReque
 	return &adminv1.EndRecoveryResponse{}, nil
 }
 
-// oldNodes names the nodes that the cluster looks for.
+// oldNodes names the nodes that the cluster looks for. An old node whose address a member has cannot return.
 func (s *Service) oldNodes() (names []string) {
 	s.Cluster.Read(func(v storage.View) {
 		for _, m := range v.OldMembers() {
-			names = append(names, m.Name+" at "+m.PeerAddr)
+			reused := func(n storage.Node) bool { return !n.Removed && n.PeerAddr == m.PeerAddr }
+			if !slices.ContainsFunc(v.Nodes(), reused) {
+				names = append(names, m.Name+" at "+m.PeerAddr)
+			}
 		}
 	})
 	return names

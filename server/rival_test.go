@@ -1,0 +1,51 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"port67/server/outcome"
+)
+
+type quorum struct {
+	Timekeeper
+	has bool
+}
+
+func (q *quorum) InTouch() bool { return q.has }
+
+func TestServedElsewhere(t *testing.T) {
+	type message struct {
+		after   time.Duration
+		accepts bool
+		ends    outcome.Outcome
+	}
+	seeks, accepts := message{0, false, outcome.OutOfTouch}, message{0, true, outcome.NoQuorum}
+	for name, c := range map[string]struct {
+		messages []message
+		want     bool
+	}{
+		"a client accepts an offer":            {[]message{seeks, accepts}, true},
+		"two relay agents copy its request":    {[]message{seeks, accepts, accepts}, true},
+		"it restarts later":                    {[]message{seeks, accepts, {time.Minute, false, outcome.OutOfTouch}}, true},
+		"it only asks":                         {[]message{seeks, seeks}, false},
+		"it gets no ACK":                       {[]message{seeks, accepts, {4 * time.Second, true, outcome.NoQuorum}}, false},
+		"its offer is from before the failure": {[]message{accepts}, false},
+		"it prefers a foreign server":          {[]message{seeks, {0, true, outcome.OtherServer}}, false},
+		"it has a booking":                     {[]message{seeks, {4 * time.Second, false, outcome.Offered}, accepts}, false},
+	} {
+		q, at := &quorum{}, time.Unix(1e9, 0)
+		s := &Server{time: q}
+		for _, m := range c.messages {
+			at = at.Add(m.after)
+			s.noteRival(67, m.accepts, m.ends, at)
+		}
+		if got := s.ServedElsewhere(); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+		q.has = true
+		if s.noteRival(68, false, outcome.Offered, at); s.ServedElsewhere() {
+			t.Errorf("%s: the sign outlasts the return of the quorum", name)
+		}
+	}
+}
