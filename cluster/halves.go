@@ -27,14 +27,14 @@ func (n *Node) TakeOver(ctx context.Context, afterRestart, validateOnly bool,
 	return c.Survivors, c.Absent, err
 }
 
-// Continue continues the cluster after exactly half of its voters have failed. It must never be called on both
-// halves while both run.
+// Continue continues the cluster after exactly half of its voters have failed. It must never be called on
+// both halves while both run.
 func (n *Node) Continue(ctx context.Context, wish survival.Wish) (survival.Continued, error) {
 	return n.taker.TakeOver(ctx, wish)
 }
 
-// abstain gives up this node's vote if it is one of two voters, so that the other keeps a quorum when this node
-// stops. The leader gives the vote back when the node has returned and caught up.
+// abstain gives up this node's vote if it is one of two voters, so that the other keeps a quorum when this
+// node stops. The leader gives the vote back when the node has returned and caught up.
 func (n *Node) abstain(ctx context.Context) error {
 	for voters := n.members.Voters(); len(voters) == 2 && voters[n.id]; voters = n.members.Voters() {
 		err := errNotLeader
@@ -156,7 +156,8 @@ func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error
 	for _, node := range n.members.All() {
 		if !n.members.ToldRemoved(node.ID) { // The state of a node that has just started is outdated.
 			alive := node.ID == n.id || n.mesh.Calls(node.ID)
-			all = append(all, MemberStatus{Node: node, Voter: voters[node.ID], Alive: alive, Halted: n.isHalted(node.ID)})
+			m := MemberStatus{Node: node, Voter: voters[node.ID], Alive: alive, Halted: n.isHalted(node.ID)}
+			all = append(all, m)
 		}
 	}
 	return all, nil

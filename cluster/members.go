@@ -220,7 +220,8 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 		return errNotLeader
 	}
 	silent := time.Since(c.health.Peer(id).LastContact) >= c.timing.ContactTimeout
-	sought := silent && c.taker.Without(id) && !c.taker.Claim().GetYielded() && c.replica.level() >= feature.Rivals
+	sought := silent && c.taker.Without(id) && !c.taker.Claim().GetYielded() &&
+		c.replica.level() >= feature.Rivals
 	if !silent {
 		if _, err := c.proposer.propose(ctx, storage.DrainNode{ID: id, Drained: true}); err != nil {
 			return err

@@ -65,8 +65,8 @@ func (s *Server) noteRival(client uint64, accepts bool, o outcome.Outcome, at ti
 	}
 }
 
-// ServedElsewhere reports whether new clients have evidently got addresses from another member since this node
-// last had a quorum.
+// ServedElsewhere reports whether new clients have evidently got addresses from another member since this
+// node last had a quorum.
 func (s *Server) ServedElsewhere() bool {
 	s.rival.mu.Lock()
 	defer s.rival.mu.Unlock()

@@ -100,8 +100,8 @@ func (BeginRecovery) command() {}
 const uncommittedMax lease.Instant = 60
 
 // AfterTakeOver returns the command that a new leader commits before any other, if nodes that could not prove
-// that their log was current have taken over in a term. It returns false once that command is applied. wall is
-// the wall time in seconds since 1970.
+// that their log was current have taken over in a term. It returns false once that command is applied. wall
+// is the wall time in seconds since 1970.
 func (v View) AfterTakeOver(term uint64, wall int64) (Command, bool) {
 	due := v.s.level >= feature.Rivals && term > v.s.predecessor.tookOver
 	return BeginRecovery{Term: term, Since: v.s.clock - min(v.s.clock, uncommittedMax), Wall: wall}, due

@@ -128,7 +128,8 @@ func (e *encoder) clusterCommand(m *raftlogv1.Command, c storage.Command) {
 	case storage.PutNode:
 		m.Kind = &raftlogv1.Command_PutNode{PutNode: &raftlogv1.PutNode{Node: e.node(c.Node)}}
 	case storage.RemoveNode:
-		m.Kind = &raftlogv1.Command_RemoveNode{RemoveNode: &raftlogv1.RemoveNode{Id: []byte(c.ID), Sought: c.Sought}}
+		remove := &raftlogv1.RemoveNode{Id: []byte(c.ID), Sought: c.Sought}
+		m.Kind = &raftlogv1.Command_RemoveNode{RemoveNode: remove}
 	case storage.ReplaceNode:
 		m.Kind = &raftlogv1.Command_ReplaceNode{ReplaceNode: &raftlogv1.ReplaceNode{
 			Old: []byte(c.Old), Node: e.node(c.Node),

@@ -43,8 +43,8 @@ func (s Startup) Silent() (silent []storage.NodeID) {
 
 // Confirmed reports whether the node may vote and serve. All other voters must have answered or, if Late is
 // set, enough of them to form a majority with this node. It does not wait for members without a vote, because
-// its knowledge of them may be outdated. A node that knows no voters waits for all members, and the only voter
-// gives them time to answer, because no other node can know that it is outdated.
+// its knowledge of them may be outdated. A node that knows no voters waits for all members, and the only
+// voter gives them time to answer, because no other node can know that it is outdated.
 func (s Startup) Confirmed() bool {
 	voters := s.voters()
 	known := map[storage.NodeID]bool{s.Self: true}

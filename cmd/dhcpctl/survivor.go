@@ -91,12 +91,12 @@ func takeOverQuestion(r *adminv1.TakeOverResponse) string {
 	question := fmt.Sprintf("Continue with %s, and without %s? ", prose.List(r.GetSurvivors(), "and"),
 		prose.List(r.GetAbsent(), "and"))
 	if r.GetDoubt() == "" {
-		return question + "That is safe only if nobody has run this command on " + absent + " since the failure, " +
-			"or will. If you cannot rule out the past, answer no, and use --close-pools. Are you sure?"
+		return question + "That is safe only if nobody has run this command on " + absent + " since the " +
+			"failure, or will. If you cannot rule out the past, answer no, and use --close-pools. Are you sure?"
 	}
-	return question + "Leases may be missing here, because " + r.GetDoubt() + ". So new clients get no address " +
-		"from a pool for about twice its lease time. That is safe if the clock here is right, and " + absent +
-		" does not serve alone from now on. Are you sure?"
+	return question + "Leases may be missing here, because " + r.GetDoubt() + ". So new clients get no " +
+		"address from a pool for about twice its lease time. That is safe if the clock here is right, and " +
+		absent + " does not serve alone from now on. Are you sure?"
 }
 
 func takeOverResult(r *adminv1.TakeOverResponse) string {

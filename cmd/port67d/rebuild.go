@@ -113,9 +113,9 @@ func rebuildCommands(s *nodeSettings, p *process, v localData) []string {
 		return nil // The node has just joined, so it has nothing to restore.
 	}
 	if s.Witness {
-		lines = append(lines, "# "+s.Name+" is a witness, which serves no clients. If clients can reach this machine,",
-			"# first set witness: off in its node file. Otherwise copy its data folder to a machine that they",
-			"# reach, and continue there with \"Everything is down\" in docs/operations/emergency.md.")
+		lines = append(lines, "# "+s.Name+" is a witness, which serves no clients. If clients can reach this",
+			"# machine, first set witness: off in its node file. Otherwise copy its data folder to a machine that",
+			"# they reach, and continue there with \"Everything is down\" in docs/operations/emergency.md.")
 	}
 	if p.pid == 1 { // A container ends with this process, and its image has no shell.
 		return append(lines, "# "+s.Name+" runs in a container: see docs/operations/backup.md, Containers.")

@@ -3,6 +3,7 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"os"
@@ -30,9 +31,10 @@ func (r *rig) install(program string, nodes ...*Node) {
 // supervised returns a cluster under load whose nodes run this source under restartScript. unsupervised is
 // the expected refusal of a restart before that.
 func supervised(t *testing.T, o Options, unsupervised string) (*rig, *load.Crowd) {
-	r := newRig(t, o, load.Options{NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
+	nodes := []int{1, 2, 3}[:cmp.Or(o.Nodes, 3)]
+	r := newRig(t, o, load.Options{NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", nodes...)}})
 	r.must(r.build(t.Context()))
-	r.refused(unsupervised, "node", "restart", "n3")
+	r.refused(unsupervised, "node", "restart", r.Node(len(nodes)).Name)
 	socket := filepath.Join(r.Node(1).Dir, "notify")
 	manager, err := net.ListenPacket("unixgram", socket)
 	r.must(err)

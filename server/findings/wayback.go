@@ -10,8 +10,8 @@ import (
 // there is a quorum, and if the node does not send the commands. It reads the old field way_back, because
 // earlier releases send only that field.
 func WayBack(s *adminv1.GetStatusResponse) string {
-	const takeOver = "start the other nodes or, to continue without them, run dhcpctl cluster take-over on this " +
-		"side only. "
+	const takeOver = "start the other nodes or, to continue without them, run dhcpctl cluster take-over on " +
+		"this side only. "
 	switch doubt := s.GetTakeOverDoubt(); {
 	case s.GetCanTakeOver() && doubt != "":
 		return takeOver + "Leases may be missing here, so new clients will have to wait: " + doubt +

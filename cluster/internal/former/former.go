@@ -152,8 +152,8 @@ func (w *Watch) search(ctx context.Context) {
 	}
 	found := ""
 	if len(running) > 0 {
-		found = strings.Join(running, ", ") + ": the old cluster is still running, and two clusters would give the " +
-			"same addresses to different clients"
+		found = strings.Join(running, ", ") + ": the old cluster is still running, and two clusters would " +
+			"give the same addresses to different clients"
 		w.o.Logger.Error("a node that this cluster has continued without is running", "error", found,
 			"remedy", "stop that node, and move its data folder aside")
 	}

@@ -57,8 +57,8 @@ func (t *Taker) Alone() bool {
 }
 
 // Admits reports whether this node may exchange Raft calls with a member. A member that was absent at a
-// take-over must first accept the claim, because one log could overwrite committed entries of the other. While
-// the take-over runs, it is not admitted at all, so that the stand-in completes a quorum only with all
+// take-over must first accept the claim, because one log could overwrite committed entries of the other.
+// While the take-over runs, it is not admitted at all, so that the stand-in completes a quorum only with all
 // survivors.
 func (t *Taker) Admits(id storage.NodeID) bool {
 	own := t.Claim()
@@ -93,8 +93,8 @@ func (t *Taker) conflicts(own *peerv1.TakeOverClaim, s *peerv1.Standing) bool {
 		(unseen || theirs.GetLogTerm() <= own.GetTerm() && own.GetLogTerm() <= theirs.GetTerm())
 }
 
-// outlasts reports whether a claim has begun a recovery after the other side last served, so that the recovery
-// covers all leases of that side.
+// outlasts reports whether a claim has begun a recovery after the other side last served, so that the
+// recovery covers all leases of that side.
 func outlasts(c *peerv1.TakeOverClaim, other *peerv1.Standing) bool {
 	return c.GetDoubt() != "" && other.GetServed() != 0 && other.GetServed() < c.GetBegan()
 }
@@ -118,9 +118,13 @@ func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing) {
 	default:
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		_ = t.change(func(r *peerv1.TakeOverRecord) { // After an error, the next round tries again.
-			r.Accepted = append(r.GetAccepted()[max(0, len(r.GetAccepted())+1-acceptedMax):], claim.GetId())
-		})
+		_ = t.change(func(r *peerv1.TakeOverRecord) { accept(r, claim) }) // After an error, it is judged again.
+	}
+}
+
+func accept(r *peerv1.TakeOverRecord, c *peerv1.TakeOverClaim) {
+	if c.GetId() != 0 {
+		r.Accepted = append(r.GetAccepted()[max(0, len(r.GetAccepted())+1-acceptedMax):], c.GetId())
 	}
 }
 

@@ -220,7 +220,11 @@ func (t *Taker) Release(ctx context.Context, id storage.NodeID) error {
 	defer t.mu.Unlock()
 	claim := t.newClaim()
 	claim.Absent, claim.Yielded = []string{string(id)}, true
-	if err := t.change(func(r *peerv1.TakeOverRecord) { r.Claim = claim }); err != nil {
+	theirs, _, _ := t.o.StandingOf(id)
+	if err := t.change(func(r *peerv1.TakeOverRecord) {
+		r.Claim = claim
+		accept(r, theirs.GetClaim()) // This node has its vote again, so a claim against it is outdated.
+	}); err != nil {
 		return err
 	}
 	return t.o.Demote(ctx, id)

@@ -23,7 +23,8 @@ type TakeOver struct {
 // knowledge. A member that has halted counts as absent.
 func (s *Site) TakeOver() (t TakeOver, refusal string) {
 	alive := s.Where(func(m *membership.Member) bool { return m.Alive && !m.Halted })
-	t.Survivors, t.Absent = alive&s.voters, s.Where(func(m *membership.Member) bool { return !m.Alive || m.Halted })
+	t.Survivors = alive & s.voters
+	t.Absent = s.Where(func(m *membership.Member) bool { return !m.Alive || m.Halted })
 	switch {
 	case t.Survivors.Len() > s.voters.Len()/2:
 		return t, s.answer(t.Survivors) + ", which is a majority, so the cluster needs no take-over; if a node " +
@@ -86,8 +87,8 @@ type Continued struct {
 	Doubt             string // why a recovery begins; empty: none does
 }
 
-// Decide sets Doubt from the doubt of the survivors, or returns why the take-over is refused. recovers is true
-// if the feature level lets a take-over begin a recovery.
+// Decide sets Doubt from the doubt of the survivors, or returns why the take-over is refused. recovers is
+// true if the feature level lets a take-over begin a recovery.
 func (c *Continued) Decide(w Wish, doubt string, recovers bool) (refusal string) {
 	if w.ClosePools && doubt == "" {
 		doubt = "you have asked for it"
@@ -99,9 +100,9 @@ func (c *Continued) Decide(w Wish, doubt string, recovers bool) (refusal string)
 		return "a take-over can close the pools only from feature level 6 on: restore the cluster from this " +
 			"node's data folder instead, as docs/operations/emergency.md describes"
 	case doubt != "" && !w.AfterRestart:
-		return fmt.Sprintf("%s. Addresses could then be given twice, and below feature level 6 a take-over cannot "+
-			"close the pools: start %s instead, or restore the cluster from a data folder or a backup. If you are "+
-			"sure that no disk was set back and that nobody has taken over there, repeat the command with "+
+		return fmt.Sprintf("%s. Addresses could then be given twice, and below feature level 6 a take-over "+
+			"cannot close the pools: start %s instead, or restore the cluster from a data folder or a backup. If "+
+			"you are sure that no disk was set back and that nobody has taken over there, repeat the command with "+
 			"--after-restart", doubt, prose.List(c.Absent, "and"))
 	}
 	return ""
