@@ -34,7 +34,7 @@ func (o operator) rejoinsAfterItStopped(serving operator) {
 	serving.sees("dhcpctl status", "Node "+o.node.Name+" does not serve")
 	serving.types("dhcpctl cluster remove " + o.node.Name)
 	token := serving.types("dhcpctl cluster token")
-	o.must(o.node.Kill())
+	_ = o.node.Kill() // It may have exited already, because it was removed.
 	o.moveDataAside()
 	o.joins(token)
 	serving.types("dhcpctl cluster forget-old")
