@@ -132,7 +132,7 @@ type candidate struct {
 	// uncertain is set if the cluster was restored from a backup, has not booked the address itself, and cannot
 	// rule out that another client uses it.
 	uncertain bool
-	// kept is set if the backup has a booking of the address that certainly outlasted the old cluster.
+	// kept is set if another client has a booking of the address that certainly outlasted the old cluster.
 	kept bool
 
 	leases []lease.Lease // the client's current and past leases on the link
@@ -160,7 +160,7 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	// Below level 3, a BOOTP client gets its address from the backup even if another client has it by now.
 	k.uncertain = (l.Reusable <= now || l.Restored != lease.NotRestored) &&
 		!c.certain(sub, b.Addr, k.length, l) && (b.Mode != BOOTP || c.s.level >= feature.RecoveryProbes)
-	k.kept = isKept(sub, l) || c.wentToAnother(sub, b.Addr)
+	k.kept = isKept(sub, l) && !k.own && !k.handover || c.wentToAnother(sub, b.Addr)
 	k.promised = c.s.level >= clientLevel && k.allowed && k.pool == nil && k.free
 	k.carried = k.own && k.reservedToOther && c.leftPlace(sub, l)
 	if !k.allowed && !k.reservedToOther {

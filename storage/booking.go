@@ -178,7 +178,8 @@ func (s *State) repeatable(l *lease.Lease, boots bool) (*config.CompiledSubnet, 
 }
 
 // renewal implements View.Renewal and View.Reboot. The log must see the first grant of a lease from a backup,
-// and each grant under another identity, so a node repeats these only if the log is unavailable.
+// so a node repeats such a lease only if the log is unavailable. Only the log grants a lease under another
+// identity.
 func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, remaining lease.Seconds) {
 	l, _ := s.leases.Get(v.addr)
 	sub, has := s.repeatable(&l, v.boots)
@@ -186,7 +187,7 @@ func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, re
 		return 0, false, false, 0
 	}
 	q := s.renewingClient(v.client, sub.Link, l.Addr)
-	if !q.holds(sub, &l) {
+	if !q.isGrantee(&l) || !q.holds(sub, &l) {
 		return 0, false, false, 0
 	}
 	t := q.entitlementTo(sub, v.addr, l.Bits)
@@ -195,7 +196,7 @@ func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, re
 	remaining = min(span, left)
 	_, moved := q.reservedAddress(v.addr)
 	switch {
-	case !t.allowed || moved && t.pool != nil, l.Restored != lease.NotRestored, s.changesMachine(&l, v.client):
+	case !t.allowed || moved && t.pool != nil, l.Restored != lease.NotRestored:
 		return 0, false, false, remaining
 	case span == lease.Infinite:
 		return remaining, false, left == lease.Infinite, remaining
@@ -221,9 +222,9 @@ func (v View) Reboot(a netip.Addr, c *Client, asked lease.Seconds, upper lease.I
 }
 
 // RestOfBooking returns the result that a node may give client c, which boots on link, while the log is
-// unavailable: the lease that is bound to c, with Told = min(L, B − upper), where upper and L are as in
-// Renewal. If named is valid, only that address is considered. ok is false if no time may be given, or less
-// than PromiseMin (safety.md §3).
+// unavailable: the lease that was granted to the identity of c, with Told = min(L, B − upper), where upper
+// and L are as in Renewal. If named is valid, only that address is considered. ok is false if no time may be
+// given, or less than PromiseMin (safety.md §3).
 func (v View) RestOfBooking(c *Client, link string, named netip.Addr, asked lease.Seconds,
 	upper lease.Instant,
 ) (r Result, ok bool) {
@@ -237,7 +238,7 @@ func (v View) RestOfBooking(c *Client, link string, named netip.Addr, asked leas
 	q := v.s.clientOn(c, on)
 	for _, l := range q.leases() {
 		sub, may := v.s.repeatable(&l, true)
-		if !may || named.IsValid() && l.Addr != named || ok && l.Last <= r.Lease.Last {
+		if !may || !q.isGrantee(&l) || named.IsValid() && l.Addr != named || ok && l.Last <= r.Lease.Last {
 			continue
 		}
 		e := q.entitlementTo(sub, l.Addr, l.Bits)

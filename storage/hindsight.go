@@ -140,7 +140,9 @@ func (s *State) allowForLeases(future *State) {
 		if !s.hindsight.gap && future.isFirmBooking(&o) {
 			s.predecessor.bookings = append(s.predecessor.bookings, o)
 		}
-		if _, forHolder := s.promise(&o); l.Client == o.Client || forHolder && l.FreeFrom() <= s.clock {
+		// In IPv6, the systems that match one reservation are separate clients.
+		_, forHolder := s.promise(&o)
+		if l.Client == o.Client || forHolder && o.Addr.Is4() && l.FreeFrom() <= s.clock {
 			continue
 		}
 		s.contest(o.Addr, o.Bits)

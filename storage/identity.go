@@ -150,9 +150,31 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	if !ok || c.s.level >= promiseLevel && mine.Address.IsValid() && mine.Address != l.Addr {
 		return false // The identifiers of a reservation with an address share only that address.
 	}
+	if c.s.level >= feature.Grantees && !mine.Address.IsValid() && !l.Has(c.htype, c.chaddr) {
+		return false // A reservation without an address may give its settings to several machines.
+	}
 	holder := c.s.config.Shown(l.Client, l.Hardware(), "", nil)
 	theirs, ok := sub.DeviceFor(&holder)
 	return ok && theirs.Is(mine)
+}
+
+// isGrantee reports whether l was granted to the identity that the client presents. Unlike holds, it depends
+// on no setting, so it is also right in an outdated copy of the state. An unknown hardware address matches
+// any other (design/clients.md#outdated-settings).
+func (c *linkClient) isGrantee(l *lease.Lease) bool {
+	sameCard := l.CHAddr == c.chaddr || l.CHAddr == "" || c.chaddr == ""
+	return l.Client == c.key && sameCard || c.omitsIdentifier(l)
+}
+
+// keptForAnother reports whether l, a lease in sub, is a certain lease of another identity. The settings in
+// the backup may make that identity one client with this one, although the old cluster has separated them
+// since. The systems on one card still share its reserved address and its BOOTP lease.
+func (c *linkClient) keptForAnother(sub *config.CompiledSubnet, l *lease.Lease) bool {
+	if c.s.level < feature.Grantees || !isKept(sub, l) || l.FreeFrom() <= c.s.clock || c.isGrantee(l) {
+		return false
+	}
+	reserved, _, _ := c.promised()
+	return !l.Has(c.htype, c.chaddr) || reserved != l.Addr && !l.BOOTP && !c.bootp
 }
 
 // sameHardware reports whether l and the client have the same hardware address, or both have none.

@@ -117,8 +117,8 @@ func TestBind_V4_082_IdentifierAndNone(t *testing.T) {
 	}
 }
 
-// TestRenewal_V4_082_V4_085_AsTheLog: local renewals, Extend and RELEASE match clients by the same rule as
-// Bind, except for leases that a Bind must take over first.
+// TestRenewal_V4_082_V4_085_AsTheLog: Extend and RELEASE match clients by the same rule as Bind, except for
+// leases that a Bind must take over first. A local renewal also needs the identity in the lease.
 func TestRenewal_V4_082_V4_085_AsTheLog(t *testing.T) {
 	faces := []Client{client(1), system(1), child(1, 1), showing(2, system(1).Key.Identifier()...), client(2)}
 	for _, m := range []config.Match{config.MatchStrict, config.MatchHardwareToo, config.MatchHardware, config.MatchBoth} {
@@ -132,7 +132,8 @@ func TestRenewal_V4_082_V4_085_AsTheLog(t *testing.T) {
 				released := w.restored().do(Release{Addr: a, Key: now.Key, HType: now.HType, CHAddr: now.CHAddr}).Refusal == Granted
 				bound := w.restored().do(Bind{Client: now, Link: link, Addr: a, Mode: Renewing}).Refusal == Granted
 				takes := m == config.MatchHardwareToo && before.CHAddr == now.CHAddr && before.Key.IsHardware() != now.Key.IsHardware()
-				if local != extended || local != released || bound != (local || takes) {
+				same := before.Key == now.Key && before.CHAddr == now.CHAddr
+				if local != same || extended != released || bound != (extended || takes) || same && !bound {
 					t.Errorf("%s, %v then %v: renewed by a node %t, extended %t, released %t, bound %t",
 						m, before.Key, now.Key, local, extended, released, bound)
 				}

@@ -17,7 +17,6 @@ func renews(c Client) Bind {
 func boots(c Client) Bind { return Bind{Client: c, Link: link, Addr: addr(aTerms), Mode: Selecting} }
 
 func TestRival_P18_V4_085(t *testing.T) {
-	twin := func(n byte) Client { return showing(n, 255, 't', 'w', 'i', 'n') }
 	byCard := reserve(config.Reservation{Address: addr(aTerms), Hardware: texts(client(1).CHAddr)})
 	for name, tt := range map[string]struct {
 		config *config.Config

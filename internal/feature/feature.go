@@ -94,4 +94,7 @@ const (
 	// Rivals lets a take-over begin a recovery, and keeps the search for old nodes going until an operator ends
 	// it.
 	Rivals = 6
+	// Grantees keeps two cards apart whose reservation has no address, and keeps a certain lease for the
+	// identity that it was granted to.
+	Grantees = 6
 )
