@@ -298,6 +298,10 @@ func (e *edit) revisionWords(c *cobra.Command, r *adminv1.Reservation, revision 
 const keyHelp = `KEY identifies the reservation by its address, a hardware address, id:HEX for a client
 identifier, or a value preceded by duid:, circuit-id:, remote-id:, relay-id: or class:.`
 
+// rarpWarning is printed for a change that may end an answer to RARP.
+const rarpWarning = "a device that got its address by RARP may still use it, because RARP has no leases: " +
+	"switch the device off before another client can get the address"
+
 // reservationUpdate returns the command that changes a reservation.
 func (t *tool) reservationUpdate() *cobra.Command {
 	r := &adminv1.Reservation{}
@@ -337,6 +341,10 @@ value clears a field, and --label replaces all labels.
 			if err != nil {
 				return err
 			}
+			moves := c.Flags().Changed("address") || c.Flags().Changed("hardware")
+			if rarp := resp.GetReservation().GetRarp(); rarp && moves || !rarp && c.Flags().Changed("rarp") {
+				t.warn([]string{rarpWarning})
+			}
 			return t.report(resp, "reservation %s updated%s", reservationName(resp.GetReservation()),
 				e.revisionWords(c, resp.GetReservation(), resp.GetRevision()))
 		},
@@ -371,6 +379,9 @@ only if the address is in a pool that the client may use.
 				adminv1.ReservationServiceClient.DeleteReservation, req)
 			if err != nil {
 				return err
+			}
+			if resp.GetReservation().GetRarp() {
+				t.warn([]string{rarpWarning})
 			}
 			if err := t.confirm(c, "Delete the reservation %s?", reservationName(resp.GetReservation())); err != nil {
 				return err

@@ -332,6 +332,26 @@ func TestUnserved_Interface(t *testing.T) {
 	}
 }
 
+// RARP books nothing, so only the operator can keep the address of a running device from other clients.
+func TestDiffConfig_WarnsIfARARPAnswerEnds(t *testing.T) {
+	s := newRelaySite(t)
+	text := func(keys string) string { return "subnets: [{prefix: 10.70.0.0/24, reservations: [{" + keys + "}]}]\n" }
+	s.configure(text("hardware: '02:67:00:00:00:01', address: 10.70.0.5, rarp: on"))
+	client := adminv1.NewConfigServiceClient(serve(t, s.Cluster))
+	for keys, warns := range map[string]bool{
+		"hardware: '02:67:00:00:00:02', address: 10.70.0.5, rarp: on":                true,
+		"hardware: '02:67:00:00:00:01', address: 10.70.0.6, rarp: on":                true,
+		"hardware: '02:67:00:00:00:01', address: 10.70.0.5":                          true,
+		"hardware: '02:67:00:00:00:01', address: 10.70.0.5, rarp: on, hostname: sun": false,
+	} {
+		diff, err := client.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: text(keys)})
+		got := strings.Join(diff.GetWarnings(), "\n")
+		if err != nil || strings.Contains(got, "02:67:00:00:00:01 may still use 10.70.0.5") != warns {
+			t.Errorf("%s: got %q, %v, want a warning: %v", keys, got, err, warns)
+		}
+	}
+}
+
 // A diff names the mistakes that a change introduces, with their lines, and the reservations that it removes.
 func TestDiffConfig_Warnings(t *testing.T) {
 	s := newRelaySite(t)

@@ -2,6 +2,8 @@ package configs
 
 import (
 	"cmp"
+	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 
@@ -31,6 +33,7 @@ func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRe
 	}) {
 		out = append(out, p.String())
 	}
+	out = append(out, endedRARP(old, next)...)
 	found := next.WarningsExcept(withheld)
 	if old != nil && len(found) > 0 {
 		before := make(map[string]bool) // by text, because paths change when a list does
@@ -51,4 +54,46 @@ func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRe
 		}
 	}
 	return out[:min(len(out), warningsMax)]
+}
+
+// endedRARP warns about each address that a device gets by RARP under old, but not under next. The device may
+// still use the address, and no lease keeps it from other clients (design/dhcpv4.md#rarp).
+func endedRARP(old, next *config.Config) (out []string) {
+	kept := make(map[rarpAnswer]bool)
+	for _, a := range rarpAnswers(next) {
+		kept[a] = true
+	}
+	for _, a := range rarpAnswers(old) {
+		if !kept[a] {
+			out = append(out, fmt.Sprintf("%s may still use %s, because RARP has no leases: switch the device off "+
+				"before another client can get the address", a.card, a.addr))
+		}
+	}
+	return out
+}
+
+// rarpAnswer is an address that a network card gets by RARP.
+type rarpAnswer struct {
+	card string
+	addr netip.Addr
+}
+
+// rarpAnswers returns the answers of c, which may be nil, in file order.
+func rarpAnswers(c *config.Config) (out []rarpAnswer) {
+	add := func(all []config.Reservation) {
+		for i := range all {
+			for _, card := range all[i].Hardware {
+				if all[i].RARP {
+					out = append(out, rarpAnswer{net.HardwareAddr(card).String(), all[i].Address})
+				}
+			}
+		}
+	}
+	if c != nil {
+		add(c.Reservations)
+		for i := range c.Subnets {
+			add(c.Subnets[i].Reservations)
+		}
+	}
+	return out
 }
