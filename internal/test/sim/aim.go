@@ -29,6 +29,18 @@ var aims = map[string]aim{
 		weights: &actionWeights{hurries: 50, sleeps: 75, forgets: 100},
 		set:     func(c *cluster) { c.trusting, c.swaps, c.clones = false, false, true },
 	},
+	"cards": {
+		faults:  []string{"partition", "reservation changed", "late applying", "restored from a backup"},
+		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 60, forgets: 100},
+		set: func(c *cluster) {
+			c.trusting, c.swaps, c.blanks, c.cards, c.regroups = false, false, false, true, true
+		},
+	},
+	"matches": {
+		faults:  []string{"partition", "late applying", "restored from a backup"},
+		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 60, forgets: 100},
+		set:     func(c *cluster) { c.trusting, c.swaps, c.clones, c.regroups = false, false, true, true },
+	},
 	"partitions": {
 		faults:  []string{"partition", "partition", "crash", "machine that sleeps", "wall clock steps"},
 		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 70, forgets: 95},

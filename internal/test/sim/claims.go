@@ -28,9 +28,7 @@ type exchange struct {
 // claim is an address that a client believes it may use, until a moment of true time.
 type claim struct {
 	d     *device
-	who   string // its identity at the time
 	until time.Duration
-	apart bool // it was granted while devices with one identifier were separate clients
 }
 
 // offer is an address that a node has offered to a client that has not answered yet.
@@ -131,6 +129,9 @@ func (j *judge) snubbed(n *node, d *device, m *dhcpv4.DHCPv4, said *storage.Resu
 	l, _ := storage.ViewOf(j.truth).Lease(d.addr)
 	if d.flickers && l.Has(1, string(d.hw)) {
 		return // Without an identifier, its firmware was offered its system's address, or vice versa.
+	}
+	if d.flickers && said.Refusal == storage.Reserved && reservedTwice(j.view(), d) {
+		return // With and without its identifier, the device has different reservations.
 	}
 	if holder, ok := j.c.byHW[l.CHAddr]; ok && holder != d && slices.Contains(holder.invented, d.addr) {
 		return
@@ -272,7 +273,7 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	case !ok:
 		j.broken("P2: %s tells d%d that it has %v, of which nothing is committed", n.id, d.id, a)
 		return
-	case !d.has(&l):
+	case (!d.has(&l) || l.CHAddr != d.shown()) && !j.joined(a, d.shown(), l.CHAddr):
 		j.broken("P2: %s tells d%d that it has %v, which is committed to %v", n.id, d.id, a, l.Client)
 		return
 	}
@@ -360,19 +361,14 @@ func (d *device) seeks() lease.Key {
 // held checks that no other client uses the address that d has just received (P1).
 func (j *judge) held(d *device) {
 	j.acks++
-	now, apart := j.c.w.now, tellsApart(storage.ViewOf(j.truth).Config())
-	kept := slices.DeleteFunc(j.claims[d.addr], func(c claim) bool { return c.until <= now || c.d == d })
+	kept := slices.DeleteFunc(j.claims[d.addr], func(c claim) bool { return c.until <= j.c.w.now || c.d == d })
 	for _, other := range kept {
-		// A clone's address under the shared identifier also passes to its own firmware.
-		differs := other.who != d.identity() && !d.isLike(other.d)
-		if l, _ := j.view().Lease(d.addr); !differs && !(apart && other.apart) {
-			j.joined[d.addr] = l.Reusable
-		} else if (differs || j.joined[d.addr] <= j.view().Clock()) && !j.excused(d.addr, 0) {
+		if !j.allows(j.overlapping(d.addr, d, other.d)) {
 			j.broken("P1: %v is held by d%d until %v and by d%d until %v", d.addr, other.d.id, other.until, d.id,
 				d.until)
 		}
 	}
-	j.claims[d.addr] = append(kept, claim{d, d.identity(), d.until, apart})
+	j.claims[d.addr] = append(kept, claim{d, d.until})
 }
 
 // gaveUp records that d no longer uses its address.

@@ -31,10 +31,10 @@ type booking6 struct {
 	until  lease.Instant
 }
 
-// unitOf returns the address or prefix of a lease. An address is a prefix of 128 bits.
+// unitOf returns the address or prefix of a lease. An address is a prefix of its full length.
 func unitOf(l *lease.Lease) netip.Prefix {
 	if l.Bits == 0 {
-		return netip.PrefixFrom(l.Addr, 128)
+		return netip.PrefixFrom(l.Addr, l.Addr.BitLen())
 	}
 	return netip.PrefixFrom(l.Addr, int(l.Bits))
 }
@@ -47,7 +47,7 @@ func (j *judge) held6(a *ia, h heldLease) {
 		return c.until <= now || c.ia == a && c.unit == h.unit
 	})
 	for _, other := range j.claims6 {
-		if other.ia != a && other.unit.Overlaps(h.unit) && !j.excused(h.unit.Addr(), h.unit.Bits()) {
+		if other.ia != a && other.unit.Overlaps(h.unit) && !j.allows(j.excuse(h.unit.Addr(), h.unit.Bits())) {
 			j.broken("P1: %v is held by m%d until %v, and %v by m%d until %v", other.unit, other.ia.m.id, other.until,
 				h.unit, a.m.id, h.until)
 		}

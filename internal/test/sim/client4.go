@@ -142,7 +142,7 @@ func (d *device) firmwareID() []byte { return append([]byte{0, 'f'}, d.hw...) }
 
 // isLike reports whether the other device sends the same identifier, as cloned machines do.
 func (d *device) isLike(other *device) bool {
-	return d.cloned && other.cloned && string(d.cid) == string(other.cid)
+	return d.cloned && other.cloned && d.cid != nil && string(d.cid) == string(other.cid)
 }
 
 // restart begins an exchange.

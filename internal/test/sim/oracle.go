@@ -26,6 +26,7 @@ type judge struct {
 	c                       *cluster
 	failures                []string
 	breaches
+	excuses
 
 	// truth is the state after all committed commands, applied one by one. The slices below have the entry,
 	// the digest after it, and the results of its commands, by log index.
@@ -39,11 +40,9 @@ type judge struct {
 	ahead   time.Duration // the smallest lead of cluster time over true time so far
 	moved   bool          // an operator has advanced the time
 	renews  bool          // the command is a Bind of a client that renews or rebinds
-	risks   []risk        // the bookings of lost clusters that are not certain
 
 	firm   map[netip.Addr]firmPromise
-	before map[netip.Addr]string        // the hardware address that a running lease had before its present one
-	joined map[netip.Addr]lease.Instant // the end of the booking that clones got as one client
+	before map[netip.Addr]string // the hardware address that a running lease had before its present one
 	claims map[netip.Addr][]claim
 	offers map[offerKey]offer         // the open offers
 	made   map[netip.Addr][]pastOffer // all offers of an address
@@ -80,7 +79,7 @@ func newJudge(c *cluster) *judge {
 		had: map[exchangeKey][]netip.Addr{}, once6: map[lease.Key]binding6{},
 		under: map[netip.Addr]uint64{}, lent: map[netip.Addr]time.Duration{},
 		firm: map[netip.Addr]firmPromise{}, before: map[netip.Addr]string{},
-		joined: map[netip.Addr]lease.Instant{}, made: map[netip.Addr][]pastOffer{},
+		excuses: newExcuses(), made: map[netip.Addr][]pastOffer{},
 		seen: map[outcome.Outcome]int{}, refused: map[storage.Refusal]int{},
 	}
 }
@@ -195,6 +194,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		})
 		j.allowed(index, c, &r)
 		j.noteBreach(c, &r)
+		j.noteChanges(index, c, &r)
 		switch c.(type) {
 		case storage.Bind, storage.Extend, storage.TakeLease, storage.Offer:
 			if r.Lease.Addr.Is6() {
@@ -245,15 +245,16 @@ func (j *judge) allowed(index int, c storage.Command, r *storage.Result) {
 	case storage.Offer:
 		j.lent[r.Lease.Addr] = j.c.w.now
 	case storage.Extend:
-		if old := j.book[c.Addr]; old.Status != lease.Bound || !has(&old, c.Key, c.CHAddr) || old.Bits != c.Bits {
+		old := j.book[c.Addr]
+		if old.Status != lease.Bound || !j.actsFor(&old, c.Key, c.CHAddr) || old.Bits != c.Bits {
 			j.broken("P8: entry %d books %v on for %v, which does not have it any more", index, c.Addr, c.Key)
 		}
 	case storage.Release:
-		if old := j.book[c.Addr]; !has(&old, c.Key, c.CHAddr) {
+		if old := j.book[c.Addr]; !j.actsFor(&old, c.Key, c.CHAddr) {
 			j.broken("P8: entry %d has %v released by %v, which does not have it", index, c.Addr, c.Key)
 		}
 	case storage.Decline:
-		if old := j.book[c.Addr]; !c.Held && !has(&old, c.Key, c.CHAddr) {
+		if old := j.book[c.Addr]; !c.Held && !j.actsFor(&old, c.Key, c.CHAddr) {
 			j.broken("P7: entry %d has %v declined by %v, which does not have it", index, c.Addr, c.Key)
 		}
 	}
@@ -311,6 +312,7 @@ func (j *judge) compare(index int, a netip.Addr) {
 	if l != old {
 		j.keptFirm(index, &old, &l)
 		j.noticed(index, &old, &l)
+		j.noteVersion(index, &old, &l)
 	}
 	same := !had || j.sameClient(&old, &l)
 	adopted := j.renews && outdated(v, &old)
@@ -360,19 +362,6 @@ func outdated(v storage.View, l *lease.Lease) bool {
 // has reports whether l belongs to a client, by its Key or its hardware address.
 func has(l *lease.Lease, k lease.Key, chaddr string) bool {
 	return l.Client == k || chaddr != "" && l.CHAddr == chaddr
-}
-
-// sameClient reports whether two leases belong to the same client. Devices with the same identifier are one
-// client, unless the hardware address is also part of the identity.
-func (j *judge) sameClient(a, b *lease.Lease) bool {
-	return a.CHAddr == b.CHAddr || j.firmware(a.Client, b.Client) ||
-		a.Client == b.Client && !tellsApart(storage.ViewOf(j.truth).Config())
-}
-
-// tellsApart reports whether devices with the same identifier are separate clients.
-func tellsApart(c *config.Compiled) bool {
-	m := c.Config.Identity.Match
-	return m == config.MatchHardware || m == config.MatchBoth
 }
 
 // rested reports whether a booking that starts now has a long enough grace period. The client stops after

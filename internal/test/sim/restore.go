@@ -44,6 +44,9 @@ type restore struct {
 	before []lease.Lease // the leases that were read
 	known  int           // the number of entries of the old log that the restore has read without a gap
 	dated  []wallReading // the last wall times in these entries
+	// prepared is the wall time of port67d init. doubtful means that entries are missing or may be uncommitted.
+	prepared int64
+	doubtful bool
 }
 
 // loseAll takes a backup, and a while later destroys the data of all nodes. One node creates a new cluster
@@ -107,6 +110,7 @@ func (c *cluster) read(kind string, from *node, snapshot []byte, applied int) *r
 		for r.known = 0; r.known < min(len(log), len(from.log)) && log[r.known].term == from.log[r.known].term; {
 			r.known++
 		}
+		r.doubtful = true
 		if r.known < len(from.log) {
 			c.faults.counts[withTail]++
 		}
@@ -162,7 +166,7 @@ func (c *cluster) changes(kind string, r *restore) (files []source.Changes, unti
 	}
 	if until != 0 && len(files) > 2 && c.w.oneIn(4) {
 		c.faults.counts[withGap]++
-		r.known = int(files[1].After)
+		r.known, r.doubtful = int(files[1].After), true
 		files = slices.Delete(files, 1, 2)
 	}
 	return files, until
@@ -177,20 +181,25 @@ func entries(log []record, from, to int) (out []source.Entry) {
 
 func eachCommand(log []record, do func(record, storage.Command)) {
 	for _, r := range log {
-		e, _ := logcodec.Decode(r.data) // An entry of the consensus library has no commands.
-		for _, command := range e.Commands {
+		for _, command := range decoded(r).Commands {
 			do(r, command)
 		}
 	}
+}
+
+func decoded(r record) storage.Entry {
+	e, _ := logcodec.Decode(r.data) // An entry of the consensus library has no commands.
+	return e
 }
 
 // prepare turns the state into that of a new cluster, whose first node runs this release.
 func (c *cluster) prepare(r *restore) {
 	first := node{id: c.nodes[0].id, level: max(storage.ViewOf(r.state).Level(), storage.Level)}
 	first.rename()
+	r.prepared = c.wallAtRestore(r.dated)
 	result := r.state.Prepare(storage.Found{
 		ClusterID: fmt.Sprint("sim-", c.restores+1), CACert: []byte{1}, CAKey: []byte{2}, Node: first.describe(),
-	}, c.wallAtRestore(r.dated))
+	}, r.prepared)
 	if result.Refusal != storage.Granted {
 		c.judge.broken("a backup is refused: %s", result.Detail)
 	}
@@ -289,6 +298,8 @@ func (j *judge) revived(r *restore, first record) {
 	j.truth, j.steps, j.ahead = s, 1, 1<<62
 	j.log, j.sums, j.results = []record{first}, [][32]byte{s.Digest()}, [][]storage.Result{nil}
 	j.rebook()
+	j.reserves, j.changes = reservedUnits(j.view()), nil
+	clear(j.versions)
 	clear(j.offers)
 	clear(j.made)
 	clear(j.bound)
@@ -303,77 +314,6 @@ func (j *judge) rebook() {
 	for l := range j.view().Leases(netip.Addr{}) {
 		j.book[l.Addr] = l
 	}
-}
-
-// risk is a booking of a lost cluster that is not certain after the restore.
-type risk struct {
-	lease lease.Lease
-	until time.Duration
-	// excused means that P1 does not hold for the address, because the backup was outdated.
-	excused bool
-}
-
-// noteRisks records the bookings of the lost cluster that v does not have as certain, or only with a
-// shorter lease time. If the restore has missed a change of the settings, a booking is excused that outlasts
-// the recovery of its pool, or whose address v reserves. So is an address whose forced deletion the restore
-// has missed.
-func (j *judge) noteRisks(r *restore, v storage.View) {
-	var configured, reserved bool
-	eachCommand(j.log[r.known:], func(_ record, c storage.Command) {
-		_, sets := c.(storage.SetConfig)
-		_, reserves := c.(storage.ChangeReservations)
-		configured, reserved = configured || sets, reserved || sets || reserves
-		if d, ok := c.(storage.DeleteLease); ok && d.Force {
-			j.risks = append(j.risks, risk{lease.Lease{Addr: d.Addr, Bits: d.Bits}, forever, true})
-		}
-	})
-	if configured {
-		j.c.faults.counts[withOldConfig]++
-	}
-	lost := storage.ViewOf(j.truth)
-	for l := range lost.Leases(netip.Addr{}) {
-		if l.Reusable <= lost.Clock() {
-			continue
-		}
-		left := time.Duration(min(l.Reusable-lost.Clock(), 1<<20)) * time.Second
-		k := risk{lease: l, until: j.c.w.now + scaled(left, 2*ppmMax)}
-		outlasts := configured && j.opens(v, l.Addr) < k.until
-		k.excused = outlasts || reserved && isReserved(v, &l)
-		if kept, _ := v.Lease(l.Addr); kept.Restored != lease.Certain || outlasts && l.Told > kept.Told {
-			j.risks = append(j.risks, k)
-		}
-	}
-}
-
-// isReserved reports whether v reserves the address of l, or a part of it.
-func isReserved(v storage.View, l *lease.Lease) bool {
-	return reserved(v, &lease.Lease{Addr: l.Addr, Bits: l.Bits})
-}
-
-// renewed notes that the log has granted a renewal. If the lost cluster had booked the address for another
-// client, an expired lease was renewed. The restored cluster cannot distinguish that renewal from one for a
-// lease that is newer than its backup.
-func (j *judge) renewed(l *lease.Lease) {
-	for i := range j.risks {
-		k := &j.risks[i]
-		apart := k.lease.CHAddr != l.CHAddr && tellsApart(j.view().Config())
-		if k.covers(l, j.c.w.now) && (k.lease.Client != l.Client || apart) && !k.excused {
-			k.excused = true
-			j.c.faults.counts[withLateClient]++
-		}
-	}
-}
-
-func (k *risk) covers(l *lease.Lease, now time.Duration) bool {
-	return now < k.until && k.lease.Addr.Compare(lease.LastOf(l.Addr, l.Bits)) <= 0 &&
-		l.Addr.Compare(lease.LastOf(k.lease.Addr, k.lease.Bits)) <= 0
-}
-
-// excused reports whether two clients may have address a, or a part of the prefix a/bits, because a backup
-// was outdated.
-func (j *judge) excused(a netip.Addr, bits int) bool {
-	l := lease.Lease{Addr: a, Bits: uint8(bits % 128)}
-	return slices.ContainsFunc(j.risks, func(k risk) bool { return k.excused && k.covers(&l, j.c.w.now) })
 }
 
 // bookingsKept checks the leases of a restored state against the backup and the lost cluster. No booking is
@@ -391,7 +331,7 @@ func (j *judge) bookingsKept(before []lease.Lease, restored storage.View) {
 		case old.Reusable <= lost.Clock():
 			j.broken("P1: the lease of %v counts as certain, was reusable from %d, and the lost cluster reached %d",
 				l.Addr, old.Reusable, lost.Clock())
-		case known && !has(&last, l.Client, l.CHAddr):
+		case known && !has(&last, l.Client, l.CHAddr) && !j.joined(l.Addr, l.CHAddr, last.CHAddr):
 			j.broken("P1: the lease of %v counts as certain, and the lost cluster gave the address to %v", l.Addr,
 				last.Client)
 		}
@@ -433,13 +373,20 @@ func (j *judge) poolsClosed(v storage.View) {
 	}
 }
 
-// othersRefused checks that no device that boots gets an address from s that another device uses (P1).
+// othersRefused checks that no device that boots gets an address from s that another device uses (P1). The
+// settings of a backup may be outdated, so they do not make the device one client with that of a certain
+// lease.
 func (j *judge) othersRefused(s *storage.State) {
 	v := storage.ViewOf(s)
 	for _, a := range slices.SortedFunc(maps.Keys(j.claims), netip.Addr.Compare) {
 		for _, d := range j.c.devices[:min(len(j.c.devices), 32)] {
-			uses := func(c claim) bool { return c.until > j.c.w.now && c.d != d && !d.isLike(c.d) }
-			if !slices.ContainsFunc(j.claims[a], uses) || j.excused(a, 0) {
+			l, _ := v.Lease(a)
+			kept := l.Restored == lease.Certain && l.CHAddr != d.shown()
+			uses := func(c claim) bool {
+				return c.until > j.c.w.now && c.d != d && (kept && l.CHAddr == c.d.shown() ||
+					!oneClient(v, a, d, c.d) && !j.joined(a, d.shown(), c.d.shown()) && !j.excused(a, 0))
+			}
+			if !slices.ContainsFunc(j.claims[a], uses) {
 				continue
 			}
 			client := storage.Client{Key: d.key(), HType: 1, CHAddr: d.shown()}

@@ -161,6 +161,8 @@ func (c *cluster) varyRecord(v storage.View, r *reservation.Record, d *device) {
 	case c.swaps:
 		r.Hardware, r.OneDevice, r.Place.Circuit = nil, true, string(circuit(d.id))
 		r.Subnet, r.Address = c.sites[1].prefix, c.sites[1].nth(c.o.Devices+1+d.id/2)
+	case c.grouped(d.id) && n > 0:
+		r.Hardware = append(r.Hardware, hardware((d.id+1)%cardsMax))
 	case c.strict && n == 0:
 		r.Hardware = nil
 		r.Place = reservation.RelayIdentity{Circuit: string(circuit(d.id)), Remote: remoteID, Relay: relayID}

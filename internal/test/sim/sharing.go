@@ -29,6 +29,10 @@ type sharing struct {
 	clones bool
 	// uefi means that every DHCPv6 machine has a reserved address, and often boots from the network.
 	uefi bool
+	// cards means that reservations list the cards of several devices.
+	cards bool
+	// regroups means that the settings that make devices one client often change while a node is cut off.
+	regroups bool
 }
 
 // promiseLevel is the feature level from which the log stores whether a lease is firm.
@@ -39,6 +43,8 @@ func (c *cluster) drawSharing() {
 	c.current = c.w.oneIn(2)
 	c.swaps, c.guests = c.current && !c.trusting && c.w.oneIn(4), c.current && c.w.oneIn(3)
 	c.blanks = c.w.oneIn(6)
+	c.cards = c.current && !c.trusting && !c.swaps && !c.blanks && c.w.oneIn(4) && c.o.Aim == ""
+	c.regroups = c.cards && c.w.oneIn(2)
 }
 
 // chaddr returns the hardware address that the device sends.

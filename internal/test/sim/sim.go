@@ -65,6 +65,8 @@ type Verdict struct {
 	NodeTime time.Duration // the total uptime of the nodes
 	// The number of occurrences of each kind.
 	Faults, Outcomes, Refusals map[string]int
+	// Excused counts the grants of an address that another client used, by the exception of safety.md.
+	Excused map[string]int
 	// StoodBy counts the messages that a node has left to another one without a full decision. DuringHandover
 	// counts the exchanges of followers while the leader handed clients over.
 	StoodBy, DuringHandover int
@@ -173,7 +175,7 @@ func play(o Options, words bool) (v Verdict) {
 		Failures: c.judge.failures, Trace: c.w.trace.sum, Tail: c.w.trace.tail(), ACKs: c.judge.acks,
 		StoodBy: c.judge.stoodBy, DuringHandover: c.judge.duringHandover,
 		Reuses: c.judge.reuses, Entries: len(c.judge.log), Faults: c.faults.counts, Outcomes: map[string]int{},
-		Refusals: map[string]int{}, Simmed: c.w.now, Leases: c.judge.checked,
+		Refusals: map[string]int{}, Simmed: c.w.now, Leases: c.judge.checked, Excused: c.judge.overlaps,
 	}
 	for outcome, n := range c.judge.seen {
 		v.Outcomes[outcome.String()] = n
@@ -210,7 +212,7 @@ type Tally struct {
 	Worlds, ACKs, Leases, Reuses, Entries int
 	StoodBy, DuringHandover               int
 	Simmed, NodeTime                      time.Duration
-	Faults, Outcomes, Refusals            map[string]int
+	Faults, Outcomes, Refusals, Excused   map[string]int
 }
 
 // Add adds the counts of a world.
@@ -235,6 +237,7 @@ func (t *Tally) Add(v *Verdict) {
 	add(&t.Faults, v.Faults)
 	add(&t.Outcomes, v.Outcomes)
 	add(&t.Refusals, v.Refusals)
+	add(&t.Excused, v.Excused)
 }
 
 // Print writes the counts as a table.
@@ -249,6 +252,10 @@ func (t *Tally) Print(w io.Writer) {
 	row("addresses reused by other clients", t.Reuses)
 	row("messages left to another node", t.StoodBy)
 	row("followers' exchanges in a handover", t.DuringHandover)
+	fmt.Fprintln(w, "overlaps under an exception of safety.md")
+	for _, name := range exceptions {
+		row(name, t.Excused[name])
+	}
 	for _, part := range []struct {
 		head  string
 		count map[string]int

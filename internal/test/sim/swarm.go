@@ -55,6 +55,9 @@ func build(o Options, words bool) *cluster {
 	c.found()
 	c.makeDevices()
 	c.faults = newFaults(c)
+	if c.regroups {
+		w.withOwnChance(chanceOfTrust+2, func() { w.after(time.Minute, c.regroup) })
+	}
 	return c
 }
 
@@ -141,7 +144,7 @@ func (c *cluster) config() *config.Config {
 		if (int(told)+i)%4 == 0 { // After a restore its pool waits longer than the others.
 			s.Lease = config.LeaseTimes{Default: new(3 * told), Max: new(3 * told)}
 		}
-		if c.w.oneIn(3) || c.swaps && c.w.oneIn(2) {
+		if c.w.oneIn(3) || c.swaps && c.w.oneIn(2) || c.cards {
 			s.Reservations = c.reservations(first, i > 0)
 		}
 		if c.strict && c.w.oneIn(16) {
@@ -257,8 +260,11 @@ func (c *cluster) denials(out *config.Config) {
 // for some circuits.
 func (c *cluster) reservations(first netip.Addr, relayed bool) (out []config.Reservation) {
 	a := first
+	if c.cards {
+		out = c.groups(first)
+	}
 	for i := range c.o.Devices {
-		if a = a.Next(); !c.w.oneIn(3) && !c.swaps {
+		if a = a.Next(); !c.w.oneIn(3) && !c.swaps || c.grouped(i) {
 			continue
 		}
 		r := config.Reservation{Address: a}
@@ -368,7 +374,7 @@ func (c *cluster) found() {
 
 // makeDevices creates the clients. Some share an identifier, as cloned machines do.
 func (c *cluster) makeDevices() {
-	clones := c.w.oneIn(4) && !c.swaps || c.clones
+	clones := c.w.oneIn(4) && !c.swaps && !c.cards || c.clones
 	for i := range c.o.Devices {
 		c.w.withOwnChance(chanceOfDevices+uint64(i), func() { c.makeDevice(i, clones && i%8 == 1 && !c.trusting) })
 	}
@@ -394,6 +400,9 @@ func (c *cluster) makeDevice(i int, clone bool) {
 	}
 	if c.swaps {
 		d.site, d.spare = c.sites[1], i%2 == 1
+	}
+	if i > 0 && (c.grouped(i) || clone && c.regroups) {
+		d.site = c.devices[i-1].site
 	}
 	c.devices = append(c.devices, d)
 	c.byHW[string(d.hw)] = d

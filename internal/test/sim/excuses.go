@@ -1,0 +1,290 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// The exceptions of safety.md under which two clients of a world may use one address. Verdict.Excused counts
+// them. The other exceptions do not occur, because the operator makes no false statement, and clocks stay
+// within their limits. The judge decides from its own record of the log whether an exception applies.
+const (
+	asOneClient    = "one client on two devices"
+	asFormerClient = "one client when it was booked"
+
+	lacksReservation = "backup lacks a reservation change"
+	lacksSystem      = "backup lacks a shared IPv6 grant"
+	lacksLongerLease = "backup lacks a longer lease"
+	lacksDeletion    = "backup lacks a forced deletion"
+	lacksProof       = "backup cannot refute a renewal"
+)
+
+// exceptions lists all of them.
+var exceptions = []string{
+	asOneClient, asFormerClient, lacksReservation, lacksSystem, lacksLongerLease, lacksDeletion, lacksProof,
+}
+
+// excuses is the judge's record of the facts that the exceptions depend on.
+type excuses struct {
+	overlaps map[string]int // the excused overlaps, by exception
+	joint    map[netip.Addr]jointBooking
+	risks    []risk // the bookings of lost clusters that are not certain
+
+	// The rest describes the present log. reserves has the identifiers for which each unit is reserved.
+	reserves map[netip.Prefix]string
+	changes  []unitChange
+	versions map[netip.Addr][]version
+}
+
+func newExcuses() excuses {
+	return excuses{
+		overlaps: map[string]int{}, joint: map[netip.Addr]jointBooking{}, versions: map[netip.Addr][]version{},
+	}
+}
+
+// unitChange is an entry that has changed the reservation of a unit, or has deleted its lease by force.
+type unitChange struct {
+	index     int
+	unit      netip.Prefix
+	exception string // applies if a restore does not read the entry
+}
+
+// version is a lease as an entry has left it.
+type version struct {
+	index int
+	lease lease.Lease
+	firm  bool
+}
+
+// risk is a booking of a lost cluster that is not certain after the restore.
+type risk struct {
+	lease lease.Lease
+	until time.Duration
+	// proven means that the restore has read a firm booking of the unit for the client of lease that certainly
+	// outlasts the lost cluster.
+	proven bool
+	// exception is the reason why P1 does not hold for the unit, or "" if P1 holds.
+	exception string
+}
+
+// reservedUnits returns the identifiers for which v reserves each address and prefix.
+func reservedUnits(v storage.View) map[netip.Prefix]string {
+	out := map[netip.Prefix]string{}
+	if v.Config() == nil {
+		return out
+	}
+	all := slices.Clone(v.Config().Config.Reservations)
+	for i := range v.Config().Config.Subnets {
+		all = append(all, v.Config().Config.Subnets[i].Reservations...)
+	}
+	for r := range v.Reservations().All(0) {
+		all = append(all, *config.FromRecord(&r))
+	}
+	for i := range all {
+		r := &all[i]
+		who := fmt.Sprint(r.Hardware, r.ClientID, r.DUID, r.CircuitID, r.RemoteID, r.RelayID, r.Class, r.OneDevice)
+		out[netip.PrefixFrom(r.Address, r.Address.BitLen())], out[r.Prefix] = who, who
+	}
+	maps.DeleteFunc(out, func(p netip.Prefix, _ string) bool { return !p.IsValid() })
+	return out
+}
+
+// noteChanges records the reservations that a granted command has changed, and a forced deletion.
+func (j *judge) noteChanges(index int, c storage.Command, r *storage.Result) {
+	switch c.(type) {
+	case storage.SetConfig, storage.ChangeReservations:
+		now := reservedUnits(j.view())
+		for _, side := range []map[netip.Prefix]string{j.reserves, now} {
+			for unit := range side {
+				if j.reserves[unit] != now[unit] {
+					j.changes = append(j.changes, unitChange{index, unit, lacksReservation})
+				}
+			}
+		}
+		j.reserves = now
+	}
+	if forces(c) {
+		j.changes = append(j.changes, unitChange{index, unitOf(&r.Lease), lacksDeletion})
+		j.versions[r.Lease.Addr] = append(j.versions[r.Lease.Addr], version{index: index})
+	}
+}
+
+// noteVersion records that an entry has changed a lease from old to l.
+func (j *judge) noteVersion(index int, old, l *lease.Lease) {
+	p, v := j.firm[l.Addr], j.view()
+	provisional := l.Addr.Is6() && l.FirmUntil != 0
+	firm := p.restores == j.c.restores && p.until >= l.Reusable && !provisional && !l.Firmware
+	j.versions[l.Addr] = append(j.versions[l.Addr], version{index, *l, firm})
+	if old.CHAddr != l.CHAddr && old.Reusable > v.Clock() && l.Addr.Is4() && j.sameClient(old, l) {
+		j.join(l, old.CHAddr, l.CHAddr)
+	}
+}
+
+// versionAt returns the lease of a after the first known entries of the log.
+func (j *judge) versionAt(a netip.Addr, known int) (out version) {
+	for _, v := range j.versions[a] {
+		if v.index <= known {
+			out = v
+		}
+	}
+	return out
+}
+
+// endOf returns the latest true time until which the client of l, a lease of the truth, may use it.
+func (j *judge) endOf(l *lease.Lease) time.Duration {
+	left := time.Duration(min(j.view().Clock().Until(l.Reusable), 1<<20)) * time.Second
+	return j.c.w.now + scaled(left, 2*ppmMax)
+}
+
+// noteRisks records the bookings of the lost cluster that the restored state v does not have as certain, or
+// for which the backup is outdated (design/backups.md#conditions).
+func (j *judge) noteRisks(r *restore, v storage.View) {
+	missed := slices.DeleteFunc(slices.Clone(j.changes), func(c unitChange) bool { return c.index <= r.known })
+	configured := false
+	eachCommand(j.log[r.known:], func(_ record, c storage.Command) {
+		_, sets := c.(storage.SetConfig)
+		configured = configured || sets
+	})
+	if configured {
+		j.c.faults.counts[withOldConfig]++
+	}
+	for _, c := range missed {
+		if c.exception == lacksDeletion { // The lease counts as certain now, even if no other client uses the unit.
+			deleted := lease.Lease{Addr: c.unit.Addr(), Bits: uint8(c.unit.Bits() % c.unit.Addr().BitLen())}
+			j.risks = append(j.risks, risk{lease: deleted, until: j.c.w.now + 1, exception: lacksDeletion})
+		}
+	}
+	latest, reserves := j.latestKnown(r), slices.Collect(maps.Keys(reservedUnits(v)))
+	for l := range j.view().Leases(netip.Addr{}) {
+		if l.Reusable <= j.view().Clock() {
+			continue
+		}
+		k, read := risk{lease: l, until: j.endOf(&l)}, j.versionAt(l.Addr, r.known)
+		k.proven = read.firm && read.lease.Booked > latest && read.lease.Restored == lease.NotRestored &&
+			read.lease.Status == lease.Bound && read.lease.Client == l.Client && read.lease.Bits == l.Bits
+		lacks := func(exception string) bool {
+			return slices.ContainsFunc(missed, func(c unitChange) bool {
+				return c.exception == exception && c.unit.Overlaps(unitOf(&l))
+			})
+		}
+		switch isReserved := slices.ContainsFunc(reserves, unitOf(&l).Overlaps); {
+		case lacks(lacksDeletion):
+			k.exception = lacksDeletion
+		case isReserved && lacks(lacksReservation):
+			k.exception = lacksReservation
+		case isReserved && j.sharesCard(&l) && (read.lease.Client != l.Client || read.lease.Booked < l.Booked):
+			k.exception = lacksSystem
+		case configured && j.outlasts(&l, r.known, v.Config().Config) && j.opens(v, l.Addr) < k.until:
+			k.exception = lacksLongerLease
+		}
+		if kept, _ := v.Lease(l.Addr); kept.Restored != lease.Certain || k.exception != "" {
+			j.risks = append(j.risks, k)
+		}
+		if b := j.joint[l.Addr]; j.c.w.now < b.until { // The restore may give the booking back to an earlier card.
+			j.joint[l.Addr] = jointBooking{b.cards, max(b.until, k.until)}
+		}
+	}
+}
+
+// sharesCard reports whether l is the IPv6 lease of a host with a guest, or of the guest.
+func (j *judge) sharesCard(l *lease.Lease) bool {
+	return l.Addr.Is6() && slices.ContainsFunc(j.c.machines, func(m *machine) bool {
+		return m.host != nil && (string(m.hw) == l.CHAddr || m.host.ran(l.Client) ||
+			string(m.host.own.ToBytes()) == l.Client.DUID())
+	})
+}
+
+// outlasts reports whether an entry after the first known ones has booked the address of l for longer than
+// configuration c books it.
+func (j *judge) outlasts(l *lease.Lease, known int, c *config.Config) bool {
+	told := *c.Lease.Default
+	for i := range c.Subnets {
+		if s := &c.Subnets[i]; s.Prefix.Contains(l.Addr) && s.Lease.Default != nil {
+			told = *s.Lease.Default
+		}
+	}
+	b := &c.Booking
+	longest := lease.Instant(told)*lease.Instant(b.FactorPercent)/100 + lease.Instant(b.Grace+b.Pause)
+	return slices.ContainsFunc(j.versions[l.Addr], func(v version) bool {
+		return v.index > known && v.lease.Reusable-v.lease.Last > longest
+	})
+}
+
+// latestKnown returns a cluster time that the lost cluster cannot have passed according to the wall clocks
+// that the restore has read. It returns Never if these clocks contradict each other, or if the restore cannot
+// know which of its entries were committed (design/backups.md#restored-leases).
+func (j *judge) latestKnown(r *restore) (latest lease.Instant) {
+	var advanced, clock lease.Instant
+	var bounds []lease.Instant
+	for _, at := range j.log[:r.known] {
+		e := decoded(at)
+		clock = max(clock, e.At)
+		for _, c := range e.Commands {
+			if a, ok := storage.Bare(c).(storage.AdvanceTime); ok {
+				advanced += lease.Instant(a.By)
+			}
+			if p, ok := c.(storage.Checkpoint); ok && p.Wall > 0 {
+				for _, wall := range []int64{r.prepared, j.c.started.wall} {
+					if wall < p.Wall {
+						return lease.Never
+					}
+					bounds = append(bounds, clock+lease.Instant(wall-p.Wall)*101/100+3)
+				}
+			}
+		}
+	}
+	if r.doubtful || len(bounds) == 0 || slices.Min(bounds) < clock+advanced {
+		return lease.Never
+	}
+	return slices.Max(bounds) + advanced
+}
+
+// renewed notes that the log has granted a renewal. If the lost cluster had booked the address for another
+// client, an expired lease was renewed. Without proof of that booking, the restored cluster cannot
+// distinguish the renewal from one for a lease that is newer than its backup.
+func (j *judge) renewed(l *lease.Lease) {
+	for i := range j.risks {
+		k := &j.risks[i]
+		refutes := k.proven && unitOf(&k.lease) == unitOf(l) && k.lease.Client != l.Client
+		apart := k.lease.CHAddr != l.CHAddr && tellsApart(j.view().Config())
+		if k.covers(l, j.c.w.now) && (k.lease.Client != l.Client || apart) && !refutes && k.exception == "" {
+			k.exception = lacksProof
+			j.c.faults.counts[withLateClient]++
+		}
+	}
+}
+
+func (k *risk) covers(l *lease.Lease, now time.Duration) bool {
+	return now < k.until && unitOf(&k.lease).Overlaps(unitOf(l))
+}
+
+// excuse returns the exception under which two clients may have address a, or a part of the prefix a/bits,
+// because a backup was outdated. It returns "" if there is none.
+func (j *judge) excuse(a netip.Addr, bits int) string {
+	l := lease.Lease{Addr: a, Bits: uint8(bits % 128)}
+	for i := range j.risks {
+		if k := &j.risks[i]; k.exception != "" && k.covers(&l, j.c.w.now) {
+			return k.exception
+		}
+	}
+	return ""
+}
+
+// excused reports whether excuse finds an exception.
+func (j *judge) excused(a netip.Addr, bits int) bool { return j.excuse(a, bits) != "" }
+
+// allows counts an overlap under an exception, and reports whether there is one.
+func (j *judge) allows(exception string) bool {
+	if exception != "" {
+		j.overlaps[exception]++
+		j.c.w.note("an overlap is excused: %s", exception)
+	}
+	return exception != ""
+}
