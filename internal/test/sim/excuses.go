@@ -119,8 +119,8 @@ func (j *judge) noteChanges(index int, c storage.Command, r *storage.Result) {
 // noteVersion records that an entry has changed a lease from old to l.
 func (j *judge) noteVersion(index int, old, l *lease.Lease) {
 	p, v := j.firm[l.Addr], j.view()
-	provisional := l.Addr.Is6() && l.FirmUntil != 0
-	firm := p.restores == j.c.restores && p.until >= l.Reusable && !provisional && !l.Firmware
+	// A lease with FirmUntil is provisional, or its last grant was revocable.
+	firm := p.restores == j.c.restores && p.until >= l.Reusable && l.FirmUntil == 0 && !l.Firmware
 	j.versions[l.Addr] = append(j.versions[l.Addr], version{index, *l, firm})
 	if old.CHAddr != l.CHAddr && old.Reusable > v.Clock() && l.Addr.Is4() && j.sameClient(old, l) {
 		j.join(l, old.CHAddr, l.CHAddr)
@@ -147,6 +147,9 @@ func (j *judge) endOf(l *lease.Lease) time.Duration {
 // for which the backup is outdated (design/backups.md#conditions).
 func (j *judge) noteRisks(r *restore, v storage.View) {
 	missed := slices.DeleteFunc(slices.Clone(j.changes), func(c unitChange) bool { return c.index <= r.known })
+	for i := range j.risks {
+		j.risks[i].proven = false // Only the previous restore has read these bookings.
+	}
 	configured := false
 	eachCommand(j.log[r.known:], func(_ record, c storage.Command) {
 		_, sets := c.(storage.SetConfig)
@@ -225,6 +228,9 @@ func (j *judge) latestKnown(r *restore) (latest lease.Instant) {
 	var bounds []lease.Instant
 	for _, at := range j.log[:r.known] {
 		e := decoded(at)
+		if r.until != 0 && e.At > r.until && len(bounds) == 0 {
+			return lease.Never // The restored moment has no wall time.
+		}
 		clock = max(clock, e.At)
 		for _, c := range e.Commands {
 			if a, ok := storage.Bare(c).(storage.AdvanceTime); ok {
@@ -244,6 +250,22 @@ func (j *judge) latestKnown(r *restore) (latest lease.Instant) {
 		return lease.Never
 	}
 	return slices.Max(bounds) + advanced
+}
+
+// renewalsRefuted checks that no other client can renew an IPv4 address in v whose booking the restore has
+// proof of (P1). Few devices of a world renew an expired lease at the right moment.
+func (j *judge) renewalsRefuted(v storage.View) {
+	card := hardware(j.c.o.Devices + 8)
+	late := storage.Client{Key: lease.HardwareKey(1, card), HType: 1, CHAddr: string(card)}
+	for i := range j.risks {
+		if k := &j.risks[i]; k.proven && k.exception == "" && k.lease.Addr.Is4() {
+			renews := storage.Bind{Client: late, Addr: k.lease.Addr, Mode: storage.Renewing}
+			if v.Outlook(renews).Refusal == storage.Granted {
+				j.broken("P1: after a restore another client can renew %v, which is certainly booked for %v",
+					k.lease.Addr, k.lease.Client)
+			}
+		}
+	}
 }
 
 // renewed notes that the log has granted a renewal. If the lost cluster had booked the address for another

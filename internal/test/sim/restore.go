@@ -47,6 +47,7 @@ type restore struct {
 	// prepared is the wall time of port67d init. doubtful means that entries are missing or may be uncommitted.
 	prepared int64
 	doubtful bool
+	until    lease.Instant // the restored moment; 0 if all entries are applied
 }
 
 // loseAll takes a backup, and a while later destroys the data of all nodes. One node creates a new cluster
@@ -117,6 +118,7 @@ func (c *cluster) read(kind string, from *node, snapshot []byte, applied int) *r
 		r.state, err = source.Folder(from.saved.data, entries(from.log, from.saved.index, len(from.log)))
 	} else {
 		files, until := c.changes(kind, r)
+		r.until = until
 		r.state, err = source.Backup(snapshot, files, until)
 	}
 	if err != nil {
@@ -293,6 +295,7 @@ func (j *judge) revived(r *restore, first record) {
 	j.noteRisks(r, storage.ViewOf(serving))
 	j.bookingsKept(r.before, storage.ViewOf(serving))
 	j.poolsClosed(storage.ViewOf(serving))
+	j.renewalsRefuted(storage.ViewOf(serving))
 	j.othersRefused(serving)
 	s := r.state
 	j.truth, j.steps, j.ahead = s, 1, 1<<62
