@@ -143,3 +143,18 @@ func TestHindsight_P1_AReservedIPv6AddressWentToAnotherSystem(t *testing.T) {
 	w.want(HolderWaits, asks(1, Selecting))
 	w.must(asks(2, Renewing))
 }
+
+// Where hardware addresses decide, the cards of a reservation are two clients, and either may have got the
+// address after the backup.
+func TestRestore_P1_AReservationForTwoClientsProvesNothing(t *testing.T) {
+	oneCard := reserve(config.Reservation{Address: addr(aTerms), Hardware: texts(client(1).CHAddr)})
+	for _, match := range []config.Match{config.MatchHardware, config.MatchBoth} {
+		restored := func(reservation func(*config.Config)) *world {
+			return preparedAt(t, noon, newWorld(t, office(reservation, matched(match))).backupAtNoon()).startedAt(noon)
+		}
+		restored(oneCard).must(boots(client(1)))
+		w := restored(bothCards(aTerms))
+		w.want(HolderWaits, boots(client(1)))
+		w.must(renews(client(2)))
+	}
+}

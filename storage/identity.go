@@ -166,15 +166,29 @@ func (c *linkClient) isGrantee(l *lease.Lease) bool {
 	return l.Client == c.key && sameCard || c.omitsIdentifier(l)
 }
 
-// keptForAnother reports whether l, a lease in sub, is a certain lease of another identity. The settings in
-// the backup may make that identity one client with this one, although the old cluster has separated them
-// since. The systems on one card still share its reserved address and its BOOTP lease.
-func (c *linkClient) keptForAnother(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	if c.s.level < feature.Grantees || !isKept(sub, l) || l.FreeFrom() <= c.s.clock || c.isGrantee(l) {
+// mayBeAnothers reports whether, after a restore, another identity may use the address of l, a lease in sub,
+// although the settings in the backup give it to the client. The old cluster may have separated the client
+// from the holder of a certain lease, unless both are systems on a card with a reserved address or a BOOTP
+// lease. Without a certain lease, it may have given a reserved address to a rival.
+func (c *linkClient) mayBeAnothers(sub *config.CompiledSubnet, l *lease.Lease) bool {
+	switch {
+	case c.s.level < feature.Grantees:
+		return false
+	case !isKept(sub, l) || l.FreeFrom() <= c.s.clock:
+		return c.hasRivals()
+	case c.isGrantee(l):
 		return false
 	}
 	reserved, _, _ := c.promised()
 	return !l.Has(c.htype, c.chaddr) || reserved != l.Addr && !l.BOOTP && !c.bootp
+}
+
+// hasRivals reports whether the reservation of a DHCPv4 client also matches other cards, which identity.match
+// makes separate clients.
+func (c *linkClient) hasRivals() bool {
+	r, m := c.reservation, c.link.Identity.Match
+	return r != nil && !c.ia && (m == config.MatchHardware || m == config.MatchBoth) &&
+		(len(r.Hardware) > 1 || len(r.ClientID)+len(r.DUID) > 0)
 }
 
 // sameHardware reports whether l and the client have the same hardware address, or both have none.

@@ -170,7 +170,7 @@ func (c *linkClient) certain(sub *config.CompiledSubnet, a netip.Addr, bits uint
 	if c.s.clock >= c.s.closedUntil(a, bits) && c.s.clock >= c.s.slowUntil(a) {
 		return true
 	}
-	if c.keptForAnother(sub, l) {
+	if c.mayBeAnothers(sub, l) {
 		return false
 	}
 	if isKept(sub, l) && (c.holds(sub, l) || c.mayTakeOver(l)) {
