@@ -228,8 +228,8 @@ func (j *judge) latestKnown(r *restore) (latest lease.Instant) {
 	var bounds []lease.Instant
 	for _, at := range j.log[:r.known] {
 		e := decoded(at)
-		if r.until != 0 && e.At > r.until && len(bounds) == 0 {
-			return lease.Never // The restored moment has no wall time.
+		if r.until != 0 && e.At >= r.until && len(bounds) == 0 {
+			return lease.Never // The restored state may have no wall time.
 		}
 		clock = max(clock, e.At)
 		for _, c := range e.Commands {

@@ -385,9 +385,14 @@ func (j *judge) othersRefused(s *storage.State) {
 		for _, d := range j.c.devices[:min(len(j.c.devices), 32)] {
 			l, _ := v.Lease(a)
 			kept := l.Restored == lease.Certain && l.CHAddr != d.shown()
+			holder, known := j.c.byHW[l.CHAddr]
+			joins := func(other *device) bool { // Directly, or through the holder of the lease.
+				return oneClient(v, a, d, other) || j.joined(a, d.shown(), other.shown()) ||
+					known && oneClient(v, a, d, holder) && j.joined(a, l.CHAddr, other.shown())
+			}
 			uses := func(c claim) bool {
-				return c.until > j.c.w.now && c.d != d && (kept && l.CHAddr == c.d.shown() ||
-					!oneClient(v, a, d, c.d) && !j.joined(a, d.shown(), c.d.shown()) && !j.excused(a, 0))
+				return c.until > j.c.w.now && c.d != d &&
+					(kept && l.CHAddr == c.d.shown() || !joins(c.d) && !j.excused(a, 0))
 			}
 			if !slices.ContainsFunc(j.claims[a], uses) {
 				continue
