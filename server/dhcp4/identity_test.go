@@ -122,8 +122,8 @@ func TestExchange_V4_082_Mac(t *testing.T) {
 	_, first := dora(t, w, identified(Discover, 1, 1, 2, 3), heard("", ""))
 	a := first.YIAddr.String()
 	other := identified(Request, 1, 9, 9, 9).from("", a)
-	if got := w.exchange(other, heard(a, "10.67.0.2")); got.msg.Type != ACK || got.d.Proposal.Command != nil {
-		t.Errorf("renewal under another identifier: %v, want it answered here", got)
+	if got := w.exchange(other, heard(a, "10.67.0.2")); got.msg.Type != ACK || got.d.Proposal.Command == nil {
+		t.Errorf("renewal under another identifier: %v, want an ACK from the log", got)
 	}
 	got := w.exchange(identified(Release, 1, 9, 9, 9).from("", a), heard(a, "10.67.0.2"))
 	if _, ok := got.d.Proposal.Command.(storage.Release); !ok || got.why != 0 {
