@@ -58,7 +58,7 @@ func writeIdentity(s *State, b []byte) []byte {
 		if len(s.identity.uuid) > 0 {
 			b = appendText(b, s.identity.uuid)
 		}
-		for _, a := range s.reassigned { // Only a restored cluster has any, and it always has a uuid.
+		for _, a := range s.reassigned { // Only a recovery adds any, and it begins by setting the uuid.
 			b = appendText(b, a.AsSlice())
 		}
 	}

@@ -108,14 +108,16 @@ func (v View) AfterTakeOver(term uint64, wall int64) (Command, bool) {
 }
 
 // beginRecovery treats the state like a backup that is restored now. The last entries before the take-over
-// may have been replaced on the other side, so their leases are uncertain.
+// may have been replaced on the other side, so their leases and reservations are uncertain.
 func (s *State) beginRecovery(c BeginRecovery) Result {
 	if c.Term <= s.predecessor.tookOver {
 		return Result{}
 	}
 	s.predecessor.tookOver, s.predecessor.began = c.Term, c.Wall
+	s.identity.uuid = s.known6.duid[2:]            // A snapshot has the reassigned addresses only after a UUID.
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
 	s.closePools(c.Wall)
+	s.reassign(func() []netip.Addr { return s.reservedSince(c.Since) })
 	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
 		if l.Last >= c.Since {
 			s.distrust(l)
@@ -124,6 +126,20 @@ func (s *State) beginRecovery(c BeginRecovery) Result {
 	s.keepBookings(s.dated.latest(c.Wall, s.clock))
 	s.settled.changed()
 	return Result{}
+}
+
+// reservedSince returns the addresses whose reservations may have changed at or after an instant. The state
+// does not know which reservations a revision of the configuration has changed, so all of them count.
+func (s *State) reservedSince(since lease.Instant) (out []netip.Addr) {
+	if last := len(s.history) - 1; s.revision > 1 && last >= 0 && s.history[last].At >= since {
+		out = s.config.Reassigned(nil)
+	}
+	for r := range s.reservations.All(0) {
+		if r.Changed.At >= since {
+			out = append(out, r.Address)
+		}
+	}
+	return out
 }
 
 // out returns the end, including the grace period, of a lease that is granted now for span under c and is
