@@ -62,10 +62,10 @@ func run(ctx context.Context, o options) error {
 	if o.race {
 		build = append(build, "-race")
 	}
-	l, err := lab.New(ctx, lab.Options{
+	l, err := lab.New(ctx, o.withPrograms(lab.Options{
 		Nodes: o.nodes, Racks: o.racks, Config: content{}.text(), Build: build, DataSize: "192m", IPv6: true,
 		Patience: patience, Log: s, OwnSignals: true, LogLevel: "debug",
-	})
+	}))
 	if err != nil {
 		return err
 	}
@@ -77,21 +77,22 @@ func run(ctx context.Context, o options) error {
 	wrong := s.failures()
 	if len(wrong) > 0 {
 		err = errors.Join(fmt.Errorf("%d violations (seed %d):\n%s\n\nwhat happened last:\n%s",
-			len(wrong), o.seed, strings.Join(wrong, "\n"), s.last(40)), s.keepLogs())
+			len(wrong), o.seed, strings.Join(wrong, "\n"), s.last(40)),
+			keepLogs(l, filepath.Join(o.logs, fmt.Sprint(o.seed))))
 	}
 	return errors.Join(err, l.Close())
 }
 
 // keepLogs copies the nodes' logs to a folder that outlives the lab.
-func (s *experiment) keepLogs() error {
-	dir, err := filepath.Abs(filepath.Join(s.o.logs, fmt.Sprint(s.o.seed)))
+func keepLogs(l *lab.Lab, dir string) error {
+	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	for _, n := range s.Nodes() {
+	for _, n := range l.Nodes() {
 		if err := os.WriteFile(filepath.Join(dir, n.Name+".log"), []byte(n.Log()), 0o644); err != nil {
 			return err
 		}

@@ -5,7 +5,8 @@
 //
 // Read the files in this order: plan.go derives the schedule from the seed; experiment.go injects and repairs
 // the faults; strikes*.go define the faults; judge.go checks leases and nodes, and liveness.go the waits
-// of new clients; admins.go and model.go are the administrators and the model of their API.
+// of new clients; admins.go and model.go are the administrators and the model of their API. halves.go
+// is a short run of its own, in which one of two nodes takes over.
 //
 // The seed reproduces the schedule but not the outcome, because the processes run in real time. The exit code
 // is 1 if any guarantee was violated.
@@ -21,8 +22,12 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
+
+	"port67/ops/lab"
 )
 
 type options struct {
@@ -33,6 +38,16 @@ type options struct {
 	only  string
 	race  bool
 	logs  string
+	// programs is the folder of port67d and dhcpctl. If it is empty, they are built.
+	programs string
+}
+
+// withPrograms returns l with the programs that the caller has chosen.
+func (o options) withPrograms(l lab.Options) lab.Options {
+	if o.programs != "" {
+		l.Daemon, l.Ctl = filepath.Join(o.programs, "port67d"), filepath.Join(o.programs, "dhcpctl")
+	}
+	return l
 }
 
 func main() {
@@ -45,6 +60,7 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "only faults whose name contains this")
 	flag.BoolVar(&o.race, "race", true, "build the nodes with the race detector")
 	flag.StringVar(&o.logs, "logs", "build/chaos", "folder for the nodes' logs after a failure")
+	flag.StringVar(&o.programs, "programs", "", "folder with port67d and dhcpctl; by default they are built")
 	flag.Parse()
 	o.seed = cmp.Or(o.seed, rand.Uint64N(1_000_000)+1)
 	if o.nodes == 0 {
@@ -55,7 +71,14 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, o); err != nil {
+	var err error
+	if strings.Contains(takeOverName, o.only) {
+		err = takeOvers(ctx, o)
+	}
+	if err == nil && o.only != takeOverName {
+		err = run(ctx, o)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "chaos:", err)
 		stop()
 		os.Exit(1)
