@@ -10,9 +10,10 @@ import (
 // aim narrows a world to one subject. An ordinary world mixes everything, so it takes thousands of them until
 // three rare things meet at one address. An aimed world is small, and plays little else.
 type aim struct {
-	faults []string // the names of the only kinds of faults; a repeated name occurs more often
-	pool   int      // the addresses on each link; by default, there are fewer than clients
-	nodes  []int    // the sizes of the cluster; by default, it has three nodes
+	faults []string      // the names of the only kinds of faults; a repeated name occurs more often
+	pool   int           // the addresses on each link; by default, there are fewer than clients
+	nodes  []int         // the sizes of the cluster; by default, it has three nodes
+	pace   time.Duration // the mean time between two faults; by default, 8 s
 	// weights replaces what the devices do, and set changes what else was drawn. Both are optional.
 	weights *actionWeights
 	set     func(c *cluster)
@@ -64,9 +65,22 @@ var aims = map[string]aim{
 		weights: &actionWeights{renews: 30, hurries: 80, sleeps: 100},
 	},
 	"halves": {
-		faults:  []string{"take-over", "take-over", "take-over", "crash", "partition", "snapshot", "node joins"},
+		faults: []string{
+			"half is lost", "half is lost", "half is lost", "crash", "partition", "snapshot", "node joins",
+			"clean stop", "node cannot be called",
+		},
 		nodes:   []int{2, 2, 3, 4, 4},
 		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 70, forgets: 95},
+	},
+	"forks": {
+		faults: []string{
+			"both halves are lost in turn", "both halves are lost in turn", "half returns from old images",
+			"half returns from old images", "clean stop", "snapshot", "reservation changed", "new configuration",
+		},
+		nodes:   []int{2, 2, 2, 4},
+		pool:    5,
+		pace:    40 * time.Second,
+		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 60, forgets: 80, leaves: 90, moves: 100},
 	},
 	"firmware": {
 		faults:  []string{"partition", "partition", "late applying", "crash", "restored from a backup"},
@@ -94,7 +108,7 @@ func (o *Options) sizeForAim(w *world) {
 	}
 	o.Nodes, o.Devices = cmp.Or(o.Nodes, 3), cmp.Or(o.Devices, 4+w.chance.IntN(5))
 	o.Pool, o.Lasts = cmp.Or(o.Pool, aims[o.Aim].pool, 1+w.chance.IntN(3)), cmp.Or(o.Lasts, 5*time.Minute)
-	o.faultPace, o.IPv4Only = 8*time.Second, !w.oneIn(4) || o.IPv4Only
+	o.faultPace, o.IPv4Only = cmp.Or(aims[o.Aim].pace, 8*time.Second), !w.oneIn(4) || o.IPv4Only
 }
 
 // takeAim overrides what was drawn for the world.
@@ -114,7 +128,7 @@ func (c *cluster) takeAim() {
 
 // aimedFaults returns the kinds of faults of an aimed world.
 func (c *cluster) aimedFaults() (out []fault) {
-	all := append(slices.Clip(kinds), fault{"take-over", (*cluster).loseHalf})
+	all := slices.Concat(kinds, outages)
 	for _, name := range aims[c.o.Aim].faults {
 		out = append(out, all[slices.IndexFunc(all, func(k fault) bool { return k.name == name })])
 	}

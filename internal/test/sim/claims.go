@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -314,10 +313,9 @@ func (j *judge) left(n *node, x *exchange, l *lease.Lease) time.Duration {
 
 // clusterTime returns the leader's time or, without a leader, the clock of the committed state.
 func (j *judge) clusterTime() ctime.Millis {
-	latest := slices.MaxFunc(j.c.nodes, func(a, b *node) int { return cmp.Compare(a.term, b.term) }).term
-	clock := storage.ViewOf(j.truth).Clock()
+	latest, clock := j.latestTerm(), storage.ViewOf(j.truth).Clock()
 	for _, n := range j.c.nodes {
-		if n.up && n.ready && n.term == latest {
+		if n.up && n.ready && n.term == latest && !n.astray {
 			if at, _, ok := n.clusterClock.LeaderTime(clock); ok {
 				return at
 			}

@@ -2,25 +2,42 @@ package sim
 
 import (
 	"math/bits"
+	"slices"
 	"time"
 
+	"port67/cluster/policy"
+	"port67/internal/feature"
 	"port67/internal/storage/survival"
 	"port67/storage"
 	"port67/storage/membership"
 )
 
-// This file has dhcpctl cluster take-over. As in the product, package survival decides, and the survivors
-// count one absent voter as present until it has lost its vote.
+// This file is a model of cluster/internal/takeover. As in the product, package survival decides, and the
+// survivors count one absent voter as present until it has lost its vote. outages.go has the operator who
+// runs the command, and forks.go the judge's part.
 
 const armedFor = 8 * time.Second
 
 // standIn is a node's part in a take-over. It does not survive a restart.
 type standIn struct {
 	absent int
-	here   uint32 // the survivors
-	conf   conf   // the take-over ends with any change of the members
+	conf   conf // the take-over ends with any change of the members
 	until  time.Duration
 }
+
+// takeOver is the claim that the survivors keep on their disks, until the absent nodes have their votes
+// again.
+type takeOver struct {
+	absent        uint32
+	term, logTerm uint64               // the highest that a survivor had before
+	positions     []policy.LogPosition // of the survivors, by index; nil after a clean stop
+	careful       bool                 // it begins a recovery
+	began         time.Duration
+	facts
+}
+
+// names reports whether node n is absent according to the claim, which may be nil.
+func (t *takeOver) names(n *node) bool { return t != nil && t.absent>>n.index&1 == 1 }
 
 // standsFor reports whether the node counts the voter i as present now.
 func (n *node) standsFor(i int) bool {
@@ -28,69 +45,95 @@ func (n *node) standsFor(i int) bool {
 	return s.absent == i && n.c.w.now < s.until && s.conf == n.conf()
 }
 
-// shuns reports whether the node exchanges no messages with node i, which is absent at a running take-over.
-func (n *node) shuns(i int) bool { return n.standsFor(n.standIn.absent) && n.standIn.here>>i&1 == 0 }
-
-// lastTakeOver holds the survivors of the last take-over, and the highest term that they had before it.
-type lastTakeOver struct {
-	survivors uint32
-	term      uint64
+// meets reports whether a message from another node is accepted. A node that a claim names as absent judges
+// the claim first, and exchanges nothing with a survivor while the take-over runs.
+func (n *node) meets(from *node) bool {
+	if !n.claim.names(from) && !from.claim.names(n) {
+		n.named[from.index] = nil
+		return true
+	}
+	for _, p := range [][2]*node{{n, from}, {from, n}} {
+		if !p[0].up || p[0].stopped > n.c.w.now || p[0].claim.names(p[1]) && p[0].standsFor(p[0].standIn.absent) {
+			return false
+		}
+	}
+	n.sees(from)
+	from.sees(n)
+	return n.up && from.up && !n.c.judge.void
 }
 
-// loseHalf takes some nodes away, often exactly half of the voters, and lets an operator take over on the
-// others. The absent nodes are off or only cut off, and come back at any moment, even during the command.
-func (c *cluster) loseHalf() {
-	var here uint32
-	first := c.anyNode()
-	voters := bits.OnesCount32(first.conf().voters)
-	for _, i := range c.w.chance.Perm(len(c.nodes)) {
-		if first.conf().votes(i) && bits.OnesCount32(here) < max(1, voters/2) {
-			here |= 1 << i
-		}
+// shown returns the claim that the node shows to the others, or nil.
+func (n *node) shown() *takeOver {
+	if t := n.claim; t != nil && (t.positions != nil || t.absent&n.conf().voters == 0) {
+		return t
 	}
-	off := c.w.oneIn(2)
-	for i, n := range c.nodes {
-		if here>>i&1 == 1 {
-			continue
-		}
-		for k := range c.nodes {
-			if here>>k&1 == 1 {
-				c.net.sever(i, k, false)
-			}
-		}
-		if off {
-			c.w.after(c.w.between(0, 5*time.Second), func() { n.crashFor(c.w.between(0, time.Minute)) })
-		}
+	return nil
+}
+
+// sees judges the claim of another node. A node that knows more than the survivors stops permanently.
+func (n *node) sees(other *node) {
+	t, own := other.shown(), n.shown()
+	if n.named[other.index] = nil; !t.names(n) || !other.up || !n.up {
+		return
 	}
-	c.healLater()
-	c.w.after(c.w.between(0, 10*time.Second), func() { c.takeOver(here) })
+	n.named[other.index] = t
+	accepted := slices.Contains(n.agreed, t)
+	conflict := own.names(other) &&
+		(!accepted && !slices.Contains(other.agreed, own) || t.logTerm <= own.term && own.logTerm <= t.term)
+	lost := false
+	for i, p := range t.positions {
+		lost = lost || p != policy.LogPosition{} && n.positions[i].Ahead(p)
+	}
+	switch {
+	case conflict && t.careful && n.lastSync < t.began, !conflict && !accepted && lost:
+		n.note("stops, because %s has taken over without its entries", other.id)
+		n.c.judge.gaveWay(n, t, conflict)
+		n.retire()
+		n.c.remove(n)
+		n.c.join()
+		n.c.attend()
+	case conflict && !(own.careful && other.lastSync < own.began):
+		n.c.judge.bothStop(own, t)
+	case !conflict && !accepted && t.positions != nil:
+		n.agreed = append(slices.Clip(n.agreed), t)
+	}
+}
+
+// claimed reports whether the last known claim of some member names this node.
+func (n *node) claimed() bool {
+	return slices.ContainsFunc(n.named[:], func(t *takeOver) bool { return t != nil })
 }
 
 // takeOver runs the command on the nodes in here. They believe that all other nodes are absent.
-func (c *cluster) takeOver(here uint32) {
+func (c *cluster) takeOver(here uint32, closePools bool) {
 	var agreed standIn
-	var term, logTerm uint64
 	var survivors []*node
+	t := &takeOver{positions: make([]policy.LogPosition, len(c.nodes)), careful: closePools, began: c.w.now}
 	for i, n := range c.nodes {
 		if here>>i&1 == 0 {
 			continue
 		}
 		s, ok := n.planTakeOver(here)
-		if !ok || len(survivors) > 0 && s != agreed {
-			return
+		if !ok || len(survivors) > 0 && s != agreed || n.standsFor(n.standIn.absent) {
+			return // A node refuses, or the previous command still runs on it.
 		}
-		_, last := n.last()
-		agreed, survivors, term, logTerm = s, append(survivors, n), max(term, n.term), max(logTerm, last)
+		agreed, survivors, t.absent = s, append(survivors, n), (s.conf.voters|s.conf.others)&^here
+		_, logTerm := n.last()
+		t.positions[i] = n.position()
+		if old := n.claim; old != nil && old.absent == t.absent && old.positions != nil { // It was interrupted.
+			logTerm, t.positions[i] = old.logTerm, old.positions[i]
+		}
+		_, followed := n.clusterClock.LeaderBound()
+		doubt := survival.Doubt(n.name, followed, n.server.ServedElsewhere() || n.claimed())
+		t.term, t.logTerm, t.careful = max(t.term, n.term), max(t.logTerm, logTerm), t.careful || doubt != ""
 	}
-	// The one rule for operators: never on both sides. Other survivors must have heard from the previous ones.
-	if last := c.tookOver; len(survivors) == 0 || last.survivors != here && logTerm <= last.term {
+	if len(survivors) == 0 || t.careful && storage.ViewOf(c.judge.truth).Level() < feature.Rivals {
 		return
 	}
-	c.tookOver = lastTakeOver{here, term}
-	c.faults.counts["take-over accepted"]++
+	c.judge.tookOver(t, survivors, closePools)
 	for _, n := range survivors {
-		n.note("stands in for %s", c.nodes[agreed.absent].id)
-		if n.standIn, n.votes = agreed, 0; n.fence.shut {
+		n.note("stands in for %s; closes the pools: %v", c.nodes[agreed.absent].id, t.careful)
+		if n.claim, n.standIn, n.votes = t, agreed, 0; n.fence.shut {
 			n.openFence()
 		}
 		n.completeTakeOver()
@@ -100,7 +143,7 @@ func (c *cluster) takeOver(here uint32) {
 // planTakeOver returns the node's part in a take-over by the nodes in here, or false if the node refuses.
 func (n *node) planTakeOver(here uint32) (standIn, bool) {
 	conf := n.conf()
-	if !n.up || n.leading || n.stopped > n.c.w.now || conf.since > max(n.commit, n.settled) {
+	if !n.up || n.leading || n.InTouch() || n.stopped > n.c.w.now || conf.since > max(n.commit, n.settled) {
 		return standIn{}, false
 	}
 	var members []membership.Member
@@ -112,7 +155,7 @@ func (n *node) planTakeOver(here uint32) (standIn, bool) {
 		}
 	}
 	plan, refusal := survival.SiteOf(members).TakeOver()
-	return standIn{n.c.indexOf(plan.StandIn), here, conf, n.c.w.now + armedFor}, refusal == ""
+	return standIn{n.c.indexOf(plan.StandIn), conf, n.c.w.now + armedFor}, refusal == ""
 }
 
 // completeTakeOver takes the vote from the absent voter as soon as the node leads.
@@ -121,4 +164,55 @@ func (n *node) completeTakeOver() {
 		n.changeMembers(n.conf().with(i, false))
 		n.later(n.c.w.between(0, time.Second), n.completeTakeOver)
 	}
+}
+
+// firstCommand returns the command that a new leader commits before any other.
+func (n *node) firstCommand() storage.Command {
+	v, doubted := storage.ViewOf(n.state), uint64(0)
+	for _, t := range append(n.named[:], n.claim) {
+		if t != nil && t.careful && t.term < n.term {
+			doubted = max(doubted, t.term)
+		}
+	}
+	if begin, due := v.AfterTakeOver(doubted, n.Now().Unix()); due {
+		return begin
+	}
+	return v.FirstCommand(n.c.started.now(n.c.w))
+}
+
+// reviewClaim ends the node's claim when the absent nodes have accepted it and vote again, or are removed.
+func (n *node) reviewClaim() {
+	t, conf := n.claim, n.conf()
+	awaited := func(o *node) bool {
+		return conf.has(o.index) && (!conf.votes(o.index) || t.positions != nil && !slices.Contains(o.agreed, t))
+	}
+	if t != nil && n.InTouch() && conf.since <= n.commit && !n.standsFor(n.standIn.absent) &&
+		!slices.ContainsFunc(n.c.among(t.absent), awaited) {
+		n.claim = nil
+	}
+}
+
+// stopCleanly stops a node. One of exactly two voters first lets the leader take its vote.
+func (c *cluster) stopCleanly() {
+	n := c.anyNode()
+	if n.isActiveLeader() {
+		n.transfer("")
+	}
+	n.later(c.w.between(0, time.Second), func() {
+		if life := n.life; n.leader != nobody && !n.leading {
+			to := c.nodes[n.leader]
+			n.send(to, func() {
+				conf := to.conf()
+				if n.up && n.life == life && to.ready && conf.since <= to.commit && conf.votes(n.index) &&
+					bits.OnesCount32(conf.voters) == 2 {
+					_, logTerm := to.last()
+					to.claim = &takeOver{absent: 1 << n.index, term: to.term, logTerm: logTerm, began: c.w.now}
+					to.claim.served = true
+					c.judge.without |= 1 << n.index
+					to.changeMembers(conf.with(n.index, false))
+				}
+			})
+		}
+		n.later(c.w.between(0, time.Second), func() { n.crashFor(c.w.between(0, 30*time.Second)) })
+	})
 }

@@ -88,6 +88,8 @@ func (n *node) clusterView() *policy.Cluster {
 			m.Applied, m.DiskLow = uint64(n.applied), n.space != roomy
 		} else {
 			n.health.Describe(&m, now.Add(-silence), now)
+			m.Deaf = n.match[i] == 0 || n.c.w.now-n.acked[i] > contactTimeout ||
+				n.match[i]+policy.CaughtUp < len(n.log)
 		}
 		c.Members = append(c.Members, m)
 	}
@@ -99,7 +101,7 @@ func (n *node) clusterView() *policy.Cluster {
 func (n *node) open() {
 	clear(n.reports)
 	n.clusterClock.StartLeading(n.term, storage.ViewOf(n.state).Clock(), n.lastTerm)
-	p := &proposal{command: storage.ViewOf(n.state).FirstCommand(n.c.started.now(n.c.w))}
+	p := &proposal{command: n.firstCommand()}
 	term := n.term
 	still := func() bool { return n.leading && n.term == term }
 	p.then = func() {
@@ -138,6 +140,7 @@ func (n *node) leaderRound() {
 		n.changeMembers(n.conf().without(n.c.indexOf(id)))
 	}
 	for _, id := range n.leads.promotions.Observe(c, uint64(n.applied), now.Milliseconds()) {
+		n.c.judge.promoted(n.c.nodes[n.c.indexOf(id)])
 		n.changeMembers(n.conf().with(n.c.indexOf(id), true))
 	}
 	n.leads.disksLow = c.MostDisksLow()

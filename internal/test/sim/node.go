@@ -52,6 +52,7 @@ type node struct {
 	member  bool   // it is or was a member
 	retired bool   // it never starts again
 	setBack bool   // its disk was rolled back to an older state
+	astray  bool   // the history has forked without it, so only the claims of its clients are checked
 	level   uint32 // the highest feature level that its release reads
 	space   space
 
@@ -66,6 +67,9 @@ type node struct {
 	disk         time.Duration // the additional latency of writes
 	written      time.Duration // when it last saved its high-water marks
 	lastSync     time.Duration // when its last exchange with a leader began
+
+	closedAt, closedUntil time.Duration         // the true times between which a firewall refuses calls to it
+	overheard             map[*device]overheard // the judge's record of this life
 
 	tasks   []*task                      // running exchanges, and some that have ended
 	waits   []*wait                      // the exchanges that wait for other nodes to answer first
@@ -104,8 +108,12 @@ func (n *node) send(to *node, do func()) {
 	life, in := n.life, n.c.restores
 	n.c.net.pass(n.index, to.index, func() {
 		// A message may arrive after its sender has crashed, but a restored cluster does not accept it.
-		if (n.life == life || n.c.w.oneIn(2)) && n.c.restores == in && !to.shuns(n.index) && !n.shuns(to.index) {
-			to.whenAwake(to.life, do)
+		if (n.life == life || n.c.w.oneIn(2)) && n.c.restores == in {
+			to.whenAwake(to.life, func() {
+				if to.meets(n) {
+					do()
+				}
+			})
 		}
 	})
 }
@@ -117,7 +125,7 @@ func (n *node) start() {
 	}
 	n.life++
 	n.fence = fence{shut: true, since: n.c.w.now, answered: map[storage.NodeID]bool{}}
-	n.born = n.c.w.now
+	n.born, n.overheard = n.c.w.now, map[*device]overheard{}
 	n.up, n.stopped, n.plannedPause, n.disk, n.pausedFor = true, 0, 0, 0, 0
 	n.raftNode = raftNode{
 		stored: n.stored, leader: nobody,
@@ -156,6 +164,9 @@ func (n *node) pauseIfPlanned() {
 	}
 }
 
+// refusesCalls reports whether the node receives no calls of Raft.
+func (n *node) refusesCalls() bool { return n.fence.shut || n.c.w.now < n.closedUntil }
+
 // crash stops the node at once.
 func (n *node) crash() {
 	n.note("dies")
@@ -175,6 +186,7 @@ func (n *node) hear(payload []byte, in answering.Ingress) {
 	if !n.up {
 		return
 	}
+	n.c.judge.overhears(n, payload)
 	heard := n.clocks.wallTime() // The kernel's time, which advances while the process is paused.
 	datagram, arrived := server.Datagram{Payload: payload, Heard: heard, Ingress: in}, n.c.w.now
 	if n.c.busy() {
@@ -312,7 +324,9 @@ func (n *node) Send4(_ context.Context, payload []byte, _ answering.Dest) error 
 	if d == nil {
 		return nil
 	}
-	n.c.judge.told(n, d, m)
+	if !n.astray {
+		n.c.judge.told(n, d, m)
+	}
 	return n.dispatch(func() { d.hear(m) })
 }
 
@@ -322,7 +336,9 @@ func (n *node) Send6(_ context.Context, payload []byte, to answering.Dest) error
 	if m == nil {
 		return nil
 	}
-	n.c.judge.answered(n, m, r)
+	if !n.astray {
+		n.c.judge.answered(n, m, r)
+	}
 	return n.dispatch(func() { m.hear(r) })
 }
 
@@ -341,8 +357,10 @@ func (n *node) dispatch(deliver func()) error {
 // reportHealth sends a report to the leader, or to all while there is none, as the product does.
 func (n *node) reportHealth() {
 	n.later(n.c.w.between(reportEvery/2, reportEvery), n.reportHealth)
-	n.c.judge.bounded(n)
-	n.c.judge.boundedAfterAdvance(n)
+	if n.reviewClaim(); !n.astray {
+		n.c.judge.bounded(n)
+		n.c.judge.boundedAfterAdvance(n)
+	}
 	if n.c.w.now-n.written >= time.Second {
 		n.written, n.settled = n.c.w.now, max(n.settled, n.commit)
 		n.savePositions()
@@ -396,7 +414,9 @@ func (n *node) ask(to *node) {
 				}
 				n.health.Answer(to.id, applied, others, n.c.w.moment())
 				for i, seen := range positions {
-					n.notePosition(i, seen)
+					if to.index == n.leader { // Another leader may have taken over, and is judged by earlier marks.
+						n.notePosition(i, seen)
+					}
 				}
 				if term >= n.term {
 					n.clusterClock.ObserveApplied(applied)

@@ -27,6 +27,7 @@ type judge struct {
 	failures                []string
 	breaches
 	excuses
+	forks
 
 	// truth is the state after all committed commands, applied one by one. The slices below have the entry,
 	// the digest after it, and the results of its commands, by log index.
@@ -175,7 +176,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 	j.steps++
 	_, judges := j.view().FirstCommand(0).(storage.Checkpoint)
 	r := j.truth.Apply(j.steps, storage.Entry{At: at, Commands: []storage.Command{c}})[0]
-	if judges { // The first command of a restored cluster changes all leases. revived has checked them.
+	if _, begins := c.(storage.BeginRecovery); begins || judges { // revived or rewind has checked all leases.
 		j.rebook()
 	}
 	j.refused[r.Refusal]++

@@ -73,6 +73,7 @@ type raftNode struct {
 
 	votes   uint32 // the set of nodes that voted for it; 0 if it is not a candidate
 	standIn standIn
+	named   [32]*takeOver // by index, the last known claims of other nodes that name this node as absent
 
 	// A leader's view of each node, by index: the next record to send, the last record that the node has, and
 	// the time of its last answer.
@@ -171,7 +172,7 @@ func (n *node) vote(from *node, term uint64, lastIndex int, lastTerm uint64, tra
 	if !transfer && n.leader != nobody && n.leader != from.index && n.c.w.now-n.heard < patienceMin*n.c.pace {
 		return // The node has a leader, so it refuses to vote.
 	}
-	if conf := n.conf(); n.fence.shut || len(n.log) > 0 && !conf.votes(from.index) {
+	if conf := n.conf(); n.refusesCalls() || len(n.log) > 0 && !conf.votes(from.index) {
 		return
 	}
 	if term > n.term {
@@ -331,7 +332,7 @@ func (n *node) receive(from *node, term uint64, prev int, prevTerm uint64, recor
 
 // acceptLeader handles any message from a leader. It returns false if that leader has been deposed.
 func (n *node) acceptLeader(from *node, term uint64) bool {
-	if n.fence.shut {
+	if n.refusesCalls() {
 		return false
 	}
 	if term < n.term {
@@ -406,7 +407,9 @@ func (n *node) advance() {
 	index := sorted[(len(sorted)-1)/2]
 	// The library writes its own log before it sends anything.
 	if index > n.commit && index <= n.durableIndex && n.termAt(index) == n.term {
-		n.c.judge.committed(n.log[:index], n.commit)
+		if n.c.judge.committedBy(n, index); n.c.judge.void {
+			return
+		}
 		n.commit = index
 		n.apply()
 		for i := range n.c.nodes {
@@ -452,7 +455,9 @@ func (n *node) applyNext() {
 	results := n.state.Apply(uint64(index), entry)
 	n.lastTerm = r.term
 	n.noteAdvance(entry)
-	n.c.judge.appliedBy(n, index, results)
+	if n.astray = n.astray && !(index > n.c.judge.forkedAt && n.c.judge.follows(n.log, index)); !n.astray {
+		n.c.judge.appliedBy(n, index, results)
+	}
 	if f := n.flight; f != nil && f.index == index && r.term == n.term && n.leading {
 		n.flight = nil
 		var err error

@@ -298,8 +298,13 @@ func (j *judge) revived(r *restore, first record) {
 	j.renewalsRefuted(storage.ViewOf(serving))
 	j.othersRefused(serving)
 	s := r.state
-	j.truth, j.steps, j.ahead = s, 1, 1<<62
 	j.log, j.sums, j.results = []record{first}, [][32]byte{s.Digest()}, [][]storage.Result{nil}
+	j.restart(s, 1)
+}
+
+// restart makes s the truth, after the given number of entries.
+func (j *judge) restart(s *storage.State, steps uint64) {
+	j.truth, j.steps, j.ahead = s, steps, 1<<62
 	j.rebook()
 	j.reserves, j.changes = reservedUnits(j.view()), nil
 	clear(j.versions)

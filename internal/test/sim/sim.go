@@ -5,7 +5,7 @@
 // The simulation runs the real product code: server.Serve4 and everything below it, the log codec, Apply,
 // snapshots and cluster time. An exchange is a coroutine. It is suspended when it calls a port, and the world
 // decides when it resumes or dies. Read world.go, node.go, raftlog.go and oracle.go in this order. swarm.go
-// varies the worlds, and faults.go and restore.go inject the faults.
+// varies the worlds, and faults.go, outages.go and restore.go inject the faults.
 //
 // This package is test machinery.
 package sim
@@ -112,6 +112,8 @@ type cluster struct {
 	doubtful bool
 	// configWithBinding means that the configuration changes just before or just after the next binding.
 	configWithBinding bool
+	// beforeBinding is called once, just before a leader proposes the next binding. It may be nil.
+	beforeBinding func()
 	// annexed means that one of the links sometimes has a second subnet.
 	annexed bool
 	// collects is the time for which clients collect OFFERs before they accept one (RFC 2131 §4.4.1).
@@ -120,8 +122,8 @@ type cluster struct {
 	squatters, squatters6 int
 	// allLost means that all nodes have lost their data. restores counts the restores from a backup.
 	allLost  bool
-	tookOver lastTakeOver
 	restores int
+	attended bool        // the operator looks after the cluster, because a node has stopped permanently
 	started  wallReading // the clock of the first node when the last restored cluster started
 	// pace is the factor by which the nodes' heartbeats and elections are slowed down.
 	pace time.Duration
@@ -153,7 +155,7 @@ func play(o Options, words bool) (v Verdict) {
 			}
 		}
 	}()
-	failed := func() bool { return len(c.judge.failures) > 0 }
+	failed := func() bool { return len(c.judge.failures) > 0 || c.judge.void }
 	c.w.run(c.o.Lasts, failed)
 	c.faults.stop()
 	c.w.run(c.o.Lasts+settleFor/6, failed)

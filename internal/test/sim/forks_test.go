@@ -1,0 +1,25 @@
+package sim
+
+import "testing"
+
+// TestForks_P1 runs worlds in which survivors lack committed entries. Each reason for a recovery must occur.
+func TestForks_P1(t *testing.T) {
+	t.Parallel()
+	var tally Tally
+	missing := func() (out []string) {
+		for _, kind := range []string{afterImage, afterRestart, afterSign, afterDoubt, stops} {
+			if tally.Faults[kind] == 0 {
+				out = append(out, kind)
+			}
+		}
+		return out
+	}
+	for seed := uint64(1); len(missing()) > 0 && !t.Failed(); seed++ {
+		if seed > 300 {
+			t.Fatalf("%q do not occur in %d worlds", missing(), tally.Worlds)
+		}
+		v := Run(Options{Seed: seed, Aim: "forks"})
+		report(t, &v)
+		tally.Add(&v)
+	}
+}
