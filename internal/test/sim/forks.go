@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -226,7 +227,7 @@ func (j *judge) rewind(n *node, log []record, common int) {
 	before := slices.Collect(v.Leases(netip.Addr{}))
 	begin, _ := v.AfterTakeOver(n.term, n.Now().Unix())
 	if serving.Apply(v.Index()+1, storage.Entry{Commands: []storage.Command{begin}}); v.Config() != nil {
-		j.noteRisks(&restore{known: common}, v)
+		j.noteRisks(&restore{known: common, doubtful: true}, v)
 		j.bookingsKept(before, v)
 	}
 	for _, booked := range unproven {
@@ -234,7 +235,12 @@ func (j *judge) rewind(n *node, log []record, common int) {
 			j.broken("P1: the lease of %v counts as certain, and its booking was never committed", l.Addr)
 		}
 	}
+	changes, versions := j.changes, maps.Clone(j.versions)
 	j.restart(s, uint64(common))
+	j.changes = slices.DeleteFunc(changes, func(c unitChange) bool { return c.index > common })
+	for a, all := range versions {
+		j.versions[a] = slices.DeleteFunc(all, func(v version) bool { return v.index > common })
+	}
 	j.log, j.sums, j.results, j.forkedAt = j.log[:common], j.sums[:common], j.results[:common], len(log)
 	clear(j.firm)
 	clear(j.before)
