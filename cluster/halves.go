@@ -112,7 +112,8 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 		Position:   func() *peerv1.HighWaterMark { return fence.ToProto(n.id, fencedNode{n.fence}.Position()) },
 		Lost: func(p *peerv1.HighWaterMark) bool {
 			// A node that follows a leader has marks from after the take-over.
-			return n.Leader() == "" && n.fence.marks.Get(storage.NodeID(p.GetId())).Ahead(fence.FromProto(p))
+			follows := n.clusterClock.InTouch() && n.Leader() != "" && n.Leader() != n.id
+			return !follows && n.fence.marks.Get(storage.NodeID(p.GetId())).Ahead(fence.FromProto(p))
 		},
 		Doubt: func(claimed bool) string {
 			_, followed := n.clusterClock.LeaderBound()

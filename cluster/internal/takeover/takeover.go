@@ -163,8 +163,15 @@ func (t *Taker) plan(ctx context.Context,
 	slices.Sort(request.Voters)
 	slices.Sort(request.Claim.Absent)
 	// After an attempt that was interrupted, the log may end with entries of that attempt.
-	if old := t.Claim(); slices.Equal(old.GetAbsent(), request.Claim.GetAbsent()) {
-		request.Claim.LogTerm, request.Claim.Positions = old.GetLogTerm(), old.GetPositions()
+	switch old := t.Claim(); {
+	case slices.Equal(old.GetAbsent(), request.Claim.GetAbsent()):
+		request.Claim.LogTerm = old.GetLogTerm()
+		if len(old.GetPositions()) > 0 {
+			request.Claim.Id, request.Claim.Positions = old.GetId(), old.GetPositions()
+		}
+	case t.running():
+		return nil, plan, nil, fmt.Errorf("%w: a take-over from other nodes is running: repeat the command in %v",
+			storage.ErrRefused, armedFor)
 	}
 	return site, plan, request, nil
 }
