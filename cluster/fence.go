@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -95,6 +96,17 @@ func (s *startupCheck) confirm(ctx context.Context) error {
 	return nil
 }
 
+// voters returns the voters that this node depends on. Until its fence opens, they include a node that gave
+// up its vote for a clean stop. Every pair passes through that state, so an old image may well show it.
+func (s *startupCheck) voters() map[storage.NodeID]bool {
+	voters := s.members.Voters()
+	if id := s.taker.Released(); id != "" && !s.IsOpen() && !s.members.ToldRemoved(id) {
+		voters = maps.Clone(voters)
+		voters[id] = true
+	}
+	return voters
+}
+
 // fencedNode implements fence.Node for this node.
 type fencedNode struct{ *startupCheck }
 
@@ -109,7 +121,7 @@ func (f fencedNode) Position() policy.LogPosition {
 
 // Startup is part of fence.Node.
 func (f fencedNode) Startup() policy.Startup {
-	startup := policy.Startup{Self: f.id, LogEnd: f.raft.end(), Voters: f.members.Voters()}
+	startup := policy.Startup{Self: f.id, LogEnd: f.raft.end(), Voters: f.voters()}
 	for _, m := range f.members.Others() {
 		startup.Members = append(startup.Members, m.ID)
 	}
@@ -171,7 +183,7 @@ func (s *service) Recall(ctx context.Context, _ *peerv1.HighWaterMarkRequest,
 // wait for a leader's heartbeats, and a single-node cluster would not answer for that long after each
 // restart.
 func (s *startupCheck) electAlone() {
-	if voters := s.members.Voters(); len(voters) == 1 && voters[s.id] {
+	if voters := s.members.Voters(); len(voters) == 1 && voters[s.id] && !s.raft.held.Load() {
 		s.raft.checkLeader()
 	}
 }

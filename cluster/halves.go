@@ -64,7 +64,7 @@ func (s *service) Abstain(ctx context.Context, _ *peerv1.AbstainRequest) (*peerv
 		return nil, toStatus(fmt.Errorf("%w: the vote stays, because %s would serve no clients alone",
 			storage.ErrRefused, n.info.Name))
 	}
-	n.memberChanges.abstained.Store(new(time.Now()))
+	n.memberChanges.abstained.Store(id, time.Now())
 	err := n.taker.Release(ctx, id)
 	if err == nil {
 		n.logger.Info("the other node stops, so this node is the only voter until it is back",
@@ -153,7 +153,7 @@ func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error
 	if why := n.trouble(); why != "" {
 		return nil, errors.New("node " + n.info.Name + " does not serve: " + why)
 	}
-	voters := n.members.Voters()
+	voters := n.fence.voters()
 	for _, node := range n.members.All() {
 		if !n.members.ToldRemoved(node.ID) { // The state of a node that has just started is outdated.
 			alive := node.ID == n.id || n.mesh.Calls(node.ID)

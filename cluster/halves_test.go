@@ -282,3 +282,29 @@ func TestLeave_OneOfTwoGivesUpItsVote(t *testing.T) {
 		m.wantLeases(0, i+1)
 	}
 }
+
+// After a clean stop of both, the node that stopped last is the only voter. So is an image from that time.
+func TestLeave_P1_ImageOfTheOnlyVoter(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	eventually(t, "buckets", func() bool { return all[0].Shares() })
+	if err := errors.Join(all[1].Leave(patient(t)), all[1].kill()); err != nil {
+		t.Fatal(err)
+	}
+	setBack := all[0].image()
+	all[1].back()
+	whole(t, all)
+	all[1].mustPropose(bind(0))
+	pass(time.Second) // The marks follow the next report.
+	_, _ = all[1].kill(), all[0].kill()
+	setBack()
+	all[0].back()
+	pass(10 * time.Second)
+	if all[0].InTouch() {
+		t.Fatal("the image serves without the other node")
+	}
+	all[0].takesOver()
+	all[0].wantRecovery(true)
+	all[1].back()
+	all[1].stopsBecause("n1 has taken over without leases")
+}

@@ -8,7 +8,6 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -164,8 +163,8 @@ type memberChanges struct {
 	taker        *takeover.Taker
 	// replacing is held while this node, as leader, replaces a member, so that replacements do not overlap.
 	replacing sync.Mutex
-	// abstained is the time at which the other of two voters has last given up its vote; nil: never.
-	abstained atomic.Pointer[time.Time]
+	// abstained maps the ID of a node that has given up its vote to the time at which it last did.
+	abstained sync.Map
 }
 
 // waitDrained waits until id owns no buckets, or no other node may own any.
@@ -285,7 +284,7 @@ func (c *memberChanges) clusterView(listening time.Time) *policy.Cluster {
 			c.health.Describe(&m, listening, now)
 			ack := c.raft.transport.LastAck(raft.ServerID(m.ID))
 			m.Deaf = now.Sub(ack.Began) > aliveMax || ack.Index+policy.CaughtUp < c.raft.LastIndex()
-			if at := c.abstained.Load(); at != nil && c.health.Peer(m.ID).StableSince.Before(*at) {
+			if at, ok := c.abstained.Load(m.ID); ok && c.health.Peer(m.ID).StableSince.Before(at.(time.Time)) {
 				m.Deaf = true // This process is about to stop, so only its successor can have the vote.
 			}
 			if m.Voter && c.leadership.deaf(m.ID) {

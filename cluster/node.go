@@ -281,6 +281,9 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 		return err
 	}
 	settings := raftConfig(string(n.id), n.timing, logger, n.raft.leaderCh)
+	if n.taker.Released() != "" {
+		n.raft.hold(settings)
+	}
 	states, historyMax := raft.SnapshotStore(snapshots), o.HistoryMax
 	if n.data.damaged != nil {
 		states, historyMax = raft.NewInmemSnapshotStore(), 0
@@ -336,7 +339,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.port.Run, n.follow, n.proposer.run, n.proposer.extend, n.data.snapshotter.run, n.journal.Run,
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
 		n.certificates.keepRenewed, n.endDrain, n.rejoiner.run, n.data.watch, n.states.watch,
-		n.leadership.watchCommits, n.raft.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,
+		n.leadership.watchCommits, n.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,
 		n.awaitFatal,
 	} {
 		group.Go(func() error { return f(ctx) })

@@ -23,7 +23,7 @@ var ErrPredecessor = errors.New("the old cluster is still running, and two clust
 // seekOld returns ErrPredecessor if a member of an old cluster answers, and has not stopped permanently.
 func seekOld(ctx context.Context, old []storage.OldMember) error {
 	var running []string
-	for _, f := range former.Seek(ctx, old, nil, nil) {
+	for _, f := range former.Seek(ctx, old, nil, false, nil) {
 		if !f.Reply.GetStopped() {
 			running = append(running, f.String())
 		}

@@ -61,6 +61,8 @@ type raftNode struct {
 	started   atomic.Pointer[raft.Raft]
 	reloading sync.Mutex
 	rivals    rivals
+	// held is true while the timeouts are endless, so that the only voter cannot elect itself.
+	held atomic.Bool
 	// changed is the index of the latest entry since the start that changes the members. The library does not
 	// report it.
 	changed atomic.Uint64

@@ -58,7 +58,7 @@ func (n *Node) Status() Status {
 	if s.Unapplied > 0 || s.AppliedIndex == 0 {
 		nodes = n.withUnapplied(nodes)
 	}
-	voters := n.members.Voters()
+	voters := n.fence.voters()
 	top := max(s.AppliedIndex, n.health.Peer(leader.id).Applied)
 	s.Unplaced = s.Level > 0 && s.Level < feature.Rooms && (n.info.Room != "" || n.info.Witness)
 	s.Yields = len(voters) == 2

@@ -36,6 +36,9 @@ func (r *raftNode) checkLeader() {
 // restarts the timer of a candidate.
 func (r *raftNode) stretch(heartbeat, election time.Duration) {
 	near := func(a, b time.Duration) bool { return (a - b).Abs() < b/4 }
+	if r.held.Load() {
+		return
+	}
 	election = max(heartbeat, election)
 	if c := r.ReloadableConfig(); !near(c.HeartbeatTimeout, heartbeat) || !near(c.ElectionTimeout, election) {
 		// The settings are valid, because neither timeout is below the lease.
@@ -45,7 +48,30 @@ func (r *raftNode) stretch(heartbeat, election time.Duration) {
 	}
 }
 
-// watchLeader is the goroutine that begins an election as soon as the leader has been silent for the timeout.
+// hold keeps this node from beginning an election before its fence opens. The transport cannot do that for
+// the only voter, and each new term would hide a loss of data from the members that remember an older one.
+func (r *raftNode) hold(c *raft.Config) {
+	const endless = 10 * 365 * 24 * time.Hour
+	c.HeartbeatTimeout, c.ElectionTimeout = endless, endless
+	r.held.Store(true)
+}
+
+// watchLeader is the goroutine that ends a hold when the fence opens, and then watches the leader.
+func (n *Node) watchLeader(ctx context.Context) error {
+	r := n.raft
+	if r.held.Load() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-n.fence.Opened():
+		}
+		r.held.Store(false)
+		r.stretch(n.timing.silence(), n.timing.silence())
+	}
+	return r.watchLeader(ctx)
+}
+
+// watchLeader begins an election as soon as the leader has been silent for the timeout.
 // The library looks so rarely that it takes up to three times as long (G24).
 func (r *raftNode) watchLeader(ctx context.Context) error {
 	for {

@@ -54,8 +54,9 @@ type via = func(ctx context.Context, addr string) (string, error)
 
 // Seek calls all old nodes at once, and returns those whose certificate names their old cluster. An open port
 // proves nothing, because new nodes often reuse the old addresses. The authority is not checked, because it
-// may have been replaced. request may be nil. A warrant is added only for a node that can verify it.
-func Seek(ctx context.Context, old []storage.OldMember, request *peerv1.MeetRequest, route via) []*Answer {
+// may have been replaced. request may be nil. With stop, a node that can verify the warrant gets it.
+func Seek(ctx context.Context, old []storage.OldMember, request *peerv1.MeetRequest, stop bool, route via,
+) []*Answer {
 	answers := make([]*Answer, len(old))
 	var calls sync.WaitGroup
 	for i, m := range old {
@@ -69,7 +70,8 @@ func Seek(ctx context.Context, old []storage.OldMember, request *peerv1.MeetRequ
 					return &peerv1.MeetRequest{}
 				}
 				in := &peerv1.MeetRequest{Sought: cluster, AgeSeconds: request.GetAgeSeconds()}
-				if ca, err := x509.ParseCertificate([]byte(m.CACert)); err == nil && c.CheckSignatureFrom(ca) == nil {
+				ca, err := x509.ParseCertificate([]byte(m.CACert))
+				if stop && err == nil && c.CheckSignatureFrom(ca) == nil {
 					in.Warrant = []byte(m.Warrant)
 				}
 				return in

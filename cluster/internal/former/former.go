@@ -38,6 +38,8 @@ const (
 	heardFor  = 5 * seekEvery
 	// knocksMax bounds the knocks that a node makes or answers at the same time.
 	knocksMax = 4
+	// brieflyMax is the service, in seconds, that old nodes can give before the search has met them.
+	brieflyMax = 10
 
 	fileServed     = "served"     // the periods with a quorum
 	fileSuperseded = "superseded" // the address of the cluster that has stopped this node
@@ -143,11 +145,18 @@ func (w *Watch) search(ctx context.Context) {
 			request.AgeSeconds = max(1, w.o.Now().Unix()-began)
 		}
 	}
+	answers := Seek(ctx, old, request, false, w.o.Via)
+	if request != nil && w.prevails(answers, began) {
+		answers = Seek(ctx, old, request, true, w.o.Via)
+	}
 	var running []string
-	for _, a := range Seek(ctx, old, request, w.o.Via) {
-		if a.ClusterID == w.o.Cluster && request != nil && w.isRival(a, began) ||
-			a.ClusterID != w.o.Cluster && !a.Reply.GetStopped() {
+	for _, a := range answers {
+		switch other := a.ClusterID != w.o.Cluster; {
+		case other && !a.Reply.GetStopped(), !other && request != nil && w.isRival(a, began):
 			running = append(running, a.String())
+		case other && a.Reply.GetSecondsSince() > brieflyMax:
+			running = append(running, fmt.Sprintf("%v and has stopped itself, but only after it had served clients "+
+				"for %v beside this cluster", a, time.Duration(a.Reply.GetSecondsSince())*time.Second))
 		}
 	}
 	found := ""
@@ -160,6 +169,24 @@ func (w *Watch) search(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.predecessor = found
+}
+
+// prevails reports whether this cluster may stop the old nodes that have answered. It may not if their
+// cluster was serving when the recovery began, or has served for longer since then: this cluster is then a
+// rehearsal, or was abandoned.
+func (w *Watch) prevails(answers []*Answer, began int64) (found bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, a := range answers {
+		switch r := a.Reply; {
+		case a.ClusterID == w.o.Cluster, r.GetStopped():
+		case r.GetServedThen(), r.GetSecondsSince() > max(brieflyMax, w.service.secondsSince(began)):
+			return false
+		default:
+			found = true
+		}
+	}
+	return found
 }
 
 // isRival reports whether a removed member has served clients that the recovery from began does not cover. If
@@ -186,15 +213,20 @@ func (w *Watch) Meet(ctx context.Context, in *peerv1.MeetRequest) *peerv1.MeetRe
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	now, age := w.o.Now().Unix(), in.GetAgeSeconds()
 	if p, ok := peer.FromContext(ctx); ok && in.GetSought() == w.o.Cluster && !w.superseded {
 		w.successor, _, _ = net.SplitHostPort(p.Addr.String())
 		w.called = time.Now()
-		if age := in.GetAgeSeconds(); age > 0 && w.service.missed(w.o.Now().Unix(), age) && w.warrants(in) {
+		if age > 0 && w.service.missed(now, age) && w.warrants(in) {
 			w.halt(w.successor)
 			_ = w.o.Folder.WriteFile(fileSuperseded, []byte(w.successor)) // Otherwise the next call repeats it.
 		}
 	}
-	return &peerv1.MeetReply{Stopped: w.superseded, Served: w.service.served()}
+	reply := &peerv1.MeetReply{Stopped: w.superseded, Served: w.service.served()}
+	if age > 0 {
+		reply.ServedThen, reply.SecondsSince = w.service.covers(now, age), w.service.secondsSince(now-age)
+	}
+	return reply
 }
 
 func (w *Watch) warrants(in *peerv1.MeetRequest) bool {

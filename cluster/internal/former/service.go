@@ -52,13 +52,23 @@ func (s *service) served() int64 {
 	return s.periods[len(s.periods)-1].To
 }
 
+// covers reports whether the node had a quorum age seconds before wall.
+func (s *service) covers(wall, age int64) bool {
+	at := wall - age
+	return !s.since.IsZero() && int64(time.Since(s.since).Seconds()) >= age ||
+		slices.ContainsFunc(s.periods, func(p period) bool { return p.From <= at && at <= p.To })
+}
+
 // missed reports whether the node was off or had no quorum age seconds before wall. It is false for a moment
 // before the first period, of which the node knows nothing.
 func (s *service) missed(wall, age int64) bool {
-	at := wall - age
-	if len(s.periods) == 0 || at <= s.periods[0].From ||
-		!s.since.IsZero() && int64(time.Since(s.since).Seconds()) >= age {
-		return false
+	return len(s.periods) > 0 && wall-age > s.periods[0].From && !s.covers(wall, age)
+}
+
+// secondsSince returns for how long the node has had a quorum after the wall time at.
+func (s *service) secondsSince(at int64) (seconds int64) {
+	for _, p := range s.periods {
+		seconds += max(0, p.To-max(p.From, at))
 	}
-	return !slices.ContainsFunc(s.periods, func(p period) bool { return p.From <= at && at <= p.To })
+	return seconds
 }

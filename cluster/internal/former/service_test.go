@@ -1,6 +1,10 @@
 package former
 
-import "testing"
+import (
+	"testing"
+
+	peerv1 "port67/proto/peer/v1"
+)
 
 func TestService_Missed(t *testing.T) {
 	s := service{periods: []period{{100, 200}, {300, 400}}}
@@ -11,5 +15,23 @@ func TestService_Missed(t *testing.T) {
 	}
 	if new(service).missed(500, 1) {
 		t.Error("a node without a record has missed a moment")
+	}
+}
+
+// A restored cluster that began at 1000 and has served for 60 s meets two old nodes.
+func TestWatch_Prevails(t *testing.T) {
+	w := Watch{o: Options{Cluster: "new"}, service: service{periods: []period{{1000, 1040}, {5000, 5020}}}}
+	for name, c := range map[string]struct {
+		second *peerv1.MeetReply
+		want   bool
+	}{
+		"the dark room returns":            {&peerv1.MeetReply{SecondsSince: 2}, true},
+		"it has served behind a partition": {&peerv1.MeetReply{SecondsSince: 50}, true},
+		"the restore was abandoned":        {&peerv1.MeetReply{SecondsSince: 3000}, false},
+		"a rehearsal during maintenance":   {&peerv1.MeetReply{ServedThen: true, SecondsSince: 20}, false},
+	} {
+		if got := w.prevails([]*Answer{{Reply: &peerv1.MeetReply{}}, {Reply: c.second}}, 1000); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
 	}
 }

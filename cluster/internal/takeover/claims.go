@@ -31,6 +31,15 @@ func (t *Taker) Claim() *peerv1.TakeOverClaim {
 	return c
 }
 
+// Released returns the member whose vote this node has taken at that member's request, or "". It needs no
+// Raft instance, so the member may have its vote again.
+func (t *Taker) Released() storage.NodeID {
+	if c := t.record.Load().GetClaim(); c.GetYielded() {
+		return storage.NodeID(c.GetAbsent()[0])
+	}
+	return ""
+}
+
 // Standing returns this node's standing, for the other members.
 func (t *Taker) Standing() *peerv1.Standing {
 	s := &peerv1.Standing{Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Serving()}
@@ -119,6 +128,16 @@ func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		_ = t.change(func(r *peerv1.TakeOverRecord) { accept(r, claim) }) // After an error, it is judged again.
+	}
+}
+
+// admitUnjudged drops the positions from a claim against a member of an earlier release. That member follows
+// the survivors without accepting the claim, so after its upgrade its marks would be ahead of the positions.
+func (t *Taker) admitUnjudged(id storage.NodeID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c := t.Claim(); names(c, id) && len(c.GetPositions()) > 0 && t.Admits(id) {
+		_ = t.change(func(r *peerv1.TakeOverRecord) { r.Claim.Positions = nil }) // The next round tries again.
 	}
 }
 

@@ -136,7 +136,8 @@ func (t *Taker) plan(ctx context.Context,
 	}
 	site := survival.SiteOf(members)
 	plan, why := site.TakeOver()
-	if _, settled := t.o.Committed(t.record.Load().GetCommitted()); why == "" && !settled {
+	_, settled := t.o.Committed(t.record.Load().GetCommitted())
+	if why == "" && !settled && len(t.o.Voters()) > 1 { // The only voter commits what it stores.
 		why = "the members were being changed when the quorum was lost, so the absent nodes may have a majority " +
 			"of their own: start more nodes, or restore the cluster as docs/operations/emergency.md describes"
 	}
@@ -328,7 +329,9 @@ func (t *Taker) Run(ctx context.Context) error {
 		case <-beat.After(time.Second):
 		}
 		for _, n := range t.o.Others() {
-			if theirs, _, current := t.o.StandingOf(n.ID); current {
+			if theirs, earlier, current := t.o.StandingOf(n.ID); current && earlier {
+				t.admitUnjudged(n.ID)
+			} else if current {
 				t.Meet(n.ID, theirs)
 			}
 		}

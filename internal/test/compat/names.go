@@ -34,6 +34,8 @@ func newNames() map[string]string {
 		"port67/cluster.MemberStatus.DiskLow":             "an alias of the previous name",
 		"port67/server/admin.MemberStatus.DiskLow":        "an alias of the previous name",
 
+		"port67/server/admin/admintest.Explainer.ServedElsewhere": "it embeds the server",
+
 		"port67/storage.BeginRecovery":                "all commands belong to package storage",
 		"port67/storage.ForgetOldMembers":             "all commands belong to package storage",
 		"port67/storage.RemoveNode.Sought":            "all commands belong to package storage",

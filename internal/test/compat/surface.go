@@ -34,9 +34,9 @@ func adoptMovedTypes(p *types.Package) {
 }
 
 // expected matches the changes that apidiff calls incompatible, but that any new feature needs: a new method
-// of a gRPC client, and a higher feature level.
+// of a gRPC client, and a higher feature level. PairAdvice promised more than a take-over can keep.
 var expected = regexp.MustCompile(
-	`^\./proto/[\w/]+\.\w+Client\.\w+: added$|^\./storage\.Level: value changed`)
+	`^\./proto/[\w/]+\.\w+Client\.\w+: added$|^\./(storage\.Level|server/findings\.PairAdvice): value changed`)
 
 // compare returns one sorted line for each incompatible change.
 func compare(old, now *surface) (out []string) {

@@ -272,10 +272,12 @@ func (x *MeetRequest) GetKnocks() string {
 
 type MeetReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stopped       bool                   `protobuf:"varint,1,opt,name=stopped,proto3" json:"stopped,omitempty"`                   // it serves no clients, even after a restart
-	Leader        string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`                      // the ID of its leader; empty: it has no quorum
-	TookOver      bool                   `protobuf:"varint,3,opt,name=took_over,json=tookOver,proto3" json:"took_over,omitempty"` // it has continued without half of the voters
-	Served        int64                  `protobuf:"varint,4,opt,name=served,proto3" json:"served,omitempty"`                     // when it last had a quorum, in seconds since 1970
+	Stopped       bool                   `protobuf:"varint,1,opt,name=stopped,proto3" json:"stopped,omitempty"`                               // it serves no clients, even after a restart
+	Leader        string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`                                  // the ID of its leader; empty: it has no quorum
+	TookOver      bool                   `protobuf:"varint,3,opt,name=took_over,json=tookOver,proto3" json:"took_over,omitempty"`             // it has continued without half of the voters
+	Served        int64                  `protobuf:"varint,4,opt,name=served,proto3" json:"served,omitempty"`                                 // when it last had a quorum, in seconds since 1970
+	ServedThen    bool                   `protobuf:"varint,5,opt,name=served_then,json=servedThen,proto3" json:"served_then,omitempty"`       // it had a quorum when the caller's recovery began
+	SecondsSince  int64                  `protobuf:"varint,6,opt,name=seconds_since,json=secondsSince,proto3" json:"seconds_since,omitempty"` // for how long it has had a quorum since then
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -334,6 +336,20 @@ func (x *MeetReply) GetTookOver() bool {
 func (x *MeetReply) GetServed() int64 {
 	if x != nil {
 		return x.Served
+	}
+	return 0
+}
+
+func (x *MeetReply) GetServedThen() bool {
+	if x != nil {
+		return x.ServedThen
+	}
+	return false
+}
+
+func (x *MeetReply) GetSecondsSince() int64 {
+	if x != nil {
+		return x.SecondsSince
 	}
 	return 0
 }
@@ -4324,12 +4340,15 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\awarrant\x18\x02 \x01(\fR\awarrant\x12\x1f\n" +
 	"\vage_seconds\x18\x03 \x01(\x03R\n" +
 	"ageSeconds\x12\x16\n" +
-	"\x06knocks\x18\x04 \x01(\tR\x06knocks\"r\n" +
+	"\x06knocks\x18\x04 \x01(\tR\x06knocks\"\xb8\x01\n" +
 	"\tMeetReply\x12\x18\n" +
 	"\astopped\x18\x01 \x01(\bR\astopped\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n" +
 	"\ttook_over\x18\x03 \x01(\bR\btookOver\x12\x16\n" +
-	"\x06served\x18\x04 \x01(\x03R\x06served\"\x10\n" +
+	"\x06served\x18\x04 \x01(\x03R\x06served\x12\x1f\n" +
+	"\vserved_then\x18\x05 \x01(\bR\n" +
+	"servedThen\x12#\n" +
+	"\rseconds_since\x18\x06 \x01(\x03R\fsecondsSince\"\x10\n" +
 	"\x0eAbstainRequest\"\x0e\n" +
 	"\fAbstainReply\"\x98\x02\n" +
 	"\x06Member\x12\x0e\n" +
