@@ -35,7 +35,7 @@ var exceptions = []string{
 type excuses struct {
 	overlaps map[string]int // the excused overlaps, by exception
 	joint    map[netip.Addr]jointBooking
-	risks    []risk // the bookings of lost clusters that are not certain
+	risks    []risk // the bookings of lost clusters
 
 	// The rest describes the present log. reserves has the identifiers for which each unit is reserved.
 	reserves map[netip.Prefix]string
@@ -63,13 +63,14 @@ type version struct {
 	firm  bool
 }
 
-// risk is a booking of a lost cluster that is not certain after the restore.
+// risk is a booking of a lost cluster.
 type risk struct {
 	lease lease.Lease
 	until time.Duration
 	// proven means that the restore has read a firm booking of the unit for the client of lease that certainly
 	// outlasts the lost cluster.
 	proven bool
+	spare  lease.Instant // the time by which that booking outlasts the lost cluster
 	// exception is the reason why P1 does not hold for the unit, or "" if P1 holds.
 	exception string
 }
@@ -143,8 +144,8 @@ func (j *judge) endOf(l *lease.Lease) time.Duration {
 	return j.c.w.now + scaled(left, 2*ppmMax)
 }
 
-// noteRisks records the bookings of the lost cluster that the restored state v does not have as certain, or
-// for which the backup is outdated (design/backups.md#conditions).
+// noteRisks records the bookings of the lost cluster, and for which of them the backup of the restored
+// state v is outdated (design/backups.md#conditions).
 func (j *judge) noteRisks(r *restore, v storage.View) {
 	missed := slices.DeleteFunc(slices.Clone(j.changes), func(c unitChange) bool { return c.index <= r.known })
 	for i := range j.risks {
@@ -172,6 +173,7 @@ func (j *judge) noteRisks(r *restore, v storage.View) {
 		k, read := risk{lease: l, until: j.endOf(&l)}, j.versionAt(l.Addr, r.known)
 		k.proven = read.firm && read.lease.Booked > latest && read.lease.Restored == lease.NotRestored &&
 			read.lease.Status == lease.Bound && read.lease.Client == l.Client && read.lease.Bits == l.Bits
+		k.spare = read.lease.Booked - latest
 		lacks := func(exception string) bool {
 			return slices.ContainsFunc(missed, func(c unitChange) bool {
 				return c.exception == exception && c.unit.Overlaps(unitOf(&l))
@@ -187,9 +189,7 @@ func (j *judge) noteRisks(r *restore, v storage.View) {
 		case configured && j.outlasts(&l, r.known, v.Config().Config) && j.opens(v, l.Addr) < k.until:
 			k.exception = lacksLongerLease
 		}
-		if kept, _ := v.Lease(l.Addr); kept.Restored != lease.Certain || k.exception != "" {
-			j.risks = append(j.risks, k)
-		}
+		j.risks = append(j.risks, k)
 		if b := j.joint[l.Addr]; j.c.w.now < b.until { // The restore may give the booking back to an earlier card.
 			j.joint[l.Addr] = jointBooking{b.cards, max(b.until, k.until)}
 		}
@@ -250,6 +250,16 @@ func (j *judge) latestKnown(r *restore) (latest lease.Instant) {
 		return lease.Never
 	}
 	return slices.Max(bounds) + advanced
+}
+
+// judgedAt withdraws the proofs that have expired when the first leader of a restored cluster judges the
+// backup at wall time wall.
+func (j *judge) judgedAt(wall int64) {
+	delay := lease.Instant(wall - j.c.started.wall)
+	for i := range j.risks {
+		k := &j.risks[i]
+		k.proven = k.proven && delay >= 0 && k.spare > delay+delay/100+1
+	}
 }
 
 // renewalsRefuted checks that no other client can renew an IPv4 address in v whose booking the restore has
