@@ -52,6 +52,25 @@ func (n *Node) abstain(ctx context.Context) error {
 	return nil
 }
 
+// abstains reports whether the last known process of a member has given up its vote. That process is about to
+// stop, so only its successor can have the vote.
+func (c *memberChanges) abstains(id storage.NodeID) bool {
+	at, ok := c.abstained.Load(id)
+	return ok && c.health.Peer(id).StableSince.Before(at.(time.Time))
+}
+
+// returnVote lets the only voter wait until the other node, which has just returned from a clean stop, has
+// its vote again. Two restarts in quick succession then leave no gap.
+func (n *Node) returnVote(ctx context.Context) {
+	id := n.taker.Released()
+	for id != "" && n.InTouch() && !n.isHalted(id) && time.Since(n.health.Peer(id).LastContact) < aliveMax {
+		n.memberChanges.hurried.Store(true)
+		if n.members.Voters()[id] || !beat.Sleep(ctx, 20*time.Millisecond) {
+			return
+		}
+	}
+}
+
 // Abstain is part of peerv1.PeerServer.
 func (s *service) Abstain(ctx context.Context, _ *peerv1.AbstainRequest) (*peerv1.AbstainReply, error) {
 	n, id := s.n, callerOf(ctx)

@@ -283,6 +283,22 @@ func TestLeave_OneOfTwoGivesUpItsVote(t *testing.T) {
 	}
 }
 
+// The second node stops before the first has waited for its vote.
+func TestLeave_TwoRestartsInQuickSuccession(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	eventually(t, "buckets", func() bool { return all[0].Shares() })
+	if err := errors.Join(all[1].Leave(patient(t)), all[1].kill()); err != nil {
+		t.Fatal(err)
+	}
+	all[1].back()
+	eventually(t, "n2 is back", func() bool { return all[1].InTouch() && all[0].mesh.Calls(all[1].id) })
+	if err := errors.Join(all[0].Leave(patient(t)), all[0].kill()); err != nil {
+		t.Fatal(err)
+	}
+	all[1].mustPropose(bind(0))
+}
+
 // After a clean stop of both, the node that stopped last is the only voter. So is an image from that time.
 func TestLeave_P1_ImageOfTheOnlyVoter(t *testing.T) {
 	t.Parallel()

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -106,6 +107,7 @@ func (n *Node) Drain(ctx context.Context, id storage.NodeID, drained bool) error
 // tries until ctx is done. The node may stop even if Leave fails.
 func (n *Node) Leave(ctx context.Context) error {
 	n.restarts.stopping.Store(true)
+	n.returnVote(ctx)
 	n.proposer.flush(ctx)
 	others := 0
 	for id := range n.members.Voters() {
@@ -147,7 +149,7 @@ func (n *Node) endDrain(ctx context.Context) error {
 }
 
 // memberChanges adds, replaces and removes members while this node leads. cluster/policy decides whether a
-// change is allowed. All fields except the last two are constant.
+// change is allowed. All fields except the last three are constant.
 type memberChanges struct {
 	*localNode
 	raft         *raftNode
@@ -165,6 +167,8 @@ type memberChanges struct {
 	replacing sync.Mutex
 	// abstained maps the ID of a node that has given up its vote to the time at which it last did.
 	abstained sync.Map
+	// hurried is true when a member gets its vote as soon as it has caught up.
+	hurried atomic.Bool
 }
 
 // waitDrained waits until id owns no buckets, or no other node may own any.
@@ -262,6 +266,9 @@ func (c *memberChanges) clusterView(listening time.Time) *policy.Cluster {
 		},
 		Listening: now.Sub(listening).Milliseconds(),
 	}
+	if c.hurried.Load() {
+		view.Timing.Promote = 0
+	}
 	var nodes []storage.Node
 	c.replica.read(func(v storage.View) { nodes = v.Nodes() })
 	servers := c.raft.servers()
@@ -284,9 +291,7 @@ func (c *memberChanges) clusterView(listening time.Time) *policy.Cluster {
 			c.health.Describe(&m, listening, now)
 			ack := c.raft.transport.LastAck(raft.ServerID(m.ID))
 			m.Deaf = now.Sub(ack.Began) > aliveMax || ack.Index+policy.CaughtUp < c.raft.LastIndex()
-			if at, ok := c.abstained.Load(m.ID); ok && c.health.Peer(m.ID).StableSince.Before(at.(time.Time)) {
-				m.Deaf = true // This process is about to stop, so only its successor can have the vote.
-			}
+			m.Deaf = m.Deaf || c.abstains(m.ID)
 			if m.Voter && c.leadership.deaf(m.ID) {
 				m.Trouble = cmp.Or(m.Trouble, deafTrouble)
 			}

@@ -68,6 +68,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.leases.CountBy(counter(compiled), countUnder(s.config, compiled))
 	s.revision++
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })
+	s.awaitLonger(compiled)
 	s.config, s.text = compiled.Beside(s.reservations), text
 	s.history = append(slices.Clone(s.history), Revision{
 		Revision: s.revision, Source: c.Source, Author: c.Author, Comment: c.Comment, Wall: c.Wall, At: s.clock,

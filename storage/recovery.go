@@ -128,6 +128,28 @@ func (s *State) beginRecovery(c BeginRecovery) Result {
 	return Result{}
 }
 
+// awaitLonger begins the waits again if the new configuration c has longer leases, during the recovery after
+// a take-over. The operator may be repeating a change that only the other side had stored.
+func (s *State) awaitLonger(c *config.Compiled) {
+	if s.predecessor.tookOver == 0 || !s.recovering() || s.config == nil {
+		return
+	}
+	ends := func(c *config.Compiled) map[netip.Prefix]lease.Instant {
+		out := map[netip.Prefix]lease.Instant{}
+		c.UsualLeases(func(sub *config.CompiledSubnet, _ *config.CompiledPool, usual lease.Seconds) {
+			out[sub.Prefix] = max(out[sub.Prefix], s.out(c, usual))
+		})
+		return out
+	}
+	before, after, longest := ends(s.config), ends(c), s.out(s.config, s.config.UsualLease())
+	for _, sub := range c.Subnets() {
+		if after[sub.Prefix] > cmp.Or(before[sub.Prefix], longest) {
+			s.awaitLeases(c)
+			return
+		}
+	}
+}
+
 // reservedSince returns the addresses whose reservations may have changed at or after an instant. The state
 // does not know which reservations a revision of the configuration has changed, so all of them count.
 func (s *State) reservedSince(since lease.Instant) (out []netip.Addr) {

@@ -31,3 +31,22 @@ func TestBeginRecovery_P1_LastReservations(t *testing.T) {
 		}
 	}
 }
+
+// TestBeginRecovery_P1_LongerLeasesApplied: an old disk has shorter leases than the other side has granted, and
+// the operator applies the current configuration.
+func TestBeginRecovery_P1_LongerLeasesApplied(t *testing.T) {
+	w := newWorld(t, modelConfig())
+	begin, _ := w.view().AfterTakeOver(3, 0)
+	w.must(begin)
+	end := w.view().Recovery()
+	w.after(5, SetConfig{Expected: 1, Config: modelConfig()})
+	if got := w.view().Recovery(); got != end {
+		t.Errorf("with the same leases, the recovery ends at %d, want %d", got, end)
+	}
+	longer := modelConfig()
+	longer.Lease.Default = ptrTo(lease.Seconds(50 * modelLease))
+	w.must(SetConfig{Expected: w.view().Revision(), Config: longer})
+	if got := w.view().Recovery() - w.s.clock; got < 50*modelLease {
+		t.Errorf("the recovery lasts for %d s, want at least %d", got, 50*modelLease)
+	}
+}

@@ -51,12 +51,13 @@ func (t *tool) clusterTakeOver() *cobra.Command {
 four. The absent nodes join again by themselves when they are back.
 
 If the survivors can prove that they have every lease, new clients are served at once.
-They cannot after a restart, or if they have noticed that the absent nodes have served
-alone. A recovery then begins, as after a restore: leases and reservations are served at
-once, and each pool opens when its unknown leases have ended. The command prints the time.
+They cannot after a restart, or after a sign that the absent nodes have served alone.
+A recovery then begins, as after a restore: leases and reservations are served at once,
+and each pool opens when its unknown leases have ended. The command prints the time.
 
-It does no harm if the absent nodes are only cut off. If they serve alone too, the two
-sides can give one address to two clients, and all nodes stop serving when they meet.
+It does no harm if the absent nodes are cut off and have no quorum. If they serve alone
+too, the two sides can give one address to two clients, and all nodes stop serving when
+they meet. A node of two also serves alone after the other has stopped cleanly.
 If you cannot rule out that the absent nodes served alone before they failed, use
 --close-pools.`,
 		Example: "  dhcpctl cluster take-over --dry-run\n  dhcpctl cluster take-over",
@@ -101,7 +102,8 @@ func takeOverQuestion(r *adminv1.TakeOverResponse) string {
 	}
 	return question + "Leases may be missing here, because " + r.GetDoubt() + ". So new clients get no " +
 		"address from a pool for about twice its lease time. That is safe if the clock here is right, and " +
-		absent + " does not serve alone from now on. Are you sure?"
+		absent + " does not serve alone from now on. If the disk here is from an older time, " + absent + " may " +
+		"be doing so without any command, so switch it off if you cannot check it. Are you sure?"
 }
 
 func takeOverResult(r *adminv1.TakeOverResponse) string {
@@ -112,8 +114,8 @@ func takeOverResult(r *adminv1.TakeOverResponse) string {
 	return "the cluster continues with " + here + ", and without " + there + "\n" +
 		"leases may be missing, because " + r.GetDoubt() + "\n" +
 		cmp.Or(r.GetRecovery(), "each pool stays closed for about twice its lease time") + "\n" +
-		"recent changes of reservations or settings may be missing too: check them now, because a reserved " +
-		"address is served at once\n" +
+		"recent changes of reservations or settings may be missing too: repeat them now, because a reserved " +
+		"address is served at once, and longer leases need a longer recovery\n" +
 		"if new clients cannot wait, run dhcpctl cluster recovery end --probe; a sleeping device may then lose " +
 		"its address"
 }

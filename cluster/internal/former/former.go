@@ -172,15 +172,15 @@ func (w *Watch) search(ctx context.Context) {
 }
 
 // prevails reports whether this cluster may stop the old nodes that have answered. It may not if their
-// cluster was serving when the recovery began, or has served for longer since then: this cluster is then a
-// rehearsal, or was abandoned.
+// cluster was serving when the recovery began, or has served for about as long since then: this cluster is
+// then a rehearsal, or was abandoned.
 func (w *Watch) prevails(answers []*Answer, began int64) (found bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, a := range answers {
 		switch r := a.Reply; {
 		case a.ClusterID == w.o.Cluster, r.GetStopped():
-		case r.GetServedThen(), r.GetSecondsSince() > max(brieflyMax, w.service.secondsSince(began)):
+		case r.GetServedThen(), r.GetSecondsSince() > max(brieflyMax, w.service.secondsSince(began)*9/10):
 			return false
 		default:
 			found = true

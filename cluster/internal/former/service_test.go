@@ -28,6 +28,7 @@ func TestWatch_Prevails(t *testing.T) {
 		"the dark room returns":            {&peerv1.MeetReply{SecondsSince: 2}, true},
 		"it has served behind a partition": {&peerv1.MeetReply{SecondsSince: 50}, true},
 		"the restore was abandoned":        {&peerv1.MeetReply{SecondsSince: 3000}, false},
+		"a rehearsal during a restart":     {&peerv1.MeetReply{SecondsSince: 57}, false},
 		"a rehearsal during maintenance":   {&peerv1.MeetReply{ServedThen: true, SecondsSince: 20}, false},
 	} {
 		if got := w.prevails([]*Answer{{Reply: &peerv1.MeetReply{}}, {Reply: c.second}}, 1000); got != c.want {

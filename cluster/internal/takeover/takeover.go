@@ -170,9 +170,12 @@ func (t *Taker) plan(ctx context.Context,
 		if len(old.GetPositions()) > 0 {
 			request.Claim.Id, request.Claim.Positions = old.GetId(), old.GetPositions()
 		}
-	case t.running():
-		return nil, plan, nil, fmt.Errorf("%w: a take-over from other nodes is running: repeat the command in %v",
-			storage.ErrRefused, armedFor)
+	case old != nil && (!t.Alone() || t.running()):
+		// Its leader may have taken a vote without this node's knowledge, and half of the old voters need not
+		// overlap a majority of the remaining ones.
+		return nil, plan, nil, fmt.Errorf("%w: this node has begun a take-over with other nodes, and does "+
+			"not know how it ended: start those nodes, or restore the cluster as docs/operations/emergency.md "+
+			"describes", storage.ErrRefused)
 	}
 	return site, plan, request, nil
 }

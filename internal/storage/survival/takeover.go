@@ -56,7 +56,7 @@ func (s *Site) TakeOver() (t TakeOver, refusal string) {
 func Doubt(name string, followed, servedElsewhere bool) string {
 	switch {
 	case servedElsewhere:
-		return name + " has noticed that the absent nodes have served clients without it"
+		return name + " has seen a sign that the absent nodes have served clients without it"
 	case !followed:
 		return name + " has had no leader since it started or its clock was set, so its disk may be from an old " +
 			"image, or the absent nodes may have served alone"

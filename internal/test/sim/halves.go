@@ -117,6 +117,10 @@ func (c *cluster) takeOver(here uint32, closePools bool) {
 		if !ok || len(survivors) > 0 && s != agreed || n.standsFor(n.standIn.absent) {
 			return // A node refuses, or the previous command still runs on it.
 		}
+		if old := n.shown(); old != nil && old.absent != (s.conf.voters|s.conf.others)&^here &&
+			old.absent&^s.conf.voters == 0 {
+			return // It does not know how a take-over with other nodes has ended.
+		}
 		agreed, survivors, t.absent = s, append(survivors, n), (s.conf.voters|s.conf.others)&^here
 		_, logTerm := n.last()
 		t.positions[i] = n.position()

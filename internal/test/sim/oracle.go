@@ -178,7 +178,8 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 	r := j.truth.Apply(j.steps, storage.Entry{At: at, Commands: []storage.Command{c}})[0]
 	if _, begins := c.(storage.BeginRecovery); begins || judges { // revived or rewind has checked all leases.
 		j.rebook()
-		first, _ := c.(storage.Checkpoint)
+	}
+	if first, _ := c.(storage.Checkpoint); judges {
 		j.judgedAt(first.Wall)
 	}
 	j.refused[r.Refusal]++
