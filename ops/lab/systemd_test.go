@@ -137,8 +137,9 @@ func TestEmergency_Systemd(t *testing.T) {
 	r.must(second.node.Kill())
 	o.types("systemctl restart port67")
 	takeOver := o.sees("dhcpctl cluster status", `(dhcpctl cluster take-over) on this side`) + " --yes"
-	o.types(takeOver + " " + o.sees(takeOver, `repeat the command with (--\S+)`))
+	end := o.finds(o.types(takeOver), `run (dhcpctl cluster recovery end --probe)`)
 	intact(before)
+	o.types(end + " --yes")
 
 	t.Log("Two of three nodes are lost, and the survivor has restarted.")
 	r.must(second.node.Start())
