@@ -241,10 +241,13 @@ type offer6 struct {
 	ia   *ia
 	turn int
 	at   time.Duration
+	// revision is that of the configuration under which the offer was made.
+	revision uint64
 }
 
 // advertised checks that a node does not offer overlapping units to two IAs (H). The exceptions are the same
-// as in offered.
+// as in offered. A node holds an offer by its first address, so a new prefix length is one more: the log then
+// refuses the second request.
 func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *clients.IA) {
 	a, now := m.ia(t), j.c.w.now
 	for _, unit := range t.Granted() {
@@ -260,12 +263,14 @@ func (j *judge) advertised(n *node, m *machine, r *dhcpv6.Message, t *clients.IA
 			o.node == n && o.ia == a || o.turn != o.ia.m.turn || o.at <= o.ia.m.asked || o.at <= o.node.clocks.odd
 	})
 	own := l.Client == a.key() || j.c.w.running.exchange.said != nil || j.c.smallTables || m.changes()
+	revision := storage.ViewOf(n.state).Revision()
 	for _, o := range j.offers6 {
-		if o.node == n && o.unit.Overlaps(unit) && !own && !isReserved6(n, unit) {
+		resized := o.unit.Bits() != unit.Bits() && o.revision != revision
+		if o.node == n && o.unit.Overlaps(unit) && !own && !resized && !isReserved6(n, unit) {
 			j.broken("H: %s offers %v to m%d, and has %v on offer to m%d", n.id, unit, m.id, o.unit, o.ia.m.id)
 		}
 	}
-	j.offers6 = append(j.offers6, offer6{offerKey{node: n, life: n.life}, unit, a, m.turn, now})
+	j.offers6 = append(j.offers6, offer6{offerKey{node: n, life: n.life}, unit, a, m.turn, now, revision})
 }
 
 // isReserved6 reports whether any part of a unit is reserved in the node's state.

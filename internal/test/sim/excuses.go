@@ -91,7 +91,8 @@ func reservedUnits(v storage.View) map[netip.Prefix]string {
 	for i := range all {
 		r := &all[i]
 		who := fmt.Sprint(r.Hardware, r.ClientID, r.DUID, r.CircuitID, r.RemoteID, r.RelayID, r.Class, r.OneDevice)
-		out[netip.PrefixFrom(r.Address, r.Address.BitLen())], out[r.Prefix] = who, who
+		out[netip.PrefixFrom(r.Address, r.Address.BitLen())] += who // The file and a record can have one address.
+		out[r.Prefix] += who
 	}
 	maps.DeleteFunc(out, func(p netip.Prefix, _ string) bool { return !p.IsValid() })
 	return out
