@@ -324,3 +324,16 @@ func TestLeave_P1_ImageOfTheOnlyVoter(t *testing.T) {
 	all[1].back()
 	all[1].stopsBecause("n1 has taken over without leases")
 }
+
+// A node that was absent at a take-over may take over later, so the claim against it must not be replaced.
+func TestLeave_P2_KeepsTheClaimAgainstAnAbsentNode(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	_ = all[1].kill()
+	all[0].takesOver()
+	third := all[0].grow("n3")
+	eventually(t, "n3 votes", func() bool { return third.members.Voters()[third.id] && all[0].Shares() })
+	if err := third.Leave(patient(t)); !errors.Is(err, storage.ErrRefused) || !all[0].taker.Without(all[1].id) {
+		t.Errorf("got %v and the claim %v, want a refusal and a claim against n2", err, all[0].taker.Claim())
+	}
+}

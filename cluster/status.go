@@ -71,7 +71,8 @@ func (n *Node) Status() Status {
 		if m.Halted = n.isHalted(node.ID); m.Halted { // A node with a quorum of its own sends no reports.
 			m.Trouble = cmp.Or(m.Trouble, "it has stopped itself: dhcpctl status on that node says why")
 		}
-		if _, earlier, _ := n.mesh.Standing(node.ID); m.Voter && node.ID != n.id && earlier {
+		if _, earlier, _ := n.mesh.Standing(node.ID); node.ID != n.id &&
+			(m.Voter && earlier || !m.Voter && !m.Alive && !node.Removed) {
 			s.Yields = false
 		}
 		// A node that has halted may vote, so only the missing leader shows that it does not.

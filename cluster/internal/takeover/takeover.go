@@ -229,6 +229,12 @@ func (t *Taker) TakeOver(ctx context.Context, wish survival.Wish) (survival.Cont
 func (t *Taker) Release(ctx context.Context, id storage.NodeID) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	for _, other := range t.Claim().GetAbsent() { // The new claim would replace the one against this member.
+		if n, _ := t.o.Member(storage.NodeID(other)); storage.NodeID(other) != id && !n.Removed {
+			return fmt.Errorf("%w: the vote stays while %s is absent: start that node, or remove it",
+				storage.ErrRefused, cmp.Or(n.Name, other))
+		}
+	}
 	claim := t.newClaim()
 	claim.Absent, claim.Yielded = []string{string(id)}, true
 	theirs, _, _ := t.o.StandingOf(id)

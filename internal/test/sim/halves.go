@@ -196,6 +196,12 @@ func (n *node) reviewClaim() {
 	}
 }
 
+// claimsOthers reports whether the node has a claim against a member other than except.
+func (n *node) claimsOthers(except *node) bool {
+	t, conf := n.shown(), n.conf()
+	return t != nil && t.absent&(conf.voters|conf.others)&^(1<<except.index) != 0
+}
+
 // stopCleanly stops a node. One of exactly two voters first lets the leader take its vote.
 func (c *cluster) stopCleanly() {
 	n := c.anyNode()
@@ -208,7 +214,7 @@ func (c *cluster) stopCleanly() {
 			n.send(to, func() {
 				conf := to.conf()
 				if n.up && n.life == life && to.ready && conf.since <= to.commit && conf.votes(n.index) &&
-					bits.OnesCount32(conf.voters) == 2 {
+					bits.OnesCount32(conf.voters) == 2 && !to.claimsOthers(n) {
 					_, logTerm := to.last()
 					to.claim = &takeOver{absent: 1 << n.index, term: to.term, logTerm: logTerm, began: c.w.now}
 					to.claim.served = true
