@@ -53,6 +53,9 @@ func (s *Server) noteRival(client uint64, accepts bool, o outcome.Outcome, at ti
 	case !c.accepted.IsZero():
 		if since := at.Sub(c.accepted); c.client == client && since > askAgainMin && since < askAgainMax {
 			*c = turnedAway{}
+			if o == outcome.OutOfTouch && !accepts { // It begins again, and may accept the next offer.
+				c.client = client
+			}
 		}
 	case o == outcome.OutOfTouch && !accepts:
 		c.client = client

@@ -29,6 +29,7 @@ func TestServedElsewhere(t *testing.T) {
 		"two relay agents copy its request":    {[]message{seeks, accepts, accepts}, true},
 		"it restarts later":                    {[]message{seeks, accepts, {time.Minute, false, outcome.OutOfTouch}}, true},
 		"it only asks":                         {[]message{seeks, seeks}, false},
+		"it accepts a second offer":            {[]message{seeks, accepts, {5 * time.Second, false, outcome.OutOfTouch}, accepts}, true},
 		"it gets no ACK":                       {[]message{seeks, accepts, {4 * time.Second, true, outcome.NoQuorum}}, false},
 		"its offer is from before the failure": {[]message{accepts}, false},
 		"it prefers a foreign server":          {[]message{seeks, {0, true, outcome.OtherServer}}, false},
