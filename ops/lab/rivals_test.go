@@ -47,6 +47,7 @@ func (o operator) rejoinsAfterItStopped(serving operator) {
 func TestEmergency_TakeOverFromAnImage(t *testing.T) {
 	r := newPair(t)
 	n1, n2, image := r.at(1), r.at(2), t.TempDir()
+	n1.types("dhcpctl cluster upgrade wait --steady 3s") // A node stores within a second that n2's vote is committed.
 	r.must(errors.Join(n1.node.Kill(), os.CopyFS(image, os.DirFS(n1.node.Data()))))
 	r.restart(1)
 	crowd := r.load.Add(load.Group{Clients: 100, Rate: 50})
