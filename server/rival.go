@@ -29,6 +29,7 @@ type rivalSigns struct {
 
 type turnedAway struct {
 	client   uint64
+	asked    time.Time // when it was turned away
 	accepted time.Time // when it accepted an offer; zero: it has not
 }
 
@@ -54,15 +55,16 @@ func (s *Server) noteRival(client uint64, accepts bool, o outcome.Outcome, at ti
 		if since := at.Sub(c.accepted); c.client == client && since > askAgainMin && since < askAgainMax {
 			*c = turnedAway{}
 			if o == outcome.OutOfTouch && !accepts { // It begins again, and may accept the next offer.
-				c.client = client
+				c.client, c.asked = client, at
 			}
 		}
 	case o == outcome.OutOfTouch && !accepts:
-		c.client = client
+		c.client, c.asked = client, at
 		r.used.Store(true)
 	case c.client != client, o == outcome.Duplicate:
 	case accepts && o != outcome.OtherServer:
 		c.accepted = at
+	case at.Before(c.asked): // The exchange of an earlier message has waited for the quorum until now.
 	default: // It has a booking that any node may repeat, or belongs to another server.
 		*c = turnedAway{}
 	}

@@ -33,6 +33,7 @@ func TestServedElsewhere(t *testing.T) {
 		"it gets no ACK":                       {[]message{seeks, accepts, {4 * time.Second, true, outcome.NoQuorum}}, false},
 		"its offer is from before the failure": {[]message{accepts}, false},
 		"it prefers a foreign server":          {[]message{seeks, {0, true, outcome.OtherServer}}, false},
+		"an earlier request ends later":        {[]message{seeks, {-time.Second, false, outcome.NoQuorum}, {2 * time.Second, true, outcome.NoQuorum}}, true},
 		"it has a booking":                     {[]message{seeks, {4 * time.Second, false, outcome.Offered}, accepts}, false},
 	} {
 		q, at := &quorum{}, time.Unix(1e9, 0)

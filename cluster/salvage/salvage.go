@@ -129,7 +129,11 @@ func replay(s *storage.State, entries []entry, committed uint64) {
 		flat, results := storage.Flat(e.Entry, s.Apply(e.index, e.Entry))
 		for i, c := range flat.Commands {
 			if _, books := bookedAddr(c); books && results[i].Refusal == storage.Granted {
-				booked = append(booked, results[i].Lease.Addr)
+				a := results[i].Lease.Addr
+				if _, noted := earlier[a]; !noted { // A later entry must not find this lease, and trust it.
+					earlier[a] = lease.Lease{}
+				}
+				booked = append(booked, a)
 			}
 		}
 	}
@@ -144,9 +148,15 @@ func noteLeases(leases map[netip.Addr]lease.Lease, v storage.View, commands []st
 		if joint, ok := storage.Bare(c).(storage.Batch); ok {
 			noteLeases(leases, v, joint.Commands)
 		}
-		a, books := bookedAddr(c)
-		if _, noted := leases[a]; books && !noted {
-			leases[a], _ = v.Lease(a)
+		named, books := bookedAddr(c)
+		if !books {
+			continue
+		}
+		// A client can get another address than the one that the command names.
+		for _, a := range []netip.Addr{named, v.Outlook(storage.Bare(c)).Lease.Addr} {
+			if _, noted := leases[a]; !noted {
+				leases[a], _ = v.Lease(a)
+			}
 		}
 	}
 }

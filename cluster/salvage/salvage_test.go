@@ -134,3 +134,27 @@ func TestReplay_P1_AnUncertainLeaseStaysUncertain(t *testing.T) {
 		t.Errorf("%+v, want it uncertain", got)
 	}
 }
+
+// A BOOTP client gets the address that it has, whichever address the entry names.
+func TestReplay_P1_AGrantOfAnotherAddress(t *testing.T) {
+	a := storagetest.New()
+	pool := config.AddrRange{First: netip.MustParseAddr("10.67.1.1"), Last: netip.MustParseAddr("10.67.1.99")}
+	conf := &config.Config{Subnets: []config.Subnet{{
+		Prefix: netip.MustParsePrefix("10.67.0.0/16"), Pools: []config.Pool{{Range: pool}},
+	}}}
+	conf.BOOTP.Dynamic, conf.BOOTP.Lease = new(true), new(lease.Seconds(86400))
+	if err := a.Found("old", storagetest.Member("n1", "10.67.0.2")); err != nil {
+		t.Fatal(err)
+	}
+	if err := a.Must(storage.SetConfig{Config: conf}, bind(1, 1, storage.BOOTP)); err != nil {
+		t.Fatal(err)
+	}
+	committed, _ := storage.ViewOf(a.State).Lease(bind(1, 1, 0).Addr)
+	replay(a.State, []entry{
+		entryAt(a.Index+1, 1, 100, bind(1, 2, storage.BOOTP)), entryAt(a.Index+2, 1, 200, bind(1, 1, storage.BOOTP)),
+	}, a.Index)
+	if l, _ := storage.ViewOf(a.State).Lease(committed.Addr); l.Booked != committed.Booked ||
+		l.Restored != lease.NotRestored {
+		t.Errorf("got %+v, want the committed booking until %d", l, committed.Booked)
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -81,7 +82,8 @@ func (t *Taker) Admits(id storage.NodeID) bool {
 		return true
 	}
 	theirs, earlier, current := t.o.StandingOf(id)
-	return current && !t.running() && !t.conflicts(own, theirs) && (earlier || !t.Awaits(id, theirs))
+	mine, other := t.halves(id, &peerv1.Standing{Claim: own, Accepted: t.record.Load().GetAccepted()}, theirs)
+	return current && !t.running() && !mine.Conflict(other) && (earlier || !t.Awaits(id, theirs))
 }
 
 // Awaits reports whether a member that was absent at a take-over has yet to accept this node's claim.
@@ -91,21 +93,17 @@ func (t *Taker) Awaits(id storage.NodeID, theirs *peerv1.Standing) bool {
 		!slices.Contains(theirs.GetAccepted(), own.GetId())
 }
 
-// conflicts reports whether two claims come from halves that have each continued without the other. They do
-// not if one half has accepted the other's claim, and has received entries afterwards. The terms alone prove
-// nothing if a disk was set back.
-func (t *Taker) conflicts(own *peerv1.TakeOverClaim, s *peerv1.Standing) bool {
-	theirs := s.GetClaim()
-	unseen := own.GetId() != 0 && theirs.GetId() != 0 && !slices.Contains(s.GetAccepted(), own.GetId()) &&
-		!slices.Contains(t.record.Load().GetAccepted(), theirs.GetId())
-	return names(theirs, t.o.Self) &&
-		(unseen || theirs.GetLogTerm() <= own.GetTerm() && own.GetLogTerm() <= theirs.GetTerm())
-}
-
-// outlasts reports whether a claim has begun a recovery after the other side last served, so that the
-// recovery covers all leases of that side.
-func outlasts(c *peerv1.TakeOverClaim, other *peerv1.Standing) bool {
-	return c.GetDoubt() != "" && other.GetServed() != 0 && other.GetServed() < c.GetBegan()
+// halves describes the standings of this node and of member id for package survival.
+func (t *Taker) halves(id storage.NodeID, own, theirs *peerv1.Standing) (mine, other survival.Half) {
+	half := func(s, rival *peerv1.Standing, absent storage.NodeID) survival.Half {
+		c, against := s.GetClaim(), rival.GetClaim().GetId() // A claim of an earlier release has no ID.
+		return survival.Half{
+			Claims: names(c, absent), Term: c.GetTerm(), LogTerm: c.GetLogTerm(), Careful: c.GetDoubt() != "",
+			Began: c.GetBegan(), Served: s.GetServed(),
+			Unseen: against != 0 && !slices.Contains(s.GetAccepted(), against),
+		}
+	}
+	return half(own, theirs, id), half(theirs, own, t.o.Self)
 }
 
 // Meet judges the claim of a member against this node. This node accepts the claim, or stops permanently.
@@ -115,16 +113,16 @@ func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing) {
 	if !names(claim, t.o.Self) || n.Removed || t.Stopped() {
 		return
 	}
-	name, own := cmp.Or(n.Name, string(id)), t.Standing()
-	switch conflict := names(own.GetClaim(), id) && t.conflicts(own.GetClaim(), theirs); {
-	case conflict && outlasts(claim, own):
+	name := cmp.Or(n.Name, string(id))
+	mine, other := t.halves(id, t.Standing(), theirs)
+	open := mine.Unseen && !claim.GetYielded()
+	switch mine.Meet(other, open, open && slices.ContainsFunc(claim.GetPositions(), t.o.Lost)) {
+	case survival.Outdone:
 		t.Outdone(name)
-	case conflict && !outlasts(own.GetClaim(), theirs):
+	case survival.Split:
 		t.Split(name)
-	case conflict, claim.GetId() == 0, claim.GetYielded(), slices.Contains(own.GetAccepted(), claim.GetId()):
-	case slices.ContainsFunc(claim.GetPositions(), t.o.Lost):
-		t.Outdone(name)
-	default:
+	case survival.Continue:
+	case survival.Accept:
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		_ = t.change(func(r *peerv1.TakeOverRecord) { accept(r, claim) }) // After an error, it is judged again.

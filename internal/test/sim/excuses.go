@@ -23,12 +23,14 @@ const (
 	lacksSystem      = "backup lacks a shared IPv6 grant"
 	lacksLongerLease = "backup lacks a longer lease"
 	lacksDeletion    = "backup lacks a forced deletion"
+	lacksMove        = "revocable: backup lacks a move"
 	lacksProof       = "backup cannot refute a renewal"
 )
 
 // exceptions lists all of them.
 var exceptions = []string{
-	asOneClient, asFormerClient, lacksReservation, lacksSystem, lacksLongerLease, lacksDeletion, lacksProof,
+	asOneClient, asFormerClient, lacksReservation, lacksSystem, lacksLongerLease, lacksDeletion, lacksMove,
+	lacksProof,
 }
 
 // excuses is the judge's record of the facts that the exceptions depend on.
@@ -36,6 +38,8 @@ type excuses struct {
 	overlaps map[string]int // the excused overlaps, by exception
 	joint    map[netip.Addr]jointBooking
 	risks    []risk // the bookings of lost clusters
+	// judging is the wall time that the proofs of these bookings assume, or 0 once the log has judged them.
+	judging int64
 
 	// The rest describes the present log. reserves has the identifiers for which each unit is reserved.
 	reserves map[netip.Prefix]string
@@ -67,11 +71,10 @@ type version struct {
 type risk struct {
 	lease lease.Lease
 	until time.Duration
-	// proven means that the restore has read a firm booking of the unit for the client of lease that certainly
-	// outlasts the lost cluster.
-	proven bool
-	spare  lease.Instant // the time by which that booking outlasts the lost cluster
-	// exception is the reason why P1 does not hold for the unit, or "" if P1 holds.
+	proof
+	// From the true time from on, exception is the reason why P1 does not hold for the unit. It is "" if P1
+	// holds.
+	from      time.Duration
 	exception string
 }
 
@@ -149,9 +152,8 @@ func (j *judge) endOf(l *lease.Lease) time.Duration {
 // state v is outdated (design/backups.md#conditions).
 func (j *judge) noteRisks(r *restore, v storage.View) {
 	missed := slices.DeleteFunc(slices.Clone(j.changes), func(c unitChange) bool { return c.index <= r.known })
-	for i := range j.risks {
-		j.risks[i].proven = false // Only the previous restore has read these bookings.
-	}
+	j.withdrawProofs()
+	j.judging = r.started
 	configured := false
 	eachCommand(j.log[r.known:], func(_ record, c storage.Command) {
 		_, sets := c.(storage.SetConfig)
@@ -171,10 +173,7 @@ func (j *judge) noteRisks(r *restore, v storage.View) {
 		if l.Reusable <= j.view().Clock() {
 			continue
 		}
-		k, read := risk{lease: l, until: j.endOf(&l)}, j.versionAt(l.Addr, r.known)
-		k.proven = read.firm && read.lease.Booked > latest && read.lease.Restored == lease.NotRestored &&
-			read.lease.Status == lease.Bound && read.lease.Client == l.Client && read.lease.Bits == l.Bits
-		k.spare = read.lease.Booked - latest
+		k, read := risk{lease: l, until: j.endOf(&l), proof: j.proofOf(r, &l, latest)}, j.versionAt(l.Addr, r.known)
 		lacks := func(exception string) bool {
 			return slices.ContainsFunc(missed, func(c unitChange) bool {
 				return c.exception == exception && c.unit.Overlaps(unitOf(&l))
@@ -187,14 +186,23 @@ func (j *judge) noteRisks(r *restore, v storage.View) {
 			k.exception = lacksReservation
 		case isReserved && j.sharesCard(&l) && (read.lease.Client != l.Client || read.lease.Booked < l.Booked):
 			k.exception = lacksSystem
-		case configured && j.outlasts(&l, r.known, v.Config().Config) && j.opens(v, l.Addr) < k.until:
-			k.exception = lacksLongerLease
+		case j.leftPort(&l, r.applied):
+			k.exception = lacksMove
+		case configured && j.covered(r, v, &l) < k.until:
+			k.exception, k.from = lacksLongerLease, j.covered(r, v, &l)
 		}
 		j.risks = append(j.risks, k)
 		if b := j.joint[l.Addr]; j.c.w.now < b.until { // The restore may give the booking back to an earlier card.
 			j.joint[l.Addr] = jointBooking{b.cards, max(b.until, k.until)}
 		}
 	}
+}
+
+// leftPort reports whether the client of l has moved to a spare port after the first entries of the log. Its
+// old port may be reserved with one-device, so a restore of these entries takes the client for unplugged.
+func (j *judge) leftPort(l *lease.Lease, entries int) bool {
+	was := j.versionAt(l.Addr, entries).lease
+	return j.c.swaps && was.Client == l.Client && was.RelayInfo != l.RelayInfo
 }
 
 // sharesCard reports whether l is the IPv6 lease of a host with a guest, or of the guest.
@@ -205,62 +213,36 @@ func (j *judge) sharesCard(l *lease.Lease) bool {
 	})
 }
 
-// outlasts reports whether an entry after the first known ones has booked the address of l for longer than
-// configuration c books it.
-func (j *judge) outlasts(l *lease.Lease, known int, c *config.Config) bool {
-	told := *c.Lease.Default
-	for i := range c.Subnets {
-		if s := &c.Subnets[i]; s.Prefix.Contains(l.Addr) && s.Lease.Default != nil {
-			told = *s.Lease.Default
+// covered returns the true time until which the recovery of restore r must keep the address of l from new
+// clients (design/backups.md#recovery-time). v is the restored state.
+func (j *judge) covered(r *restore, v storage.View, l *lease.Lease) time.Duration {
+	configs := []*config.Config{v.Config().Config}
+	eachCommand(append(slices.Clip(j.log[r.applied:r.sure]), r.doubted...), func(_ record, c storage.Command) {
+		if set, ok := c.(storage.SetConfig); ok && set.Config != nil {
+			configs = append(configs, set.Config)
 		}
-	}
-	b := &c.Booking
-	longest := lease.Instant(told)*lease.Instant(b.FactorPercent)/100 + lease.Instant(b.Grace+b.Pause)
-	return slices.ContainsFunc(j.versions[l.Addr], func(v version) bool {
-		return v.index > known && v.lease.Reusable-v.lease.Last > longest
 	})
-}
-
-// latestKnown returns a cluster time that the lost cluster cannot have passed according to the wall clocks
-// that the restore has read. It returns Never if these clocks contradict each other, or if the restore cannot
-// know which of its entries were committed (design/backups.md#restored-leases).
-func (j *judge) latestKnown(r *restore) (latest lease.Instant) {
-	var advanced, clock lease.Instant
-	var bounds []lease.Instant
-	for _, at := range j.log[:r.known] {
-		e := decoded(at)
-		if r.until != 0 && e.At >= r.until && len(bounds) == 0 {
-			return lease.Never // The restored state may have no wall time.
-		}
-		clock = max(clock, e.At)
-		for _, c := range e.Commands {
-			if a, ok := storage.Bare(c).(storage.AdvanceTime); ok {
-				advanced += lease.Instant(a.By)
-			}
-			if p, ok := c.(storage.Checkpoint); ok && p.Wall > 0 {
-				for _, wall := range []int64{r.prepared, j.c.started.wall} {
-					if wall < p.Wall {
-						return lease.Never
-					}
-					bounds = append(bounds, clock+lease.Instant(wall-p.Wall)*101/100+3)
-				}
+	var remembered, longest lease.Seconds
+	for _, pool := range v.Config().AllPools() {
+		for o := range v.Leases(netip.Addr{}) {
+			if pool.Range.Contains(l.Addr) && pool.Range.Contains(o.Addr) && o.Status == lease.Bound && !o.BOOTP &&
+				j.reserves[unitOf(&o)] == "" {
+				remembered = max(remembered, o.Told)
 			}
 		}
 	}
-	if r.doubtful || len(bounds) == 0 || slices.Min(bounds) < clock+advanced {
-		return lease.Never
+	for _, c := range configs {
+		told := *c.Lease.Default
+		for i := range c.Subnets {
+			if s := &c.Subnets[i]; s.Prefix.Contains(l.Addr) && s.Lease.Default != nil {
+				told = *s.Lease.Default
+			}
+		}
+		b := &c.Booking
+		longest = max(longest, max(told, remembered)*lease.Seconds(b.FactorPercent)/100+b.Grace+b.Pause)
+		remembered = 0
 	}
-	return slices.Max(bounds) + advanced
-}
-
-// judgedAt withdraws the proofs that have expired when the first leader of a restored cluster judges the
-// backup at wall time wall.
-func (j *judge) judgedAt(wall int64) {
-	delay := lease.Instant(wall - j.c.started.wall)
-	for i := range j.risks {
-		k := &j.risks[i]
-		k.proven = k.proven && delay >= 0 && k.spare > delay+delay/100+1
-	}
+	return j.c.w.now + scaled(time.Duration(longest)*time.Second, -ppmMax)
 }
 
 // renewalsRefuted checks that no other client can renew an IPv4 address in v whose booking the restore has
@@ -269,7 +251,7 @@ func (j *judge) renewalsRefuted(v storage.View) {
 	card := hardware(j.c.o.Devices + 8)
 	late := storage.Client{Key: lease.HardwareKey(1, card), HType: 1, CHAddr: string(card)}
 	for i := range j.risks {
-		if k := &j.risks[i]; k.proven && k.exception == "" && k.lease.Addr.Is4() {
+		if k := &j.risks[i]; k.proven && !k.excuses(j.c.w.now) && k.lease.Addr.Is4() {
 			renews := storage.Bind{Client: late, Addr: k.lease.Addr, Mode: storage.Renewing}
 			if v.Outlook(renews).Refusal == storage.Granted {
 				j.broken("P1: after a restore another client can renew %v, which is certainly booked for %v",
@@ -287,8 +269,8 @@ func (j *judge) renewed(l *lease.Lease) {
 		k := &j.risks[i]
 		refutes := k.proven && unitOf(&k.lease) == unitOf(l) && k.lease.Client != l.Client
 		apart := k.lease.CHAddr != l.CHAddr && tellsApart(j.view().Config())
-		if k.covers(l, j.c.w.now) && (k.lease.Client != l.Client || apart) && !refutes && k.exception == "" {
-			k.exception = lacksProof
+		if k.covers(l, j.c.w.now) && (k.lease.Client != l.Client || apart) && !refutes && !k.excuses(j.c.w.now) {
+			k.exception, k.from = lacksProof, 0
 			j.c.faults.counts[withLateClient]++
 		}
 	}
@@ -298,12 +280,17 @@ func (k *risk) covers(l *lease.Lease, now time.Duration) bool {
 	return now < k.until && unitOf(&k.lease).Overlaps(unitOf(l))
 }
 
+func (k *risk) excuses(at time.Duration) bool { return k.exception != "" && at >= k.from }
+
 // excuse returns the exception under which two clients may have address a, or a part of the prefix a/bits,
 // because a backup was outdated. It returns "" if there is none.
-func (j *judge) excuse(a netip.Addr, bits int) string {
+func (j *judge) excuse(a netip.Addr, bits int) string { return j.excuseAt(a, bits, j.c.w.now) }
+
+// excuseAt is like excuse for an overlap that begins at a later time.
+func (j *judge) excuseAt(a netip.Addr, bits int, at time.Duration) string {
 	l := lease.Lease{Addr: a, Bits: uint8(bits % 128)}
 	for i := range j.risks {
-		if k := &j.risks[i]; k.exception != "" && k.covers(&l, j.c.w.now) {
+		if k := &j.risks[i]; k.excuses(at) && k.covers(&l, j.c.w.now) {
 			return k.exception
 		}
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -115,6 +116,7 @@ func (j *judge) tookOver(t *takeOver, survivors []*node, closePools bool) {
 	default:
 		t.kind = unaware
 	}
+	j.c.w.note("the judge sees: %s", cmp.Or(t.kind, "a current log"))
 	j.without |= t.absent
 }
 
@@ -197,6 +199,9 @@ func (j *judge) committedBy(n *node, index int) {
 	}
 }
 
+// unsettled is the time before the end of a survivor's log whose entries prove nothing (design/rooms.md).
+const unsettled = 60
+
 // rewind takes the judge's history back to the first common records of a survivor's log. It checks the state
 // that a recovery makes of the whole log like a restored state, against the history so far.
 func (j *judge) rewind(n *node, log []record, common int) {
@@ -227,7 +232,12 @@ func (j *judge) rewind(n *node, log []record, common int) {
 	before := slices.Collect(v.Leases(netip.Addr{}))
 	begin, _ := v.AfterTakeOver(n.term, n.Now().Unix())
 	if serving.Apply(v.Index()+1, storage.Entry{Commands: []storage.Command{begin}}); v.Config() != nil {
-		j.noteRisks(&restore{known: common, doubtful: true}, v)
+		r := &restore{known: common, prepared: n.Now().Unix(), started: n.Now().Unix(), tookOver: true}
+		for r.sure < common && decoded(log[r.sure]).At+unsettled < v.Clock() {
+			r.sure++
+		}
+		r.applied, r.doubted = r.sure, log[r.sure:]
+		j.noteRisks(r, v)
 		j.bookingsKept(before, v)
 	}
 	for _, booked := range unproven {

@@ -72,31 +72,39 @@ func (n *node) shown() *takeOver {
 
 // sees judges the claim of another node. A node that knows more than the survivors stops permanently.
 func (n *node) sees(other *node) {
-	t, own := other.shown(), n.shown()
+	t := other.shown()
 	if n.named[other.index] = nil; !t.names(n) || !other.up || !n.up {
 		return
 	}
 	n.named[other.index] = t
-	accepted := slices.Contains(n.agreed, t)
-	conflict := own.names(other) &&
-		(!accepted && !slices.Contains(other.agreed, own) || t.logTerm <= own.term && own.logTerm <= t.term)
+	mine, theirs := n.half(other), other.half(n)
 	lost := false
 	for i, p := range t.positions {
 		lost = lost || p != policy.LogPosition{} && n.positions[i].Ahead(p)
 	}
-	switch {
-	case conflict && t.careful && n.lastSync < t.began, !conflict && !accepted && lost:
+	switch mine.Meet(theirs, mine.Unseen && t.positions != nil, lost) {
+	case survival.Outdone:
 		n.note("stops, because %s has taken over without its entries", other.id)
-		n.c.judge.gaveWay(n, t, conflict)
+		n.c.judge.gaveWay(n, t, mine.Conflict(theirs))
 		n.retire()
 		n.c.remove(n)
 		n.c.join()
 		n.c.attend()
-	case conflict && !(own.careful && other.lastSync < own.began):
-		n.c.judge.bothStop(own, t)
-	case !conflict && !accepted && t.positions != nil:
+	case survival.Split:
+		n.c.judge.bothStop(n.shown(), t)
+	case survival.Accept:
 		n.agreed = append(slices.Clip(n.agreed), t)
+	case survival.Continue:
 	}
+}
+
+// half describes the node for its meeting with a node of the other half.
+func (n *node) half(other *node) survival.Half {
+	h := survival.Half{Unseen: !slices.Contains(n.agreed, other.shown()), Served: int64(n.lastSync) + 1}
+	if t := n.shown(); t.names(other) {
+		h.Claims, h.Term, h.LogTerm, h.Careful, h.Began = true, t.term, t.logTerm, t.careful, int64(t.began)+1
+	}
+	return h
 }
 
 // claimed reports whether the last known claim of some member names this node.

@@ -180,7 +180,9 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		j.rebook()
 	}
 	if first, _ := c.(storage.Checkpoint); judges {
-		j.judgedAt(first.Wall)
+		j.judgedAt(index, first.Wall)
+	} else if begin, ok := c.(storage.BeginRecovery); ok {
+		j.judgedAt(index, begin.Wall)
 	}
 	j.refused[r.Refusal]++
 	j.c.w.note("entry %d at %d: %T %+v: %v", index, at, c, c, r.Refusal)

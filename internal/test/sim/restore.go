@@ -42,12 +42,14 @@ type wallReading struct {
 type restore struct {
 	state  *storage.State
 	before []lease.Lease // the leases that were read
-	known  int           // the number of entries of the old log that the restore has read without a gap
-	dated  []wallReading // the last wall times in these entries
-	// prepared is the wall time of port67d init. doubtful means that entries are missing or may be uncommitted.
-	prepared int64
-	doubtful bool
-	until    lease.Instant // the restored moment; 0 if all entries are applied
+	dated  []wallReading // the last wall times in the entries that were read
+	// Of the old log, the restore has read the first known entries without a gap. It has restored the first
+	// applied ones, and knows the results of the first sure ones. doubted are the others that it has read.
+	known, applied, sure int
+	doubted              []record
+	// prepared and started are the wall times of port67d init and of the first start.
+	prepared, started int64
+	tookOver          bool // the recovery follows a take-over
 }
 
 // loseAll takes a backup, and a while later destroys the data of all nodes. One node creates a new cluster
@@ -111,14 +113,14 @@ func (c *cluster) read(kind string, from *node, snapshot []byte, applied int) *r
 		for r.known = 0; r.known < min(len(log), len(from.log)) && log[r.known].term == from.log[r.known].term; {
 			r.known++
 		}
-		r.doubtful = true
+		r.sure = min(r.known, committedIn(from.log, from.saved.index))
+		r.applied, r.doubted = r.sure, slices.Clone(from.log[r.sure:])
 		if r.known < len(from.log) {
 			c.faults.counts[withTail]++
 		}
 		r.state, err = source.Folder(from.saved.data, entries(from.log, from.saved.index, len(from.log)))
 	} else {
 		files, until := c.changes(kind, r)
-		r.until = until
 		r.state, err = source.Backup(snapshot, files, until)
 	}
 	if err != nil {
@@ -148,6 +150,7 @@ func (c *cluster) changes(kind string, r *restore) (files []source.Changes, unti
 		}
 		return uint64(end)
 	}
+	first := r.known
 	for size := 1 + (len(log)-r.known)/3; kind != fromBackup && last(r.known) < last(len(log)); {
 		end := min(len(log), r.known+size)
 		for last(end) == last(r.known) {
@@ -166,9 +169,16 @@ func (c *cluster) changes(kind string, r *restore) (files []source.Changes, unti
 			}
 		}
 	}
+	for r.applied, r.sure = first, r.known; r.applied < r.known; r.applied++ {
+		if until != 0 && decoded(log[r.applied]).At > until {
+			break
+		}
+	}
 	if until != 0 && len(files) > 2 && c.w.oneIn(4) {
 		c.faults.counts[withGap]++
-		r.known, r.doubtful = int(files[1].After), true
+		r.applied = min(r.applied, int(files[1].After))
+		r.doubted = slices.Concat(log[r.applied:files[1].After], log[files[2].After:r.known])
+		r.known, r.sure = int(files[1].After), r.applied
 		files = slices.Delete(files, 1, 2)
 	}
 	return files, until
@@ -235,6 +245,7 @@ func (c *cluster) revive(r *restore, kinds ...string) {
 	n.level = max(n.level, storage.ViewOf(r.state).Level())
 	c.restores++
 	c.allLost, c.started = false, wallReading{c.wallAtRestore(r.dated), c.w.now}
+	r.started = c.started.wall
 	n.makeFounder(first)
 	n.saved = snapshotFile{1, c.snapshotOf(r.state)}
 	c.judge.revived(r, first)
@@ -365,7 +376,7 @@ func (j *judge) poolsClosed(v storage.View) {
 		pooled := slices.ContainsFunc(v.Config().AllPools(), func(p *config.CompiledPool) bool {
 			return p.Range.Contains(a)
 		})
-		if opens := j.opens(v, a); pooled && opens < until && !j.excused(a, 0) {
+		if opens := j.opens(v, a); pooled && opens < until && j.excuseAt(a, 0, opens) == "" {
 			j.broken("P1: after a restore %v is free at %v, and a client uses it until %v", a, opens, until)
 		}
 	}
