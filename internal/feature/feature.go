@@ -87,6 +87,8 @@ const (
 const (
 	// Provisional lets a reserved IPv6 lease get the mark of firmware although its first holder had no mark.
 	Provisional = 6
+	// NodeAsAddress lets a template name the node in an option that holds addresses.
+	NodeAsAddress = 6
 	// Memory means that every node notes when it runs, so a time without such a note was an outage.
 	Memory = 6
 	// Turns lets followers answer a client now and then, so that their replies are proven.

@@ -111,6 +111,7 @@ var laterValues = []struct {
 	{feature.Templates, "a template as the value of an option", func(c *Config) bool {
 		return c.anywhere((*Settings).hasTemplate)
 	}},
+	{feature.NodeAsAddress, "{{node}} as an address in an option", (*Config).hasNodeAsAddress},
 	{feature.Templates, "a label as a class", (*Config).usesLabels},
 	{feature.BootServer, "next-server: node", func(c *Config) bool {
 		return c.anywhere(func(s *Settings) bool { return s.NextNode })

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"port67/internal/feature"
+	"port67/internal/placeholder"
 	"port67/storage/option"
 	"port67/storage/option6"
 )
@@ -117,12 +118,23 @@ func appendGuarded(list []OptionValue, o OptionValue, classes []string) []Option
 
 // Value returns the value in the form of the configuration: text, a list or an option.Mapping.
 func (o *OptionValue) Value() any {
-	if d := o.definitions; d != nil {
-		return d.Value(d.ByCode(o.four.Code), o.four.Data, o.four.Space)
-	}
-	def := option6.ByCode(o.Code)
-	v, _ := def.Value(o.six.Data)
+	v, _ := o.value()
 	return v
+}
+
+// value is Value, and also reports whether the placeholder node stands for an address.
+func (o *OptionValue) value() (v any, nodeAsAddress bool) {
+	standIn := placeholder.Node6
+	if d := o.definitions; d != nil {
+		v, standIn = d.Value(d.ByCode(o.four.Code), o.four.Data, o.four.Space), placeholder.Node4
+	} else {
+		def := option6.ByCode(o.Code)
+		v, _ = def.Value(o.six.Data)
+	}
+	if !o.Template {
+		return v, false
+	}
+	return placeholder.ShowNode(v, standIn)
 }
 
 // path returns the path of the value. options is the path of the mapping that contains the option.
@@ -374,8 +386,10 @@ func guardedKeys[G any](classes func(*G) *[]string) []Entry[G] {
 		{
 			Key: Key{Name: "template", Since: feature.Templates, Text: "A value whose texts contain " +
 				"placeholders, also in sub-options. `{{node}}` is the address of the node that answers, followed " +
-				"by the port for boot files if it comes after `http://`. `{{address}}` and `{{hardware}}` are " +
-				"the client's addresses. " +
+				"by the port for boot files if it comes after `http://`. From feature level 6, it can also stand " +
+				"for an address in an option, as in `{template: [\"{{node}}\", 10.0.0.9]}`. `{{address}}` and " +
+				"`{{hardware}}` are the client's addresses. `{{address}}` has no value while the client has " +
+				"another address than its reserved address. " +
 				"`{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the client's reservation, and are " +
 				"percent-encoded after `://` in the same word. `{{{{` stands for two braces.\n" +
 				"If a placeholder has no value, or a value with a control character, the next entry of the list " +

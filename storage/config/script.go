@@ -1,14 +1,18 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+
+	"port67/internal/placeholder"
 )
 
 // For returns the script as m gets it, or the reason why m does not get it.
 func (s *BootScript) For(m *Machine) (string, error) {
-	added := 0
+	added, unread, script := 0, s.Text, placeholder.NewScript(s.Text)
 	return expand(s.Text, func(name, word, rest string) (string, error) {
 		if r := m.Reservation; r != nil && r.overruled && strings.HasPrefix(name, labelPrefix) {
 			return "", errors.New("its row in the inventory is refused, because the configuration file reserves " +
@@ -18,6 +22,12 @@ func (s *BootScript) For(m *Machine) (string, error) {
 		if added += len(v); added > scriptsMax {
 			return "", fmt.Errorf("values of more than %d bytes", scriptsMax)
 		}
+		script.Write(unread[:strings.LastIndex(unread[:len(unread)-len(rest)], "{{")])
+		if own, what := m.reserved(name); own != "" && !slices.Contains(addressPlaceholders, name) {
+			err = cmp.Or(script.Check(what, cmp.Or(v, own), rest), err) // v is empty after a control character.
+		}
+		script.Write(v)
+		unread = rest
 		return v, err
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"port67/internal/placeholder"
 	"port67/storage/lease"
 	"port67/storage/option"
 	"port67/storage/option6"
@@ -33,8 +34,12 @@ const (
 	labelPrefix     = "label."
 )
 
-// placeholders lists the names other than labels. It never changes.
-var placeholders = []string{placeholderNode, "address", "hardware", "hostname", "name"}
+// placeholders lists the names other than labels, and addressPlaceholders those that do not come from the
+// reservation. They never change.
+var (
+	addressPlaceholders = []string{placeholderNode, "address", "hardware"}
+	placeholders        = append(addressPlaceholders, "hostname", "name")
+)
 
 // expand replaces each placeholder in text by the result of value. word is the template's text between the
 // last white space and the placeholder, and rest is the text after the placeholder.
@@ -87,6 +92,11 @@ func (m *Machine) value(name, word, rest string) (string, error) {
 		}
 		return host, nil
 	case name == "address" && m.Address.IsValid():
+		if r := m.Reservation; r != nil && r.Address.IsValid() && r.Address != m.Address && r.Subnet != nil &&
+			r.Subnet.Link.Contains(m.Address) {
+			return "", fmt.Errorf("the machine has %v instead of its reserved address: see dhcpctl device %v",
+				m.Address, r.Address)
+		}
 		return m.Address.String(), nil
 	case name == "hardware" && m.Hardware != "":
 		return FormatHardware([]byte(m.Hardware)), nil
@@ -144,30 +154,9 @@ func percentEncoded(s string) string {
 	return string(out)
 }
 
-// mapTexts returns an option's value with f applied to each of its texts.
-func mapTexts(v any, f func(string) (string, error)) (_ any, err error) {
-	switch v := v.(type) {
-	case string:
-		return f(v)
-	case []any:
-		out := slices.Clone(v)
-		for i := 0; i < len(out) && err == nil; i++ {
-			out[i], err = mapTexts(out[i], f)
-		}
-		return out, err
-	case option.Mapping:
-		out := slices.Clone(v)
-		for i := 0; i < len(out) && err == nil; i++ {
-			out[i].Value, err = mapTexts(out[i].Value, f)
-		}
-		return out, err
-	}
-	return v, nil
-}
-
 // eachPlaceholder calls f for the placeholders in a text or an option's value, as expand does.
 func eachPlaceholder(v any, f func(name, word, rest string)) error {
-	_, err := mapTexts(v, func(text string) (string, error) {
+	_, err := placeholder.MapTexts(v, func(text string) (string, error) {
 		return expand(text, func(name, word, rest string) (string, error) { f(name, word, rest); return "", nil })
 	})
 	return err
@@ -185,7 +174,7 @@ func (v *validator) template(path string, value any) {
 
 // filled returns the template o with the values of m, as an option of its protocol.
 func (o OptionValue) filled(m *Machine) (OptionValue, error) {
-	v, err := mapTexts(o.Value(), func(template string) (string, error) {
+	v, err := placeholder.MapTexts(o.Value(), func(template string) (string, error) {
 		text, err := expand(template, m.value)
 		for _, prefix := range []string{"hex:", "text:"} { // Encode would interpret these.
 			if strings.HasPrefix(text, prefix) && !strings.HasPrefix(template, prefix) {
@@ -295,4 +284,13 @@ func (e *Effective) WithoutSkipped(levels []Level) []Level {
 func (s *Settings) hasTemplate() bool {
 	return slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.Template }) ||
 		slices.ContainsFunc(s.Guarded6, func(o GuardedOption6) bool { return o.Template })
+}
+
+// hasNodeAsAddress reports whether a template of c has the placeholder node in the place of an address.
+func (c *Config) hasNodeAsAddress() bool {
+	d := c.Definitions()
+	return c.anywhere(func(s *Settings) bool {
+		return s.hasTemplate() && slices.ContainsFunc(append(s.OptionValues(d), s.OptionValues6()...),
+			func(o OptionValue) bool { _, has := o.value(); return has })
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
+	"port67/internal/placeholder"
 	"port67/internal/prose"
 	"port67/storage/config"
 	"port67/storage/option"
@@ -20,6 +21,7 @@ type protocol[C uint8 | uint16] struct {
 	find    func(d *option.Definitions, name string) (C, error)
 	name    func(d *option.Definitions, code C) string
 	refused func(code C) string
+	node    string // stands for the placeholder node in the place of an address
 	// add encodes a value and adds it to s. Only the classes and the kind of g are set.
 	add    func(d *option.Definitions, s *config.Settings, code C, v any, g config.GuardedOption) error
 	values func(s *config.Settings, d *option.Definitions) []config.OptionValue
@@ -30,6 +32,7 @@ var dhcp4 = protocol[uint8]{
 		def, err := d.Find(name)
 		return def.Code, err
 	},
+	node: placeholder.Node4,
 	name: (*option.Definitions).Name, refused: config.RefusedOption, values: (*config.Settings).OptionValues,
 	add: func(d *option.Definitions, s *config.Settings, code uint8, v any, g config.GuardedOption) error {
 		data, space, err := d.Encode(d.ByCode(code), v)
@@ -50,6 +53,7 @@ var dhcp6 = protocol[uint16]{
 	},
 	name:    func(_ *option.Definitions, code uint16) string { return option6.Name(code) },
 	refused: option6.Refused,
+	node:    placeholder.Node6,
 	values:  func(s *config.Settings, _ *option.Definitions) []config.OptionValue { return s.OptionValues6() },
 	add: func(_ *option.Definitions, s *config.Settings, code uint16, v any, g config.GuardedOption) error {
 		def := option6.ByCode(code)
@@ -106,7 +110,12 @@ func (p protocol[C]) adder(d *decoder, s *config.Settings, code C,
 		if !ok {
 			return false
 		}
-		err := p.add(d.definitions, s, code, v, g)
+		var err error
+		if add := func(v any) error { return p.add(d.definitions, s, code, v, g) }; g.Template {
+			err = placeholder.StoreNode(v, p.node, add)
+		} else if err = add(v); err != nil && strings.Contains(err.Error(), "{{node}}") {
+			err = fmt.Errorf("%w; to name the node, write {template: %s}", err, valueText(v))
+		}
 		if err != nil {
 			d.report(startOf(n), path, "%v", err)
 		}

@@ -1,6 +1,7 @@
 package configfile
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -106,7 +107,10 @@ func TestTemplate_Problems(t *testing.T) {
 		`options: {boot-file-name: {template: "{{name"}}`:                 "not closed",
 		`options: {boot-file-name: {template: fixed}}`:                    "no placeholder",
 		`options: {boot-file-name: {template: "{{name}}", value: a}}`:     "cannot be combined",
-		`options: {routers: {template: "{{node}}"}}`:                      "{{node}}",
+		`options: {routers: {template: "{{address}}"}}`:                   "{{address}}",
+		`options: {150: ["{{node}}", 10.0.0.9]}`:                          `write {template: ["{{node}}", 10.0.0.9]}`,
+		`options: {150: {template: ["{{node}}", none]}}`:                  `"none"`,
+		`options: {interface-mtu: {template: "{{node}}"}}`:                `"{{node}}"`,
 		`options: {boot-file-name: [{value: a}, {template: "{{name}}"}]}`: "hides the values",
 		`deny: ["label:os"]`: "write label:KEY=VALUE",
 		`reservations: [{class: "label:a=b", hostname: a}]`:       "labels come from",
@@ -138,5 +142,49 @@ options: {boot-file-name: {value: "{{name}}", classes: ["label:os=sonic"]}}`))
 		if level, _ := decode(t, text).Level(); level != 5 {
 			t.Errorf("%s: level %d, want 5", text, level)
 		}
+	}
+}
+
+// A template with the node as an address gives the same octets as the value with the node's address.
+func TestTemplate_NodeAsAddress(t *testing.T) {
+	const site = `option-spaces: [{name: phone, options: [{name: server, code: 1, type: ipv4-address}, {name: url, code: 2, type: text}]}]
+subnets: [{prefix: 10.67.0.0/24, options: {routers: 10.67.0.1}}, {prefix: "2001:db8::/64"}]
+`
+	for _, test := range [][2]string{
+		{"options: {150", `"{{node}}"`},
+		{"options: {150", `[10.67.0.9, "{{ node }}", "{{node}}"]`},
+		{"options: {swap-server", `"{{node}}"`},
+		{"options: {121", `[[10.9.0.0/16, "{{node}}"], [0.0.0.0/0, 10.67.0.1]]`},
+		{"options: {43", `{phone: {server: "{{node}}", url: "tftp://{{node}}/10.110.111.100"}}`},
+		{"options6: {dns-servers", `["{{node}}", "2001:db8::53"]`},
+	} {
+		six, node := strings.HasPrefix(test[0], "options6"), "10.67.0.2"
+		if six {
+			node = "2001:db8::2"
+		}
+		written := decode(t, site+test[0]+": {template: "+test[1]+"}}")
+		text, err := Encode(written)
+		if d := cmp.Diff(written, decode(t, string(text)), comparer); err != nil || d != "" || !strings.Contains(string(text), "{{node}}") {
+			t.Fatalf("%v: -want +got\n%s\n%s", err, d, text)
+		}
+		if level, _ := written.Level(); level != 6 || len(written.Warnings()) > 0 {
+			t.Errorf("%s: level %d and warnings %v, want 6 and none", test, level, written.Warnings())
+		}
+		options := func(conf *config.Config) (string, bool) {
+			c, _ := config.Compile(conf)
+			sub, _ := c.SubnetOf(netip.MustParseAddr(node))
+			e := c.Fill(c.EffectiveFor(sub, nil, nil, nil), nil, machine(node), six)
+			if six {
+				return fmt.Sprint(e.Options6.Options), sub.Boots
+			}
+			return fmt.Sprint(e.Options), sub.Boots
+		}
+		want, _ := options(decode(t, site+test[0]+": "+strings.NewReplacer("{{node}}", node, "{{ node }}", node).Replace(test[1])+"}"))
+		if got, served := options(written); got != want || !served {
+			t.Errorf("%s: options %s, served %t; want %s and true", test, got, served, want)
+		}
+	}
+	if level, _ := decode(t, `options: {tftp-server-name: {template: "{{node}}"}}`).Level(); level != 5 {
+		t.Errorf("the node in a text needs level %d, want 5", level)
 	}
 }

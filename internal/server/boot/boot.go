@@ -5,11 +5,14 @@ package boot
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 
+	"port67/internal/placeholder"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // Request is a request for a boot file.
@@ -40,10 +43,12 @@ func Decide(v storage.View, r Request) Answer {
 	if c == nil {
 		return Answer{Stranger: true, Refusal: errors.New("no configuration")}
 	}
-	m, leased := config.Machine{Node: r.Node, Address: r.From}, false
+	m, leased, declined := config.Machine{Node: r.Node, Address: r.From}, false, false
 	if sub, ok := c.SubnetOf(r.From); ok {
 		l, has := v.Lease(r.From)
-		if leased = has && l.StatusAt(v.Clock()) == lease.Bound; leased {
+		leased = has && l.StatusAt(v.Clock()) == lease.Bound
+		declined = has && l.Status == lease.Declined && l.Withheld > v.Clock()
+		if leased || has && l.Reusable > v.Clock() { // The last holder may still use the address.
 			holder := c.Holder(&l)
 			m.HType, m.Hardware, m.Key = l.HType, l.CHAddr, l.Client
 			m.Reservation, _ = sub.Link.ReservationFor(&holder)
@@ -56,6 +61,8 @@ func Decide(v storage.View, r Request) Answer {
 	a.Early, a.Stranger = script && (!leased || r.Outdated), a.Stranger && !leased
 	if script && r.Outdated {
 		a.Script, a.Refusal = "", errors.New("the node has lost the leader, so its script may be outdated")
+	} else if script && declined {
+		a.Script, a.Refusal = "", errors.New("the address was declined, so another machine may use it")
 	}
 	return a
 }
@@ -66,7 +73,35 @@ func For(c *config.Compiled, m *config.Machine, name string) Answer {
 	if sub, ok := c.SubnetOf(m.Address); !ok || !sub.Boots {
 		a.Stranger, a.Refusal = true, errors.New("its subnet uses neither next-server: node nor {{node}}")
 	} else if s := c.Script(name); s != nil {
-		a.Script, a.Refusal = s.For(m)
+		a.Script, a.Refusal = fill(sub, s, m)
 	}
 	return a
+}
+
+// fill returns a script for m, whose address is in sub. A machine that must give up its address gets no script
+// with that address, because an installer would make it permanent.
+func fill(sub *config.CompiledSubnet, s *config.BootScript, m *config.Machine) (string, error) {
+	text, err := s.For(m)
+	if r, reserved := sub.ReservationAt(m.Address); err == nil && reserved && !r.Is(m.Reservation) {
+		without := *m
+		without.Address = netip.Addr{}
+		if _, err := s.For(&without); err != nil {
+			return "", fmt.Errorf("its address is reserved for another machine: see dhcpctl device %v", m.Address)
+		}
+	}
+	return text, err
+}
+
+// RefusedValues names the scripts that the machine of r cannot get because of a value in r, with the reasons.
+func RefusedValues(c *config.Compiled, r *reservation.Record) (reasons []string) {
+	m := config.Machine{
+		Node: netip.IPv4Unspecified(), Address: netip.IPv4Unspecified(), Hardware: "\x00",
+		Reservation: &config.CompiledReservation{Reservation: config.FromRecord(r), Name: r.Name, Labels: r.Labels},
+	}
+	for _, s := range c.Config.BootScripts {
+		if _, err := s.For(&m); errors.Is(err, placeholder.ErrNoText) {
+			reasons = append(reasons, "the boot script "+s.Name+": "+err.Error())
+		}
+	}
+	return reasons
 }

@@ -5,10 +5,12 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"port67/internal/server/boot"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/lease"
 )
@@ -72,4 +74,60 @@ subnets:
 	if a := decide("file", false); a.Refusal == nil || a.Stranger {
 		t.Errorf("got %+v without next-server, want a refusal that is recorded", a)
 	}
+}
+
+// A script has no address that the machine must give up, and no machine gets the script of the next holder.
+func TestDecide_NoWrongAddress(t *testing.T) {
+	c := admintest.New()
+	for i := range 3 * (storage.Level - 1) {
+		c.Upgrade([]string{"n1", "n2", "n3"}[i%3])
+	}
+	c.Apply(storage.SetLevel{Level: storage.Level})
+	reserve := func(list string) {
+		text := `boot-scripts: {address: "{{address}}", both: "{{hostname}} {{address}}", name: "{{hostname}}", any: a}
+options: {boot-file-name: {template: "{{address}}.cfg"}}
+subnets: [{prefix: 10.67.0.0/24, next-server: node, pools: [10.67.0.20-10.67.0.29], reservations: [` + list + "]}]"
+		conf, err := admintest.Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Configure(conf, text)
+	}
+	want := func(from, name, want string) {
+		t.Helper()
+		c.Read(func(v storage.View) {
+			a := boot.Decide(v, boot.Request{From: netip.MustParseAddr(from), Name: name})
+			if got := fmt.Sprintf("%s, %v", a.Script, a.Refusal); !strings.HasPrefix(got, want) {
+				t.Errorf("%s asks for %s: %s, want %s", from, name, got, want)
+			}
+		})
+	}
+	old, fixed, pooled := admintest.Client(1, ""), netip.MustParseAddr("10.67.0.5"), netip.MustParseAddr("10.67.0.21")
+	reserve(`{hardware: "02:67:00:00:00:01", hostname: web, address: 10.67.0.5}`)
+	c.Apply(storage.Bind{Client: old, Link: "10.67.0.0/24", Addr: fixed, Mode: storage.Selecting})
+	want("10.67.0.5", "both", "web 10.67.0.5, <nil>")
+	reserve(`{hardware: "02:67:00:00:00:02", hostname: web, address: 10.67.0.5}`)
+	c.Apply(storage.Bind{Client: admintest.Client(2, ""), Link: "10.67.0.0/24", Addr: pooled, Mode: storage.Selecting})
+	want("10.67.0.21", "both", ", the machine has 10.67.0.21 instead of its reserved address")
+	want("10.67.0.21", "address", ", the machine has 10.67.0.21 instead of its reserved address")
+	want("10.67.0.21", "name", "web, <nil>")
+	want("10.67.0.5", "address", ", its address is reserved for another machine")
+	want("10.67.0.5", "any", "a, <nil>")
+	c.Read(func(v storage.View) {
+		sub, _ := v.Config().SubnetOf(fixed)
+		r, _ := sub.ReservationAt(fixed)
+		e := v.Config().Fill(v.Config().EffectiveFor(sub, nil, r, nil), nil, &config.Machine{Address: pooled, Reservation: r}, false)
+		if file, has := e.Option(67); has || len(e.Skipped) != 1 {
+			t.Errorf("the option is %q, want a skipped template", file)
+		}
+	})
+	c.Apply(storage.Release{Key: old.Key, HType: 1, CHAddr: old.CHAddr, Addr: fixed})
+	want("10.67.0.5", "name", ", no reservation")
+	c.Advance(30 * 24 * time.Hour)
+	c.Apply(storage.Tick{})
+	want("10.67.0.5", "both", "web 10.67.0.5, <nil>")
+	next := admintest.Client(2, "")
+	c.Apply(storage.Bind{Client: next, Link: "10.67.0.0/24", Addr: fixed, Mode: storage.Selecting},
+		storage.Decline{Key: next.Key, HType: 1, CHAddr: next.CHAddr, Addr: fixed})
+	want("10.67.0.5", "name", ", the address was declined")
 }

@@ -38,7 +38,8 @@ var table = []row{
 	{"storage/option6", pure, []string{"storage/option"}, nil, ""},
 	{"storage/text", codec, nil, nil, "text files in the encodings that editors use"},
 	{"storage/table", codec, []string{"storage/text"}, []string{"golang.org/x/text/encoding/charmap"}, "the code page of Windows"},
-	{"storage/config", pure, []string{"storage/lease", "storage/option", "storage/option6", "storage/reservation"}, nil, ""},
+	{"internal/placeholder", pure, []string{"storage/option"}, nil, ""},
+	{"storage/config", pure, []string{"internal/placeholder", "storage/lease", "storage/option", "storage/option6", "storage/reservation"}, nil, ""},
 	{"storage/reservation", pure, []string{"storage/internal/tree", "storage/lease"}, nil, ""},
 	{"storage/access", pure, []string{"storage/lease"}, nil, ""},
 	{"storage/zone", pure, []string{"storage/internal/tree", "storage/lease"}, nil, ""},
@@ -50,7 +51,7 @@ var table = []row{
 	{"storage/shortage", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{
 		"storage/configfile", codec,
-		[]string{"storage/config", "storage/lease", "storage/option", "storage/option6", "storage/text"},
+		[]string{"internal/placeholder", "storage/config", "storage/lease", "storage/option", "storage/option6", "storage/text"},
 		[]string{"github.com/goccy/go-yaml/..."}, "YAML with positions",
 	},
 	{
@@ -73,7 +74,7 @@ var table = []row{
 	{"internal/storage/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
 	{"internal/storage/diskspace", pure, nil, nil, ""},
 	{"internal/storage/survival", pure, []string{"storage", "storage/membership"}, nil, ""},
-	{"internal/server/boot", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
+	{"internal/server/boot", pure, []string{"internal/placeholder", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
 	{
 		"internal/server/bootserver", shell, []string{"internal/beat", "internal/server/boot", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease"},
 		[]string{"github.com/pin/tftp/v3", "golang.org/x/net/netutil", "golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "TFTP and HTTP for boot files",
