@@ -29,5 +29,5 @@ func TestDevice_NamesTheEarlierSystemOnItsCard(t *testing.T) {
 	if got := solicit(0x31, time.Minute); !strings.Contains(got, "2001:db8:72::31") || strings.Contains(got, "cannot get") {
 		t.Errorf("the holder: got\n%s\nwant its address, and no advice", got)
 	}
-	wantMatch(t, "the next system", solicit(0x32, 0), `another DUID.*lease delete 2001:db8:72::31 --force.*card-handover`)
+	wantMatch(t, "the next system", solicit(0x32, 0), `its own firmware.*card-handover.*lease delete 2001:db8:72::31 --force`)
 }

@@ -230,7 +230,9 @@ type device struct {
 	out         *adminv1.Device
 	identifiers []deviceIdentifier
 	has         []lease.Lease
+	records     []reservation.Record
 	last        []*lastmessage.Message // at most one per IP version
+	blocked     map[bool]bool          // by whether it is IPv6: bookingAdvice has named a lease
 }
 
 // deviceIndex groups identifiers into devices.
@@ -300,6 +302,9 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 		}
 		if d != nil {
 			d.out.Reservations = append(d.out.Reservations, s.apiReservation(now.Config, p))
+			if p.record != nil {
+				d.records = append(d.records, *p.record)
+			}
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Co
 		}
 		text := adviseOn(m, would[m.IsIPv6()], conf, bound[m.IsIPv6()])
 		switch {
-		case text == "":
+		case text == "", d.blocked[m.IsIPv6()] && m.Outcome.LacksAddress():
 			continue
 		case len(d.last) > 1 && m.IsIPv6():
 			text = "DHCPv6: " + text

@@ -1,63 +1,16 @@
 package devices
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
-	"time"
 
+	"port67/internal/server/boot"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/internal/configs"
-	"port67/server/admin/internal/lastmessage"
 	"port67/server/admin/internal/problems"
-	"port67/server/outcome"
-	"port67/storage"
 	"port67/storage/config"
-	"port67/storage/lease"
 )
-
-// bookingAdvice names the leases that keep a device from getting its reserved addresses. would is as in
-// advise.
-func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainResponse, now *configs.State,
-) (advice []string) {
-	for _, r := range d.out.GetReservations() {
-		a, err := netip.ParseAddr(r.GetAddress())
-		x := would[a.Is6()]
-		if err != nil || x == nil || x.GetAddress() == r.GetAddress() {
-			continue
-		}
-		var l lease.Lease
-		s.Cluster.Read(func(v storage.View) { l, _ = v.Lease(a) })
-		own := d.isIdentifiedBy(leaseIdentifiers(&l))
-		refused := x.GetAddress() != "" || x.GetOutcome() == outcome.ExhaustedTold.String()
-		earlierSystem := own && a.Is6() && l.Status != lease.Declined && refused && d.hasOtherDUID(&l)
-		if l.FreeFrom() <= now.Now || own && !earlierSystem { // advise names its own DECLINEs.
-			continue
-		}
-		other := s.LeaseOf(&l, now.Compiled, now.Now)
-		text := "The device cannot get its reserved address " + r.GetAddress()
-		if until := other.GetReusableTime(); until != nil {
-			text += " until " + until.AsTime().Format(time.DateTime) + " UTC"
-		}
-		if earlierSystem {
-			advice = append(advice, fmt.Sprintf("%s, because the address is booked for another DUID on the same "+
-				"network card. If that system has stopped, run dhcpctl lease delete %s --force. If the card never "+
-				"runs two systems at a time, set identity.card-handover for later boots.", text, a))
-			continue
-		}
-		if l.Status == lease.Declined {
-			advice = append(advice, text+", because the address was declined. Find the host that uses the address, "+
-				"and then run dhcpctl lease clear-declined "+r.GetAddress()+".")
-			continue
-		}
-		advice = append(advice, fmt.Sprintf("%s, because the address is booked for %s. If that device is off or "+
-			"was replaced, run dhcpctl lease delete %s --force, and restart this device.", text,
-			cmp.Or(other.GetHardwareAddress(), other.GetClient()), a))
-	}
-	return advice
-}
 
 // sourceAdvice names the refused rows of a device or, if none is known, the sources that may be the reason
 // why its reservation is missing or out of date. It does not quote rows of other devices.
@@ -88,14 +41,19 @@ func (s *Service) sourceAdvice(d *device, conf *config.Compiled) []string {
 		}
 	}
 	if len(rows) > 0 {
-		return append(rows, d.scriptAdvice()...)
+		return append(rows, d.scriptAdvice(conf)...)
 	}
-	return append(doubts, d.scriptAdvice()...)
+	return append(doubts, d.scriptAdvice(conf)...)
 }
 
-// scriptAdvice names the labels that a source withholds. Only these labels are empty, because an empty cell
-// gives no label (design/configuration.md#outdated-rows).
-func (d *device) scriptAdvice() (advice []string) {
+// scriptAdvice names the values that scripts refuse, and the labels that a source withholds. Only these labels
+// are empty, because an empty cell gives no label (design/configuration.md#outdated-rows).
+func (d *device) scriptAdvice(conf *config.Compiled) (advice []string) {
+	for i := range d.records {
+		for _, why := range boot.RefusedValues(conf, &d.records[i]) {
+			advice = append(advice, "The device cannot get "+why+".")
+		}
+	}
 	for _, r := range d.out.GetReservations() {
 		for _, key := range slices.Sorted(maps.Keys(r.GetLabels())) {
 			if r.GetSource() != "" && r.GetLabels()[key] == "" {
@@ -106,14 +64,6 @@ func (d *device) scriptAdvice() (advice []string) {
 		}
 	}
 	return advice
-}
-
-// hasOtherDUID reports whether the device has the card of l, and has last sent a DUID that l does not have.
-func (d *device) hasOtherDUID(l *lease.Lease) bool {
-	return slices.Contains(d.identifiers, deviceIdentifier{byHardware, l.CHAddr}) &&
-		slices.ContainsFunc(d.last, func(m *lastmessage.Message) bool {
-			return m.Client.DUID() != "" && m.Client.DUID() != l.Client.DUID()
-		})
 }
 
 // isIdentifiedBy reports whether the device has one of the identifiers.

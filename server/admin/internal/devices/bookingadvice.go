@@ -1,0 +1,232 @@
+package devices
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/configs"
+	"port67/server/admin/internal/lastmessage"
+	"port67/server/outcome"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// bookingAdvice names the leases that keep a device from getting its reserved addresses, and its own leases
+// that leave no pool address for it. would is as in advise.
+func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainResponse, now *configs.State,
+) (advice []string) {
+	d.blocked = map[bool]bool{}
+	add := func(six bool, text string) {
+		if text != "" {
+			advice, d.blocked[six] = append(advice, text), true
+		}
+	}
+	var reserved []netip.Addr
+	for _, r := range d.out.GetReservations() {
+		if a, err := netip.ParseAddr(r.GetAddress()); err == nil {
+			reserved = append(reserved, a)
+		}
+	}
+	s.Cluster.Read(func(storage.View) { // The look-ups read the records of the state.
+		for _, m := range d.last {
+			sub, id := m.Subnet(now.Compiled), now.Compiled.Holder(new(d.sender(m)))
+			if sub == nil {
+				continue
+			}
+			if r, ok := sub.Link.ReservationFor(&id); !ok || !r.Address.IsValid() {
+				add(m.IsIPv6(), d.poolAdvice(m, sub.Link, would[m.IsIPv6()], now.Now))
+			} else if !slices.Contains(reserved, r.Address) { // Another device has the address of its place.
+				reserved = append(reserved, r.Address)
+			}
+		}
+	})
+	for _, a := range reserved {
+		add(a.Is6(), s.reservedAdvice(d, a, would[a.Is6()], now))
+	}
+	return advice
+}
+
+// sender returns the identity in a message as a lease without an address. A renewal passes no relay agent, so
+// its place comes from the device's leases, and so does the class that has matched a reservation.
+func (d *device) sender(m *lastmessage.Message) lease.Lease {
+	out := lease.Lease{Client: m.Client, HType: api.Ethernet, CHAddr: m.Hardware, RelayInfo: m.RelayInfo}
+	if m.IsIPv6() {
+		out.Client = lease.AddressesKey(0, []byte(m.Client.DUID()))
+	}
+	for _, l := range d.has {
+		if l.Addr.Is6() == m.IsIPv6() && (m.RelayInfo == "" || m.RelayInfo == l.RelayInfo) {
+			out.RelayInfo, out.Class = cmp.Or(out.RelayInfo, l.RelayInfo), cmp.Or(out.Class, l.Class)
+		}
+	}
+	return out
+}
+
+// lacksAddress reports whether the forecast x gives no address because none is free for the device.
+func lacksAddress(x *adminv1.ExplainResponse) bool {
+	return slices.ContainsFunc([]outcome.Outcome{
+		outcome.Exhausted, outcome.ExhaustedTold, outcome.NoOpenPool, outcome.NoOpenPoolTold,
+	}, func(o outcome.Outcome) bool { return o.String() == x.GetOutcome() })
+}
+
+// poolAdvice names a pool address that the card of m has under another identifier, if m gets no address.
+func (d *device) poolAdvice(m *lastmessage.Message, link *config.Link, x *adminv1.ExplainResponse,
+	now lease.Instant,
+) string {
+	i := slices.IndexFunc(d.has, func(l lease.Lease) bool {
+		isReserved := func(r *adminv1.Reservation) bool { return r.GetAddress() == l.Addr.String() }
+		return l.FreeFrom() > now && l.Status != lease.Declined && l.Bits == 0 && link.Contains(l.Addr) &&
+			l.CHAddr == m.Hardware && !l.Client.Is(m.Client) && !slices.ContainsFunc(d.out.GetReservations(), isReserved)
+	})
+	if i < 0 || !lacksAddress(x) {
+		return ""
+	}
+	cure := "if no hosts there share a hardware address, " + setIdentity("match: mac", link)
+	if m.IsIPv6() {
+		cure = "if the card never runs two systems at a time, reserve an address by hardware, and " +
+			setIdentity("card-handover: on", link)
+	}
+	return fmt.Sprintf("The device gets no address, because no pool has a free address for it, and %v is booked "+
+		"for %s. Enlarge the pool or, %s.", d.has[i].Addr, otherIdentity(&d.has[i]), cure)
+}
+
+// reservedAdvice names the lease that keeps the device from its reserved address a, or returns "".
+func (s *Service) reservedAdvice(d *device, a netip.Addr, x *adminv1.ExplainResponse, now *configs.State,
+) string {
+	var l, asker lease.Lease
+	var cure string
+	waits := x != nil && x.GetAddress() != a.String()
+	s.Cluster.Read(func(v storage.View) {
+		l, _ = v.Lease(a)
+		if sub, ok := v.Config().SubnetOf(a); ok && l.FreeFrom() > now.Now {
+			asker = d.rival(v, sub.Link, &l, waits && (x.GetAddress() != "" || lacksAddress(x)))
+			var concerned bool
+			if cure, concerned = handoverCure(v.Config(), sub, &l, &asker); !concerned {
+				asker = lease.Lease{}
+			}
+		}
+	})
+	own := d.isIdentifiedBy(leaseIdentifiers(&l))
+	if x == nil && !own && l.CHAddr == "" && l.Client.IsIA() && l.FreeFrom() > now.Now {
+		return fmt.Sprintf("The reserved address %v is booked for %s. The nodes do not see its card, so the address "+
+			"does not pass to the next system, and the messages of that system are not shown here. Let the relay "+
+			"agent add the hardware address (RFC 6939), and set identity: {card-handover: on}.", a, otherIdentity(&l))
+	}
+	if l.FreeFrom() <= now.Now || !waits && cure == "" ||
+		own && (l.Status == lease.Declined || asker.Client == "") { // advise names its own DECLINEs.
+		return ""
+	}
+	other := s.LeaseOf(&l, now.Compiled, now.Now)
+	text := "The device cannot get its reserved address " + a.String()
+	if asker.Addr.IsValid() {
+		text = fmt.Sprintf("The device has also got %v, as %v. With that identity, it cannot get its reserved "+
+			"address %v", asker.Addr, asker.Client, a)
+	}
+	if until := other.GetReusableTime(); until != nil {
+		text += " until " + until.AsTime().Format(time.DateTime) + " UTC"
+	}
+	holder, stopped := cmp.Or(other.GetHardwareAddress(), other.GetClient()), "that device is off or was replaced"
+	if l.Status == lease.Declined {
+		return fmt.Sprintf("%s, because the address was declined. Find the host that uses the address, and then "+
+			"run dhcpctl lease clear-declined %v.", text, a)
+	} else if own && l.CHAddr == asker.CHAddr {
+		holder, stopped = otherIdentity(&l), "that system has stopped"
+	}
+	if cure != "" { // The setting comes first, because a lease that is granted without it is firm.
+		holder += ". " + cure + ". Then, if "
+	} else {
+		holder += ". If "
+	}
+	return fmt.Sprintf("%s, because the address is booked for %s%s, run dhcpctl lease delete %v --force, and "+
+		"restart this device.", text, holder, stopped, a)
+}
+
+// otherIdentity describes the holder of l to a device with the same card.
+func otherIdentity(l *lease.Lease) string {
+	return fmt.Sprintf("%v, which may be its own firmware, installer or system", l.Client)
+}
+
+// rival returns an identity under which the device has asked on link, and has not got l, the lease of a reserved
+// address. It returns the zero Lease if there is none. refused is true if the last message of the device would
+// get another address, or none.
+func (d *device) rival(v storage.View, link *config.Link, l *lease.Lease, refused bool) lease.Lease {
+	for _, m := range d.last {
+		// A running system may have pool addresses for its other cards and IAs.
+		further := m.IsIPv6() && (!m.WantsAddress || l.Client.Is(m.Client) && m.Leases[0].Addr.IsValid() &&
+			(m.Hardware != l.CHAddr || m.Leases[0].Addr == l.Addr || m.Leases[1].Addr.IsValid()))
+		if sub := m.Subnet(v.Config()); refused && !further && sub != nil && sub.Link.Contains(l.Addr) {
+			return d.sender(m)
+		}
+	}
+	for _, p := range d.has { // The holder may have asked again since.
+		if p.StatusAt(v.Clock()) == lease.Bound && p.Last >= l.Start && link.Contains(p.Addr) && p.Bits == 0 &&
+			p.CHAddr != "" && p.CHAddr == l.CHAddr && p.Client != l.Client && !p.Client.Is(l.Client.Device()) {
+			return p
+		}
+	}
+	return lease.Lease{}
+}
+
+// handoverCure returns the change that would let asker take over leases like l, which is the lease of a
+// reserved address in sub. cure is empty if the settings already allow that, or if no setting does. concerned is
+// false if the address is not meant for asker.
+func handoverCure(c *config.Compiled, sub *config.CompiledSubnet, l, asker *lease.Lease,
+) (cure string, concerned bool) {
+	link, six := sub.Link, l.Addr.Is6()
+	r, ok := sub.ReservationAt(l.Addr)
+	if !ok || asker.Client == "" {
+		return "", false
+	}
+	matches := func(l *lease.Lease) bool {
+		found, _ := link.ReservationFor(new(c.Holder(l)))
+		return r.Is(found)
+	}
+	sameCard, place := asker.CHAddr != "" && asker.CHAddr == l.CHAddr, len(r.Keys)+len(r.DUID) == 0
+	var steps []string
+	if !matches(asker) { // Guests and containers of a reserved host are meant to get pool addresses.
+		if place || !sameCard || !matches(l) || asker.Addr.IsValid() && !asker.Firmware {
+			return "", false
+		}
+		steps = append(steps, fmt.Sprintf("run dhcpctl reservation update %v --hardware %s", l.Addr,
+			config.FormatHardware([]byte(asker.CHAddr))))
+	}
+	switch identity := link.Identity; {
+	case r.OneDevice, place && !six && sameCard && identity.Match == config.MatchHardware:
+	case place:
+		return fmt.Sprintf("If the place never has more than one device, set one-device: run dhcpctl reservation "+
+			"update %v --one-device", l.Addr), true
+	case six && asker.CHAddr+l.CHAddr == "" && matches(l):
+		steps = append(steps, "let the relay agent add the hardware address (RFC 6939)")
+		fallthrough
+	case six && sameCard:
+		var settings []string
+		if !identity.FirmwareHandover {
+			settings = append(settings, "firmware-handover: on")
+		}
+		if !identity.CardHandover {
+			settings = append(settings, "card-handover: on")
+		}
+		if len(settings) > 0 {
+			steps = append(steps, setIdentity(strings.Join(settings, ", "), link))
+		}
+	}
+	if len(steps) == 0 {
+		return "", true
+	}
+	return "If the card never runs two systems at a time, " + strings.Join(steps, ", and "), true
+}
+
+// setIdentity returns the instruction to set a key of identity for a link.
+func setIdentity(setting string, link *config.Link) string {
+	place := "subnet "
+	if _, err := netip.ParsePrefix(link.Name); err != nil {
+		place = "shared network "
+	}
+	return "set identity: {" + setting + "} in " + place + link.Name
+}
