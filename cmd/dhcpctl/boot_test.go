@@ -45,3 +45,19 @@ func TestRehearse_NodesReplaceTheTFTPServerOfDnsmasq(t *testing.T) {
 		t.Errorf("want no client with another next server:\n%s", got)
 	}
 }
+
+// No output shows the address under which a template stores the node.
+func TestConfigDiff_NodeAsAddress(t *testing.T) {
+	c, ctl := deviceCluster(t)
+	ctl(0, "reservation", "add", "--address", "10.71.0.5", "--hardware", "02:67:00:00:00:21")
+	c.Receive("n2", time.Now(), "10.71.0.1", admintest.Relayed(0x22, "10.71.0.1", "\x35\x01", "\x37\x96"))
+	file := filepath.Join(t.TempDir(), "dhcp.yaml")
+	if err := os.WriteFile(file, []byte(deviceSite+`options: {150: {template: ["{{node}}", 10.0.0.9]}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	got := ctl(0, "config", "diff", file) + ctl(0, "config", "apply", file, "--yes") + ctl(0, "config", "show") +
+		ctl(0, "subnet", "show", "office") + ctl(0, "explain", "--hardware", "02:67:00:00:00:22")
+	if wantMatch(t, "output", got, `(?s)\{\{node\}\}.*150 .*10.67.0.2, 10.0.0.9`); strings.Contains(got, "0.110.111.100") {
+		t.Errorf("got\n%s\nwant {{node}} or the node's address", got)
+	}
+}

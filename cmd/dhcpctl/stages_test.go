@@ -227,6 +227,7 @@ func TestDevice_NamesAValueThatAScriptRefuses(t *testing.T) {
 	ctl(0, "reservation", "add", "--address", "10.71.0.5", "--hardware", "02:67:00:00:00:21", "--name", "Ann's")
 	const want = `go.sh: the name would not stay text, because it contains .'.: remove`
 	wantMatch(t, "device", ctl(0, "device", "10.71.0.5"), want)
+	wantMatch(t, "doctor", ctl(1, "doctor"), `10.71.0.5 cannot get the boot script `+want)
 	wantMatch(t, "explain", ctl(1, "explain", "--hardware", "02:67:00:00:00:21", "--file", "go.sh"), want)
 	ctl(0, "reservation", "update", "10.71.0.5", "--name", "Ann 1")
 	wantMatch(t, "another name", ctl(0, "explain", "--hardware", "02:67:00:00:00:21", "--file", "go.sh"), "echo 'Ann 1'")

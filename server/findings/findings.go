@@ -107,12 +107,13 @@ func Checks() []Check {
 		{"clients", checkClients},
 		{"addresses", checkAddresses},
 		{"boot files", checkBoot},
+		{"boot scripts", checkScripts},
 		{"access", checkAccess},
 	}
 }
 
 // Examine runs all checks. A check that finds no problem reports that it passed or was skipped. The
-// access check stays silent, and so does the check of boot files if there are none.
+// checks of access and scripts stay silent, and so does the check of boot files if there are none.
 func Examine(f *Facts) (all []Finding) {
 	listed, alarmed := f.Status.GetProblems(), map[string]bool{}
 	for _, a := range listed.GetAlarms() {

@@ -23,6 +23,7 @@
 //	option.go options6.go           DHCPv4 and DHCPv6 options
 //	bootp.go relay.go serverid.go   BOOTP clients; relay agents; shared server identifiers
 //	template.go label.go boot.go    placeholders; labels as classes; boot scripts and next-server: node
+//	script.go                       a boot script as one machine gets it
 //	leasetime.go                    lease times, T1 and T2
 //	layout.go limits.go             client identity, reply layout, probes; rate limits and quotas
 //	validate.go validateoption.go   validation, in addition to the checks in the files above

@@ -9,8 +9,8 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
-	"port67/internal/placeholder"
 	"port67/internal/prose"
+	"port67/internal/storage/placeholder"
 	"port67/storage/config"
 	"port67/storage/option"
 	"port67/storage/option6"

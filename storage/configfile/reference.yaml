@@ -225,9 +225,11 @@ max-reply-size: 1500
 #
 # value: The value of the option. Either this key or `template` is required.
 # template: A value whose texts contain placeholders, also in sub-options. `{{node}}` is the address of the node
-#   that answers, followed by the port for boot files if it comes after `http://`. `{{address}}` and `{{hardware}}`
-#   are the client's addresses. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the client's
-#   reservation, and are percent-encoded after `://` in the same word. `{{{{` stands for two braces.
+#   that answers, followed by the port for boot files if it comes after `http://`. From feature level 6, it can also
+#   stand for an address in an option, as in `{template: ["{{node}}", 10.0.0.9]}`. `{{address}}` and `{{hardware}}`
+#   are the client's addresses. `{{address}}` has no value while the client has another address than its reserved
+#   address. `{{hostname}}`, `{{name}}` and `{{label.KEY}}` come only from the client's reservation, and are
+#   percent-encoded after `://` in the same word. `{{{{` stands for two braces.
 #   If a placeholder has no value, or a value with a control character, the next entry of the list applies, and then
 #   the value of the outer level. So a template without `classes` need not be last.
 # classes: Classes whose clients get the value. Write `not-` before a class to exclude its clients. If you omit this

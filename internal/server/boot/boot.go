@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"net/netip"
 
-	"port67/internal/placeholder"
+	"port67/internal/storage/placeholder"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -78,8 +78,8 @@ func For(c *config.Compiled, m *config.Machine, name string) Answer {
 	return a
 }
 
-// fill returns a script for m, whose address is in sub. A machine that must give up its address gets no script
-// with that address, because an installer would make it permanent.
+// fill returns a script for m, whose address is in sub. A machine that must give up its address gets no
+// script with that address, because an installer would make it permanent.
 func fill(sub *config.CompiledSubnet, s *config.BootScript, m *config.Machine) (string, error) {
 	text, err := s.For(m)
 	if r, reserved := sub.ReservationAt(m.Address); err == nil && reserved && !r.Is(m.Reservation) {

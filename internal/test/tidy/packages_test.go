@@ -38,8 +38,8 @@ var table = []row{
 	{"storage/option6", pure, []string{"storage/option"}, nil, ""},
 	{"storage/text", codec, nil, nil, "text files in the encodings that editors use"},
 	{"storage/table", codec, []string{"storage/text"}, []string{"golang.org/x/text/encoding/charmap"}, "the code page of Windows"},
-	{"internal/placeholder", pure, []string{"storage/option"}, nil, ""},
-	{"storage/config", pure, []string{"internal/placeholder", "storage/lease", "storage/option", "storage/option6", "storage/reservation"}, nil, ""},
+	{"internal/storage/placeholder", pure, []string{"storage/option"}, nil, ""},
+	{"storage/config", pure, []string{"internal/storage/placeholder", "storage/lease", "storage/option", "storage/option6", "storage/reservation"}, nil, ""},
 	{"storage/reservation", pure, []string{"storage/internal/tree", "storage/lease"}, nil, ""},
 	{"storage/access", pure, []string{"storage/lease"}, nil, ""},
 	{"storage/zone", pure, []string{"storage/internal/tree", "storage/lease"}, nil, ""},
@@ -51,7 +51,7 @@ var table = []row{
 	{"storage/shortage", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{
 		"storage/configfile", codec,
-		[]string{"internal/placeholder", "storage/config", "storage/lease", "storage/option", "storage/option6", "storage/text"},
+		[]string{"internal/storage/placeholder", "storage/config", "storage/lease", "storage/option", "storage/option6", "storage/text"},
 		[]string{"github.com/goccy/go-yaml/..."}, "YAML with positions",
 	},
 	{
@@ -74,7 +74,7 @@ var table = []row{
 	{"internal/storage/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
 	{"internal/storage/diskspace", pure, nil, nil, ""},
 	{"internal/storage/survival", pure, []string{"storage", "storage/membership"}, nil, ""},
-	{"internal/server/boot", pure, []string{"internal/placeholder", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
+	{"internal/server/boot", pure, []string{"internal/storage/placeholder", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
 	{
 		"internal/server/bootserver", shell, []string{"internal/beat", "internal/server/boot", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease"},
 		[]string{"github.com/pin/tftp/v3", "golang.org/x/net/netutil", "golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "TFTP and HTTP for boot files",
@@ -239,7 +239,7 @@ var table = []row{
 	{"server/admin/internal/lastmessage", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/lastseen", "server/outcome", "storage/config", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/leases", shell, []string{"internal/storage/consent", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/hostname", "server/lastseen", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/reservation"}, []string{"golang.org/x/sync/errgroup", "google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/members", shell, []string{"internal/certs", "internal/server/hearing", "internal/storage/consent", "internal/storage/survival", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/internal/activity", "server/admin/internal/api", "server/admin/internal/problems", "server/admin/internal/subnets", "server/findings", "storage", "storage/access", "storage/config", "storage/lease", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/problems", shell, []string{"internal/server/ports", "internal/server/results", "storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/findings", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/problems", shell, []string{"internal/server/boot", "storage/reservation", "internal/server/ports", "internal/server/results", "storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/findings", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/reservations", shell, []string{"internal/beat", "server/admin/internal/problems", "server/internal/outbound", "server/notify", "storage/receiver", "server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/reservationapi", "server/spreadsheet", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/reservation", "storage/table", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/subnets", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/problems", "server/classify", "storage", "storage/config", "storage/configfile", "storage/option", "storage/option6", "storage/shortage", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{

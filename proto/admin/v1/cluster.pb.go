@@ -2255,6 +2255,8 @@ type ExamineNodeResponse struct {
 	// omitted_options are the options that did not fit into replies of the node, within the last day and under
 	// the present configuration.
 	OmittedOptions []*Impairment `protobuf:"bytes,14,rep,name=omitted_options,json=omittedOptions,proto3" json:"omitted_options,omitempty"`
+	// refused_values names reservations with a name or a label that a boot script refuses. It has a few examples.
+	RefusedValues []*Impairment `protobuf:"bytes,15,rep,name=refused_values,json=refusedValues,proto3" json:"refused_values,omitempty"`
 	// boot describes the boot files of the node. It is unset if the node neither serves nor needs any.
 	Boot          *BootFolder `protobuf:"bytes,160,opt,name=boot,proto3" json:"boot,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2385,6 +2387,13 @@ func (x *ExamineNodeResponse) GetSiteCertificateMissingIssuer() string {
 func (x *ExamineNodeResponse) GetOmittedOptions() []*Impairment {
 	if x != nil {
 		return x.OmittedOptions
+	}
+	return nil
+}
+
+func (x *ExamineNodeResponse) GetRefusedValues() []*Impairment {
+	if x != nil {
+		return x.RefusedValues
 	}
 	return nil
 }
@@ -4606,7 +4615,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x05known\x18\v \x01(\bR\x05known\x12\x14\n" +
 	"\x05stray\x18\f \x01(\bR\x05stray\"(\n" +
 	"\x12ExamineNodeRequest\x12\x12\n" +
-	"\x04node\x18\x01 \x01(\tR\x04node\"\xe5\x06\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\"\xa9\a\n" +
 	"\x13ExamineNodeResponse\x12\x1b\n" +
 	"\tnode_name\x18\x01 \x01(\tR\bnodeName\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12@\n" +
@@ -4627,7 +4636,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x18site_certificate_trouble\x18\v \x01(\tR\x16siteCertificateTrouble\x12/\n" +
 	"\x13replacing_authority\x18\f \x01(\bR\x12replacingAuthority\x12E\n" +
 	"\x1fsite_certificate_missing_issuer\x18\r \x01(\tR\x1csiteCertificateMissingIssuer\x12D\n" +
-	"\x0fomitted_options\x18\x0e \x03(\v2\x1b.port67.admin.v1.ImpairmentR\x0eomittedOptions\x120\n" +
+	"\x0fomitted_options\x18\x0e \x03(\v2\x1b.port67.admin.v1.ImpairmentR\x0eomittedOptions\x12B\n" +
+	"\x0erefused_values\x18\x0f \x03(\v2\x1b.port67.admin.v1.ImpairmentR\rrefusedValues\x120\n" +
 	"\x04boot\x18\xa0\x01 \x01(\v2\x1b.port67.admin.v1.BootFolderR\x04boot\"R\n" +
 	"\x17RenewCertificateRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12#\n" +
@@ -4905,79 +4915,80 @@ var file_admin_v1_cluster_proto_depIdxs = []int32{
 	15, // 27: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
 	67, // 28: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
 	16, // 29: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
-	64, // 30: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
-	67, // 31: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
-	28, // 32: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
-	28, // 33: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	28, // 34: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	39, // 35: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
-	2,  // 36: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 37: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 38: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 39: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	66, // 40: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	67, // 41: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	66, // 42: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
-	61, // 43: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
-	2,  // 44: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
-	65, // 45: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
-	3,  // 46: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
-	17, // 47: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
-	19, // 48: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
-	41, // 49: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
-	43, // 50: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
-	45, // 51: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
-	47, // 52: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
-	12, // 53: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
-	7,  // 54: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
-	10, // 55: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
-	49, // 56: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
-	26, // 57: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
-	29, // 58: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
-	31, // 59: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
-	33, // 60: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
-	51, // 61: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
-	53, // 62: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
-	55, // 63: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
-	57, // 64: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	59, // 65: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
-	62, // 66: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
-	35, // 67: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	21, // 68: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	24, // 69: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	37, // 70: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	69, // 71: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
-	4,  // 72: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	18, // 73: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	20, // 74: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	42, // 75: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	44, // 76: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	46, // 77: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	48, // 78: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	13, // 79: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
-	8,  // 80: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
-	11, // 81: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
-	50, // 82: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	27, // 83: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
-	30, // 84: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
-	32, // 85: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
-	34, // 86: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
-	52, // 87: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	54, // 88: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	56, // 89: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
-	58, // 90: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	60, // 91: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
-	63, // 92: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
-	36, // 93: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	22, // 94: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	25, // 95: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	38, // 96: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	70, // 97: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
-	72, // [72:98] is the sub-list for method output_type
-	46, // [46:72] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	16, // 30: port67.admin.v1.ExamineNodeResponse.refused_values:type_name -> port67.admin.v1.Impairment
+	64, // 31: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
+	67, // 32: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
+	28, // 33: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
+	28, // 34: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	28, // 35: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	39, // 36: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
+	2,  // 37: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 38: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 39: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 40: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
+	66, // 41: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	67, // 42: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	66, // 43: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	61, // 44: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
+	2,  // 45: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
+	65, // 46: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
+	3,  // 47: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
+	17, // 48: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
+	19, // 49: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
+	41, // 50: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
+	43, // 51: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
+	45, // 52: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
+	47, // 53: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
+	12, // 54: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
+	7,  // 55: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
+	10, // 56: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
+	49, // 57: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
+	26, // 58: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
+	29, // 59: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
+	31, // 60: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
+	33, // 61: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
+	51, // 62: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
+	53, // 63: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
+	55, // 64: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
+	57, // 65: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	59, // 66: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
+	62, // 67: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
+	35, // 68: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	21, // 69: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	24, // 70: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	37, // 71: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	69, // 72: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
+	4,  // 73: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	18, // 74: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	20, // 75: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	42, // 76: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	44, // 77: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	46, // 78: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	48, // 79: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	13, // 80: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	8,  // 81: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	11, // 82: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	50, // 83: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	27, // 84: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
+	30, // 85: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
+	32, // 86: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
+	34, // 87: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
+	52, // 88: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	54, // 89: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	56, // 90: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
+	58, // 91: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	60, // 92: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
+	63, // 93: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
+	36, // 94: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	22, // 95: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	25, // 96: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	38, // 97: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	70, // 98: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
+	73, // [73:99] is the sub-list for method output_type
+	47, // [47:73] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_cluster_proto_init() }

@@ -82,7 +82,8 @@ func (d *device) poolAdvice(m *lastmessage.Message, link *config.Link, x *adminv
 	i := slices.IndexFunc(d.has, func(l lease.Lease) bool {
 		isReserved := func(r *adminv1.Reservation) bool { return r.GetAddress() == l.Addr.String() }
 		return l.FreeFrom() > now && l.Status != lease.Declined && l.Bits == 0 && link.Contains(l.Addr) &&
-			l.CHAddr == m.Hardware && !l.Client.Is(m.Client) && !slices.ContainsFunc(d.out.GetReservations(), isReserved)
+			l.CHAddr == m.Hardware && !l.Client.Is(m.Client) &&
+			!slices.ContainsFunc(d.out.GetReservations(), isReserved)
 	})
 	if i < 0 || !lacksAddress(x) {
 		return ""
@@ -92,8 +93,8 @@ func (d *device) poolAdvice(m *lastmessage.Message, link *config.Link, x *adminv
 		cure = "if the card never runs two systems at a time, reserve an address by hardware, and " +
 			setIdentity("card-handover: on", link)
 	}
-	return fmt.Sprintf("The device gets no address, because no pool has a free address for it, and %v is booked "+
-		"for %s. Enlarge the pool or, %s.", d.has[i].Addr, otherIdentity(&d.has[i]), cure)
+	return fmt.Sprintf("The device gets no address, because no pool has a free address for it, and %v is "+
+		"booked for %s. Enlarge the pool or, %s.", d.has[i].Addr, otherIdentity(&d.has[i]), cure)
 }
 
 // reservedAdvice names the lease that keeps the device from its reserved address a, or returns "".
@@ -114,9 +115,10 @@ func (s *Service) reservedAdvice(d *device, a netip.Addr, x *adminv1.ExplainResp
 	})
 	own := d.isIdentifiedBy(leaseIdentifiers(&l))
 	if x == nil && !own && l.CHAddr == "" && l.Client.IsIA() && l.FreeFrom() > now.Now {
-		return fmt.Sprintf("The reserved address %v is booked for %s. The nodes do not see its card, so the address "+
-			"does not pass to the next system, and the messages of that system are not shown here. Let the relay "+
-			"agent add the hardware address (RFC 6939), and set identity: {card-handover: on}.", a, otherIdentity(&l))
+		return fmt.Sprintf("The reserved address %v is booked for %s. The nodes do not see its card, so the "+
+			"address does not pass to the next system, and the messages of that system are not shown here. Let the "+
+			"relay agent add the hardware address (RFC 6939), and set identity: {card-handover: on}.", a,
+			otherIdentity(&l))
 	}
 	if l.FreeFrom() <= now.Now || !waits && cure == "" ||
 		own && (l.Status == lease.Declined || asker.Client == "") { // advise names its own DECLINEs.
@@ -131,7 +133,8 @@ func (s *Service) reservedAdvice(d *device, a netip.Addr, x *adminv1.ExplainResp
 	if until := other.GetReusableTime(); until != nil {
 		text += " until " + until.AsTime().Format(time.DateTime) + " UTC"
 	}
-	holder, stopped := cmp.Or(other.GetHardwareAddress(), other.GetClient()), "that device is off or was replaced"
+	holder := cmp.Or(other.GetHardwareAddress(), other.GetClient())
+	stopped := "that device is off or was replaced"
 	if l.Status == lease.Declined {
 		return fmt.Sprintf("%s, because the address was declined. Find the host that uses the address, and then "+
 			"run dhcpctl lease clear-declined %v.", text, a)
@@ -152,9 +155,9 @@ func otherIdentity(l *lease.Lease) string {
 	return fmt.Sprintf("%v, which may be its own firmware, installer or system", l.Client)
 }
 
-// rival returns an identity under which the device has asked on link, and has not got l, the lease of a reserved
-// address. It returns the zero Lease if there is none. refused is true if the last message of the device would
-// get another address, or none.
+// rival returns an identity under which the device has asked on link, and has not got l, the lease of a
+// reserved address. It returns the zero Lease if there is none. refused is true if the last message of the
+// device would get another address, or none.
 func (d *device) rival(v storage.View, link *config.Link, l *lease.Lease, refused bool) lease.Lease {
 	for _, m := range d.last {
 		// A running system may have pool addresses for its other cards and IAs.
@@ -174,8 +177,8 @@ func (d *device) rival(v storage.View, link *config.Link, l *lease.Lease, refuse
 }
 
 // handoverCure returns the change that would let asker take over leases like l, which is the lease of a
-// reserved address in sub. cure is empty if the settings already allow that, or if no setting does. concerned is
-// false if the address is not meant for asker.
+// reserved address in sub. cure is empty if the settings already allow that, or if no setting does. concerned
+// is false if the address is not meant for asker.
 func handoverCure(c *config.Compiled, sub *config.CompiledSubnet, l, asker *lease.Lease,
 ) (cure string, concerned bool) {
 	link, six := sub.Link, l.Addr.Is6()

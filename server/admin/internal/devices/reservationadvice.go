@@ -46,8 +46,8 @@ func (s *Service) sourceAdvice(d *device, conf *config.Compiled) []string {
 	return append(doubts, d.scriptAdvice(conf)...)
 }
 
-// scriptAdvice names the values that scripts refuse, and the labels that a source withholds. Only these labels
-// are empty, because an empty cell gives no label (design/configuration.md#outdated-rows).
+// scriptAdvice names the values that scripts refuse, and the labels that a source withholds. Only these
+// labels are empty, because an empty cell gives no label (design/configuration.md#outdated-rows).
 func (d *device) scriptAdvice(conf *config.Compiled) (advice []string) {
 	for i := range d.records {
 		for _, why := range boot.RefusedValues(conf, &d.records[i]) {

@@ -230,6 +230,7 @@ func (s *Service) ExamineNode(ctx context.Context, req *adminv1.ExamineNodeReque
 	resp = s.Describe()
 	resp.UnservedClients = problems.UnservedClientsOf(s.Finder.UnservedReports())
 	resp.OmittedOptions, resp.Boot = s.Finder.OmittedOptions(), s.Finder.BootFolder()
+	resp.RefusedValues = s.Finder.RefusedValues()
 	resp.ReplacingAuthority = len(s.authorities()) > 1
 	if s.Examine != nil {
 		x, err := s.Examine()

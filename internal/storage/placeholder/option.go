@@ -31,7 +31,9 @@ func StoreNode(v any, standIn string, store func(any) error) error {
 	if store(v) == nil {
 		return nil
 	}
-	v, _ = MapTexts(v, func(s string) (string, error) { return lastNode.ReplaceAllString(s, "${1}"+standIn), nil })
+	v, _ = MapTexts(v, func(s string) (string, error) {
+		return lastNode.ReplaceAllString(s, "${1}"+standIn), nil
+	})
 	if err := store(v); err != nil {
 		return errors.New(strings.ReplaceAll(err.Error(), standIn, node))
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/placeholder"
+	"port67/internal/storage/placeholder"
 	"port67/storage/config"
 	"port67/storage/reservation"
 )
