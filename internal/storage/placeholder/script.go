@@ -81,7 +81,10 @@ func (s *Script) Check(what, value, rest string) error {
 		}
 	}
 	rest, _, _ = strings.Cut(rest, "\n")
+	joined := s.line[max(0, len(s.line)-1):] + value + rest[:min(1, len(rest))]
 	switch {
+	case strings.Contains(joined, "[[") || strings.Contains(joined, "]]"):
+		return refuse("GRUB and shells know `[[` and `]]` as keywords: remove one of these brackets")
 	case s.ipxe && strings.HasPrefix(value, " ") && strings.TrimRight(s.line, ";&|") != s.line,
 		strings.HasSuffix(value, " ") && strings.IndexAny(rest, "#;&|") == 0:
 		return refuse("a space at its beginning or end would split a word of the script: remove that space")

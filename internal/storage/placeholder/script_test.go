@@ -39,6 +39,8 @@ func TestScript_ValuesStayText(t *testing.T) {
 	for _, test := range []struct{ text, value, refusal string }{
 		{ipxe, seed, ""},
 		{ipxe, "quiet ", ""},
+		{grub, "a ]] b", "keywords"},
+		{"echo @@", "[", "keywords"},
 		{grub, seed, "contains `;`"},
 		{"linux /linux 'ds=nocloud;s=@'", "http://a/b", ""},
 		{ipxe, "; shell", "contains `;`"},
