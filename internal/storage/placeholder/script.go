@@ -31,6 +31,8 @@ var (
 	// inAssignment matches a line up to the unquoted value of a shell variable. The next word is a command.
 	inAssignment = regexp.MustCompile(`^(?:` + unquoted + `(?:[;&|(){]|\b(?:then|do|else)\s))?` +
 		`(?:\s*\w+=(?:[^\s"']|` + quotation + `)*)+$`)
+	// passwordHash matches a hash in the form of crypt(5). Its dollar signs can end no command or quotation.
+	passwordHash = regexp.MustCompile(`^(?:\$[\w./=,+]+){3,}$`)
 	// hereDocument matches the beginning of a here-document, with the word that ends it.
 	hereDocument = regexp.MustCompile(`<<-?[ \t]*["'\\]?([\w.-]+)`)
 )
@@ -75,7 +77,7 @@ func (s *Script) Check(what, value, rest string) error {
 	for i, c := range value {
 		// iPXE knows its operators and comments only at the beginning of a word, so ds=nocloud;s=… is text.
 		inWord := s.ipxe && strings.ContainsRune("&;#", c) && i > 0 && !strings.ContainsAny(value[i-1:i], " &")
-		if strings.ContainsRune(syntax, c) && !inWord || unicode.IsControl(c) {
+		if strings.ContainsRune(syntax, c) && !inWord && !passwordHash.MatchString(value) || unicode.IsControl(c) {
 			return refuse("it contains %#q: remove that character from the value, or move it into the script",
 				string(c))
 		}

@@ -39,6 +39,8 @@ func TestScript_ValuesStayText(t *testing.T) {
 	for _, test := range []struct{ text, value, refusal string }{
 		{ipxe, seed, ""},
 		{ipxe, "quiet ", ""},
+		{"rootpw --iscrypted @", "$6$rounds=5000$salt$a./B", ""},
+		{"rootpw --iscrypted @", "$6$salt$(reboot)", "contains `$`"},
 		{grub, "a ]] b", "keywords"},
 		{"echo @@", "[", "keywords"},
 		{grub, seed, "contains `;`"},
