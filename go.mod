@@ -25,7 +25,6 @@ require (
 	github.com/jedib0t/go-pretty/v6 v6.9.6
 	github.com/mdlayher/packet v1.2.0
 	github.com/miekg/dns v1.1.74
-	github.com/pin/tftp/v3 v3.2.0
 	github.com/prometheus/client_golang v1.25.0
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/spf13/cobra v1.10.2

@@ -10,12 +10,14 @@ import (
 	"strings"
 
 	"port67/internal/server/bootserver"
+	"port67/internal/server/tftp"
 	"port67/storage/config"
 )
 
 // bootKeys returns the node file keys for boot files.
 func bootKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, rawValue) error,
 	path func(func(*nodeSettings) *string) func(*nodeSettings, rawValue) error,
+	onOff func(func(*nodeSettings) *bool) func(*nodeSettings, rawValue) error,
 ) []settingKey {
 	return []settingKey{
 		{path: "boot.folder", text: "folder whose files the node serves, together with boot-scripts, over TFTP " +
@@ -24,7 +26,21 @@ func bootKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, ra
 		{path: "boot.rate", text: "maximum rate of all transfers of boot files together",
 			value: "rate in Mbit/s, or off", example: "100Mbit/s", take: one(takeBootRate),
 			unset: "half the speed of the interface of peer.listen, or 500Mbit/s if that is unknown"},
+		{path: "boot.tftp-block-size", text: "maximum size of a TFTP block, for a path whose MTU is smaller than " +
+			"the node knows. Subtract 32 from that MTU, or 52 for IPv6", value: "octets, from 512 to 65464",
+			example: "1368", unset: "what fits into the MTU of the route", take: one(takeBootBlockSize)},
+		{path: "boot.tftp-single-port", text: "whether TFTP uses only port 69, for firewalls and containers. " +
+			"Transfers are then slower, because they have no windows", value: switchValue, example: "on",
+			preset: "off", take: onOff(func(s *nodeSettings) *bool { return &s.BootOnePort })},
 	}
+}
+
+func takeBootBlockSize(s *nodeSettings, v string) (err error) {
+	if s.BootBlockSize, err = strconv.Atoi(v); err != nil || s.BootBlockSize < tftp.BlockDefault ||
+		s.BootBlockSize > tftp.BlockMax {
+		return fmt.Errorf("%q: must be a number from %d to %d, such as 1368", v, tftp.BlockDefault, tftp.BlockMax)
+	}
+	return nil
 }
 
 func takeBootRate(s *nodeSettings, v string) error {
@@ -85,7 +101,14 @@ func (n *node) listenForBoot() {
 	n.boot = bootserver.New(bootserver.Options{
 		Node: s.Name, Folder: s.BootFolder, Rate: rate, Read: n.Read, Count: n.counts.BootRequest, Log: n.log,
 		Witness: s.Witness, InTouch: func() bool { return n.cluster.InTouch() }, Secrets: s.secrets(),
+		BlockSize: s.BootBlockSize, SinglePort: s.BootOnePort,
 		Opened: func(err error) { n.closed.Note("boot.folder", err) },
+		VRFs: func() (served []int) {
+			for _, in := range n.attached() {
+				served = append(served, in.VRF)
+			}
+			return served
+		},
 	})
 	n.boot.Listen()
 }

@@ -40,6 +40,8 @@ type nodeSettings struct {
 	MetricsListen string // empty: off
 	BootFolder    string // empty: off
 	BootRate      int64  // in bits per second; 0: the default, negative: no limit
+	BootBlockSize int    // in octets; 0: by the MTU
+	BootOnePort   bool
 	KeaListen     string // empty: off
 	KeaTLS        bool
 	Profiles      bool

@@ -36,7 +36,7 @@ admin:
   group: root
 metrics:
   listen: 127.0.0.1:6703
-boot: {folder: /srv/tftp, rate: 100Mbit/s}
+boot: {folder: /srv/tftp, rate: 100Mbit/s, tftp-block-size: 1200, tftp-single-port: on}
 kea: {listen: "127.0.0.1:8000", tls: off}
 history: {size: 2GiB}
 lease-log: {folder: /var/log/port67, size: 1GiB, keep: 180d}
@@ -65,7 +65,8 @@ func TestSettings_File(t *testing.T) {
 		File: file, Name: "n1", Data: "/var/lib/port67", Interfaces: []string{"eth0", "eth1"},
 		PeerListen: netip.MustParseAddrPort("10.67.0.2:6701"), PeerAdvertise: "n1.example.org:6701",
 		AdminListen: "10.67.0.2:6702", AdminSocket: "/run/port67/admin.sock", AdminGroup: "root", MetricsListen: "127.0.0.1:6703",
-		BootFolder: "/srv/tftp", BootRate: 100e6, KeaListen: "127.0.0.1:8000",
+		BootFolder: "/srv/tftp", BootRate: 100e6, BootBlockSize: 1200, BootOnePort: true,
+		KeaListen:   "127.0.0.1:8000",
 		HistorySize: 2 << 30, LastMessages: 50_000, LeaseLog: "/var/log/port67", LeaseLogSize: 1 << 30, LeaseLogDays: 180,
 		Traces: "https://otel.example.org:4317", TracesShare: 0.005,
 		ReadyFile: "/run/port67/ready", AllowSlowDisk: true, LogLevel: slog.LevelDebug, LogJSON: true,

@@ -113,7 +113,7 @@ func settingKeys() []settingKey {
 		{path: "metrics.profiles", text: "also serve Go profiles at metrics.listen, under /debug/pprof",
 			value: switchValue, example: "off", preset: "off",
 			take: onOff(func(s *nodeSettings) *bool { return &s.Profiles })},
-	}, certificateKeys(path), roomKeys(one, onOff), keaKeys(listen, onOff), bootKeys(one, path),
+	}, certificateKeys(path), roomKeys(one, onOff), keaKeys(listen, onOff), bootKeys(one, path, onOff),
 		historyKeys(one, path), []settingKey{
 			{path: "traces.endpoint", text: "URL of an OpenTelemetry collector (gRPC)",
 				value: "URL with a port; http means no TLS", example: "https://otel.example.org:4317",

@@ -42,17 +42,20 @@ func (n *node) config() (c *config.Compiled) {
 func (n *node) host() *hearing.Host {
 	h := &hearing.Host{
 		Config: n.config(), Obstacle: routes.Obstacles(),
-		Addresses: slices.Concat(n.listener.Reached(), n.listener.Addresses6()),
+		Addresses: slices.Concat(n.listener.Reached(), n.listener.Addresses6()), Attached: n.attached(),
 	}
 	if n.settings.Virtual != nil { // The routes of this machine do not apply.
 		h.Obstacle = func(_, _ netip.Addr, _ int) string { return "" }
 	}
-	if l, ok := n.listener.(interface{ Attached() []answering.Ingress }); ok {
-		h.Attached = l.Attached()
-	} else {
-		h.Attached = n.listener.Served()
-	}
 	return h
+}
+
+// attached returns the interfaces that can receive requests now.
+func (n *node) attached() []answering.Ingress {
+	if l, ok := n.listener.(interface{ Attached() []answering.Ingress }); ok {
+		return l.Attached()
+	}
+	return n.listener.Served()
 }
 
 // uplinks returns the interfaces through which relay agents reach this node, each with the addresses that the

@@ -5,7 +5,6 @@ package lab
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"flag"
 	"fmt"
 	"net"
@@ -16,52 +15,33 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"port67/internal/test/tftpclient"
 	"port67/ops/load"
 )
 
 var bootFigures = flag.Bool("boot-figures", false, "TestBootFiles_Storm measures at full size, and compares with dnsmasq")
 
-// getTFTP fetches a file as firmware does, and returns an error if it differs from want.
-func getTFTP(c *net.UDPConn, server netip.Addr, name string, want []byte) error {
-	const size = 1468
-	to := netip.AddrPortFrom(server, 69)
-	out, in := fmt.Appendf(nil, "\x00\x01%s\x00octet\x00blksize\x00%d\x00", name, size), make([]byte, 2048)
-	for next, silent := uint16(1), 0; silent < 10; {
-		if _, err := c.WriteToUDPAddrPort(out, to); err != nil {
-			return err
-		}
-		for _ = c.SetReadDeadline(time.Now().Add(2 * time.Second)); ; {
-			n, from, err := c.ReadFromUDPAddrPort(in)
-			if err != nil {
-				silent++
-				break
-			}
-			if to.Port() != 69 && from != to {
-				continue // another transfer, which a repeated request has started
-			}
-			if to, silent = from, 0; in[1] == 5 {
-				return fmt.Errorf("refused: %q", in[4:n])
-			}
-			if in[1] == 3 && binary.BigEndian.Uint16(in[2:]) == next {
-				if !bytes.HasPrefix(want, in[4:n]) || n-4 < size && n-4 != len(want) {
-					return fmt.Errorf("block %d is wrong", next)
-				}
-				want, next = want[n-4:], next+1
-			}
-			out = binary.BigEndian.AppendUint16(append(out[:0], 0, 4), next-1)
-			if in[1] == 3 && n-4 < size {
-				_, err := c.WriteToUDPAddrPort(out, to)
-				return err
-			}
-			break
-		}
+// firmwareBlock is the size of the blocks that firmware asks for.
+const firmwareBlock = 1468
+
+// expected holds the bytes that a transfer has yet to deliver.
+type expected []byte
+
+func (e *expected) Write(b []byte) (int, error) {
+	rest, ok := bytes.CutPrefix(*e, b)
+	if *e = rest; !ok {
+		return 0, fmt.Errorf("a wrong block, %d bytes before the end", len(rest))
 	}
-	return fmt.Errorf("no answer, with %d bytes left", len(want))
+	return len(b), nil
 }
 
 // fetchAll starts n transfers at once, each from its own address. The result waits for them, and returns
 // the time that they took.
-func (r *rig) fetchAll(n int, server netip.Addr, name string, want []byte) (wait func() time.Duration) {
+func (r *rig) fetchAll(n int, as tftpclient.Client, server netip.Addr, name string, want []byte,
+) (wait func() time.Duration) {
+	as.Block = firmwareBlock
 	conns := make([]*net.UDPConn, n)
 	r.must(r.host.In(func() (err error) {
 		for i := 0; i < n && err == nil; i++ {
@@ -74,8 +54,9 @@ func (r *rig) fetchAll(n int, server netip.Addr, name string, want []byte) (wait
 	for i, c := range conns {
 		all.Go(func() {
 			defer c.Close()
-			if err := getTFTP(c, server, name, want); err != nil {
-				r.t.Errorf("transfer to %v: %v", c.LocalAddr(), err)
+			left := expected(want)
+			if err := as.Get(c, netip.AddrPortFrom(server, 69), name, &left); err != nil || len(left) > 0 {
+				r.t.Errorf("transfer to %v: %v, with %d bytes left", c.LocalAddr(), err, len(left))
 			}
 			took[i] = time.Since(began)
 		})
@@ -89,12 +70,14 @@ func (r *rig) fetchAll(n int, server netip.Addr, name string, want []byte) (wait
 //lab:alone
 func TestBootFiles_Storm(t *testing.T) {
 	ctx := t.Context()
-	large := bytes.Repeat([]byte("0123456789abcdefg"), 1<<20)
+	large := bytes.Repeat([]byte("0123456789abcdefg"), 40_000_000/17)
 	small, window := large[:10_000], time.Second
 	if *bootFigures {
 		small, window = large[:174_000], 8*time.Second // as large as snponly.efi
 	}
-	folders, nodeFiles := bootFolders(t, map[string][]byte{"small": small, "1M": large[:1<<20], "17M": large})
+	folders, nodeFiles := bootFolders(t, map[string][]byte{
+		"small": small, "1M": large[:1<<20], "17M": large[:17<<20], "40M": large,
+	})
 	r := newRig(t, Options{NodeFiles: nodeFiles, Config: rigConfig + "  - {prefix: 10.71.0.0/16, next-server: node}\n"},
 		load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	run := func(h *Host, command string) {
@@ -111,7 +94,8 @@ func TestBootFiles_Storm(t *testing.T) {
 		other, err := r.AddHost(ctx, "dnsmasq", LAN, "10.67.0.20/16")
 		r.must(err)
 		run(other, route)
-		r.compareTFTP(other, folders[0], addrOf(leader), large)
+		r.compareTFTP(other, folders[0], leader, large)
+		r.compareWindows(addrOf(leader), large)
 	}
 	run(r.host, `nft 'table ip loss { chain in { type filter hook input priority 0; `+
 		`ip daddr 10.71.0.0/16 numgen random mod 100 < 5 drop; }; }'`)
@@ -128,7 +112,7 @@ func TestBootFiles_Storm(t *testing.T) {
 	}
 	r.bound(crowd, 500)
 	calm := rate()
-	wait := r.fetchAll(500, addrOf(leader), "small", small)
+	wait := r.fetchAll(500, tftpclient.Client{}, addrOf(leader), "small", small)
 	stormy := rate()
 	t.Logf("FIGURE 500 transfers of %d bytes with 5 %% loss took %v; leases per second: %.0f before, %.0f meanwhile",
 		len(small), wait().Round(time.Second), calm, stormy)
@@ -140,8 +124,8 @@ func TestBootFiles_Storm(t *testing.T) {
 	}
 }
 
-// compareTFTP prints the median throughput of a node and of dnsmasq on host h, which take turns.
-func (r *rig) compareTFTP(h *Host, folder string, node netip.Addr, large []byte) {
+// compareTFTP compares the median throughput of a node with that of dnsmasq on host h. They take turns.
+func (r *rig) compareTFTP(h *Host, folder string, node int, large []byte) {
 	dnsmasq, err := h.StartBackground("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0",
 		"--enable-tftp", "--tftp-root="+folder, "--tftp-max=200", "--log-facility=-", "--pid-file=", "--user=root")
 	r.must(err)
@@ -156,18 +140,48 @@ func (r *rig) compareTFTP(h *Host, folder string, node netip.Addr, large []byte)
 		clients int
 		name    string
 		data    []byte
-	}{{1, "17M", large}, {100, "1M", large[:1<<20]}} {
-		var rates [2][]float64
-		for range 7 {
-			for i, server := range []netip.Addr{node, netip.MustParseAddr("10.67.0.20")} {
-				took := r.fetchAll(c.clients, server, c.name, c.data)()
-				rates[i] = append(rates[i], float64(8*c.clients*len(c.data))/1e6/took.Seconds())
+	}{{1, "17M", large[:17<<20]}, {100, "1M", large[:1<<20]}} {
+		const turns = 11
+		var rates, costs [2][]float64
+		for range turns {
+			for i, server := range []netip.Addr{addrOf(node), netip.MustParseAddr("10.67.0.20")} {
+				pid, size := []int{r.Node(node).PID(), dnsmasq.cmd.Process.Pid}[i], float64(c.clients*len(c.data))
+				used := r.processorTime(pid)
+				took := r.fetchAll(c.clients, tftpclient.Client{}, server, c.name, c.data)()
+				rates[i] = append(rates[i], 8*size/1e6/took.Seconds())
+				costs[i] = append(costs[i], (r.processorTime(pid)-used).Seconds()*1e6/(size/firmwareBlock))
 			}
 		}
-		slices.Sort(rates[0])
-		slices.Sort(rates[1])
+		middle := func(all []float64) float64 { slices.Sort(all); return all[turns/2] }
+		ours, theirs := middle(rates[0]), middle(rates[1])
 		busy, _ := os.ReadFile("/proc/loadavg")
-		r.t.Logf("FIGURE TFTP to %d clients, median Mbit/s: Port67 %.0f of %.0f, dnsmasq %.0f of %.0f; load %.5s",
-			c.clients, rates[0][3], rates[0], rates[1][3], rates[1], busy)
+		r.t.Logf("FIGURE TFTP to %d clients: %.2f times dnsmasq; median Mbit/s: Port67 %.0f of %.0f, dnsmasq %.0f of "+
+			"%.0f; µs of processor time per block: %.1f and %.1f; load %.5s",
+			c.clients, ours/theirs, ours, rates[0], theirs, rates[1], middle(costs[0]), middle(costs[1]), busy)
+		if ours < theirs {
+			r.t.Errorf("TFTP to %d clients is slower than dnsmasq", c.clients)
+		}
+	}
+}
+
+// processorTime returns the time that a process has used, more exactly than /proc does.
+func (r *rig) processorTime(pid int) time.Duration {
+	var used unix.Timespec
+	r.must(unix.ClockGettime(int32(^pid<<3|2), &used)) // The clock is that of clock_getcpuclockid(3).
+	return time.Duration(used.Nano())
+}
+
+// compareWindows compares a window of 16 with no window. The client adds the round trip, because not every
+// kernel has netem.
+func (r *rig) compareWindows(node netip.Addr, large []byte) {
+	fetch := func(window int) time.Duration {
+		return r.fetchAll(1, tftpclient.Client{Window: window, RoundTrip: 2 * time.Millisecond}, node, "40M", large)()
+	}
+	with, without := []time.Duration{fetch(16), fetch(16), fetch(16)}, fetch(0)
+	slices.Sort(with)
+	r.t.Logf("FIGURE 40 MB at a round trip of 2 ms: %.1f times as fast with a window of 16 (%.1f s) as without (%.1f s)",
+		without.Seconds()/with[1].Seconds(), with[1].Seconds(), without.Seconds())
+	if without < 5*with[1] {
+		r.t.Error("a window of 16 is less than five times as fast")
 	}
 }

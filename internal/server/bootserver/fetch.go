@@ -23,7 +23,6 @@ const fetchesPerAddress, addressesKept = 8, 4096
 type fetch struct {
 	protocol, name, hardware string
 	address                  netip.Addr
-	port                     uint16
 	began                    time.Time
 	result, reason           string
 }
@@ -52,7 +51,7 @@ func (t *fetches) put(a netip.Addr, list []*fetch) {
 func (t *fetches) begin(r request, from netip.Addr, name, hardware string) *fetch {
 	f := &fetch{
 		protocol: r.protocol, name: lease.OctetsText(name[:min(len(name), 128)]), hardware: hardware,
-		address: from, port: r.from.Port(), began: time.Now(), result: running,
+		address: from, began: time.Now(), result: running,
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,30 +64,18 @@ func (t *fetches) begin(r request, from netip.Addr, name, hardware string) *fetc
 	return f
 }
 
-// end records the result. A client that repeats its TFTP request starts several transfers and continues only
-// one, so the failures of the others are not recorded.
+// end records the result.
 func (t *fetches) end(f *fetch, result string, why error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if f.result = result; why != nil {
 		f.reason = why.Error()
 	}
-	twin := func(o *fetch) bool {
-		return o != f && o.protocol == f.protocol && o.port == f.port && o.name == f.name &&
-			o.began.Sub(f.began).Abs() < tftpRetries*tftpTimeout
-	}
-	if result == broken && slices.ContainsFunc(t.of(f.address), twin) {
-		t.remove(f)
-	}
 }
 
 func (t *fetches) forget(f *fetch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.remove(f)
-}
-
-func (t *fetches) remove(f *fetch) {
 	t.put(f.address, slices.DeleteFunc(slices.Clone(t.of(f.address)), func(o *fetch) bool { return o == f }))
 }
 

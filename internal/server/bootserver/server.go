@@ -9,31 +9,31 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
+	"math"
 	"net/netip"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"port67/internal/beat"
 	"port67/internal/server/boot"
+	"port67/internal/server/tftp"
 	"port67/internal/warnings"
 	"port67/storage"
 	"port67/storage/config"
 )
 
 const (
-	tftpPort = 69
 	// transfersMax and transfersPerAddress limit the transfers in progress. Each needs two file descriptors.
-	// A repeated TFTP request starts a second transfer, which lasts until it times out.
 	transfersMax, transfersPerAddress = 1024, 8
+	// requestsMax limits the connections and the TFTP requests in progress, including those that are refused.
+	requestsMax = 2 * transfersMax
+	// roundMax is the longest time in which every transfer gets to send a frame at the limited rate. A TFTP
+	// client gives up if it waits much longer for a block.
+	roundMax, frame = 2 * time.Second, 1500
 	// leaseWait is the time for which a request for a script waits for the lease of its source.
 	leaseWait = time.Second
-	// chunk is the number of bytes that a transfer reads at once.
-	chunk = 16 << 10
 	// burst is the time for which the rate is averaged.
 	burst = 20 * time.Millisecond
 	// stopWait is the time for which a stopping node continues its transfers.
@@ -44,6 +44,9 @@ const (
 
 // The protocols, as people read them.
 const overTFTP, overHTTP = "TFTP", "HTTP"
+
+// busy is the result that is counted for errBusy.
+const busy = tftp.Busy
 
 var (
 	errBusy     = errors.New("too many transfers at once")
@@ -57,6 +60,11 @@ type Options struct {
 	// Secrets are never sent, even if they are in Folder and everybody can read them.
 	Secrets []Secret
 	Rate    int64 // the maximum of all transfers together, in bits per second; no limit unless positive
+	// BlockSize limits TFTP's blocks, unless it is 0. SinglePort keeps TFTP's transfers on port 69.
+	BlockSize  int
+	SinglePort bool
+	// VRFs returns the indexes of the VRFs in which the node serves clients. It may be nil.
+	VRFs func() []int
 	// Witness is true if the node answers no clients, and so needs no boot files.
 	Witness bool
 	Read    func(func(storage.View))
@@ -73,8 +81,7 @@ type Options struct {
 type Server struct {
 	opt     Options
 	decide  func(boot.Request) boot.Answer
-	udp     []*net.UDPConn
-	tcp     net.Listener
+	sockets // of the default VRF
 	fetches fetches
 	digests digests
 	trouble atomic.Pointer[[2]string] // the latest result of check
@@ -105,53 +112,36 @@ func (s *Server) Listen() {
 }
 
 func (s *Server) listen(host4, host6 string, tftp, http int) (err error) {
-	if s.opt.Folder == "" {
-		return nil
-	}
-	// With one socket for both IP versions, IPv4 blocks would be as small as IPv6 blocks.
-	for _, at := range [][2]string{{"udp4", host4}, {"udp6", host6}} {
-		c, err := net.ListenPacket(at[0], net.JoinHostPort(at[1], strconv.Itoa(tftp)))
-		if at[0] == "udp6" && (errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EADDRNOTAVAIL)) {
-			continue
-		} else if err != nil {
-			s.Close()
-			return err
-		}
-		s.udp = append(s.udp, c.(*net.UDPConn))
-	}
-	if s.tcp, err = net.Listen("tcp", net.JoinHostPort(host4, strconv.Itoa(http))); err != nil {
-		s.Close()
+	if s.opt.Folder != "" {
+		s.sockets, err = place{host4, host6, tftp, http}.open(0)
 	}
 	return err
 }
 
 // Close closes the sockets of a Server that was never run.
-func (s *Server) Close() {
-	for _, c := range s.udp {
-		_ = c.Close()
-	}
-	if s.tcp != nil {
-		_ = s.tcp.Close()
-	}
-	s.udp, s.tcp = nil, nil
-}
+func (s *Server) Close() { s.sockets.close() }
 
 // Run serves until ctx is done, and then gives running transfers stopWait to end.
 func (s *Server) Run(ctx context.Context) (err error) {
-	transfers, abort := context.WithCancel(context.WithoutCancel(ctx))
-	defer abort()
-	context.AfterFunc(ctx, func() { time.AfterFunc(stopWait, abort) })
+	transfers, abort := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer abort(errStopping)
+	context.AfterFunc(ctx, func() { time.AfterFunc(stopWait, func() { abort(errStopping) }) })
 	for s.closed.Load() && beat.Sleep(ctx, checkEvery) {
 		s.Listen()
 	}
 	var all sync.WaitGroup
-	for _, c := range s.udp {
-		all.Go(func() { s.runTFTP(ctx, transfers, c) })
+	sender, bound := s.newTFTP(transfers), s.newBound()
+	run := func(ctx context.Context, on sockets, vrf int) {
+		for _, c := range on.udp {
+			all.Go(func() { sender.Run(ctx, c, vrf) })
+		}
+		if on.tcp != nil {
+			all.Go(func() { s.runHTTP(ctx, transfers, bound.Limit(on.tcp)) })
+		}
 	}
-	if s.tcp != nil {
-		all.Go(func() { s.runHTTP(ctx, transfers) })
-	}
-	for ok := true; ok; ok = beat.Sleep(ctx, checkEvery) {
+	run(ctx, s.sockets, 0)
+	for ok, vrfs := true, map[int]func(){}; ok; ok = beat.Sleep(ctx, checkEvery) {
+		s.followVRFs(ctx, vrfs, run)
 		s.check()
 	}
 	all.Wait()
@@ -185,8 +175,7 @@ func (s *Server) Serves() bool { return s.opt.Folder != "" }
 // request is a request of either protocol.
 type request struct {
 	protocol string
-	from     netip.AddrPort
-	to       netip.Addr
+	from, to netip.Addr
 	path     string
 }
 
@@ -197,7 +186,7 @@ var errProbe = errors.New("only the size was requested")
 // serve passes the requested file to send, and records the result.
 // An error means that send was not called.
 func (s *Server) serve(ctx context.Context, r request, send func(io.ReadSeeker, int64) error) error {
-	from := r.from.Addr().Unmap().WithZone("")
+	from := r.from.Unmap().WithZone("")
 	q := boot.Request{From: from, Node: r.to.Unmap(), Name: config.BootFileName(r.path)}
 	a := s.decide(q)
 	if a.Stranger { // Strangers must not displace the records of machines.
@@ -207,7 +196,7 @@ func (s *Server) serve(ctx context.Context, r request, send func(io.ReadSeeker, 
 	}
 	f := s.fetches.begin(r, from, q.Name, a.Hardware)
 	content, size, err := io.ReadSeeker(nil), int64(0), errBusy
-	if s.admit(from) {
+	if s.admit(r.protocol, from) {
 		defer s.release(from)
 		for end := time.Now().Add(leaseWait); a.Early && time.Now().Before(end); a = s.decide(q) {
 			if !beat.Sleep(ctx, leaseWait/20) {
@@ -223,13 +212,10 @@ func (s *Server) serve(ctx context.Context, r request, send func(io.ReadSeeker, 
 		s.end(f, refused, err)
 		return err
 	}
-	p := &paced{ReadSeeker: content, pace: func(n int) error { return s.pace(ctx, n) }}
 	if c, ok := content.(io.Closer); ok {
 		defer c.Close()
 	}
-	switch err := send(p, size); {
-	case p.failure != nil:
-		s.end(f, broken, p.failure)
+	switch err := send(content, size); {
 	case err == nil:
 		s.end(f, sent, nil)
 	case errors.Is(err, errProbe):
@@ -241,7 +227,9 @@ func (s *Server) serve(ctx context.Context, r request, send func(io.ReadSeeker, 
 }
 
 func (s *Server) end(f *fetch, result string, why error) {
-	s.fetches.end(f, result, why)
+	if s.fetches.end(f, result, why); errors.Is(why, errBusy) {
+		result = busy
+	}
 	s.opt.Count(f.protocol, result)
 	level := slog.LevelDebug
 	if _, private := errors.AsType[withheld](why); private {
@@ -253,10 +241,11 @@ func (s *Server) end(f *fetch, result string, why error) {
 }
 
 // admit counts a transfer, unless a limit is reached.
-func (s *Server) admit(a netip.Addr) bool {
+func (s *Server) admit(protocol string, a netip.Addr) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.total >= transfersMax || s.running[a] >= transfersPerAddress {
+	if s.total >= transfersMax || s.running[a] >= transfersPerAddress ||
+		protocol == overTFTP && s.share(s.total+1) < frame {
 		return false
 	}
 	s.total++
@@ -271,6 +260,21 @@ func (s *Server) release(a netip.Addr) {
 	if s.running[a]--; s.running[a] == 0 {
 		delete(s.running, a)
 	}
+}
+
+// share returns the bytes that each of n transfers can send within roundMax.
+func (s *Server) share(n int) int64 {
+	if s.opt.Rate <= 0 {
+		return math.MaxInt64
+	}
+	return s.opt.Rate / 8 * int64(roundMax/time.Second) / int64(max(n, 1))
+}
+
+// chunk returns the bytes that an HTTP transfer sends in one turn, so that it does not delay TFTP for long.
+func (s *Server) chunk() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return int(min(max(s.share(s.total)/4, chunkMin), chunkMax))
 }
 
 // pace waits until n more bytes may be sent. Transfers get their turns in order of arrival.
@@ -290,23 +294,4 @@ func (s *Server) pace(ctx context.Context, n int) error {
 		return errStopping
 	}
 	return nil
-}
-
-// paced is a file that is read at a limited rate.
-type paced struct {
-	io.ReadSeeker
-	pace    func(n int) error
-	failure error // why a Read failed
-}
-
-// Read implements io.Reader.
-func (p *paced) Read(b []byte) (int, error) {
-	n, err := p.ReadSeeker.Read(b[:min(len(b), chunk)])
-	if err == nil {
-		err = p.pace(n)
-	}
-	if err != nil && !errors.Is(err, io.EOF) {
-		p.failure = err
-	}
-	return n, err
 }

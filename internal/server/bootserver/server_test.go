@@ -17,11 +17,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pin/tftp/v3"
-
 	"port67/internal/server/boot"
+	"port67/internal/test/tftpclient"
 	"port67/storage"
 )
+
+// block4 is the largest block in an Ethernet frame.
+const block4 = 1468
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -59,16 +61,19 @@ func startUntil(ctx context.Context, t *testing.T, decide func(boot.Request) boo
 	return s
 }
 
+func overUDP(t *testing.T, s *Server, name string, w io.Writer) error {
+	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	must(t, err)
+	defer c.Close()
+	return tftpclient.Client{Block: block4}.Get(c, s.udp[0].LocalAddr().(*net.UDPAddr).AddrPort(), name, w)
+}
+
 // get returns a file over both protocols, or "" if it is refused.
 func get(t *testing.T, s *Server, name string) string {
 	t.Helper()
 	var viaTFTP strings.Builder
-	c, err := tftp.NewClient(s.udp[0].LocalAddr().String())
-	must(t, err)
-	c.SetBlockSize(9000)
-	if w, err := c.Receive(name, "octet"); err == nil {
-		_, err = w.WriteTo(&viaTFTP)
-		must(t, err)
+	if err := overUDP(t, s, name, &viaTFTP); err != nil && err.Error() != "file not found" {
+		t.Fatal(err)
 	}
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+s.tcp.Addr().String(), nil)
 	must(t, err)
@@ -149,17 +154,13 @@ func TestServer_DuringATransfer(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		s := startUntil(ctx, t, func(boot.Request) boot.Answer { return boot.Answer{} })
 		name := filepath.Join(s.opt.Folder, "a")
-		must(t, os.WriteFile(name, make([]byte, 4*chunk), 0o644))
+		must(t, os.WriteFile(name, make([]byte, 1<<20), 0o644))
 		act := meanwhile(map[string]func(){
 			"removed": func() { must(t, os.Remove(name)) }, "stopped": stop,
-			"overwritten": func() { must(t, os.WriteFile(name, make([]byte, 2*chunk), 0o644)) },
+			"overwritten": func() { must(t, os.WriteFile(name, make([]byte, 1<<19), 0o644)) },
 		}[event])
-		c, err := tftp.NewClient(s.udp[0].LocalAddr().String())
-		must(t, err)
-		w, err := c.Receive("a", "octet")
-		must(t, err)
-		if n, err := w.WriteTo(&act); (err == nil) != (event != "overwritten") {
-			t.Errorf("%s: %d bytes, %v", event, n, err)
+		if err := overUDP(t, s, "a", &act); (err == nil) != (event != "overwritten") {
+			t.Errorf("%s: %v", event, err)
 		}
 		stop()
 	}
@@ -181,12 +182,12 @@ func TestServer_IsBounded(t *testing.T) {
 	s, admitted := New(Options{Rate: 8e6, Log: slog.New(slog.DiscardHandler)}), 0
 	address := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 67, byte(i >> 8), byte(i)}) }
 	for range 100 {
-		if s.admit(address(0)) {
+		if s.admit(overTFTP, address(0)) {
 			admitted++
 		}
 	}
 	for i := 1; i < 3*addressesKept; i++ {
-		s.admit(address(i))
+		s.admit(overHTTP, address(i))
 		s.fetches.begin(request{}, address(i), "a", "")
 	}
 	if kept := len(s.fetches.newer) + len(s.fetches.older); admitted != transfersPerAddress || s.total != transfersMax ||

@@ -1,4 +1,5 @@
-// Package ports lets a node serve DHCP while the ports of its optional parts cannot be opened.
+// Package ports lets a node serve DHCP while the ports of its optional parts cannot be opened. It also
+// limits the connections of these ports, and sets options of their sockets.
 //
 // This package is a shell.
 package ports

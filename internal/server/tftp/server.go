@@ -1,0 +1,190 @@
+// Package tftp is a TFTP server that only sends (RFC 1350, RFC 2347 to RFC 2349, RFC 7440;
+// design/boot.md#the-servers). The caller decides who gets which file.
+//
+// This package is a shell. The functions in packet.go are pure, and sender.go knows no sockets.
+package tftp
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+)
+
+// The reasons for which a packet does not reach Server.Serve.
+const (
+	Busy     = "busy"     // too many requests are in progress, or the server is stopping
+	Repeated = "repeated" // the request is in progress
+	Invalid  = "invalid"  // the packet is no read request, and belongs to no transfer
+)
+
+// Server answers requests. Its exported fields must not change after the first call of Run.
+type Server struct {
+	// Serve is called for each read request, in a goroutine of its own. If it calls no method of the Transfer,
+	// the client gets no answer, and repeats its request.
+	Serve func(*Transfer)
+	// Count is called with the reason for each packet that is not served.
+	Count func(reason string)
+	// Most is the maximum number of calls of Serve in progress.
+	Most int
+	// Block limits the size of blocks further than the MTU of the route does, unless it is 0.
+	Block int
+	// SinglePort makes transfers use the port of the request. They then have no windows, because somebody who
+	// forges a source knows that port, and could have a whole window sent for each forged acknowledgement.
+	SinglePort bool
+
+	mu      sync.Mutex
+	running map[key]*Transfer
+	serving int
+}
+
+// key identifies a transfer. With SinglePort, request is empty, because acknowledgements do not name it.
+type key struct {
+	from    netip.AddrPort
+	to      netip.Addr
+	request string
+}
+
+// Transfer is a read request.
+type Transfer struct {
+	From netip.AddrPort
+	To   netip.Addr // the address that was asked, or after a broadcast, the server's address on that link
+	Name string
+
+	arrival
+	request request
+	server  *Server
+	again   atomic.Bool
+	inbox   chan []byte // the client's packets, with SinglePort; closed if another request replaces this one
+}
+
+// arrival is a packet, and the way on which it came.
+type arrival struct {
+	key
+	socket    *net.UDPConn
+	device    int // the index of the device that answers must use, or 0
+	broadcast bool
+}
+
+// Run serves the requests on c until ctx is done. It returns when the transfers have ended too, and closes c.
+// device is the index of the VRF to which c is bound, or 0. Run may be called for several sockets at once.
+func (s *Server) Run(ctx context.Context, c *net.UDPConn, device int) {
+	var transfers sync.WaitGroup
+	transfers.Add(1)
+	stop := context.AfterFunc(ctx, func() {
+		s.mu.Lock() // No transfer begins after this.
+		transfers.Done()
+		s.mu.Unlock()
+		transfers.Wait()
+		_ = c.Close()
+	})
+	defer stop()
+	for b, control := make([]byte, 2048), make([]byte, 128); ; {
+		n, m, _, from, err := c.ReadMsgUDPAddrPort(b, control)
+		if errors.Is(err, net.ErrClosed) {
+			return
+		} else if err == nil {
+			a := arrival{key: key{from: from, request: string(b[:n])}, socket: c, device: device}
+			a.locate(control[:m])
+			s.mu.Lock()
+			reason := s.dispatch(ctx, a, &transfers)
+			s.mu.Unlock()
+			if reason != "" {
+				s.Count(reason)
+			}
+		}
+	}
+}
+
+// dispatch starts a transfer or passes a packet to it, or else returns the reason. The caller holds s.mu.
+func (s *Server) dispatch(ctx context.Context, a arrival, transfers *sync.WaitGroup) (reason string) {
+	k, packet := a.key, []byte(a.request)
+	if s.SinglePort {
+		k.request = ""
+	}
+	old := s.running[k]
+	switch op := operation(packet); {
+	case !a.to.IsValid() || a.to.IsMulticast() || a.from.Addr().IsUnspecified() || a.from.Port() == 0:
+		return Invalid
+	case op != opRead && op != opWrite: // An answer could start an endless exchange with another server.
+		if old == nil || len(old.inbox) == cap(old.inbox) {
+			return Invalid
+		}
+		old.inbox <- packet[:min(len(packet), header)]
+		return ""
+	case old != nil && old.key == a.key:
+		old.again.Store(true)
+		return Repeated
+	case ctx.Err() != nil || s.serving >= s.Most:
+		return Busy
+	}
+	r, refusal := parse(packet)
+	if refusal != "" {
+		a.refuse(refusal)
+		return Invalid
+	}
+	if old != nil {
+		close(old.inbox)
+	}
+	t := &Transfer{From: a.from, To: a.to, Name: r.name, arrival: a, request: r, server: s}
+	if s.SinglePort {
+		t.inbox = make(chan []byte, 8)
+	}
+	if s.running == nil {
+		s.running = map[key]*Transfer{}
+	}
+	s.running[k] = t
+	s.serving++
+	transfers.Go(func() {
+		s.Serve(t)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.serving--; s.running[k] == t {
+			delete(s.running, k)
+			if t.again.Load() { // The client has ended this transfer, and has already asked for the next.
+				s.dispatch(ctx, a, transfers)
+			}
+		}
+	})
+	return ""
+}
+
+// NotFound tells the client that there is no such file, which makes it give up.
+func (t *Transfer) NotFound() {
+	t.again.Store(false)
+	t.refuse(notFound)
+}
+
+// Send sends content of a size, until ctx is done. It calls pace before each block, with the size of the
+// packet. If the error comes from content or pace, the client is told that the transfer is aborted.
+func (t *Transfer) Send(ctx context.Context, content io.Reader, size int64, pace func(int) error) error {
+	c, block, err := t.dial()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	s, window := sender{wire: &ownPort{conn: c}, pace: pace, again: &t.again}, windowMax
+	if t.server.SinglePort {
+		_ = c.Close() // It was needed for the MTU.
+		s.wire, window = sharedPort{t, ctx}, 1
+	}
+	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+	if t.server.Block > 0 {
+		block = min(block, t.server.Block)
+	}
+	if s.terms = t.request.negotiate(size, block, window); t.request.netascii {
+		content = &netascii{text: content}
+	}
+	switch err = s.run(content, size); {
+	case err != nil && ctx.Err() != nil:
+		return context.Cause(ctx)
+	case errors.Is(err, errUnanswered) && t.broadcast:
+		return ErrDeclined
+	case err != nil && !errors.Is(err, ErrDeclined) && !errors.Is(err, errCancelled) && !errors.Is(err, s.gone()):
+		s.wire.send([]byte(aborted))
+	}
+	return err
+}
