@@ -30,14 +30,17 @@ const (
 func (s *Server) newBound() *ports.Bound {
 	return &ports.Bound{
 		Most: requestsMax, PerSource: connectionsPerAddress, Excess: func() { s.opt.Count(overHTTP, busy) },
-		Source: func(a netip.Addr) netip.Addr {
-			if a = a.Unmap().WithZone(""); s.decide(boot.Request{From: a}).Stranger {
+		Source: func(c net.Conn) netip.Addr {
+			q := boot.Request{From: addressOf(c.RemoteAddr()), Node: addressOf(c.LocalAddr())}
+			if s.decide(q).Stranger {
 				return netip.Addr{}
 			}
-			return a
+			return q.From
 		},
 	}
 }
+
+func addressOf(a net.Addr) netip.Addr { return a.(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone("") }
 
 // runHTTP answers GET and HEAD. It uses no http.ServeMux, because firmware does not follow its redirects.
 func (s *Server) runHTTP(ctx, transfers context.Context, l net.Listener) {
@@ -62,7 +65,7 @@ func (s *Server) readHTTP(ctx context.Context, w http.ResponseWriter, r *http.Re
 		return
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	to := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr).AddrPort().Addr()
+	to := addressOf(r.Context().Value(http.LocalAddrContextKey).(net.Addr))
 	err := s.serve(ctx, request{overHTTP, from.Addr(), to, r.URL.Path}, func(c io.ReadSeeker, _ int64) error {
 		w.Header().Set("Content-Type", contentType(r.URL.Path))
 		w.Header().Set("Cache-Control", "no-store") // A proxy must not give one machine's script to another.
@@ -114,7 +117,8 @@ func (c *checkedWriter) WriteHeader(status int) {
 
 // Write implements http.ResponseWriter. Each call has its own deadline, so a file may be of any size.
 func (c *checkedWriter) Write(b []byte) (int, error) {
-	_ = http.NewResponseController(c.ResponseWriter).SetWriteDeadline(time.Now().Add(stallMax)) // Write fails too.
+	// After an error, Write fails too.
+	_ = http.NewResponseController(c.ResponseWriter).SetWriteDeadline(time.Now().Add(stallMax))
 	n, err := c.ResponseWriter.Write(b)
 	c.left -= int64(n)
 	return n, err

@@ -37,7 +37,9 @@ func start(t *testing.T, decide func(boot.Request) boot.Answer) *Server {
 	return startUntil(t.Context(), t, decide)
 }
 
-func startUntil(ctx context.Context, t *testing.T, decide func(boot.Request) boot.Answer) *Server {
+func startUntil(ctx context.Context, t *testing.T, decide func(boot.Request) boot.Answer,
+	change ...func(*Options),
+) *Server {
 	outer := t.TempDir()
 	folder := filepath.Join(outer, "boot")
 	must(t, errors.Join(os.MkdirAll(folder+"/efi", 0o755), os.WriteFile(outer+"/outside", []byte("no"), 0o644),
@@ -53,6 +55,9 @@ func startUntil(ctx context.Context, t *testing.T, decide func(boot.Request) boo
 			{"the data folder", folder + "/state"}, {"the node file", outer + "/node.yaml"}, {"admin.tls-key", ""},
 		},
 	})
+	for _, c := range change {
+		c(&s.opt)
+	}
 	s.decide = decide
 	must(t, s.listen("127.0.0.1", "::1", 0, 0))
 	ran := make(chan error)

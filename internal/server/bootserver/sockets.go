@@ -79,7 +79,9 @@ func (s *sockets) sharePorts() {
 
 // followVRFs runs sockets in each served VRF, because the default VRF's sockets usually receive nothing from
 // there (design/sockets.md#vrfs). running holds the function that stops the sockets of each VRF.
-func (s *Server) followVRFs(ctx context.Context, running map[int]func(), run func(context.Context, sockets, int)) {
+func (s *Server) followVRFs(ctx context.Context, running map[int]func(),
+	run func(ctx context.Context, on sockets, vrf int),
+) {
 	if s.tcp == nil || s.opt.VRFs == nil {
 		return
 	}
@@ -97,7 +99,8 @@ func (s *Server) followVRFs(ctx context.Context, running map[int]func(), run fun
 		s.sharePorts()
 		on, err := s.at.open(vrf)
 		if err != nil {
-			s.opt.Log.Warn("boot files are not served in a VRF: it needs Linux 5.0, and ports 69 and 6780",
+			s.opt.Log.Warn("boot files are not served in a VRF: check that ports 69 and 6780 are free there, "+
+				"and that the kernel is Linux 5.0 or later",
 				"device", vrf, "error", err)
 			continue
 		}

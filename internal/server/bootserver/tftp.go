@@ -11,8 +11,9 @@ import (
 // newTFTP returns a server whose transfers end when ctx is done.
 func (s *Server) newTFTP(ctx context.Context) *tftp.Server {
 	return &tftp.Server{
-		Serve: func(t *tftp.Transfer) { s.readTFTP(ctx, t) }, Count: func(why string) { s.opt.Count(overTFTP, why) },
-		Most: requestsMax, Block: s.opt.BlockSize, SinglePort: s.opt.SinglePort,
+		Serve: func(t *tftp.Transfer) { s.readTFTP(ctx, t) },
+		Count: func(why string) { s.opt.Count(overTFTP, why) },
+		Most:  requestsMax, Block: s.opt.BlockSize, SinglePort: s.opt.SinglePort,
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 // also needs file descriptors for other work. Excess connections are closed immediately.
 type Bound struct {
 	Most, PerSource int
-	// Source returns the source against which a connection from an address counts.
-	Source func(netip.Addr) netip.Addr
+	// Source returns the source against which a connection counts.
+	Source func(net.Conn) netip.Addr
 	// Excess is called for each connection that is closed. It may be nil.
 	Excess func()
 
@@ -35,8 +35,7 @@ func (l limited) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		remote, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // Without an IP address, all are one source.
-		from := b.Source(remote.Addr())
+		from := b.Source(c)
 		if b.enter(from) {
 			return &heldConn{c, sync.OnceFunc(func() { b.leave(from) })}, nil
 		}

@@ -125,7 +125,8 @@ func (a *netascii) Read(b []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		a.rest = bytes.ReplaceAll(bytes.ReplaceAll(b[:n], []byte("\r"), []byte("\r\x00")), []byte("\n"), []byte("\r\n"))
+		a.rest = bytes.ReplaceAll(b[:n], []byte("\r"), []byte("\r\x00"))
+		a.rest = bytes.ReplaceAll(a.rest, []byte("\n"), []byte("\r\n"))
 	}
 	n := copy(b, a.rest)
 	a.rest = a.rest[n:]

@@ -33,14 +33,6 @@ var (
 	errCancelled = errors.New("the machine cancelled the transfer")
 )
 
-// wire carries the packets of one transfer.
-type wire interface {
-	// send sends a packet. A failure is like a loss.
-	send(packet []byte)
-	// receive returns the start of the next packet. The error is os.ErrDeadlineExceeded at the deadline.
-	receive(deadline time.Time) ([]byte, error)
-}
-
 // sender sends one file.
 type sender struct {
 	terms
@@ -61,7 +53,8 @@ type sender struct {
 func (s *sender) run(content io.Reader, size int64) error {
 	if s.accepted != nil {
 		s.acked-- // The options are acknowledged as block 0.
-		if _, err := s.deliver(1, len(s.accepted), func(int) ([]byte, error) { return s.accepted, nil }); err != nil {
+		_, err := s.deliver(1, len(s.accepted), func(int) ([]byte, error) { return s.accepted, nil })
+		if err != nil {
 			return err
 		}
 	}
@@ -90,21 +83,24 @@ func (s *sender) run(content io.Reader, size int64) error {
 
 // deliver sends a window of blocks until the client acknowledges some of them, and returns their number.
 //
-// The next window begins after the acknowledged block (RFC 7440 §4). If the client then acknowledges exactly the
-// blocks that were sent again, it had them already. The rest is then on its way and is not sent again, because
-// otherwise all later windows would overlap too.
+// The next window begins after the acknowledged block (RFC 7440 §4). If the client then acknowledges exactly
+// the blocks that were sent again, it had them already. The rest is then on its way and is not sent again,
+// because otherwise all later windows would overlap too.
 func (s *sender) deliver(blocks, octets int, packet func(i int) ([]byte, error)) (int, error) {
 	for try := range tries {
 		s.spent += octets
+		var last []byte
 		for i := s.onItsWay; i < blocks && (s.proven || s.spent <= unprovenMax); i++ {
 			b, err := packet(i)
 			if err != nil {
 				return 0, err
 			}
 			s.again.Store(false)
-			s.wire.send(b)
+			if last = b; i < blocks-1 {
+				s.wire.send(b)
+			}
 		}
-		n, err := s.await(blocks)
+		n, err := s.await(last, blocks)
 		s.smooth, s.onItsWay = try == 0 && n == blocks, 0
 		switch {
 		case n > 0:
@@ -124,14 +120,15 @@ func (s *sender) deliver(blocks, octets int, packet func(i int) ([]byte, error))
 	return 0, s.gone()
 }
 
-// await returns the number of blocks that the client acknowledges, or 0 if they must be sent again.
+// await sends the last packet of a window, unless it is nil. It returns the number of blocks that the client
+// acknowledges, or 0 if they must be sent again.
 //
 // A repeated acknowledgement causes no packet, because each later block would then be sent twice (RFC 1123
-// §4.2.3.1). The exception is a window, whose client reports the loss of the first block in this way (RFC 7440
-// §4). That report counts only after a smooth window, because UEFI also answers each surplus block with it.
-func (s *sender) await(blocks int) (int, error) {
-	for deadline := time.Now().Add(s.timeout); ; {
-		b, err := s.wire.receive(deadline)
+// §4.2.3.1). The exception is a window, whose client reports the loss of the first block in this way. That
+// report counts only after a smooth window, because UEFI answers each surplus block in the same way.
+func (s *sender) await(last []byte, blocks int) (int, error) {
+	for deadline := time.Now().Add(s.timeout); ; last = nil {
+		b, err := s.wire.exchange(last, deadline)
 		switch op := operation(b); {
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			return 0, nil

@@ -43,7 +43,10 @@ func (m *machine) send(packet []byte) {
 	}
 }
 
-func (m *machine) receive(time.Time) (b []byte, err error) {
+func (m *machine) exchange(packet []byte, _ time.Time) (b []byte, err error) {
+	if packet != nil {
+		m.send(packet)
+	}
 	if len(m.answers) == 0 {
 		m.pauses++
 		return nil, os.ErrDeadlineExceeded

@@ -1,7 +1,7 @@
 // Package tftp is a TFTP server that only sends (RFC 1350, RFC 2347 to RFC 2349, RFC 7440;
 // design/boot.md#the-servers). The caller decides who gets which file.
 //
-// This package is a shell. The functions in packet.go are pure, and sender.go knows no sockets.
+// The functions in packet.go are pure, and sender.go knows no sockets. This package is a shell.
 package tftp
 
 import (
@@ -10,8 +10,12 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
+
+	"golang.org/x/sys/unix"
 )
 
 // The reasons for which a packet does not reach Server.Serve.
@@ -39,6 +43,8 @@ type Server struct {
 	mu      sync.Mutex
 	running map[key]*Transfer
 	serving int
+	// thread is held by the one transfer that has an ownThread, which occupies a processor of the scheduler.
+	thread sync.Mutex
 }
 
 // key identifies a transfer. With SinglePort, request is empty, because acknowledgements do not name it.
@@ -166,10 +172,16 @@ func (t *Transfer) Send(ctx context.Context, content io.Reader, size int64, pace
 		return err
 	}
 	defer c.Close()
-	s, window := sender{wire: &ownPort{conn: c}, pace: pace, again: &t.again}, windowMax
+	s, window := sender{wire: newOwnPort(c), pace: pace, again: &t.again}, windowMax
 	if t.server.SinglePort {
 		_ = c.Close() // It was needed for the MTU.
 		s.wire, window = sharedPort{t, ctx}, 1
+	} else if runtime.GOMAXPROCS(0) > 1 && t.server.thread.TryLock() {
+		defer t.server.thread.Unlock()
+		if own, err := newOwnThread(ctx, c); err == nil {
+			defer unix.Close(own.fd)
+			s.wire = own
+		}
 	}
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	if t.server.Block > 0 {
@@ -183,7 +195,7 @@ func (t *Transfer) Send(ctx context.Context, content io.Reader, size int64, pace
 		return context.Cause(ctx)
 	case errors.Is(err, errUnanswered) && t.broadcast:
 		return ErrDeclined
-	case err != nil && !errors.Is(err, ErrDeclined) && !errors.Is(err, errCancelled) && !errors.Is(err, s.gone()):
+	case err != nil && !slices.Contains([]error{ErrDeclined, errCancelled, s.gone()}, err):
 		s.wire.send([]byte(aborted))
 	}
 	return err

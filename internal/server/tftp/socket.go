@@ -6,9 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"os"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -16,7 +14,7 @@ import (
 	"port67/internal/server/ports"
 )
 
-// Listen opens a socket for Server.Run. network is udp4 or udp6. prepare is called before the socket is bound.
+// Listen opens a socket for Server.Run. network is udp4 or udp6. prepare is called before binding.
 func Listen(network, address string, prepare func(syscall.RawConn) error) (*net.UDPConn, error) {
 	level, option := unix.IPPROTO_IP, unix.IP_PKTINFO
 	if network == "udp6" {
@@ -30,7 +28,8 @@ func Listen(network, address string, prepare func(syscall.RawConn) error) (*net.
 		return nil, err
 	}
 	c := opened.(*net.UDPConn)
-	_, _ = c.SetReadBuffer(2<<20), c.SetWriteBuffer(2<<20) // for a rack that starts at once; the defaults also work
+	// The buffers are for a rack that is switched on at once. The defaults also work.
+	_, _ = c.SetReadBuffer(2<<20), c.SetWriteBuffer(2<<20)
 	return c, nil
 }
 
@@ -73,10 +72,10 @@ func (a *arrival) refuse(packet string) {
 }
 
 // dial opens a socket to the client, and returns the largest block that the route carries in one piece.
-func (a *arrival) dial() (c net.Conn, block int, err error) {
-	d := net.Dialer{LocalAddr: net.UDPAddrFromAddrPort(netip.AddrPortFrom(a.to, 0))}
+func (a *arrival) dial() (c *net.UDPConn, block int, err error) {
+	var d net.Dialer
 	d.Control = func(_, _ string, raw syscall.RawConn) error { return ports.BindToDevice(raw, a.device) }
-	if c, err = d.Dial("udp", a.from.String()); err != nil {
+	if c, err = d.DialUDP(context.Background(), "udp", netip.AddrPortFrom(a.to, 0), a.from); err != nil {
 		return nil, 0, err
 	}
 	level, option, headers := unix.IPPROTO_IP, unix.IP_MTU, 20+8+header
@@ -84,50 +83,11 @@ func (a *arrival) dial() (c net.Conn, block int, err error) {
 		level, option, headers = unix.IPPROTO_IPV6, unix.IPV6_MTU, 40+8+header
 	}
 	block = BlockDefault
-	raw, _ := c.(*net.UDPConn).SyscallConn() // It never fails.
+	raw, _ := c.SyscallConn() // It never fails.
 	_ = raw.Control(func(fd uintptr) {
 		if mtu, err := unix.GetsockoptInt(int(fd), level, option); err == nil {
 			block = mtu - headers
 		}
 	})
 	return c, block, nil
-}
-
-// ownPort is the wire of a transfer that has a socket.
-type ownPort struct {
-	conn net.Conn
-	in   [header]byte
-}
-
-func (p *ownPort) send(packet []byte) { _, _ = p.conn.Write(packet) }
-
-func (p *ownPort) receive(deadline time.Time) ([]byte, error) {
-	_ = p.conn.SetReadDeadline(deadline) // After an error, Read fails too.
-	n, err := p.conn.Read(p.in[:])
-	if errno, ok := errors.AsType[syscall.Errno](err); ok && errno != unix.ECONNREFUSED {
-		return nil, nil // Other ICMP errors, such as a smaller MTU, can pass.
-	}
-	return p.in[:n], err
-}
-
-// sharedPort is the wire of a transfer that uses the server's socket.
-type sharedPort struct {
-	*Transfer
-	ctx context.Context
-}
-
-func (p sharedPort) send(packet []byte) { p.reply(packet) }
-
-func (p sharedPort) receive(deadline time.Time) ([]byte, error) {
-	select {
-	case b, open := <-p.inbox:
-		if !open {
-			return []byte{0, opError}, nil
-		}
-		return b, nil
-	case <-time.After(time.Until(deadline)):
-		return nil, os.ErrDeadlineExceeded
-	case <-p.ctx.Done():
-		return nil, p.ctx.Err()
-	}
 }

@@ -1,4 +1,6 @@
-// Package tftpclient fetches files over TFTP as firmware does, for tests.
+// Package tftpclient fetches files over TFTP as firmware does.
+//
+// This package is test machinery.
 package tftpclient
 
 import (

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"net"
+	"net/netip"
 
 	"port67/internal/server/ports"
 )
@@ -16,5 +17,8 @@ const (
 // Bound limits the number of open connections of l, because anybody can connect, and the process also needs
 // file descriptors for other work. Excess connections are closed immediately.
 func Bound(l net.Listener) net.Listener {
-	return (&ports.Bound{Most: heldMax, PerSource: perSourceMax, Source: network}).Limit(l)
+	return (&ports.Bound{Most: heldMax, PerSource: perSourceMax, Source: func(c net.Conn) netip.Addr {
+		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // Without IP addresses, all are one source.
+		return network(from.Addr())
+	}}).Limit(l)
 }
