@@ -27,7 +27,7 @@ func TestBootFiles_BlocksFitTheRoute(t *testing.T) {
 	nodeFiles[3] = strings.Replace(nodeFiles[3], "}", ", tftp-block-size: 1000}", 1)
 	r := newRig(t, Options{NodeFiles: nodeFiles, Config: rigConfig + `  - {prefix: 10.71.0.0/16, next-server: node}
   - {prefix: "2001:db8:71::/64", options6: {bootfile-url: {template: "tftp://{{node}}/a"}}}
-`}, load.Options{})
+`}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	machine, err := r.AddHost(t.Context(), "machine", LAN, "10.71.0.9/16")
 	r.must(err)
 	run := func(h *Host, command string) {

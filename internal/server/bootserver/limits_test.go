@@ -6,6 +6,8 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"strings"
@@ -95,6 +97,25 @@ func TestHTTP_MachineThatLeavesIsNotBlamedOnTheNode(t *testing.T) {
 	wantResult(t, results, "HTTP broken")
 	if got := s.Fetches([]string{"127.0.0.1"})[0].GetReason(); got != "the connection was closed" {
 		t.Errorf("the reason is %q, want the closed connection", got)
+	}
+}
+
+// deadlines counts the write deadlines of a response.
+type deadlines struct {
+	http.ResponseWriter
+	set int
+}
+
+func (d *deadlines) SetWriteDeadline(time.Time) error { d.set++; return nil }
+
+func TestHTTP_ProgressExtendsTheDeadline(t *testing.T) {
+	s, _ := counted(t, func(*Options) {})
+	must(t, os.WriteFile(s.opt.Folder+"/a", make([]byte, 10*chunkMax), 0o644))
+	ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, s.tcp.Addr())
+	w, r := &deadlines{ResponseWriter: httptest.NewRecorder()}, httptest.NewRequestWithContext(ctx, http.MethodGet, "/a", nil)
+	r.RemoteAddr = "127.0.0.1:1"
+	if s.readHTTP(ctx, w, r); w.set < 10 {
+		t.Errorf("%d deadlines for 10 chunks", w.set)
 	}
 }
 

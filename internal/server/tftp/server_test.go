@@ -16,6 +16,7 @@ type rig struct {
 	client  *net.UDPConn
 	server  netip.AddrPort
 	counted chan string
+	last    string // the packet that a slow test may get again
 }
 
 func (r *rig) must(err error) {
@@ -57,13 +58,16 @@ func (r *rig) send(to netip.AddrPort, packet []byte) {
 // expect returns the source of the next packet, which must be want.
 func (r *rig) expect(want []byte) netip.AddrPort {
 	r.Helper()
-	b := make([]byte, 2048)
 	r.must(r.client.SetReadDeadline(time.Now().Add(20 * time.Second)))
-	n, from, err := r.client.ReadFromUDPAddrPort(b)
-	if err != nil || string(b[:n]) != string(want) {
-		r.Fatalf("got %q, %v; want %q", b[:n], err, want)
+	for b := make([]byte, 2048); ; {
+		n, from, err := r.client.ReadFromUDPAddrPort(b)
+		if got := string(b[:n]); got == string(want) {
+			r.last = got
+			return from
+		} else if err != nil || got != r.last {
+			r.Fatalf("got %q, %v; want %q", got, err, want)
+		}
 	}
-	return from
 }
 
 func (r *rig) counts(want string) {
@@ -137,4 +141,14 @@ func TestServer_OnePortAsksAgainAndAgain(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestServer_RestartedMachineBeginsAnew(t *testing.T) {
+	r := start(t, &Server{Most: 9}, "udp4", "127.0.0.1")
+	ask, options := packetOf(opRead, "a|octet|tsize|0|"), packetOf(opOptions, "tsize|1|")
+	r.send(r.server, ask)
+	r.send(r.expect(options), packetOf(opAck, "||"))
+	r.expect(packetOf(opData, "|\x01a"))
+	r.send(r.server, ask)
+	r.expect(options)
 }
