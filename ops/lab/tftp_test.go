@@ -25,7 +25,7 @@ func TestBootFiles_BlocksFitTheRoute(t *testing.T) {
 	_, nodeFiles := bootFolders(t, map[string][]byte{"a": make([]byte, 20_000)})
 	nodeFiles[2] = strings.Replace(nodeFiles[2], "}", ", tftp-single-port: on}", 1)
 	nodeFiles[3] = strings.Replace(nodeFiles[3], "}", ", tftp-block-size: 1000}", 1)
-	r := newRig(t, Options{NodeFiles: nodeFiles, Config: rigConfig + `  - {prefix: 10.71.0.0/16, next-server: node}
+	r := newRig(t, Options{IPv6: true, NodeFiles: nodeFiles, Config: rigConfig + `  - {prefix: 10.71.0.0/16, next-server: node}
   - {prefix: "2001:db8:71::/64", options6: {bootfile-url: {template: "tftp://{{node}}/a"}}}
 `}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
 	machine, err := r.AddHost(t.Context(), "machine", LAN, "10.71.0.9/16")
@@ -34,7 +34,7 @@ func TestBootFiles_BlocksFitTheRoute(t *testing.T) {
 		_, err := h.Exec(t.Context(), "sh", "-ec", command)
 		r.must(err)
 	}
-	const six = "sysctl -qw net.ipv6.conf.eth0.disable_ipv6=0; ip address add dev eth0 nodad 2001:db8:71::"
+	const six = "ip address add dev eth0 nodad 2001:db8:71::"
 	run(machine, six+"9/64; ip route add default dev eth0")
 	for i, n := range []string{"1", "2", "3"} {
 		run(r.Node(i+1).Host, six+n+"/64; ip address add dev lo 10.99.0."+n+"/32; "+
