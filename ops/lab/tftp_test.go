@@ -34,10 +34,10 @@ func TestBootFiles_BlocksFitTheRoute(t *testing.T) {
 		_, err := h.Exec(t.Context(), "sh", "-ec", command)
 		r.must(err)
 	}
-	const six = "ip address add dev eth0 nodad 2001:db8:71::"
-	run(machine, six+"9/64; ip route add default dev eth0")
+	run(machine, "ip route add default dev eth0")
 	for i, n := range []string{"1", "2", "3"} {
-		run(r.Node(i+1).Host, six+n+"/64; ip address add dev lo 10.99.0."+n+"/32; "+
+		run(r.Node(i+1).Host, "ip address add 2001:db8:71::"+n+"/64 dev eth0; "+
+			"ip address add 10.99.0."+n+"/32 dev lo; "+
 			"ip route add 10.71.0.0/16 dev eth0 mtu 1450; ip route add 2001:db8:71::9 dev eth0 mtu 1400")
 	}
 	for server, want := range map[string]largestBlock{
