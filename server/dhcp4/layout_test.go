@@ -181,6 +181,34 @@ func TestLayout_W_020_W_021_W_022_Firmware(t *testing.T) {
 	}
 }
 
+// HTTP boot firmware discards an offer that says HTTPClient without a URL, and then ignores a proxy server.
+func TestLayout_W_022_HTTPClientOnlyWithAURL(t *testing.T) {
+	const url = "http://boot.example.org/a.efi"
+	for _, c := range []struct{ field, option, class, want string }{
+		{"", "", "", ""},
+		{"undionly.kpxe", "", "", ""},
+		{"tftp://10.67.0.9/a.efi", "", "", ""},
+		{"", "", "HTTPClient", ""},
+		{url, "a.efi", "", ""},
+		{url, "", "", "HTTPClient"},
+		{"a.efi", "HTTPS://boot.example.org/a.efi", "", "HTTPClient"},
+		{url, "", "HTTPClient:site", "HTTPClient:site"},
+	} {
+		m := offered(t, func(cfg *config.Config) {
+			for code, text := range map[uint8]string{optBootFile: c.option, optVendorClass: c.class} {
+				if text != "" {
+					cfg.Options = append(cfg.Options, option(code, []byte(text)...))
+				}
+			}
+			config.SortOptions(cfg.Options)
+			cfg.BootFile = c.field
+		}, 1, with(optVendorClass, "HTTPClient:Arch:00016"))
+		if got := string(m.option(optVendorClass)); got != c.want {
+			t.Errorf("%+v: got option 60 %q", c, got)
+		}
+	}
+}
+
 // A vendor's sub-options are merged from all levels, and reach the client on request or through always-send.
 func TestLayout_V4_063_V4_068_VendorSpaces(t *testing.T) {
 	m := offered(t, func(c *config.Config) {

@@ -251,19 +251,31 @@ var (
 	httpClient = []byte("HTTPClient")
 )
 
-// vendorClass returns option 60 for this client, or nil. HTTP boot firmware needs it to recognize the reply
-// (W-022). PXE firmware takes it to mean that the sender is a boot server and then asks only that server,
-// which works only if option 43 gives its address (W-021).
+// vendorClass returns option 60 for this client, or nil. HTTP boot firmware needs it to accept a URL, and
+// discards an offer that has it without a URL (W-022). PXE firmware takes it to mean that the sender is a
+// boot server and then asks only that server, which works only if option 43 gives its address (W-021).
 func (b *builder) vendorClass() []byte {
 	data, _ := b.g.Effective.Option(optVendorClass)
 	_, vendor := b.g.Effective.Option(optVendorOptions)
-	switch {
-	case b.d.query.vendor(string(httpClient)) && !bytes.HasPrefix(data, httpClient):
+	switch http, said := b.d.query.vendor(string(httpClient)), bytes.HasPrefix(data, httpClient); {
+	case http && !said && b.hasBootURL():
 		return httpClient
+	case http && said && !b.hasBootURL():
+		return nil
 	case bytes.HasPrefix(data, pxeClient) && (!vendor || b.g.NeverSend[optVendorOptions]):
 		return nil
 	}
 	return data
+}
+
+// hasBootURL reports whether the boot file is an HTTP or HTTPS URL. Firmware prefers option 67 to the header.
+func (b *builder) hasBootURL() bool {
+	file, ok := b.g.Effective.Option(optBootFile)
+	if !ok || b.g.NeverSend[optBootFile] && b.g.BootFile != "" {
+		file = []byte(b.g.BootFile)
+	}
+	scheme, _, found := bytes.Cut(file, []byte("://"))
+	return found && (bytes.EqualFold(scheme, []byte("http")) || bytes.EqualFold(scheme, []byte("https")))
 }
 
 // echo appends the options that are returned unchanged. The client identifier comes first (V4-054). The

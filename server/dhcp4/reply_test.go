@@ -139,7 +139,7 @@ func TestReply_W_020_BootROMs(t *testing.T) {
 	wantOption(t, &m, optMachineID, []byte{0, 1, 2})
 	wantOption(t, &m, optVendorClass, nil) // W-021
 	http, _ := dora(t, w, query(Discover, 2, with(optVendorClass, "HTTPClient:Arch:00016")), heard("", ""))
-	wantOption(t, &http, optVendorClass, []byte("HTTPClient")) // W-022
+	wantOption(t, &http, optVendorClass, nil) // W-022: the file is no URL.
 	other, _ := dora(t, w, query(Discover, 3, with(optVendorClass, "android-dhcp-14")), heard("", ""))
 	if other.NoOverload || other.option(optVendorClass) != nil {
 		t.Errorf("client that does not boot: overload forbidden %v, options %v", other.NoOverload,
