@@ -320,7 +320,8 @@ func (t *tool) importDnsmasq() *cobra.Command {
 		Short: "Import from dnsmasq",
 		Long: `Convert a dnsmasq configuration. FILE is the configuration file of dnsmasq; the files
 that it includes are also read. The settings of dnsmasq's own DNS server are not
-imported. With enable-tftp, the nodes become the boot servers (next-server: node).
+imported. With enable-tftp, the nodes become the boot servers (next-server: node),
+unless dnsmasq selects the files by machine, interface or owner.
 
 By default the result is printed. --out writes the result to a file, and --apply applies
 it to the cluster at once. A report shows what was changed or could not be imported,

@@ -35,6 +35,7 @@ type rehearseJob struct {
 
 	files      []*os.File
 	readers    []*capture.Reader
+	bootNotes  []string
 	size, read int64 // of the captures, in bytes; size is negative if it is unknown
 }
 
@@ -148,6 +149,7 @@ func (t *tool) rehearse(c *cobra.Command, j *rehearseJob) error {
 	if err := j.expect.write(t.err, result, o.Now); err != nil {
 		return err
 	}
+	j.bootNotes = bootNotes(move.Config, &k.report)
 	return t.reportRehearsal(j, k, result, &leases.Report)
 }
 

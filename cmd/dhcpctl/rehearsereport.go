@@ -184,7 +184,7 @@ func rehearsalNotes(j *rehearseJob, k *importJob, r *migration.Result, leases *i
 		note(c.Fragmented, "message", "messages", " in "+c.Name+" had missing fragments: record the capture with "+
 			capture.Command)
 	}
-	return notes
+	return append(notes, j.bootNotes...)
 }
 
 // rehearsalFields returns the result for JSON and YAML output.

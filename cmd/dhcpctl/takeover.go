@@ -144,6 +144,7 @@ func (k *importJob) readConfig() error {
 		}
 		return err
 	}
+	checkBootFolder(in)
 	k.report = in.Report
 	if k.nothing = checkNotEmpty(k.config, in.Config, &k.report); k.nothing != nil {
 		if whose := k.wrongServerHint(b); whose != "" {

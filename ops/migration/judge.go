@@ -3,8 +3,10 @@ package migration
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
+	"port67/internal/harmless"
 	"port67/server/outcome"
 	"port67/server/rehearsal"
 	"port67/storage"
@@ -209,6 +211,10 @@ func (m *Move) compare(c *client, p *played) {
 	c.compared, c.served = true, c.served || p.before.HasAddress()
 	c.boots = c.boots || p.firmware
 	m.result.Compared++
+	if b := &p.before; p.firmware && !b.IPv6 && !b.NextServer.IsValid() && b.ServerName == "" &&
+		b.BootFile != "" && !strings.Contains(b.BootFile, "://") {
+		b.NextServer, _ = netip.AddrFromSlice([]byte(b.Server)) // UEFI then asks the DHCP server for the file.
+	}
 	if p.before.Kind == rehearsal.Grant {
 		m.playGrant(c, p)
 	} else {
@@ -314,11 +320,11 @@ func (m *Move) judgeLeaseTime(c *client) {
 	full := m.fullTimes[subnetTime{m.subnetOf(p.after.Leases[0].Addr), is}]
 	switch {
 	case was == is && told != is:
-		d = rehearsal.Difference{What: d.What, Harmless: "a failover pair limits the first lease to its MCLT"}
+		d = rehearsal.Difference{What: d.What, Harmless: harmless.FirstLease.String()}
 	case !rehearsal.TimesDiffer(was, is):
 		return
 	case !first && m.TellsRemainder && was < is && was >= is-is/4 && (full || was%60 != 0 && was%100 != 0):
-		d = rehearsal.Difference{What: d.What, Harmless: "the old server tells the remainder of a recent lease"}
+		d = rehearsal.Difference{What: d.What, Harmless: harmless.Remainder.String()}
 	}
 	m.result.Add(m.stage, &rehearsal.Observation{
 		Client: c.name, Message: &p.Message, Before: &p.before, After: &p.after,

@@ -14,23 +14,11 @@ import (
 	"port67/storage/lease"
 )
 
-// concernsClients reports whether an omitted element can change an answer. That is assumed for all elements
-// except those of the known other subjects: the node, its API, logs, scripts, DNS, TFTP and timing,
-// and those that the old server does not use either. A statement that reads a variable is omitted itself.
-// checkDUID judges the server's DUID.
-func concernsClients(e *importer.Entry) bool {
-	statement := e.Element[strings.LastIndex(e.Element, ": ")+1:]
-	keyword, _, _ := strings.Cut(strings.TrimSpace(statement), " ")
-	return e.Verdict == importer.Omitted && !slices.Contains([]string{
-		"on", "log", "execute", "zone", "key", "server-identifier", "dhcp-lease-max", "dhcp-rapid-commit",
-		"enable-ra", "ra-param", "ping-timeout", "ping-timeout-ms", "set", "unset",
-	}, keyword) && !strings.Contains(strings.ToLower(keyword), "ddns") &&
-		!slices.ContainsFunc([]string{
-			"each node", "node.yaml", "admin API", "DNS setting", "DNS update", "ddns", "TFTP setting", "leasequery",
-			"do not run scripts", "do not relay", "failover", "not delayed", "no key for this", "set probe",
-			"allocation order", "always held", "declines", "applies only to DHCPv6", "is truncated", "server-duid",
-			"raw sockets", "set again further down", "is not in any subnet of the file", "no host has this name",
-		}, func(subject string) bool { return strings.Contains(e.Reason(), subject) })
+// concernsClients reports whether clients can notice an omitted element. boots tells whether the nodes
+// deliver boot files.
+func concernsClients(e *importer.Entry, boots bool) bool {
+	return e.Verdict == importer.Omitted &&
+		(e.Concern == importer.ForClients || e.Concern == importer.ForBootFiles && boots)
 }
 
 // ReadOmissions is ReadSources for the report of a configuration, and for the hosts in the reports of lease
@@ -45,7 +33,7 @@ func ReadOmissions(open func(string) ([]byte, error), conf *importer.Report, lea
 			}
 		}
 	}
-	if !slices.ContainsFunc(all.Entries, func(e importer.Entry) bool { return concernsClients(&e) }) {
+	if !slices.ContainsFunc(all.Entries, func(e importer.Entry) bool { return concernsClients(&e, true) }) {
 		return nil
 	}
 	return ReadSources(&all, open)
@@ -101,7 +89,7 @@ func (s *Sources) hosts() map[*importer.Entry]string {
 		if name, _, _ := strings.Cut(strings.ToLower(e.Element), ": "); strings.HasPrefix(name, "host ") {
 			key = strings.ReplaceAll(name, `"`, "")
 		}
-		if concernsClients(e) && found[key] != "" {
+		if concernsClients(e, false) && found[key] != "" {
 			out[e] = found[key]
 		}
 	}
@@ -133,8 +121,8 @@ func (m *Move) judgeOmissions() {
 			if hardware != "" {
 				name = config.FormatHardware([]byte(hardware))
 			}
-			if !concernsClients(e) || hardware == "" && seen.show(e) || seen.clients[name] ||
-				counted[name+" "+e.Place()] {
+			if !concernsClients(e, m.stage.View().Config().Boots) || hardware == "" && seen.show(e) ||
+				seen.clients[name] || counted[name+" "+e.Place()] {
 				continue
 			}
 			counted[name+" "+e.Place()] = true

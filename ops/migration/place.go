@@ -172,7 +172,7 @@ func (s *Sources) place(i int, what string) Place {
 	var last []*importer.Entry
 	for j := range s.report.Entries {
 		switch e := &s.report.Entries[j]; {
-		case e.File != p.File || e.Line > p.Line:
+		case e.File != p.File || e.Line > p.Line, e.Concern == importer.ForBootFiles:
 		case len(last) == 0 || e.Line > last[0].Line:
 			last = append(last[:0], e)
 		case e.Line == last[0].Line:

@@ -151,10 +151,27 @@ func TestMove_GroupsByCause(t *testing.T) {
 }
 
 func TestMove_WhatFirmwareNeeds(t *testing.T) {
-	s := newSite(t, nil)
-	s.sent = opt(60, "HTTPClient:Arch:00016")
-	s.boot(1, "10.67.1.1")
-	s.told = opt(60, "PXEClient")
-	s.boot(2, "10.67.1.2")
-	s.want("2 clients: 2 keep their address and settings.")
+	const http, pxe, url = "HTTPClient:Arch:00016", "PXEClient:Arch:00007", "http://example.org/a.efi"
+	for _, c := range []struct{ class, told, ours, want string }{
+		{http, "", "", ""},
+		{http, string(opt(67, url)) + string(opt(60, "HTTPClient")), "boot-file-name: " + url, ""},
+		{http, string(opt(67, url)), "boot-file-name: " + url, "vendor-class-identifier >HTTPClient"},
+		{pxe, string(opt(60, pxe)), "", "vendor-class-identifier " + pxe + ">"},
+		{pxe, string(opt(67, "a.efi")), "boot-file-name: a.efi", "next-server 10.67.0.2>"},
+		{pxe, string(opt(67, "a.efi")), "boot-file-name: a.efi\nnext-server: 10.67.0.2", ""},
+	} {
+		s := newSite(t, nil, "classes:\n", c.ours+"\nclasses:\n")
+		s.sent, s.told = opt(60, c.class), []byte(c.told)
+		s.boot(1, "10.67.1.1")
+		r, _ := s.Finish()
+		noticed, _ := r.Groups()
+		got := ""
+		for _, g := range noticed {
+			got += g.What + " " + g.Before + ">" + g.After
+			t.Log(g.Why, g.Remedy)
+		}
+		if got != c.want {
+			t.Errorf("%s, told %q, with %q: got %q, want %q", c.class, c.told, c.ours, got, c.want)
+		}
+	}
 }

@@ -3,10 +3,9 @@ package rehearsal
 import (
 	"bytes"
 	"slices"
-	"strings"
 
+	"port67/internal/harmless"
 	"port67/server/dhcp4"
-	"port67/server/wire4"
 	"port67/storage/lease"
 	"port67/storage/option"
 )
@@ -76,7 +75,7 @@ func (c *Comparer) Compare(before, after *Answer) []Difference {
 	case before.Kind == after.Kind && (before.Kind == Silence || before.Kind == Refusal):
 		return nil
 	case before.Kind == Silence && after.Kind == Refusal, before.Kind == Refusal && !after.HasAddress():
-		return []Difference{{What: WhatAnswer, Harmless: "the client gets no address either way"}}
+		return []Difference{{What: WhatAnswer, Harmless: harmless.NoAddress.String()}}
 	case before.Temporary.IsValid() && !before.HasAddress():
 		return []Difference{{What: WhatTemporary, Before: before.field(WhatTemporary)}}
 	case before.Kind == Silence || after.Kind == Silence,
@@ -86,17 +85,17 @@ func (c *Comparer) Compare(before, after *Answer) []Difference {
 		return []Difference{{What: WhatAddress, Before: before.field(WhatAddress), After: after.field(WhatAddress)}}
 	}
 	c.before, c.after, c.found = before, after, c.found[:0]
-	c.field(WhatAddress, !slices.Equal(before.Leases, after.Leases), "")
+	c.field(WhatAddress, !slices.Equal(before.Leases, after.Leases), harmless.None)
 	if len(c.found) == 0 && after.RunsOut.IsValid() && !before.RunsOut.IsValid() {
 		c.found = append(c.found, Difference{
 			What: WhatAddress, Before: before.field(WhatAddress), After: "another address when the lease ends",
 		})
 	}
 	if before.Kind == Grant && after.Kind == Grant && !after.RunsOut.IsValid() {
-		c.field(WhatLeaseTime, TimesDiffer(before.LeaseTime, after.LeaseTime), "")
+		c.field(WhatLeaseTime, TimesDiffer(before.LeaseTime, after.LeaseTime), harmless.None)
 	}
-	c.field(WhatTemporary, before.Temporary != after.Temporary, "")
-	c.field(WhatBootFile, before.BootFile != after.BootFile, "")
+	c.field(WhatTemporary, before.Temporary != after.Temporary, harmless.None)
+	c.field(WhatBootFile, before.BootFile != after.BootFile, harmless.None)
 	if before.NextServer != after.NextServer {
 		c.nextServer()
 	}
@@ -136,11 +135,11 @@ func firstCode(a, b []Option) uint16 {
 	return a[0].Code
 }
 
-func (c *Comparer) field(what string, differs bool, harmless string) {
+func (c *Comparer) field(what string, differs bool, kind harmless.Kind) {
 	switch {
 	case !differs:
-	case harmless != "":
-		c.found = append(c.found, Difference{What: what, Harmless: harmless})
+	case kind != harmless.None:
+		c.found = append(c.found, Difference{What: what, Harmless: kind.String()})
 	default:
 		c.found = append(c.found, Difference{What: what, Before: c.before.field(what), After: c.after.field(what)})
 	}
@@ -161,44 +160,6 @@ func (c *Comparer) nextServer() {
 	}
 }
 
-func (c *Comparer) harmlessNextServer() string {
-	b, a := c.before, c.after
-	if b.BootFile == "" && a.BootFile == "" && !a.NextServer.IsValid() &&
-		string(b.NextServer.AsSlice()) == b.Server && !c.loadsFile() {
-		return "the old server names itself, but the client loads no file"
-	}
-	if a.nextNode && string(b.NextServer.AsSlice()) == b.Server {
-		return "each server names itself"
-	}
-	return ""
-}
-
-// loadsFile reports whether the client shows signs of loading a file from the next server. Boards and phones
-// need no boot file in the answer, because they choose its name themselves.
-func (c *Comparer) loadsFile() bool {
-	q := &c.query
-	if wire4.ParseInto(q, c.after.query) != nil { // Only the answer of a Stage has a message.
-		return false
-	}
-	wanted, _ := q.Wanted()
-	vendor, _ := q.Options.Get(60)
-	_, architecture := q.Options.Get(93)
-	loader := func(name string) bool { return bytes.HasPrefix(vendor, []byte(name)) }
-	ofTFTP := func(code uint8) bool { return code == 13 || code == 66 || code == 67 || code == 150 }
-	return q.Type == 0 || len(q.File) > 0 || architecture || c.before.option(17) != nil ||
-		slices.ContainsFunc(wanted, ofTFTP) || slices.ContainsFunc([]string{
-		"PXEClient", "U-Boot", "barebox", "Etherboot", "onie_vendor", "Linux ipconfig", "anaconda",
-	}, loader)
-}
-
-func (c *Comparer) harmlessServerName() string {
-	derived := func(a *Answer) bool { return a.ServerName == "" || a.ServerName == a.field(WhatNextServer) }
-	if derived(c.before) && derived(c.after) {
-		return "option 66 repeats the next server"
-	}
-	return ""
-}
-
 // option compares the instances of one option.
 func (c *Comparer) option(code uint16, was, is []Option) {
 	if slices.EqualFunc(was, is, func(a, b Option) bool { return bytes.Equal(a.Data, b.Data) }) {
@@ -206,76 +167,11 @@ func (c *Comparer) option(code uint16, was, is []Option) {
 	}
 	ipv6 := c.after.IPv6
 	d := Difference{What: optionName(c.Definitions, ipv6, code), code: code}
-	switch {
-	case ipv6 && code == 39, !ipv6 && code == 81:
-		d.Harmless = "the option only reports DNS updates"
-	case len(is) == 1 && namesHTTPBoot(is[0], ipv6) && bytes.Contains(c.after.query, []byte(httpClient)):
-		d.Harmless = "HTTP boot firmware accepts only an answer with this vendor class"
-	case ipv6:
-	case len(was) == 0:
-		d.Harmless = c.harmlessAddition(code)
-	case len(is) == 0:
-		d.Harmless = c.harmlessOmission(code, was[0].Data)
-	default:
-		d.Harmless = harmlessChange(code, was[0].Data, is[0].Data)
-	}
-	if d.Harmless == "" {
+	if d.Harmless = c.harmlessOption(code, was, is).String(); d.Harmless == "" {
 		d.Before, d.After = c.was.of(c.Definitions, ipv6, was), c.is.of(c.Definitions, ipv6, is)
 		if d.Before == d.After {
 			return
 		}
 	}
 	c.found = append(c.found, d)
-}
-
-const httpClient = "HTTPClient"
-
-// namesHTTPBoot reports whether o is the vendor class that the server adds for HTTP boot firmware.
-func namesHTTPBoot(o Option, ipv6 bool) bool {
-	return !ipv6 && o.Code == 60 && string(o.Data) == httpClient ||
-		ipv6 && o.Code == 16 && bytes.HasSuffix(o.Data, []byte(httpClient))
-}
-
-// harmlessAddition returns why no client notices an additional DHCPv4 option, or "".
-func (c *Comparer) harmlessAddition(code uint16) string {
-	switch {
-	case code == 1, code == 28:
-		return "the value follows from the subnet"
-	case code == 249 && c.before.option(121) != nil:
-		return "the option repeats the routes of option 121"
-	}
-	return ""
-}
-
-// harmlessChange returns why no client notices another value of a DHCPv4 option, or "".
-func harmlessChange(code uint16, was, is []byte) string {
-	switch {
-	case code == 43 && bytes.Equal(bytes.TrimSuffix(was, []byte{255}), bytes.TrimSuffix(is, []byte{255})):
-		return "only the end marker differs"
-	case (code == 12 || code == 15) && bytes.EqualFold(was, is):
-		return "only the case of the letters differs"
-	}
-	return ""
-}
-
-// harmlessOmission returns why the client does not miss a DHCPv4 option, or "".
-func (c *Comparer) harmlessOmission(code uint16, was []byte) string {
-	if wire4.ParseInto(&c.query, c.after.query) != nil { // Only the answer of a Stage has a message.
-		return ""
-	}
-	sent, _ := c.query.Options.Get(uint8(code))
-	label := func(b []byte) string { s, _, _ := strings.Cut(string(b), "."); return strings.Trim(s, "\x00") }
-	wanted, listed := c.query.Wanted()
-	switch {
-	case code == 12 && (strings.EqualFold(label(was), label(sent)) ||
-		strings.EqualFold(label(was), label([]byte(c.query.Hostname())))),
-		code == 60 && bytes.Equal(was, sent):
-		return "the old server repeats the value that the client sent"
-	case slices.Contains(wanted, uint8(code)):
-	case code == 28, listed && slices.Contains([]uint16{3, 6, 12, 15}, code):
-		// Other options count even so, because boot loaders read options that the firmware did not request. A
-		// client without a request list may use any option.
-		return "the client does not ask for the option"
-	}
-	return ""
 }

@@ -134,7 +134,8 @@ func TestCompare_OptionsThatAClientWouldMissOrGain(t *testing.T) {
 		{"", dns, "}", "1 client gets no DNS server: To keep the value, set domain-name-servers to 10.67.0.53."},
 		{"", tftp + "\nalways-send: [tftp-server-name]", tftp, "1 client gets no boot server name: If the client " +
 			"needs the option, list it under always-send and not under never-send."},
-		{"\x01", dns + "\nalways-send: [routers]", dns, ""},
+		{"\x01", dns + "\nalways-send: [routers]", dns, "1 client gets no router: If the client needs the option, " +
+			"list it under always-send and not under never-send."},
 		{"\x79", routes + "\nadd-default-to-121: off", routes, "1 client gets another value of option " +
 			"classless-static-route: If the client must not get a default route, set add-default-to-121 to off."},
 	} {

@@ -9,7 +9,8 @@
 //	described.go  the message of a described client, and its answer
 //	configured.go  the configured settings as an answer
 //	answer.go   the neutral form of an answer
-//	compare.go  the differences between two answers, and which of them are harmless
+//	compare.go  the differences between two answers
+//	harmless.go the differences that no client notices
 //	cause.go    why a difference occurs, and the remedy
 //	tally.go    the clients of each difference, and the first line of a report
 //	group.go    joins the differences that have the same cause

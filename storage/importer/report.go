@@ -46,6 +46,19 @@ func (v Verdict) Key() string {
 	return v.String()
 }
 
+// Concern is the subject of an entry. A rehearsal needs it to judge an element that was not imported.
+type Concern uint8
+
+// The concerns. The default is ForClients, so that a new kind of omission is not overlooked.
+const (
+	ForClients Concern = iota // the element can change an answer
+	// ForOthers is for the node, its API, logs, scripts, DNS and timing, for elements that the old server does
+	// not use either, and for the server's DUID, which a rehearsal checks itself.
+	ForOthers
+	// ForBootFiles is for the delivery of boot files. An omission matters if the nodes deliver the files.
+	ForBootFiles
+)
+
 // NoLeaseFile is the reason of the entry for a setting with which the old server writes no leases.
 const NoLeaseFile = "the old server writes no lease file, so its clients may get other addresses"
 
@@ -56,6 +69,7 @@ type Entry struct {
 	Column  int
 	Element string // for example subnet4[0].pools[1].pool
 	Verdict Verdict
+	Concern Concern
 	// Why is the difference, or the reason for the omission; it may be empty for Imported. It contains the words
 	// "not imported" if the reason is the omission of another element.
 	Why  string

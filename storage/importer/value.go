@@ -79,9 +79,12 @@ func (v *Value) Add(key string, item *Value) {
 }
 
 // Say adds an entry for the element at a position to the report.
-func (r *Report) Say(at Place, v Verdict, why, todo string) {
+func (r *Report) Say(at Place, v Verdict, why, todo string) { r.SayFor(ForClients, at, v, why, todo) }
+
+// SayFor is Say for any concern.
+func (r *Report) SayFor(c Concern, at Place, v Verdict, why, todo string) {
 	r.Entries = append(r.Entries, Entry{
-		File: at.File, Line: at.Line, Column: at.Column, Verdict: v,
+		File: at.File, Line: at.Line, Column: at.Column, Verdict: v, Concern: c,
 		Element: text.Legible(at.Element), Why: text.Legible(why), Todo: text.Legible(todo),
 	})
 }

@@ -36,6 +36,17 @@ func newNames() map[string]string {
 
 		"port67/server/admin/admintest.Explainer.ServedElsewhere": "it embeds the server",
 
+		"port67/storage/importer.Concern":                 "a rehearsal judges omissions by it",
+		"port67/storage/importer.ForClients":              "a value of Concern",
+		"port67/storage/importer.ForOthers":               "a value of Concern",
+		"port67/storage/importer.ForBootFiles":            "a value of Concern",
+		"port67/storage/importer.Entry.Concern":           "a rehearsal gets only the report",
+		"port67/ops/importer.Entry.Concern":               "an alias of the previous name",
+		"port67/storage/importer.Report.SayFor":           "each importer is a package of its own",
+		"port67/ops/importer.Report.SayFor":               "an alias of the previous name",
+		"port67/storage/importer/kea.Imported.BootFolder": "dhcpctl checks the folder",
+		"port67/ops/importer/kea.Imported.BootFolder":     "an alias of the previous name",
+
 		"port67/storage.BeginRecovery":                "all commands belong to package storage",
 		"port67/storage.ForgetOldMembers":             "all commands belong to package storage",
 		"port67/storage.RemoveNode.Sought":            "all commands belong to package storage",

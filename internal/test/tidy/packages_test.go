@@ -74,6 +74,7 @@ var table = []row{
 	{"internal/storage/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
 	{"internal/storage/diskspace", pure, nil, nil, ""},
 	{"internal/storage/survival", pure, []string{"storage", "storage/membership"}, nil, ""},
+	{"internal/harmless", pure, nil, nil, ""},
 	{"internal/server/boot", pure, []string{"internal/storage/placeholder", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
 	{
 		"internal/server/bootserver", shell, []string{"internal/beat", "internal/server/boot", "internal/server/ports", "internal/server/tftp", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease"},
@@ -192,7 +193,7 @@ var table = []row{
 	{
 		"server/rehearsal", spine,
 		[]string{
-			"server/internal/ask",
+			"server/internal/ask", "internal/harmless",
 			"internal/thousands", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/outcome", "server/wire4",
 			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
 		}, nil, "",
@@ -365,7 +366,7 @@ var table = []row{
 		"ops/capture", codec, []string{"internal/ippacket", "internal/recent", "proto/admin/v1"}, nil,
 		"capture files, and the headers of the packets in them",
 	},
-	{"ops/migration", spine, []string{"ops/capture", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/rehearsal", "server/wire4", "server/wire6", "storage", "storage/config", "storage/importer", "storage/importer/kea", "storage/lease", "storage/option", "storage/text"}, nil, ""},
+	{"ops/migration", spine, []string{"internal/harmless", "ops/capture", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/rehearsal", "server/wire4", "server/wire6", "storage", "storage/config", "storage/importer", "storage/importer/kea", "storage/lease", "storage/option", "storage/text"}, nil, ""},
 	{
 		"ops/load", shell, []string{"internal/ippacket"},
 		[]string{"github.com/mdlayher/packet", "golang.org/x/net/...", "golang.org/x/sys/unix", "github.com/insomniacslk/dhcp/..."},

@@ -10,10 +10,11 @@ import (
 // The options that concern network boot. The boot server is not sent as an option, and its code is also the
 // slot of dhcp-boot, because the option applies only to clients without a dhcp-boot.
 const (
-	optionServerName = 66
-	optionBootFile   = 67
-	optionBootURL6   = 59
-	bootSlot         = 255
+	optionServerName  = 66
+	optionBootFile    = 67
+	optionBootURL6    = 59
+	optionTFTPServers = 150
+	bootSlot          = 255
 )
 
 // bootKeys are the fields of a dhcp-boot in Kea's format. A set of fields has bit i for bootKeys[i].
@@ -44,7 +45,7 @@ func (o *opt) fields() (set uint8) {
 // defaultBootServer adds the line that dnsmasq implies: it names itself as the boot server in every reply.
 // The line is needed only if clients boot from the network.
 func (t *translator) defaultBootServer() {
-	at := t.tftp
+	at := t.tftp.enabled
 	for _, o := range t.opts {
 		if at.Line == 0 && slices.Contains([]uint16{bootSlot, optionServerName, optionBootFile}, o.slot()) {
 			at = o.Place
@@ -120,6 +121,7 @@ func (t *translator) bootOf(o *opt, own netip.Addr) (*importer.Value, uint8) {
 	if len(o.octets) >= 4 {
 		boot[2] = netip.AddrFrom4([4]byte(o.octets)).String()
 	}
+	t.staysWithDnsmasq(o.Place, bare(boot[0]), bare(boot[1]))
 	boot[2] = t.bootServer(o, bare(boot[2]), own)
 	v, set := &importer.Value{Place: o.Place, Form: importer.Object}, uint8(0)
 	for i, key := range bootKeys {
@@ -139,7 +141,7 @@ func (t *translator) bootOf(o *opt, own netip.Addr) (*importer.Value, uint8) {
 func (t *translator) bootServer(o *opt, name string, own netip.Addr) string {
 	server, err := netip.ParseAddr(name)
 	switch {
-	case t.tftp.Line != 0 && (name == "" || err == nil && (server.IsUnspecified() || server == own)):
+	case t.tftp.moves && (name == "" || err == nil && (server.IsUnspecified() || server == own)):
 		return "node" // The nodes replace dnsmasq's TFTP server.
 	case err == nil && !server.IsUnspecified():
 	case err != nil && name != "":
@@ -153,10 +155,11 @@ func (t *translator) bootServer(o *opt, name string, own netip.Addr) string {
 			"set next-server, or run the import on the dnsmasq host with --local")
 		return ""
 	default:
-		if server = own; o.rank == rankDefault {
-			t.Say(o.Place, importer.Changed, "by default dnsmasq announces itself as the boot server: "+own.String(),
-				"keep its TFTP service running, or change next-server")
-		}
+		server = own
+		t.SayFor(importer.ForBootFiles, o.Place, importer.Changed,
+			"by default dnsmasq announces itself as the boot server: "+own.String(),
+			"keep its TFTP service running, or change next-server")
 	}
+	t.staysWithDnsmasq(o.Place, server.String())
 	return server.String()
 }

@@ -47,6 +47,7 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 		return nil, in.TooLarge
 	}
 	in.Report = t.Join(&in.Report, "dnsmasq", t.files())
+	in.BootFolder = t.tftp.folder
 	return in, nil
 }
 
@@ -57,6 +58,7 @@ func (t *translator) prepare() {
 	t.completeHosts()
 	t.patterns()
 	t.domainsOfSubnets()
+	t.planTFTP()
 	t.defaultBootServer()
 	t.findPerSubnet()
 	t.privateTags()
@@ -119,10 +121,10 @@ type translator struct {
 	denied   []ignoreRule
 	names    map[string]netip.Addr // the names in hosts files; nil until a name is needed
 
-	addresses []netip.Addr   // dnsmasq's own addresses
-	self      netip.Addr     // its address for subnets behind relay agents
-	port      string         // its DNS port
-	tftp      importer.Place // the line that turns on its TFTP server
+	addresses []netip.Addr // dnsmasq's own addresses
+	self      netip.Addr   // its address for subnets behind relay agents
+	port      string       // its DNS port
+	tftp      tftpServer
 
 	folders    bool // a line includes a folder of configuration files
 	ping       bool
@@ -225,8 +227,7 @@ func (t *translator) setting(l *line) {
 			}
 		}
 		taken = false
-		t.Say(l.Place, importer.Omitted, "interfaces are configured on each node",
-			"list them in node.yaml, for example interfaces: [eth0]")
+		t.untranslated(l)
 	case "port":
 		t.port = l.value
 	case "shared-network":
@@ -236,19 +237,25 @@ func (t *translator) setting(l *line) {
 			t.out.Set("always-broadcast", importer.NewTruth(l.Place, true))
 			return
 		}
-		if l.key == "enable-tftp" {
-			t.tftp = l.Place
+		if isTFTP(l.key) {
+			t.tftp.lines = append(t.tftp.lines, l)
+			return
 		}
 		if l.key == "pxe-service" && namesFile(l) {
 			t.Had(importer.BootFile, l.Place, false)
 		}
 		taken = false
-		r := reasonOf(l.key)
-		t.Say(l.Place, r.verdict, r.why, r.todo)
+		t.untranslated(l)
 	}
 	if taken {
 		t.Say(l.Place, importer.Imported, "", "")
 	}
+}
+
+// untranslated reports a setting that has no translation.
+func (t *translator) untranslated(l *line) {
+	r, concern := reasonOf(l.key)
+	t.SayFor(concern, l.Place, r.verdict, r.why, r.todo)
 }
 
 // namesFile reports whether a pxe-service has a boot file, and not the number of a service type.

@@ -124,7 +124,8 @@ func (t *translator) dhcpv6() *importer.Value {
 	if len(t.duids) == 0 {
 		at := t.subnets6[0].Place
 		at.Element = "server DUID"
-		t.Say(at, importer.Omitted, "dnsmasq generated the DUID that renewing DHCPv6 clients use",
+		t.SayFor(importer.ForOthers, at, importer.Omitted,
+			"dnsmasq generated the DUID that renewing DHCPv6 clients use",
 			"copy the DUID from the duid line of the lease file to server-duids")
 	}
 	return out

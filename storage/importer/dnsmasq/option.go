@@ -177,6 +177,15 @@ func (t *translator) value(l level, c choice, lines []*opt) {
 		}
 		copy(octets[i:], l.own.AsSlice())
 	}
+	switch slot := c.slot(); {
+	case slot == optionServerName || slot == optionBootFile:
+		t.staysWithDnsmasq(c.Place, string(octets))
+	case slot == optionTFTPServers:
+		for four := range slices.Chunk(octets, 4) {
+			a, _ := netip.AddrFromSlice(four)
+			t.staysWithDnsmasq(c.Place, a.String())
+		}
+	}
 	if key := timers[c.slot()]; key != "" && len(octets) == 4 {
 		t.Had(importer.Option, c.Place, true)
 		within(l.Value, c.Place, c.guard, "").Set(key,

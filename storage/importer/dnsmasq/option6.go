@@ -112,6 +112,9 @@ func (t *translator) value6(l level, o *opt, guard string) {
 	case len(octets) == 0:
 		t.Say(o.Place, importer.Imported, "the option is not sent", "")
 	default:
+		if o.code6 == optionBootURL6 {
+			t.staysWithDnsmasq(o.Place, string(octets))
+		}
 		v := optionValue(o.Place, o.code6, octets)
 		if o.key == "dhcp-option-force" {
 			v.Set("always-send", importer.NewTruth(o.Place, true))

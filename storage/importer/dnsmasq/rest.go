@@ -21,6 +21,7 @@ const (
 	unknown = "the importer does not know this setting"
 )
 
+// reasons holds the settings that can change an answer.
 var reasons = []reason{
 	{
 		settings: "bind-dynamic bind-interfaces log-dhcp quiet-dhcp log-async log-debug keep-in-foreground " +
@@ -30,6 +31,25 @@ var reasons = []reason{
 	},
 	{"leasefile-ro", importer.Changed, importer.NoLeaseFile, "reserve the addresses that clients must keep"},
 	{"dhcp-leasefile dhcp-lease", importer.Imported, "import the leases with --leases", ""},
+	{"conf-script", importer.Omitted, "the script is not run, so its output is not read",
+		"save the output to a file, and include that file"},
+	{"dhcp-proxy", importer.Omitted, "this is configured differently here", "see docs/operations/relays.md"},
+	{"dhcp-generate-names dhcp-ignore-names", importer.Omitted,
+		"host names are never generated, and are not ignored by tag", ""},
+	{"dhcp-broadcast", importer.Omitted, "broadcasts for a tag are not converted",
+		"set always-broadcast: on in a class"},
+	{"dhcp-alternate-port", importer.Omitted, "only the standard DHCP ports are used", ""},
+	{"bootp-dynamic", importer.Omitted, "dynamic BOOTP cannot be enabled by tag",
+		"see bootp in the configuration reference"},
+	{
+		"pxe-service pxe-prompt dhcp-option-pxe dhcp-pxe-vendor", importer.Omitted,
+		"PXE menus are not supported",
+		"use iPXE to show a menu: see docs/operations/netboot.md",
+	},
+}
+
+// otherReasons holds the settings that change no answer.
+var otherReasons = []reason{
 	{
 		"interface except-interface no-dhcp-interface no-dhcpv4-interface no-dhcpv6-interface " +
 			"bridge-interface listen-address",
@@ -47,36 +67,10 @@ var reasons = []reason{
 		"dhcp-script dhcp-luascript", importer.Omitted, "the nodes do not run scripts",
 		"let your script read the lease events: see docs/operations/events.md",
 	},
-	{"conf-script", importer.Omitted, "the script is not run, so its output is not read",
-		"save the output to a file, and include that file"},
 	{"dhcp-relay dhcp-split-relay", importer.Omitted, "the nodes do not relay DHCP messages",
 		"keep dnsmasq as the relay agent"},
-	{"dhcp-proxy", importer.Omitted, "this is configured differently here", "see docs/operations/relays.md"},
-	{"dhcp-generate-names dhcp-ignore-names", importer.Omitted,
-		"host names are never generated, and are not ignored by tag", ""},
-	{"dhcp-broadcast", importer.Omitted, "broadcasts for a tag are not converted",
-		"set always-broadcast: on in a class"},
 	{"dhcp-reply-delay", importer.Omitted, "replies are not delayed", ""},
-	{"dhcp-alternate-port", importer.Omitted, "only the standard DHCP ports are used", ""},
-	{"bootp-dynamic", importer.Omitted, "dynamic BOOTP cannot be enabled by tag",
-		"see bootp in the configuration reference"},
-	{
-		"pxe-service pxe-prompt dhcp-option-pxe dhcp-pxe-vendor", importer.Omitted,
-		"PXE menus are not supported",
-		"use iPXE to show a menu: see docs/operations/netboot.md",
-	},
 	{"enable-ra ra-param", importer.Omitted, noAdvertisements, doAdvertisements},
-	{
-		"enable-tftp tftp-root", importer.Changed,
-		"this is a TFTP setting; next-server: node replaces dnsmasq as the boot server",
-		"copy the TFTP folder to each node, and set boot.folder in node.yaml",
-	},
-	{
-		"quiet-tftp tftp-lowercase tftp-max tftp-mtu tftp-no-blocksize tftp-no-fail tftp-port-range " +
-			"tftp-secure tftp-single-port tftp-unique-root",
-		importer.Omitted,
-		"this is a TFTP setting that the nodes do not have", "see docs/operations/netboot.md",
-	},
 	{
 		"dhcp-client-update dhcp-fqdn dhcp-ttl add-cpe-id add-mac add-subnet addn-hosts address alias " +
 			"all-servers auth-peer auth-sec-servers auth-server auth-soa auth-ttl auth-zone bogus-nxdomain " +
@@ -97,18 +91,21 @@ var reasons = []reason{
 }
 
 // reasonOf returns the report entry for a setting.
-func reasonOf(key string) reason {
-	for _, r := range reasons {
-		if key != "" && strings.Contains(" "+r.settings+" ", " "+key+" ") {
-			return r
+func reasonOf(key string) (reason, importer.Concern) {
+	for concern, list := range [][]reason{importer.ForClients: reasons, importer.ForOthers: otherReasons} {
+		for _, r := range list {
+			if key != "" && strings.Contains(" "+r.settings+" ", " "+key+" ") {
+				return r, importer.Concern(concern)
+			}
 		}
 	}
 	return reason{
 		verdict: importer.Omitted, why: unknown, todo: "look it up in dnsmasq(8), and check whether you need it",
-	}
+	}, importer.ForClients
 }
 
 // isOption reports whether dnsmasq has a setting with this name.
 func isOption(key string) bool {
-	return strings.HasPrefix(key, "dhcp-") || reasonOf(key).why != unknown
+	r, _ := reasonOf(key)
+	return strings.HasPrefix(key, "dhcp-") || isTFTP(key) || r.why != unknown
 }

@@ -47,7 +47,7 @@ func (t *translator) updates(file []*statement) {
 	}
 	if len(trees) == 0 {
 		t.updating = updatesLost
-		t.omit(style, "the file declares no zones, so dhcpd looks up their servers in the DNS",
+		t.setAside(style, "the file declares no zones, so dhcpd looks up their servers in the DNS",
 			"add ddns: {domain: …}, and ddns-zones with the addresses of your DNS servers")
 		return
 	}
@@ -164,9 +164,9 @@ func (t *translator) defaultDomain(k *statement, obj *importer.Value) {
 func (t *translator) narrowUpdates(k *statement) {
 	const why = "DNS updates can be turned on or off only for all clients of a subnet"
 	if k.on() {
-		t.omit(k, why, "set ddns: {domain: …} in the subnets of these clients, unless they have a domain")
+		t.setAside(k, why, "set ddns: {domain: …} in the subnets of these clients, unless they have a domain")
 	} else {
-		t.omit(k, why+", so the names of these clients are written too", "")
+		t.setAside(k, why+", so the names of these clients are written too", "")
 	}
 }
 

@@ -45,7 +45,8 @@ func (t *translator) reserve(outside times) {
 			n := t.subnetOf(a)
 			switch {
 			case n == nil:
-				t.omit(k, a.String()+" is not in any subnet of the file", "declare the subnet, or correct the address")
+				t.setAside(k, a.String()+" is not in any subnet of the file",
+					"declare the subnet, or correct the address")
 			case slices.Contains(links, n.link()):
 				t.Say(k.Place, importer.Changed, a.String()+
 					" was omitted: if a host has several addresses on one network, dhcpd assigns only the first", "")
@@ -86,7 +87,7 @@ func (t *translator) knownElsewhere(links []*scope) bool {
 func (t *translator) reportUnresolved(k *statement) {
 	for _, w := range k.value() {
 		if _, err := t.addresses(w.text); err != nil && !w.is(",") {
-			t.omit(k, err.Error(), lookUp)
+			t.SayFor(concernOf(err), k.Place, importer.Omitted, err.Error(), lookUp)
 		}
 	}
 }

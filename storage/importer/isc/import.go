@@ -12,6 +12,7 @@
 package isc
 
 import (
+	"errors"
 	"net/netip"
 
 	"port67/storage/importer"
@@ -103,7 +104,7 @@ func translate(f kea.File, from Sources) (*translator, []*statement, error) {
 		}
 	}
 	if len(t.duids) == 0 {
-		t.Say(whole, importer.Omitted,
+		t.SayFor(importer.ForOthers, whole, importer.Omitted,
 			"dhcpd generated the DUID that renewing clients use, and stores it in its lease file",
 			"also import that file: --server-duid /var/lib/dhcp/dhcpd6.leases")
 	}
@@ -181,6 +182,19 @@ type translator struct {
 
 func (t *translator) omit(s *statement, why, todo string) {
 	t.Say(s.Place, importer.Omitted, why, todo)
+}
+
+// setAside is omit for a statement that changes no answer.
+func (t *translator) setAside(s *statement, why, todo string) {
+	t.SayFor(importer.ForOthers, s.Place, importer.Omitted, why, todo)
+}
+
+// concernOf returns the concern of a value that was omitted because of err.
+func concernOf(err error) importer.Concern {
+	if errors.Is(err, errNone) {
+		return importer.ForOthers
+	}
+	return importer.ForClients
 }
 
 func (t *translator) taken(s *statement) { t.Say(s.Place, importer.Imported, "", "") }

@@ -199,13 +199,13 @@ func (t *translator) parameter6(k *statement) bool {
 		case errors.Is(err, errMadeUp):
 			t.taken(k) // The DUID comes from the lease file, or is reported as missing.
 		case err != nil:
-			t.omit(k, err.Error(), "set server-duids by hand")
+			t.setAside(k, err.Error(), "set server-duids by hand")
 		default:
 			t.knownBy(duid)
 			t.Say(k.Place, importer.Changed, "converted to server-duids", "")
 		}
 	case "next-server", "filename", "server-name":
-		t.omit(k, "dhcpd -6 never sends this value", "for network boot, set option dhcp6.bootfile-url")
+		t.setAside(k, "dhcpd -6 never sends this value", "for network boot, set option dhcp6.bootfile-url")
 	case "authoritative", "not", "echo-client-id", "always-broadcast", "ping-check", "always-reply-rfc1048",
 		"one-lease-per-client", "ignore-client-uids", "min-secs", "vendor-option-space":
 		t.Say(k.Place, importer.Imported, "dhcpd uses this setting only for DHCPv4", "")

@@ -21,20 +21,30 @@ func (t *translator) keyword(k *statement, key, value string) {
 			"set ldap-method static and ldap-debug-file, start dhcpd once, and import the file that it writes"), true
 	}
 	if !known {
-		w = keywordResult{importer.Omitted, "the importer does not know this statement",
-			"look it up in dhcpd.conf(5), and check whether you need it"}
+		w = lost("the importer does not know this statement",
+			"look it up in dhcpd.conf(5), and check whether you need it")
 	}
-	t.Say(k.Place, w.verdict, w.why, w.todo)
+	t.SayFor(w.concern, k.Place, w.verdict, w.why, w.todo)
 }
 
 // keywordResult is the report entry for a keyword that has no translation.
 type keywordResult struct {
 	verdict   importer.Verdict
 	why, todo string
+	concern   importer.Concern
 }
 
-func lost(why, todo string) keywordResult { return keywordResult{importer.Omitted, why, todo} }
-func needless(why string) keywordResult   { return keywordResult{importer.Imported, why, ""} }
+func lost(why, todo string) keywordResult {
+	return keywordResult{verdict: importer.Omitted, why: why, todo: todo}
+}
+
+func needless(why string) keywordResult { return keywordResult{verdict: importer.Imported, why: why} }
+
+// aside returns w for a keyword that changes no answer.
+func (w keywordResult) aside() keywordResult {
+	w.concern = importer.ForOthers
+	return w
+}
 
 // noDDNS returns the report entry for a setting about DNS updates.
 func noDDNS(value string) keywordResult {
@@ -42,16 +52,17 @@ func noDDNS(value string) keywordResult {
 		return needless("the leader writes the names of clients")
 	}
 	return lost("this DNS update setting cannot be converted; the cluster uses the names that clients send "+
-		"or that are reserved", "set ddns and ddns-zones")
+		"or that are reserved", "set ddns and ddns-zones").aside()
 }
 
 // Entries that occur more than once in the table.
 var (
-	inNode  = lost("this is configured on each node", "set it in node.yaml")
+	inNode  = lost("this is configured on each node", "set it in node.yaml").aside()
 	compute = lost("executable statements are not supported",
 		"use classes, or let a program read the output of dhcpctl events")
 	instead = keywordResult{
-		importer.Changed, "the cluster replaces the failover pair", "add nodes with port67d join",
+		verdict: importer.Changed, why: "the cluster replaces the failover pair",
+		todo: "add nodes with port67d join",
 	}
 	setHere = func(setting string) keywordResult {
 		return lost("this is configured differently here", "set "+setting)
@@ -66,8 +77,8 @@ var keywords = map[string]keywordResult{
 	"update-optimization": noDDNS("off"), "update-conflict-detection": noDDNS("off"),
 	"do-forward-updates": noDDNS("off"), "do-reverse-updates": noDDNS("off"),
 
-	"omapi-port": lost("the admin API replaces OMAPI", "see dhcpctl --help"),
-	"omapi-key":  lost("the admin API replaces OMAPI", "see dhcpctl --help"),
+	"omapi-port": lost("the admin API replaces OMAPI", "see dhcpctl --help").aside(),
+	"omapi-key":  lost("the admin API replaces OMAPI", "see dhcpctl --help").aside(),
 
 	"interface": inNode, "local-port": inNode, "local-address": inNode, "log-facility": inNode,
 	"lease-file-name":        needless("each node stores the leases in its data folder"),
@@ -79,7 +90,8 @@ var keywords = map[string]keywordResult{
 	"limit-addrs-per-ia":     needless("a client gets one address per interface"),
 	"limit-prefs-per-ia":     needless("a router gets one prefix per request"),
 	"prefix-length-mode": keywordResult{
-		importer.Changed, "a router that requests another prefix length gets the closest available length", "",
+		verdict: importer.Changed,
+		why:     "a router that requests another prefix length gets the closest available length",
 	},
 	"use-eui-64": lost("addresses are not derived from the client's hardware address",
 		"let hosts generate their own addresses: clear the M flag in router advertisements"),
@@ -92,9 +104,9 @@ var keywords = map[string]keywordResult{
 	"dont-use-fsync":       needless("a lease is always on disk before the client gets a reply"),
 	"authoring-byte-order": needless(""),
 
-	"server-identifier": setHere("service-address in the subnet, so that all nodes share one address"),
-	"ping-timeout":      setHere("probe: {timeout: 1s}"),
-	"ping-timeout-ms":   setHere("probe: {timeout: 1s}"),
+	"server-identifier": setHere("service-address in the subnet, so that all nodes share one address").aside(),
+	"ping-timeout":      setHere("probe: {timeout: 1s}").aside(),
+	"ping-timeout-ms":   setHere("probe: {timeout: 1s}").aside(),
 	"get-lease-hostnames": lost("host names are not looked up in the DNS",
 		"set host-name for clients that need it"),
 
@@ -106,15 +118,17 @@ var keywords = map[string]keywordResult{
 	"allow declines":   needless("declines are accepted"),
 	"allow duplicates": needless("clients are identified by the identifier that they send"),
 	"allow bootp":      needless("BOOTP clients get their reserved address"),
-	"allow leasequery": setHere("leasequery: {requesters: […]}"),
+	"allow leasequery": setHere("leasequery: {requesters: […]}").aside(),
 	"deny booting":     setHere("ignore: on in a class for these clients"),
 	"deny bootp":       setHere("ignore: on in a class with the test member(\"bootp\")"),
 	"deny leasequery":  needless("leasequery is refused unless requesters are configured"),
-	"deny declines":    lost("declines cannot be ignored", ""),
+	"deny declines":    lost("declines cannot be ignored", "").aside(),
 	"deny duplicates": setHere(
 		"identity: {match: mac} to treat a device as one client, whichever identifier it sends"),
 
-	"on": compute, "set": compute, "unset": compute, "log": compute, "execute": compute, "eval": compute,
+	// A statement that reads a variable is omitted itself.
+	"set": compute.aside(), "unset": compute.aside(),
+	"on": compute.aside(), "log": compute.aside(), "execute": compute.aside(), "eval": compute,
 	"switch": compute, "append": compute, "prepend": compute, "default": compute,
 	"vendor-option-space": needless("the options of the space are sent in option 43"),
 	"site-option-space":   compute,

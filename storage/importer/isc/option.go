@@ -192,7 +192,8 @@ func (t *translator) option(k *statement, obj *importer.Value) {
 	}
 	octets, err := t.valueOf(k, f)
 	if err != nil {
-		t.Lose(importer.Option, k.Place, err.Error(), todoOf(err))
+		t.SayFor(concernOf(err), k.Place, importer.Omitted, err.Error(), todoOf(err))
+		t.Had(importer.Option, k.Place, false)
 		return
 	}
 	to := map[uint64]string{58: "renew-timer", 59: "rebind-timer"}[f.code]

@@ -112,7 +112,7 @@ func (t *translator) allow(k *statement, obj *importer.Value) {
 	case what == "unknown-clients" || what == "unknown clients":
 		t.taken(k) // Evaluated where it applies.
 	case key == "allow" && what == "leasequery" && t.ipv6:
-		t.omit(k, "leasequery is not supported for DHCPv6", "")
+		t.setAside(k, "leasequery is not supported for DHCPv6", "")
 	case key == "deny" && what == "bootp" && obj == t.out:
 		t.drop(k.Place, "member('BOOTP')")
 		t.taken(k)
@@ -132,7 +132,7 @@ func (t *translator) server(k *statement) (netip.Addr, bool) {
 	}
 	all, err := t.addresses(phrase(v))
 	if err != nil {
-		t.omit(k, err.Error(), lookUp)
+		t.SayFor(concernOf(err), k.Place, importer.Omitted, err.Error(), lookUp)
 		return netip.Addr{}, false
 	}
 	return all[0], true

@@ -183,10 +183,10 @@ func (t *translator) domain(obj *node, s *settings, l *level) {
 	case z != nil:
 		z.used = true
 	case t.classesFirst && suffixAt != nil: // The node may be an option, which was itself imported.
-		t.leftIn(suffixAt, suffixAt.element+", DNS updates", noZone)
+		t.implied(suffixAt, suffixAt.element+", DNS updates", aside(noZone, ""))
 		domain = ""
 	default:
-		t.omit(suffixAt, noZone, "")
+		t.setAside(suffixAt, noZone, "")
 		domain = ""
 	}
 	if domain != l.domain {
@@ -272,18 +272,18 @@ func (t *translator) policies(obj *node) {
 
 // updateWords holds the results for DNS keywords when DNS updates are enabled.
 var updateWords = map[string]keywordResult{
-	"dhcp-ddns": {
-		importer.Changed, "the leader also writes the names of clients that ask to update the DNS themselves", "",
-	},
-	"ddns-override-no-update": {
-		importer.Changed, "a client that asks for no DNS update gets no name",
+	"dhcp-ddns": altered(
+		"the leader also writes the names of clients that ask to update the DNS themselves", "",
+	),
+	"ddns-override-no-update": altered(
+		"a client that asks for no DNS update gets no name",
 		"reserve an address and a host name for such clients if they need a name",
-	},
+	),
 	"ddns-override-client-update": needless("the leader writes the names of these clients too"),
-	"ddns-replace-client-name": {
-		importer.Changed, "clients that send no host name get no name in the DNS",
+	"ddns-replace-client-name": altered(
+		"clients that send no host name get no name in the DNS",
 		"reserve a host name for clients that need one",
-	},
+	),
 	"ddns-generated-prefix":         needless("names are never generated"),
 	"ddns-update-on-renew":          needless("each name is rewritten once a day"),
 	"ddns-qualifying-suffix":        left("this can only be set for a whole subnet", "set ddns in the subnet"),
@@ -291,10 +291,10 @@ var updateWords = map[string]keywordResult{
 	"ddns-conflict-resolution-mode": left("this can only be set for a whole zone", "set conflict in ddns-zones"),
 	"ddns-use-conflict-resolution":  left("this can only be set for a whole zone", "set conflict in ddns-zones"),
 	"ddns-ttl":                      left("this can only be set for a whole zone", "set ttl in ddns-zones"),
-	"ddns-ttl-percent": {importer.Changed, "the TTL is a third of the lease time, at least 10m",
-		""},
-	"ddns-ttl-min": {importer.Changed, "the TTL is a third of the lease time, at least 10m",
-		""},
-	"ddns-ttl-max": {importer.Changed, "the TTL is a third of the lease time, at least 10m",
-		""},
+	"ddns-ttl-percent": altered("the TTL is a third of the lease time, at least 10m",
+		""),
+	"ddns-ttl-min": altered("the TTL is a third of the lease time, at least 10m",
+		""),
+	"ddns-ttl-max": altered("the TTL is a third of the lease time, at least 10m",
+		""),
 }

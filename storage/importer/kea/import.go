@@ -37,6 +37,8 @@ type Imported struct {
 	SubnetIDs map[netip.Prefix]uint32
 	// LeaseFile is the memfile that the configuration names; empty if it names none.
 	LeaseFile string
+	// BootFolder is the folder of a TFTP server that the nodes replace, or nil. Only package dnsmasq sets it.
+	BootFolder *importer.Value
 	// Reserved holds the descriptions of reservations, by address. The configuration file cannot store them.
 	Reserved map[netip.Addr]config.About
 	// TooLarge names the limit that the result of Translate exceeds, or is nil. Config is then empty, because a
@@ -315,6 +317,7 @@ type translator struct {
 	others      []omittedRange  // addresses and prefixes of omitted reservations
 	roots       []*node         // the root of each file
 	root6       *node           // the content of Dhcp6; nil if there is none
+	namesServer map[*node]bool  // the results of hasServer
 	written     bool            // Kea wrote the file itself, with all defaults filled in
 	definitions *option.Definitions
 	forms       []definedOption // the options that the file defines

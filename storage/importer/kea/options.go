@@ -84,7 +84,7 @@ func (t *translator) lastOfEach(data []optionEntry) []optionEntry {
 		}
 		again := len(d.classes) == 0 && last[optionRef{d.in, d.code}] != d.at
 		if again {
-			t.omit(d.at, "the option is set again further down, and Kea sends the last value",
+			t.setAside(d.at, "the option is set again further down, and Kea sends the last value",
 				"remove one of the entries")
 		}
 		return again

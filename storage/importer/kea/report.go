@@ -11,19 +11,22 @@ import (
 // remark is a future report entry about a node.
 type remark struct {
 	at      *node
-	verdict importer.Verdict
 	element string
-	why     string
-	todo    string
-	inside  bool // the remark concerns an implied part of at; the rest of at is unaffected
+	keywordResult
+	inside bool // the remark concerns an implied part of at; the rest of at is unaffected
 }
 
 func (t *translator) say(n *node, v importer.Verdict, why, todo string) {
+	t.tell(n, keywordResult{verdict: v, why: why, todo: todo})
+}
+
+// tell is say for an entry of a table.
+func (t *translator) tell(n *node, w keywordResult) {
 	if n == nil {
 		return
 	}
 	n.told = true
-	t.remarks = append(t.remarks, remark{at: n, verdict: v, element: n.element, why: why, todo: todo})
+	t.remarks = append(t.remarks, remark{at: n, element: n.element, keywordResult: w})
 }
 
 // taken reports nodes as imported with the same meaning. Nil nodes are skipped.
@@ -44,11 +47,16 @@ func (t *translator) instead(n *node, why string) {
 }
 
 // omit reports a node as not imported, and withdraws earlier remarks about the node and its descendants.
-func (t *translator) omit(n *node, why, todo string) {
+func (t *translator) omit(n *node, why, todo string) { t.revoke(n, left(why, todo)) }
+
+// setAside is omit for a node that changes no answer.
+func (t *translator) setAside(n *node, why, todo string) { t.revoke(n, aside(why, todo)) }
+
+func (t *translator) revoke(n *node, w keywordResult) {
 	if n != nil {
 		n.revoked = len(t.remarks)
 	}
-	t.say(n, importer.Omitted, why, todo)
+	t.tell(n, w)
 }
 
 // remarkOn reports, at the position of n, a change to something that Kea implies but the file does not
@@ -57,14 +65,15 @@ func (t *translator) remarkOn(n *node, element, why string) {
 	if n == nil {
 		return
 	}
-	r := remark{at: n, verdict: importer.Changed, element: element, why: why, inside: true}
-	t.remarks = append(t.remarks, r)
+	t.implied(n, element, altered(why, ""))
 }
 
-// leftIn reports that something that n implies, and that has no node of its own, was not imported.
-func (t *translator) leftIn(n *node, element, why string) {
-	r := remark{at: n, verdict: importer.Omitted, element: element, why: why, inside: true}
-	t.remarks = append(t.remarks, r)
+// leftIn reports that something that n implies was not imported.
+func (t *translator) leftIn(n *node, element, why string) { t.implied(n, element, left(why, "")) }
+
+// implied reports something that n implies, and that has no node of its own.
+func (t *translator) implied(n *node, element string, w keywordResult) {
+	t.remarks = append(t.remarks, remark{at: n, element: element, keywordResult: w, inside: true})
 }
 
 // keepComment appends the comment of n to a line of our file, and also its user context if that contains only
@@ -128,6 +137,7 @@ func (t *translator) unknown(key string, n *node) {
 		case t.classesFirst || t.ddns != nil: // No other file is missing.
 			why = left("no subnet writes client names to a zone", "set ddns in the subnets, and ddns-zones")
 		}
+		why.concern = importer.ForOthers
 	}
 	switch {
 	case !known:
@@ -137,17 +147,17 @@ func (t *translator) unknown(key string, n *node) {
 	case key == "user-context" && slices.ContainsFunc(n.members, func(m member) bool { return m.value.told }):
 		for _, m := range n.members {
 			if !m.value.told {
-				t.say(m.value, why.verdict, why.why, why.todo)
+				t.tell(m.value, why)
 			}
 		}
 	default:
-		t.say(n, why.verdict, why.why, why.todo)
+		t.tell(n, why)
 	}
 }
 
 // finish builds the report in file order, without the remarks about parts of omitted elements.
 func (t *translator) finish() {
-	gone := make(map[*node]bool)
+	gone, updates := make(map[*node]bool), make(map[*node]bool)
 	var valid []remark
 	for i, r := range t.remarks {
 		if i < r.at.revoked || i < r.at.untaken && r.verdict == importer.Imported {
@@ -161,13 +171,17 @@ func (t *translator) finish() {
 	t.remarks = valid
 	for _, root := range t.roots {
 		t.count(root, gone, false)
+		updates[root.get("DhcpDdns")] = true
 	}
 	slices.SortStableFunc(t.remarks, func(a, b remark) int { return t.order[a.at] - t.order[b.at] })
 	for _, r := range t.remarks {
 		if partOf(r.at, gone) {
 			continue
 		}
-		t.out.Report.Say(importer.Place{
+		if updates[r.at] || partOf(r.at, updates) {
+			r.concern = importer.ForOthers
+		}
+		t.out.Report.SayFor(r.concern, importer.Place{
 			File: r.at.file, Line: r.at.line, Column: r.at.column,
 			Element: cmp.Or(t.within(r.element), "the file"),
 		}, r.verdict, r.why, r.todo)
@@ -203,19 +217,22 @@ func (t *translator) count(n *node, gone map[*node]bool, lost bool) {
 			}
 			t.count(i, gone, inside || gone[i])
 		}
-		t.countBootFiles(m, gone, inside)
+		t.countBootFiles(n, m, gone, inside)
 		t.count(m.value, gone, inside)
 	}
 }
 
 // countBootFiles records the boot files that a member sets, in the header field or as an option.
-func (t *translator) countBootFiles(m member, gone map[*node]bool, lost bool) {
-	had := func(n *node) {
+func (t *translator) countBootFiles(level *node, m member, gone map[*node]bool, lost bool) {
+	had := func(n *node, file string) {
+		if !lost && !gone[n] && !strings.Contains(file, "://") {
+			t.impliedBootServer(level, n)
+		}
 		t.out.Report.Had(importer.BootFile, importer.Place{File: n.file, Line: n.line, Column: n.column},
 			!lost && !gone[n])
 	}
 	if m.key == "boot-file-name" && m.value.text != "" {
-		had(m.value)
+		had(m.value, m.value.text)
 	}
 	if m.key != "option-data" {
 		return
@@ -227,7 +244,7 @@ func (t *translator) countBootFiles(m member, gone map[*node]bool, lost bool) {
 	for _, o := range m.value.items {
 		named := textOf(o, "name") == name || o.get("code") != nil && o.get("code").text == code
 		if named && cmp.Or(textOf(o, "space"), space) == space && textOf(o, "data") != "" {
-			had(o)
+			had(o, dataText(o))
 		}
 	}
 }
@@ -247,10 +264,23 @@ type keywordResult struct {
 	verdict importer.Verdict
 	why     string
 	todo    string
+	concern importer.Concern
 }
 
-func left(why, todo string) keywordResult { return keywordResult{importer.Omitted, why, todo} }
-func needless(why string) keywordResult   { return keywordResult{importer.Imported, why, ""} }
+func needless(why string) keywordResult { return keywordResult{verdict: importer.Imported, why: why} }
+
+func altered(why, todo string) keywordResult {
+	return keywordResult{importer.Changed, why, todo, importer.ForClients}
+}
+
+func left(why, todo string) keywordResult {
+	return keywordResult{importer.Omitted, why, todo, importer.ForClients}
+}
+
+// aside is left for a keyword that changes no answer.
+func aside(why, todo string) keywordResult {
+	return keywordResult{importer.Omitted, why, todo, importer.ForOthers}
+}
 
 // Texts that occur more than once in the table.
 const (
@@ -291,11 +321,11 @@ var keywords = map[string]keywordResult{
 		"reservations in a database are not read",
 		"export them to the file: kea-shell reservation-get-all",
 	),
-	"control-socket": left(
+	"control-socket": aside(
 		"the admin API replaces it",
 		"set admin.socket in node.yaml; see dhcpctl --help",
 	),
-	"control-sockets": left(
+	"control-sockets": aside(
 		"the admin API replaces it",
 		"set admin.listen and admin.socket in node.yaml",
 	),
@@ -306,10 +336,10 @@ var keywords = map[string]keywordResult{
 		"leases expire by the cluster's clock and do not have to be reclaimed"),
 	"sanity-checks":       needless("leases are checked when they are imported"),
 	"parked-packet-limit": needless("the number of exchanges in progress is always limited"),
-	"allocator": left(
+	"allocator": aside(
 		"the allocation order is set per subnet", "set allocation in the subnet",
 	),
-	"offer-lifetime":      left("an offered address is always held for 120 s", ""),
+	"offer-lifetime":      aside("an offered address is always held for 120 s", ""),
 	"cache-threshold":     needless("renewals within the booking are answered without writing to the log"),
 	"cache-max-age":       needless("renewals within the booking are answered without writing to the log"),
 	"stash-agent-options": needless("relay agent information is kept for renewals"),
@@ -334,13 +364,13 @@ var keywords = map[string]keywordResult{
 	"hostname-char-replacement":     needless("host names from clients are sanitised"),
 
 	// Networks, subnets, pools.
-	"interface-id": left("this applies only to DHCPv6", ""),
-	"rapid-commit": left("this applies only to DHCPv6", ""),
+	"interface-id": aside("this applies only to DHCPv6", ""),
+	"rapid-commit": aside("this applies only to DHCPv6", ""),
 	"pd-allocator": needless("prefixes are spread over their pool, based on the client's identity"),
-	"mac-sources": {
-		importer.Changed, "the hardware address is taken from the relay agent (RFC 6939), the frame, the " +
+	"mac-sources": altered(
+		"the hardware address is taken from the relay agent (RFC 6939), the frame, the "+
 			"client's address or its DUID; this list cannot be changed", "",
-	},
+	),
 	"relay-supplied-options": left("option 65 is the only relay-supplied option that is passed on to "+
 		"clients (RFC 6422)", "set the other options in options6 of the subnet"),
 	"data-directory":   needless("each node has its own data folder"),
@@ -351,14 +381,14 @@ var keywords = map[string]keywordResult{
 	"dhcp4o6-port":     needless(by4o6),
 
 	// Anywhere.
-	"user-context": left("the configuration has no key for this", inYAML),
-	"comment":      left("the configuration has no key for this", inYAML),
-	"metadata":     left("the configuration has no key for this", inYAML),
+	"user-context": aside("the configuration has no key for this", inYAML),
+	"comment":      aside("the configuration has no key for this", inYAML),
+	"metadata":     aside("the configuration has no key for this", inYAML),
 
 	// Top-level objects of older releases and of other daemons.
-	"Logging":       left("logging is configured on each node", "set log.level and log.format in node.yaml"),
-	"Control-agent": left("the admin API replaces it", ""),
-	"Netconf":       left("the admin API replaces it", ""),
+	"Logging":       aside("logging is configured on each node", "set log.level and log.format in node.yaml"),
+	"Control-agent": aside("the admin API replaces it", ""),
+	"Netconf":       aside("the admin API replaces it", ""),
 }
 
 // hooks holds the report entry for each of Kea's standard hook libraries. name is part of the file name.
@@ -366,9 +396,9 @@ var hooks = []struct {
 	name string
 	word keywordResult
 }{
-	{"libdhcp_ha", keywordResult{
-		importer.Changed, "the cluster replaces the high-availability pair", "add nodes with port67d join",
-	}},
+	{"libdhcp_ha", altered(
+		"the cluster replaces the high-availability pair", "add nodes with port67d join",
+	)},
 	{"libdhcp_lease_cmds", needless("replaced by dhcpctl lease")},
 	{"libdhcp_stat_cmds", needless("replaced by metrics and dhcpctl subnet list")},
 	{"libdhcp_subnet_cmds", needless("replaced by dhcpctl config")},
@@ -381,19 +411,19 @@ var hooks = []struct {
 	{"libdhcp_host_cache", needless("reservations are always kept in memory")},
 	{"libdhcp_mysql", left("the cluster does not use a database", "export the leases: kea-admin lease-dump")},
 	{"libdhcp_pgsql", left("the cluster does not use a database", "export the leases: kea-admin lease-dump")},
-	{pingCheckHook, keywordResult{importer.Changed,
-		"converted to probe; addresses are also probed before they are needed", ""}},
+	{pingCheckHook, altered(
+		"converted to probe; addresses are also probed before they are needed", "")},
 	{"libdhcp_flex_option", left("option values cannot be computed",
 		"set the options per class, pool or reservation")},
-	{"libdhcp_limits", keywordResult{
-		importer.Changed, "address-limit of each class was converted to limit; see the entries for the classes",
+	{"libdhcp_limits", altered(
+		"address-limit of each class was converted to limit; see the entries for the classes",
 		"for rate limits, see limits in the configuration reference",
-	}},
-	{"libdhcp_legal_log", left(
+	)},
+	{"libdhcp_legal_log", aside(
 		"the log of address assignments is configured on each node",
 		"in node.yaml of at least two nodes, set lease-log: {folder: /var/log/port67}",
 	)},
-	{"libdhcp_lease_query", left(
+	{"libdhcp_lease_query", aside(
 		"leasequery access is configured once for the whole cluster",
 		"list the requesters in leasequery.requesters",
 	)},
@@ -401,12 +431,12 @@ var hooks = []struct {
 	{"libdhcp_radius", left("RADIUS is not supported", "")},
 	{"libdhcp_rbac", left("access is controlled by the roles of accounts",
 		"create the accounts: dhcpctl user add NAME --role viewer")},
-	{"libdhcp_run_script", left("the nodes do not run scripts",
+	{"libdhcp_run_script", aside("the nodes do not run scripts",
 		"let your script read the output of dhcpctl events")},
 	{"libdhcp_perfmon", needless("replaced by metrics")},
-	{"libdhcp_bootp", keywordResult{
-		importer.Changed, "BOOTP clients get an address only if they have a reservation",
-		"set bootp: {dynamic: on} where other BOOTP clients should also get an address, which they keep " +
+	{"libdhcp_bootp", altered(
+		"BOOTP clients get an address only if they have a reservation",
+		"set bootp: {dynamic: on} where other BOOTP clients should also get an address, which they keep "+
 			"permanently",
-	}},
+	)},
 }

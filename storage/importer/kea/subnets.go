@@ -245,7 +245,7 @@ func (t *translator) limits(n *node) *node {
 			if t.ipv6 {
 				t.omit(m.value, "prefixes are limited per pool", "set limit in the pools that have length")
 			} else {
-				t.omit(m.value, "this applies only to DHCPv6", "")
+				t.setAside(m.value, "this applies only to DHCPv6", "")
 			}
 		case "address-limit":
 		default:

@@ -200,8 +200,8 @@ func (t *translator) serverID(obj *node) {
 	}
 	const todo = "also import that file: --server-duid /var/lib/kea/" + ServerDUIDFile
 	if n == nil {
-		t.leftIn(obj, obj.element+".server-id",
-			"not set: Kea generated the DUID that renewing clients use, and stores it in "+ServerDUIDFile+": "+todo)
+		t.implied(obj, obj.element+".server-id", aside("not set: Kea generated the DUID that renewing clients "+
+			"use, and stores it in "+ServerDUIDFile+": "+todo, ""))
 		return
 	}
 	word, _ := t.text(n, "type")
@@ -231,7 +231,7 @@ func (t *translator) serverID(obj *node) {
 	case len(t.duids) > 0:
 		t.taken(n)
 	case !whole:
-		t.omit(n, "Kea generated part of its DUID, and stores the DUID in "+ServerDUIDFile, todo)
+		t.setAside(n, "Kea generated part of its DUID, and stores the DUID in "+ServerDUIDFile, todo)
 	default:
 		t.draft.serverDUIDs = [][]byte{append(duid, identifier...)}
 		t.changed(n, "converted to server-duids", "")

@@ -181,21 +181,21 @@ func (t *translator) interfaces(n *node) {
 			todo = "in node.yaml of each node, set interfaces: [NAME, …], or omit the key to use all interfaces " +
 				"that have an address"
 		}
-		t.omit(list, "interfaces are configured on each node", todo)
+		t.setAside(list, "interfaces are configured on each node", todo)
 	}
 	for _, m := range n.members {
 		switch m.key {
 		case "interfaces":
 		case "dhcp-socket-type":
 			if m.value.text == "udp" {
-				t.omit(m.value, "nodes use raw sockets, if permitted, to answer clients that have no address",
+				t.setAside(m.value, "nodes use raw sockets, if permitted, to answer clients that have no address",
 					"to use only UDP, run the daemon without CAP_NET_RAW")
 				continue
 			}
 			t.taken(m.value)
 		case "outbound-interface", "re-detect", "service-sockets-max-retries", "service-sockets-retry-wait-time",
 			"service-sockets-require-all":
-			t.say(m.value, keywordNeedless.verdict, keywordNeedless.why, "")
+			t.tell(m.value, keywordNeedless)
 		}
 	}
 }
@@ -233,7 +233,7 @@ func (t *translator) database(n *node) {
 func (t *translator) oldLogging(file *node) {
 	for _, m := range file.members {
 		if w, ok := keywords[m.key]; ok {
-			t.say(m.value, w.verdict, w.why, w.todo)
+			t.tell(m.value, w)
 		}
 	}
 }
@@ -250,7 +250,8 @@ func (t *translator) loggers(n *node) {
 			word = "error"
 		}
 		word = cmp.Or(word, "info")
-		t.omit(l, "logging is configured on each node", "in node.yaml of each node, set log: {level: "+word+"}")
+		t.setAside(l, "logging is configured on each node",
+			"in node.yaml of each node, set log: {level: "+word+"}")
 	}
 }
 
@@ -305,7 +306,7 @@ func (t *translator) hooks(obj *node) {
 				break
 			}
 		}
-		t.say(n, w.verdict, w.why, w.todo)
+		t.tell(n, w)
 		if list := n.get("parameters").get("high-availability"); list != nil {
 			t.peers(list)
 		}
@@ -355,8 +356,7 @@ func (t *translator) pingCheck(p *node, s *settings) {
 			"the address of a previous client is probed as soon as the lease and the grace period have ended", "")
 	}
 	if _, at := t.uint(p, "ping-channel-threads"); at != nil {
-		w := needless(perThread)
-		t.say(at, w.verdict, w.why, w.todo)
+		t.tell(at, needless(perThread))
 	}
 }
 

@@ -40,7 +40,8 @@ func (t *translator) updates(e *element, obj *importer.Value) {
 	at.Element = e.Element + ": DNS updates"
 	flags, err := strconv.ParseUint(at.get("Value").text, 0, 32)
 	if err != nil {
-		t.Say(at.Place, importer.Omitted, "the value is not a number", "set ddns: see docs/operations/zones.md")
+		t.SayFor(importer.ForOthers, at.Place, importer.Omitted,
+			"the value is not a number", "set ddns: see docs/operations/zones.md")
 		return
 	}
 	obj.Set("ddns-send-updates", importer.NewTruth(at.Place, flags&updatesOn != 0))
@@ -51,7 +52,8 @@ func (t *translator) updates(e *element, obj *importer.Value) {
 	domain := cmp.Or(optionOf(e, "15"), optionOf(t.root, "15"))
 	servers := cmp.Or(optionOf(e, "6"), optionOf(t.root, "6"))
 	if domain == nil || servers == nil {
-		t.Say(at.Place, importer.Omitted, "no domain (option 15) or no DNS servers (option 6) are configured",
+		t.SayFor(importer.ForOthers, at.Place, importer.Omitted,
+			"no domain (option 15) or no DNS servers (option 6) are configured",
 			"set ddns and ddns-zones: "+howTo)
 		return
 	}

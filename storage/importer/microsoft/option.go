@@ -109,7 +109,7 @@ func (t *translator) option(o *element, policy string) (v *importer.Value, guard
 	}
 	if code == "81" && vendor == "" { // updates translates option 81 of a server or scope.
 		if policy != "" || !strings.HasPrefix(o.Element, "scope ") && !strings.HasPrefix(o.Element, "IPv4") {
-			t.Say(o.Place, importer.Omitted, "DNS updates can only be set for a whole subnet",
+			t.SayFor(importer.ForOthers, o.Place, importer.Omitted, "DNS updates can only be set for a whole subnet",
 				"set ddns in the subnet")
 		}
 		return nil, false
@@ -132,6 +132,11 @@ func (t *translator) option(o *element, policy string) (v *importer.Value, guard
 	if err != nil {
 		t.Lose(importer.Option, o.Place, err.Error(), "correct the value, or set the option by hand")
 		return nil, false
+	}
+	if _, files := t.Came(importer.BootFile); code == "66" && vendor == "" && files > 0 {
+		t.SayFor(importer.ForBootFiles, o.Place, importer.Changed, "the server is sent only as option 66, but PXE "+
+			"firmware reads the header field",
+			"if machines boot from this server, also set next-server to its address")
 	}
 	if vendor != "" { // Options of a vendor class are encapsulated in option 43.
 		octets = append([]byte{uint8(number), uint8(len(octets))}, octets...)

@@ -251,7 +251,8 @@ func (t *translator) policy(p *element, obj *importer.Value, counts bool) []poli
 	t.options(p, obj, name)
 	if suffix := p.get("DnsSuffix"); suffix.text != "" {
 		suffix.Element = p.Element + ": DnsSuffix"
-		t.Say(suffix.Place, importer.Omitted, "all clients of a subnet have their names in the same domain",
+		t.SayFor(importer.ForOthers, suffix.Place, importer.Omitted,
+			"all clients of a subnet have their names in the same domain",
 			"give these clients a subnet of their own, with ddns: {domain: "+suffix.text+"}")
 	}
 	if duration.text != "" {

@@ -8,7 +8,13 @@ import (
 
 // elementResult is the report entry for an element that the importer does not read: the reason and the
 // remedy. An element without a reason needs no entry.
-type elementResult struct{ why, todo string }
+type elementResult struct {
+	why, todo string
+	concern   importer.Concern
+}
+
+// aside returns the entry for an element that changes no answer.
+func aside(why, todo string) elementResult { return elementResult{why, todo, importer.ForOthers} }
 
 // Texts for DNS settings. The file does not name the servers that Windows updates.
 const (
@@ -20,25 +26,25 @@ const (
 var (
 	serverParts = map[string]elementResult{
 		"MajorVersion": {}, "MinorVersion": {}, "IPv4": {},
-		"IPv6": {"the DHCPv6 settings of Windows are not converted",
-			"configure DHCPv6 by hand: see docs/operations/ipv6.md"},
+		"IPv6": {why: "the DHCPv6 settings of Windows are not converted",
+			todo: "configure DHCPv6 by hand: see docs/operations/ipv6.md"},
 	}
 	rootParts = map[string]elementResult{
 		"Classes": {}, "OptionDefinitions": {}, "OptionValues": {}, "Policies": {}, "Scopes": {}, "Filters": {},
 		"ActivatePolicies": {}, "NapEnabled": {}, "NpsUnreachableAction": {}, "SuperScopes": {},
-		"ConflictDetectionAttempts": {"this is configured differently here", "set probe: {icmp: on}"},
-		"DnsSettings":               {noDNS, toNames}, "DnsSetting": {noDNS, toNames},
-		"MulticastScopes": {"multicast scopes (RFC 2730) are not supported", ""},
-		"Failover":        {"failover is not needed: every node of the cluster serves all clients", ""},
+		"ConflictDetectionAttempts": aside("this is configured differently here", "set probe: {icmp: on}"),
+		"DnsSettings":               aside(noDNS, toNames), "DnsSetting": aside(noDNS, toNames),
+		"MulticastScopes": {why: "multicast scopes (RFC 2730) are not supported"},
+		"Failover":        aside("failover is not needed: every node of the cluster serves all clients", ""),
 	}
 	scopeParts = map[string]elementResult{
 		"ScopeId": {}, "Name": {}, "Description": {}, "SubnetMask": {}, "StartRange": {}, "EndRange": {},
 		"LeaseDuration": {}, "State": {}, "Type": {}, "MaxBootpClients": {}, "NapEnable": {}, "NapProfile": {},
 		"ActivatePolicies": {}, "SuperScopeName": {}, "ExclusionRanges": {}, "Policies": {}, "OptionValues": {},
 		"Reservations": {}, "Leases": {}, "IPRanges": {},
-		"Delay": {"replies are not delayed",
-			"no delay is needed, because the cluster decides which node answers"},
-		"DnsSettings": {noDNS, toNames}, "DnsSetting": {noDNS, toNames},
+		"Delay": aside("replies are not delayed",
+			"no delay is needed, because the cluster decides which node answers"),
+		"DnsSettings": aside(noDNS, toNames), "DnsSetting": aside(noDNS, toNames),
 	}
 )
 
@@ -54,8 +60,8 @@ func (t *translator) rest(e *element, parts map[string]elementResult) {
 			i.Element = e.Element + ": " + i.name
 		}
 		if !known {
-			p = elementResult{"the importer does not know this element", "check whether you need it"}
+			p = elementResult{why: "the importer does not know this element", todo: "check whether you need it"}
 		}
-		t.Say(i.Place, importer.Omitted, p.why, p.todo)
+		t.SayFor(p.concern, i.Place, importer.Omitted, p.why, p.todo)
 	}
 }

@@ -1,0 +1,153 @@
+package rehearsal
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"port67/internal/harmless"
+	"port67/server/wire4"
+)
+
+// readQuery fills in c.query, and reports whether the client's DHCPv4 message is known. Only the answer of a
+// Stage has the message.
+func (c *Comparer) readQuery() bool { return wire4.ParseInto(&c.query, c.after.query) == nil }
+
+func (c *Comparer) harmlessNextServer() harmless.Kind {
+	switch b, a := c.before, c.after; {
+	case string(b.NextServer.AsSlice()) != b.Server:
+	case b.BootFile == "" && a.BootFile == "" && !a.NextServer.IsValid() && !c.loadsFile():
+		return harmless.NoFile
+	case a.nextNode:
+		return harmless.OwnServer
+	}
+	return harmless.None
+}
+
+// loadsFile reports whether the client shows signs of loading a file from the next server. Boards and phones
+// need no boot file in the answer, because they choose its name themselves.
+func (c *Comparer) loadsFile() bool {
+	q := &c.query
+	if !c.readQuery() {
+		return false
+	}
+	wanted, _ := q.Wanted()
+	vendor, _ := q.Options.Get(60)
+	_, architecture := q.Options.Get(93)
+	loader := func(name string) bool { return bytes.HasPrefix(vendor, []byte(name)) }
+	ofTFTP := func(code uint8) bool { return code == 13 || code == 66 || code == 67 || code == 150 }
+	return q.Type == 0 || len(q.File) > 0 || architecture || c.before.option(17) != nil ||
+		slices.ContainsFunc(wanted, ofTFTP) || slices.ContainsFunc([]string{
+		"PXEClient", "U-Boot", "barebox", "Etherboot", "onie_vendor", "Linux ipconfig", "anaconda",
+	}, loader)
+}
+
+// harmlessServerName judges a server name that repeats the next server. Boot firmware prefers the next
+// server, but a phone or a switch may load its settings only if it gets option 66.
+func (c *Comparer) harmlessServerName() harmless.Kind {
+	derived := func(a *Answer) bool { return a.ServerName == "" || a.ServerName == a.field(WhatNextServer) }
+	both := c.before.ServerName != "" && c.after.ServerName != ""
+	if derived(c.before) && derived(c.after) && (both || !c.readQuery() || c.query.Firmware()) {
+		return harmless.ServerName
+	}
+	return harmless.None
+}
+
+// harmlessOption judges the differing instances of one option.
+func (c *Comparer) harmlessOption(code uint16, was, is []Option) harmless.Kind {
+	ipv6, httpBoot := c.after.IPv6, func(all []Option) bool {
+		return len(all) == 1 && len(all[0].Data) > 6 && bytes.HasPrefix(all[0].Data[6:], []byte("HTTPClient"))
+	}
+	switch {
+	case (ipv6 && code == 39 || !ipv6 && code == 81) && c.newName(was) == c.newName(is):
+		return harmless.DNSUpdates
+	case ipv6 && code == 16 && httpBoot(was) && httpBoot(is):
+		return harmless.HTTPClass
+	case ipv6:
+		return harmless.None
+	case len(was) == 0:
+		return c.harmlessAddition(code, is[0].Data)
+	case len(is) == 0:
+		return c.harmlessOmission(code, was[0].Data)
+	}
+	return harmlessChange(code, was[0].Data, is[0].Data)
+}
+
+// newName returns the first label of an FQDN option, which a client may adopt as its host name. It returns
+// "" if the client has sent that label itself (RFC 4702 §2, RFC 4704 §4).
+func (c *Comparer) newName(fqdn []Option) string {
+	start := 3
+	if c.after.IPv6 {
+		start = 1
+	}
+	if len(fqdn) == 0 || len(fqdn[0].Data) <= start {
+		return ""
+	}
+	name := fqdn[0].Data[start:]
+	if c.after.IPv6 || fqdn[0].Data[0]&4 != 0 { // The name is in wire format.
+		name = name[1:min(1+int(name[0]), len(name))]
+	}
+	if label := firstLabel(name); !strings.Contains(strings.ToLower(string(c.after.query)), label) {
+		return label
+	}
+	return ""
+}
+
+// firstLabel returns the first label of a host name in lower case.
+func firstLabel(name []byte) string {
+	label, _, _ := strings.Cut(string(name), ".")
+	return strings.ToLower(strings.Trim(label, "\x00"))
+}
+
+// harmlessAddition judges an additional DHCPv4 option. A client that has configured its address knows its
+// mask.
+func (c *Comparer) harmlessAddition(code uint16, is []byte) harmless.Kind {
+	switch {
+	case code == 28 && c.isBroadcast(is):
+		return harmless.FromSubnet
+	case code == 249 && bytes.Equal(c.before.option(121), is):
+		return harmless.SameRoutes
+	}
+	return harmless.None
+}
+
+// isBroadcast reports whether data is the broadcast address that the client computes without option 28. A
+// client that requests only settings has configured its addresses itself.
+func (c *Comparer) isBroadcast(data []byte) bool {
+	mask, number := c.after.option(1), binary.BigEndian.Uint32
+	return c.after.Kind == Information || c.after.HasAddress() && len(data) == 4 && len(mask) == 4 &&
+		number(data) == number(c.after.Leases[0].Addr.AsSlice())|^number(mask)
+}
+
+// harmlessChange judges another value of a DHCPv4 option.
+func harmlessChange(code uint16, was, is []byte) harmless.Kind {
+	switch {
+	case code == 43 && bytes.Equal(bytes.TrimSuffix(was, []byte{255}), bytes.TrimSuffix(is, []byte{255})):
+		return harmless.EndMarker
+	case (code == 12 || code == 15) && bytes.EqualFold(was, is):
+		return harmless.LetterCase
+	}
+	return harmless.None
+}
+
+// harmlessOmission judges a missing DHCPv4 option. Clients use routers, DNS servers and domains that they
+// did not request, and firmware takes a repeated vendor class as the sign of a boot server.
+func (c *Comparer) harmlessOmission(code uint16, was []byte) harmless.Kind {
+	if !c.readQuery() {
+		return harmless.None
+	}
+	sent, _ := c.query.Options.Get(uint8(code))
+	own := firstLabel([]byte(c.query.Hostname()))
+	wanted, listed := c.query.Wanted()
+	switch {
+	case code == 12 && (firstLabel(was) == firstLabel(sent) || firstLabel(was) == own),
+		code == 60 && bytes.Equal(was, sent) && !c.query.Firmware():
+		return harmless.Repeated
+	case code == 28 && c.isBroadcast(was):
+		return harmless.FromSubnet
+	case code == 12 && own != "" && listed && !slices.Contains(wanted, 12):
+		return harmless.NotAsked
+	}
+	return harmless.None
+}
