@@ -100,8 +100,7 @@ func firstLabel(name []byte) string {
 	return strings.ToLower(strings.Trim(label, "\x00"))
 }
 
-// harmlessAddition judges an additional DHCPv4 option. A client that has configured its address knows its
-// mask.
+// harmlessAddition judges an additional DHCPv4 option.
 func (c *Comparer) harmlessAddition(code uint16, is []byte) harmless.Kind {
 	switch {
 	case code == 28 && c.isBroadcast(is):

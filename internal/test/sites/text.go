@@ -26,7 +26,8 @@ func (s *site) yaml() string {
 	if s.edgeDNS != 70 {
 		edge = fmt.Sprintf(", options: {domain-name-servers: [10.9.9.%d]}", s.edgeDNS)
 	}
-	fmt.Fprintf(&b, `classes:
+	fmt.Fprintf(&b, `next-server: 10.67.0.9
+classes:
   - {name: cameras, test: 'pkt.raw("vendor-class-identifier") == b"%s"'}
   - {name: netboot, test: 'pkt.raw("vendor-class-identifier") == b"PXEClient"', boot-file-name: %s}
   - {name: rack, test: 'relay.circuit_id == b"rack"', options: {ntp-servers: [10.9.9.%d]}}
@@ -70,6 +71,7 @@ stash-agent-options true;
 log-facility local7;
 class "cameras" { match if option vendor-class-identifier = "%s"; }
 class "netboot" { match if option vendor-class-identifier = "PXEClient"; filename "%s"; }
+next-server 10.67.0.9;
 class "rack" { match if option agent.circuit-id = "rack"; option ntp-servers 10.9.9.%d; }
 subnet 10.67.0.0 netmask 255.255.0.0 { }
 `, s.vendor, s.bootFile, s.rackDNS)
