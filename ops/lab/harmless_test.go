@@ -287,7 +287,7 @@ func (x *trial) bootHost(r *rig, link Link, folder string) *Host {
 		return err
 	}))
 	r.t.Cleanup(func() { web.Close() })
-	go http.Serve(web, http.FileServer(http.Dir(folder))) //nolint:errcheck // It ends with the listener.
+	go http.Serve(web, http.FileServer(http.Dir(folder))) // It ends with the listener.
 	return h
 }
 
