@@ -131,12 +131,12 @@ func (t *tool) showFindings(found []findings.Finding) error {
 		if f.Alarm != nil {
 			severity = severityWord(f.Alarm)
 		}
-		list = append(list, []field{
+		list = append(list, append([]field{
 			{"check", scalar(f.Check)}, {"verdict", scalar(f.Verdict.String())}, {"finding", scalar(f.Text)},
 			{"remedy", scalar(f.Remedy)}, {"outcome", scalar(f.Outcome)}, {"link_address", scalar(f.LinkAddress)},
 			{"suggested_prefix", scalar(f.SuggestedPrefix)}, {"kind", scalar(f.Alarm.GetKind())},
 			{"severity", scalar(severity)},
-		})
+		}, bootFileFields(&f)...))
 	}
 	return t.showFields([]field{{"findings", list}}, func(bool) error {
 		for _, f := range found {
@@ -151,6 +151,20 @@ func (t *tool) showFindings(found []findings.Finding) error {
 		}
 		return nil
 	})
+}
+
+// bootFileFields returns the field that lists the boot files of a finding, if it has any.
+func bootFileFields(f *findings.Finding) []field {
+	var files []any
+	for _, group := range f.BootFiles {
+		for _, name := range group.GetFiles() {
+			files = append(files, []field{{"name", scalar(name)}, {"reason", scalar(group.GetReason())}})
+		}
+	}
+	if files == nil {
+		return nil
+	}
+	return []field{{"boot_files", files}}
 }
 
 // findingWord returns the verdict of a finding, except for an alarm that is muted or only a notice.

@@ -89,6 +89,8 @@ const (
 	Provisional = 6
 	// NodeAsAddress lets a template name the node in an option that holds addresses.
 	NodeAsAddress = 6
+	// AllSubnets adds the key boot-all-subnets.
+	AllSubnets = 6
 	// Memory means that every node notes when it runs, so a time without such a note was an outage.
 	Memory = 6
 	// Turns lets followers answer a client now and then, so that their replies are proven.

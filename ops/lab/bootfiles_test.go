@@ -5,15 +5,19 @@ package lab
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"port67/ops/load"
 )
 
 var allFirmware = flag.Bool("all-firmware", false, "TestBootFiles_Firmware also boots UEFI, and behind a relay agent")
@@ -199,6 +203,79 @@ func TestBootFiles(t *testing.T) {
 		return nil
 	}))
 	shows("cluster status", "may not boot from node n1: ", "snponly.efi (no such file or script)")
+}
+
+// The folder and the settings of another TFTP server keep working, and doctor names what does not.
+func TestBootFiles_TheTreeOfAnotherServer(t *testing.T) {
+	const site = `subnets:
+  - {prefix: 10.67.0.0/16, service-address: 10.67.0.67, next-server: NEXT, boot-file-name: /Boot/Loader}
+classes: [{name: phones, test: 'pkt.hardware == "02:67:00:00:00:99"', boot-file-name: phone.cfg}]
+`
+	ctx := t.Context()
+	folders, nodeFiles := bootFolders(t, map[string][]byte{"loader": []byte("loader"), "initrd": nil})
+	for _, dir := range folders {
+		if err := errors.Join(os.Truncate(dir+"/initrd", 40<<20), os.Symlink(dir, dir+"/boot"),
+			os.Symlink("/etc/os-release", dir+"/module"), os.WriteFile(dir+"/private", nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := newBareRig(t, Options{NodeFiles: nodeFiles, Config: strings.Replace(site, "NEXT", "10.67.0.9", 1)})
+	pc, err := r.AddHost(ctx, "pc", LAN, "10.67.0.21/16")
+	r.must(err)
+	fetch := func(url string) error {
+		_, err := pc.Exec(ctx, "curl", "-sSf", "-m", "20", "--noproxy", "*", "-o", "/dev/null", url)
+		return err
+	}
+	apply := func(text string) {
+		file := filepath.Join(t.TempDir(), "dhcp.yaml")
+		r.must(os.WriteFile(file, []byte(text), 0o644))
+		_, err := r.Ctl(ctx, 1, "config", "apply", file, "--yes")
+		r.must(err)
+		r.must(Poll(ctx, "boot file", 30*time.Second, func(context.Context) error {
+			return fetch("tftp://10.67.0.3/loader")
+		}))
+	}
+	doctor := func(want, unwanted string) {
+		t.Helper()
+		out, _ := r.Ctl(ctx, 1, "doctor", "-o", "json")
+		if !regexp.MustCompile(want).MatchString(out) || strings.Contains(out, unwanted) {
+			t.Errorf("doctor: %s\nwant %q without %q", out, want, unwanted)
+		}
+	}
+	if fetch("tftp://10.67.0.3/loader") == nil {
+		t.Error("a subnet that boots from another host is served")
+	}
+	doctor(`n2 has refused a boot file to 10.67.0.21(?s:.*)boot-all-subnets: on`, "phone.cfg")
+	apply("boot-all-subnets: on\n" + strings.Replace(site, "NEXT", "10.67.0.9", 1))
+	doctor(`n3 refuses files in (?s:.*)chmod o\+r(?s:.*)"name": *"private"`, "has refused")
+	apply(strings.Replace(site, "NEXT", "10.67.0.67", 1))
+	for _, url := range []string{
+		"tftp://10.67.0.67/BOOT%5CLOADER", "tftp://10.67.0.3/" + folders[1] + "/module", "http://10.67.0.2:6780/initrd",
+	} {
+		r.must(Poll(ctx, url, 30*time.Second, func(context.Context) error { return fetch(url) }))
+	}
+	doctor(`n1 cannot serve boot files that the configuration names: phone.cfg \(no such`, "differ from")
+}
+
+// The unit's sandbox lets a node serve the usual folders, and doctor explains the folders that it hides.
+//
+//lab:heavy
+func TestBootFiles_Systemd(t *testing.T) {
+	r := newRig(t, Options{Nodes: 1, Members: -1}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1)}})
+	r.must(r.build(t.Context()))
+	o := r.withSystemd(1)
+	o.types(`dpkg --install port67.deb
+		install -d /srv/tftp /var/lib/tftpboot /home/boot
+		for d in /srv/tftp /var/lib/tftpboot /usr/lib /home/boot; do echo in $d >$d/x; chmod 644 $d/x; done
+		ln -s /usr/lib/x /srv/tftp/usr; ln -s ../../var/lib/tftpboot /srv/tftp/var; ln -s /home/boot/x /srv/tftp/home`)
+	o.writes("/etc/port67/node.yaml", "name: n1\ninterfaces: [eth0]\npeer: {listen: '"+o.node.Addr+":6701'}\n"+
+		"allow-slow-disk: true\nboot: {folder: /srv/tftp}\n")
+	o.writes("dhcp.yaml", "next-server: "+o.node.Addr+"\n"+rigConfig)
+	o.types(o.finds(o.types("port67d init --config dhcp.yaml"), `(systemctl enable .*)`))
+	for name, want := range map[string]string{"x": "/srv/tftp", "usr": "/usr/lib", "VAR/X": "/var/lib/tftpboot"} {
+		o.sees("curl -sS -m 20 --noproxy '*' tftp://"+o.node.Addr+"/"+name, "in "+want)
+	}
+	o.sees("dhcpctl doctor", `refuses files in /srv/tftp: home \(.*\n.*cannot see /home`)
 }
 
 // A node that lacks a boot file lets another node answer firmware, but still answers if all nodes lack it.

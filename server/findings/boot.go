@@ -4,37 +4,107 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	adminv1 "port67/proto/admin/v1"
 )
 
-// checkBoot checks that every node has the boot files that the configuration names, and that the nodes have
-// the same files. It reports nothing if no node serves or needs boot files.
+// filesNamedMax is the maximum number of files in the text of a finding.
+const filesNamedMax = 10
+
+// checkBoot checks that every node has the boot files that the configuration names, that it can serve all
+// files in its folder, and that the nodes have the same files. It reports nothing if no node serves or needs
+// boot files.
 func checkBoot(f *Facts, r *Report) {
 	var serving []Node
+	var oldest time.Duration
 	for _, n := range slices.Concat(f.Nodes, f.BootOnly) {
-		b := n.GetBoot()
+		b, name := n.GetBoot(), n.GetNodeName()
 		if b.GetTrouble() != "" {
 			const text = "machines may not boot from node %s: %s"
-			r.Add(Problem, b.GetRemedy(), text, n.GetNodeName(), b.GetTrouble())
+			r.Add(Problem, b.GetRemedy(), text, name, b.GetTrouble())
 			// A node looks at its folder only now and then, so the examination can be the first to know.
 			if r.listed && !slices.ContainsFunc(f.Status.GetProblems().GetAlarms(), func(a *adminv1.Alarm) bool {
-				return a.GetArea() == r.Check && a.GetNode() == n.GetNodeName()
+				return a.GetArea() == r.Check && a.GetNode() == name
 			}) {
-				r.examined(Warning, b.GetRemedy(), text, n.GetNodeName(), b.GetTrouble())
+				r.examined(Warning, b.GetRemedy(), text, name, b.GetTrouble())
 			}
 		}
-		if b.GetTruncated() {
-			r.examined(Warning, "keep only boot programs in boot.folder",
-				"%s of node %s has too many files to compare them", b.GetPath(), n.GetNodeName())
-		} else if b.GetPath() != "" {
-			serving = append(serving, n)
+		if slices.ContainsFunc(b.GetLacking(), func(g *adminv1.BootRefusal) bool {
+			return slices.ContainsFunc(g.GetFiles(), func(file string) bool {
+				return !strings.Contains(b.GetTrouble(), " "+file+" (")
+			})
+		}) {
+			r.bootFiles(b.GetLacking(), "node "+name+" cannot serve boot files that the configuration names")
+		}
+		r.bootFiles(b.GetRefused(), "node "+name+" refuses files in "+b.GetPath())
+		if client := b.GetUnservedClient(); client != "" {
+			r.examined(Warning, "if that machine is to boot from the nodes, set next-server: node for its subnet, "+
+				"or boot-all-subnets: on", "node %s has refused a boot file to %s, because no setting of its subnet "+
+				"names a node as the boot server", name, client)
+		}
+		switch {
+		case b.GetUnfinished() != "":
+			r.examined(Warning, "run dhcpctl doctor again in a few minutes; if the warning stays, keep only boot "+
+				"files in boot.folder", "the files in %s of node %s are not all checked: %s", b.GetPath(), name,
+				b.GetUnfinished())
+		case b.GetTruncated() && hasOldBoot(n):
+			r.examined(Warning, "upgrade the node, or keep only boot programs in boot.folder",
+				"%s of node %s has too many files to compare them", b.GetPath(), name)
+		case b.GetPath() != "":
+			serving, oldest = append(serving, n), max(oldest, b.GetCheckAge().AsDuration())
 		}
 	}
 	if len(serving) == 0 {
 		return
 	}
+	compareBoot(serving, r)
+	note := ""
+	if oldest > 5*time.Second {
+		note = fmt.Sprintf(" %v ago", oldest.Round(time.Second))
+	}
+	if slices.ContainsFunc(serving, hasOldBoot) {
+		note += ", except that nodes of release 0.5.0 do not report the files that they refuse"
+	}
+	r.Fine("%d checked, with the same files%s", len(serving), note)
+}
+
+// hasOldBoot reports whether n describes its folder as release 0.5.0 does.
+func hasOldBoot(n Node) bool { return n.GetBoot().GetCheckAge() == nil }
+
+// bootFiles adds a finding for each remedy in groups.
+func (r *Report) bootFiles(groups []*adminv1.BootRefusal, text string) {
+	byRemedy := map[string][]*adminv1.BootRefusal{}
+	for _, g := range groups {
+		byRemedy[g.GetRemedy()] = append(byRemedy[g.GetRemedy()], g)
+	}
+	for _, remedy := range slices.Sorted(maps.Keys(byRemedy)) {
+		var parts []string
+		named, more := 0, 0
+		for _, g := range byRemedy[remedy] {
+			n := min(len(g.GetFiles()), filesNamedMax-named)
+			if named, more = named+n, more+len(g.GetFiles())-n+int(g.GetOmitted()); n > 0 {
+				parts = append(parts, fileNames(g.GetFiles()[:n])+" ("+g.GetReason()+")")
+			}
+		}
+		if more > 0 {
+			parts = append(parts, fmt.Sprintf("and %d more, see dhcpctl doctor -o json", more))
+		}
+		r.examined(Warning, remedy, "%s: %s", text, strings.Join(parts, "; "))
+		r.Findings[len(r.Findings)-1].BootFiles = byRemedy[remedy]
+	}
+}
+
+// fileNames lists names without their control characters.
+func fileNames(names []string) string {
+	quoted := strconv.Quote(strings.Join(names, ", "))
+	return quoted[1 : len(quoted)-1]
+}
+
+// compareBoot adds a finding for each node whose files differ from those of most nodes.
+func compareBoot(serving []Node, r *Report) {
 	agreeing := func(n Node) (count int) {
 		for _, o := range serving {
 			if len(differing(n, o)) == 0 {
@@ -43,7 +113,12 @@ func checkBoot(f *Facts, r *Report) {
 		}
 		return count
 	}
-	usual := slices.MaxFunc(serving, func(a, b Node) int { return agreeing(a) - agreeing(b) })
+	// A node of release 0.5.0 can agree with two nodes that differ, so later nodes are the standard.
+	current := slices.DeleteFunc(slices.Clone(serving), hasOldBoot)
+	if len(current) < 2 {
+		current = serving
+	}
+	usual := slices.MaxFunc(current, func(a, b Node) int { return agreeing(a) - agreeing(b) })
 	for _, n := range serving {
 		if names := differing(n, usual); len(names) > 0 {
 			if len(names) > 3 {
@@ -51,16 +126,21 @@ func checkBoot(f *Facts, r *Report) {
 			}
 			r.examined(Warning, "install the same boot files on all nodes",
 				"the boot files in %s of node %s differ from those of node %s: %s", n.GetBoot().GetPath(),
-				n.GetNodeName(), usual.GetNodeName(), strings.Join(names, ", "))
+				n.GetNodeName(), usual.GetNodeName(), fileNames(names))
 		}
 	}
-	r.Fine("%d checked, with the same files", len(serving))
 }
 
 // differing returns the names of the files that differ between two nodes, or that only one node has.
 func differing(a, b Node) []string {
-	x, y := a.GetBoot().GetDigests(), b.GetBoot().GetDigests()
+	x, y := a.GetBoot().GetContents(), b.GetBoot().GetContents()
+	if hasOldBoot(a) || hasOldBoot(b) {
+		x, y = a.GetBoot().GetDigests(), b.GetBoot().GetDigests()
+	}
 	names := slices.AppendSeq(slices.Collect(maps.Keys(x)), maps.Keys(y))
+	names = slices.DeleteFunc(names, func(name string) bool { // Release 0.5.0 lists the kubelet's own folders.
+		return x[name] == y[name] || strings.Contains("/"+name, "/..") || strings.Contains(name, `\`)
+	})
 	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return x[name] == y[name] })
+	return slices.Compact(names)
 }

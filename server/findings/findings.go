@@ -49,6 +49,8 @@ type Finding struct {
 	LinkAddress, SuggestedPrefix string
 	// Alarm is the alarm that the finding shows, or nil if a check has made the finding.
 	Alarm *adminv1.Alarm
+	// BootFiles lists all boot files that the finding is about. Text names only the first.
+	BootFiles []*adminv1.BootRefusal
 }
 
 // Facts is the input of the checks.

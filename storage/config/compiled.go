@@ -44,6 +44,8 @@ type Compiled struct {
 	Boots     bool
 	BootFiles []string
 
+	bootSources []bootSource
+
 	definitions *option.Definitions          // set if there are templates
 	labelled    map[reservation.Label]string // the Named classes of labels
 
@@ -111,6 +113,8 @@ type CompiledSubnet struct {
 	Number   int
 	Pools    []*CompiledPool // in file order, exclusions and reserved addresses cut out
 	Reserved []*CompiledReservation
+
+	bootServers [][]string // the servers that its settings name; subnets share the inner slices
 
 	of      *CompiledSubnet // for a delegating subnet, the subnet that owns the pool
 	around  *CompiledSubnet // the delegating subnet that contains this subnet
@@ -232,6 +236,7 @@ func compile(c *Config) *Compiled {
 	out.compileZones()
 	out.compileNames()
 	out.compileBoot()
+	out.compileBootSources()
 	return out
 }
 

@@ -24,6 +24,7 @@
 //	bootp.go relay.go serverid.go   BOOTP clients; relay agents; shared server identifiers
 //	template.go label.go boot.go    placeholders; labels as classes; boot scripts and next-server: node
 //	script.go                       a boot script as one machine gets it
+//	bootsource.go                   the boot servers of each subnet, and their files
 //	leasetime.go                    lease times, T1 and T2
 //	layout.go limits.go             client identity, reply layout, probes; rate limits and quotas
 //	validate.go validateoption.go   validation, in addition to the checks in the files above
@@ -75,6 +76,7 @@ type Config struct {
 	OptionDefinitions []OptionDefinition `json:"option_definitions,omitempty"`
 	OptionSpaces      []OptionSpace      `json:"option_spaces,omitempty"`
 	BootScripts       []BootScript       `json:"boot_scripts,omitempty"` // sorted by name
+	BootAllSubnets    bool               `json:"boot_all_subnets,omitempty"`
 	Classes           []Class            `json:"classes,omitempty"`
 	// Deny lists classes whose clients are not answered, as if each class had Ignore set (V4-088).
 	Deny []string `json:"deny,omitempty"`

@@ -165,6 +165,7 @@ var topKeys = slices.Concat(
 			},
 		},
 		bootScriptsKey,
+		bootAllSubnetsKey,
 		{
 			Key: Key{Name: "classes", Text: "Classes of clients. Classes control which clients may use " +
 				"shared networks, subnets, pools and options, and can have their own settings.\n" +

@@ -518,6 +518,11 @@ boot-scripts:
     #!ipxe
     chain http://images.example.org/{{label.image}}.ipxe?host={{hostname}}
 
+# Serve boot files and scripts to all subnets. Otherwise the nodes serve only subnets whose settings can send a
+# client to a node. Use this key if clients learn the boot server in another way, such as from a proxy DHCP server.
+# Default: off.
+boot-all-subnets: off
+
 # Classes of clients. Classes control which clients may use shared networks, subnets, pools and options, and can
 # have their own settings.
 #

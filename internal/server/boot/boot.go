@@ -56,7 +56,7 @@ func Decide(v storage.View, r Request) Answer {
 			m.Reservation, _ = sub.ReservationAt(r.From)
 		}
 	}
-	a := For(c, &m, r.Name)
+	a := For(c, &m, r.Name, v.Nodes()...)
 	script := !a.Stranger && c.Script(r.Name) != nil
 	a.Early, a.Stranger = script && (!leased || r.Outdated), a.Stranger && !leased
 	if script && r.Outdated {
@@ -68,10 +68,10 @@ func Decide(v storage.View, r Request) Answer {
 }
 
 // For is Decide for a machine that is already known.
-func For(c *config.Compiled, m *config.Machine, name string) Answer {
+func For(c *config.Compiled, m *config.Machine, name string, nodes ...storage.Node) Answer {
 	a := Answer{Hardware: m.Hardware}
-	if sub, ok := c.SubnetOf(m.Address); !ok || !sub.Boots {
-		a.Stranger, a.Refusal = true, errors.New("its subnet uses neither next-server: node nor {{node}}")
+	if err := admit(c, m, nodes); err != nil {
+		a.Stranger, a.Refusal = true, err
 	} else if s := c.Script(name); s != nil {
 		a.Script, a.Refusal = fill(sub, s, m)
 	}

@@ -53,7 +53,7 @@ subnets:
 		{"10.67.0.5", "t", "fixed, <nil>, early true"},
 		{"10.67.0.22", "t", ", no reservation, so no hostname, early true"},
 		{"10.67.0.22", "file", ", <nil>, early false"},
-		{"10.68.0.5", "file", ", its subnet uses neither next-server: node nor {{node}}, early false"},
+		{"10.68.0.5", "file", ", " + boot.ErrNotServed.Error() + ", early false"},
 	} {
 		c.Read(func(v storage.View) {
 			a := boot.Decide(v, boot.Request{From: netip.MustParseAddr(test.from), Name: test.name})

@@ -1,23 +1,57 @@
 package bootserver
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
+	"net"
+	"net/netip"
+	"slices"
 	"strings"
 	"sync"
-	"syscall"
+	"sync/atomic"
+	"time"
 
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"port67/internal/server/boot"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
+	"port67/storage/config"
 )
 
-// listedMax is the maximum number of entries of a folder that are compared between nodes.
-const listedMax = 4096
+const (
+	// surveyWait is the time for which Folder waits for a survey. Other nodes wait 5 s for the answer.
+	surveyWait = 2 * time.Second
+	// recent is the time for which a finished survey and a refused client are reported.
+	recent = 15 * time.Minute
+)
+
+var errEmpty = errors.New("empty")
+
+// folder holds what a Server remembers about boot.folder.
+type folder struct {
+	secrets  secrets
+	listings listings
+	unserved atomic.Pointer[unserved]
+
+	mu       sync.Mutex
+	running  *survey // nil if none runs
+	finished *survey // nil before the first has ended
+}
+
+// unserved is a request that boot-all-subnets would have admitted.
+type unserved struct {
+	boot.Request
+	at time.Time
+}
+
+// noteUnserved remembers q for Folder, because a client without a lease leaves no other record.
+func (f *folder) noteUnserved(q boot.Request, a boot.Answer) {
+	if errors.Is(a.Refusal, boot.ErrNotServed) {
+		f.unserved.Store(&unserved{q, time.Now()})
+	}
+}
 
 // findTrouble returns why machines cannot boot from this node, and the remedy. Both are empty if the node has
 // the files that the configuration names.
@@ -33,24 +67,15 @@ func (s *Server) findTrouble() (trouble, remedy string) {
 		return "the configuration sends machines to this node for their boot files, but the node serves none",
 			"set boot.folder in the node file, and restart the node"
 	}
-	if len(names) == 0 {
-		return "", ""
-	}
 	return s.lacking(names)
 }
 
 // lacking is findTrouble for the files with these names.
 func (s *Server) lacking(names []string) (trouble, remedy string) {
 	var lacks []string
-	secret := inodesOf(s.opt.Secrets)
 	for _, name := range names {
-		f, size, err := openFile(s.opt.Folder, name, secret)
-		if err != nil {
+		if err := s.try(name); err != nil {
 			lacks = append(lacks, name+" ("+err.Error()+")")
-			continue
-		}
-		if _ = f.Close(); size == 0 { // The remains of a failed copy. Other files may be empty.
-			lacks = append(lacks, name+" (empty)")
 		}
 	}
 	if len(lacks) == 0 {
@@ -60,67 +85,86 @@ func (s *Server) lacking(names []string) (trouble, remedy string) {
 		lacks = append(lacks[:3], fmt.Sprintf("and %d more", len(lacks)-3))
 	}
 	return "the configuration names boot files that the node cannot serve: " + strings.Join(lacks, ", "),
-		"copy the files to " + s.opt.Folder + ", and make them readable for everybody; boot.folder must be " +
-			"outside the data folder"
+		s.copyRemedy()
 }
 
-// digests caches the hashes of the files in the folder.
-type digests struct {
-	mu    sync.Mutex
-	known map[version]string
+func (s *Server) copyRemedy() string {
+	return "copy the files to " + s.opt.Folder + ", and make them readable for everybody; boot.folder must be " +
+		"outside the data folder"
 }
 
-// version identifies the contents of a file. Unlike the modification time, ctime cannot be set.
-type version struct {
-	device, inode uint64
-	size          int64
-	changed       syscall.Timespec
+// try returns why a machine cannot boot from a file of the configuration.
+func (s *Server) try(name string) error {
+	f, size, err := s.open(name)
+	if err != nil {
+		return err
+	}
+	if _ = f.Close(); size == 0 { // The remains of a failed copy. Other files may be empty.
+		return errEmpty
+	}
+	return nil
+}
+
+// wanted returns the files that the configuration tells clients to fetch from this node, in whatever way.
+func (s *Server) wanted() []string {
+	var c *config.Compiled
+	if s.opt.Read(func(v storage.View) { c = v.Config() }); c == nil || s.opt.Witness {
+		return nil
+	}
+	own, _ := net.InterfaceAddrs() // After an error, only the service addresses count.
+	return c.BootFilesAt(func(a netip.Addr) bool {
+		return c.IsSharedIdentifier(a) || slices.ContainsFunc(own, func(o net.Addr) bool {
+			n, ok := o.(*net.IPNet)
+			return ok && n.IP.Equal(a.AsSlice())
+		})
+	})
 }
 
 // Folder describes the files of this node. It returns nil if the node neither has nor needs a folder.
 func (s *Server) Folder() *adminv1.BootFolder {
-	out := &adminv1.BootFolder{Path: s.opt.Folder, Digests: map[string]string{}}
-	if out.Trouble, out.Remedy = s.check(); out.GetPath() == "" {
-		if out.GetTrouble() == "" {
-			return nil
-		}
-		return out
-	}
-	d := &s.digests
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	seen, entries, secret := map[version]string{}, 0, inodesOf(s.opt.Secrets)
-	// A part that cannot be read is left out, and so shows as a difference.
-	_ = fs.WalkDir(os.DirFS(s.opt.Folder), ".", func(name string, entry fs.DirEntry, _ error) error {
-		if entries++; entries > listedMax {
-			out.Truncated = true
-			return fs.SkipAll
-		}
-		f, _, err := openFile(s.opt.Folder, name, secret)
-		if _, private := errors.AsType[withheld](err); private && entry != nil && entry.IsDir() {
-			return fs.SkipDir
-		} else if err == nil {
-			defer f.Close()
-			out.Digests[strings.ToValidUTF8(name, "?")] = d.of(f.File, seen)
-		}
+	out := &adminv1.BootFolder{}
+	if s.opt.Folder != "" {
+		out = s.surveyed(surveyWait)
+	} else if trouble, _ := s.check(); trouble == "" {
 		return nil
-	})
-	d.known = seen
+	}
+	out.Path = s.opt.Folder
+	out.Trouble, out.Remedy = s.Trouble()
+	if u := s.folder.unserved.Load(); u != nil && time.Since(u.at) < recent &&
+		errors.Is(s.decide(u.Request).Refusal, boot.ErrNotServed) {
+		out.UnservedClient = u.From.String()
+	}
 	return out
 }
 
-// of returns the beginning of the hash of f, and adds it to seen.
-func (d *digests) of(f *os.File, seen map[version]string) string {
-	var st syscall.Stat_t
-	if syscall.Fstat(int(f.Fd()), &st) != nil {
-		return ""
+// surveyed starts a survey, unless one runs. If the survey takes longer than wait, it continues, and the
+// result is that of a recent survey, or else the part that is known.
+func (s *Server) surveyed(wait time.Duration) *adminv1.BootFolder {
+	f := &s.folder
+	f.mu.Lock()
+	if f.running == nil {
+		f.running = newSurvey(s, f.finished)
+		go func(v *survey) {
+			v.run()
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.running, f.finished = nil, v
+			close(v.done)
+		}(f.running)
 	}
-	v := version{st.Dev, st.Ino, st.Size, st.Ctim}
-	if seen[v] = d.known[v]; seen[v] == "" {
-		h := sha256.New()
-		if _, err := io.Copy(h, f); err == nil {
-			seen[v] = hex.EncodeToString(h.Sum(nil)[:8])
-		}
+	v := f.running
+	f.mu.Unlock()
+	select {
+	case <-v.done:
+	case <-time.After(wait):
 	}
-	return seen[v]
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	// A survey that has listed the folder and still reads files has found changes, so older results are wrong.
+	if last := f.finished; last != nil && time.Since(last.began) < recent && !v.listed.Load() {
+		v = last
+	}
+	out := proto.CloneOf(v.result.Load())
+	out.CheckAge = durationpb.New(time.Since(v.began))
+	return out
 }

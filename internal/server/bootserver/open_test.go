@@ -9,13 +9,17 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"port67/internal/server/boot"
+	"port67/storage"
+	"port67/storage/config"
 )
 
 // put writes a file with a mode, whatever the umask is.
@@ -56,7 +60,7 @@ func TestServer_SendsOnlyPublicFiles(t *testing.T) {
 			t.Errorf("%s: %q, %v; want it refused with %q", name, got, last, want)
 		}
 	}
-	if got := slices.Sorted(maps.Keys(s.Folder().GetDigests())); !slices.Equal(got, public) {
+	if got := slices.Sorted(maps.Keys(s.Folder().GetContents())); !slices.Equal(got, public) {
 		t.Errorf("the node reports the files %v, want %v", got, public)
 	}
 }
@@ -95,6 +99,7 @@ func TestOpenFile_ChecksWhatItOpens(t *testing.T) {
 		put(t, name, mode)
 	}
 	must(t, os.Chmod("closed", 0o700))
+	s := over(".")
 	var swapping sync.WaitGroup
 	defer swapping.Wait()
 	swapping.Go(func() {
@@ -108,13 +113,119 @@ func TestOpenFile_ChecksWhatItOpens(t *testing.T) {
 	})
 	for range 5000 {
 		for _, name := range []string{"a", "b/f"} {
-			if f, _, err := openFile(".", name, nil); err == nil {
+			if f, _, err := s.open(name); err == nil {
 				got, err := io.ReadAll(f)
 				if must(t, errors.Join(err, f.Close())); string(got) != name {
 					t.Fatalf("%s gave the file %s", name, got)
 				}
 			}
 		}
+	}
+}
+
+// over returns a server without sockets.
+func over(folder string, secrets ...Secret) *Server {
+	return New(Options{
+		Folder: folder, Secrets: secrets, Log: slog.New(slog.DiscardHandler), Read: func(func(storage.View)) {},
+	})
+}
+
+// publicDir returns a folder that everybody can reach.
+func publicDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("/tmp", "boot")
+	must(t, errors.Join(err, os.Chmod(dir, 0o755)))
+	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
+	return dir
+}
+
+// read returns the contents of a requested file, or the reason for its refusal.
+func read(t *testing.T, s *Server, name string) string {
+	t.Helper()
+	f, _, err := s.open(config.BootFileName(name))
+	if err != nil {
+		return err.Error()
+	}
+	got, err := io.ReadAll(f)
+	must(t, errors.Join(err, f.Close()))
+	return string(got)
+}
+
+func TestOpen_ServesTheTreeOfAnotherServer(t *testing.T) {
+	dir := publicDir(t)
+	t.Chdir(dir)
+	for _, name := range []string{
+		"home/tftp/a", "home/tftp/d/e/f", "home/tftp/d/g", "home/tftp/Boot/BCD", "home/tftp/boot/x", "home/notes",
+		"home/tftp/twin", "home/tftp/TWIN", "home/tftp/Wim", "usr/lib/m.c32", "usr/other", "data/key",
+	} {
+		put(t, name, 0o644)
+	}
+	put(t, "usr/private", 0o640)
+	must(t, errors.Join(os.Chmod("home", 0o750), os.Symlink("home/tftp", "alias"), os.Link("data/key", "usr/hard")))
+	for name, target := range map[string]string{
+		"full": dir + "/usr/lib/m.c32", "up": "../../usr/lib/m.c32", "lib": dir + "/usr/lib", "e": "d/e", "WIM": "Wim",
+		"own": dir + "/home/tftp/d", "rooted": "/d/g", "notes": "../notes", "back": dir + "/home/tftp/../notes",
+		"private": dir + "/usr/private", "key": dir + "/data/key", "hard": dir + "/usr/hard", "top": dir,
+		"proc": "/proc/self/status", "sys": "/sys/kernel", "null": "/dev/null", "case": "A",
+	} {
+		must(t, os.Symlink(target, "home/tftp/"+name))
+	}
+	s := over(dir+"/alias", Secret{"the data folder", dir + "/data"})
+	const out, closed = "leads out", `enter the folder "home"`
+	for name, want := range map[string]string{
+		"full": "usr/lib/m.c32", "up": "usr/lib/m.c32", "lib/m.c32": "usr/lib/m.c32", "own/g": "home/tftp/d/g",
+		"rooted": "home/tftp/d/g", dir + "/alias/d/g": "home/tftp/d/g", "d/../a": "home/tftp/a",
+		"e/../g": "home/tftp/d/g", "own/../a": "home/tftp/a",
+
+		`\boot\bcd`: "home/tftp/Boot/BCD", `\BOOT\X`: "home/tftp/boot/x", "LIB/M.C32": "usr/lib/m.c32",
+		"D/../A": "home/tftp/a", "twin": "home/tftp/twin", "TWIN": "home/tftp/TWIN", "wim": "home/tftp/Wim",
+		"Twin": `both "TWIN" and "twin" fit`, "case": "no such", "PRIVATE": "(mode 0640)",
+
+		"../notes": out, "lib/../other": out, "LIB/../other": "no such", "own/../../notes": out,
+		"top/home/tftp/../../usr/other": out, dir + "/alias/../usr/other": out, dir + "/usr/other": "no such",
+
+		"notes": closed, "back": closed, "top/home/notes": closed, "private": "(mode 0640)", "key": "data folder",
+		"hard": "data folder", "top/data/key": "data folder", "proc": "/proc or /sys", "sys/notes": "/proc or /sys",
+		"null": "not a regular",
+	} {
+		if got := read(t, s, name); !strings.Contains(got, want) {
+			t.Errorf("%s: %q, want %q", name, got, want)
+		}
+	}
+}
+
+// The lists of secrets and of names are kept between requests, but never beyond a change.
+func TestOpen_NoticesChanges(t *testing.T) {
+	dir := t.TempDir()
+	put(t, dir+"/boot/a", 0o644)
+	put(t, dir+"/data/raft/old", 0o644)
+	s := over(dir+"/boot", Secret{"the data folder", dir + "/data"})
+	for end := time.Now().Add(30 * time.Second); ; {
+		before := s.folder.secrets.last.Load()
+		if read(t, s, "new"); before == s.folder.secrets.last.Load() && len(s.folder.listings.known) > 0 {
+			break
+		} else if time.Now().After(end) {
+			t.Fatal("every request lists the folders")
+		}
+	}
+	put(t, dir+"/data/raft/new", 0o644)
+	must(t, os.Link(dir+"/data/raft/new", dir+"/boot/NEW"))
+	if got := read(t, s, "new"); !strings.Contains(got, "belongs to the data folder") {
+		t.Errorf("got %q, want the new file found and refused", got)
+	}
+}
+
+func BenchmarkOpen_Miss(b *testing.B) {
+	dir := b.TempDir()
+	for _, sub := range []string{"/boot/pxelinux.cfg/", "/data/"} {
+		for i := range 5000 {
+			if err := errors.Join(os.MkdirAll(dir+sub, 0o755), os.WriteFile(dir+sub+strconv.Itoa(i), nil, 0o644)); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	s := over(dir+"/boot", Secret{"the data folder", dir + "/data"})
+	for b.Loop() {
+		_, _, _ = s.open("pxelinux.cfg/0A430015")
 	}
 }
 

@@ -1,11 +1,14 @@
 package bootserver
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // Secret is a file, or a folder with all its contents, that a node never sends.
@@ -22,39 +25,97 @@ func inodeOf(info fs.FileInfo) inode {
 	return inode{st.Dev, st.Ino}
 }
 
+// version identifies the contents of a file or a folder. Unlike the modification time, ctime cannot be set.
+type version struct {
+	inode
+	size    int64
+	changed syscall.Timespec
+}
+
+// versionOf returns the zero version for nil.
+func versionOf(info fs.FileInfo) version {
+	if info == nil {
+		return version{}
+	}
+	return version{inodeOf(info), info.Size(), info.Sys().(*syscall.Stat_t).Ctim}
+}
+
+// settled reports whether the next change gives another version. The clock of a file system advances in steps
+// of some milliseconds, or of whole seconds.
+func (v version) settled() bool {
+	age := time.Since(time.Unix(v.changed.Unix())).Abs()
+	return age > 2*time.Second || age > 50*time.Millisecond && v.changed.Nsec != 0
+}
+
 // inodes maps the files and folders of secrets to their Secret.What.
 type inodes map[inode]string
-
-// inodesOf returns the current files and folders of secrets. Those that the node cannot reach are left out.
-func inodesOf(secrets []Secret) inodes {
-	all := inodes{}
-	for _, s := range secrets {
-		if all.add(s.Path, s.What) {
-			_ = fs.WalkDir(os.DirFS(s.Path), ".", func(name string, _ fs.DirEntry, _ error) error {
-				all.add(filepath.Join(s.Path, name), s.What)
-				return nil
-			})
-		}
-	}
-	return all
-}
-
-// add adds the target of path, and reports whether the target is a folder.
-func (all inodes) add(path, what string) (isFolder bool) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return false
-	}
-	all[inodeOf(info)] = what
-	return info.IsDir()
-}
 
 // check returns an error if a file or a folder is a secret.
 func (all inodes) check(info fs.FileInfo) error {
 	if what, ok := all[inodeOf(info)]; ok {
-		return withheld("it belongs to " + what + ", which the node never sends")
+		return withheld{
+			"it belongs to " + what + ", which the node never sends", "keep the boot files in a folder of their own",
+		}
 	}
 	return nil
+}
+
+// secrets caches the inodes of the secrets.
+type secrets struct{ last atomic.Pointer[secretList] }
+
+// secretList is the result of one listing. It never changes afterwards.
+type secretList struct {
+	inodes
+	// watched has the versions of the paths at which the list can change: the secrets themselves, and the
+	// folders and links in them.
+	watched map[string]version
+	expires time.Time // because a mount changes no version
+}
+
+// current returns the files and folders of all secrets. Those that the node cannot reach are left out.
+func (c *secrets) current(all []Secret) inodes {
+	if l := c.last.Load(); l != nil && l.holds() {
+		return l.inodes
+	}
+	l := &secretList{inodes{}, map[string]version{}, time.Now().Add(10 * time.Second)}
+	for _, s := range all {
+		if s.Path != "" && l.add(s.Path, s.What, true) {
+			_ = fs.WalkDir(os.DirFS(s.Path), ".", func(name string, entry fs.DirEntry, err error) error {
+				if err != nil && !errors.Is(err, fs.ErrPermission) {
+					l.expires = time.Time{}
+				} else if entry != nil {
+					l.add(filepath.Join(s.Path, name), s.What, !entry.Type().IsRegular())
+				}
+				return nil
+			})
+		}
+	}
+	c.last.Store(l)
+	return l.inodes
+}
+
+// add adds the target of path, and reports whether the target is a folder.
+func (l *secretList) add(path, what string, watch bool) (isFolder bool) {
+	info, _ := os.Stat(path)
+	if watch {
+		if l.watched[path] = versionOf(info); !l.watched[path].settled() {
+			l.expires = time.Time{}
+		}
+	}
+	if info != nil {
+		l.inodes[inodeOf(info)] = what
+	}
+	return info != nil && info.IsDir()
+}
+
+// holds reports whether another listing would give the same result.
+func (l *secretList) holds() bool {
+	for path, v := range l.watched {
+		if info, _ := os.Stat(path); versionOf(info) != v {
+			return false
+		}
+	}
+	return time.Now().Before(l.expires)
 }
 
 // Overlaps returns a warning for each secret that is in a boot folder, or contains it. folder may be empty.

@@ -83,7 +83,7 @@ type Server struct {
 	decide  func(boot.Request) boot.Answer
 	sockets // of the default VRF
 	fetches fetches
-	digests digests
+	folder  folder
 	trouble atomic.Pointer[[2]string] // the latest result of check
 	closed  atomic.Bool               // the ports could not be opened
 
@@ -189,6 +189,7 @@ func (s *Server) serve(ctx context.Context, r request, send func(io.ReadSeeker, 
 	from := r.from.Unmap().WithZone("")
 	q := boot.Request{From: from, Node: r.to.Unmap(), Name: config.BootFileName(r.path)}
 	a := s.decide(q)
+	s.folder.noteUnserved(q, a)
 	if a.Stranger { // Strangers must not displace the records of machines.
 		s.opt.Count(r.protocol, refused)
 		s.opt.Log.Debug("boot file refused", "client", from, "reason", a.Refusal)

@@ -21,6 +21,11 @@ func newNames() map[string]string {
 		"port67/cluster.Status.DisksFull":             "an alias of the previous name",
 		"port67/server/admin.ClusterStatus.DisksFull": "an alias of the previous name",
 
+		"port67/storage/config.Config.BootAllSubnets":  "every key of the configuration is a field",
+		"port67/storage/config.CompiledSubnet.BootsAt": "only this package sees the options for classes",
+		"port67/storage/config.Compiled.BootFilesAt":   "only this package sees the options for classes",
+		"port67/server/findings.Finding.BootFiles":     "dhcpctl and the API list the files that the text omits",
+
 		"port67/server.Server.Arrived":                    "cmd/port67d connects listener and server",
 		"port67/server/admin/admintest.Explainer.Arrived": "it embeds the server",
 		"port67/server/exchange.Peers.ReportedSince":      "only this table has the notices of other nodes",

@@ -4352,15 +4352,32 @@ type BootFolder struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// path is empty if the node file has no boot.folder.
 	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
-	// digests has the beginning of the SHA-256 hash of each file that the node can serve, by name.
+	// digests has the beginning of the SHA-256 hash of each file that every release can serve, by name. It lacks
+	// files of more than 32 MiB, files behind a link to a folder, and links that are absolute or leave the folder.
 	Digests map[string]string `protobuf:"bytes,2,rep,name=digests,proto3" json:"digests,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// truncated is true if the folder has too many files, so that digests has only the first.
+	// truncated is true if digests is incomplete, usually because the folder has too many files.
 	Truncated bool `protobuf:"varint,3,opt,name=truncated,proto3" json:"truncated,omitempty"`
 	// trouble says why machines cannot boot from the node, and remedy says what to do. Both may be empty.
-	Trouble       string `protobuf:"bytes,4,opt,name=trouble,proto3" json:"trouble,omitempty"`
-	Remedy        string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Trouble string `protobuf:"bytes,4,opt,name=trouble,proto3" json:"trouble,omitempty"`
+	Remedy  string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// check_age is the time since the node began the check that gave these results. It is unset for release 0.5.0,
+	// which has none of the following fields.
+	CheckAge *durationpb.Duration `protobuf:"bytes,6,opt,name=check_age,json=checkAge,proto3" json:"check_age,omitempty"`
+	// contents has a digest for each file that the node can serve, by name. If there are too many files, it has
+	// one digest for each folder instead, and the names end with a slash.
+	Contents map[string]string `protobuf:"bytes,7,rep,name=contents,proto3" json:"contents,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// unfinished says why the check is incomplete. If it is set, contents is empty.
+	Unfinished string `protobuf:"bytes,8,opt,name=unfinished,proto3" json:"unfinished,omitempty"`
+	// refused lists the files in the folder that the node refuses.
+	Refused []*BootRefusal `protobuf:"bytes,9,rep,name=refused,proto3" json:"refused,omitempty"`
+	// lacking lists the files that the configuration tells clients to fetch from the node, and that the node
+	// cannot serve.
+	Lacking []*BootRefusal `protobuf:"bytes,10,rep,name=lacking,proto3" json:"lacking,omitempty"`
+	// unserved_client is the address of the last client that asked for a boot file in the last 15 minutes, and
+	// that only boot-all-subnets would admit. It is empty if there is no such client.
+	UnservedClient string `protobuf:"bytes,11,opt,name=unserved_client,json=unservedClient,proto3" json:"unserved_client,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *BootFolder) Reset() {
@@ -4426,6 +4443,119 @@ func (x *BootFolder) GetRemedy() string {
 		return x.Remedy
 	}
 	return ""
+}
+
+func (x *BootFolder) GetCheckAge() *durationpb.Duration {
+	if x != nil {
+		return x.CheckAge
+	}
+	return nil
+}
+
+func (x *BootFolder) GetContents() map[string]string {
+	if x != nil {
+		return x.Contents
+	}
+	return nil
+}
+
+func (x *BootFolder) GetUnfinished() string {
+	if x != nil {
+		return x.Unfinished
+	}
+	return ""
+}
+
+func (x *BootFolder) GetRefused() []*BootRefusal {
+	if x != nil {
+		return x.Refused
+	}
+	return nil
+}
+
+func (x *BootFolder) GetLacking() []*BootRefusal {
+	if x != nil {
+		return x.Lacking
+	}
+	return nil
+}
+
+func (x *BootFolder) GetUnservedClient() string {
+	if x != nil {
+		return x.UnservedClient
+	}
+	return ""
+}
+
+// BootRefusal lists boot files that a node cannot serve for the same reason.
+type BootRefusal struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Reason string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	Remedy string                 `protobuf:"bytes,2,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// files has the names, relative to boot.folder.
+	Files []string `protobuf:"bytes,3,rep,name=files,proto3" json:"files,omitempty"`
+	// omitted is the number of further files, whose names do not fit into the message.
+	Omitted       uint32 `protobuf:"varint,4,opt,name=omitted,proto3" json:"omitted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BootRefusal) Reset() {
+	*x = BootRefusal{}
+	mi := &file_admin_v1_cluster_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BootRefusal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BootRefusal) ProtoMessage() {}
+
+func (x *BootRefusal) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_cluster_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BootRefusal.ProtoReflect.Descriptor instead.
+func (*BootRefusal) Descriptor() ([]byte, []int) {
+	return file_admin_v1_cluster_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *BootRefusal) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *BootRefusal) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *BootRefusal) GetFiles() []string {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *BootRefusal) GetOmitted() uint32 {
+	if x != nil {
+		return x.Omitted
+	}
+	return 0
 }
 
 var File_admin_v1_cluster_proto protoreflect.FileDescriptor
@@ -4745,17 +4875,34 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"@\n" +
 	"\x13RestartNodeResponse\x12)\n" +
-	"\x04node\x18\x01 \x01(\v2\x15.port67.admin.v1.NodeR\x04node\"\xf0\x01\n" +
+	"\x04node\x18\x01 \x01(\v2\x15.port67.admin.v1.NodeR\x04node\"\xe5\x04\n" +
 	"\n" +
 	"BootFolder\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12B\n" +
 	"\adigests\x18\x02 \x03(\v2(.port67.admin.v1.BootFolder.DigestsEntryR\adigests\x12\x1c\n" +
 	"\ttruncated\x18\x03 \x01(\bR\ttruncated\x12\x18\n" +
 	"\atrouble\x18\x04 \x01(\tR\atrouble\x12\x16\n" +
-	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x1a:\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x126\n" +
+	"\tcheck_age\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bcheckAge\x12E\n" +
+	"\bcontents\x18\a \x03(\v2).port67.admin.v1.BootFolder.ContentsEntryR\bcontents\x12\x1e\n" +
+	"\n" +
+	"unfinished\x18\b \x01(\tR\n" +
+	"unfinished\x126\n" +
+	"\arefused\x18\t \x03(\v2\x1c.port67.admin.v1.BootRefusalR\arefused\x126\n" +
+	"\alacking\x18\n" +
+	" \x03(\v2\x1c.port67.admin.v1.BootRefusalR\alacking\x12'\n" +
+	"\x0funserved_client\x18\v \x01(\tR\x0eunservedClient\x1a:\n" +
 	"\fDigestsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*j\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
+	"\rContentsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"m\n" +
+	"\vBootRefusal\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x16\n" +
+	"\x06remedy\x18\x02 \x01(\tR\x06remedy\x12\x14\n" +
+	"\x05files\x18\x03 \x03(\tR\x05files\x12\x18\n" +
+	"\aomitted\x18\x04 \x01(\rR\aomitted*j\n" +
 	"\bNodeRole\x12\x19\n" +
 	"\x15NODE_ROLE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10NODE_ROLE_LEADER\x10\x01\x12\x16\n" +
@@ -4810,7 +4957,7 @@ func file_admin_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_admin_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_admin_v1_cluster_proto_goTypes = []any{
 	(NodeRole)(0),                      // 0: port67.admin.v1.NodeRole
 	(TroubleKind)(0),                   // 1: port67.admin.v1.TroubleKind
@@ -4877,22 +5024,24 @@ var file_admin_v1_cluster_proto_goTypes = []any{
 	(*RestartNodeRequest)(nil),         // 62: port67.admin.v1.RestartNodeRequest
 	(*RestartNodeResponse)(nil),        // 63: port67.admin.v1.RestartNodeResponse
 	(*BootFolder)(nil),                 // 64: port67.admin.v1.BootFolder
-	nil,                                // 65: port67.admin.v1.BootFolder.DigestsEntry
-	(*durationpb.Duration)(nil),        // 66: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 67: google.protobuf.Timestamp
-	(*ListAlarmsResponse)(nil),         // 68: port67.admin.v1.ListAlarmsResponse
-	(*GetActivityRequest)(nil),         // 69: port67.admin.v1.GetActivityRequest
-	(*GetActivityResponse)(nil),        // 70: port67.admin.v1.GetActivityResponse
+	(*BootRefusal)(nil),                // 65: port67.admin.v1.BootRefusal
+	nil,                                // 66: port67.admin.v1.BootFolder.DigestsEntry
+	nil,                                // 67: port67.admin.v1.BootFolder.ContentsEntry
+	(*durationpb.Duration)(nil),        // 68: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 69: google.protobuf.Timestamp
+	(*ListAlarmsResponse)(nil),         // 70: port67.admin.v1.ListAlarmsResponse
+	(*GetActivityRequest)(nil),         // 71: port67.admin.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),        // 72: port67.admin.v1.GetActivityResponse
 }
 var file_admin_v1_cluster_proto_depIdxs = []int32{
 	0,  // 0: port67.admin.v1.Node.role:type_name -> port67.admin.v1.NodeRole
-	66, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
+	68, // 1: port67.admin.v1.Node.last_seen:type_name -> google.protobuf.Duration
 	1,  // 2: port67.admin.v1.Node.trouble_kind:type_name -> port67.admin.v1.TroubleKind
 	2,  // 3: port67.admin.v1.GetStatusResponse.nodes:type_name -> port67.admin.v1.Node
-	67, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
-	66, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
+	69, // 4: port67.admin.v1.GetStatusResponse.recovery_end_time:type_name -> google.protobuf.Timestamp
+	68, // 5: port67.admin.v1.GetStatusResponse.answer_time:type_name -> google.protobuf.Duration
 	16, // 6: port67.admin.v1.GetStatusResponse.impairments:type_name -> port67.admin.v1.Impairment
-	68, // 7: port67.admin.v1.GetStatusResponse.problems:type_name -> port67.admin.v1.ListAlarmsResponse
+	70, // 7: port67.admin.v1.GetStatusResponse.problems:type_name -> port67.admin.v1.ListAlarmsResponse
 	5,  // 8: port67.admin.v1.GetStatusResponse.devices:type_name -> port67.admin.v1.DeviceCounts
 	40, // 9: port67.admin.v1.GetStatusResponse.unserved:type_name -> port67.admin.v1.ServedInterface
 	15, // 10: port67.admin.v1.GetStatusResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
@@ -4900,24 +5049,24 @@ var file_admin_v1_cluster_proto_depIdxs = []int32{
 	6,  // 12: port67.admin.v1.GetStatusResponse.losses:type_name -> port67.admin.v1.Loss
 	6,  // 13: port67.admin.v1.GetStatusResponse.clean_stops:type_name -> port67.admin.v1.Loss
 	9,  // 14: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
-	66, // 15: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
-	67, // 16: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
-	66, // 17: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
+	68, // 15: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
+	69, // 16: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
+	68, // 17: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
 	2,  // 18: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
 	2,  // 19: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
 	23, // 20: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
-	67, // 21: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
-	67, // 22: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
-	67, // 23: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
+	69, // 21: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
+	69, // 22: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
+	69, // 23: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
 	40, // 24: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
-	66, // 25: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
-	67, // 26: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
+	68, // 25: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
+	69, // 26: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
 	15, // 27: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	67, // 28: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
+	69, // 28: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
 	16, // 29: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
 	16, // 30: port67.admin.v1.ExamineNodeResponse.refused_values:type_name -> port67.admin.v1.Impairment
 	64, // 31: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
-	67, // 32: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
+	69, // 32: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
 	28, // 33: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
 	28, // 34: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
 	28, // 35: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
@@ -4926,69 +5075,73 @@ var file_admin_v1_cluster_proto_depIdxs = []int32{
 	2,  // 38: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
 	2,  // 39: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
 	2,  // 40: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	66, // 41: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	67, // 42: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	66, // 43: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	68, // 41: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	69, // 42: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	68, // 43: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
 	61, // 44: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
 	2,  // 45: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
-	65, // 46: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
-	3,  // 47: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
-	17, // 48: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
-	19, // 49: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
-	41, // 50: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
-	43, // 51: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
-	45, // 52: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
-	47, // 53: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
-	12, // 54: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
-	7,  // 55: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
-	10, // 56: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
-	49, // 57: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
-	26, // 58: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
-	29, // 59: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
-	31, // 60: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
-	33, // 61: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
-	51, // 62: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
-	53, // 63: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
-	55, // 64: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
-	57, // 65: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	59, // 66: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
-	62, // 67: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
-	35, // 68: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	21, // 69: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	24, // 70: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	37, // 71: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	69, // 72: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
-	4,  // 73: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	18, // 74: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	20, // 75: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	42, // 76: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	44, // 77: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	46, // 78: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	48, // 79: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	13, // 80: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
-	8,  // 81: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
-	11, // 82: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
-	50, // 83: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	27, // 84: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
-	30, // 85: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
-	32, // 86: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
-	34, // 87: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
-	52, // 88: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	54, // 89: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	56, // 90: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
-	58, // 91: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	60, // 92: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
-	63, // 93: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
-	36, // 94: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	22, // 95: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	25, // 96: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	38, // 97: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	70, // 98: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
-	73, // [73:99] is the sub-list for method output_type
-	47, // [47:73] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	66, // 46: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
+	68, // 47: port67.admin.v1.BootFolder.check_age:type_name -> google.protobuf.Duration
+	67, // 48: port67.admin.v1.BootFolder.contents:type_name -> port67.admin.v1.BootFolder.ContentsEntry
+	65, // 49: port67.admin.v1.BootFolder.refused:type_name -> port67.admin.v1.BootRefusal
+	65, // 50: port67.admin.v1.BootFolder.lacking:type_name -> port67.admin.v1.BootRefusal
+	3,  // 51: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
+	17, // 52: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
+	19, // 53: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
+	41, // 54: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
+	43, // 55: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
+	45, // 56: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
+	47, // 57: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
+	12, // 58: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
+	7,  // 59: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
+	10, // 60: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
+	49, // 61: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
+	26, // 62: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
+	29, // 63: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
+	31, // 64: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
+	33, // 65: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
+	51, // 66: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
+	53, // 67: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
+	55, // 68: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
+	57, // 69: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	59, // 70: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
+	62, // 71: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
+	35, // 72: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	21, // 73: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	24, // 74: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	37, // 75: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	71, // 76: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
+	4,  // 77: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	18, // 78: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	20, // 79: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	42, // 80: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	44, // 81: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	46, // 82: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	48, // 83: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	13, // 84: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	8,  // 85: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	11, // 86: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	50, // 87: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	27, // 88: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
+	30, // 89: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
+	32, // 90: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
+	34, // 91: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
+	52, // 92: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	54, // 93: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	56, // 94: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
+	58, // 95: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	60, // 96: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
+	63, // 97: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
+	36, // 98: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	22, // 99: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	25, // 100: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	38, // 101: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	72, // 102: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
+	77, // [77:103] is the sub-list for method output_type
+	51, // [51:77] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_cluster_proto_init() }
@@ -5006,7 +5159,7 @@ func file_admin_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_cluster_proto_rawDesc), len(file_admin_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   64,
+			NumMessages:   66,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

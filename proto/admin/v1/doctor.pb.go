@@ -187,7 +187,9 @@ type Finding struct {
 	SuggestedPrefix string `protobuf:"bytes,8,opt,name=suggested_prefix,json=suggestedPrefix,proto3" json:"suggested_prefix,omitempty"`
 	// alarm is the alarm that the finding shows. It is unset for a check that has passed, and for a result of the
 	// examination of a machine. A critical alarm has the verdict PROBLEM, and a muted alarm has the verdict OK.
-	Alarm         *Alarm `protobuf:"bytes,9,opt,name=alarm,proto3" json:"alarm,omitempty"`
+	Alarm *Alarm `protobuf:"bytes,9,opt,name=alarm,proto3" json:"alarm,omitempty"`
+	// boot_files lists all boot files that the finding is about. text names only the first.
+	BootFiles     []*BootRefusal `protobuf:"bytes,10,rep,name=boot_files,json=bootFiles,proto3" json:"boot_files,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -285,15 +287,22 @@ func (x *Finding) GetAlarm() *Alarm {
 	return nil
 }
 
+func (x *Finding) GetBootFiles() []*BootRefusal {
+	if x != nil {
+		return x.BootFiles
+	}
+	return nil
+}
+
 var File_admin_v1_doctor_proto protoreflect.FileDescriptor
 
 const file_admin_v1_doctor_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/doctor.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/event.proto\"+\n" +
+	"\x15admin/v1/doctor.proto\x12\x0fport67.admin.v1\x1a\x16admin/v1/cluster.proto\x1a\x14admin/v1/event.proto\"+\n" +
 	"\x13ListFindingsRequest\x12\x14\n" +
 	"\x05nodes\x18\x01 \x01(\bR\x05nodes\"L\n" +
 	"\x14ListFindingsResponse\x124\n" +
-	"\bfindings\x18\x01 \x03(\v2\x18.port67.admin.v1.FindingR\bfindings\"\xaf\x02\n" +
+	"\bfindings\x18\x01 \x03(\v2\x18.port67.admin.v1.FindingR\bfindings\"\xec\x02\n" +
 	"\aFinding\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\tR\x05check\x122\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x18.port67.admin.v1.VerdictR\averdict\x12\x12\n" +
@@ -303,7 +312,10 @@ const file_admin_v1_doctor_proto_rawDesc = "" +
 	"\aoutcome\x18\x06 \x01(\tR\aoutcome\x12!\n" +
 	"\flink_address\x18\a \x01(\tR\vlinkAddress\x12)\n" +
 	"\x10suggested_prefix\x18\b \x01(\tR\x0fsuggestedPrefix\x12,\n" +
-	"\x05alarm\x18\t \x01(\v2\x16.port67.admin.v1.AlarmR\x05alarm*\\\n" +
+	"\x05alarm\x18\t \x01(\v2\x16.port67.admin.v1.AlarmR\x05alarm\x12;\n" +
+	"\n" +
+	"boot_files\x18\n" +
+	" \x03(\v2\x1c.port67.admin.v1.BootRefusalR\tbootFiles*\\\n" +
 	"\aVerdict\x12\x17\n" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -333,18 +345,20 @@ var file_admin_v1_doctor_proto_goTypes = []any{
 	(*ListFindingsResponse)(nil), // 2: port67.admin.v1.ListFindingsResponse
 	(*Finding)(nil),              // 3: port67.admin.v1.Finding
 	(*Alarm)(nil),                // 4: port67.admin.v1.Alarm
+	(*BootRefusal)(nil),          // 5: port67.admin.v1.BootRefusal
 }
 var file_admin_v1_doctor_proto_depIdxs = []int32{
 	3, // 0: port67.admin.v1.ListFindingsResponse.findings:type_name -> port67.admin.v1.Finding
 	0, // 1: port67.admin.v1.Finding.verdict:type_name -> port67.admin.v1.Verdict
 	4, // 2: port67.admin.v1.Finding.alarm:type_name -> port67.admin.v1.Alarm
-	1, // 3: port67.admin.v1.DoctorService.ListFindings:input_type -> port67.admin.v1.ListFindingsRequest
-	2, // 4: port67.admin.v1.DoctorService.ListFindings:output_type -> port67.admin.v1.ListFindingsResponse
-	4, // [4:5] is the sub-list for method output_type
-	3, // [3:4] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	5, // 3: port67.admin.v1.Finding.boot_files:type_name -> port67.admin.v1.BootRefusal
+	1, // 4: port67.admin.v1.DoctorService.ListFindings:input_type -> port67.admin.v1.ListFindingsRequest
+	2, // 5: port67.admin.v1.DoctorService.ListFindings:output_type -> port67.admin.v1.ListFindingsResponse
+	5, // [5:6] is the sub-list for method output_type
+	4, // [4:5] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_doctor_proto_init() }
@@ -352,6 +366,7 @@ func file_admin_v1_doctor_proto_init() {
 	if File_admin_v1_doctor_proto != nil {
 		return
 	}
+	file_admin_v1_cluster_proto_init()
 	file_admin_v1_event_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -11,9 +11,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/server/boot"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/admin/internal/lastmessage"
+	"port67/storage"
 	"port67/storage/config"
 )
 
@@ -23,6 +25,12 @@ const (
 	// bootPause is the pause after which a request belongs to another boot.
 	bootPause = 10 * time.Minute
 )
+
+// servesBootFiles reports whether any node may have received requests for boot files.
+func (s *Service) servesBootFiles() (used bool) {
+	s.Cluster.Read(func(v storage.View) { used = boot.Used(v) })
+	return used || s.Finder.Boot != nil && s.Finder.Boot.Serves()
+}
 
 // addBoot adds the device's last requests for boot files, from all nodes that respond within a second.
 func (s *Service) addBoot(ctx context.Context, d *device) {

@@ -102,7 +102,7 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 		would := map[bool]*adminv1.ExplainResponse{
 			false: s.forecast(ctx, d, false, link), true: s.forecast(ctx, d, true, link),
 		}
-		if now.Compiled != nil && now.Compiled.Boots || s.Finder.Boot != nil && s.Finder.Boot.Serves() {
+		if s.servesBootFiles() {
 			s.addBoot(ctx, d)
 		}
 		if now.Compiled != nil && link == "" {

@@ -43,8 +43,9 @@ func (s *Explanations) explain(ctx context.Context, req *adminv1.ExplainRequest,
 	}
 	var conf *config.Compiled
 	var own []netip.Addr
+	var nodes []storage.Node
 	s.Cluster.Read(func(v storage.View) {
-		conf = v.Config()
+		conf, nodes = v.Config(), v.Nodes()
 		n, _ := v.Node(s.Cluster.Self())
 		own = n.Addresses
 	})
@@ -67,12 +68,12 @@ func (s *Explanations) explain(ctx context.Context, req *adminv1.ExplainRequest,
 		if in, err = d.datagram6(); err == nil {
 			x := s.Explainer.Explain6(ctx, in)
 			resp = explanationOf6(x)
-			addScript(resp, conf, req.GetFile(), x.Machine())
+			addScript(resp, conf, req.GetFile(), x.Machine(), nodes)
 		}
 	} else if in, err = d.datagram(); err == nil {
 		x := s.Explainer.Explain4(ctx, in)
 		resp = explanationOf(x)
-		addScript(resp, conf, req.GetFile(), x.Machine())
+		addScript(resp, conf, req.GetFile(), x.Machine(), nodes)
 	}
 	if err != nil {
 		return nil, err

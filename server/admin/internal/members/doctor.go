@@ -58,7 +58,7 @@ func (s *Doctor) ListFindings(ctx context.Context, req *adminv1.ListFindingsRequ
 		resp.Findings = append(resp.Findings, &adminv1.Finding{
 			Check: x.Check, Verdict: adminv1.Verdict(x.Verdict) + adminv1.Verdict_VERDICT_OK, Text: x.Text,
 			Remedy: x.Remedy, Subnets: x.Subnets, Outcome: x.Outcome, LinkAddress: x.LinkAddress,
-			SuggestedPrefix: x.SuggestedPrefix, Alarm: x.Alarm,
+			SuggestedPrefix: x.SuggestedPrefix, Alarm: x.Alarm, BootFiles: x.BootFiles,
 		})
 	}
 	return resp, nil

@@ -1,0 +1,43 @@
+package boot
+
+import (
+	"errors"
+	"net/netip"
+	"slices"
+
+	"port67/storage"
+	"port67/storage/config"
+)
+
+// ErrNotServed is the refusal for a machine whose subnet does not boot from the nodes.
+var ErrNotServed = errors.New("no setting of its subnet names a node as the boot server: " +
+	"set next-server: node, or boot-all-subnets: on")
+
+// admit returns why m gets no boot files at all, or nil.
+func admit(c *config.Compiled, m *config.Machine, nodes []storage.Node) error {
+	sub, ok := c.SubnetOf(m.Address)
+	if !ok {
+		return errors.New("its address is in no subnet of the configuration")
+	}
+	if !served(c, sub, nodes, m.Node) {
+		return ErrNotServed
+	}
+	return nil
+}
+
+// Used reports whether the nodes serve boot files to any subnet.
+func Used(v storage.View) bool {
+	c, nodes := v.Config(), v.Nodes()
+	return c != nil && slices.ContainsFunc(c.Subnets(), func(s *config.CompiledSubnet) bool {
+		return served(c, s, nodes, netip.Addr{})
+	})
+}
+
+// served reports whether the nodes serve boot files to a subnet. asked is the destination of a request, which
+// counts because the state lacks some addresses of the nodes, such as those of IPv6.
+func served(c *config.Compiled, sub *config.CompiledSubnet, nodes []storage.Node, asked netip.Addr) bool {
+	return c.Config.BootAllSubnets || sub.BootsAt(func(a netip.Addr) bool {
+		has := func(n storage.Node) bool { return !n.Removed && slices.Contains(n.Addresses, a) }
+		return a == asked.WithZone("") || c.IsSharedIdentifier(a) || slices.ContainsFunc(nodes, has)
+	})
+}

@@ -1,0 +1,87 @@
+package bootserver
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"port67/storage"
+)
+
+func TestSurvey_NamesWhatTheNodeRefuses(t *testing.T) {
+	dir := publicDir(t)
+	t.Chdir(dir)
+	for _, name := range []string{"b/..2026_1/d/a", "b/closed/a", "b/large", `b/x\y`, "b/data/key", "b/plain", "out"} {
+		put(t, name, 0o644)
+	}
+	put(t, "b/private", 0o600)
+	must(t, errors.Join(os.Chmod("b/closed", 0o700), os.Truncate("b/large", oldFileMax+1),
+		os.Symlink("..2026_1", "b/..data"), os.Symlink("..data/d", "b/d"), os.Symlink("..data/d/a", "b/a"),
+		os.Symlink("../out", "b/out"), os.Symlink(".", "b/self"), os.Symlink("gone", "b/dangling")))
+	s := over(dir+"/b", Secret{"the data folder", dir + "/b/data"})
+	got := s.surveyed(time.Minute)
+	var refused []string
+	for _, g := range got.GetRefused() {
+		refused = append(refused, fmt.Sprintf("%s: %.20s", g.GetFiles(), g.GetReason()))
+	}
+	if want := []string{
+		"[closed closed/a]: not everybody can en", "[dangling]: the link leads to no", "[data]: it belongs to the da",
+		"[private]: not everybody can re", `[x\y]: the name contains a `,
+	}; !slices.Equal(refused, want) {
+		t.Errorf("refused %q, want %q", refused, want)
+	}
+	names := func(m map[string]string) string { return strings.Join(slices.Sorted(maps.Keys(m)), " ") }
+	if all, old := names(got.GetContents()), names(got.GetDigests()); all != "a d/a large out plain" || old != "a plain" {
+		t.Errorf("the files are %q, and for release 0.5.0 %q", all, old)
+	}
+	if size, err := func() (int64, error) { f, n, err := s.open("large"); f.Close(); return n, err }(); size <= oldFileMax {
+		t.Errorf("the large file has %d bytes: %v", size, err)
+	}
+	must(t, os.WriteFile("out", []byte("new"), 0o644))
+	if s.surveyed(time.Minute).GetContents()["out"] == got.GetContents()["out"] {
+		t.Error("a changed file has kept its digest")
+	}
+}
+
+func TestSurvey_SaysThatItIsUnfinished(t *testing.T) {
+	s, hangs := over(t.TempDir()), make(chan struct{})
+	s.opt.Read = func(func(storage.View)) { <-hangs }
+	if got := s.surveyed(0); got.GetUnfinished() == "" || !got.GetTruncated() {
+		t.Errorf("got %v while the survey hangs", got)
+	}
+	close(hangs)
+	if got := s.surveyed(time.Minute); got.GetUnfinished() != "" || got.GetTruncated() {
+		t.Errorf("got %v in the end", got)
+	}
+}
+
+func TestSurvey_FitsIntoAMessage(t *testing.T) {
+	v, digests := newSurvey(over(""), nil), map[string]string{}
+	const files = 100_000
+	for i := range files {
+		name := fmt.Sprintf("images/%d/a-package-with-a-long-name-%d.rpm", i%100, i)
+		digests[name] = "0123456789abcdef"
+		v.refuse(name, errNotRegular)
+	}
+	counted := 0
+	for _, g := range v.out.GetRefused() {
+		counted += len(g.GetFiles()) + int(g.GetOmitted())
+	}
+	if size := proto.Size(&v.out); counted != files || size > reportMax+1000 {
+		t.Errorf("%d refusals in %d bytes", counted, size)
+	}
+	before := condensed(digests, reportMax)
+	digests["images/7/a-package-with-a-long-name-7.rpm"] = "other"
+	after := condensed(digests, reportMax)
+	maps.DeleteFunc(after, func(name, digest string) bool { return before[name] == digest })
+	if len(before) != 100 || len(after) != 1 || after["images/7/"] == "" {
+		t.Errorf("%d digests, of which these have changed: %v", len(before), after)
+	}
+}

@@ -1,0 +1,272 @@
+package config
+
+import (
+	"bytes"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"port67/internal/feature"
+)
+
+var bootAllSubnetsKey = Entry[Config]{
+	Key: Key{Name: "boot-all-subnets", Default: "off", Since: feature.AllSubnets, Text: "Serve boot files and " +
+		"scripts to all subnets. Otherwise the nodes serve only subnets whose settings can send a client to a " +
+		"node. Use this key if clients learn the boot server in another way, such as from a proxy DHCP server."},
+	field: toggle(func(c *Config) *bool { return &c.BootAllSubnets }),
+}
+
+const (
+	optionServerName, optionServerAddresses = 66, 150 // RFC 2132 §9.4, RFC 5859 §3
+	optionBootURL6                          = 59      // RFC 5970 §3.1
+)
+
+// answeringNode stands for the node that answers in a list of servers. No host has that name.
+const answeringNode = "{{node}}"
+
+// bootSource says that clients ask each of these servers, which are addresses or host names, for these files.
+type bootSource struct{ servers, files []string }
+
+// BootsAt reports whether a setting that applies in s can send a client to a node for its boot files. isNode
+// reports whether an address leads to a node. A host name may lead to a node, too.
+func (s *CompiledSubnet) BootsAt(isNode func(netip.Addr) bool) bool {
+	return s.Boots || slices.ContainsFunc(s.bootServers, func(servers []string) bool {
+		return slices.ContainsFunc(servers, func(server string) bool {
+			a, err := netip.ParseAddr(server)
+			return err != nil || isNode(a)
+		})
+	})
+}
+
+// BootFilesAt returns, sorted, the files other than scripts that clients are told to fetch from the node with
+// the addresses of isNode. Unlike BootFiles, it covers servers that are named by address, classes and
+// reservations. It omits the files of servers that are named by a host name.
+func (c *Compiled) BootFilesAt(isNode func(netip.Addr) bool) []string {
+	files := slices.Clone(c.BootFiles)
+	for _, s := range c.bootSources {
+		if slices.ContainsFunc(s.servers, func(server string) bool {
+			a, err := netip.ParseAddr(server)
+			return server == answeringNode || err == nil && isNode(a)
+		}) {
+			files = append(files, s.files...)
+		}
+	}
+	for i, name := range files {
+		if files[i] = BootFileName(name); strings.HasSuffix(name, "/") {
+			files[i] = ""
+		}
+	}
+	return slices.DeleteFunc(sortedSet(files), func(name string) bool {
+		return name == "" || strings.ContainsAny(name, "{$%") || c.Script(name) != nil
+	})
+}
+
+func sortedSet(list []string) []string {
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+// bootSettings holds what one level says about booting, for any class.
+type bootSettings struct {
+	next  []string // next-server; empty for 0.0.0.0
+	named []string // server-name, and the options 66 and 150
+	files []string // other than URLs
+	hosts []string // of the URLs that a node could serve
+}
+
+// addURLs adds the hosts of the URLs in text to b. If the text names a boot file, it adds their sources to c.
+func (c *Compiled) addURLs(b *bootSettings, text []byte, isFile bool) {
+	if !bytes.Contains(text, []byte("://")) {
+		return
+	}
+	ends := func(r rune) bool { return r <= ' ' || strings.ContainsRune(`"'?#;`, r) }
+	for word := range strings.FieldsFuncSeq(string(text), ends) {
+		scheme, rest, _ := strings.Cut(word, "://")
+		host, path, _ := strings.Cut(rest, "/")
+		port := ""
+		if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
+			host, port = host[:i], host[i+1:]
+		}
+		scheme, host = strings.ToLower(scheme), strings.Trim(host, "[]")
+		tftp := strings.HasSuffix(scheme, "tftp") && (port == "" || port == "69")
+		http := strings.HasSuffix(scheme, "http") &&
+			(port == strconv.Itoa(BootHTTPPort) || port == "" && host == answeringNode)
+		if host != "" && (tftp || http) {
+			if b.hosts = append(b.hosts, host); isFile {
+				c.bootSources = append(c.bootSources, bootSource{[]string{host}, []string{path}})
+			}
+		}
+	}
+}
+
+// addOption adds a DHCPv4 option to b.
+func (c *Compiled) addOption(b *bootSettings, code uint8, data []byte, template bool) {
+	c.addURLs(b, data, code == optionBootFile)
+	switch {
+	case len(data) == 0 || bytes.Contains(data, []byte("://")):
+	case code == optionBootFile:
+		b.files = append(b.files, strings.TrimRight(string(data), "\x00"))
+	case code == optionServerName || code == optionServerAddresses && template:
+		host, _, _ := strings.Cut(strings.ReplaceAll(strings.TrimRight(string(data), "\x00"), "/", ":"), ":")
+		b.named = append(b.named, host)
+	case code == optionServerAddresses:
+		for four := range slices.Chunk(data, 4) {
+			if a, ok := netip.AddrFromSlice(four); ok {
+				b.named = append(b.named, a.String())
+			}
+		}
+	}
+}
+
+// bootSettingsOf reads e for one IP version.
+func (c *Compiled) bootSettingsOf(e *Effective, six bool) (b bootSettings) {
+	if six {
+		if e.Options6 != nil {
+			for _, o := range e.Options6.Options {
+				c.addURLs(&b, bytes.Join(o.Data, []byte(" ")), o.Code == optionBootURL6)
+			}
+			for _, o := range e.Options6.guarded {
+				c.addURLs(&b, bytes.Join(o.Data, []byte(" ")), o.Code == optionBootURL6)
+			}
+		}
+		return b
+	}
+	if e.NextNode {
+		b.next = []string{answeringNode}
+	} else if e.NextServer.IsValid() && !e.NextServer.IsUnspecified() {
+		b.next = []string{e.NextServer.String()}
+	}
+	c.addOption(&b, optionServerName, []byte(e.ServerName), false)
+	c.addOption(&b, optionBootFile, []byte(e.BootFile), false)
+	for _, f := range e.BOOTP.Files {
+		c.addOption(&b, optionBootFile, []byte(f.Path), false)
+	}
+	for _, o := range e.Options {
+		c.addOption(&b, o.Code, o.Data, false)
+	}
+	for _, o := range e.guarded {
+		c.addOption(&b, o.Code, o.Data, o.template)
+	}
+	return b
+}
+
+// bootExceptions combines the settings that only some clients of a subnet get: those of classes and
+// reservations. It keeps a server without a file and a file without a server apart, because these complete
+// the settings of each subnet, and their product could be large.
+type bootExceptions struct {
+	servers     []string // all that are named
+	next, files []string // those that lack their counterpart
+	redirects   bool     // some clients get a next-server
+	// outerServers and outerFiles are the counterparts that the subnets and their pools provide.
+	outerServers, outerFiles []string
+}
+
+// addException adds s to x.
+func (c *Compiled) addException(x *bootExceptions, s *Settings, six bool) {
+	e := &Effective{ // It is cheaper than under, and there may be a hundred thousand reservations.
+		NextServer: s.NextServer, NextNode: s.NextNode, ServerName: s.ServerName, BootFile: s.BootFile,
+		Options: s.Options, guarded: guardedUnder(nil, s), BOOTP: EffectiveBOOTP{Files: s.BOOTP.Files},
+	}
+	if six && len(s.Options6)+len(s.Guarded6) > 0 {
+		e.Options6 = defaultSettings().under(s).Options6
+	}
+	b := c.bootSettingsOf(e, six)
+	x.servers = append(x.servers, slices.Concat(b.next, b.named, b.hosts)...)
+	x.redirects = x.redirects || b.next != nil
+	switch servers := b.servers(); {
+	case b.files == nil:
+		x.next = append(x.next, b.next...)
+	case servers != nil:
+		c.bootSources = append(c.bootSources, bootSource{servers, b.files})
+	case s.NextServer.IsUnspecified():
+		x.servers = append(x.servers, answeringNode)
+	default:
+		x.files = append(x.files, b.files...)
+	}
+}
+
+// servers returns the servers that have the files of b, or nil if b names none.
+func (b *bootSettings) servers() []string {
+	if b.next != nil {
+		return b.next
+	}
+	return b.named
+}
+
+// compileBootSources determines the boot servers of each subnet, and the files that clients ask them for.
+func (c *Compiled) compileBootSources() {
+	outer := &Config{Settings: Settings{ByClass: c.Config.ByClass}, Classes: c.Config.Classes,
+		Reservations: c.Config.Reservations}
+	for _, six := range []bool{false, true} {
+		var all []*bootExceptions
+		collect := func(settings func(func(*Settings) bool)) *bootExceptions {
+			x := new(bootExceptions)
+			for s := range settings {
+				c.addException(x, s, six)
+			}
+			if x.servers == nil && x.files == nil {
+				return nil
+			}
+			x.servers, all = sortedSet(x.servers), append(all, x)
+			return x
+		}
+		everywhere, onLink := collect(outer.everySettings), map[netip.Prefix]*bootExceptions{}
+		for _, n := range c.Config.SharedNetworks {
+			x := collect((&Settings{ByClass: n.ByClass}).all)
+			for _, p := range n.Subnets {
+				onLink[p] = x
+			}
+		}
+		for _, s := range c.bySubnet {
+			if s.Prefix.Addr().Is6() != six {
+				continue
+			}
+			inner := &Config{Settings: Settings{ByClass: slices.Clone(s.ByClass)}, Reservations: s.Reservations}
+			for _, p := range s.Pools {
+				inner.ByClass = append(inner.ByClass, p.ByClass...)
+			}
+			c.addBootSubnet(s, slices.DeleteFunc([]*bootExceptions{everywhere, onLink[s.Prefix],
+				collect(inner.everySettings)}, func(x *bootExceptions) bool { return x == nil }))
+		}
+		for _, x := range all {
+			c.bootSources = append(c.bootSources, bootSource{sortedSet(x.outerServers), x.files},
+				bootSource{x.next, sortedSet(x.outerFiles)})
+		}
+	}
+	for _, s := range c.Config.BootScripts {
+		c.addURLs(new(bootSettings), []byte(s.Text), true)
+	}
+}
+
+// addBootSubnet adds the settings of s and of its pools, with the exceptions that apply in s.
+func (c *Compiled) addBootSubnet(s *CompiledSubnet, exceptions []*bootExceptions) {
+	levels, own := []*Effective{s.Effective}, []string(nil)
+	for _, p := range s.Pools {
+		levels = append(levels, p.Effective)
+	}
+	redirects := slices.ContainsFunc(exceptions, func(x *bootExceptions) bool { return x.redirects })
+	inExceptions := slices.ContainsFunc(exceptions, func(x *bootExceptions) bool { return x.files != nil })
+	for _, e := range slices.Compact(levels) {
+		b := c.bootSettingsOf(e, s.Prefix.Addr().Is6())
+		own = append(own, slices.Concat(b.next, b.named, b.hosts)...)
+		servers := b.servers()
+		if b.next == nil && (b.files != nil || inExceptions) { // Such a client asks the DHCP server.
+			if own = append(own, answeringNode); servers == nil && !redirects {
+				servers = []string{answeringNode}
+			}
+		}
+		if b.files != nil {
+			c.bootSources = append(c.bootSources, bootSource{servers, b.files})
+		}
+		for _, x := range exceptions {
+			x.outerServers, x.outerFiles = append(x.outerServers, servers...), append(x.outerFiles, b.files...)
+		}
+	}
+	if own != nil {
+		s.bootServers = append(s.bootServers, sortedSet(own))
+	}
+	for _, x := range exceptions {
+		s.bootServers = append(s.bootServers, x.servers)
+	}
+}
