@@ -46,7 +46,12 @@ const (
 	trialHardware = "02:67:00:00:00:21"
 	trialCard     = "-device virtio-net-pci,netdev=n0,mac=" + trialHardware
 	trialUEFI     = "-m 256 -bios /usr/share/ovmf/OVMF.fd " + trialCard + ",romfile=,bootindex=1 -boot menu=on"
+	trialUBoot    = "-m 256 -bios /usr/lib/u-boot/qemu-x86/u-boot.rom -device e1000,netdev=n0,romfile=,mac=" + trialHardware
 	uefiWithout   = " -fw_cfg name=opt/org.tianocore/"
+	// qemuOnTheLink is a script that ends with the first arguments of QEMU.
+	qemuOnTheLink = "ip tuntap add tap0 mode tap; ip link add br0 type bridge; ip link set eth0 master br0; " +
+		"ip link set tap0 master br0 up; ip link set br0 up; exec qemu-system-x86_64 -accel tcg -nodefaults " +
+		"-display none -serial stdio -no-reboot -netdev tap,id=n0,ifname=tap0,script=no,downscript=no "
 )
 
 // withDhclient returns a host with Debian's dhclient and its script. before runs first.
@@ -63,8 +68,7 @@ func trials() []trial {
 	)
 	dhclient := withDhclient("", usual)
 	bios := subject{qemu: "-m 64 -machine graphics=off -boot n " + trialCard}
-	uboot := subject{qemu: "-m 256 -bios /usr/lib/u-boot/qemu-x86/u-boot.rom -device e1000,netdev=n0,romfile=,mac=" +
-		trialHardware}
+	uboot := subject{qemu: trialUBoot}
 	pxe := subject{qemu: trialUEFI + ",splash-time=0" + uefiWithout + "IPv6PXESupport,string=no"}
 	// HTTP boot fails if it starts before the link-local address is ready, so the menu delays it.
 	http4 := subject{qemu: trialUEFI + ",splash-time=5000" + uefiWithout + "IPv6PXESupport,string=no" +
@@ -198,10 +202,11 @@ func (x *trial) run(t *testing.T) {
 		version, ours = "-6", x.ours+"\nsubnets: [{prefix: \"2001:db8:67::/64\", pools: [\"2001:db8:67::100/120\"]}]\n"
 		old = x.old + "default-lease-time 3600;\nsubnet6 2001:db8:67::/64 { range6 2001:db8:67::100/120; }\n"
 	}
-	r := newBareRig(t, Options{
-		Nodes: 1, Config: ours, IPv6: x.client.ipv6, Patience: time.Minute,
-		NodeFiles: map[int]string{1: fmt.Sprintf("boot: {folder: %q}\n", folder)},
-	})
+	o := Options{Nodes: 1, Config: ours, IPv6: x.client.ipv6, Patience: time.Minute}
+	if strings.Contains(x.ours, "next-server: node") {
+		o.NodeFiles = map[int]string{1: fmt.Sprintf("boot: {folder: %q}\n", folder)}
+	}
+	r := newBareRig(t, o)
 	file := func(name, text string) string {
 		r.must(os.WriteFile(filepath.Join(r.Dir(), name), []byte(text), 0o644))
 		return filepath.Join(r.Dir(), name)
@@ -300,9 +305,7 @@ func (s subject) start(r *rig, link Link) *Background {
 echo OUTCOME $(ip -4 -o addr show eth0 | grep -o 'inet.*scope'; ip route | cut -d' ' -f1-3
 sed /^#/d /etc/resolv.conf) name $(hostname) END`
 	if s.qemu != "" {
-		script = "ip tuntap add tap0 mode tap; ip link add br0 type bridge; ip link set eth0 master br0; " +
-			"ip link set tap0 master br0 up; ip link set br0 up; exec qemu-system-x86_64 -accel tcg -nodefaults " +
-			"-display none -serial stdio -no-reboot -netdev tap,id=n0,ifname=tap0,script=no,downscript=no " + s.qemu
+		script = qemuOnTheLink + s.qemu
 	}
 	// The clients that become daemons end with their PID namespace.
 	client, err := pc.startConfined("unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-ec", script)

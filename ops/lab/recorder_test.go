@@ -5,16 +5,12 @@ package lab
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -191,37 +187,4 @@ echo 67676767676767676767676767676767 >/etc/machine-id; mount -o remount,ro /sys
 /lib/systemd/systemd-networkd & bound
 kill $!; wait`,
 	}[kind]
-}
-
-// advertiseManaged adds a router that tells hosts to use DHCPv6 (the M flag, RFC 4861 §4.2), every second
-// until the test ends.
-func (r *rig) advertiseManaged() {
-	ctx := r.t.Context()
-	router, err := r.AddHost(ctx, "router", LAN, "10.67.0.9/16")
-	r.must(err)
-	var socket int
-	all := &unix.SockaddrInet6{Addr: [16]byte(net.IPv6linklocalallnodes)}
-	r.must(router.In(func() error {
-		link, err := net.InterfaceByName("eth0")
-		if err != nil {
-			return err
-		}
-		all.ZoneId = uint32(link.Index)
-		if socket, err = unix.Socket(unix.AF_INET6, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.IPPROTO_ICMPV6); err != nil {
-			return err
-		}
-		return unix.SetsockoptInt(socket, unix.IPPROTO_IPV6, unix.IPV6_MULTICAST_HOPS, 255)
-	}))
-	advertisement := slices.Concat(
-		[]byte{134, 0, 0, 0, 64, 0xc0, 7, 8}, make([]byte, 8), // the flags M and O; a router for 1800 s
-		[]byte{3, 4, 64, 0x80, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0}, net.ParseIP("2001:db8:67::"), // on-link, no SLAAC
-	)
-	var sender sync.WaitGroup
-	sender.Go(func() {
-		defer unix.Close(socket)
-		for tick := time.Tick(time.Second); ctx.Err() == nil; <-tick {
-			_ = unix.Sendto(socket, advertisement, 0, all) // A host that gets none fails its recording.
-		}
-	})
-	r.t.Cleanup(sender.Wait)
 }

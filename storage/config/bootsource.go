@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"port67/internal/feature"
+	"port67/internal/storage/placeholder"
 )
 
 var bootAllSubnetsKey = Entry[Config]{
@@ -107,12 +108,14 @@ func (c *Compiled) addOption(b *bootSettings, code uint8, data []byte, template 
 	case len(data) == 0 || bytes.Contains(data, []byte("://")):
 	case code == optionBootFile:
 		b.files = append(b.files, strings.TrimRight(string(data), "\x00"))
-	case code == optionServerName || code == optionServerAddresses && template:
+	case code == optionServerName:
 		host, _, _ := strings.Cut(strings.ReplaceAll(strings.TrimRight(string(data), "\x00"), "/", ":"), ":")
 		b.named = append(b.named, host)
 	case code == optionServerAddresses:
 		for four := range slices.Chunk(data, 4) {
-			if a, ok := netip.AddrFromSlice(four); ok {
+			if a, ok := netip.AddrFromSlice(four); template && a.String() == placeholder.Node4 {
+				b.named = append(b.named, answeringNode)
+			} else if ok {
 				b.named = append(b.named, a.String())
 			}
 		}

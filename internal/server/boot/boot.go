@@ -73,14 +73,15 @@ func For(c *config.Compiled, m *config.Machine, name string, nodes ...storage.No
 	if err := admit(c, m, nodes); err != nil {
 		a.Stranger, a.Refusal = true, err
 	} else if s := c.Script(name); s != nil {
-		a.Script, a.Refusal = fill(sub, s, m)
+		a.Script, a.Refusal = fill(c, s, m)
 	}
 	return a
 }
 
-// fill returns a script for m, whose address is in sub. A machine that must give up its address gets no
-// script with that address, because an installer would make it permanent.
-func fill(sub *config.CompiledSubnet, s *config.BootScript, m *config.Machine) (string, error) {
+// fill returns a script for m, whose address is in a subnet of c. A machine that must give up its address
+// gets no script with that address, because an installer would make it permanent.
+func fill(c *config.Compiled, s *config.BootScript, m *config.Machine) (string, error) {
+	sub, _ := c.SubnetOf(m.Address)
 	text, err := s.For(m)
 	if r, reserved := sub.ReservationAt(m.Address); err == nil && reserved && !r.Is(m.Reservation) {
 		without := *m

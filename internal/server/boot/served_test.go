@@ -38,6 +38,7 @@ func TestFor_ServesSubnetsThatPointToANode(t *testing.T) {
 		{"", "server-name: boot.example.org, boot-file-name: a", true, ""},
 		{"options: {tftp-server-address: [10.67.0.9, 10.67.0.3]}", "", true, ""},
 		{"options: {tftp-server-address: [10.67.0.9]}", "", false, ""},
+		{`options: {150: {template: "{{node}}"}}`, "boot-file-name: a", true, "a"},
 		{"", `options: {boot-file-name: "http://10.67.0.2:6780/a?b"}`, true, "a"},
 		{"", `options: {boot-file-name: "http://10.67.0.2/a"}`, false, ""},
 		{"", `options: {boot-file-name: [{value: "tftp://10.67.0.2/a", classes: [pxe]}]}`, true, "a"},

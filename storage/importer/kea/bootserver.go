@@ -26,8 +26,8 @@ func (t *translator) impliedBootServer(level, file *node) {
 	}
 	if !named {
 		t.implied(file, file.element, keywordResult{
-			importer.Changed, "no boot server is named, so firmware asks the DHCP server for the file, and the " +
-				"nodes do not send it", "if the old host has the file, set next-server to its address",
+			importer.Changed, "no boot server is named, so firmware asks the DHCP server for the file, which is " +
+				"now a node", "set next-server to the old host's address, or copy the file to boot.folder on each node",
 			importer.ForBootFiles,
 		})
 	}
