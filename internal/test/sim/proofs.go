@@ -24,29 +24,34 @@ func (j *judge) proofOf(r *restore, l *lease.Lease, latest lease.Instant) proof 
 	was := &read.lease
 	proven := read.firm && was.Booked > latest && was.Client == l.Client && was.Bits == l.Bits &&
 		(was.Status == lease.Bound || was.Status == lease.Released) && was.Restored != lease.Uncertain
+	own := r.tookOver
 	eachCommand(r.doubted, func(_ record, c storage.Command) {
-		proven = proven && !contests(c, l, r.tookOver)
+		switch c.(type) {
+		case storage.SetConfig, storage.ChangeReservations: // The client's next grant may be revocable.
+			own = true
+		}
+		proven = proven && !contests(c, l, own)
 	})
 	return proof{proven, was.Booked - latest}
 }
 
-// contests reports whether a command whose result is unknown may have taken l from its client. After a
-// take-over, the client's own commands count too.
-func contests(c storage.Command, l *lease.Lease, tookOver bool) bool {
+// contests reports whether a command whose result is unknown may have taken l from its client. If own
+// is true, the client's own commands count too.
+func contests(c storage.Command, l *lease.Lease, own bool) bool {
 	names := func(a netip.Addr, bits uint8) bool {
 		return unitOf(&lease.Lease{Addr: a, Bits: bits}).Overlaps(unitOf(l))
 	}
 	switch c := storage.Bare(c).(type) {
 	case storage.Batch:
-		return slices.ContainsFunc(c.Commands, func(c storage.Command) bool { return contests(c, l, tookOver) })
+		return slices.ContainsFunc(c.Commands, func(c storage.Command) bool { return contests(c, l, own) })
 	case storage.Bind:
-		return names(c.Addr, c.Bits) && (tookOver || c.Client.Key != l.Client)
+		return names(c.Addr, c.Bits) && (own || c.Client.Key != l.Client)
 	case storage.Extend:
-		return names(c.Addr, c.Bits) && (tookOver || c.Key != l.Client)
+		return names(c.Addr, c.Bits) && (own || c.Key != l.Client)
 	case storage.TakeLease:
 		return names(c.Addr, c.Bits)
 	case storage.Release:
-		return c.Addr == l.Addr && tookOver
+		return c.Addr == l.Addr && own
 	case storage.Decline:
 		return c.Addr == l.Addr
 	case storage.DeleteLease:
