@@ -146,7 +146,7 @@ func TestNetboot_Debian(t *testing.T) {
 	}
 }
 
-// With Secure Boot, a machine with a label starts the installer, and returns to its firmware without one.
+// With Secure Boot, a machine with a label starts the installer, and without one starts GRUB from its disk.
 func TestNetboot_SecureBootWithoutAMenu(t *testing.T) {
 	r := newBootRig(t, debianTree, netbootExample(t, "pxelinux.0")+netbootExample(t, "machine.cfg")+netbootSubnet,
 		"10.67.0.21")
@@ -156,9 +156,15 @@ func TestNetboot_SecureBootWithoutAMenu(t *testing.T) {
 	m.process.Kill()
 	_, err := r.Ctl(t.Context(), 1, "reservation", "update", "10.67.0.21", "--remove-label", "image")
 	r.must(err)
-	m = r.switchOn("second", secureBoot(t))
+	disk := t.TempDir()
+	_, err = run(t.Context(), "sh", "-ec", `mkdir -p "$0/EFI/debian"; cd "$0/EFI/debian"
+cp /usr/lib/shim/shimx64.efi.signed shimx64.efi; cp /usr/lib/grub/x86_64-efi-signed/grubx64.efi.signed grubx64.efi
+printf 'echo INSTALLED\nsleep 600\n' >grub.cfg`, disk)
+	r.must(err)
+	m = r.switchOn("second", secureBoot(t)+" -device virtio-blk-pci,drive=disk,bootindex=2 "+
+		"-drive id=disk,if=none,format=raw,readonly=on,file=fat:"+disk)
 	m.awaitStory(`no label "image"`, "")
-	r.awaitOutput(m.process, `Start HTTP Boot`)
+	r.awaitOutput(m.process, "INSTALLED")
 }
 
 // Secure Boot is on in the other tests, because the same firmware refuses iPXE.
