@@ -22,6 +22,7 @@
 # make bench      measure rates, delays and storms against a Kea pair and one Kea; writes docs/performance.md (root)
 # make stages     compare the processor time of each stage of an exchange with the last release
 # make conformance  send the same packets to Port67, Kea, ISC dhcpd and dnsmasq; writes docs/conformance.md (root)
+# make firmware    boot BIOS, UEFI, Secure Boot and U-Boot in QEMU (root)
 # make recordings  record real clients and firmware again, for the replay in make test: make recordings ONLY=ipv6-pool/dhcpcd (root)
 # make mutants    plant bugs, one at a time, and check that the simulator finds each
 # make golden     save samples of this release's data, which all later releases must read: make golden RELEASE=1.2.3
@@ -50,7 +51,7 @@ TIME  ?= 1m
 FUZZ  ?= .
 
 .PHONY: help run check test ci verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
-	stages conformance recordings mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
+	stages conformance firmware recordings mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
 	vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-ci packages-verify
 
 help:
@@ -156,6 +157,10 @@ recordings: packages-verify
 	@.ci/packages ovmf ipxe u-boot-qemu grub-pc-bin grub-efi-amd64-bin
 	$(GO) test -count 1 -tags lab,record,grpcnotrace ./ops/lab -run 'TestRecorder/$(ONLY)' -parallel 4 -timeout 30m
 	$(GO) test ./server/rehearsal -run TestRecordings -update
+
+firmware: packages-verify
+	@.ci/packages ovmf ipxe u-boot-qemu grub-efi-amd64-bin grub-efi-amd64-signed shim-signed debian-installer-12-netboot-amd64
+	$(GO) test -count 1 -tags lab,grpcnotrace ./ops/lab -v -run 'TestNetboot|TestBootFiles_Firmware|TestHarmless' -all-firmware -timeout 1h
 
 # EVERY=4 tests only every fourth bug.
 EVERY ?= 1

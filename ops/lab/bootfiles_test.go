@@ -20,7 +20,7 @@ import (
 	"port67/ops/load"
 )
 
-var allFirmware = flag.Bool("all-firmware", false, "TestBootFiles_Firmware also boots UEFI, and behind a relay agent")
+var allFirmware = flag.Bool("all-firmware", false, "also boot UEFI, U-Boot and the installer of Debian")
 
 // bootFilesConfig is the configuration of docs/operations/netboot.md. Its script is too large for a small
 // frame, and shows that it runs by asking for a file with the values of the machine in its name.
