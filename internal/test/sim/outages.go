@@ -183,10 +183,21 @@ func (c *cluster) attend() {
 		}
 		voters := c.judge.log[len(c.judge.log)-1].conf.voters
 		left := slices.DeleteFunc(c.among(voters), func(n *node) bool { return n.retired })
-		if c.faults.over && 2*len(left) < bits.OnesCount32(voters) {
+		spare := 2*len(left) - bits.OnesCount32(voters)
+		if c.faults.over && (spare < 0 || spare == 0 && unsureOfVoters(left)) {
 			c.judge.abandon(tooFew)
 		}
 		c.w.after(c.w.between(2*time.Second, 6*time.Second), look)
 	}
 	c.w.after(contactTimeout, look)
+}
+
+// unsureOfVoters reports whether the last half of the voters cannot know that it overlaps every majority, so
+// that it must restore the cluster (design/rooms.md#take-over).
+func unsureOfVoters(left []*node) bool {
+	return slices.ContainsFunc(left, func(n *node) bool {
+		conf := n.conf()
+		learnerIsAbsent := slices.ContainsFunc(n.c.among(conf.others), func(o *node) bool { return !o.up })
+		return learnerIsAbsent || conf.since > max(n.commit, n.settled) || slices.ContainsFunc(left, n.claim.names)
+	})
 }
