@@ -26,9 +26,9 @@ func bootKeys(one func(func(*nodeSettings, string) error) func(*nodeSettings, ra
 		{path: "boot.rate", text: "maximum rate of all transfers of boot files together",
 			value: "rate in Mbit/s, or off", example: "100Mbit/s", take: one(takeBootRate),
 			unset: "half the speed of the interface of peer.listen, or 500Mbit/s if that is unknown"},
-		{path: "boot.tftp-block-size", text: "maximum size of a TFTP block, for a path whose MTU is smaller than " +
-			"the node knows. Subtract 32 from that MTU, or 52 for IPv6", value: "octets, from 512 to 65464",
-			example: "1368", unset: "what fits into the MTU of the route", take: one(takeBootBlockSize)},
+		{path: "boot.tftp-block-size", text: "maximum size of a TFTP block, for jumbo frames, or for a path " +
+			"whose MTU is smaller than the node knows. Subtract 32 from the MTU, or 52 for IPv6", value: "octets, from 512 to 65464",
+			example: "1368", unset: "what fits into the MTU of the route, up to an MTU of 1500", take: one(takeBootBlockSize)},
 		{path: "boot.tftp-single-port", text: "whether TFTP uses only port 69, for firewalls and containers. " +
 			"Transfers are then slower, because they have no windows", value: switchValue, example: "on",
 			preset: "off", take: onOff(func(s *nodeSettings) *bool { return &s.BootOnePort })},

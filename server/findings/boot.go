@@ -32,13 +32,7 @@ func checkBoot(f *Facts, r *Report) {
 				r.examined(Warning, b.GetRemedy(), text, name, b.GetTrouble())
 			}
 		}
-		if slices.ContainsFunc(b.GetLacking(), func(g *adminv1.BootRefusal) bool {
-			return slices.ContainsFunc(g.GetFiles(), func(file string) bool {
-				return !strings.Contains(b.GetTrouble(), " "+file+" (")
-			})
-		}) {
-			r.bootFiles(b.GetLacking(), "node "+name+" cannot serve boot files that the configuration names")
-		}
+		r.bootFiles(b.GetLacking(), "node "+name+" cannot serve boot files that the configuration names")
 		r.bootFiles(b.GetRefused(), "node "+name+" refuses files in "+b.GetPath())
 		if client := b.GetUnservedClient(); client != "" {
 			r.examined(Warning, "if that machine is to boot from the nodes, set next-server: node for its subnet, "+

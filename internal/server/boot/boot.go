@@ -7,6 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"path"
+	"slices"
+	"strings"
 
 	"port67/internal/storage/placeholder"
 	"port67/storage"
@@ -19,6 +22,7 @@ import (
 type Request struct {
 	From, Node netip.Addr // the source and the destination
 	Name       string     // a result of config.BootFileName
+	Folder     string     // the node's boot.folder
 	// Outdated is true if the node may have missed changes. A machine could then install itself again.
 	Outdated bool
 }
@@ -56,6 +60,7 @@ func Decide(v storage.View, r Request) Answer {
 			m.Reservation, _ = sub.ReservationAt(r.From)
 		}
 	}
+	r.Name = ScriptName(c, r.Folder, r.Name)
 	a := For(c, &m, r.Name, v.Nodes()...)
 	script := !a.Stranger && c.Script(r.Name) != nil
 	a.Early, a.Stranger = script && (!leased || r.Outdated), a.Stranger && !leased
@@ -65,6 +70,23 @@ func Decide(v storage.View, r Request) Answer {
 		a.Script, a.Refusal = "", errors.New("the address was declined, so another machine may use it")
 	}
 	return a
+}
+
+// ScriptName returns the name of the script that a request means, or else name. A request can spell a script
+// in all ways in which it can spell the file that the script hides.
+func ScriptName(c *config.Compiled, folder, name string) string {
+	short := strings.TrimPrefix(name, config.BootFileName(folder)+"/")
+	for _, n := range []string{path.Clean(name), path.Clean(short)} {
+		i := slices.IndexFunc(c.Config.BootScripts, func(s config.BootScript) bool {
+			return strings.EqualFold(s.Name, n)
+		})
+		if c.Script(n) != nil {
+			return n
+		} else if i >= 0 {
+			return c.Config.BootScripts[i].Name
+		}
+	}
+	return name
 }
 
 // For is Decide for a machine that is already known.

@@ -96,7 +96,7 @@ subnets: [{prefix: 10.67.0.0/24, next-server: node, pools: [10.67.0.20-10.67.0.2
 	want := func(from, name, want string) {
 		t.Helper()
 		c.Read(func(v storage.View) {
-			a := boot.Decide(v, boot.Request{From: netip.MustParseAddr(from), Name: name})
+			a := boot.Decide(v, boot.Request{From: netip.MustParseAddr(from), Name: name, Folder: "/srv/tftp"})
 			if got := fmt.Sprintf("%s, %v", a.Script, a.Refusal); !strings.HasPrefix(got, want) {
 				t.Errorf("%s asks for %s: %s, want %s", from, name, got, want)
 			}
@@ -105,7 +105,9 @@ subnets: [{prefix: 10.67.0.0/24, next-server: node, pools: [10.67.0.20-10.67.0.2
 	old, fixed, pooled := admintest.Client(1, ""), netip.MustParseAddr("10.67.0.5"), netip.MustParseAddr("10.67.0.21")
 	reserve(`{hardware: "02:67:00:00:00:01", hostname: web, address: 10.67.0.5}`)
 	c.Apply(storage.Bind{Client: old, Link: "10.67.0.0/24", Addr: fixed, Mode: storage.Selecting})
-	want("10.67.0.5", "both", "web 10.67.0.5, <nil>")
+	for _, name := range []string{"both", "BOTH", "srv/tftp/Both", "a/../both"} {
+		want("10.67.0.5", name, "web 10.67.0.5, <nil>")
+	}
 	reserve(`{hardware: "02:67:00:00:00:02", hostname: web, address: 10.67.0.5}`)
 	c.Apply(storage.Bind{Client: admintest.Client(2, ""), Link: "10.67.0.0/24", Addr: pooled, Mode: storage.Selecting})
 	want("10.67.0.21", "both", ", the machine has 10.67.0.21 instead of its reserved address")

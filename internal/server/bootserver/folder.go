@@ -1,10 +1,12 @@
 package bootserver
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +27,8 @@ const (
 	surveyWait = 2 * time.Second
 	// recent is the time for which a finished survey and a refused client are reported.
 	recent = 15 * time.Minute
+	// troubleNames is the number of files that Trouble names.
+	troubleNames = 3
 )
 
 var errEmpty = errors.New("empty")
@@ -60,7 +64,7 @@ func (s *Server) findTrouble() (trouble, remedy string) {
 	var names []string
 	s.opt.Read(func(v storage.View) {
 		if c := v.Config(); c != nil && !s.opt.Witness {
-			needed, names = c.Boots, c.BootFiles
+			needed, names = c.Boots, s.withoutScripts(c, c.BootFiles)
 		}
 	})
 	if s.opt.Folder == "" && needed {
@@ -68,6 +72,13 @@ func (s *Server) findTrouble() (trouble, remedy string) {
 			"set boot.folder in the node file, and restart the node"
 	}
 	return s.lacking(names)
+}
+
+// withoutScripts returns the names that mean no script.
+func (s *Server) withoutScripts(c *config.Compiled, names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return c.Script(boot.ScriptName(c, s.opt.Folder, name)) != nil
+	})
 }
 
 // lacking is findTrouble for the files with these names.
@@ -81,8 +92,8 @@ func (s *Server) lacking(names []string) (trouble, remedy string) {
 	if len(lacks) == 0 {
 		return "", ""
 	}
-	if len(lacks) > 3 {
-		lacks = append(lacks[:3], fmt.Sprintf("and %d more", len(lacks)-3))
+	if len(lacks) > troubleNames {
+		lacks = append(lacks[:troubleNames], fmt.Sprintf("and %d more", len(lacks)-troubleNames))
 	}
 	return "the configuration names boot files that the node cannot serve: " + strings.Join(lacks, ", "),
 		s.copyRemedy()
@@ -105,19 +116,27 @@ func (s *Server) try(name string) error {
 	return nil
 }
 
-// wanted returns the files that the configuration tells clients to fetch from this node, in whatever way.
-func (s *Server) wanted() []string {
+// wanted returns the files that the configuration tells clients to fetch from this node, in whatever way,
+// and those of them that findTrouble checks.
+func (s *Server) wanted() (all, alarming []string) {
 	var c *config.Compiled
 	if s.opt.Read(func(v storage.View) { c = v.Config() }); c == nil || s.opt.Witness {
-		return nil
+		return nil, nil
 	}
 	own, _ := net.InterfaceAddrs() // After an error, only the service addresses count.
-	return c.BootFilesAt(func(a netip.Addr) bool {
+	return s.withoutScripts(c, c.BootFilesAt(func(a netip.Addr) bool {
 		return c.IsSharedIdentifier(a) || slices.ContainsFunc(own, func(o net.Addr) bool {
 			n, ok := o.(*net.IPNet)
 			return ok && n.IP.Equal(a.AsSlice())
 		})
-	})
+	})), c.BootFiles
+}
+
+// hasOtherServer reports whether a program on this machine has the port of TFTP.
+func hasOtherServer() bool {
+	four, _ := os.ReadFile("/proc/net/udp") // Without these files, no server is known.
+	six, _ := os.ReadFile("/proc/net/udp6")
+	return bytes.Contains(append(four, six...), fmt.Appendf(nil, ":%04X 00000000", tftpPort))
 }
 
 // Folder describes the files of this node. It returns nil if the node neither has nor needs a folder.
@@ -126,7 +145,14 @@ func (s *Server) Folder() *adminv1.BootFolder {
 	if s.opt.Folder != "" {
 		out = s.surveyed(surveyWait)
 	} else if trouble, _ := s.check(); trouble == "" {
-		return nil
+		names, _ := s.wanted()
+		if len(names) == 0 || hasOtherServer() {
+			return nil
+		}
+		out.Lacking = []*adminv1.BootRefusal{{
+			Reason: "this machine has no TFTP server", Files: names[:min(len(names), oldEntriesMax)],
+			Remedy: "set boot.folder in the node file and restart the node, or name another host in next-server",
+		}}
 	}
 	out.Path = s.opt.Folder
 	out.Trouble, out.Remedy = s.Trouble()

@@ -86,13 +86,27 @@ func checkFile(info fs.FileInfo) error {
 // whether a link on the way is absolute or leaves the folder.
 func reach(folder, name string, secret inodes) (f *file, left bool, err error) {
 	w := &walk{folder: folder, secret: secret}
-	if f, err = w.run(name); w.left && errors.Is(err, errMissing) {
-		// For a server that changes its root, as tftp-hpa does with --secure, a link ends in the folder.
-		if f, err := (&walk{folder: folder, secret: secret, rooted: true}).run(name); err == nil {
-			return f, true, nil
-		}
+	if f, err = w.run(name); !w.left {
+		return f, false, err
 	}
-	return f, w.left, err
+	// For a server that changes its root, as tftp-hpa does with --secure, a link ends in the folder.
+	inner, missing := (&walk{folder: folder, secret: secret, rooted: true}).run(name)
+	switch {
+	case missing != nil:
+		return f, true, err
+	case errors.Is(err, errMissing):
+		return inner, true, nil
+	}
+	defer inner.Close()
+	if err == nil && os.SameFile(f.opened, inner.opened) {
+		return f, true, nil
+	} else if err == nil {
+		_ = f.Close()
+	}
+	return nil, true, withheld{
+		"the target of a link exists both on this machine and below boot.folder",
+		"replace the link by a relative link that stays in the folder, or by a copy of the file",
+	}
 }
 
 // openAt opens a name in a folder, and reads the properties of what it has opened.

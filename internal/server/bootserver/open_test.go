@@ -160,12 +160,15 @@ func TestOpen_ServesTheTreeOfAnotherServer(t *testing.T) {
 		put(t, name, 0o644)
 	}
 	put(t, "usr/private", 0o640)
+	put(t, "usr/twice", 0o644)
+	put(t, "home/tftp"+dir+"/usr/twice", 0o644)
 	must(t, errors.Join(os.Chmod("home", 0o750), os.Symlink("home/tftp", "alias"), os.Link("data/key", "usr/hard")))
 	for name, target := range map[string]string{
 		"full": dir + "/usr/lib/m.c32", "up": "../../usr/lib/m.c32", "lib": dir + "/usr/lib", "e": "d/e", "WIM": "Wim",
 		"own": dir + "/home/tftp/d", "rooted": "/d/g", "notes": "../notes", "back": dir + "/home/tftp/../notes",
 		"private": dir + "/usr/private", "key": dir + "/data/key", "hard": dir + "/usr/hard", "top": dir,
 		"proc": "/proc/self/status", "sys": "/sys/kernel", "null": "/dev/null", "case": "A",
+		"both": dir + "/usr/twice",
 	} {
 		must(t, os.Symlink(target, "home/tftp/"+name))
 	}
@@ -185,7 +188,7 @@ func TestOpen_ServesTheTreeOfAnotherServer(t *testing.T) {
 
 		"notes": closed, "back": closed, "top/home/notes": closed, "private": "(mode 0640)", "key": "data folder",
 		"hard": "data folder", "top/data/key": "data folder", "proc": "/proc or /sys", "sys/notes": "/proc or /sys",
-		"null": "not a regular",
+		"null": "not a regular", "both": "exists both",
 	} {
 		if got := read(t, s, name); !strings.Contains(got, want) {
 			t.Errorf("%s: %q, want %q", name, got, want)

@@ -97,7 +97,7 @@ type Server struct {
 func New(opt Options) *Server {
 	opt.Log = warnings.Limit(opt.Log, slog.LevelWarn)
 	return &Server{opt: opt, running: map[netip.Addr]int{}, decide: func(q boot.Request) (a boot.Answer) {
-		q.Outdated = !opt.InTouch()
+		q.Outdated, q.Folder = !opt.InTouch(), opt.Folder
 		opt.Read(func(v storage.View) { a = boot.Decide(v, q) })
 		return a
 	}}

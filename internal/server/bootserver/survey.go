@@ -28,6 +28,8 @@ const (
 	reportMax = 3 << 20
 	// oldEntriesMax and oldFileMax are the limits of release 0.5.0, which apply to BootFolder.digests.
 	oldEntriesMax, oldFileMax = 4096, 32 << 20
+	// sample is the number of bytes that are hashed at each end of a larger file.
+	sample = 4 << 20
 )
 
 var (
@@ -75,9 +77,12 @@ func newSurvey(s *Server, previous *survey) *survey {
 
 func (v *survey) run() {
 	v.check()
-	for _, name := range v.wanted() {
-		if err := v.try(name); err != nil {
-			v.add(&v.out.Lacking, name, err.Error(), v.copyRemedy())
+	wanted, alarming := v.wanted()
+	for named := 0; len(wanted) > 0; wanted = wanted[1:] {
+		if err := v.try(wanted[0]); err != nil && named < troubleNames && slices.Contains(alarming, wanted[0]) {
+			named++ // Trouble names it.
+		} else if err != nil {
+			v.add(&v.out.Lacking, wanted[0], err.Error(), v.copyRemedy())
 		}
 	}
 	v.secret = v.folder.secrets.current(v.opt.Secrets)
@@ -236,7 +241,8 @@ func (v *survey) compare() {
 	}
 }
 
-// digest returns the beginning of the hash of a file.
+// digest returns the beginning of the hash of a file. Of a large file, it hashes only the size and both ends,
+// because reading whole images would compete with the log for the disk.
 func (v *survey) digest(name string) (string, error) {
 	f, _, err := reach(v.opt.Folder, name, v.secret)
 	if err != nil {
@@ -244,7 +250,12 @@ func (v *survey) digest(name string) (string, error) {
 	}
 	defer f.Close()
 	h := sha256.New()
-	if _, err := io.Copy(h, f.File); err != nil {
+	content := io.LimitReader(f.File, oldFileMax)
+	if size := f.opened.Size(); size > oldFileMax {
+		content = io.MultiReader(strings.NewReader(fmt.Sprint(size)), io.NewSectionReader(f.File, 0, sample),
+			io.NewSectionReader(f.File, size-sample, sample))
+	}
+	if _, err := io.Copy(h, content); err != nil {
 		return "", err
 	}
 	return hex.EncodeToString(h.Sum(nil)[:8]), nil

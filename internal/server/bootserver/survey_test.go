@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -13,6 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/storagetest"
 )
 
 func TestSurvey_NamesWhatTheNodeRefuses(t *testing.T) {
@@ -83,5 +86,19 @@ func TestSurvey_FitsIntoAMessage(t *testing.T) {
 	maps.DeleteFunc(after, func(name, digest string) bool { return before[name] == digest })
 	if len(before) != 100 || len(after) != 1 || after["images/7/"] == "" {
 		t.Errorf("%d digests, of which these have changed: %v", len(before), after)
+	}
+}
+
+func TestFolder_NamesTheFilesOfANodeWithoutAFolder(t *testing.T) {
+	if hasOtherServer() {
+		t.Skip("this machine has a TFTP server")
+	}
+	a, s := storagetest.New(), over("")
+	conf := &config.Config{Subnets: []config.Subnet{{Prefix: netip.MustParsePrefix("10.67.0.0/24")}}}
+	conf.BootFile = "pxelinux.0"
+	must(t, errors.Join(a.Found("c", storagetest.Member("n1", "10.67.0.2")), a.Must(storage.SetConfig{Config: conf})))
+	s.opt.Read = func(f func(storage.View)) { f(storage.ViewOf(a.State)) }
+	if got := s.Folder().GetLacking(); len(got) != 1 || !slices.Equal(got[0].GetFiles(), []string{"pxelinux.0"}) {
+		t.Errorf("got %v, want pxelinux.0", got)
 	}
 }

@@ -5,6 +5,7 @@
 package tftp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -25,6 +26,9 @@ const (
 	Invalid  = "invalid"  // the packet is no read request, and belongs to no transfer
 )
 
+// ethernet4 and ethernet6 are the largest blocks at an MTU of 1,500.
+const ethernet4, ethernet6 = 1468, 1448
+
 // Server answers requests. Its exported fields must not change after the first call of Run.
 type Server struct {
 	// Serve is called for each read request, in a goroutine of its own. If it calls no method of the Transfer,
@@ -34,7 +38,7 @@ type Server struct {
 	Count func(reason string)
 	// Most is the maximum number of calls of Serve in progress.
 	Most int
-	// Block limits the size of blocks further than the MTU of the route does, unless it is 0.
+	// Block limits the size of blocks, besides the MTU of the route. If it is 0, blocks fit into Ethernet.
 	Block int
 	// SinglePort makes transfers use the port of the request. They then have no windows, because somebody who
 	// forges a source knows that port, and could have a whole window sent for each forged acknowledgement.
@@ -184,9 +188,11 @@ func (t *Transfer) Send(ctx context.Context, content io.Reader, size int64, pace
 		}
 	}
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-	if t.server.Block > 0 {
-		block = min(block, t.server.Block)
+	frame := ethernet4 // A client may ask for more than its own link carries.
+	if t.To.Is6() {
+		frame = ethernet6
 	}
+	block = min(block, cmp.Or(t.server.Block, frame))
 	if s.terms = t.request.negotiate(size, block, window); t.request.netascii {
 		content = &netascii{text: content}
 	}

@@ -75,7 +75,7 @@ func (t *translator) movedTFTP(l *line) {
 	v, why, todo := importer.Changed, "this is configured on each node", ""
 	switch l.key {
 	case "enable-tftp":
-		why = "the nodes replace dnsmasq as the boot server (next-server: node)"
+		why = "wherever dnsmasq was the boot server, the nodes replace it (next-server: node)"
 		if todo = "copy the files with their full paths into a folder"; t.tftp.folder != nil {
 			todo = "copy " + t.tftp.folder.Text + " to the same path"
 		}

@@ -43,9 +43,8 @@ func (s *Explanations) explain(ctx context.Context, req *adminv1.ExplainRequest,
 	}
 	var conf *config.Compiled
 	var own []netip.Addr
-	var nodes []storage.Node
 	s.Cluster.Read(func(v storage.View) {
-		conf, nodes = v.Config(), v.Nodes()
+		conf = v.Config()
 		n, _ := v.Node(s.Cluster.Self())
 		own = n.Addresses
 	})
@@ -68,12 +67,12 @@ func (s *Explanations) explain(ctx context.Context, req *adminv1.ExplainRequest,
 		if in, err = d.datagram6(); err == nil {
 			x := s.Explainer.Explain6(ctx, in)
 			resp = explanationOf6(x)
-			addScript(resp, conf, req.GetFile(), x.Machine(), nodes)
+			s.Cluster.Read(func(v storage.View) { addScript(resp, v, req.GetFile(), x.Machine()) })
 		}
 	} else if in, err = d.datagram(); err == nil {
 		x := s.Explainer.Explain4(ctx, in)
 		resp = explanationOf(x)
-		addScript(resp, conf, req.GetFile(), x.Machine(), nodes)
+		s.Cluster.Read(func(v storage.View) { addScript(resp, v, req.GetFile(), x.Machine()) })
 	}
 	if err != nil {
 		return nil, err

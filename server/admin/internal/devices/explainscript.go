@@ -9,15 +9,14 @@ import (
 
 // addScript adds the boot script that the client m would get, if the request names one. m is nil if the
 // client would get no reply.
-func addScript(resp *adminv1.ExplainResponse, c *config.Compiled, file string, m *config.Machine,
-	nodes []storage.Node,
-) {
-	switch name := config.BootFileName(file); {
+func addScript(resp *adminv1.ExplainResponse, v storage.View, file string, m *config.Machine) {
+	switch c := v.Config(); {
 	case file == "":
 	case m == nil || !m.Address.IsValid():
 		resp.ScriptRefusal = "the client would get no address"
 	default:
-		a := boot.For(c, m, name, nodes...)
+		name := boot.ScriptName(c, "", config.BootFileName(file))
+		a := boot.For(c, m, name, v.Nodes()...)
 		if resp.Script = a.Script; a.Refusal != nil {
 			resp.ScriptRefusal = a.Refusal.Error()
 		} else if c.Script(name) == nil {
