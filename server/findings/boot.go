@@ -32,8 +32,9 @@ func checkBoot(f *Facts, r *Report) {
 				r.examined(Warning, b.GetRemedy(), text, name, b.GetTrouble())
 			}
 		}
-		r.bootFiles(b.GetLacking(), "node "+name+" cannot serve boot files that the configuration names")
-		r.bootFiles(b.GetRefused(), "node "+name+" refuses files in "+b.GetPath())
+		age := checkedAgo(b.GetCheckAge().AsDuration())
+		r.bootFiles(b.GetLacking(), "node "+name+" cannot serve boot files that the configuration names"+age)
+		r.bootFiles(b.GetRefused(), "node "+name+" refuses files in "+b.GetPath()+age)
 		if client := b.GetUnservedClient(); client != "" {
 			r.examined(Warning, "if that machine is to boot from the nodes, set next-server: node for its subnet, "+
 				"or boot-all-subnets: on", "node %s has refused a boot file to %s, because no setting of its subnet "+
@@ -55,14 +56,19 @@ func checkBoot(f *Facts, r *Report) {
 		return
 	}
 	compareBoot(serving, r)
-	note := ""
-	if oldest > 5*time.Second {
-		note = fmt.Sprintf(" %v ago", oldest.Round(time.Second))
-	}
+	note := checkedAgo(oldest)
 	if slices.ContainsFunc(serving, hasOldBoot) {
 		note += ", except that nodes of release 0.5.0 do not report the files that they refuse"
 	}
 	r.Fine("%d checked, with the same files%s", len(serving), note)
+}
+
+// checkedAgo returns the words for the age of a node's check, or "" if the node has just made it.
+func checkedAgo(age time.Duration) string {
+	if age <= 5*time.Second {
+		return ""
+	}
+	return fmt.Sprintf(", as of %v ago", age.Round(time.Second))
 }
 
 // hasOldBoot reports whether n describes its folder as release 0.5.0 does.

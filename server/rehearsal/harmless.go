@@ -19,7 +19,7 @@ func (c *Comparer) harmlessNextServer() harmless.Kind {
 	case string(b.NextServer.AsSlice()) != b.Server:
 	case b.BootFile == "" && a.BootFile == "" && !a.NextServer.IsValid() && !c.loadsFile():
 		return harmless.NoFile
-	case a.nextNode:
+	case a.nextNode && !bytes.HasPrefix(b.option(17), []byte("/")): // Such a root is on the next server.
 		return harmless.OwnServer
 	}
 	return harmless.None

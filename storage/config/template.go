@@ -113,6 +113,7 @@ func (m *Machine) value(name, word, rest string) (string, error) {
 		return "", errors.New("no " + what)
 	case strings.ContainsFunc(v, unicode.IsControl):
 		return "", errors.New("a line ending or another control character in the " + what)
+	case strings.HasSuffix(word, "://") && isHostAndPort(v):
 	case inURL:
 		return percentEncoded(v), nil
 	}
@@ -139,6 +140,13 @@ func (m *Machine) reserved(name string) (value, what string) {
 		}
 	}
 	return value, what
+}
+
+// isHostAndPort reports whether s has only the characters of a host name or an IP address, and of a port.
+func isHostAndPort(s string) bool {
+	return !slices.ContainsFunc([]byte(s), func(c byte) bool {
+		return !isAlphanumeric(c) && strings.IndexByte("-.:[]", c) < 0
+	})
 }
 
 // percentEncoded encodes all but the unreserved characters of RFC 3986 §2.3.

@@ -76,7 +76,7 @@ func Decide(v storage.View, r Request) Answer {
 // in all ways in which it can spell the file that the script hides.
 func ScriptName(c *config.Compiled, folder, name string) string {
 	short := strings.TrimPrefix(name, config.BootFileName(folder)+"/")
-	for _, n := range []string{path.Clean(name), path.Clean(short)} {
+	for _, n := range []string{path.Clean("/" + name)[1:], path.Clean("/" + short)[1:]} {
 		i := slices.IndexFunc(c.Config.BootScripts, func(s config.BootScript) bool {
 			return strings.EqualFold(s.Name, n)
 		})

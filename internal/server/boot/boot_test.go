@@ -105,7 +105,7 @@ subnets: [{prefix: 10.67.0.0/24, next-server: node, pools: [10.67.0.20-10.67.0.2
 	old, fixed, pooled := admintest.Client(1, ""), netip.MustParseAddr("10.67.0.5"), netip.MustParseAddr("10.67.0.21")
 	reserve(`{hardware: "02:67:00:00:00:01", hostname: web, address: 10.67.0.5}`)
 	c.Apply(storage.Bind{Client: old, Link: "10.67.0.0/24", Addr: fixed, Mode: storage.Selecting})
-	for _, name := range []string{"both", "BOTH", "srv/tftp/Both", "a/../both"} {
+	for _, name := range []string{"both", "BOTH", "srv/tftp/Both", "a/../../both"} {
 		want("10.67.0.5", name, "web 10.67.0.5, <nil>")
 	}
 	reserve(`{hardware: "02:67:00:00:00:02", hostname: web, address: 10.67.0.5}`)

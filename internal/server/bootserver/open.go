@@ -86,27 +86,8 @@ func checkFile(info fs.FileInfo) error {
 // whether a link on the way is absolute or leaves the folder.
 func reach(folder, name string, secret inodes) (f *file, left bool, err error) {
 	w := &walk{folder: folder, secret: secret}
-	if f, err = w.run(name); !w.left {
-		return f, false, err
-	}
-	// For a server that changes its root, as tftp-hpa does with --secure, a link ends in the folder.
-	inner, missing := (&walk{folder: folder, secret: secret, rooted: true}).run(name)
-	switch {
-	case missing != nil:
-		return f, true, err
-	case errors.Is(err, errMissing):
-		return inner, true, nil
-	}
-	defer inner.Close()
-	if err == nil && os.SameFile(f.opened, inner.opened) {
-		return f, true, nil
-	} else if err == nil {
-		_ = f.Close()
-	}
-	return nil, true, withheld{
-		"the target of a link exists both on this machine and below boot.folder",
-		"replace the link by a relative link that stays in the folder, or by a copy of the file",
-	}
+	f, err = w.run(name)
+	return f, w.left, err
 }
 
 // openAt opens a name in a folder, and reads the properties of what it has opened.
@@ -131,7 +112,6 @@ func openAt(folder int, name string, flags int) (*file, error) {
 type walk struct {
 	folder string // an absolute path
 	secret inodes
-	rooted bool // links take boot.folder for "/"
 
 	root    inode
 	folders []*file  // from boot.folder, or from "/", to the current folder
@@ -199,11 +179,12 @@ func (w *walk) step() (*file, error) {
 		return nil, nil
 	case part != "..":
 		return w.descend(here, part)
+	case requested && inodeOf(w.folders[last].opened) == w.root: // As in tftp-hpa, the top is its own parent.
 	case requested && !w.inside(last):
 		return nil, errLeadsOut
 	case last > 0:
 		w.keep(last)
-	case !w.left && !w.rooted: // The folders above boot.folder count, too, so the walk begins again at "/".
+	case !w.left: // The folders above boot.folder count, too, so the walk begins again at "/".
 		own, err := filepath.EvalSymlinks(w.folder)
 		if err != nil {
 			return nil, err
@@ -230,7 +211,11 @@ func (w *walk) descend(here int, part string) (*file, error) {
 		if err != nil {
 			return nil, err
 		}
-		return nil, w.follow(string(buf[:n]))
+		target, err := w.meaning(string(buf[:n]))
+		if err != nil {
+			return nil, err
+		}
+		return nil, w.follow(target)
 	case len(w.rest) > 0:
 		return nil, unix.ENOTDIR
 	case !mode.IsRegular():
@@ -275,6 +260,26 @@ func (w *walk) check(f *file) error {
 	return w.secret.check(f.opened)
 }
 
+// meaning returns the path that the target of a link in the current folder stands for. For a server that
+// changes its root, as tftp-hpa does with --secure, an absolute target lies below boot.folder.
+func (w *walk) meaning(target string) (string, error) {
+	if !path.IsAbs(target) || !w.inside(len(w.folders)) {
+		return target, nil
+	}
+	below := w.folder + path.Clean(target)
+	inner, _ := os.Lstat(below)
+	switch outer, _ := os.Lstat(target); {
+	case inner == nil || os.SameFile(inner, outer):
+		return target, nil
+	case outer == nil:
+		return below, nil
+	}
+	return "", withheld{
+		"the target of a link exists both on this machine and below boot.folder",
+		"make the link relative, or replace it by a copy of the file",
+	}
+}
+
 // follow puts the target of a symbolic link before the remaining parts.
 func (w *walk) follow(target string) error {
 	if w.links++; w.links > linksMax {
@@ -282,11 +287,7 @@ func (w *walk) follow(target string) error {
 	}
 	parts := strings.Split(target, "/")
 	w.rest, w.linked = append(parts, w.rest...), w.linked+len(parts)
-	switch {
-	case !path.IsAbs(target):
-	case w.rooted:
-		w.keep(1)
-	default:
+	if path.IsAbs(target) {
 		top, err := openAt(unix.AT_FDCWD, "/", unix.O_PATH|unix.O_DIRECTORY)
 		if err != nil {
 			return err

@@ -160,15 +160,13 @@ func TestOpen_ServesTheTreeOfAnotherServer(t *testing.T) {
 		put(t, name, 0o644)
 	}
 	put(t, "usr/private", 0o640)
-	put(t, "usr/twice", 0o644)
-	put(t, "home/tftp"+dir+"/usr/twice", 0o644)
 	must(t, errors.Join(os.Chmod("home", 0o750), os.Symlink("home/tftp", "alias"), os.Link("data/key", "usr/hard")))
 	for name, target := range map[string]string{
 		"full": dir + "/usr/lib/m.c32", "up": "../../usr/lib/m.c32", "lib": dir + "/usr/lib", "e": "d/e", "WIM": "Wim",
 		"own": dir + "/home/tftp/d", "rooted": "/d/g", "notes": "../notes", "back": dir + "/home/tftp/../notes",
 		"private": dir + "/usr/private", "key": dir + "/data/key", "hard": dir + "/usr/hard", "top": dir,
 		"proc": "/proc/self/status", "sys": "/sys/kernel", "null": "/dev/null", "case": "A",
-		"both": dir + "/usr/twice",
+		"both": "/",
 	} {
 		must(t, os.Symlink(target, "home/tftp/"+name))
 	}
@@ -183,12 +181,12 @@ func TestOpen_ServesTheTreeOfAnotherServer(t *testing.T) {
 		"D/../A": "home/tftp/a", "twin": "home/tftp/twin", "TWIN": "home/tftp/TWIN", "wim": "home/tftp/Wim",
 		"Twin": `both "TWIN" and "twin" fit`, "case": "no such", "PRIVATE": "(mode 0640)",
 
-		"../notes": out, "lib/../other": out, "LIB/../other": "no such", "own/../../notes": out,
-		"top/home/tftp/../../usr/other": out, dir + "/alias/../usr/other": out, dir + "/usr/other": "no such",
+		"../a": "home/tftp/a", "lib/../other": out, "LIB/../other": "no such", "own/../../tftp/a": "no such",
+		"top/home/tftp/../../usr/other": "no such", dir + "/alias/../usr/other": "no such", dir + "/usr/other": "no such",
 
 		"notes": closed, "back": closed, "top/home/notes": closed, "private": "(mode 0640)", "key": "data folder",
 		"hard": "data folder", "top/data/key": "data folder", "proc": "/proc or /sys", "sys/notes": "/proc or /sys",
-		"null": "not a regular", "both": "exists both",
+		"null": "not a regular", "both/a": "exists both", "both" + dir + "/usr/other": "exists both",
 	} {
 		if got := read(t, s, name); !strings.Contains(got, want) {
 			t.Errorf("%s: %q, want %q", name, got, want)

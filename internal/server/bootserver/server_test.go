@@ -113,7 +113,7 @@ func TestServer_ServesOnlyItsFolder(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"../outside": "leads out", `efi\..\..\outside`: "leads out", "relative": "can enter", "absolute": "can enter",
+		"../outside": "no such", `efi\..\..\outside`: "no such", "relative": "can enter", "absolute": "can enter",
 		"pipe": "not a regular", "efi": "not a regular", "a": "no such", "/": "no such",
 		"loop": "too many levels", "inner/a": "not a directory",
 	} {

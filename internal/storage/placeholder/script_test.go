@@ -76,6 +76,16 @@ func TestScript_ValuesStayText(t *testing.T) {
 	}
 }
 
+func TestScript_AValueCanBeTheHostOfAURL(t *testing.T) {
+	for value, want := range map[string]string{
+		"[2001:db8::1]:80": "http://[2001:db8::1]:80/%5B2001%3Adb8%3A%3A1%5D%3A80", "a/b": "http://a%2Fb/a%2Fb",
+	} {
+		if got, err := fill("http://@/@", value); got != want {
+			t.Errorf("%q: got %q, %v; want %q", value, got, err, want)
+		}
+	}
+}
+
 // A real shell prints each accepted value, and runs the rest of the script.
 func TestScript_RealShell(t *testing.T) {
 	const text = "#!/bin/sh\nset -f\nA='@'; B=\"@\"\nprintf '%s\\n' \"$A\" \"$B\" \"$(printf '%s ' @)\"\ncat <<EOF\n@\nEOF\n"

@@ -10,6 +10,7 @@ import (
 // The options that concern network boot. The boot server is not sent as an option, and its code is also the
 // slot of dhcp-boot, because the option applies only to clients without a dhcp-boot.
 const (
+	optionRootPath    = 17
 	optionServerName  = 66
 	optionBootFile    = 67
 	optionBootURL6    = 59

@@ -44,7 +44,7 @@ var reasons = []reason{
 	{
 		"pxe-service pxe-prompt dhcp-option-pxe dhcp-pxe-vendor", importer.Omitted,
 		"PXE menus are not supported",
-		"use iPXE to show a menu: see docs/operations/netboot.md",
+		"use iPXE to show a menu, and option 43 for a Raspberry Pi: see docs/operations/netboot.md",
 	},
 }
 

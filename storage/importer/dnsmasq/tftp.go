@@ -1,6 +1,7 @@
 package dnsmasq
 
 import (
+	"bytes"
 	"cmp"
 	"net/netip"
 	"slices"
@@ -22,7 +23,10 @@ func isTFTP(key string) bool {
 }
 
 // obstacle returns why the nodes would deliver other files than dnsmasq does with a line, or "".
-func obstacle(l *line) string {
+func (t *translator) obstacle(l *line) string {
+	localRoot := func(o *opt) bool {
+		return o.code == optionRootPath && o.vendor == "" && o.inside == 0 && bytes.HasPrefix(o.octets, []byte("/"))
+	}
 	switch {
 	case l.key == "tftp-unique-root":
 		return "the nodes have no folder for each machine"
@@ -32,6 +36,8 @@ func obstacle(l *line) string {
 		return "the nodes have no folder for each interface"
 	case l.key == "enable-tftp" && l.value != "":
 		return "the nodes do not restrict TFTP to interfaces"
+	case l.key == "enable-tftp" && slices.ContainsFunc(t.opts, localRoot):
+		return "option 17 names no host, so machines mount their root from the boot server; the nodes have no NFS"
 	}
 	return ""
 }
@@ -45,7 +51,7 @@ func (t *translator) planTFTP() {
 		}
 	}
 	on := s.enabled.Line != 0
-	s.moves = on && !slices.ContainsFunc(s.lines, func(l *line) bool { return obstacle(l) != "" })
+	s.moves = on && !slices.ContainsFunc(s.lines, func(l *line) bool { return t.obstacle(l) != "" })
 	for _, l := range s.lines {
 		if s.moves && l.key == "tftp-root" {
 			s.folder = importer.NewText(l.Place, bare(l.value))
@@ -53,7 +59,7 @@ func (t *translator) planTFTP() {
 	}
 	relayed := slices.ContainsFunc(t.subnets, func(s *subnet) bool { return !cmp.Or(t.own(s), s.via).IsValid() })
 	for _, l := range s.lines {
-		switch why := obstacle(l); {
+		switch why := t.obstacle(l); {
 		case !on:
 			t.Say(l.Place, importer.Imported, "dnsmasq ignores the setting without enable-tftp", "")
 		case s.moves:
@@ -79,7 +85,8 @@ func (t *translator) movedTFTP(l *line) {
 		if todo = "copy the files with their full paths into a folder"; t.tftp.folder != nil {
 			todo = "copy " + t.tftp.folder.Text + " to the same path"
 		}
-		todo += " on each node, set boot.folder in node.yaml, and check the files with dhcpctl doctor"
+		todo += " on each node, set boot.folder in node.yaml, and check the files with dhcpctl doctor; scripts " +
+			"that use next-server for NFS or HTTP need the address of the old host instead"
 	case "tftp-mtu":
 		todo = "in node.yaml, set boot.tftp-block-size to this MTU less 32"
 	case "tftp-no-blocksize":

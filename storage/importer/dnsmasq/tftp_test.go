@@ -32,6 +32,8 @@ func TestImport_TFTP(t *testing.T) {
 		{"enable-tftp\ndhcp-boot=a.0,,10.67.0.9", "10.67.0.9", "dhcp-boot: imported", importer.ForClients},
 		{on + "tftp-unique-root=mac", old, "no folder for each machine, so dnsmasq remains", importer.ForBootFiles},
 		{on + "tftp-unique-root=mac\ndhcp-range=10.68.0.9,10.68.0.99,255.255.255.0", old, "behind a router", 0},
+		{on + "dhcp-option=17,/srv/root", old, "the nodes have no NFS", importer.ForBootFiles},
+		{on + "dhcp-option=17,10.67.0.9:/srv/root", "node", "for NFS or HTTP", importer.ForBootFiles},
 		{on + "tftp-secure", old, "not by owner, so dnsmasq remains", importer.ForBootFiles},
 		{on + "tftp-root=/srv/lab,eth1", old, "no folder for each interface", importer.ForBootFiles},
 		{"dhcp-boot=a.0\nenable-tftp=eth1", old, "do not restrict TFTP", importer.ForBootFiles},
