@@ -53,18 +53,17 @@ func (p *ownPort) exchange(packet []byte, deadline time.Time) ([]byte, error) {
 		_ = p.conn.SetReadDeadline(p.deadline) // After an error, Read fails too.
 	}
 	p.out = packet
-	err := p.raw.Read(p.ready)
-	if errors.Is(err, os.ErrDeadlineExceeded) { // A packet may have been waiting since before the last step.
-		_ = p.raw.Control(func(fd uintptr) {
-			if p.step(fd) {
-				err = nil
-			}
-		})
-	}
-	if err != nil {
+	// A packet may have been waiting since before the last step.
+	if err := p.raw.Read(p.ready); err != nil && (!errors.Is(err, os.ErrDeadlineExceeded) || !p.retry()) {
 		return nil, err
 	}
 	return arrived(p.in[:], p.n, p.errno)
+}
+
+// retry is step outside of a read.
+func (p *ownPort) retry() (done bool) {
+	_ = p.raw.Control(func(fd uintptr) { done = p.step(fd) }) // After an error, done is false.
+	return done
 }
 
 // step sends the packet, or else reads. After it has sent, it reads nothing until another packet arrives.
