@@ -84,6 +84,6 @@ var harmless = []struct{ why, names string }{
 		"relay:link-selection subnet:interface-ids",
 	},
 	{"all nodes share it like a service address, which is played", "subnet:server-identifier"},
-	{"boot servers only read the state", "file:boot-scripts"},
+	{"boot servers only read the state", "file:boot-scripts file:boot-all-subnets"},
 	{"RARP commits nothing, and gives a device only its reserved address", "reservation:rarp"},
 }

@@ -170,13 +170,12 @@ func (c *cluster) changes(kind string, r *restore) (files []source.Changes, unti
 		}
 	}
 	for r.applied, r.sure = first, r.known; r.applied < r.known; r.applied++ {
-		if until != 0 && decoded(log[r.applied]).At > until {
+		if until != 0 && (decoded(log[r.applied]).At > until || r.applied == int(files[0].Index)) {
 			break
 		}
 	}
 	if until != 0 && len(files) > 2 && c.w.oneIn(4) {
 		c.faults.counts[withGap]++
-		r.applied = min(r.applied, int(files[1].After))
 		r.doubted = slices.Concat(log[r.applied:files[1].After], log[files[2].After:r.known])
 		r.known, r.sure = int(files[1].After), r.applied
 		files = slices.Delete(files, 1, 2)
