@@ -56,6 +56,7 @@ func laterKeys() []laterKey {
 		{5, "identity: {card-handover: on}"},
 		{5, `reservations: [{hardware: "02:67:00:00:00:01", hostname: door, user-context: '{"asset":7}'}]`},
 		{6, `options: {tftp-server-address: {template: "{{node}}"}}`},
+		{6, "boot-all-subnets: on"},
 	}
 }
 
