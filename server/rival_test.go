@@ -14,7 +14,7 @@ type quorum struct {
 
 func (q *quorum) InTouch() bool { return q.has }
 
-func TestServedElsewhere(t *testing.T) {
+func TestServedElsewhere_P1(t *testing.T) {
 	type message struct {
 		after   time.Duration
 		accepts bool
