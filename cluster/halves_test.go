@@ -27,11 +27,14 @@ func clusterOf(t *testing.T, n int) []*member {
 // whole waits until all nodes are voters, have no claim, and have saved that.
 func whole(t *testing.T, all []*member) {
 	t.Helper()
-	for _, m := range all {
-		eventually(t, m.info.Name+" sees all voters", func() bool {
-			return len(m.members.Voters()) == len(all) && m.taker.Claim() == nil && m.taker.Saved()
+	// A node that has just returned may still have the list from before it lost its vote.
+	eventually(t, "all nodes see all voters", func() bool {
+		last := all[0].raft.LastIndex()
+		return !slices.ContainsFunc(all, func(m *member) bool {
+			return m.raft.LastIndex() != last || len(m.members.Voters()) != len(all) || m.taker.Claim() != nil ||
+				!m.taker.Saved()
 		})
-	}
+	})
 }
 
 // takesOver repeats the command until the absent nodes have been silent for long enough.
