@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/netip"
 	"path"
-	"slices"
 	"strings"
 
 	"port67/internal/storage/placeholder"
@@ -60,9 +59,12 @@ func Decide(v storage.View, r Request) Answer {
 			m.Reservation, _ = sub.ReservationAt(r.From)
 		}
 	}
-	r.Name = ScriptName(c, r.Folder, r.Name)
-	a := For(c, &m, r.Name, v.Nodes()...)
-	script := !a.Stranger && c.Script(r.Name) != nil
+	name := ScriptName(c, r.Folder, r.Name)
+	a := For(c, &m, name, v.Nodes()...)
+	if !a.Stranger && name == "" && r.Name != "" {
+		a.Refusal = errors.New("several scripts have this name in another letter case: ask for the exact name")
+	}
+	script := !a.Stranger && c.Script(name) != nil
 	a.Early, a.Stranger = script && (!leased || r.Outdated), a.Stranger && !leased
 	if script && r.Outdated {
 		a.Script, a.Refusal = "", errors.New("the node has lost the leader, so its script may be outdated")
@@ -73,17 +75,25 @@ func Decide(v storage.View, r Request) Answer {
 }
 
 // ScriptName returns the name of the script that a request means, or else name. A request can spell a script
-// in all ways in which it can spell the file that the script hides.
+// in all ways in which it can spell the file that the script hides. If several scripts fit and none exactly,
+// the result is empty.
 func ScriptName(c *config.Compiled, folder, name string) string {
 	short := strings.TrimPrefix(name, config.BootFileName(folder)+"/")
 	for _, n := range []string{path.Clean("/" + name)[1:], path.Clean("/" + short)[1:]} {
-		i := slices.IndexFunc(c.Config.BootScripts, func(s config.BootScript) bool {
-			return strings.EqualFold(s.Name, n)
-		})
 		if c.Script(n) != nil {
 			return n
-		} else if i >= 0 {
-			return c.Config.BootScripts[i].Name
+		}
+		fit := ""
+		for _, s := range c.Config.BootScripts {
+			if !strings.EqualFold(s.Name, n) {
+				continue
+			} else if fit != "" {
+				return ""
+			}
+			fit = s.Name
+		}
+		if fit != "" {
+			return fit
 		}
 	}
 	return name

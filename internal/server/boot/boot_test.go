@@ -17,7 +17,7 @@ import (
 
 // The holder of an address gets its own script, and not that of the machine for which the address is reserved.
 func TestDecide(t *testing.T) {
-	const subnets = `boot-scripts: {s: "{{hostname}} {{hardware}}", t: "{{hostname}}"}
+	const subnets = `boot-scripts: {s: "{{hostname}} {{hardware}}", t: "{{hostname}}", ab: lower, AB: upper}
 subnets:
   - prefix: 10.68.0.0/24
   - prefix: 10.67.0.0/24
@@ -52,6 +52,10 @@ subnets:
 		{"10.67.0.21", "s", "holder 02:67:00:00:00:01, <nil>, early false"},
 		{"10.67.0.5", "t", "fixed, <nil>, early true"},
 		{"10.67.0.22", "t", ", no reservation, so no hostname, early true"},
+		{"10.67.0.21", "T", "holder, <nil>, early false"},
+		{"10.67.0.21", "ab", "lower, <nil>, early false"},
+		{"10.67.0.21", "Ab", ", several scripts have this name in another letter case: ask for the exact name, " +
+			"early false"},
 		{"10.67.0.22", "file", ", <nil>, early false"},
 		{"10.68.0.5", "file", ", " + boot.ErrNotServed.Error() + ", early false"},
 	} {

@@ -60,18 +60,23 @@ func (f *folder) noteUnserved(q boot.Request, a boot.Answer) {
 // findTrouble returns why machines cannot boot from this node, and the remedy. Both are empty if the node has
 // the files that the configuration names.
 func (s *Server) findTrouble() (trouble, remedy string) {
-	var needed bool
-	var names []string
-	s.opt.Read(func(v storage.View) {
-		if c := v.Config(); c != nil && !s.opt.Witness {
-			needed, names = c.Boots, s.withoutScripts(c, c.BootFiles)
-		}
-	})
-	if s.opt.Folder == "" && needed {
+	c := s.config()
+	if c == nil {
+		return "", ""
+	}
+	if s.opt.Folder == "" && c.Boots {
 		return "the configuration sends machines to this node for their boot files, but the node serves none",
 			"set boot.folder in the node file, and restart the node"
 	}
-	return s.lacking(names)
+	return s.lacking(s.withoutScripts(c, c.BootFiles))
+}
+
+// config returns the configuration. It returns nil if there is none, and on a witness, which serves no files.
+func (s *Server) config() (c *config.Compiled) {
+	if !s.opt.Witness {
+		s.opt.Read(func(v storage.View) { c = v.Config() })
+	}
+	return c
 }
 
 // withoutScripts returns the names that mean no script.
@@ -119,8 +124,8 @@ func (s *Server) try(name string) error {
 // wanted returns the files that the configuration tells clients to fetch from this node, in whatever way,
 // and those of them that findTrouble checks.
 func (s *Server) wanted() (all, alarming []string) {
-	var c *config.Compiled
-	if s.opt.Read(func(v storage.View) { c = v.Config() }); c == nil || s.opt.Witness {
+	c := s.config()
+	if c == nil {
 		return nil, nil
 	}
 	own, _ := net.InterfaceAddrs() // After an error, only the service addresses count.
