@@ -107,6 +107,15 @@ func (j *judge) sameClient(a, b *lease.Lease) bool {
 		a.Client == b.Client && !tellsApart(j.view().Config()) || listed(j.view(), b.Addr, a.CHAddr, b.CHAddr)
 }
 
+// atLastPlace returns l with the place of old if the same card has renewed without a relay agent. A lease
+// forgets the place when its key changes with identity.match.
+func atLastPlace(l lease.Lease, old *lease.Lease) *lease.Lease {
+	if l.RelayInfo == "" && l.CHAddr == old.CHAddr && l.Client != old.Client && l.Start == old.Start {
+		l.RelayInfo = old.RelayInfo
+	}
+	return &l
+}
+
 // actsFor reports whether a client is the client of l, or another card of its reservation.
 func (j *judge) actsFor(l *lease.Lease, k lease.Key, chaddr string) bool {
 	return has(l, k, chaddr) || listed(j.view(), l.Addr, l.CHAddr, chaddr)

@@ -342,7 +342,7 @@ func (j *judge) compare(index int, a netip.Addr) {
 		j.broken("P6: entry %d books %v from %d to %d, and lets it rest until %d only", index, a, v.Clock(),
 			l.Booked, l.Reusable)
 	case (l.Booked > old.Booked || !same) && !j.imports && l.Status != lease.Declined &&
-		reserved(v, &l) && !j.ofClone(&l):
+		reserved(v, atLastPlace(l, &old)) && !j.ofClone(&l):
 		j.broken("P5: entry %d gives %v to %v, although it is reserved to another", index, a, l.Client)
 	}
 	if !same {

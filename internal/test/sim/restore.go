@@ -65,6 +65,7 @@ func (c *cluster) loseAll() {
 	}
 	kind := []string{fromBackup, fromChanges, fromUntil, fromUntil, fromFolder}[c.w.chance.IntN(5)]
 	snapshot, applied, restores := c.snapshotOf(from.state), from.applied, c.restores
+	made := storage.ViewOf(from.state).Clock()
 	for _, n := range c.nodes {
 		if kind == fromFolder && n != from && !c.w.oneIn(8) { // Its last entries are never committed.
 			c.net.sever(from.index, n.index, false)
@@ -82,7 +83,7 @@ func (c *cluster) loseAll() {
 		})
 	}
 	soon(0, func() {
-		r := c.read(kind, from, snapshot, applied)
+		r := c.read(kind, from, snapshot, applied, made)
 		switch {
 		case r == nil:
 		case c.w.oneIn(3):
@@ -102,8 +103,9 @@ func (c *cluster) snapshotOf(s *storage.State) []byte {
 	return b.Bytes()
 }
 
-// read reads a state as port67d init does. snapshot is the state of node from after applied entries.
-func (c *cluster) read(kind string, from *node, snapshot []byte, applied int) *restore {
+// read reads a state as port67d init does. snapshot is the state of node from after applied entries, at
+// the cluster time made.
+func (c *cluster) read(kind string, from *node, snapshot []byte, applied int, made lease.Instant) *restore {
 	r, log := &restore{known: applied}, c.judge.log
 	var err error
 	if kind == fromFolder {
@@ -120,7 +122,7 @@ func (c *cluster) read(kind string, from *node, snapshot []byte, applied int) *r
 		}
 		r.state, err = source.Folder(from.saved.data, entries(from.log, from.saved.index, len(from.log)))
 	} else {
-		files, until := c.changes(kind, r)
+		files, until := c.changes(kind, r, made)
 		r.state, err = source.Backup(snapshot, files, until)
 	}
 	if err != nil {
@@ -141,8 +143,10 @@ func (c *cluster) read(kind string, from *node, snapshot []byte, applied int) *r
 	return r
 }
 
-// changes divides the entries after the backup into files, and draws the moment to restore.
-func (c *cluster) changes(kind string, r *restore) (files []source.Changes, until lease.Instant) {
+// changes divides the entries after the backup into files, and draws the moment to restore. The moment at
+// which the backup was made is that of the backup alone, even if later entries have the same second.
+func (c *cluster) changes(kind string, r *restore, made lease.Instant,
+) (files []source.Changes, until lease.Instant) {
 	log, now := c.judge.log, storage.ViewOf(c.judge.truth).Clock()
 	last := func(end int) uint64 {
 		for end > 1 && log[end-1].data == nil {
@@ -170,7 +174,7 @@ func (c *cluster) changes(kind string, r *restore) (files []source.Changes, unti
 		}
 	}
 	for r.applied, r.sure = first, r.known; r.applied < r.known; r.applied++ {
-		if until != 0 && (decoded(log[r.applied]).At > until || r.applied == int(files[0].Index)) {
+		if until != 0 && (until <= made || decoded(log[r.applied]).At > until || r.applied == int(files[0].Index)) {
 			break
 		}
 	}
