@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
@@ -155,6 +156,20 @@ func closedAt(n *node, a netip.Addr) bool {
 
 // terms returns a number that increases with every change of the configuration or the reservations.
 func terms(revision uint64, v storage.View) uint64 { return revision<<32 + v.Reservations().Revision }
+
+// periodsOf returns a number that differs if the node of a Bind has seen other opening times pass. Nodes can
+// disagree about that, because their wall clocks differ.
+func periodsOf(c storage.Command) (n uint64) {
+	bind, _ := storage.Bare(c).(storage.Bind)
+	for _, class := range bind.Client.Classes {
+		if strings.HasPrefix(class, "before@") {
+			n += 1 << 56
+		} else if strings.HasPrefix(class, "after@") {
+			n += 1 << 48
+		}
+	}
+	return n
+}
 
 // timely checks that a node neither proposes nor answers a message that is older than 10 s.
 func (j *judge) timely(n *node) {

@@ -194,7 +194,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		j.broken("P9: entry %d: at %d the clock of the state is %d", index, clock, v.Clock())
 	}
 	if r.Refusal == storage.Granted {
-		j.under[r.Lease.Addr] = terms(v.Revision(), v)
+		j.under[r.Lease.Addr] = terms(v.Revision(), v) + periodsOf(c)
 		maps.DeleteFunc(j.offers, func(of offerKey, o offer) bool { // The address is now leased.
 			return of.addr == r.Lease.Addr && !o.d.has(&r.Lease)
 		})
