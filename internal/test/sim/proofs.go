@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -24,6 +25,7 @@ func (j *judge) proofOf(r *restore, l *lease.Lease, latest lease.Instant) proof 
 	was := &read.lease
 	proven := read.firm && was.Booked > latest && was.Client == l.Client && was.Bits == l.Bits &&
 		(was.Status == lease.Bound || was.Status == lease.Released) && was.Restored != lease.Uncertain
+	proven = proven && (l.Addr.Is6() || j.servedAt(l.Addr, r.sure))
 	own := r.tookOver
 	eachCommand(r.doubted, func(_ record, c storage.Command) {
 		switch c.(type) {
@@ -33,6 +35,22 @@ func (j *judge) proofOf(r *restore, l *lease.Lease, latest lease.Instant) proof 
 		proven = proven && !contests(c, l, own)
 	})
 	return proof{proven, was.Booked - latest}
+}
+
+// servedAt reports whether a is in a subnet after the first entries of the log. The booking of an address in
+// a removed subnet proves nothing, because another client may adopt it.
+func (j *judge) servedAt(a netip.Addr, entries int) bool {
+	served := true
+	for i, at := range j.log[:entries] {
+		for k, c := range decoded(at).Commands {
+			if set, ok := storage.Bare(c).(storage.SetConfig); ok && j.results[i][k].Refusal == storage.Granted {
+				served = slices.ContainsFunc(set.Config.Subnets, func(s config.Subnet) bool {
+					return s.Prefix.Contains(a)
+				})
+			}
+		}
+	}
+	return served
 }
 
 // contests reports whether a command whose result is unknown may have taken l from its client. If own
