@@ -99,6 +99,16 @@ func TestHindsight_P1_AnExpiredLeaseIsRenewed(t *testing.T) {
 	preparedAt(t, noon+3*hour, backup, later).startedAt(noon + 6*hour).must(bindIn(Renewing, 6, aKnown))
 }
 
+// A lease that became firm after the restored moment is proof too, although its booking has not grown.
+func TestHindsight_P1_ALeaseBecomesFirm(t *testing.T) {
+	old := newWorld(t, office(earlyReuse))
+	old.must(selecting(4, aKnown))
+	later := foreseen(0, SetConfig{Expected: 1, Config: office()}, bindIn(Renewing, 4, aKnown))
+	w := preparedAt(t, noon, old.backupAtNoon(), later).startedAt(noon + 10)
+	w.want(HolderWaits, bindIn(Renewing, 6, aKnown))
+	w.must(bindIn(Renewing, 4, aKnown))
+}
+
 // An uncommitted checkpoint may come from a leader whose machine was suspended, and whose time is behind.
 func TestHindsight_P1_AnUncommittedCheckpoint(t *testing.T) {
 	w := preparedAt(t, noon+2*hour, officeWithClient4(t).backupAtNoon(), (*State).NoteUncommitted, func(s *State) {
