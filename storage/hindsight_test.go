@@ -103,7 +103,8 @@ func TestHindsight_P1_AnExpiredLeaseIsRenewed(t *testing.T) {
 func TestHindsight_P1_ALeaseBecomesFirm(t *testing.T) {
 	old := newWorld(t, office(earlyReuse))
 	old.must(selecting(4, aKnown))
-	later := foreseen(0, SetConfig{Expected: 1, Config: office()}, bindIn(Renewing, 4, aKnown))
+	shorter := office(func(c *config.Config) { c.Lease.Default = new(lease.Seconds(600)) })
+	later := foreseen(1, SetConfig{Expected: 1, Config: shorter}, bindIn(Renewing, 4, aKnown))
 	w := preparedAt(t, noon, old.backupAtNoon(), later).startedAt(noon + 10)
 	w.want(HolderWaits, bindIn(Renewing, 6, aKnown))
 	w.must(bindIn(Renewing, 4, aKnown))
