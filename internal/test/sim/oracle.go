@@ -416,8 +416,8 @@ func (j *judge) refusal(index int, c *storage.Bind, r *storage.Result) {
 	default:
 		return
 	}
-	if c.Client.Key.IsIA() && c.Mode == storage.Rapid {
-		return // The address is only a hint. For DHCPv6 clients, the reply is checked instead.
+	if c.Mode == storage.Rapid && (c.Client.Key.IsIA() || r.Refusal == storage.OverLimit) {
+		return // The address is only a hint, and a DISCOVER gets no NAK. In DHCPv6, the reply is checked instead.
 	}
 	v := storage.ViewOf(j.truth)
 	l, ok := v.Lease(c.Addr)
