@@ -22,6 +22,7 @@ type host struct {
 	name       string
 	seconds    uint32
 	ignored    bool
+	precedence uint64 // the number of later hosts, because dnsmasq uses the last host that matches
 
 	// macs4 and id4 are the identifiers for which no later line applies to DHCPv4 clients.
 	macs4 []string
@@ -123,7 +124,8 @@ func (t *translator) completeHosts() {
 		}
 		return false
 	})
-	for _, h := range t.hosts {
+	for i, h := range t.hosts {
+		h.precedence = uint64(len(t.hosts) - 1 - i)
 		for _, tag := range h.set {
 			t.hostTags[tag]++
 		}
@@ -161,8 +163,9 @@ func (t *translator) placeHosts() {
 			t.Lose(importer.Reservation, h.Place, "the host is identified only by the name that it sends",
 				"reserve by hardware address, or by a class whose test checks host-name")
 		case !t.claim(h, in, taken):
-			t.Lose(importer.Reservation, h.Place, "a later line describes the same client, and dnsmasq uses that line",
-				"remove one of the lines")
+			t.Had(importer.Reservation, h.Place, false)
+			t.SayFor(importer.ForOthers, h.Place, importer.Omitted,
+				"a later line describes the same client, and dnsmasq uses that line", "remove one of the lines")
 		case in != nil:
 			in.hosts = append(in.hosts, h)
 			continue

@@ -180,8 +180,7 @@ func (t *translator) global6(out *importer.Value, h *host, g *tags6) {
 		return
 	}
 	for _, id := range h.identifiers6() {
-		v := &importer.Value{Place: h.Place, Form: importer.Object}
-		v.Set(id[0], importer.NewText(h.Place, id[1]))
+		v := h.reservation6(id)
 		t.hostOptions6(v, h, nil, g)
 		out.Add("reservations", v)
 		out.Set("reservations-global", importer.NewTruth(importer.Place{}, true))
@@ -258,8 +257,7 @@ func (t *translator) reserve6(h *host, at importer.Place, s *subnet, addresses i
 		}
 	}
 	for _, id := range ids {
-		v := &importer.Value{Place: h.Place, Form: importer.Object}
-		v.Set(id[0], importer.NewText(h.Place, id[1]))
+		v := h.reservation6(id)
 		v.Add("ip-addresses", importer.NewText(at, addresses.First.String()))
 		if h.name != "" {
 			v.Set("hostname", importer.NewText(h.Place, h.name))
@@ -270,6 +268,14 @@ func (t *translator) reserve6(h *host, at importer.Place, s *subnet, addresses i
 		out = append(out, v)
 	}
 	return out
+}
+
+// reservation6 returns an empty reservation for one of the host's identifiers.
+func (h *host) reservation6(id [2]string) *importer.Value {
+	v := &importer.Value{Place: h.Place, Form: importer.Object}
+	v.Set(id[0], importer.NewText(h.Place, id[1]))
+	v.Set("precedence", importer.NewNumber(importer.Place{}, h.precedence))
+	return v
 }
 
 // identifiers6 returns the keys and values by which a DHCPv6 client is recognized as the host.

@@ -1,6 +1,7 @@
 package isc
 
 import (
+	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -34,8 +35,13 @@ func (t *translator) fixed(h *scope) []netip.Addr {
 // reserve converts the hosts to reservations: one in each network in which the host has an address, or else a
 // global one. dhcpd knows a host on every network, wherever it is declared.
 func (t *translator) reserve(outside times) {
-	for _, h := range t.hosts {
+	for i, h := range t.hosts {
 		t.Had(importer.Reservation, h.at.Place, false) // A successful import overrides this.
+		if t.deleted[h.at.word(1).text] && t.leaseFiles[h.at.File] == nil {
+			t.setAside(h.at, "the lease file marks this host as deleted, so dhcpd ignores the declaration",
+				"to import the host, give it another name")
+			continue
+		}
 		k := fixedOf(h)
 		if k != nil {
 			t.reportUnresolved(k)
@@ -58,16 +64,22 @@ func (t *translator) reserve(outside times) {
 				} else {
 					v.Set("ip-address", importer.NewText(k.Place, a.String()))
 				}
-				n.value.Add("reservations", v)
+				n.value.Add("reservations", ranked(v, uint64(i)))
 			}
 		}
 		switch {
 		case k == nil:
-			t.global(h, t.reservation(h, t.elsewhere(h), nil, nil, outside))
+			t.global(h, ranked(t.reservation(h, t.elsewhere(h), nil, nil, outside), uint64(i)))
 		case t.knownElsewhere(links):
-			t.global(h, t.identity(h))
+			t.global(h, ranked(t.identity(h), math.MaxUint32))
 		}
 	}
+}
+
+// ranked sets the precedence of a reservation, because dhcpd uses the first host that matches on a network.
+func ranked(v *importer.Value, precedence uint64) *importer.Value {
+	v.Set("precedence", importer.NewNumber(importer.Place{}, precedence))
+	return v
 }
 
 // global adds a reservation that applies on every network.

@@ -82,13 +82,14 @@ func translate(f kea.File, from Sources) (*translator, []*statement, error) {
 		timedLevels: make(map[*importer.Value]timedLevel), enclosesAll: make(map[*scope]bool),
 		solved: make(map[importer.Place]bool), computedIn: make(map[*scope][]*statement),
 		suffixes: make(map[string]int), isIgnored: make(map[string]bool),
+		leaseFiles: from.Leases, deleted: make(map[string]bool),
 	}
 	file, err := t.parse(f.Name, f.Text, from.Open)
 	if err != nil {
 		return nil, nil, err
 	}
 	t.ipv6 = isDHCPv6(file)
-	kept, err := t.dynamicRecords(from.Leases, len(from.Files) > 1)
+	kept, err := t.dynamicRecords(len(from.Files) > 1)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -143,6 +144,9 @@ type translator struct {
 	duids   [][]byte // the DUIDs by which DHCPv6 clients know the server
 	lookup  func(string) ([]netip.Addr, error)
 	options options
+
+	leaseFiles map[string][]byte
+	deleted    map[string]bool // the names of the hosts that a lease file marks as deleted
 
 	root                     *scope
 	enclosesAll              map[*scope]bool // the results of everywhere

@@ -239,12 +239,12 @@ func instant(k *statement) (int64, error) {
 // dynamicRecords returns the hosts, groups and subclasses that were created at run time, which dhcpd stores
 // in its lease files. The last record for a name wins. If both protocols are imported, each uses only its own
 // files. dynamicRecords also reads the server DUID.
-func (t *translator) dynamicRecords(files map[string][]byte, both bool) ([]*statement, error) {
+func (t *translator) dynamicRecords(both bool) ([]*statement, error) {
 	var out []*statement
 	last := make(map[string]int) // indexes into out
 	groups := make(map[string][]*statement)
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		all, err := readRecords(name, files[name])
+	for _, name := range slices.Sorted(maps.Keys(t.leaseFiles)) {
+		all, err := readRecords(name, t.leaseFiles[name])
 		if err != nil {
 			return nil, err
 		}
@@ -269,6 +269,8 @@ func (t *translator) dynamicRecords(files map[string][]byte, both bool) ([]*stat
 			} else if !slices.ContainsFunc(r.block, func(k *statement) bool { return k.key() == "deleted" }) {
 				last[named] = len(out)
 				out = append(out, r.statement)
+			} else if r.key() == "host" {
+				t.deleted[r.word(1).text] = true
 			}
 		}
 	}

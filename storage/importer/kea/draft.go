@@ -210,7 +210,9 @@ type reservation struct {
 	prefix                                        netip.Prefix // the IPv6 prefix to delegate to a router
 	hostname                                      string
 	// one host name per hardware address, if the names differ
-	names []string
+	names      []string
+	precedence uint32  // among the reservations of one client, the lowest applies
+	merged     []*node // the other declarations that this reservation stands for
 }
 
 // config returns the draft as a Config.

@@ -459,6 +459,9 @@ func (r *remover) sweep() {
 	d.subnets = remaining(d.subnets, r.drop)
 	around := d.subnetsAround()
 	for _, k := range gone {
+		for _, n := range k.merged {
+			r.t.omit(n, "it was merged with a reservation that was not imported", "")
+		}
 		for _, s := range around(k.address) {
 			r.t.keepPromised(s, k.address)
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"path"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -41,6 +40,11 @@ func byIdentifier(key string) config.Identifier {
 // appended to the host name.
 func (t *translator) reservation(n *node, suffix string) *reservation {
 	r := &reservation{at: n}
+	if t.classesFirst && n.get("precedence") != nil { // Kea does not have this key.
+		precedence, at := t.uint(n, "precedence")
+		r.precedence = *precedence
+		t.taken(at)
+	}
 	var wrong, todo string
 	for _, id := range reservationIdentifiers {
 		text, at := t.text(n, id.key)
@@ -212,54 +216,6 @@ func (t *translator) flexClass(octets []byte) (string, bool) {
 	return config.ClassOfValue(t.flex.name, hex.EncodeToString(octets))
 }
 
-// mergeHosts merges reservations with the same address, which Kea accepts if ip-reservations-unique is false.
-// They are the interfaces of one host, or locations of which only one is in use.
-func (t *translator) mergeHosts(list []*reservation) []*reservation {
-	first := make(map[netip.Addr]*reservation)
-	return slices.DeleteFunc(list, func(r *reservation) bool {
-		k := first[r.address]
-		if !r.address.IsValid() || k == nil {
-			first[r.address] = r
-			return false
-		}
-		device := func(r *reservation) bool { return len(r.hardware)+len(r.clientID)+len(r.duid) > 0 }
-		like := device(r) == device(k) && len(r.remoteID)+len(k.remoteID) == 0 &&
-			(len(r.class) > 0) == (len(k.class) > 0)
-		if !like || !reflect.DeepEqual(r.settings.config(), k.settings.config()) {
-			return false
-		}
-		k.hardware, k.clientID = append(k.hardware, r.hardware...), append(k.clientID, r.clientID...)
-		k.duid = append(k.duid, r.duid...)
-		k.circuitID, k.class = append(k.circuitID, r.circuitID...), append(k.class, r.class...)
-		if len(k.hardware) > 1 || r.at.file != k.at.file || r.at.line != k.at.line || r.at.column != k.at.column {
-			t.remarkOn(r.at, r.at.element, "another reservation has the same address, so both were merged into "+
-				"one reservation with both identifiers; if they identify devices, these count as one client")
-		}
-		t.joinNames(k, r)
-		return true
-	})
-}
-
-// joinNames adds the host name of r to k, after r was merged into k. A device can have one name per hardware
-// address, but a location has only one name.
-func (t *translator) joinNames(k, r *reservation) {
-	all := len(k.hardware) + len(k.clientID)
-	switch {
-	case r.hostname == "" && len(k.names) == 0, r.hostname == k.hostname && len(k.names) == 0:
-	case k.hostname == "":
-		k.hostname = r.hostname
-	case len(k.clientID)+len(k.duid) > 0 || len(k.hardware) == 0:
-		t.omit(r.at.get("hostname"), "the host can have only one name here: "+k.hostname, "")
-	default:
-		for len(k.names) < all-len(r.hardware) {
-			k.names = append(k.names, k.hostname)
-		}
-		for len(k.names) < all {
-			k.names = append(k.names, cmp.Or(r.hostname, k.hostname))
-		}
-	}
-}
-
 // firstOf returns the first member with one of the keys that has no remark yet.
 func firstOf(n *node, keys ...string) *node {
 	for _, k := range keys {
@@ -316,7 +272,18 @@ func (t *translator) globalReservations() {
 		}
 		d.reservations = append(d.reservations, r)
 	}
-	d.reservations = t.mergeHosts(d.reservations)
+	all := d.reservations
+	t.claim(all)
+	d.reservations = t.mergeHosts(all)
+	kept := make(map[netip.Addr]bool)
+	for _, r := range d.reservations {
+		kept[r.address] = true
+	}
+	for _, r := range all {
+		if !kept[r.address] {
+			t.lostHost(r.at, around)
+		}
+	}
 }
 
 // duidExpression extracts the DUID from a client identifier that consists of ff, four octets of IAID, and the

@@ -137,7 +137,6 @@ func (t *translator) hosts(n *node, s *subnet, l level) {
 			lost = append(lost, k)
 		}
 	}
-	s.reservations = t.mergeHosts(s.reservations)
 	for _, k := range lost {
 		t.lostHost(k, func(netip.Addr) []*subnet { return []*subnet{s} })
 	}

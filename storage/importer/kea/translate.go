@@ -49,6 +49,7 @@ func (t *translator) root(file, obj *node) {
 		t.subnet(n, nil, l)
 	}
 	t.orderByID()
+	t.uniqueHosts()
 	t.links()
 	t.excludeLastOctets()
 	t.globalReservations()
