@@ -83,6 +83,22 @@ func trials() []trial {
 		},
 		{name: "no next server", kind: harmless.NoFile, client: dhclient, imitated: server},
 		{
+			name: "another next server", kind: harmless.NoFile, imitated: server, ours: "next-server: 10.67.0.8",
+			client: withDhclient("", "request subnet-mask, boot-size, bootfile-name;"),
+		},
+		{name: "iPXE without a file", kind: harmless.NoFile, client: bios, imitated: server, want: "nothing to boot"},
+		{name: "UEFI without a file", kind: harmless.NoFile, client: pxe, imitated: server, want: "failed"},
+		{
+			name: "name only in the ACK", kind: harmless.OfferedName, want: "name web1",
+			client:   withDhclient("", usual+`send host-name "pc";`),
+			imitated: `if option dhcp-message-type = 03 { option host-name "web1"; }`,
+			ours:     "options: {host-name: web1}",
+		},
+		{
+			name: "new name", noticed: "host-name", want: "name localhost", ours: "options: {host-name: web1}",
+			client: withDhclient("", usual+`send host-name "pc";`),
+		},
+		{
 			name: "FQDN", kind: harmless.DNSUpdates, want: "name web1",
 			client: withDhclient("hostname web1", usual+`send fqdn.fqdn "web1.example.org."; send fqdn.encoded on;`),
 		},
@@ -182,7 +198,8 @@ func TestHarmless_EveryKindHasATrial(t *testing.T) {
 //lab:heavy
 func TestHarmless(t *testing.T) {
 	for _, x := range trials() {
-		if *allFirmware || x.client.qemu == "" || x.name == "iPXE from the node" {
+		if *allFirmware || x.client.qemu == "" || x.name == "iPXE from the node" ||
+			x.name == "iPXE without a file" {
 			t.Run(x.name, func(t *testing.T) {
 				t.Parallel()
 				x.run(t)
@@ -317,7 +334,8 @@ sed /^#/d /etc/resolv.conf) name $(hostname) END`
 // outcomeOf waits for the outcome of a client. Names are in lower case, because the DNS ignores the case.
 func outcomeOf(r *rig, client *Background) string {
 	defer client.Kill()
-	found := r.awaitOutput(client, `OUTCOME .* END|Bytes transferred = \d+ |failed to load Boot\w+ "UEFI (PXE|HTTP)`)
+	found := r.awaitOutput(client, `OUTCOME .* END|Bytes transferred = \d+ |Nothing to boot|`+
+		`failed to load Boot\w+ "UEFI (PXE|HTTP)`)
 	return strings.ToLower(found)
 }
 

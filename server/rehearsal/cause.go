@@ -233,6 +233,11 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 		c.Why = "Port67 sends this value only with option 43, because firmware would otherwise ask the node for " +
 			"its boot file on port 4011."
 		c.Remedy = "Set next-server and boot-file-name, or name the boot server in option 43."
+	case d.What == WhatNextServer && d.After == "" && o.Before.BootFile == "" && !o.Before.nextNode &&
+		string(o.Before.NextServer.AsSlice()) == o.Before.Server:
+		c.Keyword = CauseNotSet
+		c.Why = "The old server names itself without a boot file, and the client may choose a file itself."
+		c.Remedy = "If " + d.Before + " delivers files to the client, set next-server to that address."
 	case d.After == "" && line.NoRoom:
 		c.Keyword, c.Why = CauseNotSet, "The option is not sent: "+line.Why+"."
 		c.Remedy = "If the client needs the option, list other options under never-send."
@@ -245,12 +250,23 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 		c.Why = "The value comes from " + line.From + "."
 	}
 	if d.Before == "" && c.Class == "" {
-		c.Remedy = "If the client must not get " + d.What + ", remove the setting or restrict it to a class."
-		if d.code != 0 && !o.After.IPv6 && !sets(x.Trace.Effective, d.code) { // The server derives the option.
-			c.Remedy = "If the client must not get " + d.What + ", list it under never-send."
-		}
+		c.Remedy = d.withhold(o.After, x.Trace.Effective)
 	}
 	return c
+}
+
+// withhold returns the remedy for an additional setting of an answer. The remedy concerns only the clients
+// with the difference, because the old server may have sent the setting to other clients.
+func (d *Difference) withhold(a *Answer, e *config.Effective) string {
+	what, code := d.What, d.code
+	if what == WhatServerName && e != nil && e.ServerName == "" {
+		what, code = "tftp-server-name", 66
+	}
+	if code != 0 && !a.IPv6 && !sets(e, code) { // The server derives the option.
+		return "If the client must not get " + what + ", list it under never-send in the client's reservation or " +
+			"class, so that other clients keep it."
+	}
+	return "If the client must not get " + what + ", restrict the setting to the clients that need it."
 }
 
 // keepValue returns the usual remedy for a setting.

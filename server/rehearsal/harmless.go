@@ -17,18 +17,19 @@ func (c *Comparer) readQuery() bool { return wire4.ParseInto(&c.query, c.after.q
 func (c *Comparer) harmlessNextServer() harmless.Kind {
 	switch b, a := c.before, c.after; {
 	case string(b.NextServer.AsSlice()) != b.Server:
-	case b.BootFile == "" && a.BootFile == "" && !a.NextServer.IsValid() && !c.loadsFile():
-		return harmless.NoFile
 	case a.nextNode && !bytes.HasPrefix(b.option(17), []byte("/")): // Such a root is on the next server.
 		return harmless.OwnServer
+	case b.BootFile == "" && a.BootFile == "" && b.NextServer.IsValid() && !c.loadsFile():
+		return harmless.NoFile
 	}
 	return harmless.None
 }
 
-// loadsFile reports whether the client shows signs of loading a file from the next server. Boards and phones
-// need no boot file in the answer, because they choose its name themselves.
+// loadsFile reports whether the client may load a file from the next server, although no boot file is named.
+// Boards and phones choose the name themselves. PXE firmware, and other clients that request the name, wait
+// to be told, unless option 43 directs them. A node names itself only if it has files to deliver.
 func (c *Comparer) loadsFile() bool {
-	q := &c.query
+	q, old := &c.query, c.before
 	if !c.readQuery() {
 		return false
 	}
@@ -36,11 +37,18 @@ func (c *Comparer) loadsFile() bool {
 	vendor, _ := q.Options.Get(60)
 	_, architecture := q.Options.Get(93)
 	loader := func(name string) bool { return bytes.HasPrefix(vendor, []byte(name)) }
-	ofTFTP := func(code uint8) bool { return code == 13 || code == 66 || code == 67 || code == 150 }
-	return q.Type == 0 || len(q.File) > 0 || architecture || c.before.option(17) != nil ||
-		slices.ContainsFunc(wanted, ofTFTP) || slices.ContainsFunc([]string{
-		"PXEClient", "U-Boot", "barebox", "Etherboot", "onie_vendor", "Linux ipconfig", "anaconda",
-	}, loader)
+	asks := func(code uint8) bool { return slices.Contains(wanted, code) }
+	switch {
+	case q.Type == 0 || len(q.File) > 0 || old.option(17) != nil || slices.ContainsFunc([]string{
+		"U-Boot", "barebox", "Etherboot", "onie_vendor", "Linux ipconfig", "anaconda",
+	}, loader):
+		return true
+	case q.Firmware():
+		return old.nextNode || old.option(43) != nil
+	case asks(13) || asks(67):
+		return old.nextNode || architecture || asks(150)
+	}
+	return architecture || asks(66) || asks(150)
 }
 
 // harmlessServerName judges a server name that repeats the next server. Boot firmware prefers the next
@@ -107,6 +115,9 @@ func (c *Comparer) harmlessAddition(code uint16, is []byte) harmless.Kind {
 		return harmless.FromSubnet
 	case code == 249 && bytes.Equal(c.before.option(121), is):
 		return harmless.SameRoutes
+	case code == 12 && c.before.Kind == Offer && c.before.query == nil && c.readQuery() &&
+		c.query.Hostname() != "":
+		return harmless.OfferedName // dnsmasq offers no name that contradicts the client's, but grants it.
 	}
 	return harmless.None
 }

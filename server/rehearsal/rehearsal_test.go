@@ -155,17 +155,73 @@ func TestCompare_OptionsThatAClientWouldMissOrGain(t *testing.T) {
 // The old server names itself as the next server, and sends no boot file.
 func TestCompare_NextServerOfAClientThatLoadsAFile(t *testing.T) {
 	s, hardware := stageOf(t, nil, "boot-file-name: a.0, ", ""), []byte{2, 0x67, 0, 0, 0, 1}
-	for sent, loads := range map[string]bool{
-		"": false, "\x3c\x08MSFT 5.0\x37\x03\x01\x03\x11": false, "\x3c\x0cU-Boot.armv8": true,
-		"\x3c\x09PXEClient": true, "\x5d\x02\x00\x16": true, "\x37\x02\x01\x42": true, "\x37\x02\x01\x96": true,
+	const pxe = "\x3c\x09PXEClient\x5d\x02\x00\x07\x37\x04\x01\x42\x43\x96"
+	for _, c := range []struct {
+		sent  string
+		edit  func(old *Answer)
+		loads bool
+	}{
+		{"", nil, false},
+		{"\x3c\x08MSFT 5.0\x37\x03\x01\x03\x11", nil, false},
+		{"\x37\x04\x01\x0d\x42\x43", nil, false},
+		{pxe, nil, false},
+		{pxe, func(old *Answer) { old.BootFile = "a.0" }, true},
+		{pxe, func(old *Answer) { old.Options = append(old.Options, Option{43, []byte("Raspberry Pi Boot")}) }, true},
+		{pxe, func(old *Answer) { old.nextNode = true }, true},
+		{"\x3c\x0cU-Boot.armv8", nil, true},
+		{"\x5d\x02\x00\x16", nil, true},
+		{"\x37\x02\x01\x42", nil, true},
+		{"\x37\x04\x01\x42\x43\x96", nil, true},
 	} {
 		m := s.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
 			netip.MustParseAddr("10.67.0.12"))
-		m.Payload = append(append(m.Payload[:len(m.Payload)-1], sent...), 255)
+		m.Payload = append(append(m.Payload[:len(m.Payload)-1], c.sent...), 255)
 		before := s.Play(&m)
-		before.NextServer, _ = netip.AddrFromSlice([]byte(before.Server))
-		if got := findings(s, &m, &before); strings.HasPrefix(got, "1 client gets no next server") != loads {
-			t.Errorf("%q: got %q, want a difference: %v", sent, got, loads)
+		if before.NextServer, _ = netip.AddrFromSlice([]byte(before.Server)); c.edit != nil {
+			c.edit(&before)
+		}
+		if got := findings(s, &m, &before); strings.Contains(got, "1 client gets no next server") != c.loads {
+			t.Errorf("%q: got %q, want a difference: %v", c.sent, got, c.loads)
+		}
+	}
+}
+
+// The old server sends neither option. Removing the setting behind the option would affect other clients.
+func TestCompare_AdditionalDerivedOptions(t *testing.T) {
+	const (
+		reserved = "reservations: [{hardware: '02:67:00:00:00:01', hostname: web1}], pools:"
+		named    = "\x37\x01\x0c\x0c\x02pc"
+		remedy   = "1 client gets an additional %s: If the client must not get %s, list it under never-send in " +
+			"the client's reservation or class, so that other clients keep it."
+	)
+	newName, hardware := fmt.Sprintf(remedy, "option host-name", "host-name"), []byte{2, 0x67, 0, 0, 0, 1}
+	for _, c := range []struct {
+		edit, sent string
+		kind       Kind
+		captured   bool
+		want       string
+	}{
+		{reserved, named, Offer, true, ""},
+		{reserved, named, Grant, true, newName},
+		{reserved, named, Offer, false, newName},
+		{reserved, "\x37\x01\x0c", Offer, true, newName},
+		{
+			"next-server: 10.67.0.9, pools:", "\x37\x01\x42", Offer, true,
+			fmt.Sprintf(remedy, "boot server name", "tftp-server-name"),
+		},
+	} {
+		s := stageOf(t, nil, "pools:", c.edit)
+		m := s.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
+			netip.MustParseAddr("10.67.0.12"))
+		m.Payload = append(append(m.Payload[:len(m.Payload)-1], c.sent...), 255)
+		before := s.Play(&m)
+		before.Kind, before.ServerName = c.kind, ""
+		before.Options = slices.DeleteFunc(before.Options, func(o Option) bool { return o.Code == 12 })
+		if c.captured {
+			before.query = nil
+		}
+		if got := findings(s, &m, &before); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }
