@@ -118,7 +118,9 @@ func (s *State) followSources(updated *config.Config) {
 		state := s.source(now.Name)
 		if was := s.config.Source(now.Name); was == nil || was.URL != now.URL {
 			state.Name, state.Status = now.Name, SourceStatus{}
-			state.Updated = s.clock
+			if state.Updated = s.clock; now.StartPaused {
+				state.Paused, state.Since = true, s.clock
+			}
 		} else if was.Every != now.Every {
 			state.Updated = s.clock
 		}

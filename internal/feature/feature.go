@@ -91,6 +91,8 @@ const (
 	NodeAsAddress = 6
 	// AllSubnets adds the key boot-all-subnets.
 	AllSubnets = 6
+	// NamedColumns adds the keys columns and start-paused of a source.
+	NamedColumns = 6
 	// Memory means that every node notes when it runs, so a time without such a note was an outage.
 	Memory = 6
 	// Turns lets followers answer a client now and then, so that their replies are proven.

@@ -147,7 +147,7 @@ func TestSource_Rows(t *testing.T) {
 			}
 			before := r.index()
 			r.must("a", c.rows)
-			if r.must("a", c.rows+" #,compared"); r.index() != before {
+			if r.must("a", c.rows+" ,"); r.index() != before {
 				t.Errorf("the same table again wrote %d entries", r.index()-before)
 			}
 		})

@@ -90,7 +90,7 @@ func TestSource_OutdatedRowGivesNoScript(t *testing.T) {
 				t.Errorf("the status has the problems %q, want the reason %q", r.status().GetProblems(), c.why)
 			}
 			before := r.index()
-			if r.table(installHead + installKept + c.rows + "# compared\n"); r.index() != before {
+			if r.table(installHead + installKept + c.rows + "\n"); r.index() != before {
 				t.Errorf("the same table again wrote %d entries", r.index()-before)
 			}
 			r.table(whole)
@@ -117,7 +117,7 @@ func TestSource_LostColumnsOnlyWithholdScripts(t *testing.T) {
 			!strings.Contains(fmt.Sprint(dry.GetRemarks()), "10.67.2.1 gets no boot script") {
 			t.Errorf("a dry run: %v, script %q, remarks %q; want only a remark", err, script, dry.GetRemarks())
 		}
-		for _, more := range []string{"", "# compared\n"} {
+		for _, more := range []string{"", "\n"} {
 			if resp := r.table(table + more); resp.GetWaiting() != 2 || resp.GetDigest() != dry.GetDigest() {
 				t.Errorf("got %v, want 2 waiting rows and the digest %s", resp, dry.GetDigest())
 			}

@@ -109,7 +109,7 @@ func Checks() []Check {
 		{"clients", checkClients},
 		{"addresses", checkAddresses},
 		{"boot files", checkBoot},
-		{"boot scripts", checkScripts},
+		{"reservations", checkScripts},
 		{"access", checkAccess},
 	}
 }

@@ -170,6 +170,15 @@ func (s *CompiledSubnet) WhyNotReserved(a netip.Addr) string {
 	return ""
 }
 
+// Neighbours returns the routers and relay agents that the configuration names in s.
+func (s *CompiledSubnet) Neighbours() []netip.Addr {
+	all := slices.Concat(s.Relays, routersOf(s.Effective))
+	for _, p := range s.Pools {
+		all = append(all, routersOf(p.Effective)...)
+	}
+	return all
+}
+
 // WhyNoHostname returns why name is not a valid host name for a client, or "" if it is valid.
 func WhyNoHostname(name string) string {
 	if err := CheckHostname(name); name != "" && err != nil {

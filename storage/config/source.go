@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"port67/internal/feature"
+	"port67/internal/storage/naming"
 	"port67/storage/lease"
 )
 
@@ -19,6 +21,8 @@ type Source struct {
 	Subnets     []netip.Prefix `json:"subnets,omitempty"`
 	Every       lease.Seconds  `json:"every,omitempty"`        // 0: see Interval
 	MaxRemovals *uint32        `json:"max_removals,omitempty"` // nil: see LossesMax
+	Columns     []string       `json:"columns,omitempty"`      // in the notation of package naming
+	StartPaused bool           `json:"start_paused,omitempty"`
 }
 
 const sourcesMax = 32
@@ -130,9 +134,9 @@ var sourceKeys = []Entry[Source]{
 	},
 	{
 		Key: Key{Name: "url", Text: "The URL from which the leader reads the table, with the token from `dhcpctl " +
-			"source key set`. The answer must have the status 200, arrive within 60 s, and have at most 64 MiB. " +
-			"Redirects are not followed. Without this key, a job delivers the table with " +
-			"`dhcpctl import csv --source`."},
+			"source key set`. The answer must have the status 200, arrive within 60 s, and have at most 64 MiB, " +
+			"and at most a sixteenth of the node's memory. Redirects are not followed. Without this key, " +
+			"a job delivers the table with `dhcpctl import csv --source`."},
 		field: plain(tableURLs, func(s *Source) *string { return &s.URL }),
 	},
 	{
@@ -155,4 +159,26 @@ var sourceKeys = []Entry[Source]{
 			"docs/operations/inventory.md. Default: 10% of the source's reservations, and at least 10."},
 		field: pointer(wholeNumber[uint32](0, 1_000_000), func(s *Source) **uint32 { return &s.MaxRemovals }),
 	},
+	{
+		Key: Key{Name: "columns", Since: feature.NamedColumns, Text: "What columns of the table mean, such as " +
+			"`address=host_ip`. See docs/operations/reservations-details.md. Default: the headings decide."},
+		field: list(namedColumns, func(s *Source) *[]string { return &s.Columns }),
+	},
+	{
+		Key: Key{Name: "start-paused", Default: "off", Since: feature.NamedColumns, Text: "Pause the source when " +
+			"it is added or gets another `url`, so that you can check its table before `dhcpctl source resume` " +
+			"puts the table in force."},
+		field: toggle(func(s *Source) *bool { return &s.StartPaused }),
+	},
 }
+
+var namedColumns = func() form[string] {
+	f := words.called("FIELD=HEADING")
+	f.wrong = func(s string) string {
+		if _, err := naming.Parse(s); err != nil {
+			return err.Error()
+		}
+		return ""
+	}
+	return f
+}()

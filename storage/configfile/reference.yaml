@@ -391,7 +391,7 @@ event-receivers:
 #   from 0 to 1000000.
 reservation-sources:
   - {name: netbox, url: "https://netbox.example.org/api/ipam/ip-addresses/?export=port67", subnets: [10.67.0.0/16]}
-  - {name: cmdb, every: 1h, max-removals: 50}
+  - {name: cmdb, every: 1h, max-removals: 50, columns: [address=host_ip], start-paused: on}
 
 # Settings that decide whose relay agent information (option 82) is trusted. A client can forge `giaddr`, so these
 # settings protect you only if the network keeps clients from sending directly to the servers. (RFC 3046)

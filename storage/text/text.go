@@ -120,7 +120,18 @@ func Legible(s string) string {
 
 // unixLines returns s with Unix line ends.
 func unixLines(s string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(s, "\r\n", "\n"), "\r", "\n")
+	if strings.Count(s, "\r") == strings.Count(s, "\r\n") {
+		return strings.ReplaceAll(s, "\r\n", "\n")
+	}
+	var b strings.Builder // Two replacements would make two copies of a large file.
+	b.Grow(len(s))
+	for line, rest, more := strings.Cut(s, "\r"); ; line, rest, more = strings.Cut(rest, "\r") {
+		if b.WriteString(line); !more {
+			return b.String()
+		}
+		b.WriteByte('\n')
+		rest = strings.TrimPrefix(rest, "\n")
+	}
 }
 
 // Trim removes white space around a pasted word, including no-break and zero-width spaces.
@@ -152,15 +163,21 @@ func utf16Order(file []byte) (order binary.ByteOrder, mark int) {
 // fromUTF16 converts the text to UTF-8. Half a character at the end of a truncated file becomes a byte that
 // Decode refuses.
 func fromUTF16(octets []byte, order binary.ByteOrder) string {
-	units := make([]uint16, len(octets)/2)
-	for i := range units {
-		units[i] = order.Uint16(octets[2*i:])
+	var b strings.Builder
+	b.Grow(len(octets) / 2 * 3) // A unit gives at most three bytes.
+	for ; len(octets) > 1; octets = octets[2:] {
+		r := rune(order.Uint16(octets))
+		if utf16.IsSurrogate(r) && len(octets) > 3 {
+			if r = utf16.DecodeRune(r, rune(order.Uint16(octets[2:]))); r != utf8.RuneError {
+				octets = octets[2:]
+			}
+		}
+		b.WriteRune(r)
 	}
-	s := string(utf16.Decode(units))
-	if len(octets)%2 != 0 {
-		s += "\xff"
+	if len(octets) > 0 {
+		b.WriteByte(0xff)
 	}
-	return s
+	return b.String()
 }
 
 // latin describes a byte as a character in Latin-1, its most likely encoding.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"go/types"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -10,7 +11,8 @@ import (
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
-	return map[string]string{
+	all := newNamesOfEmergencies()
+	maps.Copy(all, map[string]string{
 		"port67/server/admin.Options.Memory":          "package cmd/port67d knows the data folder",
 		"port67/server/admin.Server.Alarms":           "package cmd/port67d passes the alarms to the metrics",
 		"port67/server/metrics.Options.Problems":      "package cmd/port67d passes the alarms to the metrics",
@@ -21,10 +23,13 @@ func newNames() map[string]string {
 		"port67/cluster.Status.DisksFull":             "an alias of the previous name",
 		"port67/server/admin.ClusterStatus.DisksFull": "an alias of the previous name",
 
-		"port67/storage/config.Config.BootAllSubnets":  "every key of the configuration is a field",
-		"port67/storage/config.CompiledSubnet.BootsAt": "only this package sees the options for classes",
-		"port67/storage/config.Compiled.BootFilesAt":   "only this package sees the options for classes",
-		"port67/server/findings.Finding.BootFiles":     "dhcpctl and the API list the files that the text omits",
+		"port67/storage/config.Config.BootAllSubnets":     "every key of the configuration is a field",
+		"port67/storage/config.CompiledSubnet.BootsAt":    "only this package sees the options for classes",
+		"port67/storage/config.Compiled.BootFilesAt":      "only this package sees the options for classes",
+		"port67/storage/config.Source.Columns":            "every key of the configuration is a field",
+		"port67/storage/config.Source.StartPaused":        "every key of the configuration is a field",
+		"port67/storage/config.CompiledSubnet.Neighbours": "only this package sees the options for classes",
+		"port67/server/findings.Finding.BootFiles":        "dhcpctl and the API list the files that the text omits",
 
 		"port67/server.Server.Arrived":                    "cmd/port67d connects listener and server",
 		"port67/server/admin/admintest.Explainer.Arrived": "it embeds the server",
@@ -51,7 +56,13 @@ func newNames() map[string]string {
 		"port67/ops/importer.Report.SayFor":               "an alias of the previous name",
 		"port67/storage/importer/kea.Imported.BootFolder": "dhcpctl checks the folder",
 		"port67/ops/importer/kea.Imported.BootFolder":     "an alias of the previous name",
+	})
+	return all
+}
 
+// newNamesOfEmergencies is the part of newNames for take-overs and restores.
+func newNamesOfEmergencies() map[string]string {
+	return map[string]string{
 		"port67/storage.BeginRecovery":                "all commands belong to package storage",
 		"port67/storage.ForgetOldMembers":             "all commands belong to package storage",
 		"port67/storage.RemoveNode.Sought":            "all commands belong to package storage",

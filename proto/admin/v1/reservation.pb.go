@@ -1029,7 +1029,11 @@ type ImportReservationsRequest struct {
 	Source string `protobuf:"bytes,180,opt,name=source,proto3" json:"source,omitempty"`
 	// accept is the digest of an earlier response, and permits its removals and moves. If the table now has
 	// other removals or moves, the call returns FAILED_PRECONDITION.
-	Accept        string `protobuf:"bytes,181,opt,name=accept,proto3" json:"accept,omitempty"`
+	Accept string `protobuf:"bytes,181,opt,name=accept,proto3" json:"accept,omitempty"`
+	// columns say what columns of the table mean, each as [PART.]FIELD=HEADING, such as address=host_ip or
+	// bmc.hardware=bmc_mac. Each PART is a further reservation of a row. If the table is ambiguous, the error has
+	// an ErrorInfo with the reason COLUMNS, whose metadata has proposals for this field, one entry per line.
+	Columns       []string `protobuf:"bytes,182,rep,name=columns,proto3" json:"columns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1113,11 +1117,18 @@ func (x *ImportReservationsRequest) GetAccept() string {
 	return ""
 }
 
+func (x *ImportReservationsRequest) GetColumns() []string {
+	if x != nil {
+		return x.Columns
+	}
+	return nil
+}
+
 type ImportReservationsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Columns []*ImportedColumn      `protobuf:"bytes,1,rep,name=columns,proto3" json:"columns,omitempty"`
 	Rows    []*ImportedRow         `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
-	// remarks lists the assumptions that were made about the file.
+	// remarks lists the assumptions that were made about the file, and the reasons for skipped rows.
 	Remarks []string `protobuf:"bytes,3,rep,name=remarks,proto3" json:"remarks,omitempty"`
 	Plan    string   `protobuf:"bytes,4,opt,name=plan,proto3" json:"plan,omitempty"`
 	// added, changed, unchanged and refused count the rows.
@@ -1131,8 +1142,10 @@ type ImportReservationsResponse struct {
 	Removed int32 `protobuf:"varint,180,opt,name=removed,proto3" json:"removed,omitempty"`
 	// waiting counts the rows that wait for a person, because the table of a source removes or moves too many
 	// records. The other counts omit these rows. digest identifies the removals and moves.
-	Waiting       int32  `protobuf:"varint,181,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	Digest        string `protobuf:"bytes,182,opt,name=digest,proto3" json:"digest,omitempty"`
+	Waiting int32  `protobuf:"varint,181,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Digest  string `protobuf:"bytes,182,opt,name=digest,proto3" json:"digest,omitempty"`
+	// skipped counts the rows that give no reservation, such as comments.
+	Skipped       int32 `protobuf:"varint,183,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1251,6 +1264,13 @@ func (x *ImportReservationsResponse) GetDigest() string {
 	return ""
 }
 
+func (x *ImportReservationsResponse) GetSkipped() int32 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
 // ImportedColumn says how a column was interpreted.
 type ImportedColumn struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1259,7 +1279,13 @@ type ImportedColumn struct {
 	// field is a field of Reservation, or empty if the column is ignored.
 	Field string `protobuf:"bytes,2,opt,name=field,proto3" json:"field,omitempty"`
 	// label is the key of the label if field is labels.
-	Label         string `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
+	Label string `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
+	// part names the further reservation of a row that the column belongs to. It is empty for the first.
+	Part string `protobuf:"bytes,4,opt,name=part,proto3" json:"part,omitempty"`
+	// named means that the meaning was stated, and not concluded from the heading.
+	Named bool `protobuf:"varint,5,opt,name=named,proto3" json:"named,omitempty"`
+	// secret means that the column is ignored, because its heading suggests a secret.
+	Secret        bool `protobuf:"varint,6,opt,name=secret,proto3" json:"secret,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1313,6 +1339,27 @@ func (x *ImportedColumn) GetLabel() string {
 		return x.Label
 	}
 	return ""
+}
+
+func (x *ImportedColumn) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
+func (x *ImportedColumn) GetNamed() bool {
+	if x != nil {
+		return x.Named
+	}
+	return false
+}
+
+func (x *ImportedColumn) GetSecret() bool {
+	if x != nil {
+		return x.Secret
+	}
+	return false
 }
 
 type ImportedRow struct {
@@ -1738,7 +1785,7 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\x12ReservationProblem\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x05R\x05index\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x14\n" +
-	"\x05field\x18\x03 \x01(\tR\x05field\"\xd9\x01\n" +
+	"\x05field\x18\x03 \x01(\tR\x05field\"\xf4\x01\n" +
 	"\x19ImportReservationsRequest\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\fR\x05table\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x12#\n" +
@@ -1746,7 +1793,8 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\rleave_refused\x18\x04 \x01(\bR\fleaveRefused\x12\x12\n" +
 	"\x04plan\x18\x05 \x01(\tR\x04plan\x12\x17\n" +
 	"\x06source\x18\xb4\x01 \x01(\tR\x06source\x12\x17\n" +
-	"\x06accept\x18\xb5\x01 \x01(\tR\x06accept\"\x84\x03\n" +
+	"\x06accept\x18\xb5\x01 \x01(\tR\x06accept\x12\x19\n" +
+	"\acolumns\x18\xb6\x01 \x03(\tR\acolumns\"\x9f\x03\n" +
 	"\x1aImportReservationsResponse\x129\n" +
 	"\acolumns\x18\x01 \x03(\v2\x1f.port67.admin.v1.ImportedColumnR\acolumns\x120\n" +
 	"\x04rows\x18\x02 \x03(\v2\x1c.port67.admin.v1.ImportedRowR\x04rows\x12\x18\n" +
@@ -1759,11 +1807,15 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\x05steps\x18\t \x01(\x05R\x05steps\x12\x19\n" +
 	"\aremoved\x18\xb4\x01 \x01(\x05R\aremoved\x12\x19\n" +
 	"\awaiting\x18\xb5\x01 \x01(\x05R\awaiting\x12\x17\n" +
-	"\x06digest\x18\xb6\x01 \x01(\tR\x06digest\"P\n" +
+	"\x06digest\x18\xb6\x01 \x01(\tR\x06digest\x12\x19\n" +
+	"\askipped\x18\xb7\x01 \x01(\x05R\askipped\"\x92\x01\n" +
 	"\x0eImportedColumn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\tR\x05field\x12\x14\n" +
-	"\x05label\x18\x03 \x01(\tR\x05label\"\xa6\x02\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\x12\x12\n" +
+	"\x04part\x18\x04 \x01(\tR\x04part\x12\x14\n" +
+	"\x05named\x18\x05 \x01(\bR\x05named\x12\x16\n" +
+	"\x06secret\x18\x06 \x01(\bR\x06secret\"\xa6\x02\n" +
 	"\vImportedRow\x12\x10\n" +
 	"\x03row\x18\x01 \x01(\x05R\x03row\x12:\n" +
 	"\x06result\x18\x02 \x01(\x0e2\".port67.admin.v1.ImportedRowResultR\x06result\x12>\n" +

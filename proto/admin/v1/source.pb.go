@@ -43,9 +43,14 @@ type Source struct {
 	Trouble string `protobuf:"bytes,9,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	Remedy  string `protobuf:"bytes,10,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	// digest identifies the removals and moves that wait for a person. It is empty if there are none.
-	Digest        string `protobuf:"bytes,11,opt,name=digest,proto3" json:"digest,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Digest string `protobuf:"bytes,11,opt,name=digest,proto3" json:"digest,omitempty"`
+	// remarks say which column of the last table became what, and which rows were skipped.
+	Remarks []string `protobuf:"bytes,12,rep,name=remarks,proto3" json:"remarks,omitempty"`
+	// waiting_devices names the first 20 devices whose reserved address is booked for another client, and until
+	// when. It is set only if the request has a name.
+	WaitingDevices []string `protobuf:"bytes,13,rep,name=waiting_devices,json=waitingDevices,proto3" json:"waiting_devices,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Source) Reset() {
@@ -155,9 +160,25 @@ func (x *Source) GetDigest() string {
 	return ""
 }
 
+func (x *Source) GetRemarks() []string {
+	if x != nil {
+		return x.Remarks
+	}
+	return nil
+}
+
+func (x *Source) GetWaitingDevices() []string {
+	if x != nil {
+		return x.WaitingDevices
+	}
+	return nil
+}
+
 type ListSourcesRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stale         bool                   `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Stale bool                   `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
+	// name selects the source for which waiting_devices is set.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -197,6 +218,13 @@ func (x *ListSourcesRequest) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *ListSourcesRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
 }
 
 type ListSourcesResponse struct {
@@ -565,7 +593,7 @@ var File_admin_v1_source_proto protoreflect.FileDescriptor
 
 const file_admin_v1_source_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/source.proto\x12\x0fport67.admin.v1\x1a\x1aadmin/v1/reservation.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc7\x02\n" +
+	"\x15admin/v1/source.proto\x12\x0fport67.admin.v1\x1a\x1aadmin/v1/reservation.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\x03\n" +
 	"\x06Source\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x16\n" +
@@ -581,9 +609,12 @@ const file_admin_v1_source_proto_rawDesc = "" +
 	"\atrouble\x18\t \x01(\tR\atrouble\x12\x16\n" +
 	"\x06remedy\x18\n" +
 	" \x01(\tR\x06remedy\x12\x16\n" +
-	"\x06digest\x18\v \x01(\tR\x06digest\"*\n" +
+	"\x06digest\x18\v \x01(\tR\x06digest\x12\x18\n" +
+	"\aremarks\x18\f \x03(\tR\aremarks\x12'\n" +
+	"\x0fwaiting_devices\x18\r \x03(\tR\x0ewaitingDevices\">\n" +
 	"\x12ListSourcesRequest\x12\x14\n" +
-	"\x05stale\x18\x01 \x01(\bR\x05stale\"H\n" +
+	"\x05stale\x18\x01 \x01(\bR\x05stale\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"H\n" +
 	"\x13ListSourcesResponse\x121\n" +
 	"\asources\x18\x01 \x03(\v2\x17.port67.admin.v1.SourceR\asources\"d\n" +
 	"\x11SyncSourceRequest\x12\x12\n" +

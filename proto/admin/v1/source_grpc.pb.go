@@ -38,7 +38,8 @@ type SourceServiceClient interface {
 	// of the request is ignored, so a webhook of the inventory can make this call.
 	SyncSource(ctx context.Context, in *SyncSourceRequest, opts ...grpc.CallOption) (*SyncSourceResponse, error)
 	// PauseSource pauses or resumes a source. A paused source changes nothing, and others may change its
-	// reservations. After the pause, the next table replaces those changes.
+	// reservations. After the pause, the next table replaces those changes. Resuming also lets the nodes read
+	// again after a table that one of them did not finish.
 	PauseSource(ctx context.Context, in *PauseSourceRequest, opts ...grpc.CallOption) (*PauseSourceResponse, error)
 	// PutSourceKey sets or deletes the credentials for the URL of a source. They apply only while the URL has
 	// its present scheme, host and port.
@@ -106,7 +107,8 @@ type SourceServiceServer interface {
 	// of the request is ignored, so a webhook of the inventory can make this call.
 	SyncSource(context.Context, *SyncSourceRequest) (*SyncSourceResponse, error)
 	// PauseSource pauses or resumes a source. A paused source changes nothing, and others may change its
-	// reservations. After the pause, the next table replaces those changes.
+	// reservations. After the pause, the next table replaces those changes. Resuming also lets the nodes read
+	// again after a table that one of them did not finish.
 	PauseSource(context.Context, *PauseSourceRequest) (*PauseSourceResponse, error)
 	// PutSourceKey sets or deletes the credentials for the URL of a source. They apply only while the URL has
 	// its present scheme, host and port.

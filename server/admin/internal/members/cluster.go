@@ -24,6 +24,7 @@ import (
 	"port67/server/admin/internal/activity"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/problems"
+	"port67/server/admin/internal/reservations"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -230,7 +231,7 @@ func (s *Service) ExamineNode(ctx context.Context, req *adminv1.ExamineNodeReque
 	resp = s.Describe()
 	resp.UnservedClients = problems.UnservedClientsOf(s.Finder.UnservedReports())
 	resp.OmittedOptions, resp.Boot = s.Finder.OmittedOptions(), s.Finder.BootFolder()
-	resp.RefusedValues = s.Finder.RefusedValues()
+	resp.RefusedValues = append(s.Finder.RefusedValues(), reservations.Findings(s.Cluster.Read)...)
 	resp.ReplacingAuthority = len(s.authorities()) > 1
 	if s.Examine != nil {
 		x, err := s.Examine()

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"port67/server/admin/internal/api"
@@ -41,6 +42,8 @@ func SourceReports(c api.Cluster) (out []SourceReport) {
 		switch late := ageOf(c, r.State.Updated) - time.Duration(r.Source.Every)*time.Second; {
 		case r.State.Paused:
 			r.Trouble, r.Remedy, r.patience = "the source is paused", "dhcpctl source resume "+name, pauseMax
+		case IsUnfinished(st.Trouble):
+			r.Trouble, r.Remedy = st.Trouble, UnfinishedRemedy(name)
 		case st.Losses > 0 && st.Trouble != "": // The alarm stays, with the newer reason.
 			r.Trouble, r.Remedy, r.age, r.patience = st.Trouble, check, 0, 0
 		case st.Losses > 0:
@@ -55,6 +58,24 @@ func SourceReports(c api.Cluster) (out []SourceReport) {
 		}
 	}
 	return out
+}
+
+const unfinished = " and has not finished it"
+
+// Unfinished returns the trouble of a source while a node applies a table of that many bytes.
+func Unfinished(node string, size int) string {
+	return fmt.Sprintf("node %s has begun a table of %d KiB,%s", node, size>>10, unfinished)
+}
+
+// IsUnfinished reports whether a trouble is a result of Unfinished.
+func IsUnfinished(trouble string) bool {
+	return strings.HasPrefix(trouble, "node ") && strings.HasSuffix(trouble, unfinished)
+}
+
+// UnfinishedRemedy returns the remedy for such a trouble.
+func UnfinishedRemedy(source string) string {
+	return "wait a minute; if the node has ended meanwhile, check in its log that the table was not the " +
+		"cause, and run dhcpctl source resume " + source
 }
 
 // staleSources describes the sources whose records have not followed the inventory for some time.

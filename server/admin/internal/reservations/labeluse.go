@@ -39,6 +39,12 @@ func labelUseOf(c *config.Compiled) labelUse {
 	return labelUse{scripts, without(scripts, replies), replies}
 }
 
+// UsedLabels returns the keys of the labels that have an effect in c.
+func UsedLabels(c *config.Compiled) []string {
+	use := labelUseOf(c)
+	return distinct(slices.Concat(use.scripts, use.followed))
+}
+
 // labelsOfReplies returns the keys of the labels that are classes, or are in templates of options.
 func labelsOfReplies(c *config.Compiled) (keys []string) {
 	for _, name := range c.Named {

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 
+	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -88,6 +89,11 @@ const plannedAtOnce = 256
 // planChanges returns the records that would result from changes, or up to most problems.
 func planChanges(b api.Backend, changes []storage.ReservationChange, most int,
 ) ([]reservation.Record, []storage.ReservationProblem) {
+	var book *reservation.Book
+	b.Cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
+	if problems := textProblems(book, changes); len(problems) > 0 {
+		return nil, problems[:min(len(problems), most)]
+	}
 	p := storage.PlanReservations(changes, most)
 	for more := true; more; {
 		b.Cluster.Read(func(v storage.View) { more = p.Go(v, plannedAtOnce) })
@@ -122,18 +128,14 @@ func (s *Service) changeRecords(ctx context.Context, changes []storage.Reservati
 		}
 	}
 	if !validateOnly {
-		subject := withComment(recordsSubject(book, changes), comment)
-		r, err := s.Propose(ctx, subject, storage.ChangeReservations{Changes: changes, Author: api.AuthorOf(ctx)})
-		if r.Refusal == storage.BadReservation {
-			err = cmp.Or(s.refusedField(subject, changes), err)
-		}
+		made, err := s.commitRecords(ctx, book, changes, comment)
 		if err != nil {
 			return nil, nil, err
 		}
-		applied := s.Barrier(ctx) == nil // A follower learns the result before it applies the change.
+		before := book.Revision
 		s.Cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
-		for i, one := range r.Reserved {
-			if now, ok := book.Get(one.Number); ok && applied {
+		for i, one := range made {
+			if now, ok := book.Get(one.Number); ok && now.Revision > before {
 				planned[i] = now
 			} else {
 				planned[i].Number, planned[i].Address = one.Number, one.Address
@@ -147,6 +149,40 @@ func (s *Service) changeRecords(ctx context.Context, changes []storage.Reservati
 	return out, nil, nil
 }
 
+// commitRecords proposes changes to the records of book, and waits a moment for this node to apply them.
+func (s *Service) commitRecords(ctx context.Context, book *reservation.Book,
+	changes []storage.ReservationChange, comment string,
+) ([]storage.ReservationResult, error) {
+	subject := withComment(recordsSubject(book, changes), comment)
+	if err := mayChange(ctx, book, changes); err != nil {
+		return nil, err
+	}
+	if problems := textProblems(book, changes); len(problems) > 0 {
+		return nil, errProblem(subject, problems[0], changes)
+	}
+	r, err := s.Propose(ctx, subject, storage.ChangeReservations{Changes: changes, Author: api.AuthorOf(ctx)})
+	if r.Refusal == storage.BadReservation {
+		err = cmp.Or(s.refusedField(subject, changes), err)
+	}
+	if err == nil {
+		_ = s.Barrier(ctx) // A follower learns the result before it applies the change.
+	}
+	return r.Reserved, err
+}
+
+// textProblems returns the changes whose new texts exceed the limits. The log does not check these limits,
+// because earlier releases had none.
+func textProblems(book *reservation.Book, changes []storage.ReservationChange,
+) (problems []storage.ReservationProblem) {
+	for i := range changes {
+		old, _ := book.Get(changes[i].Record.Number)
+		if why, field := sheet.WhyNoText(&changes[i].Record, &old); why != "" {
+			problems = append(problems, storage.ReservationProblem{Index: i, Why: why, Field: field})
+		}
+	}
+	return problems
+}
+
 // refusedField returns the refusal of changes with the field that causes it. The log's result names no field,
 // so the changes are validated again. It returns nil if they have become valid meanwhile.
 func (s *Service) refusedField(subject string, changes []storage.ReservationChange) error {
@@ -154,7 +190,11 @@ func (s *Service) refusedField(subject string, changes []storage.ReservationChan
 	if len(problems) == 0 {
 		return nil
 	}
-	p := problems[0]
+	return errProblem(subject, problems[0], changes)
+}
+
+// errProblem returns the refusal of changes for one of their problems.
+func errProblem(subject string, p storage.ReservationProblem, changes []storage.ReservationChange) error {
 	beside := api.ErrReservation(p, &changes[p.Index].Record)
 	if len(changes) > 1 {
 		beside = api.Inside(fmt.Sprintf("changes[%d]", p.Index), beside)

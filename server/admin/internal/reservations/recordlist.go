@@ -19,6 +19,9 @@ import (
 // it.
 const recordsToken = "record "
 
+// pageLenMax is the number of bytes of notes and labels after which a page ends, so that it fits a message.
+const pageLenMax = 16 << 20
+
 // recordsFrom returns the position at which a page of records begins. ok is false for any other page token.
 func recordsFrom(token string) (from reservation.Cursor, ok bool) {
 	key, err := api.DecodePage(token)
@@ -58,6 +61,7 @@ func (s *Service) recordsPage(ctx context.Context, page []*adminv1.Reservation,
 	}
 	page = slices.Grow(page, max(n-len(page), 0))
 	converter, search := reservationapi.NewConverter(), s.searchFor(ctx, req.GetSearch())
+	size := 0
 	for r := range book.From(from) {
 		if only.Global || only.Prefix.IsValid() && !only.Prefix.Contains(r.Spot().Addr) {
 			break
@@ -65,12 +69,16 @@ func (s *Service) recordsPage(ctx context.Context, page []*adminv1.Reservation,
 		if only.Prefix.IsValid() && r.Subnet != only.Prefix || !search.InRecord(&r) {
 			continue
 		}
-		if len(page) >= n {
+		if len(page) >= n || size > pageLenMax {
 			at := r.Spot()
 			resp.NextPageToken = api.EncodePage(fmt.Sprintf("%s%v %d", recordsToken, at.Addr, at.Number))
 			break
 		}
 		page = append(page, dated(s.Backend, converter.Message(&r), &r))
+		size += len(r.Note)
+		for _, l := range r.Labels {
+			size += len(l.Key) + len(l.Value)
+		}
 	}
 	resp.Reservations = page
 	return resp, nil

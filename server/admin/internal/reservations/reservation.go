@@ -25,6 +25,7 @@ type Service struct {
 
 	rounds sync.Map // the last round by the name of the source
 	losses sync.Map // the recent losses by the name of the source
+	large  turn     // of the one large table that is in memory
 }
 
 // ListReservations returns a page of reservations.

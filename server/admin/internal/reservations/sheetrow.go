@@ -15,6 +15,7 @@ import (
 	"port67/server/admin/internal/configs"
 	"port67/server/reservationapi"
 	"port67/storage/config"
+	"port67/storage/reservation"
 	"port67/storage/table"
 )
 
@@ -57,13 +58,16 @@ func reservedNames(r *adminv1.Reservation) (out []string) {
 // to at most one row.
 func (p *sheetPlan) find(r *sheetRow, byDevice bool) {
 	if !byDevice {
-		a, _ := netip.ParseAddr(r.input.Reservation.GetAddress())
+		a, _ := netip.ParseAddr(r.said().GetAddress())
 		if o, ok := p.book.At(a); ok && !p.claimed[o.Number] {
-			p.claimed[o.Number], r.old = true, &o
+			p.claimed[o.Number], r.old = true, o.Number
 		}
 		return
 	}
-	said, err := recordFrom(p.conf, r.input.Reservation)
+	said, err := *r.planned(), error(nil)
+	if r.record == "" {
+		said, err = recordUsing(&p.entry, p.conf, r.said())
+	}
 	sub, ok := p.conf.Subnet(said.Subnet)
 	if err != nil || !ok {
 		return // compare reports the error.
@@ -71,77 +75,152 @@ func (p *sheetPlan) find(r *sheetRow, byDevice bool) {
 	for _, id := range said.Identities() {
 		for _, o := range p.book.Having(id) {
 			if in, ok := p.conf.Subnet(o.Subnet); ok && in.Link == sub.Link && !p.claimed[o.Number] {
-				p.claimed[o.Number], r.old = true, &o
+				p.claimed[o.Number], r.old = true, o.Number
 				return
 			}
 		}
 	}
 }
 
-// compare computes the changes of a row.
+// compare computes the result of a row that belongs to no source.
 func (p *sheetPlan) compare(r *sheetRow) {
-	said := r.input.Reservation
-	if r.old == nil && p.isConfigured(r) {
+	said, old := r.said(), p.oldOf(r)
+	if r.old == 0 && p.isConfigured(r, said) {
 		return
 	}
-	before, after := &adminv1.Reservation{}, proto.CloneOf(said)
-	if r.old != nil {
-		before = reservationapi.Message(r.old)
-		after = p.merged(before, r)
+	before, after := &adminv1.Reservation{}, said
+	if r.old != 0 {
+		before = reservationapi.Message(old)
+		after = r.merged(before, said)
 	}
-	record, err := recordFrom(p.conf, after)
+	record, err := recordUsing(&p.entry, p.conf, after)
 	if err != nil {
 		r.refuse("", violationOf(err).GetDescription())
 		return
 	}
 	err = api.Allowed(p.ctx, record.Subnet)
-	if err == nil && r.old != nil {
-		err = api.Allowed(p.ctx, r.old.Subnet)
+	if err == nil && r.old != 0 {
+		err = api.Allowed(p.ctx, old.Subnet)
 	}
 	if err != nil {
 		r.refuse("", err.Error())
 		return
 	}
-	r.change.Record, r.out.Reservation = record, after
-	if r.old == nil {
-		r.out.Result = added
-		r.change.Choose = !record.Address.IsValid()
+	if record.Address != old.Address && p.isNeighbour(r, &record) {
 		return
 	}
-	r.change.Expected = r.old.Revision
-	r.out.Result = unchanged
-	if r.out.Changes = fieldChanges(before, after); len(r.out.Changes) > 0 {
-		r.out.Result = changed
+	switch r.plan(&record); {
+	case r.old == 0:
+		r.result = added
+	case len(fieldChanges(before, after)) > 0:
+		r.result = changed
+	default:
+		r.result = unchanged
 	}
+}
+
+// isNeighbour refuses a row whose record has the address of a router or a relay agent, and reports whether
+// it did. The log accepts such a record, because a person may reserve that address for the router itself.
+func (p *sheetPlan) isNeighbour(r *sheetRow, record *reservation.Record) bool {
+	sub, ok := p.conf.Subnet(record.Subnet)
+	if !ok {
+		return false
+	}
+	all, known := p.neighbours[sub]
+	if !known {
+		for _, s := range sub.Link.Subnets {
+			all = append(all, s.Neighbours()...)
+		}
+		p.neighbours[sub] = all
+	}
+	if !slices.Contains(all, record.Address) {
+		return false
+	}
+	r.refuse(r.columnOf(reservation.FieldAddress), fmt.Sprintf("%v is a router or relay agent of %v: "+
+		"correct the row or, if it is for that router, reserve the address in the configuration file",
+		record.Address, sub.Prefix))
+	return true
+}
+
+// configured returns the reservation in the configuration file that has an address or a client of said, or
+// nil.
+func (p *sheetPlan) configured(said *adminv1.Reservation) *adminv1.Reservation {
+	for _, name := range reservedNames(said) {
+		if o := p.written[name]; o != nil {
+			return o
+		}
+	}
+	return nil
 }
 
 // isConfigured reports whether the configuration file contains the row's reservation or a conflicting one. If
 // so, it also sets the row's result.
-func (p *sheetPlan) isConfigured(r *sheetRow) bool {
-	for _, name := range reservedNames(r.input.Reservation) {
-		o := p.written[name]
-		if o == nil {
-			continue
-		}
-		changes := fieldChanges(o, p.merged(o, r))
-		if len(changes) == 0 {
-			r.out.Result, r.out.Reservation = unchanged, o
-			return true
-		}
-		key := o.GetAddress() + o.GetPrefix()
-		if key == "" {
-			key = strings.Join(slices.Concat(o.GetHardware(), o.GetClientId(), o.GetClass()), ", ")
-		}
-		r.refuse("", fmt.Sprintf("the reservation of %s is in the configuration file, and differs in %s: change "+
-			"it there, or delete it there and import the table again", key, changes[0].GetField()))
+func (p *sheetPlan) isConfigured(r *sheetRow, said *adminv1.Reservation) bool {
+	o := p.configured(said)
+	if o == nil {
+		return false
+	}
+	changes := fieldChanges(o, r.merged(o, said))
+	if len(changes) == 0 {
+		r.result = unchanged
 		return true
 	}
-	return false
+	key := o.GetAddress() + o.GetPrefix()
+	if key == "" {
+		key = strings.Join(slices.Concat(o.GetHardware(), o.GetClientId(), o.GetClass()), ", ")
+	}
+	r.refuse("", fmt.Sprintf("the reservation of %s is in the configuration file, and differs in %s: change "+
+		"it there, or delete it there and import the table again", key, changes[0].GetField()))
+	return true
+}
+
+// place determines the subnet of a row's reservation if the row does not give its exact prefix.
+func (p *sheetPlan) place(r *sheetRow, to *adminv1.Reservation) {
+	if to.GetSubnet() == "" && to.GetAddress() == "" {
+		to.Subnet = p.subnet
+	}
+	if to.GetSubnet() == reservationapi.Global || to.GetPrefix() != "" {
+		return // Only the configuration file can contain these reservations.
+	}
+	a, _ := netip.ParseAddr(to.GetAddress())
+	named, err := netip.ParsePrefix(to.GetSubnet())
+	switch {
+	case a.IsValid() && err == nil && !named.Contains(a):
+		r.refuse(r.columnOf(reservation.FieldAddress), fmt.Sprintf("%v lies outside %v, the subnet of the row: "+
+			"correct one of them", a, named))
+		return
+	case a.IsValid():
+	case err == nil:
+		if _, ok := p.conf.Subnet(named); !ok {
+			r.refuse(r.columnOf(reservation.FieldSubnet), fmt.Sprintf("%v is not a configured subnet: add it to "+
+				"the configuration first", named))
+		}
+		return
+	case to.GetSubnet() == "":
+		r.refuse("", "neither an address nor a subnet: add one of them, or give a default subnet for the import")
+		return
+	default:
+		if a, err = netip.ParseAddr(to.GetSubnet()); err != nil {
+			if named, err = api.SubnetNamed(p.conf, to.GetSubnet(), 0); err != nil {
+				r.refuse(r.columnOf(reservation.FieldSubnet), err.Error())
+			} else {
+				to.Subnet = named.String()
+			}
+			return
+		}
+	}
+	sub, ok := p.conf.SubnetOf(a)
+	if !ok {
+		r.refuse(r.columnOf(reservation.FieldSubnet), fmt.Sprintf("%v is in no subnet of the configuration: "+
+			"add the subnet first", a))
+		return
+	}
+	to.Subnet = sub.Home().Prefix.String()
 }
 
 // merged returns a reservation with a row's changes applied. Fields without a column keep their values.
-func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reservation {
-	said, out := r.input.Reservation, proto.CloneOf(old)
+func (r *sheetRow) merged(old, said *adminv1.Reservation) *adminv1.Reservation {
+	out := proto.CloneOf(old)
 	clients := clientsOf(said)
 	isNamed := func(client string) bool { return slices.Contains(clients, client) }
 	if len(clients) > 0 && !slices.ContainsFunc(clientsOf(old), isNamed) {
@@ -152,11 +231,11 @@ func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reser
 			}
 		}
 	}
-	for _, name := range r.input.Fields {
+	for _, name := range r.fields {
 		switch f := reservationapi.Named(name); {
 		case name == "subnet":
 		case f.Kind == reservationapi.Labels:
-			p.mergeLabels(out, said)
+			r.mergeLabels(out, said)
 		case name == "address": // An empty cell keeps the address that was already chosen.
 			out.Address = cmp.Or(said.GetAddress(), out.GetAddress())
 		case f.Kind == reservationapi.Text:
@@ -174,8 +253,8 @@ func (p *sheetPlan) merged(old *adminv1.Reservation, r *sheetRow) *adminv1.Reser
 }
 
 // mergeLabels sets the labels that have a column in the table.
-func (p *sheetPlan) mergeLabels(to, said *adminv1.Reservation) {
-	for _, c := range p.Columns {
+func (r *sheetRow) mergeLabels(to, said *adminv1.Reservation) {
+	for _, c := range r.Columns {
 		if c.Label == "" {
 			continue
 		}

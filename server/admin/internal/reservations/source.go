@@ -37,12 +37,22 @@ func (s *Sources) ListSources(ctx context.Context, req *adminv1.ListSourcesReque
 	resp := &adminv1.ListSourcesResponse{}
 	for _, one := range problems.SourceReports(s.Records.Cluster) {
 		st, at := &one.State.Status, sourceView{Source: one.Source, state: one.State}
-		resp.Sources = append(resp.Sources, &adminv1.Source{
+		out := &adminv1.Source{
 			Name: at.Name, Url: at.URL, Paused: at.state.Paused, Authorized: at.key().Authorization != "",
 			Reservations: st.Records, Refused: st.Refused, Digest: st.Digest, Trouble: one.Trouble, Remedy: one.Remedy,
-			Problems:   strings.FieldsFunc(st.Problems, func(r rune) bool { return r == '\n' }),
 			UpdateTime: s.Records.Wall(at.state.Updated),
-		})
+		}
+		for line := range strings.FieldsFuncSeq(st.Problems, func(r rune) bool { return r == '\n' }) {
+			if remark, is := strings.CutPrefix(line, remarkMark); is {
+				out.Remarks = append(out.Remarks, remark)
+			} else {
+				out.Problems = append(out.Problems, line)
+			}
+		}
+		if at.Name == req.GetName() {
+			out.WaitingDevices = s.Records.waitingDevices(at.Name)
+		}
+		resp.Sources = append(resp.Sources, out)
 	}
 	return resp, nil
 }
@@ -80,6 +90,10 @@ func (s *Sources) PauseSource(ctx context.Context, req *adminv1.PauseSourceReque
 			subject = "source " + at.Name + ": resumed"
 		}
 		_, err = s.Records.Propose(ctx, subject, storage.PauseSource{Name: at.Name, Paused: !req.GetResume()})
+		if err == nil && req.GetResume() && problems.IsUnfinished(at.state.Status.Trouble) {
+			at.begun = true
+			err = cmp.Or(s.Records.Barrier(ctx), s.Records.note(ctx, at, troubleNote(""), true))
+		}
 	}
 	return &adminv1.PauseSourceResponse{}, err
 }

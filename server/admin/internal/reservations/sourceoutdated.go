@@ -6,18 +6,15 @@ import (
 	"maps"
 	"slices"
 
-	adminv1 "port67/proto/admin/v1"
-	"port67/server/spreadsheet"
-	"port67/storage"
 	"port67/storage/reservation"
 )
 
 // outdated is a record of a source that stays although the table does not confirm it.
 type outdated struct {
-	old     *reservation.Record
+	old     uint64 // the number of the record
 	why     string
-	waiting *sheetRow           // the row whose change waits, if there is one
-	cells   []map[string]string // the labels of the rows that certainly describe this device at this address
+	waiting *sheetRow   // the row whose change waits, if there is one
+	rows    []*sheetRow // the rows that certainly describe this device at this address
 }
 
 // withhold plans the labels of the outdated records, so that no machine installs itself because its row waits
@@ -29,20 +26,21 @@ func (p *sheetPlan) withhold() {
 	}
 	var stopped []*outdated
 	for _, o := range p.outdatedRecords() {
-		followed := *o.old
+		followed, _ := p.book.Get(o.old)
+		old := new(followed)
 		for _, key := range use.followed {
 			if value, agreed := o.cell(key); agreed && p.hasColumn(key) {
 				followed.Labels = withLabel(followed.Labels, key, value)
 			}
 		}
 		if why, _ := followed.Wrong(); why != "" { // A bad cell must not prevent the withholding.
-			followed = *o.old
+			followed = *old
 		}
-		if r := o.waiting; r != nil && !p.loses(r) && use.onlyWithdraws(o.old, followed, &r.change.Record) {
-			r.out.Waits = false
+		if r := o.waiting; r != nil && !p.loses(r) && use.onlyWithdraws(old, followed, r.planned()) {
+			r.waits = false
 			continue
 		}
-		now, stale := followed, o.waiting == nil || use.changesScripts(o.old, &o.waiting.change.Record)
+		now, stale := followed, o.waiting == nil || use.changesScripts(old, o.waiting.planned())
 		now.Labels = slices.Clone(now.Labels)
 		for i, l := range now.Labels {
 			if stale && slices.Contains(use.withheld, l.Key) {
@@ -52,11 +50,10 @@ func (p *sheetPlan) withhold() {
 		if slices.ContainsFunc(now.Labels, func(l reservation.Label) bool { return l.Value == "" }) {
 			stopped = append(stopped, o)
 		}
-		if !now.SameContent(o.old) {
-			p.interim = append(p.interim, &sheetRow{
-				old: o.old, out: &adminv1.ImportedRow{},
-				change: storage.ReservationChange{Record: now, Expected: o.old.Revision},
-			})
+		if !now.SameContent(old) {
+			r := &sheetRow{old: o.old}
+			r.plan(&now)
+			p.interim = append(p.interim, r)
 		}
 	}
 	p.judgeInterim(stopped)
@@ -65,56 +62,51 @@ func (p *sheetPlan) withhold() {
 // outdatedRecords returns the outdated records in the order of their numbers.
 func (p *sheetPlan) outdatedRecords() []*outdated {
 	all := make(map[uint64]*outdated)
-	for i := range p.rows {
-		r := &p.rows[i]
+	for _, r := range p.rows {
 		o := outdated{old: r.old, why: "its row is missing or unreadable"}
 		switch {
-		case r.change.Delete && (r.out.Waits || r.out.Result == unchanged):
-		case r.out.Waits:
-			o.waiting, o.why = r, fmt.Sprintf("row %d waits to be accepted", r.input.Number)
-		case r.out.Result != refused:
+		case r.removes() && (r.waits || r.result == unchanged):
+		case r.waits:
+			o.waiting, o.why = r, fmt.Sprintf("row %d waits to be accepted", r.number)
+		case r.result != refused:
 			continue
-		case r.same != 0:
-			same, _ := p.book.Get(r.same)
-			o.old = &same
 		}
-		if o.old != nil && p.owns(o.old) {
-			all[o.old.Number] = new(o)
+		if r.old != 0 && p.owns(p.oldOf(r)) {
+			all[r.old] = new(o)
 		}
 	}
-	for i := 0; i < len(p.Rows) && len(all) > 0; i++ {
-		if r := &p.rows[i]; r.out.Waits || r.out.Result == refused {
-			said := validCells(r.input.Reservation)
+	for i := 0; i < p.given && len(all) > 0; i++ {
+		if r := p.rows[i]; r.waits || r.result == refused {
+			said := validCells(r.said())
 			for _, n := range p.holders(&said) {
-				if o := all[n]; o != nil {
-					o.add(r, &said)
+				if old, _ := p.book.Get(n); all[n] != nil {
+					all[n].add(r, &old, &said)
 				}
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(all), func(a, b *outdated) int {
-		return cmp.Compare(a.old.Number, b.old.Number)
-	})
+	return slices.SortedFunc(maps.Values(all), func(a, b *outdated) int { return cmp.Compare(a.old, b.old) })
 }
 
-// add notes a row that names the address or the device of o. said has the valid cells of the row.
-func (o *outdated) add(r *sheetRow, said *reservation.Record) {
-	if r.out.Result == refused && o.waiting == nil {
-		o.why = fmt.Sprintf("row %d is refused", r.input.Number)
+// add notes a row that names the address or the device of the record old. said has the valid cells of the
+// row.
+func (o *outdated) add(r *sheetRow, old, said *reservation.Record) {
+	if r.result == refused && o.waiting == nil {
+		o.why = fmt.Sprintf("row %d is refused", r.number)
 	}
-	damaged := slices.ContainsFunc(r.input.Problems, func(p spreadsheet.Problem) bool { return p.Column == "" })
-	if !damaged && shareClient(o.old, said) && (!said.Address.IsValid() || said.Address == o.old.Address) {
-		o.cells = append(o.cells, r.input.Reservation.GetLabels())
+	if !r.damaged && shareClient(old, said) && (!said.Address.IsValid() || said.Address == old.Address) {
+		o.rows = append(o.rows, r)
 	}
 }
 
 // cell returns the value of a label if the record has rows, and all of them agree on it.
 func (o *outdated) cell(key string) (value string, agreed bool) {
-	if len(o.cells) == 0 {
+	if len(o.rows) == 0 {
 		return "", false
 	}
-	value = o.cells[0][key]
-	return value, !slices.ContainsFunc(o.cells, func(row map[string]string) bool { return row[key] != value })
+	value = o.rows[0].said().GetLabels()[key]
+	differs := func(r *sheetRow) bool { return r.said().GetLabels()[key] != value }
+	return value, !slices.ContainsFunc(o.rows[1:], differs)
 }
 
 // onlyWithdraws reports whether the record row gives no script a new value, and differs from followed only by
@@ -145,26 +137,26 @@ func (u *labelUse) changesScripts(old, row *reservation.Record) bool {
 func (p *sheetPlan) judgeInterim(stopped []*outdated) {
 	var lines []string
 	failed := make(map[uint64]bool)
-	for len(p.interim) > 0 && p.ctx.Err() == nil {
-		_, problems := planChanges(p.backend, changesOf(p.interim), len(p.interim))
-		if len(problems) == 0 {
-			break
+	for again := true; again && p.ctx.Err() == nil; {
+		again = false
+		for rows := range slices.Chunk(p.interim, sourceStep) {
+			_, problems := planChanges(p.backend, p.changesOf(rows), len(rows))
+			for _, problem := range problems {
+				old := p.oldOf(rows[problem.Index])
+				failed[old.Number], again = true, true
+				lines = append(lines, fmt.Sprintf("%v keeps its outdated labels, because its reservation cannot be "+
+					"changed: %s", old.Address, problem.Why))
+			}
 		}
-		for _, problem := range problems {
-			old := p.interim[problem.Index].old
-			failed[old.Number] = true
-			lines = append(lines, fmt.Sprintf("%v keeps its outdated labels, because its reservation cannot be "+
-				"changed: %s", old.Address, problem.Why))
-		}
-		p.interim = slices.DeleteFunc(p.interim, func(r *sheetRow) bool { return failed[r.old.Number] })
+		p.interim = slices.DeleteFunc(p.interim, func(r *sheetRow) bool { return failed[r.old] })
 	}
 	for _, o := range stopped {
-		if !failed[o.old.Number] {
-			lines = append(lines, fmt.Sprintf("%v gets no boot script, because %s", o.old.Address, o.why))
+		if old, _ := p.book.Get(o.old); !failed[o.old] {
+			lines = append(lines, fmt.Sprintf("%v gets no boot script, because %s", old.Address, o.why))
 		}
 	}
 	if more := len(lines) - problemsNoted; more > 0 {
-		lines = append(lines[:problemsNoted:problemsNoted], fmt.Sprintf("and %d more outdated reservations", more))
+		lines = append(slices.Clone(lines[:problemsNoted]), fmt.Sprintf("and %d more outdated reservations", more))
 	}
 	p.scriptless = lines
 }

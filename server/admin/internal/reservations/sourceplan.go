@@ -10,9 +10,8 @@ import (
 	"strings"
 
 	"port67/internal/prose"
+	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/reservationapi"
-	"port67/server/spreadsheet"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/reservation"
@@ -43,7 +42,7 @@ type sourcePlan struct {
 	unclear int                  // a refused row that may be for any record and so prevents removals, or 0
 	losses  int                  // the number of removals and moves that wait for a person
 	digest  string               // of the removals and moves
-	entry   reservationapi.Entry // working memory
+	labels  map[string]bool      // the keys of the labels that have a column
 
 	interim    []*sheetRow // the changes of labels in records that do not follow their rows
 	scriptless []string    // says which machines get no boot script
@@ -55,80 +54,84 @@ func (p *sheetPlan) owns(r *reservation.Record) bool {
 
 // readOwn makes the record that a source's row describes, and settles the row if it is unchanged. That is
 // the usual case, so it is found without comparing the fields individually.
-func (p *sheetPlan) readOwn(r *sheetRow) {
-	record, err := recordUsing(&p.entry, p.conf, r.input.Reservation)
+func (p *sheetPlan) readOwn(r *sheetRow, said *adminv1.Reservation) {
+	record, err := recordUsing(&p.entry, p.conf, said)
 	if err != nil {
 		r.refuse("", violationOf(err).GetDescription())
 		return
 	}
-	if len(p.written) > 0 && p.isConfigured(r) {
+	if len(p.written) > 0 && p.isConfigured(r, said) || p.isNeighbour(r, &record) {
 		return
 	}
 	record.Source = p.source.Name
-	r.change.Record = record
+	r.plan(&record)
 	if o, ok := p.book.At(record.Address); ok && p.owns(&o) && !p.claimed[o.Number] && o.SameContent(&record) {
-		p.claimed[o.Number], r.out.Result, r.same = true, unchanged, o.Number
+		p.claimed[o.Number], r.result, r.old = true, unchanged, o.Number
 		p.owned++
 	}
 }
 
 // replace plans a source's row, which replaces all fields of its record.
 func (p *sheetPlan) replace(r *sheetRow) {
-	if r.out.Result = added; r.old == nil {
+	if r.result = added; r.old == 0 {
 		return
 	}
-	r.out.Result, r.change.Record.Number, r.change.Expected = changed, r.old.Number, r.old.Revision
-	r.out.Changes = fieldChanges(reservationapi.Message(r.old), reservationapi.Message(&r.change.Record))
-	if p.owns(r.old) {
+	if r.result = changed; p.owns(p.oldOf(r)) {
 		p.owned++
-	} else if len(r.out.Changes) == 0 {
-		r.out.Changes = []*adminv1.FieldChange{{Field: "source", After: p.source.Name}}
 	}
 }
 
 // removeMissing adds a removal for each of the source's records that has no row.
 func (p *sheetPlan) removeMissing() {
+	p.missing = make(map[uint64]*sheetRow)
 	for at := range p.book.Spots(reservation.Cursor{}) {
 		if p.claimed[at.Number] || !p.source.Covers(at.Addr) {
 			continue
 		}
 		if o, _ := p.book.Get(at.Number); p.owns(&o) {
 			p.owned++
-			p.rows = append(p.rows, sheetRow{
-				old: new(o), out: &adminv1.ImportedRow{Result: removed, Reservation: reservationapi.Message(&o)},
-				change: storage.ReservationChange{
-					Delete: true, Expected: o.Revision, Record: reservation.Record{Number: o.Number, Source: o.Source},
-				},
-			})
+			p.missing[o.Number] = &sheetRow{old: o.Number, result: removed}
+			p.rows = append(p.rows, p.missing[o.Number])
 		}
-	}
-	p.missing = make(map[uint64]*sheetRow)
-	for i := len(p.Rows); i < len(p.rows); i++ {
-		p.missing[p.rows[i].old.Number] = &p.rows[i]
 	}
 }
 
 // spare cancels the removal of the records that refused rows, or rows of the configuration file, may be for.
 func (p *sheetPlan) spare() {
-	for i := 0; i < len(p.Rows) && len(p.missing) > 0; i++ {
-		r := &p.rows[i]
-		if r.out.Result != refused && r.change.Record.Source != "" {
+	for i := 0; i < p.given && len(p.missing) > 0; i++ {
+		r := p.rows[i]
+		if r.result != refused && r.record != "" {
 			continue
 		}
-		said := validCells(r.input.Reservation)
+		said := validCells(r.said())
 		if !said.Address.IsValid() && len(said.Identities()) == 0 {
 			for _, gone := range p.missing {
-				gone.out.Result = unchanged
+				gone.result = unchanged
 			}
-			p.unclear, p.missing = r.input.Number, nil
+			p.unclear, p.missing = int(r.number), nil
 		}
 		for _, n := range p.holders(&said) {
 			if gone := p.missing[n]; gone != nil {
-				gone.out.Result = unchanged
+				gone.result = unchanged
 				delete(p.missing, n)
 			}
 		}
 	}
+}
+
+// errKept returns an error if the table adds records although the source keeps too many that have no row.
+// Otherwise a series of different tables could fill the memory.
+func (p *sheetPlan) errKept() error {
+	if !slices.ContainsFunc(p.rows, func(r *sheetRow) bool { return r.result == added && !r.waits }) {
+		return nil
+	}
+	for _, r := range p.rows[p.given:] {
+		if (r.waits || r.result == unchanged) && p.budget.spend(len(p.oldOf(r).Append(nil))) != nil {
+			return fmt.Errorf("nothing is added, because a node with %d MiB of memory cannot also keep the "+
+				"reservations that the table lacks: accept their removal, or correct the table", p.budget.memory>>20)
+		}
+	}
+	return nil
 }
 
 // validCells returns the record that the valid cells of a row describe.
@@ -157,17 +160,26 @@ func (p *sheetPlan) holders(r *reservation.Record) (out []uint64) {
 // loses reports whether a device loses its reserved address or its host name through the row, or a label
 // whose column has gone. An empty label does not count, because operators empty one to end an installation.
 func (p *sheetPlan) loses(r *sheetRow) bool {
-	if r.old == nil {
+	if r.old == 0 {
 		return false
 	}
-	now, gone := &r.change.Record, func(l reservation.Label) bool { return !p.hasColumn(l.Key) }
-	return r.old.Address != now.Address || r.old.Hostname != "" && now.Hostname == "" ||
-		slices.ContainsFunc(r.old.Labels, gone) || !shareClient(r.old, now)
+	old, now := p.oldOf(r), r.planned()
+	gone := func(l reservation.Label) bool { return !p.hasColumn(l.Key) }
+	return old.Address != now.Address || old.Hostname != "" && now.Hostname == "" ||
+		slices.ContainsFunc(old.Labels, gone) || !shareClient(old, now)
 }
 
 // hasColumn reports whether the table has a column for a label.
 func (p *sheetPlan) hasColumn(label string) bool {
-	return slices.ContainsFunc(p.Columns, func(c spreadsheet.Column) bool { return c.Label == label })
+	if p.labels == nil {
+		p.labels = make(map[string]bool)
+		for _, c := range p.table.Columns {
+			if p.labels[c.Label] = true; sheet.Describe(c).GetSecret() { // A stored secret goes without a question.
+				p.labels[c.Name] = true
+			}
+		}
+	}
+	return p.labels[label]
 }
 
 // shareClient reports whether two records have an identifier in common.
@@ -187,23 +199,24 @@ func shareClient(a, b *reservation.Record) bool {
 func (p *sheetPlan) hold(accept string, waiting bool, recent int) int {
 	todo := p.todo()
 	losses := slices.DeleteFunc(slices.Clone(todo), func(r *sheetRow) bool { return !p.loses(r) })
-	slices.SortFunc(losses, func(a, b *sheetRow) int { return cmp.Compare(a.old.Number, b.old.Number) })
+	slices.SortFunc(losses, func(a, b *sheetRow) int { return cmp.Compare(a.old, b.old) })
 	sum := sha256.New()
 	for _, r := range losses {
-		fmt.Fprintf(sum, "%d %v %q %v %q\n", r.old.Number, r.old.Address, r.old.Identities(),
-			r.change.Record.Address, r.change.Record.Identities())
+		old, now := p.oldOf(r), r.planned()
+		fmt.Fprintf(sum, "%d %v %q %v %q\n", old.Number, old.Address, old.Identities(),
+			now.Address, now.Identities())
 	}
 	p.digest = hex.EncodeToString(sum.Sum(nil)[:6])
 	limit := p.source.LossesMax(p.owned)
 	if waiting {
 		limit = p.source.LossesMax(0)
 	}
-	if len(losses) == 0 || accept == p.digest || recent+len(losses) <= limit && len(p.Rows) > 0 {
+	if len(losses) == 0 || accept == p.digest || recent+len(losses) <= limit && p.given > 0 {
 		return len(losses)
 	}
 	p.losses = len(losses)
 	for _, r := range todo {
-		r.out.Waits = r.old != nil
+		r.waits = r.old != 0
 	}
 	p.judge()
 	return 0
@@ -211,9 +224,11 @@ func (p *sheetPlan) hold(accept string, waiting bool, recent int) int {
 
 // whyRefused returns the reason for a row from the reason why its change is refused.
 func (p *sheetPlan) whyRefused(r *sheetRow, why string) string {
-	if p.source != nil && r.old != nil && storage.OwnerOf(p.conf, r.old) == "" &&
-		!r.old.SameContent(&r.change.Record) {
-		return why + "; they differ in " + prose.Commas(r.out.Changes, (*adminv1.FieldChange).GetField)
+	if p.source == nil || r.old == 0 {
+		return why
+	}
+	if old, now := p.oldOf(r), r.planned(); storage.OwnerOf(p.conf, old) == "" && !old.SameContent(now) {
+		return why + "; they differ in " + prose.Commas(p.changesTo(old, now), (*adminv1.FieldChange).GetField)
 	}
 	return why
 }
@@ -221,33 +236,44 @@ func (p *sheetPlan) whyRefused(r *sheetRow, why string) string {
 // status returns the status of the source after the changes of resp.
 func (p *sheetPlan) status(resp *adminv1.ImportReservationsResponse) storage.SourceStatus {
 	st := storage.SourceStatus{
-		Records: uint32(p.owned), Refused: uint32(resp.GetRefused()), Ended: p.Ended, Losses: uint32(p.losses),
-		Digest: resp.GetDigest(),
+		Records: uint32(p.owned), Refused: uint32(resp.GetRefused()), Ended: p.table.Ended,
+		Losses: uint32(p.losses), Digest: resp.GetDigest(),
 	}
 	for _, r := range p.todo() {
-		if r.change.Delete {
+		if r.removes() {
 			st.Records--
-		} else if r.old == nil || !p.owns(r.old) {
+		} else if r.old == 0 || !p.owns(p.oldOf(r)) {
 			st.Records++
 		}
 	}
-	var lines []string
-	for _, r := range resp.GetRows() {
-		if r.GetResult() == refused && len(lines) < problemsNoted {
-			line := fmt.Sprintf("row %d: %s", r.GetRow(), r.GetProblems()[0].GetText())
-			if a := r.GetReservation().GetAddress(); !strings.Contains(line, a) {
+	var lines, remarks []string
+	for _, r := range p.rows {
+		if r.result == refused && len(lines) < problemsNoted {
+			line := fmt.Sprintf("row %d: %s", r.number, r.problems[0].GetText())
+			if a := r.said().GetAddress(); !strings.Contains(line, a) {
 				line = strings.Replace(line, ":", " ("+a+"):", 1)
 			}
-			lines = append(lines, strings.ToValidUTF8(line[:min(len(line), problemLen)], ""))
+			lines = append(lines, oneLine(line, problemLen))
 		}
 	}
-	st.Problems = strings.Join(slices.Concat(lines, p.scriptless), "\n")
-	if n := int(st.Refused); p.losses == 0 && n > 0 && (n == len(p.Rows) || n > max(len(p.Rows)/10, 10)) {
-		st.Trouble = fmt.Sprintf("%d of %d rows are refused, starting with %s", n, len(p.Rows), lines[0])
+	for _, line := range slices.Concat(sheet.Meanings(resp.GetColumns()), p.table.Remarks) {
+		remarks = append(remarks, remarkMark+oneLine(line, 5*problemLen))
+	}
+	st.Problems = strings.Join(slices.Concat(lines, p.scriptless, remarks), "\n")
+	if n := int(st.Refused); p.losses == 0 && n > 0 && (n == p.given || n > max(p.given/10, 10)) {
+		st.Trouble = fmt.Sprintf("%d of %d rows are refused, starting with %s", n, p.given, lines[0])
 	} else if p.unclear > 0 {
 		st.Trouble = p.whyUnclear()
 	}
 	return st
+}
+
+// remarkMark begins the lines in the Problems of a status that are no problems.
+const remarkMark = "note: "
+
+// oneLine returns text from outside as one line of at most that many bytes.
+func oneLine(words string, most int) string {
+	return sheet.Clean(strings.Join(strings.Fields(strings.ToValidUTF8(words[:min(len(words), most)], "")), " "))
 }
 
 func (p *sheetPlan) whyUnclear() string {

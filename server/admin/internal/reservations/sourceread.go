@@ -2,18 +2,25 @@ package reservations
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"crypto/sha256"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"port67/internal/beat"
+	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/internal/outbound"
@@ -32,7 +39,7 @@ const (
 
 // reader reads the URL of one source. Only the holder of turn may use the other fields.
 type reader struct {
-	turn chan struct{}
+	turn turn
 	// began is the beginning of the last round that applied a table, and resp is its result.
 	began time.Time
 	resp  *adminv1.ImportReservationsResponse
@@ -53,7 +60,15 @@ func (s *Sources) Run(ctx context.Context, leads func() bool) error {
 	var group sync.WaitGroup
 	defer group.Wait()
 	all := make(map[string]running)
-	for beat.Wait(ctx, lookEvery) {
+	for tick, sparing := 0, false; beat.Wait(ctx, lookEvery); tick++ {
+		if tick%5 == 0 {
+			s.Records.Cluster.Read(func(v storage.View) {
+				sparing = sparing || v.Config() != nil && len(v.Config().Config.Sources) > 0
+			})
+			if sparing {
+				spareMemory()
+			}
+		}
 		var wanted map[string]readerSpec
 		if leads() {
 			wanted = s.wanted()
@@ -118,14 +133,13 @@ func (s *Sources) keepReading(ctx context.Context, source *config.Source) {
 func (s *Sources) read(ctx context.Context, req *adminv1.SyncSourceRequest,
 ) (*adminv1.ImportReservationsResponse, error) {
 	asked, plain := time.Now(), !req.GetValidateOnly() && req.GetAccept() == ""
-	stored, _ := s.readers.LoadOrStore(req.GetName(), &reader{turn: make(chan struct{}, 1)})
+	stored, _ := s.readers.LoadOrStore(req.GetName(), &reader{})
 	r, _ := stored.(*reader)
-	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	release, err := r.turn.take(ctx)
+	if err != nil {
+		return nil, err
 	}
+	defer release()
 	if plain && r.began.After(asked) {
 		return r.resp, nil
 	}
@@ -141,7 +155,9 @@ func (s *Sources) read(ctx context.Context, req *adminv1.SyncSourceRequest,
 		ValidateOnly: req.GetValidateOnly(), Accept: req.GetAccept(), LeaveRefused: true,
 	}
 	now, last, bounded := round{}, s.Records.lastRound(at, table), false
-	if table.Table, bounded, err = s.fetch(ctx, at, &last, &now); err != nil {
+	memory := room{s: s.Records}
+	defer memory.leave()
+	if table.Table, bounded, err = s.fetch(ctx, at, &memory, &last, &now); err != nil {
 		err = fmt.Errorf("from node %s: %w", s.Records.SelfName(), err) // Other nodes may have access.
 		return nil, s.Records.failed(ctx, at, err, req.GetValidateOnly())
 	}
@@ -156,10 +172,12 @@ func (s *Sources) read(ctx context.Context, req *adminv1.SyncSourceRequest,
 
 // fetch requests the table of a source, and sets the digest and the ETag of now. file is nil if the server
 // says that the table of known is current. bounded is false if HTTP cannot tell whether the body is complete.
-func (s *Sources) fetch(ctx context.Context, at *sourceView, known, now *round,
+func (s *Sources) fetch(ctx context.Context, at *sourceView, memory *room, known, now *round,
 ) (file []byte, bounded bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, readTime)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	limit := time.AfterFunc(readTime, func() { cancel(context.DeadlineExceeded) })
+	defer limit.Stop()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, at.URL, nil)
 	if err != nil {
 		return nil, false, err
@@ -192,22 +210,80 @@ func (s *Sources) fetch(ctx context.Context, at *sourceView, known, now *round,
 	}
 	if resp.StatusCode != http.StatusOK {
 		return nil, false, fmt.Errorf("%s answers %d %s: %s", host, resp.StatusCode,
-			http.StatusText(resp.StatusCode), at.remedy(resp.StatusCode))
+			http.StatusText(resp.StatusCode), cmp.Or(reasonOf(resp), at.remedy(resp.StatusCode)))
 	}
-	body := bytes.NewBuffer(make([]byte, 0, min(max(resp.ContentLength, 0), tableLenMax)+bytes.MinRead))
-	switch n, err := body.ReadFrom(io.LimitReader(resp.Body, tableLenMax+1)); {
-	case n > tableLenMax:
-		return nil, false, fmt.Errorf("%s sends more than %d MiB: divide the table among several sources", host,
-			tableLenMax>>20)
+	if at.total, _ = strconv.Atoi(resp.Header.Get("X-Total-Count")); hasNextPage(resp.Header) {
+		return nil, false, errFirstPage
+	}
+	budget := newBudget()
+	most := min(tableLenMax, budget.memory/fileShare)
+	file, err = readBody(resp, most, func() error {
+		limit.Stop() // The wait for another table is not the fault of this server.
+		defer limit.Reset(readTime)
+		return memory.widen(ctx, largeTable)
+	})
+	switch {
+	case int64(len(file)) > most || resp.ContentLength > most:
+		return nil, false, fmt.Errorf("%s sends more than %d MiB, the limit for a node with %d MiB of memory: "+
+			"send fewer columns, or divide the table among several sources", host, most>>20, budget.memory>>20)
 	case ctx.Err() != nil && err != nil:
 		return nil, false, fmt.Errorf("%s did not send the whole table within %v: see its log", host, readTime)
 	case err != nil:
 		return nil, false, fmt.Errorf("the answer of %s was cut off: see its log", host)
 	}
-	now.digest, now.etag = sha256.Sum256(body.Bytes()), resp.Header.Get("ETag")
 	bounded = resp.ContentLength >= 0 || len(resp.TransferEncoding) > 0 || resp.ProtoMajor > 1 ||
 		resp.Uncompressed
-	return body.Bytes(), bounded, nil
+	now.digest, now.etag = digestOf(file, at.total, bounded), resp.Header.Get("ETag")
+	return file, bounded, nil
+}
+
+// readBody reads at most one byte more than most. It reads in parts, because a buffer that doubles would
+// need three times the size of the body. It calls widen before it reads more than a small table has.
+func readBody(resp *http.Response, most int64, widen func() error) ([]byte, error) {
+	var parts [][]byte
+	for body := io.LimitReader(resp.Body, most+1); resp.ContentLength <= most; {
+		if len(parts) == 1 {
+			if err := widen(); err != nil {
+				return nil, err
+			}
+		}
+		part := bytes.NewBuffer(make([]byte, 0, largeTable+bytes.MinRead))
+		n, err := part.ReadFrom(io.LimitReader(body, largeTable))
+		if parts = append(parts, part.Bytes()); err != nil || n < largeTable {
+			return bytes.Join(parts, nil), err
+		}
+	}
+	return nil, nil
+}
+
+var errFirstPage = errors.New("the answer is only the first page of the table: change url so that " +
+	"the answer has all rows")
+
+var (
+	nextLink = regexp.MustCompile(`(?i);\s*rel\s*=\s*"?([^",;]* )?next([ ",;]|$)`)
+	itemSpan = regexp.MustCompile(`(\d+)-(\d+)/(\d+)`)
+)
+
+// hasNextPage reports whether the header of an answer says that further rows exist (RFC 8288 §3.3).
+func hasNextPage(h http.Header) bool {
+	number := func(text string) int { n, _ := strconv.Atoi(text); return n }
+	span := itemSpan.FindStringSubmatch(h.Get("Content-Range"))
+	return slices.ContainsFunc(h.Values("Link"), nextLink.MatchString) || h.Get("X-Next-Page") != "" ||
+		number(h.Get("X-Total-Pages")) > 1 || span != nil && number(span[2])-number(span[1])+1 < number(span[3])
+}
+
+// reasonOf returns the messages with which NetBox refuses the parameters of a URL, or "". It quotes no other
+// kind of answer, because a URL may lead to a page that the caller must not see.
+func reasonOf(resp *http.Response) string {
+	var byParameter map[string][]string
+	if resp.StatusCode != http.StatusBadRequest ||
+		json.NewDecoder(io.LimitReader(resp.Body, 64<<10)).Decode(&byParameter) != nil || len(byParameter) == 0 {
+		return ""
+	}
+	reasons := prose.Commas(slices.Sorted(maps.Keys(byParameter)), func(name string) string {
+		return name + ": " + strings.Join(byParameter[name], " ")
+	})
+	return "it says " + strconv.Quote(oneLine(reasons, problemLen)) + "; correct url, or create what url names"
 }
 
 // key returns the source's key if it was set for the present origin of the URL.
@@ -223,6 +299,8 @@ func (at *sourceView) remedy(status int) string {
 	switch {
 	case status/100 == 3:
 		return "redirects are not followed, so write the final address into url, or check the token"
+	case status == http.StatusNotFound && strings.Contains(at.URL, "export="):
+		return "check that the export template in url exists, and that the token may view export templates"
 	case status != http.StatusUnauthorized && status != http.StatusForbidden:
 		return "check url, and see the log of that server"
 	case at.key().Authorization == "":

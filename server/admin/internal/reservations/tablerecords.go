@@ -3,10 +3,9 @@ package reservations
 import (
 	"errors"
 	"fmt"
-	"slices"
 
+	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/spreadsheet"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -16,37 +15,36 @@ import (
 // the configuration takes precedence. name is the file name to use in errors.
 func LoadRecords(name string, file []byte, v storage.View, apply func(storage.Command) storage.Result,
 ) (int, error) {
-	table, err := spreadsheet.Read(file)
+	options, _ := optionsFor("", nil, v.Config(), v.Reservations()) // Only a named column can be wrong.
+	table, err := sheet.Open(file, options)
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", name, err)
 	}
-	p := sheetPlan{Table: table, conf: v.Config(), written: configuredIn(v.Config().Config)}
+	p := sheetPlan{conf: v.Config(), written: configuredIn(v.Config().Config)}
 	var wrong []error
 	added := 0
-	for i := range table.Rows {
-		r := &sheetRow{input: &table.Rows[i], out: &adminv1.ImportedRow{}}
-		for _, problem := range r.input.Problems {
-			r.refuse(problem.Column, problem.Text)
-		}
-		if r.out.Result == 0 {
-			p.place(r)
-		}
-		if r.out.Result == 0 && !slices.ContainsFunc(reservedNames(r.input.Reservation), func(n string) bool {
-			return p.written[n] != nil
-		}) {
-			loadRow(p.conf, r, apply)
+	err = table.Each(func(in sheet.Row, layout *sheet.Layout) error {
+		r := &sheetRow{sheetForm: &sheetForm{layout, in.Fields}}
+		if p.check(r, &in); r.result == 0 && p.configured(in.Reservation) == nil {
+			loadRow(p.conf, r, in.Reservation, apply)
 			added++
 		}
-		for _, problem := range r.out.GetProblems() {
-			wrong = append(wrong, fmt.Errorf("%s: row %d: %s", name, r.input.Number, problem.GetText()))
+		for _, problem := range r.problems {
+			wrong = append(wrong, fmt.Errorf("%s: row %d: %s", name, in.Number, problem.GetText()))
 		}
+		return nil
+	})
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", name, err)
 	}
 	return added, errors.Join(wrong[:min(len(wrong), problemsMax)]...)
 }
 
 // loadRow applies the reservation of a row, or refuses the row.
-func loadRow(c *config.Compiled, r *sheetRow, apply func(storage.Command) storage.Result) {
-	record, err := recordFrom(c, r.input.Reservation)
+func loadRow(c *config.Compiled, r *sheetRow, said *adminv1.Reservation,
+	apply func(storage.Command) storage.Result,
+) {
+	record, err := recordFrom(c, said)
 	if err != nil {
 		r.refuse("", violationOf(err).GetDescription())
 		return

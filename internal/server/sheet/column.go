@@ -1,9 +1,11 @@
-package spreadsheet
+package sheet
 
 import (
+	"slices"
 	"strings"
 	"unicode"
 
+	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
 	"port67/storage/table"
 )
@@ -24,6 +26,7 @@ const (
 	// These kinds exist only in tables.
 	fieldDUID   = "duid"   // a client_id
 	fieldListed = "listed" // [10.67.0.5] printer, as in the Windows console
+	fieldEthers = "ethers" // an address or a host name, as in /etc/ethers
 	fieldNobody = ""       // the column is ignored
 )
 
@@ -63,7 +66,7 @@ func kindOf(heading string) string {
 		return fieldListed
 	}
 	for _, f := range reservationapi.Fields() {
-		if f.Kind != reservationapi.Labels && plainHeading(f.Heading) == heading {
+		if heading != "" && f.Kind != reservationapi.Labels && plainHeading(f.Heading) == heading {
 			return f.Name
 		}
 	}
@@ -84,7 +87,7 @@ func isBookkeeping(heading string) bool {
 	return false
 }
 
-// Column is a column of a table.
+// Column is a column of a table. A column that is named several times appears once for each meaning.
 type Column struct {
 	// Name is the heading, or the spreadsheet's column letter if there are no headings.
 	Name string
@@ -92,7 +95,55 @@ type Column struct {
 	Field string
 	Label string // the key if Field is labels
 
-	kind string // Field, or a kind of cell that is converted to Field
+	kind  string // Field, or a kind of cell that is converted to Field
+	index int    // the position in a row
+	part  string // the further reservation of a row that the column belongs to
+	named bool   // the operator has given the column its meaning
+	// fits is the kind that the heading suggests. If exact is false, the heading says more than the kind, as in
+	// Printer IP, so it counts only if no heading is exact.
+	fits    string
+	exact   bool
+	secret  bool   // the column is left out because of its heading
+	owner   string // the result of ownerOf, if the column fits an address or a card
+	byCells bool   // the column fits an address only because of its cells
+}
+
+// Describe returns a column in the form of the API.
+func Describe(c Column) *adminv1.ImportedColumn {
+	return &adminv1.ImportedColumn{
+		Name: c.Name, Field: c.Field, Label: c.Label, Part: c.part, Named: c.named, Secret: c.secret,
+	}
+}
+
+// Meanings says in a few lines which column became what.
+func Meanings(columns []*adminv1.ImportedColumn) (lines []string) {
+	titles := []string{"columns", "columns that become labels", "columns that are left out",
+		"columns that are left out as secrets, unless you name them"}
+	lists := make([][]string, len(titles))
+	for _, c := range columns {
+		list, words := 0, c.GetName()
+		switch field := strings.TrimPrefix(c.GetPart()+"."+c.GetField(), "."); {
+		case c.GetSecret():
+			list = 3
+		case c.GetField() == fieldNobody:
+			list = 2
+		case field == fieldLabels && c.GetLabel() == words:
+			list = 1
+		case c.GetField() == fieldLabels:
+			list, words = 1, words+" → "+strings.TrimSuffix(field, fieldLabels)+c.GetLabel()
+		default:
+			words += " → " + field
+		}
+		if !slices.Contains(lists[list], words) {
+			lists[list] = append(lists[list], words)
+		}
+	}
+	for i, list := range lists {
+		if len(list) > 0 {
+			lines = append(lines, titles[i]+": "+strings.Join(list, ", "))
+		}
+	}
+	return lines
 }
 
 // plainHeading normalizes a heading for kindOf.
@@ -118,74 +169,72 @@ const labelMark = "label:"
 // infobloxMark is the prefix of the headings of user-defined (extensible) attributes in Infoblox.
 const infobloxMark = "EA-"
 
-// columnsOf returns the columns for a row of headings.
-func columnsOf(cells []string) []Column {
-	var out []Column
-	windows, infoblox := false, false
-	all := make(map[string]bool)
-	for _, c := range cells {
-		plain := plainHeading(c)
-		all[plain] = true
-		windows = windows || plain == "scopeid" || plain == "addressstate" || plain == "uniqueid" ||
-			all["clientid"] && all["ipaddress"]
-		infoblox = infoblox || isInfoblox(plain)
-	}
-	has := make(map[string]bool)
-	for i, cell := range cells {
+// columnsOf returns the columns for a row of headings. A column that only fits a field is a label, until
+// choose has compared it with the other columns.
+func columnsOf(headings []string) []Column {
+	infoblox := len(headings) > 0 && isInfoblox(headings[0])
+	out, windows := make([]Column, len(headings)), isWindows(headings)
+	for i, cell := range headings {
 		cell = table.Unguard(cell)
 		plain := plainHeading(cell)
-		c := Column{Name: cell, kind: kindOf(plain)}
-		key, marked := strings.CutPrefix(cell, labelMark)
-		own, added := strings.CutPrefix(cell, infobloxMark)
+		c := Column{Name: cell, index: i, fits: kindOf(plain), exact: true, kind: fieldLabels, Label: cell}
+		key, marked := cutMark(cell, labelMark)
+		own, added := cutMark(cell, infobloxMark)
 		switch {
-		case marked && key != "":
-			c.kind, c.Label = fieldLabels, key
+		case marked:
+			c.fits, c.Label, c.named = "", key, true
 		case infoblox && added:
-			c.kind, c.Label = fieldLabels, own
+			c.fits, c.Label = "", own
 		case cell == "":
-			c.Name = table.Letter(i)
-		case isBookkeeping(plain), windows && plain == "type", infoblox && c.kind == "":
+			c.Name, c.kind = table.Letter(i), fieldNobody
+		case infoblox && c.fits == "":
+			c.fits, c.kind = infobloxKind(plain), fieldNobody
+		case plain == "serverip" && !windows:
+			c.kind, c.fits, c.exact = fieldNobody, fieldAddress, false
+		case isBookkeeping(plain), plain == "type" && windows:
 			c.kind = fieldNobody
-		case c.kind == "", has[c.kind] && !several(c.kind): // A second note column becomes a label.
-			c.kind, c.Label = fieldLabels, cell
+		case c.fits == "":
+			c.fits, c.exact = likelyKind(cell), false
 		}
-		if c.kind == fieldName && windows {
-			c.kind = fieldWindowsName
-		}
-		has[c.kind] = true
-		out = append(out, c.withField())
-	}
-	for _, likely := range []struct{ kind, ends string }{
-		{fieldAddress, "ip"}, {fieldAddress, "ipaddress"}, {fieldHardware, "mac"}, {fieldHardware, "macaddress"},
-		{fieldName, "name"},
-	} { // Use headings such as Printer IP or AP name if there is no better match.
-		for i := range out {
-			c := &out[i]
-			if !has[likely.kind] && c.Field == fieldLabels && c.Name == c.Label &&
-				strings.HasSuffix(plainHeading(c.Name), likely.ends) {
-				c.kind, c.Label, has[likely.kind] = likely.kind, "", true
-				if windows && c.kind == fieldName {
-					c.kind = fieldWindowsName
-				}
-				*c = c.withField()
-			}
-		}
+		out[i] = c.as(c.kind)
 	}
 	return out
+}
+
+// cutMark returns the text after a prefix in any letter case, if there is such text.
+func cutMark(cell, mark string) (string, bool) {
+	if len(cell) <= len(mark) || !strings.EqualFold(cell[:len(mark)], mark) {
+		return "", false
+	}
+	return strings.TrimSpace(cell[len(mark):]), true
+}
+
+// isWindows reports whether the headings are those of a Windows DHCP server.
+func isWindows(headings []string) bool {
+	return hasHeading(headings, "scopeid", "addressstate", "uniqueid") ||
+		hasHeading(headings, "clientid") && hasHeading(headings, "ipaddress")
+}
+
+// hasHeading reports whether a heading has one of these normalized forms.
+func hasHeading(headings []string, plain ...string) bool {
+	return slices.ContainsFunc(headings, func(h string) bool { return slices.Contains(plain, plainHeading(h)) })
 }
 
 // fieldWindowsName is the name of a Windows reservation. It becomes the host name if it is valid as one.
 const fieldWindowsName = "windows name"
 
-// withField sets Field from the kind of the column.
-func (c Column) withField() Column {
-	switch c.Field = c.kind; c.kind {
+// as returns the column with another kind.
+func (c Column) as(kind string) Column {
+	switch c.kind, c.Field = kind, kind; kind {
 	case fieldDUID:
 		c.Field = fieldClientID
-	case fieldListed:
+	case fieldListed, fieldEthers:
 		c.Field = fieldAddress
 	case fieldWindowsName:
 		c.Field = fieldHostname
+	}
+	if kind != fieldLabels {
+		c.Label = ""
 	}
 	return c
 }

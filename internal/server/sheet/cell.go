@@ -1,4 +1,4 @@
-package spreadsheet
+package sheet
 
 import (
 	"encoding/hex"
@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
@@ -18,6 +20,11 @@ import (
 // take stores the value of a cell in the row, or returns an error if the value is invalid.
 func (r *Row) take(c *Column, cell string) (err error) {
 	to := r.Reservation
+	if first, _ := utf8.DecodeRuneInString(cell); c.kind == fieldEthers {
+		if c = new(c.as(fieldAddress)); unicode.IsLetter(first) && !strings.Contains(cell, ":") {
+			*c = c.as(fieldHostname)
+		}
+	}
 	if c.kind != fieldWindowsName && c.kind != fieldClientID {
 		r.markSet(c.Field)
 	}
@@ -90,6 +97,9 @@ func (r *Row) windowsName(name string) {
 // add appends the values of a cell to those from other columns. A cell can hold several values, separated by
 // spaces, commas or semicolons.
 func add(to []string, cell string, read func(string) (string, error)) ([]string, error) {
+	if len(to) > valuesMax {
+		return to, fmt.Errorf("more than %d values: a reservation can have 16 of each kind", valuesMax)
+	}
 	whole, err := read(cell)
 	if err == nil {
 		if !slices.Contains(to, whole) {
@@ -97,8 +107,8 @@ func add(to []string, cell string, read func(string) (string, error)) ([]string,
 		}
 		return to, nil
 	}
-	words := strings.FieldsFunc(cell, func(r rune) bool { return strings.ContainsRune(" ,;\n|", r) })
-	if len(words) == 1 || damaged.MatchString(cell) {
+	words := strings.FieldsFunc(cell, func(r rune) bool { return strings.ContainsRune(" ,;\n|[]'\"", r) })
+	if len(words) == 0 || words[0] == cell || damaged.MatchString(cell) {
 		return to, err
 	}
 	for _, word := range words {
@@ -106,7 +116,7 @@ func add(to []string, cell string, read func(string) (string, error)) ([]string,
 		if wrong != nil {
 			return to, wrong
 		}
-		if err = nil; !slices.Contains(to, one) {
+		if err = nil; len(to) <= valuesMax && !slices.Contains(to, one) {
 			to = append(to, one)
 		}
 	}
@@ -123,7 +133,7 @@ func takeAddress(to *adminv1.Reservation, cell string) error {
 		}
 		cell = p.Addr().String()
 	}
-	a, err := netip.ParseAddr(strings.Trim(cell, "[]"))
+	a, err := netip.ParseAddr(strings.Trim(cell, "[]()"))
 	if err == nil && a.Zone() == "" {
 		to.Address = a.Unmap().String()
 		return nil
@@ -143,7 +153,17 @@ func takeAddress(to *adminv1.Reservation, cell string) error {
 // leadingZeros matches leading zeros in the numbers of an address.
 var leadingZeros = regexp.MustCompile(`\b0+(\d)`)
 
-func isAddress(cell string) bool { return takeAddress(&adminv1.Reservation{}, cell) == nil }
+// isAddress reports whether takeAddress accepts a cell.
+func isAddress(cell string) bool {
+	if len(cell) < 3 || len(cell) > 50 {
+		return false
+	}
+	a, err := netip.ParseAddr(strings.Trim(cell, "[]()"))
+	if err != nil && strings.Contains(cell, "/") {
+		_, err = netip.ParsePrefix(cell)
+	}
+	return err == nil && a.Zone() == ""
+}
 
 // subnetOf parses a prefix, a Windows scope ID, or a name.
 func subnetOf(cell string) string {
@@ -183,7 +203,14 @@ func hardwareOf(word string) (string, error) {
 	return config.FormatHardware(b), nil
 }
 
-func isHardware(cell string) bool { _, err := add(nil, cell, hardwareOf); return err == nil }
+// isHardware reports whether a cell has only hardware addresses.
+func isHardware(cell string) bool {
+	if len(cell) < len("2:0:0:0:0:1") || len(cell) > CellMax {
+		return false
+	}
+	_, err := add(nil, cell, hardwareOf)
+	return err == nil
+}
 
 // duidOf parses a DUID and returns it in the form that the API uses for client identifiers.
 func duidOf(word string) (string, error) {

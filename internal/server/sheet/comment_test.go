@@ -1,16 +1,16 @@
-package spreadsheet_test
+package sheet_test
 
 import (
 	"strings"
 	"testing"
 
-	"port67/server/spreadsheet"
+	"port67/internal/server/sheet"
 )
 
 func TestRead_Comments(t *testing.T) {
 	const rows = "#10.67.0.1,02:67:00:00:00:01\n10.67.0.2,02:67:00:00:00:02\n# retired, see the list\n"
 	for _, head := range []string{"", "ip,mac\n", "# ip,mac\n"} {
-		got, err := spreadsheet.Read([]byte(head + rows))
+		got, err := sheet.Read([]byte(head+rows), sheet.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,7 +27,7 @@ func TestRead_Workbook(t *testing.T) {
 		"PK\x03\x04\x00vnd.oasis.opendocument.spreadsheet": "an OpenDocument workbook: save",
 		"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\x00":             "an Excel workbook (.xls",
 	} {
-		if _, err := spreadsheet.Read([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := sheet.Read([]byte(file), sheet.Options{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", file, err, want)
 		}
 	}

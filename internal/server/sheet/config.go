@@ -1,4 +1,4 @@
-package spreadsheet
+package sheet
 
 import (
 	"cmp"
@@ -39,7 +39,7 @@ func Take(c *config.Config, about map[netip.Addr]config.About) (out []*adminv1.R
 // Put is the inverse of Take: it adds the rows of a table to c. A row is skipped if c already reserves its
 // address. name is the table's name for messages.
 func Put(c *config.Config, name string, file []byte) error {
-	t, err := Read(file)
+	t, err := Read(file, Options{})
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}

@@ -1,11 +1,11 @@
-package spreadsheet_test
+package sheet_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
-	"port67/server/spreadsheet"
+	"port67/internal/server/sheet"
 )
 
 func TestRead_InfobloxClients(t *testing.T) {
@@ -21,7 +21,7 @@ func TestRead_InfobloxClients(t *testing.T) {
 		"02:67:00:00:00:01,MAC_ADDRESS,,,TRUE":      "[02:67:00:00:00:01] [] [] disabled: the address is disabled",
 		"02:67:00:00:00:01,something else,0a,,true": "[02:67:00:00:00:01] [0a] [] disabled: the address is disabled",
 	} {
-		table, err := spreadsheet.Read([]byte(head + "fixedaddress,10.67.0.5," + cells + "\n"))
+		table, err := sheet.Read([]byte(head+"fixedaddress,10.67.0.5,"+cells+"\n"), sheet.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,0 +1,75 @@
+package reservations
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"port67/internal/server/sheet"
+	"port67/internal/storage/naming"
+	adminv1 "port67/proto/admin/v1"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/reservation"
+)
+
+// Findings describes stored records that a table could not give today.
+func Findings(read func(func(storage.View))) []*adminv1.Impairment {
+	var conf *config.Compiled
+	var book *reservation.Book
+	if read(func(v storage.View) { conf, book = v.Config(), v.Reservations().Copy() }); conf == nil {
+		return nil
+	}
+	routers, secrets := reservedRouters(conf, book), secretLabels(conf, book)
+	return slices.Concat(routers[:min(len(routers), problemsNoted)], secrets[:min(len(secrets), problemsNoted)])
+}
+
+// reservedRouters describes the records that have the address of a router or a relay agent.
+func reservedRouters(conf *config.Compiled, book *reservation.Book) (out []*adminv1.Impairment) {
+	seen := make(map[netip.Addr]bool)
+	for _, sub := range conf.Subnets() {
+		for _, a := range sub.Neighbours() {
+			if _, has := book.At(a); has && !seen[a] {
+				seen[a], out = true, append(out, &adminv1.Impairment{
+					Subject: a.String(), Text: "is a router or relay agent, and is reserved for a device",
+					Remedy: "correct or delete the reservation or, if it is for that router, move it into the " +
+						"configuration file",
+				})
+			}
+		}
+	}
+	return out
+}
+
+// secretLabels describes the labels whose keys suggest a secret, unless the configuration names them.
+func secretLabels(conf *config.Compiled, book *reservation.Book) (out []*adminv1.Impairment) {
+	wanted := UsedLabels(conf)
+	for _, s := range conf.Config.Sources {
+		for _, words := range s.Columns {
+			if c, _ := naming.Parse(words); c.Field == naming.Label { // The configuration is valid.
+				wanted = append(wanted, c.Key, c.Heading)
+			}
+		}
+	}
+	counts := make(map[string]int)
+	for r := range book.All(0) {
+		for _, l := range r.Labels {
+			if l.Value != "" {
+				counts[l.Key]++
+			}
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(counts)) {
+		if len(key) <= sheet.HeadingMax && sheet.IsSecret(key) && !slices.Contains(wanted, key) {
+			out = append(out, &adminv1.Impairment{
+				Subject: fmt.Sprintf("the label %q", key),
+				Text: fmt.Sprintf("may hold a secret, which every account can read; reservations that have it: %d",
+					counts[key]),
+				Remedy: "change the secrets, because backups contain them too. To remove the label, save dhcpctl " +
+					"reservation list -o csv, empty its column, and import the file; a source removes it by itself",
+			})
+		}
+	}
+	return out
+}

@@ -1,0 +1,104 @@
+package reservations
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+
+	"port67/internal/memlimit"
+)
+
+// The memory for tables (design/configuration.md#memory-for-tables).
+const (
+	// largeTable is the size in bytes from which a node holds only one table at a time.
+	largeTable = 256 << 10
+	// largeGarbage is the percentage by which the heap may grow between two collections meanwhile.
+	largeGarbage = 25
+	// rowCost is the number of bytes that a row counts in addition to its values.
+	rowCost = 150
+	// memoryShare divides the node's memory to get the budget for the rows of a table. A node holds them several
+	// times: in the plan, in the old and the new records, in the log, and in the response.
+	memoryShare = 16
+	// listingShare divides the node's memory to get the maximum size of the rows in a response.
+	listingShare = 64
+	// fileShare divides the node's memory to get the maximum size of a source's answer.
+	fileShare = 16
+)
+
+// turn admits one holder at a time. Its zero value is ready.
+type turn struct {
+	once sync.Once
+	held chan struct{}
+}
+
+// take waits for the turn. The caller must call release unless there is an error.
+func (t *turn) take(ctx context.Context) (release func(), err error) {
+	t.once.Do(func() { t.held = make(chan struct{}, 1) })
+	select {
+	case t.held <- struct{}{}:
+		return func() { <-t.held }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// room is the permission of one call to hold a table.
+type room struct {
+	s       *Service
+	release func() // nil while the table is small
+}
+
+// widen waits until the call may hold a table of that size.
+func (r *room) widen(ctx context.Context, size int) error {
+	if size < largeTable || r.release != nil {
+		return nil
+	}
+	release, err := r.s.large.take(ctx)
+	if err == nil {
+		usual := debug.SetGCPercent(largeGarbage)
+		runtime.GC()
+		r.release = func() {
+			runtime.GC() // Otherwise the plan would count as live, and the heap could grow to twice its size.
+			debug.SetGCPercent(usual)
+			release()
+		}
+	}
+	return err
+}
+
+// leave ends the permission.
+func (r *room) leave() {
+	if r.release != nil {
+		r.release()
+	}
+}
+
+// spareMemory makes the collector keep the heap below half of the node's memory, as long as a quarter of the
+// heap can be garbage. Otherwise the garbage of one table could leave no room for the next. It does nothing
+// if the operator has set GOMEMLIMIT.
+func spareMemory() {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		metrics.Read(live)
+		const runtimeOwn = 32 << 20 // stacks and the collector's own data
+		debug.SetMemoryLimit(max(newBudget().memory/2, int64(live[0].Value.Uint64())*4/3+runtimeOwn))
+	}
+}
+
+// budget counts the bytes of a table's rows against a share of the node's memory.
+type budget struct{ memory, spent int64 }
+
+func newBudget() budget { return budget{memory: memlimit.Of(os.DirFS("/"))} }
+
+// spend counts a row with that many bytes, and returns an error if the budget is exceeded.
+func (b *budget) spend(size int) error {
+	if b.spent += int64(size + rowCost); b.spent <= b.memory/memoryShare {
+		return nil
+	}
+	return fmt.Errorf("the reservations are too large for a node with %d MiB of memory: give the nodes more, "+
+		"or leave out columns with ignore=HEADING", b.memory>>20)
+}
