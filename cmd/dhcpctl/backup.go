@@ -470,7 +470,7 @@ get no address from the pools; see dhcpctl cluster status.`,
 				}
 			}
 			run := exec.Command(service, command...)
-			run.Stdin, run.Stdout, run.Stderr = t.in, t.out, t.err
+			run.Stdin, run.Stdout, run.Stderr = t.in, raw(t.out), raw(t.err)
 			err := run.Run()
 			var ended *exec.ExitError
 			if errors.As(err, &ended) {

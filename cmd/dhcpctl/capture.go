@@ -95,7 +95,7 @@ func (t *tool) capture(ctx context.Context, streams []*captureStream, file strin
 			return t.showMessage(m)
 		})
 	}
-	out := t.out
+	out := raw(t.out)
 	closeFile := func() error { return nil }
 	if file != "-" {
 		f, err := createPrivate(file)

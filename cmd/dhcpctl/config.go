@@ -80,7 +80,7 @@ detect changes that others have made in the meantime.`,
 				return err
 			}
 			return t.show(r, func(bool) error {
-				_, err := io.WriteString(t.out, r.GetSource())
+				_, err := io.WriteString(raw(t.out), r.GetSource())
 				return err
 			})
 		},

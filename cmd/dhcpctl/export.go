@@ -165,7 +165,7 @@ func numberSubnets(subnets []*config.CompiledSubnet) map[string]uint32 {
 
 // writeExport writes leases to a file, or to standard output.
 func (t *tool) writeExport(name string, leases []*adminv1.Lease, ids map[string]uint32) error {
-	w := t.out
+	w := raw(t.out)
 	if name != "" {
 		f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {

@@ -1,38 +1,34 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // rowsShown is the maximum number of rows that are shown for each result without --all.
 const rowsShown = 40
 
-// importCSV returns the command that imports reservations from a table.
-func (t *tool) importCSV() *cobra.Command {
-	var subnet, source, accept string
-	var apply, strict, all bool
-	c := &cobra.Command{
-		Use:   "csv FILE",
-		Short: "Import reservations from a spreadsheet",
-		Long: `Compare a table of devices with the reservations of the cluster, and show what each row
+const importCSVHelp = `Compare a table of devices with the reservations of the cluster, and show what each row
 would change. --apply makes the changes, in atomic steps of up to 20,000 reservations.
 
 FILE is a table that a spreadsheet, Windows, NetBox, phpIPAM or Infoblox has saved as
 CSV or text, or - for standard input. It has up to 100,000 rows in UTF-8, UTF-16 or
-Windows-1252, with commas, semicolons, tabs or vertical bars between the cells. Rows that
-begin with # are skipped and counted, except for the headings. A table without headings
-must have a column of hardware addresses. In a table from Infoblox, match_option selects
-the identifier, and disabled rows are refused.
+Windows-1252, with commas, semicolons, tabs, vertical bars or spaces between the cells.
+Rows that begin with # are skipped and counted, except for the headings. A table without
+headings, such as /etc/ethers, must have a column of hardware addresses.
 
 Columns are recognized by their headings, in any order. A new reservation needs an
 address or a subnet, and an identifier such as the hardware address, the client
-identifier or the DUID. docs/operations/reservations-details.md lists the headings.
+identifier or the DUID. If several columns fit, the table is refused until --column names
+them. docs/operations/reservations-details.md lists the headings and the fields.
 
 A row updates the reservation of its device or, if there is none, the reservation of its
 address. A new reservation without an address gets a free address from its subnet. A row
@@ -48,10 +44,21 @@ With --source, the table is the complete list of that source's reservations, so 
 reservations and columns are removed. A row with an address is then never a comment.
 Refused rows need no confirmation, and unchanged rows are never listed. The exit code is 1
 if changes wait for a person, or if the applied table leaves the source in trouble, as
-when all or many rows are refused. See docs/operations/inventory.md.`,
+when all or many rows are refused. See docs/operations/inventory.md.`
+
+// importCSV returns the command that imports reservations from a table.
+func (t *tool) importCSV() *cobra.Command {
+	var subnet, source, accept string
+	var named []string
+	var apply, strict, all bool
+	c := &cobra.Command{
+		Use:   "csv FILE",
+		Short: "Import reservations from a spreadsheet",
+		Long:  importCSVHelp,
 		Example: `  dhcpctl import csv devices.csv
   dhcpctl import csv devices.csv --apply
   dhcpctl import csv printers.csv --subnet 10.67.0.0/16 --apply --strict
+  dhcpctl import csv servers.csv --column address=host_ip --column hardware=host_mac
   dhcpctl import csv machines.csv --source cmdb --apply`,
 		Args: exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -59,7 +66,9 @@ when all or many rows are refused. See docs/operations/inventory.md.`,
 			if err != nil {
 				return err
 			}
-			req := &adminv1.ImportReservationsRequest{Table: file, Subnet: subnet, Source: source, Accept: accept}
+			req := &adminv1.ImportReservationsRequest{
+				Table: file, Subnet: subnet, Source: source, Accept: accept, Columns: named,
+			}
 			if source == "" {
 				return t.importTable(c, args[0], req, apply, strict, all)
 			}
@@ -70,6 +79,8 @@ when all or many rows are refused. See docs/operations/inventory.md.`,
 	f.StringVar(&subnet, "subnet", "", "subnet for rows that contain neither an address nor a subnet")
 	f.StringVar(&source, "source", "", "reservation source whose complete table this is")
 	f.StringVar(&accept, "accept", "", "digest of the removals that exceed max-removals of the source")
+	f.StringArrayVar(&named, "column", nil, "meaning of a column, as FIELD=HEADING; bmc.FIELD=HEADING is for a "+
+		"further reservation")
 	f.BoolVar(&apply, "apply", false, "make the changes")
 	f.BoolVar(&strict, "strict", false, "fail, and change nothing, if a row is refused")
 	f.BoolVar(&all, "all", false, "list all rows, including those that change nothing")
@@ -80,8 +91,13 @@ when all or many rows are refused. See docs/operations/inventory.md.`,
 func (t *tool) deliverTable(c *cobra.Command, name string, req *adminv1.ImportReservationsRequest,
 	apply, strict, all bool,
 ) error {
-	if _, err := t.listSources(c); err != nil { // An earlier release would import the table as a manual one.
+	if _, err := t.listSources(c, ""); err != nil { // An earlier release would import the table as a manual one.
 		return err
+	}
+	if req.ValidateOnly = true; apply && len(req.GetColumns()) > 0 { // An earlier release would ignore them.
+		if _, err := t.importRows(c, req); errors.Is(err, errNoColumns) {
+			return err
+		}
 	}
 	req.ValidateOnly, req.LeaveRefused = !apply || t.dryRun, !strict
 	resp, err := t.importRows(c, req)
@@ -135,9 +151,16 @@ func (t *tool) importTable(c *cobra.Command, name string, req *adminv1.ImportRes
 // importRows asks the cluster to compare a table with its reservations, or to import the table.
 func (t *tool) importRows(c *cobra.Command, req *adminv1.ImportReservationsRequest,
 ) (*adminv1.ImportReservationsResponse, error) {
-	return call(t, c, waitEdit, adminv1.NewReservationServiceClient,
+	resp, err := call(t, c, waitEdit, adminv1.NewReservationServiceClient,
 		adminv1.ReservationServiceClient.ImportReservations, req)
+	if err == nil && len(req.GetColumns()) > 0 &&
+		!slices.ContainsFunc(resp.GetColumns(), (*adminv1.ImportedColumn).GetNamed) {
+		return nil, errNoColumns
+	}
+	return resp, err
 }
+
+var errNoColumns = errors.New("the node's release ignores --column: upgrade it, or change the headings")
 
 // confirmRows shows what would change, and asks whether to continue without the refused rows.
 func (t *tool) confirmRows(c *cobra.Command, resp *adminv1.ImportReservationsResponse, all bool) error {
@@ -175,25 +198,8 @@ func rowsForPeople(w io.Writer, resp *adminv1.ImportReservationsResponse, all, a
 
 // rowDetails is rowsForPeople without the summary.
 func rowDetails(w io.Writer, resp *adminv1.ImportReservationsResponse, all bool) error {
-	for _, remark := range resp.GetRemarks() {
-		fmt.Fprintln(w, remark)
-	}
-	var left, labels []string
-	for _, c := range resp.GetColumns() {
-		switch c.GetField() {
-		case "":
-			left = append(left, c.GetName())
-		case "labels":
-			labels = append(labels, c.GetName())
-		}
-	}
-	for _, columns := range []struct {
-		what  string
-		names []string
-	}{{"columns that become labels", labels}, {"columns that are left out", left}} {
-		if len(columns.names) > 0 {
-			fmt.Fprintf(w, "%s: %s\n", columns.what, joinWords(columns.names))
-		}
+	for _, line := range slices.Concat(sheet.Meanings(resp.GetColumns()), resp.GetRemarks()) {
+		fmt.Fprintln(w, line)
 	}
 	table, more := rowTable(resp, all)
 	if len(table.rows) > 0 {

@@ -62,6 +62,7 @@ type tool struct {
 
 // run carries out one command line and returns the exit code.
 func run(args []string, term terminal) int {
+	term.out, term.err = &inert{to: term.out}, &inert{to: term.err}
 	t := &tool{terminal: term}
 	root := t.root()
 	root.SetArgs(trimAddresses(args))

@@ -89,7 +89,14 @@ type columns struct {
 }
 
 // add appends a row.
-func (c *columns) add(cells ...any) { c.rows = append(c.rows, cells) }
+func (c *columns) add(cells ...any) {
+	for i, cell := range cells {
+		if words, ok := cell.(string); ok { // The widths depend on the text as it is printed.
+			cells[i] = escaped(words)
+		}
+	}
+	c.rows = append(c.rows, cells)
+}
 
 // print writes the table without borders, so that grep and awk can process it.
 func (c *columns) print(w io.Writer, wide bool) error {
@@ -253,7 +260,7 @@ func (t *tool) line() *progress.Line {
 	if t.format == "json" || t.format == "yaml" {
 		return nil
 	}
-	return progress.On(t.err)
+	return progress.On(raw(t.err))
 }
 
 // spanOrInfinite formats a duration. It returns "infinite" for nil.

@@ -41,7 +41,8 @@ were shown with the digest.`,
 		})),
 		t.ofSource(t.sourcePause(true, &cobra.Command{
 			Use: "resume NAME", Short: "Follow a paused source again",
-			Long:    "End the pause of a source. The next table replaces the manual changes of its reservations.",
+			Long: `End the pause of a source. The next table replaces the manual changes of its reservations.
+This also lets the nodes read the source again after a table that a node did not finish.`,
 			Example: "  dhcpctl source resume netbox",
 		})),
 		noun("key", "Set and delete the credentials for a source",
@@ -60,9 +61,10 @@ func (t *tool) ofSource(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-func (t *tool) listSources(c *cobra.Command) (*adminv1.ListSourcesResponse, error) {
+// listSources returns all sources, and the waiting devices of the source with that name.
+func (t *tool) listSources(c *cobra.Command, name string) (*adminv1.ListSourcesResponse, error) {
 	return call(t, c, waitDefault, adminv1.NewSourceServiceClient, adminv1.SourceServiceClient.ListSources,
-		&adminv1.ListSourcesRequest{Stale: t.stale})
+		&adminv1.ListSourcesRequest{Stale: t.stale, Name: name})
 }
 
 func (t *tool) sourceList() *cobra.Command {
@@ -72,7 +74,7 @@ func (t *tool) sourceList() *cobra.Command {
 table that made a difference or, for a job with the key every, of the last delivery.`,
 		Example: "  dhcpctl source list", Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			resp, err := t.listSources(c)
+			resp, err := t.listSources(c, "")
 			if err != nil {
 				return err
 			}
@@ -93,11 +95,12 @@ table that made a difference or, for a job with the key every, of the last deliv
 func (t *tool) sourceShow() *cobra.Command {
 	return t.reads(&cobra.Command{
 		Use: "show NAME", Short: "Show the problems of a source",
-		Long: `Show why the reservations do not follow a source, the reasons for its first 20 refused rows,
-and the first 20 machines whose boot scripts are withheld.`,
+		Long: `Show which column of the last table became what, and why the reservations do not follow a
+source. It lists up to 20 of each: refused rows, machines whose boot scripts are withheld,
+and machines whose reserved address is still booked for another client.`,
 		Example: "  dhcpctl source show netbox", Args: exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := t.listSources(c)
+			resp, err := t.listSources(c, args[0])
 			if err != nil {
 				return err
 			}
@@ -108,7 +111,7 @@ and the first 20 machines whose boot scripts are withheld.`,
 			}
 			s := resp.GetSources()[i]
 			return t.show(s, func(bool) error {
-				lines := slices.Clone(s.GetProblems())
+				lines := slices.Concat(s.GetRemarks(), s.GetProblems(), s.GetWaitingDevices())
 				if s.GetTrouble() != "" {
 					lines = append(lines, s.GetTrouble(), "remedy: "+s.GetRemedy())
 				}
@@ -171,7 +174,7 @@ func (t *tool) showSourceRows(resp *adminv1.ImportReservationsResponse, all, app
 
 // checkSource fails if a source is in trouble after its table was applied, so that a job notices.
 func (t *tool) checkSource(c *cobra.Command, name string) error {
-	resp, err := t.listSources(c)
+	resp, err := t.listSources(c, "")
 	if err != nil {
 		return fmt.Errorf("the table was applied, but the status of source %s is unknown: %w", name, err)
 	}

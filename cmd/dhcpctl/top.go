@@ -74,11 +74,11 @@ const (
 func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error {
 	ctx, stop := untilStopped(c)
 	defer stop()
-	terminal, isFile := t.out.(*os.File)
+	terminal, isFile := raw(t.out).(*os.File)
 	full := isFile && isTerminal(terminal) && t.format != "json" && t.format != "yaml"
 	if full {
-		fmt.Fprint(t.out, screenOwn)
-		defer fmt.Fprint(t.out, screenBack)
+		fmt.Fprint(terminal, screenOwn)
+		defer fmt.Fprint(terminal, screenBack)
 	}
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -97,7 +97,7 @@ func (t *tool) watchTop(c *cobra.Command, every time.Duration, looks int) error 
 		case full:
 			page = screenHome + cutToSize(page, width, height)
 		}
-		if _, err := io.WriteString(t.out, page); err != nil {
+		if _, err := io.WriteString(raw(t.out), page); err != nil {
 			return err
 		}
 		if n == looks {
@@ -134,7 +134,7 @@ func (t *tool) renderTop(c *cobra.Command, last *traffic, rows int) (string, *tr
 	slices.SortStableFunc(list, func(a, b *adminv1.Subnet) int { return cmp.Compare(fullness(b), fullness(a)) })
 
 	out, page := t.out, &bytes.Buffer{}
-	t.out = page // The tables are printed to t.out.
+	t.out = &inert{to: page} // The tables are printed to t.out.
 	defer func() { t.out = out }()
 	err = t.show(heard, func(wide bool) error {
 		fmt.Fprintf(page, "%s  %s  leader %s  %s\n\n", now.at.Format(time.TimeOnly), heard.GetNodeName(),

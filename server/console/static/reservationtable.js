@@ -1,6 +1,6 @@
 // The import of reservations from a spreadsheet: a table is pasted or dropped, previewed row by row, and imported. The node parses the table.
 import { post } from "./api.js";
-import { ask, el, fill, many, problem, word } from "./dom.js";
+import { ask, el, exampleHint, fill, many, problem, word } from "./dom.js";
 import { table } from "./table.js";
 
 const pause = 300; // ms after the last keystroke before the node validates the text
@@ -18,28 +18,38 @@ export async function importTable(again) {
   const answer = el("div.preview", { role: "status" });
   let looked; // the table, and the node's preview of the import
   let latest = 0;
+  let last; // the file that is previewed
   const look = async (file) => {
     const mine = ++latest;
+    const columns = named.value.split("\n").filter((line) => line.trim());
+    last = file;
     looked = null;
     fill(answer);
     if (!file.size) return;
     try {
       const octets = await base64(file);
-      const preview = await post("/v1/reservations:import", { table: octets, validate_only: true });
+      const preview = await post("/v1/reservations:import", { table: octets, columns, validate_only: true });
       if (mine !== latest) return;
-      looked = { octets, preview };
+      looked = { octets, columns, preview };
       fill(answer, difference(preview));
     } catch (e) {
-      if (mine === latest) fill(answer, problem(e));
+      if (mine === latest) fill(answer, choices(e, (lines) => {
+        named.value = lines;
+        named.focus();
+        look(file);
+      }) ?? problem(e));
     }
   };
   let timer;
-  const paste = el("textarea", { rows: 4, name: "pasted", spellcheck: "false", oninput: () => {
+  const soon = (file) => {
     clearTimeout(timer);
     latest++;
     looked = null;
-    timer = setTimeout(() => look(new Blob([paste.value])), pause);
-  } });
+    if (file) timer = setTimeout(() => look(file), pause);
+    last = file;
+  };
+  const paste = el("textarea", { rows: 4, name: "pasted", spellcheck: "false", oninput: () => soon(new Blob([paste.value])) });
+  const named = el("textarea", { rows: 2, name: "columns", spellcheck: "false", oninput: () => soon(last) });
   const choose = el("input", { type: "file", accept: ".csv,.txt,.tsv,text/*", onchange: () => choose.files[0] && look(choose.files[0]) });
   const content = el("div.fields", {
     ondragover: (event) => event.preventDefault(),
@@ -49,23 +59,36 @@ export async function importTable(again) {
       choose.files = event.dataTransfer.files;
       look(choose.files[0]);
     },
-  }, el("label", {}, "Cells of a spreadsheet, with their headings", paste), el("label", {}, "Or choose a CSV file, or drop it here", choose));
+  }, el("label", {}, "Cells of a spreadsheet, with their headings", paste), el("label", {}, "Or choose a CSV file, or drop it here", choose),
+  el("label", {}, "Columns whose headings are unclear, one per line", named, exampleHint("address=host_ip")));
   return await ask("Import reservations", [content, answer], "Import", async () => {
     if (!looked) throw new Error("Paste a table or choose a file, and review the changes first.");
-    const { octets, preview } = looked;
+    const { octets, columns, preview } = looked;
     if (!preview.added && !preview.changed) throw new Error("The table changes nothing.");
-    await post("/v1/reservations:import", { table: octets, plan: preview.plan, leave_refused: preview.refused > 0 });
+    await post("/v1/reservations:import", { table: octets, columns, plan: preview.plan, leave_refused: preview.refused > 0 });
   }) && again();
+}
+
+/**
+ * choices shows why a table is ambiguous, with a button for each way to name its columns. It returns nothing for other errors.
+ * @type {(error: any, take: (lines: string) => void) => HTMLElement[] | undefined}
+ */
+function choices(error, take) {
+  const { why, ...ways } = error.details?.find((/** @type {any} */ d) => d.reason === "COLUMNS")?.metadata ?? {};
+  return why && [problem({ message: why + ". Name the columns above, or begin with a proposal:" }), ...Object.keys(ways).sort().map((key) =>
+    el("p", {}, el("button", { type: "button", onclick: () => take(ways[key]) }, ways[key].replaceAll("\n", ", "))))];
 }
 
 /** difference shows the result of each row, with the refused rows first. */
 function difference({ rows, columns, remarks, added, changed, unchanged, refused }) {
   const result = (row) => word(row.result, "IMPORTED_ROW_RESULT_");
   const all = rows.filter((row) => result(row) !== "unchanged").sort((a, b) => (result(b) === "refused") - (result(a) === "refused"));
-  const left = columns.filter((c) => !c.field).map((c) => c.name);
+  const used = columns.filter((c) => c.field).map((c) => `${c.name} → ${c.part && c.part + "."}${c.label ? "label " + c.label : c.field}`);
+  const left = columns.filter((c) => !c.field).map((c) => c.name + (c.secret ? " (a secret)" : ""));
   return [
     el("p", {}, `${many(added, "reservation")} to add, ${changed} to change, ${unchanged} unchanged. `,
       refused > 0 && el("strong", {}, `${many(refused, "row")} refused, and left out.`)),
+    el("p.faint", {}, "Columns: " + used.join(", ")),
     remarks.map((text) => el("p.faint", {}, text)),
     left.length > 0 && el("p.faint", {}, "Columns that are left out: " + left.join(", ")),
     all.length > 0 && table("Rows", ["#Row", "Result", "Reservation", "Change or reason"], all, "", { cellsOf: (row) => [
