@@ -21,7 +21,7 @@ import (
 
 const (
 	sourceEvery  = 2 * time.Second
-	sourceConfig = `reservation-sources: [{name: netbox, url: "http://10.67.0.60:8080/", every: 2s}]
+	sourceConfig = `reservation-sources: [{name: netbox, url: "http://10.67.0.60:8080/", every: 2s, start-paused: on}]
 limits: {per-client: off} # The servers ask much more often than real clients.
 `
 )
@@ -100,8 +100,12 @@ func TestSource_NetBox(t *testing.T) {
 	if err := os.WriteFile(token, []byte("nbt_key.word\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	sees(sees("source show netbox", `dhcpctl source key set netbox`)+" --authorization "+token, "set")
-	sees("source show netbox", `^15 reservations, 1 row refused.*\nrow 5 \(10.67.0.103\): no identifier.*\n$`)
+	_, refusal := l.Ctl(ctx, 2, "source", "sync", "netbox", "--dry-run")
+	sees(regexp.MustCompile(`dhcpctl source key set netbox`).FindString(fmt.Sprint(refusal))+" --authorization "+token, "set")
+	sees("source sync netbox --dry-run", `15 reservations to add`)
+	sees("source show netbox", `^0 reservations`)
+	sees(sees("source show netbox", `dhcpctl source resume netbox`), "resumed")
+	sees("source show netbox", `^15 reservations, 1 row refused.*\ncolumns: address → address.*\n.*labels: os, image\nrow 5 \(10.67.0.103\): no identifier.*\n$`)
 	sees("reservation list -o wide", `(?s)10.67.0.101 +02:67:00:00:ab:01 +web-1 +\S+ +web "1", left +- +image=base,? os=debian-12 +- +netbox\n`+
 		`10.67.0.102 +02:67:00:00:ab:02 +- +\S+ +- +- +- .*2001:db8:67::101 +02:67:00:00:ab:01`)
 

@@ -16,12 +16,23 @@ class Uppercase(netaddr.mac_unix_expanded):
 def interface(number, name, platform=None, image=None):
     """An interface of a device or a virtual machine. Its name, platform and primary MAC address are optional."""
     mac = number and netaddr.EUI(0x026700000000 + number, dialect=Uppercase)
-    host = Model(name=name, platform=platform and Model(slug=platform), cf={"image": image})
+    host = Model(name=name, platform=platform and Model(slug=platform), custom_field_data={"image": image})
     return Model(mac_address=mac, parent_object=host)
 
 
 def address(text, assigned, dns_name=""):
     return Model(address=netaddr.IPNetwork(text), assigned_object=assigned, dns_name=dns_name)
+
+
+class QuerySet(list):
+    """The methods of Django's QuerySet that the template calls."""
+
+    def filter(self, assigned_object_type__model__endswith: str) -> "QuerySet":
+        assert assigned_object_type__model__endswith == "interface"
+        return QuerySet(ip for ip in self if hasattr(ip.assigned_object, "parent_object"))
+
+    def prefetch_related(self, *_: str) -> "QuerySet":
+        return self
 
 
 web = interface(0xAB01, 'web "1", left', "debian-12", "base")
@@ -34,4 +45,4 @@ queryset = [
     address("10.67.0.105/16", Model(name="an FHRP group has no parent_object")),
 ]
 queryset += [address(f"10.67.0.{110 + n}/16", interface(n, f"s{n}")) for n in range(1, int(sys.argv[1]) + 1)]
-sys.stdout.write(SandboxedEnvironment().from_string(sys.stdin.read()).render(queryset=queryset))
+sys.stdout.write(SandboxedEnvironment().from_string(sys.stdin.read()).render(queryset=QuerySet(queryset)))
