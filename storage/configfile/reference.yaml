@@ -377,8 +377,8 @@ event-receivers:
 # name: The name of the source in `dhcpctl source`, in alarms and in its reservations. Required. Allowed: letters,
 #   digits, hyphens, underscores and dots.
 # url: The URL from which the leader reads the table, with the token from `dhcpctl source key set`. The answer must
-#   have the status 200, arrive within 60 s, and have at most 64 MiB. Redirects are not followed. Without this key,
-#   a job delivers the table with `dhcpctl import csv --source`.
+#   have the status 200, arrive within 60 s, and have at most 64 MiB, and at most a sixteenth of the node's memory.
+#   Redirects are not followed. Without this key, a job delivers the table with `dhcpctl import csv --source`.
 # subnets: The prefixes in which the source may reserve addresses. Other rows are refused, and the source's earlier
 #   reservations outside these prefixes become manual ones. Default: all.
 # every: The interval at which the leader reads `url`; the default is 1m. Without `url`, the interval of the job:
@@ -389,6 +389,10 @@ event-receivers:
 #   number or has no rows, only its additions are applied until a person accepts the rest. For labels that affect
 #   booting, see docs/operations/inventory.md. Default: 10% of the source's reservations, and at least 10. Allowed:
 #   from 0 to 1000000.
+# columns: What columns of the table mean, such as `address=host_ip`. See docs/operations/reservations-details.md.
+#   Default: the headings decide.
+# start-paused: Pause the source when it is added or gets another `url`, so that you can check its table before
+#   `dhcpctl source resume` puts the table in force. Default: off.
 reservation-sources:
   - {name: netbox, url: "https://netbox.example.org/api/ipam/ip-addresses/?export=port67", subnets: [10.67.0.0/16]}
   - {name: cmdb, every: 1h, max-removals: 50, columns: [address=host_ip], start-paused: on}

@@ -19,7 +19,7 @@ type surface struct {
 
 // adoptMovedTypes declares in p each type that p offers as an alias of a type below its own internal folder.
 // Other programs cannot tell the difference, but apidiff would report the move instead of comparing the
-// fields and methods.
+// fields and methods. The types of server/spreadsheet are in a folder that dhcpctl can import too.
 func adoptMovedTypes(p *types.Package) {
 	for _, name := range p.Scope().Names() {
 		alias, ok := p.Scope().Lookup(name).(*types.TypeName)
@@ -27,7 +27,8 @@ func adoptMovedTypes(p *types.Package) {
 			continue
 		}
 		if t, ok := types.Unalias(alias.Type()).(*types.Named); ok && t.Obj().Name() == name &&
-			strings.HasPrefix(t.Obj().Pkg().Path(), p.Path()+"/internal/") {
+			(strings.HasPrefix(t.Obj().Pkg().Path(), p.Path()+"/internal/") ||
+				t.Obj().Pkg().Path() == "port67/internal/server/sheet" && p.Path() == "port67/server/spreadsheet") {
 			*t.Obj() = *types.NewTypeName(alias.Pos(), p, name, t)
 		}
 	}
