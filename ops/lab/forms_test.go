@@ -91,14 +91,18 @@ func TestForms(t *testing.T) {
 	b.press("Reserve")
 	b.see("10.67.0.50")
 
+	inDialog := func(text string) {
+		t.Helper()
+		b.do("see "+text, chromedp.WaitVisible(`//dialog//*[contains(text(), "`+text+`")]`))
+	}
 	b.press("Import a table…")
 	b.do("paste an ambiguous table", chromedp.SendKeys("dialog [name=pasted]",
 		"bmc_ip,host_ip,host_mac,bmc_password\n10.67.0.51,10.67.0.52,02:67:00:00:00:52,word\n"))
-	b.see("could each be the column for address")
+	inDialog("could each be the column for address")
 	b.picture("import-ambiguous")
 	b.press("address=host_ip, hardware=host_mac")
-	b.see("host_ip → address")
-	b.see("bmc_password (a secret)")
+	inDialog("host_ip → address")
+	inDialog("bmc_password (a secret)")
 	b.picture("import-named")
 	b.press("Import")
 	b.see("02:67:00:00:00:52")

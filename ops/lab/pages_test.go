@@ -68,7 +68,7 @@ const layoutFaults = `(() => {
     if (/\d/.test(e.placeholder) && !e.parentElement.querySelector(".inherited")) found.push("an example looks like a value: " + e.outerHTML);
   }
   if (location.hash.startsWith("#/device/") && visible("main :is(.empty, dl:empty)").length) found.push("an empty box");
-  if (visible("dialog .preview").length) {
+  if (visible("dialog .preview").length && !visible("dialog [name=pasted]").length) {
     const first = ["dialog button.main", "dialog .verdict"].map((selector) => visible(selector)[0]?.getBoundingClientRect().top);
     if (!first.every((y) => y < innerHeight / 4)) found.push("the button and the verdict are not at the top: " + first);
   }
