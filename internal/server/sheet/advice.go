@@ -53,7 +53,7 @@ func (c *chooser) given() []string { return prose.Each(c.opt.Named, naming.Colum
 func (c *chooser) spell(part, field string, one *Column) string {
 	heading := strings.TrimPrefix(one.Name, columnMark)
 	found := find(c.columns[:len(c.content)], heading, c.head.number > 0)
-	if len(found) != 1 || strings.Contains(heading, "\n") {
+	if len(found) != 1 || found[0] != one.index || strings.Contains(heading, "\n") {
 		heading = columnMark + table.Letter(one.index)
 	}
 	return naming.Column{Part: part, Field: field, Heading: heading}.String()

@@ -212,12 +212,12 @@ func (c *chooser) name() error {
 // find returns the indexes of the columns that a heading names.
 func find(columns []Column, heading string, headed bool) (at []int) {
 	for _, is := range []func(*Column) bool{
-		func(c *Column) bool { return c.Name == heading },
-		func(c *Column) bool { return plainHeading(c.Name) == plainHeading(heading) },
 		func(c *Column) bool {
 			letter := table.Letter(c.index)
-			return strings.EqualFold(heading, columnMark+letter) || !headed && strings.EqualFold(heading, letter)
+			return heading == columnMark+letter || !headed && heading == letter
 		},
+		func(c *Column) bool { return c.Name == heading },
+		func(c *Column) bool { return plainHeading(c.Name) == plainHeading(heading) },
 	} {
 		for i := range columns {
 			if is(&columns[i]) {

@@ -123,9 +123,9 @@ func TestRead_NamedColumns(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 	for want, named := range map[string][]string{
-		"address=c: the table has no such column: use one of a, b,": {"address=c", "hardware=b"},
-		"another column is named for that field":                    {"address=a", "address=ip", "hardware=b"},
-		"no column is named for x.address":                          {"x.hardware=b"},
+		"address=c: the table has no such column: use one of column A,": {"address=c", "hardware=b"},
+		"another column is named for that field":                        {"address=a", "address=ip", "hardware=b"},
+		"no column is named for x.address":                              {"x.hardware=b"},
 	} {
 		if _, err := readNamed(t, file, named...); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%q: got %v, want %s", named, err, want)

@@ -121,16 +121,28 @@ func (r *Reader) headAt(rows []table.Row, separator rune) head {
 		}
 		likely[c.fits] = true
 	}
-	for _, named := range r.opt.Named {
-		if len(find(columns, named.Heading, true)) > 0 && !strings.HasPrefix(named.Heading, columnMark) {
-			h.known, client = h.known+1, true
-		}
+	if r.hasNamed(columns, h.headings) {
+		h.known, client = h.known+len(r.opt.Named), true
 	}
 	if isNetBox(row) && len(r.opt.Named) == 0 && (!client || !address && !subnet) ||
 		!client && (!address || h.known < 2) {
 		return head{}
 	}
 	return h
+}
+
+// hasNamed reports whether columns are named by their headings, and a row has all of these.
+func (r *Reader) hasNamed(columns []Column, headings []string) (has bool) {
+	for _, named := range r.opt.Named {
+		if strings.HasPrefix(named.Heading, columnMark) {
+			continue
+		}
+		at := find(columns, named.Heading, true)
+		if has = len(at) > 0 && headings[at[0]] != ""; !has {
+			break
+		}
+	}
+	return has
 }
 
 // headings returns the cells of a row as text, without the empty cells at its end.
