@@ -110,6 +110,8 @@ func (r *Reader) choose(columns []Column) ([]Column, error) {
 	c.examine()
 	if err := c.name(); err != nil {
 		return nil, err
+	} else if err := r.errUnfound(columns); err != nil && !r.head.infoblox { // Other headings may follow there.
+		return nil, err
 	}
 	for _, kind := range []string{fieldAddress, fieldHardware, fieldHostname} {
 		if err := c.settle(kind); err != nil {
@@ -177,7 +179,7 @@ func (c *chooser) name() error {
 		at := find(c.columns[:width], named.Heading, c.head.number > 0)
 		switch {
 		case len(at) == 0:
-			continue // Open reports it, because an export of Infoblox has several rows of headings.
+			continue
 		case len(at) > 1:
 			return fmt.Errorf("%v: several columns have that heading: write %q in its place, or another letter",
 				named, columnMark+table.Letter(at[0]))

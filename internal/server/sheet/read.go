@@ -136,19 +136,15 @@ func Open(file []byte, o Options) (r *Reader, err error) {
 	case r.head.width > columnsMax:
 		err = errTooWide
 	default:
-		columns := r.plainColumns()
-		err = r.addSection("", columns, r.head.width)
+		err = r.addSection("", r.plainColumns(), r.head.width)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return r, r.errUnfound()
+	return r, err
 }
 
 // errUnfound returns an error if the table lacks a named column.
-func (r *Reader) errUnfound() error {
+func (r *Reader) errUnfound(columns []Column) error {
 	if i := slices.Index(r.found, false); i >= 0 {
-		names := prose.Each(r.Columns[:min(len(r.Columns), 30)], func(c Column) string { return c.Name })
+		names := prose.Each(columns[:min(len(columns), 30)], func(c Column) string { return c.Name })
 		return fmt.Errorf("%v: the table has no such column: use one of %s", r.opt.Named[i],
 			strings.Join(names, ", "))
 	}
@@ -198,7 +194,7 @@ func (r *Reader) Each(yield func(Row, *Layout) error) error {
 			r.Remarks = append(r.Remarks, fmt.Sprintf("%d rows %s; the first is row %d", c.n, c.many, c.first))
 		}
 	}
-	return r.errUnfound()
+	return r.errUnfound(r.Columns)
 }
 
 // isComment reports whether a row is commented out. The row of headings may also begin with #.
