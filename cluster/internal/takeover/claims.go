@@ -116,7 +116,7 @@ func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing) {
 	name := cmp.Or(n.Name, string(id))
 	mine, other := t.halves(id, t.Standing(), theirs)
 	open := mine.Unseen && !claim.GetYielded()
-	switch mine.Meet(other, open, open && slices.ContainsFunc(claim.GetPositions(), t.o.Lost)) {
+	switch mine.Meet(other, open, open && t.knowsMore(claim)) {
 	case survival.Outdone:
 		t.Outdone(name)
 	case survival.Split:
@@ -129,13 +129,25 @@ func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing) {
 	}
 }
 
+// knowsMore reports whether this node has entries that the survivors of a claim lacked, or those of a claim
+// that it has replaced. After the earlier take-over, their positions may have passed those of this node.
+func (t *Taker) knowsMore(c *peerv1.TakeOverClaim) bool {
+	for ; names(c, t.o.Self) && !slices.Contains(t.record.Load().GetAccepted(), c.GetId()); c = c.GetEarlier() {
+		if slices.ContainsFunc(c.GetPositions(), t.o.Lost) {
+			return true
+		}
+	}
+	return false
+}
+
 // admitUnjudged drops the positions from a claim against a member of an earlier release. That member follows
 // the survivors without accepting the claim, so after its upgrade its marks would be ahead of the positions.
 func (t *Taker) admitUnjudged(id storage.NodeID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c := t.Claim(); names(c, id) && len(c.GetPositions()) > 0 && t.Admits(id) {
-		_ = t.change(func(r *peerv1.TakeOverRecord) { r.Claim.Positions = nil }) // The next round tries again.
+		// After an error, the next round tries again.
+		_ = t.change(func(r *peerv1.TakeOverRecord) { r.Claim.Positions, r.Claim.Earlier = nil, nil })
 	}
 }
 

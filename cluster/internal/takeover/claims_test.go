@@ -43,3 +43,31 @@ func TestAdmitUnjudged(t *testing.T) {
 		}
 	}
 }
+
+// The survivors have taken over twice, and lacked entries of n2 only the first time. n2 must stop, unless it
+// has accepted that claim, and has its entries from the survivors.
+func TestMeet_P2_AReplacedClaim(t *testing.T) {
+	claim := func(id, index uint64, earlier *peerv1.TakeOverClaim) *peerv1.TakeOverClaim {
+		return &peerv1.TakeOverClaim{
+			Id: id, Absent: []string{"n2"}, Positions: []*peerv1.HighWaterMark{{Id: "n1", Index: index}}, Earlier: earlier,
+		}
+	}
+	for accepted, stops := range map[uint64]bool{1: true, 7: false} {
+		saved, err := proto.Marshal(&peerv1.TakeOverRecord{Accepted: []uint64{accepted}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		taker, err := New(Options{
+			Self: "n2", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
+			Member: func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
+			Lost:   func(p *peerv1.HighWaterMark) bool { return p.GetIndex() < 36 },
+			Halt:   func(error) {}, Recheck: func() {},
+		}, saved)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if taker.Meet("n1", &peerv1.Standing{Claim: claim(9, 40, claim(7, 18, nil))}); taker.Stopped() != stops {
+			t.Errorf("after accepting claim %d: got stopped %t, want %t", accepted, taker.Stopped(), stops)
+		}
+	}
+}

@@ -166,7 +166,7 @@ func (t *Taker) plan(ctx context.Context,
 	// After an attempt that was interrupted, the log may end with entries of that attempt.
 	switch old := t.Claim(); {
 	case slices.Equal(old.GetAbsent(), request.Claim.GetAbsent()):
-		request.Claim.LogTerm = old.GetLogTerm()
+		request.Claim.LogTerm, request.Claim.Earlier = old.GetLogTerm(), old.GetEarlier()
 		if len(old.GetPositions()) > 0 {
 			request.Claim.Id, request.Claim.Positions = old.GetId(), old.GetPositions()
 		}
@@ -176,6 +176,8 @@ func (t *Taker) plan(ctx context.Context,
 		return nil, plan, nil, fmt.Errorf("%w: this node has begun a take-over with other nodes, and does "+
 			"not know how it ended: start those nodes, or restore the cluster as docs/operations/emergency.md "+
 			"describes", storage.ErrRefused)
+	default:
+		request.Claim.Earlier = old
 	}
 	return site, plan, request, nil
 }
@@ -269,7 +271,7 @@ func (t *Taker) askAll(ctx context.Context, site *survival.Site, plan survival.T
 		c := request.GetClaim()
 		c.Term, c.LogTerm = max(c.GetTerm(), theirs.GetTerm()), max(c.GetLogTerm(), theirs.GetLogTerm())
 		if validateOnly && site.Members[i].Node.ID != t.o.Self {
-			c.Doubt = cmp.Or(c.GetDoubt(), theirs.GetDoubt())
+			c.Doubt, c.Earlier = cmp.Or(c.GetDoubt(), theirs.GetDoubt()), cmp.Or(c.GetEarlier(), theirs.GetEarlier())
 			for _, p := range theirs.GetPositions() {
 				if p.GetId() == string(site.Members[i].Node.ID) {
 					c.Positions = append(c.Positions, p)

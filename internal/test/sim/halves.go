@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/bits"
 	"slices"
 	"time"
@@ -33,6 +34,7 @@ type takeOver struct {
 	positions     []policy.LogPosition // of the survivors, by index; nil after a clean stop
 	careful       bool                 // it begins a recovery
 	began         time.Duration
+	earlier       *takeOver // the claim that this one has replaced
 	facts
 }
 
@@ -79,8 +81,10 @@ func (n *node) sees(other *node) {
 	n.named[other.index] = t
 	mine, theirs := n.half(other), other.half(n)
 	lost := false
-	for i, p := range t.positions {
-		lost = lost || p != policy.LogPosition{} && n.positions[i].Ahead(p)
+	for open := t; open.names(n) && !slices.Contains(n.agreed, open); open = open.earlier {
+		for i, p := range open.positions {
+			lost = lost || p != policy.LogPosition{} && n.positions[i].Ahead(p)
+		}
 	}
 	switch mine.Meet(theirs, mine.Unseen && t.positions != nil, lost) {
 	case survival.Outdone:
@@ -133,7 +137,9 @@ func (c *cluster) takeOver(here uint32, closePools bool) {
 		_, logTerm := n.last()
 		t.positions[i] = n.position()
 		if old := n.claim; old != nil && old.absent == t.absent && old.positions != nil { // It was interrupted.
-			logTerm, t.positions[i] = old.logTerm, old.positions[i]
+			logTerm, t.positions[i], t.earlier = old.logTerm, old.positions[i], cmp.Or(t.earlier, old.earlier)
+		} else if old := n.shown(); old != nil && old.absent != t.absent {
+			t.earlier = cmp.Or(t.earlier, old)
 		}
 		_, followed := n.clusterClock.LeaderBound()
 		doubt := survival.Doubt(n.name, followed, n.server.ServedElsewhere() || n.claimed())

@@ -1471,6 +1471,7 @@ type TakeOverClaim struct {
 	Doubt         string                 `protobuf:"bytes,6,opt,name=doubt,proto3" json:"doubt,omitempty"`                     // why their log may lack leases, so that a recovery begins; empty: it lacks none
 	Began         int64                  `protobuf:"varint,7,opt,name=began,proto3" json:"began,omitempty"`                    // seconds since 1970
 	Yielded       bool                   `protobuf:"varint,8,opt,name=yielded,proto3" json:"yielded,omitempty"`                // the absent member has given up its vote itself
+	Earlier       *TakeOverClaim         `protobuf:"bytes,9,opt,name=earlier,proto3" json:"earlier,omitempty"`                 // the claim that this one has replaced, for members that have yet to judge it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1559,6 +1560,13 @@ func (x *TakeOverClaim) GetYielded() bool {
 		return x.Yielded
 	}
 	return false
+}
+
+func (x *TakeOverClaim) GetEarlier() *TakeOverClaim {
+	if x != nil {
+		return x.Earlier
+	}
+	return nil
 }
 
 type TakeOverRequest struct {
@@ -4452,7 +4460,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05claim\x18\x01 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x1a\n" +
 	"\baccepted\x18\x02 \x03(\x06R\baccepted\x12\x16\n" +
 	"\x06served\x18\x03 \x01(\x03R\x06served\x12\x16\n" +
-	"\x06halted\x18\x04 \x01(\bR\x06halted\"\xe9\x01\n" +
+	"\x06halted\x18\x04 \x01(\bR\x06halted\"\xa2\x02\n" +
 	"\rTakeOverClaim\x12\x16\n" +
 	"\x06absent\x18\x01 \x03(\tR\x06absent\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
@@ -4461,7 +4469,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\tpositions\x18\x05 \x03(\v2\x1d.port67.peer.v1.HighWaterMarkR\tpositions\x12\x14\n" +
 	"\x05doubt\x18\x06 \x01(\tR\x05doubt\x12\x14\n" +
 	"\x05began\x18\a \x01(\x03R\x05began\x12\x18\n" +
-	"\ayielded\x18\b \x01(\bR\ayielded\"\x83\x01\n" +
+	"\ayielded\x18\b \x01(\bR\ayielded\x127\n" +
+	"\aearlier\x18\t \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\aearlier\"\x83\x01\n" +
 	"\x0fTakeOverRequest\x12\x16\n" +
 	"\x06voters\x18\x01 \x03(\tR\x06voters\x123\n" +
 	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12#\n" +
@@ -4809,83 +4818,84 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	18, // 11: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
 	19, // 12: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
 	10, // 13: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
-	19, // 14: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
-	19, // 15: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
-	28, // 16: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
-	1,  // 17: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
-	30, // 18: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
-	30, // 19: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
-	7,  // 20: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
-	7,  // 21: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
-	48, // 22: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
-	50, // 23: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	2,  // 24: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
-	54, // 25: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
-	58, // 26: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
-	54, // 27: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
-	67, // 28: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
-	55, // 29: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
-	68, // 30: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	61, // 31: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	69, // 32: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	69, // 33: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 34: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	56, // 35: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
-	8,  // 36: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	26, // 37: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	24, // 38: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
-	29, // 39: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	32, // 40: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	34, // 41: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	36, // 42: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	40, // 43: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	38, // 44: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
-	42, // 45: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	44, // 46: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	12, // 47: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	14, // 48: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	46, // 49: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	49, // 50: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	59, // 51: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	52, // 52: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
-	17, // 53: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	21, // 54: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	20, // 55: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	5,  // 56: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
-	62, // 57: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
-	64, // 58: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
-	36, // 59: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	3,  // 60: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
-	9,  // 61: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	27, // 62: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	25, // 63: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
-	31, // 64: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	33, // 65: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	35, // 66: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	37, // 67: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	41, // 68: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	39, // 69: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
-	43, // 70: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	45, // 71: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	13, // 72: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	15, // 73: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	47, // 74: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	51, // 75: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	60, // 76: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	53, // 77: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
-	17, // 78: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	22, // 79: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	19, // 80: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	6,  // 81: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
-	63, // 82: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
-	65, // 83: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
-	37, // 84: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	4,  // 85: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
-	61, // [61:86] is the sub-list for method output_type
-	36, // [36:61] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	19, // 14: port67.peer.v1.TakeOverClaim.earlier:type_name -> port67.peer.v1.TakeOverClaim
+	19, // 15: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
+	19, // 16: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
+	28, // 17: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
+	1,  // 18: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
+	30, // 19: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
+	30, // 20: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
+	7,  // 21: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
+	7,  // 22: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
+	48, // 23: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
+	50, // 24: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
+	2,  // 25: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
+	54, // 26: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
+	58, // 27: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
+	54, // 28: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
+	67, // 29: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
+	55, // 30: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
+	68, // 31: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	61, // 32: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	69, // 33: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	69, // 34: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 35: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	56, // 36: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
+	8,  // 37: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	26, // 38: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	24, // 39: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	29, // 40: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	32, // 41: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	34, // 42: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	36, // 43: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	40, // 44: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	38, // 45: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
+	42, // 46: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	44, // 47: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	12, // 48: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	14, // 49: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	46, // 50: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	49, // 51: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	59, // 52: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	52, // 53: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
+	17, // 54: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	21, // 55: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	20, // 56: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	5,  // 57: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
+	62, // 58: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
+	64, // 59: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
+	36, // 60: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	3,  // 61: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
+	9,  // 62: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	27, // 63: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	25, // 64: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	31, // 65: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	33, // 66: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	35, // 67: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	37, // 68: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	41, // 69: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	39, // 70: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
+	43, // 71: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	45, // 72: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	13, // 73: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	15, // 74: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	47, // 75: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	51, // 76: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	60, // 77: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	53, // 78: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
+	17, // 79: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	22, // 80: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	19, // 81: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	6,  // 82: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
+	63, // 83: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
+	65, // 84: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
+	37, // 85: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	4,  // 86: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
+	62, // [62:87] is the sub-list for method output_type
+	37, // [37:62] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
