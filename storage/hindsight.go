@@ -134,7 +134,7 @@ func (s *State) allowForLeases(future *State) {
 	s.predecessor.bookings = nil
 	for o := range future.leases.All(netip.Addr{}) {
 		l, _ := s.leases.At(o.Addr, o.Bits, s.clock)
-		if l.Client == o.Client && l.Booked == o.Booked && l.Terms == o.Terms || o.Booked == 0 {
+		if l.Client == o.Client && l.Booked == o.Booked && s.isFirmBooking(&l) || o.Booked == 0 {
 			continue
 		}
 		if !s.hindsight.gap && future.isFirmBooking(&o) {

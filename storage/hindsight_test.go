@@ -99,7 +99,7 @@ func TestHindsight_P1_AnExpiredLeaseIsRenewed(t *testing.T) {
 	preparedAt(t, noon+3*hour, backup, later).startedAt(noon + 6*hour).must(bindIn(Renewing, 6, aKnown))
 }
 
-// A lease that became firm after the restored moment is proof too, although its booking has not grown.
+// A lease that became firm, or was bound again, after the restored moment is proof too, although its booking has not grown.
 func TestHindsight_P1_ALeaseBecomesFirm(t *testing.T) {
 	old := newWorld(t, office(earlyReuse))
 	old.must(selecting(4, aKnown))
@@ -108,6 +108,14 @@ func TestHindsight_P1_ALeaseBecomesFirm(t *testing.T) {
 	w := preparedAt(t, noon, old.backupAtNoon(), later).startedAt(noon + 10)
 	w.want(HolderWaits, bindIn(Renewing, 6, aKnown))
 	w.must(bindIn(Renewing, 4, aKnown))
+
+	quarantine := func(c *config.Config) { c.Decline.Quarantine = 60 }
+	old = newWorld(t, office(quarantine))
+	old.must(selecting(4, aKnown))
+	old.must(Decline{Addr: addr(aKnown), Key: client(4).Key})
+	later = foreseen(90, SetConfig{Expected: 1, Config: shorter}, selecting(4, aKnown))
+	preparedAt(t, noon+90, old.backupAtNoon(), later).startedAt(noon+100).
+		want(HolderWaits, bindIn(Renewing, 6, aKnown))
 }
 
 // An uncommitted checkpoint may come from a leader whose machine was suspended, and whose time is behind.

@@ -104,7 +104,8 @@ func listed(v storage.View, a netip.Addr, card, other string) bool {
 // sameClient reports whether two leases of an address belong to the same client.
 func (j *judge) sameClient(a, b *lease.Lease) bool {
 	return a.CHAddr == b.CHAddr || j.firmware(a.Client, b.Client) ||
-		a.Client == b.Client && !tellsApart(j.view().Config()) || listed(j.view(), b.Addr, a.CHAddr, b.CHAddr)
+		a.Client == b.Client && (!tellsApart(j.view().Config()) || a.Client.IsIA() && a.CHAddr == "") ||
+		listed(j.view(), b.Addr, a.CHAddr, b.CHAddr)
 }
 
 // atLastPlace returns l with the place of old if the same card has renewed without a relay agent. A lease

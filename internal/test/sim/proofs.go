@@ -114,8 +114,11 @@ func (j *judge) latestKnown(r *restore) (latest lease.Instant) {
 	for i, at := range append(slices.Clip(j.log[:r.sure]), r.doubted...) {
 		e := decoded(at)
 		clock = max(clock, e.At)
+		if i == r.applied {
+			pairs = append(pairs, pairs[len(pairs)-1])
+		}
 		for k, c := range e.Commands {
-			if k == 0 && i == r.applied || i >= r.sure {
+			if i >= r.sure {
 				pairs = append(pairs, pairs[len(pairs)-1])
 			}
 			if i < r.sure && j.results[i][k].Refusal != storage.Granted {
