@@ -138,7 +138,7 @@ func TestNetboot_Debian(t *testing.T) {
 				qemu = secureBoot(t)
 			}
 			m := r.switchOn("pc", qemu)
-			m.awaitStory(`vesamenu\.c32|grub\.cfg`, "")
+			m.awaitStory(`boot-screens/|grub\.cfg`, "") // The story keeps only the last of the many files of the menu.
 			m.awaitStory(`amd64/(linux|initrd\.gz)`, "ret")
 			m.awaitStory(`Fetched[^.]*\S*initrd\.gz`, "")
 			m.awaitInstaller()
