@@ -17,7 +17,7 @@ const (
 	// largeTable is the size in bytes from which a node holds only one table at a time.
 	largeTable = 256 << 10
 	// largeGarbage is the percentage by which the heap may grow between two collections meanwhile.
-	largeGarbage = 25
+	largeGarbage = 15
 	// rowCost is the number of bytes that a row counts in addition to its values.
 	rowCost = 150
 	// memoryShare divides the node's memory to get the budget for the rows of a table. A node holds them several

@@ -144,6 +144,9 @@ func (s *Sources) read(ctx context.Context, req *adminv1.SyncSourceRequest,
 		return r.resp, nil
 	}
 	began := time.Now()
+	if plain { // The last result may be large, and this round replaces it.
+		r.began, r.resp = time.Time{}, nil
+	}
 	at, err := s.Records.viewSource(ctx, req.GetName())
 	if err == nil {
 		err = at.errPaused(req.GetValidateOnly())
