@@ -20,7 +20,7 @@ type value struct{ kind, text string }
 // input holds the arguments of a fuzz target.
 type input []value
 
-var argument = regexp.MustCompile(`^(\[\]byte|string|byte|uint16|uint32|bool)\((.*)\)$`)
+var argument = regexp.MustCompile(`^(\[\]byte|string|byte|uint16|uint32|uint64|bool)\((.*)\)$`)
 
 // read parses the format of String and of go test -fuzz.
 func read(text string) (in input, err error) {
@@ -83,6 +83,8 @@ func change(r *rand.Rand, known []input) input {
 			v.text = strconv.Itoa(r.IntN(1 << 16))
 		case "uint32":
 			v.text = strconv.FormatUint(uint64(r.Uint32()), 10)
+		case "uint64":
+			v.text = strconv.FormatUint(r.Uint64(), 10)
 		case "bool":
 			v.text = strconv.FormatBool(r.IntN(2) == 0)
 		}

@@ -8,8 +8,11 @@ import (
 
 // TestRead parses the files of go test -fuzz, and their mutations.
 func TestRead(t *testing.T) {
-	in, err := read("go test fuzz v1\n[]byte(\"\\x00(a)\\n\")\nstring(\"\\xff\")\nbyte('\\u00ff')\nuint32(7)\nbool(true)\n")
-	want := input{{"[]byte", "\x00(a)\n"}, {"string", "\xff"}, {"byte", "255"}, {"uint32", "7"}, {"bool", "true"}}
+	in, err := read("go test fuzz v1\n[]byte(\"\\x00(a)\\n\")\nstring(\"\\xff\")\nbyte('\\u00ff')\nuint32(7)\n" +
+		"uint64(22)\nbool(true)\n")
+	want := input{
+		{"[]byte", "\x00(a)\n"}, {"string", "\xff"}, {"byte", "255"}, {"uint32", "7"}, {"uint64", "22"}, {"bool", "true"},
+	}
 	if err != nil || !reflect.DeepEqual(in, want) {
 		t.Fatalf("read %q, %v, want %q", in, err, want)
 	}
