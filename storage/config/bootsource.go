@@ -3,6 +3,7 @@ package config
 import (
 	"bytes"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,29 +41,6 @@ func (s *CompiledSubnet) BootsAt(isNode func(netip.Addr) bool) bool {
 	})
 }
 
-// BootFilesAt returns, sorted, the files other than scripts that clients are told to fetch from the node with
-// the addresses of isNode. Unlike BootFiles, it covers servers that are named by address, classes and
-// reservations. It omits the files of servers that are named by a host name.
-func (c *Compiled) BootFilesAt(isNode func(netip.Addr) bool) []string {
-	files := slices.Clone(c.BootFiles)
-	for _, s := range c.bootSources {
-		if slices.ContainsFunc(s.servers, func(server string) bool {
-			a, err := netip.ParseAddr(server)
-			return server == answeringNode || err == nil && isNode(a)
-		}) {
-			files = append(files, s.files...)
-		}
-	}
-	for i, name := range files {
-		if files[i] = BootFileName(name); strings.HasSuffix(name, "/") {
-			files[i] = ""
-		}
-	}
-	return slices.DeleteFunc(sortedSet(files), func(name string) bool {
-		return name == "" || strings.ContainsAny(name, "{$%") || c.Script(name) != nil
-	})
-}
-
 func sortedSet(list []string) []string {
 	slices.Sort(list)
 	return slices.Compact(list)
@@ -70,14 +48,15 @@ func sortedSet(list []string) []string {
 
 // bootSettings holds what one level says about booting, for any class.
 type bootSettings struct {
-	next  []string // next-server; empty for 0.0.0.0
-	named []string // server-name, and the options 66 and 150
-	files []string // other than URLs
-	hosts []string // of the URLs that a node could serve
+	next  []string     // next-server; empty for 0.0.0.0
+	named []string     // server-name, and the options 66 and 150
+	files []string     // other than URLs
+	hosts []string     // of the URLs that a node could serve
+	urls  []bootSource // those of these URLs that name a boot file
 }
 
-// addURLs adds the hosts of the URLs in text to b. If the text names a boot file, it adds their sources to c.
-func (c *Compiled) addURLs(b *bootSettings, text []byte, isFile bool) {
+// addURLs adds the URLs in text to b. isFile is true if the text names boot files.
+func (b *bootSettings) addURLs(text []byte, isFile bool) {
 	if !bytes.Contains(text, []byte("://")) {
 		return
 	}
@@ -95,15 +74,18 @@ func (c *Compiled) addURLs(b *bootSettings, text []byte, isFile bool) {
 			(port == strconv.Itoa(BootHTTPPort) || port == "" && host == answeringNode)
 		if host != "" && (tftp || http) {
 			if b.hosts = append(b.hosts, host); isFile {
-				c.bootSources = append(c.bootSources, bootSource{[]string{host}, []string{path}})
+				if plain, err := url.PathUnescape(path); err == nil {
+					path = plain
+				}
+				b.urls = append(b.urls, bootSource{[]string{host}, []string{path}})
 			}
 		}
 	}
 }
 
 // addOption adds a DHCPv4 option to b.
-func (c *Compiled) addOption(b *bootSettings, code uint8, data []byte, template bool) {
-	c.addURLs(b, data, code == optionBootFile)
+func (b *bootSettings) addOption(code uint8, data []byte, template bool) {
+	b.addURLs(data, code == optionBootFile)
 	switch {
 	case len(data) == 0 || bytes.Contains(data, []byte("://")):
 	case code == optionBootFile:
@@ -123,14 +105,14 @@ func (c *Compiled) addOption(b *bootSettings, code uint8, data []byte, template 
 }
 
 // bootSettingsOf reads e for one IP version.
-func (c *Compiled) bootSettingsOf(e *Effective, six bool) (b bootSettings) {
+func bootSettingsOf(e *Effective, six bool) (b bootSettings) {
 	if six {
 		if e.Options6 != nil {
 			for _, o := range e.Options6.Options {
-				c.addURLs(&b, bytes.Join(o.Data, []byte(" ")), o.Code == optionBootURL6)
+				b.addURLs(bytes.Join(o.Data, []byte(" ")), o.Code == optionBootURL6)
 			}
 			for _, o := range e.Options6.guarded {
-				c.addURLs(&b, bytes.Join(o.Data, []byte(" ")), o.Code == optionBootURL6)
+				b.addURLs(bytes.Join(o.Data, []byte(" ")), o.Code == optionBootURL6)
 			}
 		}
 		return b
@@ -140,16 +122,16 @@ func (c *Compiled) bootSettingsOf(e *Effective, six bool) (b bootSettings) {
 	} else if e.NextServer.IsValid() && !e.NextServer.IsUnspecified() {
 		b.next = []string{e.NextServer.String()}
 	}
-	c.addOption(&b, optionServerName, []byte(e.ServerName), false)
-	c.addOption(&b, optionBootFile, []byte(e.BootFile), false)
+	b.addOption(optionServerName, []byte(e.ServerName), false)
+	b.addOption(optionBootFile, []byte(e.BootFile), false)
 	for _, f := range e.BOOTP.Files {
-		c.addOption(&b, optionBootFile, []byte(f.Path), false)
+		b.addOption(optionBootFile, []byte(f.Path), false)
 	}
 	for _, o := range e.Options {
-		c.addOption(&b, o.Code, o.Data, false)
+		b.addOption(o.Code, o.Data, false)
 	}
 	for _, o := range e.guarded {
-		c.addOption(&b, o.Code, o.Data, o.template)
+		b.addOption(o.Code, o.Data, o.template)
 	}
 	return b
 }
@@ -174,7 +156,8 @@ func (c *Compiled) addException(x *bootExceptions, s *Settings, six bool) {
 	if six && len(s.Options6)+len(s.Guarded6) > 0 {
 		e.Options6 = defaultSettings().under(s).Options6
 	}
-	b := c.bootSettingsOf(e, six)
+	b := bootSettingsOf(e, six)
+	c.bootSources = append(c.bootSources, b.urls...)
 	x.servers = append(x.servers, slices.Concat(b.next, b.named, b.hosts)...)
 	x.redirects = x.redirects || b.next != nil
 	switch servers := b.servers(); {
@@ -237,9 +220,11 @@ func (c *Compiled) compileBootSources() {
 				bootSource{x.next, sortedSet(x.outerFiles)})
 		}
 	}
+	var scripts bootSettings
 	for _, s := range c.Config.BootScripts {
-		c.addURLs(new(bootSettings), []byte(s.Text), true)
+		scripts.addURLs([]byte(s.Text), true)
 	}
+	c.bootSources = append(c.bootSources, scripts.urls...)
 }
 
 // addBootSubnet adds the settings of s and of its pools, with the exceptions that apply in s.
@@ -251,7 +236,8 @@ func (c *Compiled) addBootSubnet(s *CompiledSubnet, exceptions []*bootExceptions
 	redirects := slices.ContainsFunc(exceptions, func(x *bootExceptions) bool { return x.redirects })
 	inExceptions := slices.ContainsFunc(exceptions, func(x *bootExceptions) bool { return x.files != nil })
 	for _, e := range slices.Compact(levels) {
-		b := c.bootSettingsOf(e, s.Prefix.Addr().Is6())
+		b := bootSettingsOf(e, s.Prefix.Addr().Is6())
+		c.bootSources = append(c.bootSources, b.urls...)
 		own = append(own, slices.Concat(b.next, b.named, b.hosts)...)
 		servers := b.servers()
 		if b.next == nil && (b.files != nil || inExceptions) { // Such a client asks the DHCP server.

@@ -25,6 +25,7 @@
 //	template.go label.go boot.go    placeholders; labels as classes; boot scripts and next-server: node
 //	script.go                       a boot script as one machine gets it
 //	bootsource.go                   the boot servers of each subnet, and their files
+//	bootfiles.go                    the files that a node needs, including those of each machine
 //	leasetime.go                    lease times, T1 and T2
 //	layout.go limits.go             client identity, reply layout, probes; rate limits and quotas
 //	validate.go validateoption.go   validation, in addition to the checks in the files above

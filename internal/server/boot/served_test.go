@@ -2,6 +2,7 @@ package boot_test
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/reservation"
 )
 
 // The nodes have the addresses 10.67.0.2, 10.67.0.3 and 2001:db8::2. 10.67.0.9 is another host.
@@ -72,12 +74,69 @@ func TestFor_ServesSubnetsThatPointToANode(t *testing.T) {
 		}
 		c, _ := config.Compile(written)
 		a := boot.For(c, &m, "file", nodes...)
-		files := c.BootFilesAt(func(a netip.Addr) bool { return a == m.Node || c.IsSharedIdentifier(a) })
+		files := c.BootFilesAt(func(a netip.Addr) bool { return a == m.Node || c.IsSharedIdentifier(a) }, nil)
 		if (a.Refusal == nil) != test.served || strings.Join(files, " ") != test.files {
 			t.Errorf("%srefusal %v, files %q; want served %t, files %q", text, a.Refusal, files, test.served, test.files)
 		}
 		if word := strings.Contains(text, "node"); c.Boots != word || !word && c.BootFiles != nil {
 			t.Errorf("%sthe alarm for missing files applies: %t, %q", text, c.Boots, c.BootFiles)
+		}
+	}
+}
+
+// The node has the address 10.67.0.2. The machines a and b have reservations in the first subnet, and c in the
+// second. Only a and c have labels.
+func TestBootFilesAt_NamesTheFilesOfEachMachine(t *testing.T) {
+	const (
+		node = "next-server: node\n"
+		file = "options: {boot-file-name: "
+	)
+	record := func(name, address string, labels ...reservation.Label) reservation.Record {
+		a := netip.MustParseAddr(address)
+		return reservation.Record{
+			Hostname: name, Address: a, Subnet: netip.PrefixFrom(a, 24).Masked(), Labels: labels,
+			Hardware: [][]byte{{2, 0x67, 0, 0, 0, name[0]}},
+		}
+	}
+	records := []reservation.Record{
+		record("a", "10.67.0.21", reservation.Label{Key: "os", Value: "x 1"}), record("b", "10.67.0.22"),
+		record("c", "10.67.1.23", reservation.Label{Key: "os", Value: "y"}),
+	}
+	for _, test := range []struct{ top, subnet, files string }{
+		{node + file + `{template: "{{hostname}}.efi"}}`, "", "a.efi,b.efi,c.efi"},
+		{node, file + `{template: "{{hostname}}.efi"}}`, "a.efi,b.efi"},
+		{node + file + `{template: "{{hostname}}.efi"}}`, "next-server: 10.67.0.9", "c.efi"},
+		{node + file + `{template: "{{hostname}}.efi", classes: ["label:os=y"]}}`, "", "c.efi"},
+		{node + file + `[{template: "{{label.os}}.efi", classes: [pxe-bios]}, {template: "{{hardware}}"}]}`,
+			"options: {boot-file-name: same}", "02:67:00:00:00:63,same,y.efi"},
+		{file + `{template: "http://{{node}}/{{label.os}}.efi?{{hostname}}", classes: [ipxe]}}`, "", "x 1.efi,y.efi"},
+		{file + `{template: "http://images.example.org/{{label.os}}.efi"}}`, "", ""},
+		{node + `boot-scripts: {s: "chain http://{{node}}/{{label.os}}/k http://{{node}}/${mac}"}`, "", "x 1/k,y/k"},
+		{node + `boot-scripts: {s: "chain tftp://{{node}}/{{label.os}}", y: script}`, "", "x 1"},
+		{node, file + `{template: "{{hostname}}"}}, reservations: [{hardware: "02:67:00:00:00:01", hostname: d}]`, "a,b,d"},
+		{node + file + `d/pxelinux.0, 209: cfg/lab}`, "", "d/cfg/lab,d/pxelinux.0"},
+		{node + file + `d/pxelinux.0, 209: lab, 210: /e/}`, "", "d/pxelinux.0,e/lab"},
+		{node + file + `d/pxelinux.0, 209: "::lab"}`, "", "d/pxelinux.0,lab"},
+		{node + file + `pxelinux.0, 209: "10.67.0.9::lab"}`, "", "pxelinux.0"},
+		{node + file + `pxelinux.0, 209: lab, 210: "http://images.example.org/"}`, "", "pxelinux.0"},
+		{node + file + `[{value: d/lpxelinux.0, classes: [pxe-bios]}, {value: e/shim.efi}], 209: lab}`, "",
+			"d/lab,d/lpxelinux.0,e/shim.efi"},
+		{node + file + `pxelinux.0, 209: {template: "cfg/{{label.os}}"}}`, "", "cfg/x 1,cfg/y,pxelinux.0"},
+		{"next-server: 10.67.0.9\n" + file + `pxelinux.0, 209: lab}`, "", ""},
+		{file + `"http://10.67.0.2:6780/d/lpxelinux.0", 209: lab}`, "", "d/lab,d/lpxelinux.0"},
+		{"options: {209: lab}", "", ""},
+		{node + file + `{template: "{{hostname}}", classes: [not-pxe]}}` +
+			"\nreservations: [{hardware: \"02:67:00:00:00:01\", address: 10.67.0.5, hostname: d}]", "", "a,b,c,d"},
+	} {
+		text := test.top + "\nsubnets: [{prefix: 10.67.0.0/24, " + test.subnet + "}, {prefix: 10.67.1.0/24}]\n"
+		written, problems := configfile.Decode("dhcp.yaml", []byte(text))
+		if len(problems) > 0 {
+			t.Fatal(text, problems)
+		}
+		c, _ := config.Compile(written)
+		files := c.BootFilesAt(func(a netip.Addr) bool { return a.String() == "10.67.0.2" }, slices.Values(records))
+		if got := strings.Join(files, ","); got != test.files {
+			t.Errorf("%sgot %q, want %q", text, got, test.files)
 		}
 	}
 }

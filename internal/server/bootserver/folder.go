@@ -20,6 +20,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/reservation"
 )
 
 const (
@@ -128,13 +129,15 @@ func (s *Server) wanted() (all, alarming []string) {
 	if c == nil {
 		return nil, nil
 	}
+	var book *reservation.Book
+	s.opt.Read(func(v storage.View) { book = v.Reservations().Copy() })
 	own, _ := net.InterfaceAddrs() // After an error, only the service addresses count.
 	return s.withoutScripts(c, c.BootFilesAt(func(a netip.Addr) bool {
 		return c.IsSharedIdentifier(a) || slices.ContainsFunc(own, func(o net.Addr) bool {
 			n, ok := o.(*net.IPNet)
 			return ok && n.IP.Equal(a.AsSlice())
 		})
-	})), c.BootFiles
+	}, book.All(0))), c.BootFiles
 }
 
 // hasOtherServer reports whether a program on this machine has the port of TFTP.

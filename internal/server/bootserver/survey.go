@@ -82,7 +82,7 @@ func (v *survey) run() {
 		if err := v.try(wanted[0]); err != nil && named < troubleNames && slices.Contains(alarming, wanted[0]) {
 			named++ // Trouble names it.
 		} else if err != nil {
-			v.add(&v.out.Lacking, wanted[0], err.Error(), v.copyRemedy())
+			v.add(&v.out.Lacking, wanted[0], err.Error(), v.copyRemedy()+limitRemedy)
 		}
 	}
 	v.secret = v.folder.secrets.current(v.opt.Secrets)
@@ -194,6 +194,8 @@ func (v *survey) refuse(name string, err error) {
 	}
 	v.add(&v.out.Refused, name, w.reason, w.remedy)
 }
+
+const limitRemedy = "; if a template names files for machines that need none, limit it to a label"
 
 const hiddenFolders = "under systemd, the node cannot see /home, /root, /tmp and /var/tmp"
 
