@@ -237,8 +237,9 @@ func instant(k *statement) (int64, error) {
 }
 
 // dynamicRecords returns the hosts, groups and subclasses that were created at run time, which dhcpd stores
-// in its lease files. The last record for a name wins. If both protocols are imported, each uses only its own
-// files. dynamicRecords also reads the server DUID.
+// in its lease files. The last record for a name wins, but dhcpd replaces a host only after a record that
+// deletes it. If both protocols are imported, each uses only its own files. dynamicRecords also reads the
+// server DUID.
 func (t *translator) dynamicRecords(both bool) ([]*statement, error) {
 	var out []*statement
 	last := make(map[string]int) // indexes into out
@@ -260,13 +261,18 @@ func (t *translator) dynamicRecords(both bool) ([]*statement, error) {
 				continue
 			}
 			named := phrase(r.words)
-			if i, known := last[named]; known {
+			deletes := slices.ContainsFunc(r.block, func(k *statement) bool { return k.key() == "deleted" })
+			if i, known := last[named]; known && r.key() == "host" && !deletes && out[i].File == name {
+				t.setAside(r.statement, fmt.Sprintf("line %d declares a host with the same name, so dhcpd ignores "+
+					"this declaration", out[i].Line), "remove the wrong one, and import again")
+				continue
+			} else if known {
 				out[i] = nil
 				delete(last, named)
 			}
 			if r.key() == "group" {
 				groups[r.word(1).text] = r.content()
-			} else if !slices.ContainsFunc(r.block, func(k *statement) bool { return k.key() == "deleted" }) {
+			} else if !deletes {
 				last[named] = len(out)
 				out = append(out, r.statement)
 			} else if r.key() == "host" {

@@ -185,7 +185,7 @@ func TestReadLeases_Forms(t *testing.T) {
 }
 
 // TestImport_HostsOfLeases checks that hosts created at run time are read from the lease file, with their
-// groups and subclasses. The last record for a host wins.
+// groups and subclasses. A host changes only after a record that deletes it.
 func TestImport_HostsOfLeases(t *testing.T) {
 	const conf = `class "lab" { match hardware; }
 subnet 10.67.1.0 netmask 255.255.255.0 { pool { allow members of "lab"; range 10.67.1.100 10.67.1.199; } }`
@@ -201,7 +201,9 @@ host web-1 {
 host gone { dynamic; hardware ethernet 02:67:00:00:01:02; fixed-address 10.67.1.2; }
 host gone { dynamic; deleted; }
 host moved { dynamic; hardware ethernet 02:67:00:00:01:03; fixed-address 10.67.1.3; }
+host moved { dynamic; deleted; }
 host moved { dynamic; uid "moved"; fixed-address 10.67.1.4; }
+host moved { dynamic; uid "moved"; fixed-address 10.67.1.5; }
 subclass "lab" 1:02:67:00:00:01:05 { dynamic; }
 lease 10.67.1.100 { starts 4 2026/03/26 10:00:00; ends never;
   binding state active; hardware ethernet 02:67:00:00:01:05; }
@@ -236,6 +238,9 @@ reservation-identifiers: [client-id, hardware, circuit-id]
 `
 	if err != nil || !strings.HasSuffix(string(text), want) {
 		t.Errorf("%v, got\n%s\nwant at its end\n%s\n%s", err, text, want, out.Report.Text(importer.Omitted))
+	}
+	if got := out.Report.Text(importer.Omitted); !strings.Contains(got, "line 14 declares a host") {
+		t.Errorf("the report does not name the host that dhcpd ignores:\n%s", got)
 	}
 }
 

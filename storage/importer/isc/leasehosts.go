@@ -22,13 +22,13 @@ func ReadHosts(name string, from io.Reader) ([]Host, error) {
 		if r.err != nil || r.key() != "host" {
 			return
 		}
-		delete(hosts, r.word(1).text)
+		_, known := hosts[r.word(1).text] // dhcpd ignores a second declaration.
 		for _, k := range r.block {
 			if k.key() == "deleted" {
 				delete(hosts, r.word(1).text)
 				return
 			}
-			if octets, err := octetsIn(k.word(2)); err == nil && k.key() == "hardware" {
+			if octets, err := octetsIn(k.word(2)); err == nil && k.key() == "hardware" && !known {
 				hosts[r.word(1).text] = Host{r.Place, octets}
 			}
 		}
