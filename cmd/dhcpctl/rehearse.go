@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/internal/server/sheet"
 	"port67/ops/capture"
 	"port67/ops/migration"
 	"port67/server/classify"
 	"port67/server/rehearsal"
-	"port67/server/spreadsheet"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/importer"
@@ -239,7 +239,7 @@ func (j *rehearseJob) edited() (*config.Config, error) {
 	if b, err = os.ReadFile(j.reservations); err != nil {
 		return nil, err
 	}
-	return c, spreadsheet.Put(c, j.reservations, b)
+	return c, sheet.Put(c, j.reservations, b)
 }
 
 // countingReader adds the number of bytes that were read to a sum.

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
-	"port67/server/spreadsheet"
 )
 
 const (
@@ -146,7 +146,7 @@ import csv can read back.`,
 				return outside && r.GetNumber() == 0
 			})
 			if t.format == formatCSV {
-				return spreadsheet.Write(t.out, all.GetReservations())
+				return sheet.Write(t.out, all.GetReservations())
 			}
 			return t.show(all, func(wide bool) error { return t.reservationTable(all.GetReservations(), wide) })
 		},

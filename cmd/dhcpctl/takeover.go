@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/spreadsheet"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/importer"
@@ -152,7 +152,7 @@ func (k *importJob) readConfig() error {
 		}
 	}
 	if k.devices != "" {
-		k.records = spreadsheet.Take(in.Config, in.Reserved)
+		k.records = sheet.Take(in.Config, in.Reserved)
 	}
 	k.made = in.Config
 	return k.write()
@@ -243,7 +243,7 @@ func readMemfile(memfile string, to *kea.Leases) error {
 func (t *tool) applyImport(c *cobra.Command, k *importJob, leases *kea.Leases) error {
 	if k.devices != "" && !t.dryRun {
 		var file strings.Builder
-		if err := spreadsheet.Write(&file, k.records); err != nil {
+		if err := sheet.Write(&file, k.records); err != nil {
 			return err
 		}
 		if err := writeNew(k.devices, file.String()); err != nil {

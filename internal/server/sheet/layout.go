@@ -169,7 +169,7 @@ func (r *Reader) reservation(l *Layout, row *cells.Scanner, problems []Problem) 
 		default:
 			cleaned, err = cleaned || clean != cell, out.take(c, clean)
 		}
-		if err != nil && len(out.Problems) < problemsMax {
+		if err != nil && len(out.Problems) < ProblemsMax {
 			out.Problems = append(out.Problems, Problem{c.Name, err.Error()})
 		}
 	}

@@ -20,8 +20,8 @@ const (
 	columnsMax = 1000     // cells up to the last heading
 	partsMax   = 8        // reservations in a row
 	valuesMax  = 64       // values of a field; a record allows fewer
-	// problemsMax is the maximum number of problems that a row reports.
-	problemsMax = 5
+	// ProblemsMax is the maximum number of problems of a row. Thousands of rows may conflict with one.
+	ProblemsMax = 5
 )
 
 var errTooWide = fmt.Errorf("a row has more than %d cells: check that each device has a line of its own",
@@ -52,8 +52,9 @@ func WhyNoText(r, old *reservation.Record) (why string, field reservation.Field)
 	}
 	total, grows := 0, false
 	for _, l := range r.Labels {
-		if total += len(l.Key) + len(l.Value); l.Value == "" && len(l.Key) <= HeadingMax && Clean(l.Key) == l.Key ||
-			slices.Contains(old.Labels, l) {
+		total += len(l.Key) + len(l.Value)
+		withheld := l.Value == "" && len(l.Key) <= HeadingMax && Clean(l.Key) == l.Key
+		if withheld || slices.Contains(old.Labels, l) {
 			continue
 		}
 		switch grows = true; {

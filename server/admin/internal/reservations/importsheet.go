@@ -32,7 +32,7 @@ func (s *Service) ImportReservations(ctx context.Context, req *adminv1.ImportRes
 		return nil, err
 	}
 	if req.GetSource() != "" {
-		return s.deliver(ctx, req)
+		return s.deliver(ctx, &memory, req)
 	}
 	if req.GetAccept() != "" {
 		return nil, api.ErrField("accept", "applies only to the table of a source: name the source")
@@ -58,6 +58,7 @@ func (s *Service) ImportReservations(ctx context.Context, req *adminv1.ImportRes
 	if err != nil {
 		return nil, err
 	}
+	memory.parsing()
 	table, err := sheet.Open(req.GetTable(), options)
 	if err != nil {
 		return nil, withChoices(api.ErrField("table", "%v", err), err)

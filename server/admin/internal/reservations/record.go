@@ -110,11 +110,11 @@ func (s *Service) changeRecords(ctx context.Context, changes []storage.Reservati
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := mayChange(ctx, book, changes); err != nil {
-		return nil, nil, err
-	}
 	planned := make([]reservation.Record, len(changes))
-	if validateOnly { // Otherwise the log validates the changes.
+	if validateOnly { // Otherwise commitRecords and the log validate the changes.
+		if err := mayChange(ctx, book, changes); err != nil {
+			return nil, nil, err
+		}
 		var problems []storage.ReservationProblem
 		if planned, problems = planChanges(s.Backend, changes, problemsMax); len(problems) > 0 {
 			return nil, problems, nil

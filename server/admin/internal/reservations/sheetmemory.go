@@ -53,12 +53,17 @@ type room struct {
 }
 
 // widen waits until the call may hold a table of that size.
-func (r *room) widen(ctx context.Context, size int) error {
-	if size < largeTable || r.release != nil {
-		return nil
+func (r *room) widen(ctx context.Context, size int) (err error) {
+	if size >= largeTable && r.release == nil {
+		r.release, err = r.s.large.take(ctx)
 	}
-	release, err := r.s.large.take(ctx)
-	if err == nil {
+	return err
+}
+
+// parsing makes the collector run more often until leave, if the table is large. It is not called for a known
+// table, because a collection costs more than comparing the digest.
+func (r *room) parsing() {
+	if release := r.release; release != nil {
 		usual := debug.SetGCPercent(largeGarbage)
 		runtime.GC()
 		r.release = func() {
@@ -67,7 +72,6 @@ func (r *room) widen(ctx context.Context, size int) error {
 			release()
 		}
 	}
-	return err
 }
 
 // leave ends the permission.

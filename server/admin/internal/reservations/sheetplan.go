@@ -86,14 +86,11 @@ func (r *sheetRow) removes() bool { return r.sheetForm == nil && r.record == "" 
 // refuse marks a row as refused, and adds the reason unless it is already listed.
 func (r *sheetRow) refuse(column, why string) {
 	r.result = refused
-	if len(r.problems) < problemsOfRow &&
+	if len(r.problems) < sheet.ProblemsMax &&
 		!slices.ContainsFunc(r.problems, func(p *adminv1.ColumnProblem) bool { return p.GetText() == why }) {
 		r.problems = append(r.problems, &adminv1.ColumnProblem{Column: column, Text: why})
 	}
 }
-
-// problemsOfRow is the maximum number of problems of a row. Thousands of rows may have one placeholder.
-const problemsOfRow = 5
 
 // oldOf returns the record that a row changes, or the zero Record.
 func (p *sheetPlan) oldOf(r *sheetRow) *reservation.Record {

@@ -164,7 +164,7 @@ func (s *Sources) read(ctx context.Context, req *adminv1.SyncSourceRequest,
 		err = fmt.Errorf("from node %s: %w", s.Records.SelfName(), err) // Other nodes may have access.
 		return nil, s.Records.failed(ctx, at, err, req.GetValidateOnly())
 	}
-	resp, err := s.Records.follow(ctx, at, now, last, table, bounded)
+	resp, err := s.Records.follow(ctx, &memory, at, now, last, table, bounded)
 	if plain && err == nil {
 		r.began, r.resp = began, resp
 	} else if plain && !errors.As(err, new(tableError)) {

@@ -145,7 +145,7 @@ func (at *sourceView) errPaused(validateOnly bool) error {
 }
 
 // deliver applies the table of a job.
-func (s *Service) deliver(ctx context.Context, req *adminv1.ImportReservationsRequest,
+func (s *Service) deliver(ctx context.Context, memory *room, req *adminv1.ImportReservationsRequest,
 ) (*adminv1.ImportReservationsResponse, error) {
 	at, err := s.viewSource(ctx, req.GetSource())
 	if err != nil {
@@ -169,7 +169,7 @@ func (s *Service) deliver(ctx context.Context, req *adminv1.ImportReservationsRe
 			at.Name)
 	}
 	now := round{digest: digestOf(req.GetTable(), req.GetColumns())}
-	return s.follow(ctx, at, now, s.lastRound(at, req), req, true)
+	return s.follow(ctx, memory, at, now, s.lastRound(at, req), req, true)
 }
 
 // digestOf identifies a table together with what else decides about its outcome.
@@ -239,7 +239,7 @@ func asKey(named []string) string { return "columns: [" + prose.Commas(named, st
 
 // follow makes the records of a source equal to the table of req, which has the digest of now. last is the
 // result of lastRound.
-func (s *Service) follow(ctx context.Context, at *sourceView, now, last round,
+func (s *Service) follow(ctx context.Context, memory *room, at *sourceView, now, last round,
 	req *adminv1.ImportReservationsRequest, bounded bool,
 ) (*adminv1.ImportReservationsResponse, error) {
 	if now.digest == last.digest {
@@ -255,7 +255,7 @@ func (s *Service) follow(ctx context.Context, at *sourceView, now, last round,
 	if err != nil {
 		return nil, err
 	}
-	if len(req.GetTable()) >= largeTable && !req.GetValidateOnly() {
+	if memory.parsing(); len(req.GetTable()) >= largeTable && !req.GetValidateOnly() {
 		finish, err := s.begin(ctx, at, len(req.GetTable()))
 		if err != nil {
 			return nil, err
