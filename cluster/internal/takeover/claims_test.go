@@ -1,12 +1,15 @@
 package takeover
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
+	"port67/storage/membership"
 )
 
 // survivor returns node n1, which has taken over without n2. earlier is true if n2 runs an earlier release.
@@ -68,6 +71,39 @@ func TestMeet_P2_AReplacedClaim(t *testing.T) {
 		}
 		if taker.Meet("n1", &peerv1.Standing{Claim: claim(9, 40, claim(7, 18, nil))}); taker.Stopped() != stops {
 			t.Errorf("after accepting claim %d: got stopped %t, want %t", accepted, taker.Stopped(), stops)
+		}
+	}
+}
+
+// n2 has accepted the claim of n1, and has its vote again. Before the claim has ended, n1 takes over once more.
+// n2 must judge that take-over too, by the position that n1 has now.
+func TestPlan_P2_TheSameNodeIsAbsentAgain(t *testing.T) {
+	n1, no := survivor(t, false), func() bool { return false }
+	n1.o.Leads, n1.o.InTouch, n1.o.Now = no, no, time.Now
+	n1.o.Members = func(context.Context) ([]membership.Member, error) {
+		return []membership.Member{
+			{Node: storage.Node{ID: "n1", Name: "n1"}, Voter: true, Alive: true},
+			{Node: storage.Node{ID: "n2", Name: "n2"}, Voter: true},
+		}, nil
+	}
+	n1.o.Committed = func(uint64) (uint64, bool) { return 40, true }
+	n1.o.Terms = func() (uint64, uint64) { return 9, 8 }
+	n1.o.Position = func() *peerv1.HighWaterMark { return &peerv1.HighWaterMark{Id: "n1", Index: 40} }
+	n1.o.Others, n1.o.Doubt = func() []storage.Node { return nil }, func(bool) string { return "" }
+	_, _, request, err := n1.plan(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		accepted, mark uint64 // mark is the position at which n2 has last seen n1
+		stops          bool
+	}{{7, 40, false}, {7, 41, true}, {1, 20, true}} {
+		n2 := survivor(t, false)
+		n2.record.Store(&peerv1.TakeOverRecord{Accepted: []uint64{c.accepted}})
+		n2.o.Self, n2.o.Serving, n2.o.Halt, n2.o.Recheck = "n2", no, func(error) {}, func() {}
+		n2.o.Lost = func(p *peerv1.HighWaterMark) bool { return p.GetIndex() < c.mark }
+		if n2.Meet("n1", &peerv1.Standing{Claim: request.GetClaim()}); n2.Stopped() != c.stops {
+			t.Errorf("%+v: got stopped %t", c, n2.Stopped())
 		}
 	}
 }

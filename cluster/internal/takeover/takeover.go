@@ -163,12 +163,13 @@ func (t *Taker) plan(ctx context.Context,
 	}
 	slices.Sort(request.Voters)
 	slices.Sort(request.Claim.Absent)
-	// After an attempt that was interrupted, the log may end with entries of that attempt.
+	// The log may end with entries of an earlier attempt, so an absent node must judge that claim too. The new
+	// claim has its own ID, because that node may have accepted the old one and committed entries since.
 	switch old := t.Claim(); {
 	case slices.Equal(old.GetAbsent(), request.Claim.GetAbsent()):
 		request.Claim.LogTerm, request.Claim.Earlier = old.GetLogTerm(), old.GetEarlier()
 		if len(old.GetPositions()) > 0 {
-			request.Claim.Id, request.Claim.Positions = old.GetId(), old.GetPositions()
+			request.Claim.Earlier = old
 		}
 	case old != nil && (!t.Alone() || t.running()):
 		// Its leader may have taken a vote without this node's knowledge, and half of the old voters need not

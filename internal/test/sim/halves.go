@@ -136,8 +136,8 @@ func (c *cluster) takeOver(here uint32, closePools bool) {
 		agreed, survivors, t.absent = s, append(survivors, n), (s.conf.voters|s.conf.others)&^here
 		_, logTerm := n.last()
 		t.positions[i] = n.position()
-		if old := n.claim; old != nil && old.absent == t.absent && old.positions != nil { // It was interrupted.
-			logTerm, t.positions[i], t.earlier = old.logTerm, old.positions[i], cmp.Or(t.earlier, old.earlier)
+		if old := n.claim; old != nil && old.absent == t.absent && old.positions != nil {
+			logTerm, t.earlier = old.logTerm, cmp.Or(t.earlier, old)
 		} else if old := n.shown(); old != nil && old.absent != t.absent {
 			t.earlier = cmp.Or(t.earlier, old)
 		}
