@@ -55,6 +55,7 @@ type overheard struct {
 	xid      dhcpv4.TransactionID
 	began    time.Duration
 	accepted time.Duration // when the client accepted an offer; 0: it has not
+	early    time.Duration // when a REQUEST arrived before its DISCOVER; such an exchange is no evidence
 }
 
 // abandon ends the world without a verdict.
@@ -84,7 +85,10 @@ func (j *judge) overhears(n *node, payload []byte) {
 	case o.accepted > 0 && now-o.accepted > 22*time.Second:
 	case m.MessageType() == dhcpv4.MessageTypeRequest && m.ServerIdentifier() != nil &&
 		o.xid == m.TransactionID && o.began > 0 && o.accepted == 0:
-		n.overheard[d] = overheard{o.xid, o.began, now}
+		n.overheard[d] = overheard{xid: o.xid, began: o.began, accepted: now}
+	case m.MessageType() == dhcpv4.MessageTypeRequest:
+		n.overheard[d] = overheard{xid: m.TransactionID, early: now}
+	case o.xid == m.TransactionID && o.early > 0 && now-o.early < time.Second:
 	case m.MessageType() == dhcpv4.MessageTypeDiscover && j.outOfTouch(n) && o.accepted == 0 && !d.flickers &&
 		!d.cloned && !slices.ContainsFunc(slices.Collect(storage.ViewOf(n.state).Leases(netip.Addr{})), known):
 		n.overheard[d] = overheard{xid: m.TransactionID, began: now}
