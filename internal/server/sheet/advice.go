@@ -64,7 +64,11 @@ func (c *chooser) candidates(kind string) []*Column {
 	if c.isNamed(kind) {
 		return c.chosen(kind)
 	}
-	all := prefer(prefer(c.plausible(kind), c.holding(kind)), isOwn)
+	holds := c.holding(kind)
+	if kind == fieldAddress {
+		holds = c.mayHoldAddresses
+	}
+	all := prefer(prefer(c.plausible(kind), holds), isOwn)
 	return all[:min(len(all), 2*partsMax)]
 }
 

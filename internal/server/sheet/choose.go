@@ -272,6 +272,14 @@ func (c *chooser) holding(kind string) func(*Column) bool {
 	return func(one *Column) bool { return c.content[one.index].holds(kind) > 0 }
 }
 
+// mayHoldAddresses reports whether a column has an address, or is empty below a heading such as host_ip.
+// Its rows may then leave the address to the cluster.
+func (c *chooser) mayHoldAddresses(one *Column) bool {
+	has := &c.content[one.index]
+	return has.addresses > 0 || has.filled == 0 && endsAs(fieldAddress, plainHeading(one.Name)) &&
+		hasWord(one.Name, addressWords)
+}
+
 // plausible returns the columns of fitting without those whose cells say otherwise, such as ownership and
 // ip_mode.
 func (c *chooser) plausible(kind string) []*Column {
@@ -295,7 +303,12 @@ func (c *chooser) settle(kind string) error {
 	case kind == fieldHostname && plainHeading(first.Name) == kind:
 		all = all[:1]
 	default:
-		all = prefer(prefer(all, c.holding(kind)), isOwn)
+		all = prefer(all, isOwn)
+		if kind != fieldAddress || first.exact {
+			all = prefer(all, c.holding(kind))
+		} else {
+			all = prefer(all, c.mayHoldAddresses)
+		}
 		if slices.ContainsFunc(all, func(one *Column) bool { return !one.byCells && isHost(one) }) {
 			all = slices.DeleteFunc(all, func(one *Column) bool { return one.byCells })
 		}
@@ -341,14 +354,17 @@ func (c *chooser) checkPair() error {
 			return o.kind != kind && o.owner == one.owner
 		})
 	}
-	isNumbered := func(one *Column) bool { return strings.ContainsAny(one.owner, "0123456789") }
-	if a.owner == card.owner || isHost(a) == isHost(card) && (!isNumbered(a) || !isNumbered(card)) &&
+	if a.owner == card.owner || mayBelong(a, card) &&
 		!hasOther(a, fieldHardware) && !hasOther(card, fieldAddress) {
 		return nil
 	}
 	why := fmt.Sprintf("it is unclear whether the address in %q belongs to the card in %q", a.Name, card.Name)
 	if len(c.candidates(fieldAddress))+len(c.candidates(fieldHardware)) == 2 {
-		return c.doubtful(why, nil)
+		var neighbour *Column
+		if pair := prefer([]*Column{a, card}, func(one *Column) bool { return !isOwn(one) }); len(pair) == 1 {
+			neighbour = pair[0]
+		}
+		return c.doubtful(why, neighbour)
 	}
 	return &Ambiguous{Why: why, Choices: c.pairings(), Headed: true}
 }

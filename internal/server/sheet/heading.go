@@ -38,13 +38,16 @@ const (
 	// neighbourWords name other hosts than the device of the row.
 	neighbourWords = "gateway gw router dns nameserver nameservers ntp tftp next relay switch pdu nat " +
 		"netmask mask broadcast"
+	// fabricWords name networks that have cards of their own.
+	fabricWords = "ib infiniband storage iscsi san"
 	// thingWords name what has a name, and is not a device.
 	thingWords = "user username login account group site rack room location os image file filename domain " +
 		"vlan interface nic port model vendor manufacturer role first last owner network subnet scope pool zone " +
 		"cluster profile tenant platform"
 	switchWords = "enabled enable active disabled disable"
 	secretWords = "pass pw pwd psk pin secret secrets token tokens credential credentials creds community priv"
-	keyWords    = "api private secret access auth wpa wifi encryption ipmi bmc snmp license licence recovery"
+	keyWords    = "api private secret access auth wpa wifi encryption ipmi bmc snmp license licence " +
+		"recovery luks bitlocker"
 )
 
 // likelyKind returns the kind of column that a heading such as Printer IP or AP name suggests, or "".
@@ -90,6 +93,15 @@ func isController(c *Column) bool {
 func isHost(c *Column) bool { return !isController(c) }
 func isOwn(c *Column) bool  { return !hasWord(c.Name, neighbourWords) }
 
+// mayBelong reports whether nothing in their headings suggests that an address is not that of a card.
+func mayBelong(address, card *Column) bool {
+	isNumbered := func(one *Column) bool { return strings.ContainsAny(one.owner, "0123456789") }
+	return isHost(address) == isHost(card) && isOwn(address) == isOwn(card) &&
+		(!isNumbered(address) || !isNumbered(card)) &&
+		(card.owner == "" || !hasWord(address.Name, fabricWords) || hasWord(card.Name, fabricWords)) &&
+		(!hasWord(card.Name, "vm guest") || !hasWord(address.Name, "host hypervisor"))
+}
+
 // ownerOf returns the words of a heading that say whose address or card the column holds, such as bmc.
 func ownerOf(c *Column) string {
 	if strings.HasPrefix(c.Name, columnMark) {
@@ -109,7 +121,8 @@ func ownerOf(c *Column) string {
 // secretPart matches the parts of a normalized heading that suggest a secret, also inside a word.
 var secretPart = regexp.MustCompile(`passw(or[dt]|d)|passphrase|passcode|kennwort|contraseña|motdepasse|` +
 	`wachtwoord|пароль|密码|密碼|パスワード|secret($|key)|token$|(api|private|auth|priv)key|` +
-	`snmpcommunity|(root|admin|user|vnc|bmc|ipmi|ilo|drac)(pw|pass)|(bmc|ipmi|snmp)auth$|^kg$`)
+	`snmpcommunity|(root|admin|user|vnc|bmc|ipmi|ilo|drac)(pw|pass)|(bmc|ipmi|snmp)auth$|^kg$|` +
+	`psk$|roothash|snmpr[ow]$`)
 
 // IsSecret reports whether a heading, or the key of a label, suggests a secret.
 func IsSecret(heading string) bool {
