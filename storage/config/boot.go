@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"port67/internal/feature"
+	"port67/internal/storage/placeholder"
 	"port67/storage/option"
 )
 
@@ -123,18 +124,23 @@ type bootFinder struct {
 
 // text reports whether a text or an option's value has the placeholder node.
 func (f *bootFinder) text(v any) (uses bool) {
-	_ = eachPlaceholder(v, func(name, word, rest string) { // The configuration is valid.
-		uses = uses || name == placeholderNode
-		ours := strings.HasSuffix(word, "http://") || strings.HasSuffix(word, "tftp://")
-		if end := strings.IndexAny(rest, " \t\r\n\"'?#"); end >= 0 {
-			rest = rest[:end]
+	_, _ = placeholder.MapTexts(v, func(text string) (string, error) { // The function never fails.
+		var b bootSettings
+		b.addURLs([]byte(text), true)
+		for _, s := range b.urls {
+			if name := s.files[0]; s.servers[0] == answeringNode && isFileName(name) {
+				f.files = append(f.files, BootFileName(name))
+			}
 		}
-		if name == placeholderNode && ours && strings.HasPrefix(rest, "/") && !strings.ContainsAny(rest, "{$%") &&
-			!strings.HasSuffix(rest, "/") {
-			f.files = append(f.files, BootFileName(rest))
-		}
+		return text, nil
 	})
+	_ = eachPlaceholder(v, func(name, _, _ string) { uses = uses || name == placeholderNode }) // v is valid.
 	return uses
+}
+
+// isFileName reports whether a name is neither that of a folder, nor has a placeholder or a variable.
+func isFileName(name string) bool {
+	return BootFileName(name) != "" && !strings.HasSuffix(name, "/") && !strings.ContainsAny(name, "{$%")
 }
 
 // level reports whether a level or its by-class settings send clients to a node.

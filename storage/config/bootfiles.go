@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"maps"
 	"net/netip"
-	"path"
 	"slices"
 	"strings"
 
@@ -38,8 +38,7 @@ func (c *Compiled) BootFilesAt(isNode func(netip.Addr) bool, records iter.Seq[re
 	c.playBoots(records, add)
 	var files []string
 	for name := range named { //tidy:sorted the result is sorted
-		if file := BootFileName(name); file != "" && !strings.HasSuffix(name, "/") &&
-			!strings.ContainsAny(name, "{$%") && c.Script(file) == nil {
+		if file := BootFileName(name); isFileName(name) && c.Script(file) == nil {
 			files = append(files, file)
 		}
 	}
@@ -58,15 +57,35 @@ func standIn(six bool) netip.Addr {
 type bootPlayer struct {
 	*Compiled
 	add     func(...bootSource)
-	scripts []BootScript // those with a placeholder in the path of a URL that a node could serve
-	roles   map[bootAudience][]bootRole
+	scripts []playedScript
+	named   map[string]bool // the boot files that any setting names
+	// byLabel holds the tests of the classes that depend on a label.
+	byLabel map[string]string
+	casts   map[bootAudience]*bootCast
+}
+
+// playedScript is a script with a placeholder in the path of a URL that a node could serve.
+type playedScript struct {
+	name, urls string
+	// needs lists all its placeholders, and varies those in urls. seen holds the values that these have had.
+	needs, varies []string
+	seen          map[string]bool
 }
 
 // bootAudience identifies the machines that have the same settings before their templates are filled in.
 type bootAudience struct {
-	level  *Effective
-	sub    *CompiledSubnet
-	labels string
+	level   *Effective
+	sub     *CompiledSubnet
+	classes string
+}
+
+// bootCast describes how the machines of an audience boot.
+type bootCast struct {
+	roles []bootRole
+	named map[string]bool // the boot files that their settings name
+	// unnamed is the server of a role whose settings name none. It is nil if another role has a server, because
+	// a client can be in the classes of both.
+	unnamed []string
 }
 
 // bootRole is one way in which a machine can appear, such as its firmware or its loader.
@@ -77,34 +96,27 @@ type bootRole struct {
 
 // playBoots calls add with the sources of a machine in each subnet and pool, and of each reserved machine.
 func (c *Compiled) playBoots(records iter.Seq[reservation.Record], add func(...bootSource)) {
-	p := bootPlayer{Compiled: c, add: add, roles: map[bootAudience][]bootRole{}}
-	for _, s := range c.Config.BootScripts {
-		var b bootSettings
-		if b.addURLs([]byte(s.Text), true); dependsOnMachine(b.urls) {
-			p.scripts = append(p.scripts, s)
-		}
+	p := bootPlayer{
+		Compiled: c, add: add, scripts: playedScripts(c.Config.BootScripts), named: map[string]bool{},
+		byLabel: map[string]string{}, casts: map[bootAudience]*bootCast{},
 	}
-	if p.scripts == nil && !c.Config.anywhere(func(s *Settings) bool {
-		return s.hasTemplate() ||
+	needed := p.scripts != nil
+	for s := range c.Config.everySettings {
+		needed = needed || s.hasTemplate() ||
 			slices.ContainsFunc(s.Options, func(o Option) bool { return o.Code == optionLoaderConfig }) ||
 			slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.Code == optionLoaderConfig })
-	}) {
+		ownBootSettings(s, false).addNames(p.named)
+		ownBootSettings(s, true).addNames(p.named)
+	}
+	if !needed {
 		return
 	}
-	for _, s := range c.bySubnet {
-		p.play(s, nil, nil)
-		for _, pool := range s.Pools {
-			p.play(s, pool, nil)
-		}
-		for _, r := range s.byAddr { //tidy:sorted the result is sorted
-			p.play(s, nil, r)
-		}
-		for _, r := range s.Reserved {
-			if !r.Address.IsValid() {
-				p.play(s, nil, r)
-			}
+	for i := range c.Config.Classes {
+		if k := &c.Config.Classes[i]; strings.Contains(k.Test, labelClass+valueMark) {
+			p.byLabel[k.Name] = k.Test
 		}
 	}
+	p.playFile()
 	if records == nil {
 		return
 	}
@@ -115,76 +127,162 @@ func (c *Compiled) playBoots(records iter.Seq[reservation.Record], add func(...b
 	}
 }
 
-// dependsOnMachine reports whether the name of a file has a placeholder.
-func dependsOnMachine(sources []bootSource) bool {
-	return slices.ContainsFunc(sources, func(s bootSource) bool {
-		return slices.ContainsFunc(s.files, func(name string) bool { return strings.Contains(name, "{{") })
-	})
+// playFile plays the subnets, pools and reservations of the configuration. A global reservation without an
+// address is played in one of the subnets with the same boot settings.
+func (p *bootPlayer) playFile() {
+	seen := map[string]bool{}
+	for _, s := range p.bySubnet {
+		p.play(s, nil, nil)
+		for _, pool := range s.Pools {
+			p.play(s, pool, nil)
+		}
+		for _, r := range s.byAddr { //tidy:sorted the result is sorted
+			p.play(s, nil, r)
+		}
+		others := s.Reserved
+		settings := fmt.Sprint(bootSettingsOf(s.Effective, s.Prefix.Addr().Is6()))
+		if s.Link.global != nil && !seen[settings] {
+			seen[settings] = true
+			//tidy:sorted the result is sorted
+			others = slices.AppendSeq(slices.Clip(others), maps.Values(s.Link.global.byKey))
+		}
+		for _, r := range others {
+			if !r.Address.IsValid() {
+				p.play(s, nil, r)
+			}
+		}
+	}
+}
+
+// addNames adds the names of the boot files in b to a set.
+func (b bootSettings) addNames(to map[string]bool) {
+	for _, s := range append(b.urls, bootSource{files: b.files}) {
+		for _, name := range s.files {
+			to[BootFileName(name)] = true
+		}
+	}
+}
+
+// playedScripts reduces scripts to the parts that decide about their files, because there may be a hundred
+// thousand machines.
+func playedScripts(all []BootScript) (out []playedScript) {
+	placeholdersIn := func(text string) (names []string) {
+		_ = eachPlaceholder(text, func(name, _, _ string) { names = append(names, name) }) // The scripts are valid.
+		return sortedSet(names)
+	}
+	for _, s := range all {
+		urls := strings.Join(slices.DeleteFunc(urlsIn(s.Text), func(word string) bool {
+			var b bootSettings
+			b.addURLs([]byte(word), true)
+			return b.urls == nil || !strings.Contains(b.urls[0].files[0], "{{")
+		}), " ")
+		if urls != "" {
+			needs, varies := placeholdersIn(s.Text), placeholdersIn(urls)
+			out = append(out, playedScript{s.Name, urls, needs, varies, map[string]bool{}})
+		}
+	}
+	return out
+}
+
+// sourcesFor returns the sources that the script gives m, unless an earlier machine had the same.
+func (s *playedScript) sourcesFor(m *Machine) []bootSource {
+	values := ""
+	for _, name := range s.needs {
+		v, err := m.value(name, "", "")
+		if err != nil {
+			return nil
+		} else if slices.Contains(s.varies, name) {
+			values += v + "\n"
+		}
+	}
+	var b bootSettings
+	if !s.seen[values] {
+		text, _ := expand(s.urls, m.value) // All values exist.
+		b.addURLs([]byte(text), true)
+		s.seen[values] = true
+	}
+	return b.urls
 }
 
 // play adds the sources of the machine with the reservation r, or of any machine if r is nil.
 func (p *bootPlayer) play(s *CompiledSubnet, pool *CompiledPool, r *CompiledReservation) {
-	six := s.Prefix.Addr().Is6()
+	six, cast := s.Prefix.Addr().Is6(), p.castOf(s, pool, r)
 	m := Machine{Node: standIn(six), Reservation: r}
 	if r != nil {
 		if m.Address = r.Address; len(r.Hardware) > 0 {
 			m.HType, m.Hardware = htypeEthernet, string(r.Hardware[0])
 		}
-		for _, script := range p.scripts {
-			if text, err := script.For(&m); err == nil && (s.bootServers != nil || p.Config.BootAllSubnets) {
-				var b bootSettings
-				b.addURLs([]byte(text), true)
-				p.add(b.urls...)
-			}
+	}
+	for i := 0; r != nil && (s.bootServers != nil || p.Config.BootAllSubnets) && i < len(p.scripts); i++ {
+		if script := &p.scripts[i]; cast.named[script.name] || !p.named[script.name] { // A loader may ask for it.
+			p.add(script.sourcesFor(&m)...)
 		}
 	}
-	for _, role := range p.rolesOf(s, pool, r) {
-		p.add(playedSources(role.Effective, p.Fill(role.Effective, role.classes, &m, six), six)...)
+	for _, role := range cast.roles {
+		p.add(p.sources(role.Effective, p.Fill(role.Effective, role.classes, &m, six), cast.unnamed, six)...)
 	}
 }
 
-// rolesOf returns the roles in which machines like that of r get further files. Only a message tells the
-// classes of a machine other than its labels, so each of these classes is tried alone.
-func (p *bootPlayer) rolesOf(s *CompiledSubnet, pool *CompiledPool, r *CompiledReservation) []bootRole {
+// castOf returns the cast of machines like that of r. Only a message tells the classes of a machine other
+// than its labels, so each of these classes is tried alone.
+func (p *bootPlayer) castOf(s *CompiledSubnet, pool *CompiledPool, r *CompiledReservation) *bootCast {
 	own, audience := []string{Unknown}, bootAudience{level: s.Effective, sub: s}
+	var possible []string // of the classes in byLabel
 	if r != nil {
 		own, audience.level = p.AppendLabels([]string{Known}, r), r.Effective
+		for class, test := range p.byLabel { //tidy:sorted the result is sorted
+			if slices.ContainsFunc(r.Labels, func(l reservation.Label) bool {
+				return strings.Contains(test, labelClass+valueMark+l.Key+"="+l.Value)
+			}) {
+				possible = append(possible, class)
+			}
+		}
 	} else if pool != nil {
 		audience.level = pool.Effective
 	}
-	audience.labels = strings.Join(own, "\n")
-	roles, known := p.roles[audience]
-	if known {
-		return roles
+	audience.classes = strings.Join(slices.Concat(own, sortedSet(possible)), "\n")
+	if cast := p.casts[audience]; cast != nil {
+		return cast
 	}
+	cast := &bootCast{named: map[string]bool{}, unnamed: []string{answeringNode}}
 	six, seen := s.Prefix.Addr().Is6(), map[string]bool{}
 	for _, class := range append([]string{own[0]}, p.Named...) {
-		if p.IsLabel(class) {
+		if p.IsLabel(class) || p.byLabel[class] != "" && !slices.Contains(possible, class) {
 			continue
 		}
 		classes := append(slices.Clip(own), class)
 		e := p.EffectiveFor(s, pool, r, classes)
-		sources := playedSources(e, p.Fill(e, classes, nil, six), six)
+		asWritten := p.Fill(e, classes, nil, six)
+		b := bootSettingsOf(asWritten, six)
+		if b.addNames(cast.named); b.next != nil {
+			cast.unnamed = nil
+		}
+		sources := p.sources(e, asWritten, nil, six)
 		if words := fmt.Sprint(sources); sources != nil && !seen[words] {
-			roles, seen[words] = append(roles, bootRole{classes, e}), true
+			cast.roles, seen[words] = append(cast.roles, bootRole{classes, e}), true
 		}
 	}
-	p.roles[audience] = roles
-	return roles
+	p.casts[audience] = cast
+	return cast
 }
 
-// playedSources returns the sources of the URLs in filled, of the loader's configuration, and of a boot file
-// that comes from a template. plain has the same settings without their templates.
-func playedSources(plain, filled *Effective, six bool) (out []bootSource) {
+// sources returns the sources of the URLs in filled, of the loader's configuration, and of a boot file that
+// comes from a template. plain has the same settings without their templates.
+func (p *bootPlayer) sources(plain, filled *Effective, unnamed []string, six bool) (out []bootSource) {
 	b := bootSettingsOf(filled, six)
 	servers := b.servers()
-	if servers == nil && b.files != nil { // The client asks the DHCP server.
-		servers = []string{answeringNode}
+	if servers == nil && b.files != nil {
+		servers = unnamed
+	}
+	for _, o := range filled.Options { // A template that names a node in a URL names a file, in any option.
+		if was, _ := plain.Option(o.Code); o.Space == "" && string(was) != string(o.Data) {
+			b.addURLs(o.Data, true)
+		}
 	}
 	if out = b.urls; !slices.Equal(bootSettingsOf(plain, six).files, b.files) {
 		out = append(out, bootSource{servers, b.files})
 	}
-	name := loaderConfig(filled)
+	name := p.loaderConfig(filled)
 	if six || name == "" {
 		return out
 	}
@@ -198,18 +296,26 @@ func playedSources(plain, filled *Effective, six bool) (out []bootSource) {
 	return append(append(out, loader.urls...), bootSource{servers, loader.files})
 }
 
-// loaderConfig returns the name or URL under which PXELINUX or U-Boot fetches its configuration, if option 209
-// names it. Other loaders ignore that option. A relative name begins at the prefix in option 210, or else in
-// the folder of the boot file. PXELINUX writes an absolute name as HOST::NAME, in which HOST may be empty.
-func loaderConfig(e *Effective) string {
-	text := func(code uint8) string { data, _ := e.Option(code); return strings.TrimRight(string(data), "\x00") }
-	folder, loader := path.Split(cmp.Or(text(optionBootFile), e.BootFile))
-	switch name := text(optionLoaderConfig); {
-	case name == "" || loader != "" && !strings.Contains(strings.ToLower(loader), "linux"):
+// loaderConfig returns the name or URL of the configuration that option 209 names, or "" if the boot file
+// does not show that the loader is PXELINUX or U-Boot. A relative name begins in the folder of the boot file.
+// PXELINUX prefers the prefix in option 210, and writes an absolute name as HOST::NAME, in which HOST may be
+// empty. U-Boot needs no boot file, but neither do other clients of a site that has boot files.
+func (p *bootPlayer) loaderConfig(e *Effective) string {
+	text := func(code uint8) string {
+		data, _ := e.Option(code)
+		return strings.TrimRight(string(data), "\x00")
+	}
+	name, file := text(optionLoaderConfig), cmp.Or(text(optionBootFile), e.BootFile)
+	folder := file[:strings.LastIndexAny(file, `/\`)+1]
+	switch loader := strings.ToLower(file[len(folder):]); {
+	case name == "":
+		return ""
+	case loader == "" && (folder != "" || len(p.named) == 0):
+		return folder + name
+	case !strings.Contains(loader, "pxelinux") && !strings.Contains(loader, "syslinux"):
 		return ""
 	case strings.Contains(name, "::") || strings.Contains(name, "://"):
 		return name
-	default:
-		return cmp.Or(text(optionLoaderPrefix), folder) + name
 	}
+	return cmp.Or(text(optionLoaderPrefix), folder) + name
 }

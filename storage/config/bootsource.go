@@ -55,13 +55,29 @@ type bootSettings struct {
 	urls  []bootSource // those of these URLs that name a boot file
 }
 
+// urlsIn returns the words of a text that contain a URL, without their queries. It skips comment lines.
+func urlsIn(text string) (words []string) {
+	ends := func(r rune) bool { return r <= ' ' || strings.ContainsRune("\"'`?#;|&()<>", r) }
+	for line := range strings.Lines(text) {
+		if !strings.Contains(line, "://") || strings.HasPrefix(strings.TrimSpace(line), "#") {
+			continue
+		}
+		line = strings.ReplaceAll(strings.ReplaceAll(line, "{{ ", "{{"), " }}", "}}")
+		for word := range strings.FieldsFuncSeq(line, ends) {
+			if strings.Contains(word, "://") {
+				words = append(words, word)
+			}
+		}
+	}
+	return words
+}
+
 // addURLs adds the URLs in text to b. isFile is true if the text names boot files.
 func (b *bootSettings) addURLs(text []byte, isFile bool) {
 	if !bytes.Contains(text, []byte("://")) {
 		return
 	}
-	ends := func(r rune) bool { return r <= ' ' || strings.ContainsRune(`"'?#;`, r) }
-	for word := range strings.FieldsFuncSeq(string(text), ends) {
+	for _, word := range urlsIn(string(text)) {
 		scheme, rest, _ := strings.Cut(word, "://")
 		host, path, _ := strings.Cut(rest, "/")
 		port := ""
@@ -147,8 +163,8 @@ type bootExceptions struct {
 	outerServers, outerFiles []string
 }
 
-// addException adds s to x.
-func (c *Compiled) addException(x *bootExceptions, s *Settings, six bool) {
+// ownBootSettings is bootSettingsOf for what s says without inheriting.
+func ownBootSettings(s *Settings, six bool) bootSettings {
 	e := &Effective{ // It is cheaper than under, and there may be a hundred thousand reservations.
 		NextServer: s.NextServer, NextNode: s.NextNode, ServerName: s.ServerName, BootFile: s.BootFile,
 		Options: s.Options, guarded: guardedUnder(nil, s), BOOTP: EffectiveBOOTP{Files: s.BOOTP.Files},
@@ -156,7 +172,12 @@ func (c *Compiled) addException(x *bootExceptions, s *Settings, six bool) {
 	if six && len(s.Options6)+len(s.Guarded6) > 0 {
 		e.Options6 = defaultSettings().under(s).Options6
 	}
-	b := bootSettingsOf(e, six)
+	return bootSettingsOf(e, six)
+}
+
+// addException adds s to x.
+func (c *Compiled) addException(x *bootExceptions, s *Settings, six bool) {
+	b := ownBootSettings(s, six)
 	c.bootSources = append(c.bootSources, b.urls...)
 	x.servers = append(x.servers, slices.Concat(b.next, b.named, b.hosts)...)
 	x.redirects = x.redirects || b.next != nil

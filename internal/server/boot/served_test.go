@@ -125,6 +125,23 @@ func TestBootFilesAt_NamesTheFilesOfEachMachine(t *testing.T) {
 		{"next-server: 10.67.0.9\n" + file + `pxelinux.0, 209: lab}`, "", ""},
 		{file + `"http://10.67.0.2:6780/d/lpxelinux.0", 209: lab}`, "", "d/lab,d/lpxelinux.0"},
 		{"options: {209: lab}", "", ""},
+		{node + "options: {209: lab, 210: ignored/}", "", "lab"},
+		{node + file + `arm/, 209: lab, 210: x86/}`, "", "arm,arm/lab"},
+		{node + file + `[{value: d/pxelinux.0, classes: [pxe-bios]}], 209: lab}`, "", "d/lab,d/pxelinux.0"},
+		{node + file + `'d\pxelinux.0', 209: lab}`, "", "d/lab,d/pxelinux.0"},
+		{node + file + `almalinux-shim.efi, 209: lab}`, "", "almalinux-shim.efi"},
+		{file + "pxelinux.0, 209: lab}\nby-class: [{classes: [pxe-bios], next-server: 10.67.0.9}]", "", ""},
+		{`options: {114: {template: "http://{{node}}/{{label.os}}.bin", classes: [pxe]}}`, "", "x 1.bin,y.bin"},
+		{node + `boot-scripts: {s: "# http://{{node}}/old\nx=$(curl http://{{node}}/e); curl http://{{node}}/f|sh"}`, "", "e,f"},
+		{node + file + `{template: "{{hostname}}"}}` + "\nreservations: [{hardware: \"02:67:00:00:00:01\", hostname: d}]", "",
+			"a,b,c,d"},
+		{file + `{template: "http://{{ node }}/{{ hostname }}"}}`, "", "a,b,c"},
+		{node + `boot-scripts: {s: "# http://{{node}}/{{hostname}}\nchain http://{{node}}/{{hostname}}.k {{label.os}}"}`, "",
+			"a.k,c.k"},
+		{node + file + `[{value: s, classes: ["label:os=y"]}, {value: ipxe.efi}]}` +
+			"\nboot-scripts: {s: 'chain http://{{node}}/{{hostname}}'}", "", "c,ipxe.efi"},
+		{node + file + `{template: "{{hostname}}", classes: [k]}}` +
+			"\nclasses: [{name: k, test: \"member('label:os=y') && member('pxe-bios')\"}]", "", "c"},
 		{node + file + `{template: "{{hostname}}", classes: [not-pxe]}}` +
 			"\nreservations: [{hardware: \"02:67:00:00:00:01\", address: 10.67.0.5, hostname: d}]", "", "a,b,c,d"},
 	} {

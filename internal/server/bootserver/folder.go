@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -69,7 +70,7 @@ func (s *Server) findTrouble() (trouble, remedy string) {
 		return "the configuration sends machines to this node for their boot files, but the node serves none",
 			"set boot.folder in the node file, and restart the node"
 	}
-	return s.lacking(s.withoutScripts(c, c.BootFiles))
+	return s.lacking(s.filesAmong(c, c.BootFiles))
 }
 
 // config returns the configuration. It returns nil if there is none, and on a witness, which serves no files.
@@ -80,10 +81,15 @@ func (s *Server) config() (c *config.Compiled) {
 	return c
 }
 
-// withoutScripts returns the names that mean no script.
-func (s *Server) withoutScripts(c *config.Compiled, names []string) []string {
+// filesAmong returns the names that mean neither a script nor a folder. A script may name the folder of its
+// files, and so may the boot file of U-Boot.
+func (s *Server) filesAmong(c *config.Compiled, names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return c.Script(boot.ScriptName(c, s.opt.Folder, name)) != nil
+		if c.Script(boot.ScriptName(c, s.opt.Folder, name)) != nil {
+			return true
+		}
+		info, err := os.Stat(s.opt.Folder + path.Clean("/"+name))
+		return s.opt.Folder != "" && err == nil && info.IsDir()
 	})
 }
 
@@ -132,7 +138,7 @@ func (s *Server) wanted() (all, alarming []string) {
 	var book *reservation.Book
 	s.opt.Read(func(v storage.View) { book = v.Reservations().Copy() })
 	own, _ := net.InterfaceAddrs() // After an error, only the service addresses count.
-	return s.withoutScripts(c, c.BootFilesAt(func(a netip.Addr) bool {
+	return s.filesAmong(c, c.BootFilesAt(func(a netip.Addr) bool {
 		return c.IsSharedIdentifier(a) || slices.ContainsFunc(own, func(o net.Addr) bool {
 			n, ok := o.(*net.IPNet)
 			return ok && n.IP.Equal(a.AsSlice())
@@ -195,7 +201,9 @@ func (s *Server) surveyed(wait time.Duration) *adminv1.BootFolder {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	// A survey that has listed the folder and still reads files has found changes, so older results are wrong.
-	if last := f.finished; last != nil && time.Since(last.began) < recent && !v.listed.Load() {
+	// So are those for another configuration.
+	if last, conf := f.finished, v.conf.Load(); last != nil && time.Since(last.began) < recent &&
+		!v.listed.Load() && (conf == nil || conf == last.conf.Load()) {
 		v = last
 	}
 	out := proto.CloneOf(v.result.Load())

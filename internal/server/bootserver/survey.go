@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"path"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/config"
 )
 
 const (
@@ -44,6 +46,7 @@ type survey struct {
 	done   chan struct{}
 	result atomic.Pointer[adminv1.BootFolder] // what is known so far
 	listed atomic.Bool                        // result has all refusals
+	conf   atomic.Pointer[config.Compiled]    // nil until it is read
 
 	secret  inodes
 	known   map[version]string // the digests of the previous survey, and in the end those of this survey
@@ -76,6 +79,15 @@ func newSurvey(s *Server, previous *survey) *survey {
 }
 
 func (v *survey) run() {
+	defer func() {
+		if cause := recover(); cause != nil { // The check must not stop DHCP.
+			v.opt.Log.Error("the boot files cannot be checked", "cause", cause, "stack", string(debug.Stack()))
+			v.result.Store(&adminv1.BootFolder{
+				Truncated: true, Unfinished: "a fault of Port67 has stopped the check: report it with the node's log",
+			})
+		}
+	}()
+	v.conf.Store(v.config())
 	v.check()
 	wanted, alarming := v.wanted()
 	for named := 0; len(wanted) > 0; wanted = wanted[1:] {
@@ -195,7 +207,7 @@ func (v *survey) refuse(name string, err error) {
 	v.add(&v.out.Refused, name, w.reason, w.remedy)
 }
 
-const limitRemedy = "; if a template names files for machines that need none, limit it to a label"
+const limitRemedy = "; if a template or script names files for machines that need none, use a label in it"
 
 const hiddenFolders = "under systemd, the node cannot see /home, /root, /tmp and /var/tmp"
 

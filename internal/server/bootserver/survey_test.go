@@ -15,6 +15,7 @@ import (
 
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/reservation"
 	"port67/storage/storagetest"
 )
 
@@ -101,4 +102,60 @@ func TestFolder_NamesTheFilesOfANodeWithoutAFolder(t *testing.T) {
 	if got := s.Folder().GetLacking(); len(got) != 1 || !slices.Equal(got[0].GetFiles(), []string{"pxelinux.0"}) {
 		t.Errorf("got %v, want pxelinux.0", got)
 	}
+}
+
+func TestSurvey_SurvivesAPanic(t *testing.T) {
+	s := over(t.TempDir())
+	s.opt.Read = func(func(storage.View)) { panic("planted") }
+	if got := s.surveyed(time.Minute); !strings.Contains(got.GetUnfinished(), "a fault of Port67") {
+		t.Errorf("got %v", got)
+	}
+}
+
+// A script names the folder of each reservation's files, and one of these folders is missing.
+func TestSurvey_NamesTheFilesOfReservations(t *testing.T) {
+	dir := publicDir(t)
+	put(t, dir+"/a/linux", 0o644)
+	a, s := storagetest.New(), over(dir)
+	conf := &config.Config{
+		Subnets:     []config.Subnet{{Prefix: netip.MustParsePrefix("10.67.0.0/24")}},
+		BootScripts: []config.BootScript{{Name: "s", Text: "set base http://{{node}}/{{hostname}}\n"}},
+	}
+	conf.NextNode = true
+	var add storage.ChangeReservations
+	for i, name := range []string{"a", "b"} {
+		add.Changes = append(add.Changes, storage.ReservationChange{Record: reservation.Record{
+			Subnet: conf.Subnets[0].Prefix, Address: netip.AddrFrom4([4]byte{10, 67, 0, 21 + byte(i)}),
+			Hardware: [][]byte{{2, 0x67, 0, 0, 0, byte(i)}}, Hostname: name,
+		}})
+	}
+	must(t, errors.Join(a.Found("c", storagetest.Member("n1", "10.67.0.2")), a.Must(storage.SetConfig{Config: conf}),
+		a.Must(add)))
+	s.opt.Read = func(f func(storage.View)) { f(storage.ViewOf(a.State)) }
+	if got := s.surveyed(time.Minute).GetLacking(); len(got) != 1 || !slices.Equal(got[0].GetFiles(), []string{"b"}) {
+		t.Errorf("got %v, want b", got)
+	}
+}
+
+func TestSurvey_ForgetsTheResultForAnotherConfiguration(t *testing.T) {
+	a, s, reads, hangs := storagetest.New(), over(publicDir(t)), make(chan struct{}), make(chan struct{})
+	must(t, a.Found("c", storagetest.Member("n1", "10.67.0.2")))
+	s.opt.Read = func(f func(storage.View)) { f(storage.ViewOf(a.State)) }
+	s.surveyed(time.Minute)
+	must(t, a.Must(storage.SetConfig{Config: &config.Config{}}))
+	s.opt.Read = func(f func(storage.View)) {
+		select {
+		case reads <- struct{}{}:
+		case <-hangs:
+		}
+		f(storage.ViewOf(a.State))
+	}
+	s.surveyed(0)
+	<-reads
+	<-reads // The survey has its configuration, and will hang at its next read.
+	if got := s.surveyed(0); got.GetUnfinished() == "" {
+		t.Errorf("got %v, want no result yet", got)
+	}
+	close(hangs)
+	s.surveyed(time.Minute)
 }

@@ -80,7 +80,7 @@ var table = []row{
 	{"internal/harmless", pure, nil, nil, ""},
 	{"internal/server/boot", pure, []string{"internal/storage/placeholder", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
 	{
-		"internal/server/bootserver", shell, []string{"internal/beat", "internal/server/boot", "internal/server/ports", "internal/server/tftp", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease"},
+		"internal/server/bootserver", shell, []string{"internal/beat", "internal/server/boot", "internal/server/ports", "internal/server/tftp", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease", "storage/reservation"},
 		[]string{"golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "TFTP and HTTP for boot files",
 	},
 	{"internal/server/ports", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "options of sockets"},

@@ -17,15 +17,17 @@ type Host struct {
 
 // ReadHosts returns the hosts of a lease file that have a hardware address and were not deleted.
 func ReadHosts(name string, from io.Reader) ([]Host, error) {
-	hosts := make(map[string]Host)
+	hosts, declared := make(map[string]Host), make(map[string]bool)
 	err := eachRecord(name, from, func(r record) {
 		if r.err != nil || r.key() != "host" {
 			return
 		}
-		_, known := hosts[r.word(1).text] // dhcpd ignores a second declaration.
+		known := declared[r.word(1).text] // dhcpd ignores a second declaration.
+		declared[r.word(1).text] = true
 		for _, k := range r.block {
 			if k.key() == "deleted" {
 				delete(hosts, r.word(1).text)
+				delete(declared, r.word(1).text)
 				return
 			}
 			if octets, err := octetsIn(k.word(2)); err == nil && k.key() == "hardware" && !known {
