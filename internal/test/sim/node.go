@@ -105,12 +105,14 @@ func (n *node) whenAwake(life int, do func()) {
 
 // send calls do at another node, if the message arrives and that node is running.
 func (n *node) send(to *node, do func()) {
-	life, in := n.life, n.c.restores
+	life, in, claim := n.life, n.c.restores, n.claim
 	n.c.net.pass(n.index, to.index, func() {
 		// A message may arrive after its sender has crashed, but a restored cluster does not accept it.
 		if (n.life == life || n.c.w.oneIn(2)) && n.c.restores == in {
 			to.whenAwake(to.life, func() {
-				if to.meets(n) {
+				// The sender holds a call back until its claim is accepted, so an older disk cannot release the call.
+				withheld := claim.names(to) && n.claim != claim && !slices.Contains(to.agreed, claim)
+				if (n.life == life || !withheld) && to.meets(n) {
 					do()
 				}
 			})
@@ -347,7 +349,7 @@ func (n *node) dispatch(deliver func()) error {
 	if n.c.w.oneIn(50) {
 		n.c.w.sleep(n.c.w.between(0, 200*time.Millisecond))
 	}
-	if n.c.w.oneIn(200) {
+	if n.c.w.oneIn(200) && !n.c.faults.over {
 		return errors.New("no buffer space available")
 	}
 	n.c.net.pass(n.index, outside, deliver)
