@@ -264,6 +264,19 @@ func TestWaits_EachPoolByItsOwnLeases(t *testing.T) {
 	w.want(Exhausted, Offer{Client: client(7), Link: "10.68.0.0/24"})
 }
 
+// TestWaits_P1_ALeaseThatLeftItsPool: the pool has given a long lease for an address that is excluded by now.
+func TestWaits_P1_ALeaseThatLeftItsPool(t *testing.T) {
+	old, asks := newWorld(t, office(campus)), selecting(4, "10.67.0.30")
+	asks.AskedLease = 5 * hour
+	old.must(asks)
+	old.must(SetConfig{Expected: 1, Config: office(campus, func(c *config.Config) {
+		c.Subnets[0].Exclude = []config.AddrRange{span("10.67.0.30", "10.67.0.30")}
+	})})
+	if got := revived(t, old.snapshot()).closedFor()["10.67.0.30"]; got != 10 {
+		t.Errorf("closed for %d hours, want 10", got)
+	}
+}
+
 // TestWaits_P1_WhatTheConfigurationGives: the first client of a class, or with a reservation, may have come after the
 // backup.
 func TestWaits_P1_WhatTheConfigurationGives(t *testing.T) {

@@ -142,7 +142,13 @@ func (s *State) longestTold(c *config.Compiled,
 			continue
 		}
 		ofSubnet[sub] = max(ofSubnet[sub], l.Told)
-		if pool, ok := sub.PoolOf(l.Addr); ok {
+		pool, _ := sub.PoolOf(l.Addr)
+		for i := 0; pool == nil && i < len(sub.Pools); i++ { // The address may have been excluded since.
+			if sub.Pools[i].Range.Contains(l.Addr) {
+				pool = sub.Pools[i]
+			}
+		}
+		if pool != nil {
 			ofPool[pool] = max(ofPool[pool], l.Told)
 		}
 	}

@@ -227,10 +227,12 @@ func (j *judge) covered(r *restore, v storage.View, l *lease.Lease) time.Duratio
 		}
 	})
 	var remembered, longest lease.Seconds
+	reserved := slices.Collect(maps.Keys(reservedUnits(v)))
 	for _, pool := range v.Config().AllPools() {
 		for o := range v.Leases(netip.Addr{}) {
 			if pool.Range.Contains(l.Addr) && pool.Range.Contains(o.Addr) && o.Status == lease.Bound && !o.BOOTP &&
-				j.reserves[unitOf(&o)] == "" {
+				j.reserves[unitOf(&o)] == "" &&
+				!slices.ContainsFunc(reserved, func(p netip.Prefix) bool { return p.Addr() == o.Addr }) {
 				remembered = max(remembered, o.Told)
 			}
 		}
