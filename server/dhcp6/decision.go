@@ -60,6 +60,7 @@ type Answer struct {
 	from     int               // index of its first command in the Command
 	creates  bool              // the last command finds an address, whatever the client has
 	known    bool              // the IA has a lease on the link in this node's state; renewals only
+	unnamed  bool              // the IA names no lease, so named has those of this node's state; renewals only
 	released bool              // in this node's state, the client has already released all that the IA names
 }
 

@@ -86,14 +86,14 @@ func (c *chooser) name(a *Answer) (known bool) {
 			a.named = append(a.named, l)
 		}
 	}
-	names := len(a.named) > 0
+	a.unnamed = len(a.named) == 0
 	for _, l := range c.view.Held(a.Key) {
 		here := c.link.Contains(l.Addr) || c.view.Level() >= clientLevel && !c.elsewhere(l.Addr)
 		if l.FreeFrom() <= c.view.Clock() || !here || l.Restored == lease.Uncertain {
 			continue
 		}
 		known = true
-		if !names && l.Status == lease.Bound && len(a.named) < namedMost {
+		if a.unnamed && l.Status == lease.Bound && len(a.named) < namedMost {
 			a.named = append(a.named, Lease{Addr: l.Addr, Bits: l.Bits})
 		}
 	}
@@ -109,6 +109,13 @@ func (a *Answer) names(l Lease) bool {
 // to answer at once. If not, they are the fallback for when the cluster is unavailable (HA-012).
 func (c *chooser) renewal(a *Answer) (enough bool) {
 	if !c.self.Anchored || c.Config.Config.Renewals == config.RenewalsCommitted {
+		return false
+	}
+	// An IA that does not name a lease may have released it, so it asks like a client that boots.
+	if a.unnamed && slices.ContainsFunc(a.named, func(l Lease) bool {
+		held, _ := c.view.Lease(l.Addr)
+		return c.view.Revocable(&held)
+	}) {
 		return false
 	}
 	enough = len(a.named) > 0
