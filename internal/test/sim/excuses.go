@@ -130,6 +130,11 @@ func (j *judge) noteVersion(index int, old, l *lease.Lease) {
 	if old.CHAddr != l.CHAddr && old.Reusable > v.Clock() && l.Addr.Is4() && j.sameClient(old, l) {
 		j.join(l, old.CHAddr, l.CHAddr)
 	}
+	for _, c := range j.claims[l.Addr] { // The settings may separate the cards before the ACK is sent.
+		if card := c.d.shown(); card != l.CHAddr && listed(v, l.Addr, card, l.CHAddr) {
+			j.join(l, card, l.CHAddr)
+		}
+	}
 }
 
 // versionAt returns the lease of a after the first known entries of the log.

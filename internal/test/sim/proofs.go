@@ -63,7 +63,8 @@ func contests(c storage.Command, l *lease.Lease, own bool) bool {
 	case storage.Batch:
 		return slices.ContainsFunc(c.Commands, func(c storage.Command) bool { return contests(c, l, own) })
 	case storage.Bind:
-		return names(c.Addr, c.Bits) && (own || c.Client.Key != l.Client)
+		mine := c.Client.Key == l.Client // A client that binds another address gives up this one.
+		return mine && own || !mine && names(c.Addr, c.Bits)
 	case storage.Extend:
 		return names(c.Addr, c.Bits) && (own || c.Key != l.Client)
 	case storage.TakeLease:
