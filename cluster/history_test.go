@@ -42,7 +42,9 @@ func TestHistory_OfEveryNode(t *testing.T) {
 	t.Parallel()
 	first := foundWith(t, Options{HistoryMax: 1 << 20})
 	c := bind(1)
-	begun := time.Now().Unix()
+	// Until a node knows the cluster time, it estimates the times of events.
+	eventually(t, "the cluster time", func() bool { _, known := first.clusterClock.UpperBound(); return known })
+	begun := time.Now().Unix() - 1 // The age of an entry is a difference of whole seconds.
 	first.mustPropose(c)
 	if err := first.raft.Snapshot().Error(); err != nil {
 		t.Fatal(err)
@@ -50,7 +52,7 @@ func TestHistory_OfEveryNode(t *testing.T) {
 	first.mustPropose(storage.Release{Addr: c.Addr, Key: c.Client.Key})
 	live := first.past(c)
 	for _, e := range live {
-		if e.Wall < begun || e.Wall > time.Now().Unix() {
+		if e.Reckoned || e.Wall < begun || e.Wall > time.Now().Unix() {
 			t.Errorf("event %+v: want the time at which it happened, since %d", e, begun)
 		}
 	}
