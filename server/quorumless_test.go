@@ -88,16 +88,13 @@ func TestServe6_HA_012_RenewalWithoutQuorum(t *testing.T) {
 
 // An IA that names no lease may have released it. With early-reuse, another client may then have that lease.
 func TestServe6_P1_AnEmptyIAGetsNoRevocableLeaseWithoutTheLog(t *testing.T) {
-	for reuse, want := range map[string]int{"off": 1, "on": 0} {
+	for reuse, want := range map[string]int{"off": 2, "on": 1} {
 		s := newSite6(t, strings.Replace(floor6, "    pools:", "    early-reuse: "+reuse+"\n    pools:", 1))
-		_, server := s.bind(1, pd(1))
+		had, server := s.bind(1, na(1), pd(1))
 		s.loseQuorum()
-		var got []string
-		if r := s.say(message(dhcpv6.MessageTypeRenew, 1, server, pd(1))); r != nil {
-			got, _ = gets(r)
-		}
+		got, _ := gets(s.say(message(dhcpv6.MessageTypeRenew, 1, server, na(1, had[0]), pd(1))))
 		if len(got) != want {
-			t.Errorf("early-reuse: %s: got %v (%v), want %d prefixes", reuse, got, s.ended, want)
+			t.Errorf("early-reuse: %s: got %v (%v), want %d leases", reuse, got, s.ended, want)
 		}
 	}
 }

@@ -111,18 +111,16 @@ func (c *chooser) renewal(a *Answer) (enough bool) {
 	if !c.self.Anchored || c.Config.Config.Renewals == config.RenewalsCommitted {
 		return false
 	}
-	// An IA that does not name a lease may have released it, so it asks like a client that boots.
-	if a.unnamed && slices.ContainsFunc(a.named, func(l Lease) bool {
-		held, _ := c.view.Lease(l.Addr)
-		return c.view.Revocable(&held)
-	}) {
-		return false
-	}
 	enough = len(a.named) > 0
 	client := c.client(a.Key)
 	for _, l := range a.named {
 		told, extend, ok, remaining := c.view.Renewal(l.Addr, l.Bits, &client, 0, c.self.Upper)
 		ok = ok && c.link.Contains(l.Addr)
+		if a.unnamed { // The IA may have released the lease, so it asks like a client that boots.
+			if held, _ := c.view.Lease(l.Addr); c.view.Revocable(&held) {
+				ok, remaining = false, 0
+			}
+		}
 		r := storage.Result{Told: told, Lease: lease.Lease{Addr: l.Addr, Bits: l.Bits}}
 		if !ok {
 			enough, r.Told = false, remaining
