@@ -419,6 +419,9 @@ func (j *judge) refusal(index int, c *storage.Bind, r *storage.Result) {
 	if c.Mode == storage.Rapid && (c.Client.Key.IsIA() || r.Refusal == storage.OverLimit) {
 		return // The address is only a hint, and a DISCOVER gets no NAK. In DHCPv6, the reply is checked instead.
 	}
+	if c.Mode == storage.BOOTP && r.Refusal == storage.OverLimit {
+		return // BOOTP has no NAK.
+	}
 	v := storage.ViewOf(j.truth)
 	l, ok := v.Lease(c.Addr)
 	if ok && l.Client == c.Client.Key && l.CHAddr == c.Client.CHAddr && l.FreeFrom() > v.Clock() &&

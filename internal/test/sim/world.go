@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
+	"runtime/debug"
 	"strings"
 	"time"
 	"unicode"
@@ -134,7 +135,7 @@ func (w *world) begin(x *exchange, awake func(do func()), f func()) *task {
 func (r *routine) run(yield func(struct{}) bool) {
 	defer func() {
 		if cause := recover(); cause != nil && cause != any(killSignal{}) {
-			panic(cause)
+			panic(fmt.Sprintf("%v\n%s", cause, debug.Stack())) // iter.Pull drops the stack of the routine.
 		}
 	}()
 	r.yield = yield
