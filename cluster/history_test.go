@@ -167,6 +167,9 @@ func TestChanges_OfEveryNode(t *testing.T) {
 	first := foundWith(t, Options{})
 	second := first.grow("n2")
 	for _, m := range []*member{first, second} {
+		if err := m.Barrier(patient(t)); err != nil { // The second node may not have applied the first change.
+			t.Fatal(err)
+		}
 		next := m.Changes().Follow()
 		c := bind(1)
 		first.mustPropose(c)

@@ -235,10 +235,11 @@ func (a *Active4) end(o outcome.Outcome) {
 
 const (
 	// scanPages is the maximum number of pages per call of scanLeases. After a complete scan, the next one
-	// waits for scanRest or for scanShare times the duration of the scan, whichever is longer.
-	scanPages = 64
-	scanRest  = time.Second
-	scanShare = 20
+	// waits for scanShare times the duration of the scan, but at least for scanRest. It waits at most for
+	// scanRestMax, because the process may have been paused during the scan.
+	scanPages             = 64
+	scanRest, scanRestMax = time.Second, time.Minute
+	scanShare             = 20
 )
 
 // leaseScan is the progress of the scan for leases that change only because time passes. All active queries
@@ -290,7 +291,8 @@ func (s *Server) scanLeases(at leasequery.Moment) (more bool) {
 		s.changes.Note(addrs)
 		if !l.from.IsValid() {
 			now = s.clock.Now()
-			l.after, l.upTo, l.notUntil = l.upTo, 0, now.Add(max(scanRest, scanShare*now.Sub(l.began)))
+			rest := min(max(scanRest, scanShare*now.Sub(l.began)), scanRestMax)
+			l.after, l.upTo, l.notUntil = l.upTo, 0, now.Add(rest)
 			return false
 		}
 	}

@@ -134,6 +134,13 @@ func TestListener_ActiveTellsWhatTheClockChanges(t *testing.T) {
 	r.later.Add(60)
 	wantMessages(t, conn, 7, messageSummary{status, 6, ""})
 	r.later.Store(int64(l.FreeFrom() - lease.Genesis))
+	go func() { // The clock may have jumped during a scan. The rest after that scan ends only if time goes on.
+		for range time.Tick(100 * time.Millisecond) {
+			if r.later.Add(60); t.Context().Err() != nil {
+				return
+			}
+		}
+	}()
 	wantAfterQuiet(t, conn, messageSummary{dhcp4.LeaseUnassigned, 0, a}) // Its grace period has ended too.
 }
 
