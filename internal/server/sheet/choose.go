@@ -384,7 +384,7 @@ func (c *chooser) label(one *Column) {
 		!slices.ContainsFunc(c.columns, func(o Column) bool { return o.Label == fit[0] }) && !isStored(one.Label) {
 		one.Label = fit[0]
 	}
-	if !one.named && !slices.Contains(c.opt.Used, one.Label) && IsSecret(one.Label) {
+	if one.unasked = !one.named && !slices.Contains(c.opt.Used, one.Label); one.unasked && IsSecret(one.Label) {
 		*one = one.as(fieldNobody)
 		one.secret = true
 	}

@@ -44,6 +44,7 @@ func TestRead_NeverGuesses(t *testing.T) {
 		{"ip,nic1_mac,nic2_mac\nA1,M1,M2\n", "hardware=nic1_mac --column hardware=nic2_mac", "2 A1 M1+M2\n"},
 		{"ip,idrac_mac,pxe_mac\nA1,M1,M2\n", "address=ip --column hardware=pxe_mac", "2 A1 M2 labels=map[idrac_mac:M1]\n"},
 		{"ipmi_ip,mac\nA1,M1\n", "if so, name the columns with --column address=ipmi_ip", "2 A1 M1\n"},
+		{"lom_ip,mac\nA1,M1\n", "unclear whether", "2 A1 M1\n"},
 		{"BMCIP,MAC\nA1,M1\n", "unclear whether", "2 A1 M1\n"},
 		{"eth1_ip,eth0_mac\nA1,M1\n", "unclear whether", "2 A1 M1\n"},
 		{"mac,ip_old\nM1,A1\n", "if not, name it as label=ip_old", "2 A1 M1\n"},
@@ -97,6 +98,7 @@ func TestRead_OneMeaning(t *testing.T) {
 		"mac,subnet,ip_old\nM1,x,A1\n":                         "2 subnet=x M1 labels=map[ip_old:A1]\n",
 		"ip,circuit_id,mac_last_seen\nA1,text:a,M1\n":          "2 A1 labels=map[mac_last_seen:M1]\n",
 		"Hardware,IP,MAC\nDell R640,A1,M1\n":                   "2 A1 M1 labels=map[Hardware:Dell R640]\n",
+		"ip,lom_mac\nA1,M1\n":                                  "2 A1 M1\n",
 		"Server IP,MAC\nA1,M1\n":                               "2 A1 M1\n",
 		"name,ip,mac\nheader-1,A1,M1\n":                        "2 A1 M1 name=header-1\n",
 		"ip,mac,device,name\nA1,M1,a,b\n":                      "2 A1 M1 name=a labels=map[name:b]\n",
@@ -146,6 +148,20 @@ func TestRead_CountsWhatIsNotReadAsItStands(t *testing.T) {
 		"1 row has control characters, which are replaced: row 5"
 	if err != nil || strings.Join(got.Remarks, "\n") != want {
 		t.Errorf("got %v, %v, want\n%s", got, err, want)
+	}
+}
+
+func TestRead_PasswordInURL(t *testing.T) {
+	const file = "ip,mac,bmc_url\nA1,M1,ipmi://root:p@ss@bmc1:623/x\nA2,M2,https://bmc2:8443/a@b\n" +
+		"A3,M3,https://example.org:8443?to=ops@example.org\n"
+	const want = "2 A1 M1 labels=map[bmc_url:ipmi://root@bmc1:623/x]\n3 A2 M2 labels=map[bmc_url:https://bmc2:8443/a@b]\n" +
+		"4 A3 M3 labels=map[bmc_url:https://example.org:8443?to=ops@example.org]\n"
+	got, err := readNamed(t, file)
+	if err != nil || words(got) != short(want) || len(got.Remarks) != 1 || !strings.Contains(got.Remarks[0], "password") {
+		t.Fatalf("got %s%q, %v, want\n%swith a remark", words(got), got.Remarks, err, want)
+	}
+	if got, err = readNamed(t, file, "label=bmc_url"); err != nil || !strings.Contains(words(got), "root:p@ss@") {
+		t.Errorf("with the column named: got %s, %v, want the whole URL", words(got), err)
 	}
 }
 

@@ -103,6 +103,7 @@ type Column struct {
 	// Printer IP, so it counts only if no heading is exact.
 	fits    string
 	exact   bool
+	unasked bool   // the column is a label that neither the operator nor the configuration names
 	secret  bool   // the column is left out because of its heading
 	owner   string // the result of ownerOf, if the column fits an address or a card
 	byCells bool   // the column fits an address only because of its cells

@@ -93,12 +93,14 @@ func isController(c *Column) bool {
 func isHost(c *Column) bool { return !isController(c) }
 func isOwn(c *Column) bool  { return !hasWord(c.Name, neighbourWords) }
 
-// mayBelong reports whether nothing in their headings suggests that an address is not that of a card.
+// mayBelong reports whether an address and a card can be those of one interface, as far as their headings show.
+// LOM means a management controller at some sites, and a card on the mainboard at others.
 func mayBelong(address, card *Column) bool {
 	isNumbered := func(one *Column) bool { return strings.ContainsAny(one.owner, "0123456789") }
 	return isHost(address) == isHost(card) && isOwn(address) == isOwn(card) &&
 		(!isNumbered(address) || !isNumbered(card)) &&
 		(card.owner == "" || !hasWord(address.Name, fabricWords) || hasWord(card.Name, fabricWords)) &&
+		(!hasWord(address.Name, "lom") || hasWord(card.Name, "lom")) &&
 		(!hasWord(card.Name, "vm guest") || !hasWord(address.Name, "host hypervisor"))
 }
 
@@ -129,4 +131,15 @@ func IsSecret(heading string) bool {
 	return secretPart.MatchString(plainHeading(heading)) ||
 		hasWord(heading, secretWords) && !hasWord(heading, "ring fail") ||
 		hasWord(heading, "key keys") && hasWord(heading, keyWords)
+}
+
+// urlPassword matches the user and the password of a URL.
+var urlPassword = regexp.MustCompile(`(://[^/?#\s:]*):[^/?#\s]+@`)
+
+// withoutPasswords removes the passwords from the URLs in a cell.
+func withoutPasswords(cell string) string {
+	if !strings.Contains(cell, "@") {
+		return cell
+	}
+	return urlPassword.ReplaceAllString(cell, "$1@")
 }

@@ -154,7 +154,7 @@ func (r *Reader) plain(cell string) string { return table.Unguard(text.Trim(r.te
 // reservation reads the cells of one reservation.
 func (r *Reader) reservation(l *Layout, row *cells.Scanner, problems []Problem) Row {
 	out := Row{Number: row.Number, Reservation: &adminv1.Reservation{}, Problems: slices.Clone(problems)}
-	cleaned := false
+	cleaned, shortened := false, false
 	for i := range l.Columns {
 		c, cell := &l.Columns[i], ""
 		if c.index < len(row.Cells) {
@@ -167,7 +167,11 @@ func (r *Reader) reservation(l *Layout, row *cells.Scanner, problems []Problem) 
 		case len(clean) > CellMax || len(row.Cells[c.index]) > 2*CellMax:
 			err = fmt.Errorf("the cell has more than %d bytes: shorten it, or name the column with ignore=", CellMax)
 		default:
-			cleaned, err = cleaned || clean != cell, out.take(c, clean)
+			public := clean
+			if c.unasked {
+				public = withoutPasswords(clean)
+			}
+			cleaned, shortened, err = cleaned || clean != cell, shortened || public != clean, out.take(c, public)
 		}
 		if err != nil && len(out.Problems) < ProblemsMax {
 			out.Problems = append(out.Problems, Problem{c.Name, err.Error()})
@@ -176,6 +180,10 @@ func (r *Reader) reservation(l *Layout, row *cells.Scanner, problems []Problem) 
 	if cleaned {
 		r.count(row.Number, "has control characters, which are replaced",
 			"have control characters, which are replaced")
+	}
+	if shortened {
+		const why = " in a URL, which is left out unless its column is named as a label"
+		r.count(row.Number, "has a password"+why, "have a password"+why)
 	}
 	return out
 }
