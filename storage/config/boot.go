@@ -210,7 +210,7 @@ func (c *Compiled) compileBoot() {
 		c.Boots = c.Boots || s.Boots
 	}
 	for _, s := range c.Config.BootScripts {
-		f.text(s.Text)
+		f.text(s.commands())
 	}
 	slices.Sort(f.files)
 	isScript := func(name string) bool { return c.Script(name) != nil }

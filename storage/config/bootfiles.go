@@ -83,8 +83,8 @@ type bootAudience struct {
 type bootCast struct {
 	roles []bootRole
 	named map[string]bool // the boot files that their settings name
-	// unnamed is the server of a role whose settings name none. It is nil if another role has a server, because
-	// a client can be in the classes of both.
+	// unnamed lists the servers that a role asks if its settings name no server: the node that answers. The
+	// list is empty if another role names a server, because a client can have both roles, and then asks that one.
 	unnamed []string
 }
 
@@ -105,11 +105,13 @@ func (c *Compiled) playBoots(records iter.Seq[reservation.Record], add func(...b
 		needed = needed || s.hasTemplate() ||
 			slices.ContainsFunc(s.Options, func(o Option) bool { return o.Code == optionLoaderConfig }) ||
 			slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return o.Code == optionLoaderConfig })
-		ownBootSettings(s, false).addNames(p.named)
-		ownBootSettings(s, true).addNames(p.named)
 	}
 	if !needed {
 		return
+	}
+	for s := range c.Config.everySettings {
+		ownBootSettings(s, false).addNames(p.named)
+		ownBootSettings(s, true).addNames(p.named)
 	}
 	for i := range c.Config.Classes {
 		if k := &c.Config.Classes[i]; strings.Contains(k.Test, labelClass+valueMark) {
@@ -171,7 +173,7 @@ func playedScripts(all []BootScript) (out []playedScript) {
 		return sortedSet(names)
 	}
 	for _, s := range all {
-		urls := strings.Join(slices.DeleteFunc(urlsIn(s.Text), func(word string) bool {
+		urls := strings.Join(slices.DeleteFunc(urlsIn(s.commands()), func(word string) bool {
 			var b bootSettings
 			b.addURLs([]byte(word), true)
 			return b.urls == nil || !strings.Contains(b.urls[0].files[0], "{{")
@@ -299,7 +301,8 @@ func (p *bootPlayer) sources(plain, filled *Effective, unnamed []string, six boo
 // loaderConfig returns the name or URL of the configuration that option 209 names, or "" if the boot file
 // does not show that the loader is PXELINUX or U-Boot. A relative name begins in the folder of the boot file.
 // PXELINUX prefers the prefix in option 210, and writes an absolute name as HOST::NAME, in which HOST may be
-// empty. U-Boot needs no boot file, but neither do other clients of a site that has boot files.
+// empty. Settings without a boot file may be meant for U-Boot. They count only if the boot file is a folder,
+// or if the site names no boot file at all, because they are otherwise meant for clients that do not boot.
 func (p *bootPlayer) loaderConfig(e *Effective) string {
 	text := func(code uint8) string {
 		data, _ := e.Option(code)

@@ -55,11 +55,11 @@ type bootSettings struct {
 	urls  []bootSource // those of these URLs that name a boot file
 }
 
-// urlsIn returns the words of a text that contain a URL, without their queries. It skips comment lines.
+// urlsIn returns the words of a text that contain a URL, without their queries.
 func urlsIn(text string) (words []string) {
 	ends := func(r rune) bool { return r <= ' ' || strings.ContainsRune("\"'`?#;|&()<>", r) }
 	for line := range strings.Lines(text) {
-		if !strings.Contains(line, "://") || strings.HasPrefix(strings.TrimSpace(line), "#") {
+		if !strings.Contains(line, "://") {
 			continue
 		}
 		line = strings.ReplaceAll(strings.ReplaceAll(line, "{{ ", "{{"), " }}", "}}")
@@ -70,6 +70,13 @@ func urlsIn(text string) (words []string) {
 		}
 	}
 	return words
+}
+
+// commands returns the text of s without its comment lines.
+func (s *BootScript) commands() string {
+	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(s.Text)), func(line string) bool {
+		return strings.HasPrefix(strings.TrimSpace(line), "#")
+	}), "")
 }
 
 // addURLs adds the URLs in text to b. isFile is true if the text names boot files.
@@ -243,7 +250,7 @@ func (c *Compiled) compileBootSources() {
 	}
 	var scripts bootSettings
 	for _, s := range c.Config.BootScripts {
-		scripts.addURLs([]byte(s.Text), true)
+		scripts.addURLs([]byte(s.commands()), true)
 	}
 	c.bootSources = append(c.bootSources, scripts.urls...)
 }

@@ -45,6 +45,7 @@ func TestFor_ServesSubnetsThatPointToANode(t *testing.T) {
 		{"", `options: {boot-file-name: "http://10.67.0.2/a"}`, false, ""},
 		{"", `options: {boot-file-name: [{value: "tftp://10.67.0.2/a", classes: [pxe]}]}`, true, "a"},
 		{"", `options: {114: "tftp://boot.example.org/a"}`, true, ""},
+		{"", `options: {114: "#tftp://boot.example.org/a"}`, true, ""}, // as in a sub-option with the code 35
 		{"", `next-server: 10.67.0.2, options: {boot-file-name: {template: "{{hostname}}.efi"}}`, true, ""},
 		{`boot-scripts: {s: "chain tftp://10.67.0.2/a tftp://10.67.0.9/b tftp://10.67.0.2/s"}`, "", false, "a"},
 		{class + "next-server: 10.67.0.2}]", "next-server: 10.67.0.9, boot-file-name: a", true, "a"},

@@ -87,9 +87,11 @@ func (s *Server) filesAmong(c *config.Compiled, names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		if c.Script(boot.ScriptName(c, s.opt.Folder, name)) != nil {
 			return true
+		} else if s.opt.Folder == "" {
+			return false
 		}
 		info, err := os.Stat(s.opt.Folder + path.Clean("/"+name))
-		return s.opt.Folder != "" && err == nil && info.IsDir()
+		return err == nil && info.IsDir()
 	})
 }
 
