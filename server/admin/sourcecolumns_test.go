@@ -216,6 +216,22 @@ func TestSource_RemovesASecretWithoutPrintingIt(t *testing.T) {
 	}
 }
 
+func TestReservations_PasswordInAURL(t *testing.T) {
+	r := newSourceRig(t, "")
+	const row = "bmc_url\n10.67.2.1,02:67:00:00:01:0a,ipmi://root:word@bmc1\n"
+	_, err := r.deliver("", "address,hardware,label:"+row, "")
+	if got := fmt.Sprint(reservations.Findings(r.Read)); err != nil || !strings.Contains(got, "bmc_url") {
+		t.Errorf("got %v and %s, want a finding about the stored label", err, got)
+	}
+	got, err := r.deliver("", "address,hardware,"+row, "")
+	if err != nil || got.GetChanged() != 1 || strings.Contains(got.String(), ":word") {
+		t.Errorf("got %v, %v, want one change, without the password", got, err)
+	}
+	if got := reservations.Findings(r.Read); len(got) > 0 {
+		t.Errorf("afterwards: got %v", got)
+	}
+}
+
 // A heading gets the spelling of the configuration's label, unless records have the heading's spelling.
 func TestSource_SpellingOfLabels(t *testing.T) {
 	r := newSourceRig(t, "{name: a}")

@@ -68,7 +68,7 @@ func (c *chooser) candidates(kind string) []*Column {
 	if kind == fieldAddress {
 		holds = c.mayHoldAddresses
 	}
-	all := prefer(prefer(c.plausible(kind), holds), isOwn)
+	all := c.ofTheDevice(kind, prefer(c.plausible(kind), holds))
 	return all[:min(len(all), 2*partsMax)]
 }
 
@@ -112,6 +112,7 @@ func (c *chooser) pairings() (choices [][]string) {
 		cardsOf[a] = c.cardsOf(a, addresses, cards)
 	}
 	mains := prefer(prefer(addresses, func(a *Column) bool { return len(cardsOf[a]) > 0 }), isHost)
+	mains = prefer(mains, func(a *Column) bool { return !mayBeController(a) })
 	mains = prefer(mains, func(a *Column) bool { return !c.isSix(a) })
 	mains = prefer(mains, func(a *Column) bool { return !c.content[a.index].repeats })
 	for _, a := range mains {

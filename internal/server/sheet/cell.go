@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"bytes"
 	"encoding/hex"
 	"fmt"
 	"net/netip"
@@ -196,7 +197,7 @@ func hardwareOf(word string) (string, error) {
 			"zeros: format the column as text, and enter the value again, with colons", word, len(word))
 	case err != nil || len(b) != octets:
 		return "", fmt.Errorf("%.80q is not a hardware address: use the form 02:67:00:00:00:01", word)
-	case strings.Trim(string(b), "\x00") == "":
+	case strings.Trim(string(b), "\x00") == "", bytes.Count(b, []byte{0xff}) == octets:
 		return "", fmt.Errorf(
 			"%s is not the address of a device: remove the row, and exclude its IP address from the pools", word)
 	}

@@ -290,6 +290,17 @@ func (c *chooser) plausible(kind string) []*Column {
 	})
 }
 
+// ofTheDevice returns the columns that are not about a neighbour, or all if there are none. It also returns
+// all if these columns are empty and the first column has values, because the device may be that switch or
+// router.
+func (c *chooser) ofTheDevice(kind string, all []*Column) []*Column {
+	own := prefer(all, isOwn)
+	if len(all) > 0 && c.holding(kind)(all[0]) && !slices.ContainsFunc(own, c.holding(kind)) {
+		return all
+	}
+	return own
+}
+
 // settle chooses the column for a kind, unless one is named.
 func (c *chooser) settle(kind string) error {
 	all := prefer(c.plausible(kind), isExact)
@@ -303,7 +314,9 @@ func (c *chooser) settle(kind string) error {
 	case kind == fieldHostname && plainHeading(first.Name) == kind:
 		all = all[:1]
 	default:
-		all = prefer(all, isOwn)
+		if kind != fieldHostname { // dns_name is no neighbour.
+			all = c.ofTheDevice(kind, all)
+		}
 		if kind != fieldAddress || first.exact {
 			all = prefer(all, c.holding(kind))
 		} else {

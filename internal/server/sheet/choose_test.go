@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime"
@@ -44,6 +45,12 @@ func TestRead_NeverGuesses(t *testing.T) {
 		{"ip,nic1_mac,nic2_mac\nA1,M1,M2\n", "hardware=nic1_mac --column hardware=nic2_mac", "2 A1 M1+M2\n"},
 		{"ip,idrac_mac,pxe_mac\nA1,M1,M2\n", "address=ip --column hardware=pxe_mac", "2 A1 M2 labels=map[idrac_mac:M1]\n"},
 		{"ipmi_ip,mac\nA1,M1\n", "if so, name the columns with --column address=ipmi_ip", "2 A1 M1\n"},
+		{"mac,switch_ip,public_ip,subnet\nM1,A1,,x\n", "or with --column address=public_ip", "2 subnet=x A1 M1\n"},
+		{"switch_mac,switch_ip,loopback_ip\nM1,A1,\n", "--column address=switch_ip", "2 A1 M1\n"},
+		{"mac,ip,dns_name,computer\nM1,A1,a.example.org,pc7\n", "hostname=dns_name or with",
+			"2 A1 M1 host=a.example.org labels=map[computer:pc7]\n"},
+		{"oobm_ip,mac\nA1,M1\n", "unclear whether", "2 A1 M1\n"},
+		{"hostname,lom_ip,lom_mac,host_ip,host_mac\nn1,A1,M1,A2,M2\n", "lom.address=lom_ip", "2 A2 M2 host=n1\n2 A1 M1\n"},
 		{"lom_ip,mac\nA1,M1\n", "unclear whether", "2 A1 M1\n"},
 		{"BMCIP,MAC\nA1,M1\n", "unclear whether", "2 A1 M1\n"},
 		{"eth1_ip,eth0_mac\nA1,M1\n", "unclear whether", "2 A1 M1\n"},
@@ -98,12 +105,15 @@ func TestRead_OneMeaning(t *testing.T) {
 		"mac,subnet,ip_old\nM1,x,A1\n":                         "2 subnet=x M1 labels=map[ip_old:A1]\n",
 		"ip,circuit_id,mac_last_seen\nA1,text:a,M1\n":          "2 A1 labels=map[mac_last_seen:M1]\n",
 		"Hardware,IP,MAC\nDell R640,A1,M1\n":                   "2 A1 M1 labels=map[Hardware:Dell R640]\n",
-		"ip,lom_mac\nA1,M1\n":                                  "2 A1 M1\n",
-		"Server IP,MAC\nA1,M1\n":                               "2 A1 M1\n",
-		"name,ip,mac\nheader-1,A1,M1\n":                        "2 A1 M1 name=header-1\n",
-		"ip,mac,device,name\nA1,M1,a,b\n":                      "2 A1 M1 name=a labels=map[name:b]\n",
-		"ip,mac,hostname,fqdn\nA1,M1,,a\n":                     "2 A1 M1 labels=map[fqdn:a]\n",
-		"M1\tprinter\tmoved from A1\n":                         "1 M1 name=printer note=moved from A1\n",
+		"ip,mac,dns_name,fqdn\nA1,M1,a.example.org,\n":         "2 A1 M1 host=a.example.org\n",
+		"ip,mac\nA1,ff:ff:ff:ff:ff:ff\n": "2 A1 ! mac: ff:ff:ff:ff:ff:ff is not the address of a device: remove the row, " +
+			"and exclude its IP address from the pools\n",
+		"ip,lom_mac\nA1,M1\n":              "2 A1 M1\n",
+		"Server IP,MAC\nA1,M1\n":           "2 A1 M1\n",
+		"name,ip,mac\nheader-1,A1,M1\n":    "2 A1 M1 name=header-1\n",
+		"ip,mac,device,name\nA1,M1,a,b\n":  "2 A1 M1 name=a labels=map[name:b]\n",
+		"ip,mac,hostname,fqdn\nA1,M1,,a\n": "2 A1 M1 labels=map[fqdn:a]\n",
+		"M1\tprinter\tmoved from A1\n":     "1 M1 name=printer note=moved from A1\n",
 
 		"# MAC list\nA1 M1\n":       "2 A1 M1\n",
 		"ip mac\nA1 M1\n":           "2 A1 M1\n",
@@ -162,6 +172,19 @@ func TestRead_PasswordInURL(t *testing.T) {
 	}
 	if got, err = readNamed(t, file, "label=bmc_url"); err != nil || !strings.Contains(words(got), "root:p@ss@") {
 		t.Errorf("with the column named: got %s, %v, want the whole URL", words(got), err)
+	}
+}
+
+func TestWithoutPasswords(t *testing.T) {
+	for text, want := range map[string]string{
+		"ipmi://root:wo#r/d@bmc1": "ipmi://root@bmc1", "ipmi://root:1234@bmc1/a@b": "ipmi://root@bmc1/a@b",
+		"redis://:w[o]rd@a, ftp://u:p@b":   "redis://@a, ftp://u@b",
+		"docker://alpine:3.19@sha256:abcd": "", "https://[2001:db8::1];ops@example.org": "",
+		`{"url":"https://bmc1:8443","owner":"ops@example.org"}`: "", "https://bmc1:8443,ops@example.org": "",
+	} {
+		if got := WithoutPasswords(text); got != cmp.Or(want, text) {
+			t.Errorf("%s: got %s, want %s", text, got, cmp.Or(want, text))
+		}
 	}
 }
 

@@ -34,7 +34,7 @@ const (
 	hardwareWords = "mac macs macaddr macaddress macaddresses hwaddr hwaddress"
 	generalWords  = addressWords + " " + hardwareWords + " address addresses addr adresse v of"
 	// controllerWords name the management controller, which has a card and an address of its own.
-	controllerWords = "bmc ipmi ilo idrac drac imm xcc cimc irmc ilom oob redfish power"
+	controllerWords = "bmc ipmi ilo idrac drac imm xcc cimc irmc ilom oob oobm rac redfish power"
 	// neighbourWords name other hosts than the device of the row.
 	neighbourWords = "gateway gw router dns nameserver nameservers ntp tftp next relay switch pdu nat " +
 		"netmask mask broadcast"
@@ -90,17 +90,21 @@ func isController(c *Column) bool {
 	return hasWord(c.Name, controllerWords) || controllerPart.MatchString(plainHeading(c.Name))
 }
 
+// mayBeController reports whether a heading has a word that means a management controller only at some sites.
+// At others, LOM is a card on the mainboard.
+func mayBeController(c *Column) bool { return hasWord(c.Name, "lom sp") }
+
 func isHost(c *Column) bool { return !isController(c) }
 func isOwn(c *Column) bool  { return !hasWord(c.Name, neighbourWords) }
 
-// mayBelong reports whether an address and a card can be those of one interface, as far as their headings show.
-// LOM means a management controller at some sites, and a card on the mainboard at others.
+// mayBelong reports whether an address and a card can be those of one interface, as far as their headings
+// show.
 func mayBelong(address, card *Column) bool {
 	isNumbered := func(one *Column) bool { return strings.ContainsAny(one.owner, "0123456789") }
 	return isHost(address) == isHost(card) && isOwn(address) == isOwn(card) &&
 		(!isNumbered(address) || !isNumbered(card)) &&
 		(card.owner == "" || !hasWord(address.Name, fabricWords) || hasWord(card.Name, fabricWords)) &&
-		(!hasWord(address.Name, "lom") || hasWord(card.Name, "lom")) &&
+		(!mayBeController(address) || mayBeController(card)) &&
 		(!hasWord(card.Name, "vm guest") || !hasWord(address.Name, "host hypervisor"))
 }
 
@@ -133,13 +137,23 @@ func IsSecret(heading string) bool {
 		hasWord(heading, "key keys") && hasWord(heading, keyWords)
 }
 
-// urlPassword matches the user and the password of a URL.
-var urlPassword = regexp.MustCompile(`(://[^/?#\s:]*):[^/?#\s]+@`)
+// urlPassword matches the user and the password of a URL. People do not escape a password, so it may contain
+// the delimiters of a URL.
+var urlPassword = regexp.MustCompile(`(://[^/?#@\s:"<>\[]*):([^@\s"<>]+(?:@[^/?#@\s"<>]*)*)@(sha256:)?`)
 
-// withoutPasswords removes the passwords from the URLs in a cell.
-func withoutPasswords(cell string) string {
-	if !strings.Contains(cell, "@") {
-		return cell
+// portFirst matches a text that begins with a port, and so is no password.
+var portFirst = regexp.MustCompile(`^\d+[/?#;,|]`)
+
+// WithoutPasswords removes the passwords from the URLs in a text.
+func WithoutPasswords(text string) string {
+	if !strings.Contains(text, "@") {
+		return text
 	}
-	return urlPassword.ReplaceAllString(cell, "$1@")
+	return urlPassword.ReplaceAllStringFunc(text, func(match string) string {
+		parts := urlPassword.FindStringSubmatch(match)
+		if isImage := parts[3] != ""; isImage || portFirst.MatchString(parts[2]) {
+			return match
+		}
+		return parts[1] + "@"
+	})
 }

@@ -169,7 +169,7 @@ func (r *Reader) reservation(l *Layout, row *cells.Scanner, problems []Problem) 
 		default:
 			public := clean
 			if c.unasked {
-				public = withoutPasswords(clean)
+				public = WithoutPasswords(clean)
 			}
 			cleaned, shortened, err = cleaned || clean != cell, shortened || public != clean, out.take(c, public)
 		}

@@ -42,7 +42,8 @@ func reservedRouters(conf *config.Compiled, book *reservation.Book) (out []*admi
 	return out
 }
 
-// secretLabels describes the labels whose keys suggest a secret, unless the configuration names them.
+// secretLabels describes the labels whose keys suggest a secret, or whose values have a URL with a password,
+// unless the configuration names them.
 func secretLabels(conf *config.Compiled, book *reservation.Book) (out []*adminv1.Impairment) {
 	wanted := UsedLabels(conf)
 	for _, s := range conf.Config.Sources {
@@ -52,16 +53,22 @@ func secretLabels(conf *config.Compiled, book *reservation.Book) (out []*adminv1
 			}
 		}
 	}
-	counts := make(map[string]int)
+	counts, inURL := make(map[string]int), make(map[string]int)
 	for r := range book.All(0) {
 		for _, l := range r.Labels {
 			if l.Value != "" {
 				counts[l.Key]++
 			}
+			if len(l.Value) <= sheet.CellMax && sheet.WithoutPasswords(l.Value) != l.Value {
+				inURL[l.Key]++
+			}
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(counts)) {
-		if len(key) <= sheet.HeadingMax && sheet.IsSecret(key) && !slices.Contains(wanted, key) {
+		if len(key) > sheet.HeadingMax || !sheet.IsSecret(key) {
+			counts[key] = inURL[key]
+		}
+		if counts[key] > 0 && !slices.Contains(wanted, key) {
 			out = append(out, &adminv1.Impairment{
 				Subject: fmt.Sprintf("the label %q", key),
 				Text: fmt.Sprintf("may hold a secret, which every account can read; reservations that have it: %d",

@@ -149,9 +149,11 @@ func (p *sheetPlan) shown(r *sheetRow, now *reservation.Book) *adminv1.ImportedR
 // changesTo returns the differences between a record and its successor.
 func (p *sheetPlan) changesTo(old, now *reservation.Record) []*adminv1.FieldChange {
 	before, after := reservationapi.Message(old), reservationapi.Message(now)
-	for key := range before.GetLabels() {
-		if _, stays := after.GetLabels()[key]; !stays && len(key) <= sheet.HeadingMax && sheet.IsSecret(key) {
-			before.Labels[key] = "…" // The logs of jobs would keep the value.
+	for key, was := range before.GetLabels() { // The logs of jobs would keep a secret.
+		switch is, stays := after.GetLabels()[key]; {
+		case is == was:
+		case !stays && len(key) <= sheet.HeadingMax && sheet.IsSecret(key), sheet.WithoutPasswords(was) != was:
+			before.Labels[key] = "…"
 		}
 	}
 	changes := fieldChanges(before, after)
