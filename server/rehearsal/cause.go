@@ -191,15 +191,25 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 	if o.Known != nil {
 		return *o.Known
 	}
-	if d.What == WhatRenewal {
+	switch {
+	case d.What == WhatRenewal:
 		return s.addressCause(o)
-	}
-	if d.What == WhatTemporary {
+	case d.What == WhatTemporary:
 		return Cause{
 			Keyword: CauseUnsupported, Why: "Port67 assigns no temporary addresses, because IA_TA is obsolete.",
 			Remedy: "Configure the client to request an ordinary address, or to generate its temporary addresses.",
 		}
+	case isFQDN(o.After.IPv6, d.code) && d.Before != "" && d.After != "":
+		return Cause{
+			Keyword: CauseOtherValue, Why: "The servers tell the client different DNS names, which it may adopt.",
+			Remedy: "If the client needs the old name, reserve that host name, and set ddns.domain for its subnet.",
+		}
 	}
+	return s.configuredCause(o, d)
+}
+
+// configuredCause returns why a setting differs that the configuration can set.
+func (s *Stage) configuredCause(o *Observation, d *Difference) Cause {
 	x, classes := s.explain(o.Message)
 	c := Cause{Keyword: CauseOtherValue, Why: "The configuration has another value.", Remedy: d.keepValue()}
 	sub := cmp.Or(s.subnetOf(o.After), x.Trace.Subnet)
@@ -246,6 +256,8 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 		c.Remedy = "If the client needs the option, list it under always-send and not under never-send."
 	case d.After == "":
 		c.Keyword, c.Why = CauseNotSet, "The configuration does not set "+d.What+" for the client."
+	case d.What == WhatServerName && d.Before == "" && o.After.ServerName == o.After.field(WhatNextServer):
+		c.Why = "A node repeats the next server in option 66 if the client asks for that option."
 	case line.From != "":
 		c.Why = "The value comes from " + line.From + "."
 	}

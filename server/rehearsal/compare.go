@@ -97,10 +97,10 @@ func (c *Comparer) Compare(before, after *Answer) []Difference {
 	c.field(WhatTemporary, before.Temporary != after.Temporary, harmless.None)
 	c.field(WhatBootFile, before.BootFile != after.BootFile, harmless.None)
 	if before.NextServer != after.NextServer {
-		c.nextServer()
+		c.server(WhatNextServer, c.harmlessNextServer())
 	}
 	if before.ServerName != after.ServerName {
-		c.field(WhatServerName, true, c.harmlessServerName())
+		c.server(WhatServerName, c.harmlessServerName())
 	}
 	for a, b := before.Options, after.Options; len(a)+len(b) > 0; {
 		code := firstCode(a, b)
@@ -145,18 +145,16 @@ func (c *Comparer) field(what string, differs bool, kind harmless.Kind) {
 	}
 }
 
-// nextServer adds the difference of the next servers. A Stage only assumes the address of its node, so that
-// address is not shown.
-func (c *Comparer) nextServer() {
-	n := len(c.found)
-	if c.field(WhatNextServer, true, c.harmlessNextServer()); len(c.found) == n {
-		return
+// server adds the difference of the next servers, or of the server names. A Stage only assumes the address of
+// its node, so that address is not shown.
+func (c *Comparer) server(what string, kind harmless.Kind) {
+	c.field(what, true, kind)
+	d := &c.found[len(c.found)-1]
+	if c.before.nextNode && d.Before == c.before.field(WhatNextServer) {
+		d.Before = "node"
 	}
-	if c.before.nextNode {
-		c.found[n].Before = "node"
-	}
-	if c.after.nextNode {
-		c.found[n].After = "node"
+	if c.after.nextNode && d.After == c.after.field(WhatNextServer) {
+		d.After = "node"
 	}
 }
 

@@ -52,12 +52,19 @@ func (c *Comparer) loadsFile() bool {
 }
 
 // harmlessServerName judges a server name that repeats the next server. Boot firmware prefers the next
-// server, but a phone or a switch may load its settings only if it gets option 66.
+// server, but a phone or a switch may load its settings only if it gets option 66. A client that asks
+// for nothing to load does not miss the name.
 func (c *Comparer) harmlessServerName() harmless.Kind {
 	derived := func(a *Answer) bool { return a.ServerName == "" || a.ServerName == a.field(WhatNextServer) }
 	both := c.before.ServerName != "" && c.after.ServerName != ""
 	if derived(c.before) && derived(c.after) && (both || !c.readQuery() || c.query.Firmware()) {
 		return harmless.ServerName
+	}
+	if c.after.ServerName == "" && c.before.BootFile == "" && c.readQuery() && !c.query.Firmware() {
+		wanted, listed := c.query.Wanted()
+		if listed && !slices.Contains(wanted, 66) && !slices.Contains(wanted, 67) && !c.loadsFile() {
+			return harmless.NotAsked
+		}
 	}
 	return harmless.None
 }
@@ -68,7 +75,7 @@ func (c *Comparer) harmlessOption(code uint16, was, is []Option) harmless.Kind {
 		return len(all) == 1 && len(all[0].Data) > 6 && bytes.HasPrefix(all[0].Data[6:], []byte("HTTPClient"))
 	}
 	switch {
-	case (ipv6 && code == 39 || !ipv6 && code == 81) && c.newName(was) == c.newName(is):
+	case isFQDN(ipv6, code) && (c.newName(was) == c.newName(is) || c.isWindows()):
 		return harmless.DNSUpdates
 	case ipv6 && code == 16 && httpBoot(was) && httpBoot(is):
 		return harmless.HTTPClass
@@ -80,6 +87,17 @@ func (c *Comparer) harmlessOption(code uint16, was, is []Option) harmless.Kind {
 		return c.harmlessOmission(code, was[0].Data)
 	}
 	return harmlessChange(code, was[0].Data, is[0].Data)
+}
+
+func isFQDN(ipv6 bool, code uint16) bool { return ipv6 && code == 39 || !ipv6 && code == 81 }
+
+// isWindows reports whether the client is Windows, which never adopts a name from DHCP.
+func (c *Comparer) isWindows() bool {
+	if !c.readQuery() {
+		return false
+	}
+	vendor, _ := c.query.Options.Get(60)
+	return bytes.HasPrefix(vendor, []byte("MSFT "))
 }
 
 // newName returns the first label of an FQDN option, which a client may adopt as its host name. It returns

@@ -226,6 +226,39 @@ func TestCompare_AdditionalDerivedOptions(t *testing.T) {
 	}
 }
 
+// dnsmasq sends the reserved name in option 81, and option 66 to every client.
+func TestCompare_NamesThatDnsmasqSends(t *testing.T) {
+	const (
+		fqdn, windows = "\x51\x06\x00\x00\x00own", "\x3c\x08MSFT 5.0"
+		asks, asks66  = "\x37\x01\x03", "\x37\x02\x03\x42"
+	)
+	hardware := []byte{2, 0x67, 0, 0, 0, 1}
+	for _, c := range []struct{ edit, sent, was, want string }{
+		{"", asks + fqdn + windows, "", ""},
+		{"", asks + fqdn, "", "set ddns.domain"},
+		{`ddns: {domain: example.org}, reservations: [{hardware: "02:67:00:00:00:01", hostname: web1}], `, asks + fqdn, "", ""},
+		{"", asks, "10.67.0.9", ""},
+		{"", asks66, "10.67.0.9", "no boot server name"},
+		{"", asks + "\x3c\x06U-Boot", "10.67.0.9", "no boot server name"},
+		{"next-server: node, ", asks66, "", "an additional boot server name"},
+	} {
+		s := stageOf(t, nil, "boot-file-name: a.0, ", c.edit)
+		m := s.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
+			netip.MustParseAddr("10.67.0.12"))
+		m.Payload = append(append(m.Payload[:len(m.Payload)-1], c.sent...), 255)
+		before := s.Play(&m)
+		before.ServerName, before.Options = c.was, slices.Clone(before.Options)
+		for i, o := range before.Options {
+			if o.Code == 81 {
+				before.Options[i].Data = []byte("\x03\xff\xffweb1")
+			}
+		}
+		if got := findings(s, &m, &before); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
 func TestCompare_TemporaryAddresses(t *testing.T) {
 	s, a := stageOf(t, nil, "subnets:", "subnets:\n  - {prefix: 2001:db8::/64}"), netip.MustParseAddr("2001:db8::7")
 	iaid, duid := []byte{0, 0, 0, 1}, []byte{0, 3, 0, 1, 2, 0x67, 0, 0, 0, 1}
