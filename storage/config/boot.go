@@ -170,7 +170,8 @@ func (f *bootFinder) inherited(e *Effective) {
 		}
 	}
 	for _, name := range names {
-		if name = strings.TrimRight(name, "\x00"); name != "" && !strings.Contains(name, "://") {
+		if name = strings.TrimRight(name, "\x00"); name != "" && !strings.HasSuffix(name, "/") &&
+			!strings.Contains(name, "://") {
 			f.files = append(f.files, BootFileName(name))
 		}
 	}

@@ -45,6 +45,10 @@ func (c *Compiled) BootFilesAt(isNode func(netip.Addr) bool, records iter.Seq[re
 	return sortedSet(files)
 }
 
+// IsBootFile reports whether a setting gives a name as a boot file. Such a name must be that of a file,
+// whereas a script may also name a folder.
+func (c *Compiled) IsBootFile(name string) bool { return c.loaded[name] }
+
 // standIn returns the address that stands for the answering node in a template that is filled in.
 func standIn(six bool) netip.Addr {
 	if six {
@@ -84,7 +88,8 @@ type bootCast struct {
 	roles []bootRole
 	named map[string]bool // the boot files that their settings name
 	// unnamed lists the servers that a role asks if its settings name no server: the node that answers. The
-	// list is empty if another role names a server, because a client can have both roles, and then asks that one.
+	// list is empty if another role names a server, because a client can have both roles, and then asks that
+	// one.
 	unnamed []string
 }
 
@@ -158,7 +163,7 @@ func (p *bootPlayer) playFile() {
 
 // addNames adds the names of the boot files in b to a set.
 func (b bootSettings) addNames(to map[string]bool) {
-	for _, s := range append(b.urls, bootSource{files: b.files}) {
+	for _, s := range append(slices.Clip(b.urls), bootSource{files: b.files}) {
 		for _, name := range s.files {
 			to[BootFileName(name)] = true
 		}

@@ -57,19 +57,36 @@ type bootSettings struct {
 
 // urlsIn returns the words of a text that contain a URL, without their queries.
 func urlsIn(text string) (words []string) {
-	ends := func(r rune) bool { return r <= ' ' || strings.ContainsRune("\"'`?#;|&()<>", r) }
+	ends := func(r rune) bool { return r <= ' ' || strings.ContainsRune("\"'`?#;|&<>", r) }
 	for line := range strings.Lines(text) {
 		if !strings.Contains(line, "://") {
 			continue
 		}
+		line = strings.Join(strings.Fields(line), " ")
 		line = strings.ReplaceAll(strings.ReplaceAll(line, "{{ ", "{{"), " }}", "}}")
 		for word := range strings.FieldsFuncSeq(line, ends) {
-			if strings.Contains(word, "://") {
-				words = append(words, word)
+			if _, rest, isURL := strings.Cut(word, "://"); isURL {
+				words = append(words, word[:len(word)-len(rest)]+beforeUnmatched(rest))
 			}
 		}
 	}
 	return words
+}
+
+// beforeUnmatched returns text up to a parenthesis that closes none in text. A path may have parentheses, and
+// a shell has them around commands.
+func beforeUnmatched(text string) string {
+	open := 0
+	for i, c := range text {
+		if c == '(' {
+			open++
+		} else if c == ')' {
+			if open--; open < 0 {
+				return text[:i]
+			}
+		}
+	}
+	return text
 }
 
 // commands returns the text of s without its comment lines.
@@ -248,6 +265,8 @@ func (c *Compiled) compileBootSources() {
 				bootSource{x.next, sortedSet(x.outerFiles)})
 		}
 	}
+	c.loaded = map[string]bool{}
+	bootSettings{urls: c.bootSources}.addNames(c.loaded)
 	var scripts bootSettings
 	for _, s := range c.Config.BootScripts {
 		scripts.addURLs([]byte(s.commands()), true)

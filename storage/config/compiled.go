@@ -45,6 +45,7 @@ type Compiled struct {
 	BootFiles []string
 
 	bootSources []bootSource
+	loaded      map[string]bool // the boot files that settings name, unlike scripts
 
 	definitions *option.Definitions          // set if there are templates
 	labelled    map[reservation.Label]string // the Named classes of labels

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -82,16 +81,16 @@ func (s *Server) config() (c *config.Compiled) {
 }
 
 // filesAmong returns the names that mean neither a script nor a folder. A script may name the folder of its
-// files, and so may the boot file of U-Boot.
+// files.
 func (s *Server) filesAmong(c *config.Compiled, names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		if c.Script(boot.ScriptName(c, s.opt.Folder, name)) != nil {
 			return true
-		} else if s.opt.Folder == "" {
+		} else if s.opt.Folder == "" || c.IsBootFile(name) {
 			return false
 		}
-		info, err := os.Stat(s.opt.Folder + path.Clean("/"+name))
-		return err == nil && info.IsDir()
+		f, err := s.find(name, s.folder.secrets.current(s.opt.Secrets))
+		return err == nil && f.Close() == nil && f.opened.IsDir()
 	})
 }
 

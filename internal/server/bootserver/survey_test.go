@@ -104,6 +104,24 @@ func TestFolder_NamesTheFilesOfANodeWithoutAFolder(t *testing.T) {
 	}
 }
 
+// A container engine creates a folder if it is told to mount a file that is missing.
+func TestTrouble_OnlyAScriptMayNameAFolder(t *testing.T) {
+	dir := publicDir(t)
+	put(t, dir+"/snponly.efi/x", 0o644)
+	put(t, dir+"/Rocky9/x", 0o644)
+	a, s := storagetest.New(), over(dir)
+	conf := &config.Config{
+		Subnets:     []config.Subnet{{Prefix: netip.MustParsePrefix("10.67.0.0/24")}},
+		BootScripts: []config.BootScript{{Name: "s", Text: "kernel k inst.repo=http://{{node}}/rocky9\n"}},
+	}
+	conf.NextNode, conf.BootFile = true, "snponly.efi"
+	must(t, errors.Join(a.Found("c", storagetest.Member("n1", "10.67.0.2")), a.Must(storage.SetConfig{Config: conf})))
+	s.opt.Read = func(f func(storage.View)) { f(storage.ViewOf(a.State)) }
+	if got, _ := s.check(); !strings.HasSuffix(got, ": snponly.efi (not a regular file)") {
+		t.Errorf("got %q, want only snponly.efi", got)
+	}
+}
+
 func TestSurvey_SurvivesAPanic(t *testing.T) {
 	s := over(t.TempDir())
 	s.opt.Read = func(func(storage.View)) { panic("planted") }

@@ -26,6 +26,7 @@ func newNames() map[string]string {
 		"port67/storage/config.Config.BootAllSubnets":     "every key of the configuration is a field",
 		"port67/storage/config.CompiledSubnet.BootsAt":    "only this package sees the options for classes",
 		"port67/storage/config.Compiled.BootFilesAt":      "only this package sees the options for classes",
+		"port67/storage/config.Compiled.IsBootFile":       "only this package sees the options for classes",
 		"port67/storage/config.Source.Columns":            "every key of the configuration is a field",
 		"port67/storage/config.Source.StartPaused":        "every key of the configuration is a field",
 		"port67/storage/config.CompiledSubnet.Neighbours": "only this package sees the options for classes",
