@@ -16,8 +16,6 @@ import (
 const (
 	startAgain    = 125 * time.Millisecond // interval between two attempts to start a term
 	leaderCallMax = time.Second            // timeout for one of the leader's own proposals
-	// transferAgain is the minimum time between attempts to transfer leadership for lack of disk space.
-	transferAgain = 30 * time.Second
 )
 
 // follow is the goroutine that tracks the leader. While this node leads, it runs lead.
@@ -134,10 +132,9 @@ type leaderLoop struct {
 	checked    time.Time // when the last checkpoint was committed; initially the start of the term
 	checkpoint uint64    // log index of the last checkpoint, 0 before the first
 
-	slowRound   time.Time // when the less urgent checks last ran
-	promotions  policy.Promotions
-	lagging     policy.LagDetector
-	transferred time.Time // when a transfer to a node with more disk space was last tried
+	slowRound  time.Time // when the less urgent checks last ran
+	promotions policy.Promotions
+	lagging    policy.LagDetector
 }
 
 func (l *leaderLoop) round(ctx context.Context) {
@@ -147,7 +144,6 @@ func (l *leaderLoop) round(ctx context.Context) {
 	}
 	defer func() { l.lastRound = time.Now() }() // The duration of a round is not a pause of the process.
 	if n.trouble() != "" {                      // A leader whose state is wrong must not decide anything.
-		_ = n.leadership.transfer("")
 		return
 	}
 	l.shareBuckets(ctx)
@@ -163,7 +159,7 @@ func (l *leaderLoop) round(ctx context.Context) {
 		_ = waitFuture(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueMax))
 	}
 	l.promote(ctx, cluster, at)
-	l.watchDisks(cluster, now)
+	n.data.space.setShort(cluster.MostDisksLow())
 	l.watchLag(cluster, at)
 }
 
@@ -226,7 +222,7 @@ func (l *leaderLoop) tick(ctx context.Context, now time.Time) {
 	var next lease.Instant
 	var some bool
 	l.n.replica.read(func(v storage.View) { next, some = v.NextDue() })
-	idle := l.n.replica.progress.idleFor().Milliseconds()
+	idle := l.n.gauge.Progress(now).Idle.Milliseconds()
 	if policy.TickDue(position.clock, at.Floor(), next, some, idle) {
 		l.ticked = now
 		l.propose(ctx, storage.Tick{})
@@ -292,19 +288,4 @@ func (l *leaderLoop) watchLag(c *policy.Cluster, at int64) {
 				"remedy", "restart port67d on that node; if this repeats, check its disk and network")
 		}
 	}
-}
-
-// watchDisks stops new bindings while most disks are nearly full. If this node's disk is nearly full, it
-// transfers leadership to a node with enough free space.
-func (l *leaderLoop) watchDisks(c *policy.Cluster, now time.Time) {
-	n := l.n
-	n.data.space.setShort(c.MostDisksLow())
-	next := c.LeaderWithRoom()
-	if next == "" || now.Sub(l.transferred) <= transferAgain {
-		return
-	}
-	l.transferred = now
-	n.logger.Warn("disk of the leader nearly full; another node takes over", "folder", n.data.folder.Dir(),
-		"to", n.members.Name(next), "remedy", "free some space, or enlarge the disk")
-	_ = n.leadership.transfer(next)
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"port67/cluster/ctime"
-	"port67/cluster/internal/mesh"
 	"port67/cluster/trust"
+	"port67/internal/cluster/gauge"
 	"port67/internal/warnings"
 	"port67/storage"
 	"port67/storage/disk"
@@ -32,7 +32,7 @@ type localNode struct {
 	logger        *slog.Logger
 	perMinute     *slog.Logger // for warnings that can repeat: once per minute for each cause
 	*lifecycle
-	gauge mesh.Gauge // measures the commit path
+	gauge gauge.Gauge // measures the commit path
 
 	infoMu sync.Mutex // protects info.Addresses
 	info   NodeInfo   // this node's description of itself

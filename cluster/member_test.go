@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"port67/cluster/members"
-	"port67/cluster/policy"
 	"port67/cluster/trust"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -325,9 +324,10 @@ func TestTransfer_ToAFullDiskRatherThanToNobody(t *testing.T) {
 	}})
 	members := []*member{first, first.grow("n2"), first.grow("n3")}
 	room.Store(20 << 20)
-	eventually(t, "whoever leads knows of the full disks, and who is to lead after it", func() bool {
+	eventually(t, "whoever leads knows of the full disks, and hands over", func() bool {
 		leader, others := leaderOf(t, members) // Leadership moves while only one disk is known to be full.
-		return leader.health.Peer(others[0].id).DiskLow && leader.health.Peer(others[1].id).DiskLow && policy.NextLeader(leader.leadership.transferTargets()) != ""
+		return leader.health.Peer(others[0].id).DiskLow && leader.health.Peer(others[1].id).DiskLow &&
+			leader.leadership.transfer("") == nil
 	})
 }
 

@@ -237,7 +237,7 @@ func (n *Node) addParts() {
 	}
 	n.states = &stateComparison{
 		localNode: n.localNode, folder: n.data.folder, replica: n.replica, leader: n.leader, members: n.members,
-		peers: n.peers, leadership: n.leadership,
+		peers: n.peers,
 	}
 	n.memberChanges = &memberChanges{
 		localNode: n.localNode, raft: n.raft, replica: n.replica, clusterClock: n.clusterClock, members: n.members,
@@ -250,6 +250,7 @@ func (n *Node) addParts() {
 		peers: n.peers, leadership: n.leadership,
 	}
 	n.mesh = newMesh(n)
+	n.leadership.mesh, n.replica.gauge = n.mesh, &n.gauge
 	n.reporter.verifier = newVerifier(n.reporter.leads)
 }
 

@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"port67/cluster/ctime"
-	"port67/cluster/internal/mesh"
 	"port67/cluster/logcodec"
 	"port67/cluster/policy"
 	"port67/internal/beat"
+	"port67/internal/cluster/gauge"
 	"port67/storage"
 )
 
@@ -74,7 +74,7 @@ type proposer struct {
 	peers       *peers              // forwards proposals
 	space       *spaceMonitor       // refuses some commands when the disk fills up
 	observer    Observer
-	gauge       *mesh.Gauge
+	gauge       *gauge.Gauge
 	serving     func() bool     // a node that does not serve proposes nothing
 	done        <-chan struct{} // closed when queue is no longer read
 	extendAfter time.Duration   // the time for which extensions are collected
@@ -132,10 +132,11 @@ func (pr *proposer) propose(ctx context.Context, c storage.Command) (storage.Res
 	if err != nil {
 		return storage.Result{}, err
 	}
-	asked := pr.gauge.Asked()
+	asked := time.Now()
+	pr.gauge.Asked(asked)
 	r, err := pr.await(p)
 	if err == nil || errors.Is(err, storage.ErrOverloaded) {
-		pr.gauge.Answered(asked)
+		pr.gauge.Answered(asked, time.Now())
 	}
 	return r, err
 }
@@ -211,7 +212,6 @@ func (pr *proposer) run(ctx context.Context) error {
 			again = nil
 			waitNextEntry(ctx, begun, len(batch))
 		default:
-			pr.replica.progress.noteRequest()
 			again = giveBack(batch)
 		}
 		if len(again) > 0 {
@@ -397,8 +397,8 @@ func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command)
 	if err != nil {
 		return nil, err
 	}
-	pr.replica.progress.noteRequest()
 	began := time.Now()
+	pr.gauge.Asked(began)
 	future := pr.raft.Apply(data, enqueueMax)
 	err = waitFuture(ctx, future)
 	switch {
@@ -412,11 +412,9 @@ func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command)
 	if !ok || len(results) != len(commands) {
 		return nil, storage.ErrUnknown // The replica has halted; the node is about to stop.
 	}
-	pr.replica.progress.proven.Store(true)
 	took := time.Since(began)
-	if pr.observer.Committed(len(commands), took); len(data) <= batchBytesMax {
-		pr.gauge.Led(took)
-	}
+	pr.observer.Committed(len(commands), took)
+	pr.gauge.Led(took, len(data) <= batchBytesMax)
 	return withRefused(results), nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"port67/cluster/policy"
 	"port67/cluster/transport"
 	"port67/internal/beat"
+	"port67/internal/cluster/gauge"
 	"port67/internal/storage/consent"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -37,7 +38,7 @@ type replica struct {
 	journal  *journal.Journal // nil if no journal is kept
 	feed     *feed.Feed
 	touched  []netip.Addr // leases changed by the entry being applied; the buffer is reused
-	progress commitProgress
+	gauge    *gauge.Gauge
 	codec    logcodec.Ahead
 	// onJump is called with the clock of the state if cluster time may have been advanced. It must not block.
 	onJump func(lease.Instant)
@@ -66,7 +67,7 @@ var _ raft.FSM = (*replica)(nil)
 func newReplica() *replica {
 	return &replica{
 		state: storage.New(), feed: feed.New(feedMax), stored: func(uint64) error { return nil },
-		onJump: func(lease.Instant) {},
+		onJump: func(lease.Instant) {}, gauge: new(gauge.Gauge),
 	}
 }
 
@@ -101,7 +102,7 @@ func (r *replica) Apply(l *raft.Log) any {
 	}
 	r.term = l.Term
 	r.octets += uint64(len(l.Data))
-	r.progress.noteCommit()
+	r.gauge.Applied(time.Now())
 	r.wake()
 	for _, c := range entry.Commands {
 		if concernsMembers(c) {
@@ -342,12 +343,11 @@ func (n *Node) Compare(ctx context.Context) (index uint64, digests map[storage.N
 // differs from the cluster's. All fields are constant.
 type stateComparison struct {
 	*localNode
-	folder     *disk.Folder
-	replica    *replica
-	leader     *leaderTracker
-	members    *members.Directory
-	peers      *peers
-	leadership *leadership
+	folder  *disk.Folder
+	replica *replica
+	leader  *leaderTracker
+	members *members.Directory
+	peers   *peers
 }
 
 // watch is the goroutine that compares the states when a checkpoint has shown that this node's state differs
@@ -433,7 +433,4 @@ func (c *stateComparison) digestsAt(ctx context.Context, index uint64,
 func (c *stateComparison) diverged(index uint64) {
 	c.halt(fmt.Errorf("the state of this node differs from that of the other nodes at log index %d. %s", index,
 		c.replaceRemedy(c.folder.Dir())))
-	if c.leader.current().ready {
-		_ = c.leadership.transfer("")
-	}
 }

@@ -144,7 +144,7 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 		r.offerIndex.Store(reply.GetApplied() - min(reply.GetApplied(), policy.CaughtUp))
 		r.learnFromLeader(id, reply)
 		if id == r.leader.current().id && !r.health.Peer(r.id).Deaf {
-			r.gauge.Reached()
+			r.gauge.Reached(time.Now())
 		}
 	}
 	if reply.GetTerm() < r.raft.CurrentTerm() {
@@ -247,7 +247,7 @@ func (r *reporter) verified(ctx context.Context, patience time.Duration,
 	}
 	r.clusterClock.ObserveApplied(position.index)
 	r.clusterClock.ObserveLeader(term, at, read)
-	r.gauge.Reached()
+	r.gauge.Reached(time.Now())
 	return at, term, position.index, nil
 }
 

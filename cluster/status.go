@@ -32,15 +32,16 @@ type MemberStatus = membership.Member
 
 // Status returns this node's view of the cluster and its members. It needs no quorum.
 func (n *Node) Status() Status {
-	leader := n.leader.current()
+	leader, commits := n.leader.current(), n.gauge.Progress(time.Now())
 	s := Status{
 		ClusterID: n.cluster, Self: n.id, Leader: leader.id,
 		Term: n.raft.CurrentTerm(), CommitIndex: n.raft.CommitIndex(), SnapshotAt: n.data.snapshots.Newest(),
-		Disk: n.data.space.seen(), CommitWait: n.replica.progress.waitsFor(), CommitTime: n.gauge.CommitTime(),
+		Disk: n.data.space.seen(), CommitWait: commits.Waiting, CommitTime: commits.Usual,
 		Causes: n.mesh.Causes(), LeaderOfOthers: n.mesh.LeaderOfOthers(),
 		DisksFull: leader.id == n.id && n.data.space.refusesBindings(),
 	}
 	s.Predecessor, s.Successor = n.former.Found()
+	s.LeadsBecause = n.mesh.Because(s.Term)
 	count := map[storage.NodeID]int{}
 	var nodes []storage.Node
 	n.Read(func(v storage.View) {

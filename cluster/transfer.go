@@ -5,9 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -18,12 +17,13 @@ import (
 	"port67/cluster/policy"
 	"port67/cluster/trust"
 	"port67/internal/beat"
+	"port67/internal/cluster/leading"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/membership"
 )
 
-// Transfer hands leadership to id, or to the most up-to-date follower if id is empty.
+// Transfer hands leadership to id, or to the best other voter if id is empty.
 func (n *Node) Transfer(ctx context.Context, id storage.NodeID) error {
 	return n.peers.callLeader(ctx,
 		func() error { return n.leadership.transferHere(id) },
@@ -43,6 +43,7 @@ type leadership struct {
 	members *members.Directory
 	health  *health.Table
 	peers   *peers
+	mesh    *mesh.Mesh
 }
 
 // stepDown asks the node id to transfer leadership if it leads. It does not use callLeader, because another
@@ -113,20 +114,36 @@ func (l *leadership) insist(id storage.NodeID) error {
 	return errNotLeader // The caller asks the next leader, which is probably id.
 }
 
-// transfer transfers leadership to id, or to the node that policy.NextLeader chooses if id is empty. All
+// transfer is handOver on request, to id or else to the best other voter.
+func (l *leadership) transfer(id storage.NodeID) (err error) {
+	to := []storage.NodeID{id}
+	if id == "" {
+		to = l.mesh.Successors()
+	}
+	_, err = l.handOver(leading.Asked, to)
+	return err
+}
+
+// handOver transfers leadership to the first of some voters that is fit, and returns that voter. All
 // transfers use this method, because the target must be checked first: nothing is committed during a
 // transfer, and the Raft library does not recover if the target does not answer (safety.md G15).
-func (l *leadership) transfer(id storage.NodeID) error {
+func (l *leadership) handOver(why leading.Reason, to []storage.NodeID) (storage.NodeID, error) {
 	if l.raft.State() != raft.Leader {
-		return errNotLeader
+		return "", errNotLeader
 	}
 	all := l.transferTargets()
-	if why := membership.TransferRefusal(all, id); why != "" {
-		return errors.New(why)
+	isFit := func(id storage.NodeID) bool { return membership.TransferRefusal(all, id) == "" }
+	fit := slices.IndexFunc(to, isFit)
+	if fit < 0 {
+		wanted := slices.DeleteFunc(all, func(s policy.Successor) bool { return !slices.Contains(to, s.ID) })
+		return "", errors.New(membership.TransferRefusal(wanted, ""))
 	}
-	if id == "" {
-		id = policy.NextLeader(all)
-	}
+	l.mesh.Announce(why, to[fit])
+	return to[fit], l.transferTo(to[fit])
+}
+
+// transferTo makes the library transfer leadership.
+func (l *leadership) transferTo(id storage.NodeID) error {
 	addr, err := l.members.ServerAddr(raft.ServerID(id))
 	if err != nil {
 		return err
@@ -163,11 +180,9 @@ func (l *leadership) transferTargets() (all []policy.Successor) {
 	last := l.raft.LastIndex()
 	for id := range voters {
 		h, ack := l.health.Peer(id), l.raft.transport.LastAck(raft.ServerID(id))
-		node, _ := l.members.Get(id)
 		all = append(all, policy.Successor{
 			ID: id, Name: l.members.Name(id), Answers: ack.Began.After(asked), Silence: l.silence(id),
-			Behind: last - min(last, ack.Index), Trouble: h.Trouble, Applied: h.Applied, DiskLow: h.DiskLow,
-			Drained: node.Drained,
+			Behind: last - min(last, ack.Index), Trouble: h.Trouble,
 		})
 	}
 	slices.SortFunc(all, func(a, b policy.Successor) int { return cmp.Compare(a.ID, b.ID) })
@@ -199,20 +214,7 @@ func newMesh(n *Node) *mesh.Mesh {
 		Patience:  max(2*n.timing.ContactTimeout, 6*(n.timing.ElectionTimeout-roundTrips*n.timing.RoundTrip)),
 		RoundTrip: n.timing.RoundTrip,
 		Gauge:     &n.gauge, Dialer: n.dialer, Logger: n.logger, Client: n.peers.client,
-		Local: func() mesh.Local {
-			l := mesh.Local{
-				Leader: n.Leader(), Term: n.raft.CurrentTerm(), Voters: n.members.Voters(), Members: n.members.All(),
-				Busy: n.peers.busy(), Writing: n.data.store.Stuck(), Standing: n.taker.Standing(),
-			}
-			if l.Leader == n.id {
-				l.Sending, l.Unfit = n.raft.transport.LongestTransfer(l.Voters), map[storage.NodeID]bool{}
-				for id := range l.Voters {
-					p := n.health.Peer(id)
-					l.Unfit[id] = p.Trouble != "" || p.DiskLow
-				}
-			}
-			return l
-		},
+		Local: n.facts,
 		Probe: func(ctx context.Context) {
 			if n.Leader() == "" { // Nothing is written, so a disk that has recovered would still count as slow.
 				n.data.store.Measure(n.data.folder)
@@ -223,9 +225,36 @@ func newMesh(n *Node) *mesh.Mesh {
 		},
 		Rejected: func() { n.port.Recheck() },
 		Removed:  n.removedBy,
-		HandOver: n.leadership.transfer,
+		HandOver: n.leadership.handOver,
 		Stretch:  func(silence, ballot time.Duration) { n.raft.stretch(n.timing.silence()+silence, ballot) },
 	})
+}
+
+// facts returns what this node knows about the leader and the members without calling them.
+func (n *Node) facts() mesh.Local {
+	l := mesh.Local{Nodes: n.members.All(), Writing: n.data.store.Stuck(), Standing: n.taker.Standing()}
+	l.Leader, l.Term, l.Busy = n.Leader(), n.raft.CurrentTerm(), n.peers.busy()
+	voters, records := n.members.Voters(), map[storage.NodeID]storage.Node{}
+	for id := range voters { // A voter's record may not be applied yet.
+		records[id] = storage.Node{}
+	}
+	for _, node := range l.Nodes {
+		records[node.ID] = node
+	}
+	for _, id := range slices.Sorted(maps.Keys(records)) {
+		h := n.health.Peer(id)
+		if id == n.id {
+			h.Trouble, h.DiskLow = n.trouble(), n.data.space.low()
+		}
+		l.Members = append(l.Members, leading.Member{
+			ID: id, Voter: voters[id], Witness: records[id].Witness, Drained: records[id].Drained,
+			Troubled: h.Trouble != "", DiskLow: h.DiskLow, Applied: h.Applied,
+		})
+	}
+	if l.Leader == n.id {
+		l.Sending = n.raft.transport.LongestTransfer(voters)
+	}
+	return l
 }
 
 // admit returns an error if a node must not use a protocol of the peer port now.
@@ -250,56 +279,11 @@ func (n *Node) Stuck() time.Duration {
 	if !n.Serving() { // Such a node makes no proposals.
 		return 0
 	}
-	return n.gauge.Stuck()
+	return n.gauge.Progress(time.Now()).Stuck
 }
 
 // errStalled is the error with which a leader exits if a majority follows it but it commits nothing.
 var errStalled = errors.New("this node is the leader, but commits nothing")
-
-// commitProgress measures how long proposals have been waiting without any commit.
-type commitProgress struct {
-	mu sync.Mutex
-	// requested is the time of the first proposal after committed. If it is not later than committed, no
-	// proposal is waiting.
-	requested time.Time
-	// committed is the time at which an entry was last applied, or the leader last refused a proposal.
-	committed time.Time
-	// proven is true once this process has committed an entry as leader.
-	proven atomic.Bool
-}
-
-// noteRequest records that a proposal is waiting.
-func (d *commitProgress) noteRequest() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !d.requested.After(d.committed) {
-		d.requested = time.Now()
-	}
-}
-
-// noteCommit records that an entry was committed, or that the leader refused a proposal.
-func (d *commitProgress) noteCommit() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.committed = time.Now()
-}
-
-// waitsFor returns how long a proposal has been waiting without any commit, or 0 if none is waiting.
-func (d *commitProgress) waitsFor() time.Duration {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !d.requested.After(d.committed) {
-		return 0
-	}
-	return time.Since(d.requested)
-}
-
-// idleFor returns the time since the last commit, whether or not a proposal is waiting.
-func (d *commitProgress) idleFor() time.Duration {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return time.Since(d.committed)
-}
 
 // watchCommits is the goroutine that stops this node if it leads a majority but commits nothing (G16).
 // Otherwise the other nodes would follow it forever.
@@ -309,7 +293,7 @@ func (l *leadership) watchCommits(ctx context.Context) error {
 	for beat.Sleep(ctx, beat.Until(min(l.timing.ElectionTimeout, l.timing.ReportInterval))) {
 		sending := l.raft.transport.LongestTransfer(l.members.Voters()).Milliseconds()
 		lasts := s.Observe(l.observe(time.Since(began))) - sending
-		if policy.StallIsFinal(lasts, l.timing.ElectionTimeout.Milliseconds(), l.replica.progress.proven.Load()) {
+		if policy.StallIsFinal(lasts, l.timing.ElectionTimeout.Milliseconds(), l.gauge.Progress(time.Now()).Led) {
 			return fmt.Errorf("%w: no commit for %v, although a majority follows it; the process exits, so that "+
 				"another node takes over and this node restarts", errStalled, time.Duration(lasts)*time.Millisecond)
 		}
@@ -329,7 +313,7 @@ func (l *leadership) observe(at time.Duration) policy.Leadership {
 		At: at.Milliseconds(),
 		Followed: l.raft.State() == raft.Leader && l.Serving() &&
 			l.raft.transport.LeadsSince(time.Now().Add(-l.timing.ElectionTimeout), voters),
-		Wanted:   !l.leader.current().ready || l.replica.progress.waitsFor() > 0,
+		Wanted:   !l.leader.current().ready || l.gauge.Progress(time.Now()).Waiting > 0,
 		Progress: progress,
 	}
 }

@@ -200,7 +200,7 @@ func (s *seat) handOver(to *seat) error {
 func TestStandstill_ALeaderThatCommitsNothingEnds_G16(t *testing.T) {
 	withTrio(t, func(t *testing.T, c *trio) {
 		leader, others := stuck(t, c)
-		leader.replica.progress.proven.Store(true)
+		leader.gauge.Led(0, false)
 		leader.timing.ElectionTimeout /= 2 // This also shortens the test.
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()

@@ -102,6 +102,8 @@ func (c *Cluster) MostDisksLow() bool {
 
 // LeaderWithRoom returns the node that should replace a leader whose disk is nearly full: the voter with free
 // space that has applied most. It returns none if the leader has enough space, or if no other voter has.
+//
+// Deprecated: Nodes no longer use it, because they also compare their measurements.
 func (c *Cluster) LeaderWithRoom() (next storage.NodeID) {
 	var applied uint64
 	for i := range c.Members {

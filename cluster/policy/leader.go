@@ -13,6 +13,8 @@ type Successor = membership.Successor
 // NextLeader returns the node to which leadership should be transferred, or none if all are unfit. It
 // prefers nodes with free disk space, then nodes that are not drained, as a witness is, then the one that has
 // applied most.
+//
+// Deprecated: Nodes no longer use it, because they also compare their measurements.
 func NextLeader(all []Successor) (next storage.NodeID) {
 	var best []uint64
 	for _, s := range all {

@@ -57,7 +57,7 @@ func TestFlood_W_053(t *testing.T) {
 	}
 	for i, n := range r.Nodes() {
 		r.accounted(n, total[i])
-		if log := n.Log(); strings.Contains(log, "elects another one") || strings.Contains(log, "much faster") {
+		if log := n.Log(); strings.Contains(log, "elects another one") || strings.Contains(log, "another node takes over") {
 			t.Errorf("%s has replaced a leader that was only busy", n.Name)
 		}
 	}

@@ -79,6 +79,10 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 		says(node, outage, "alarm", "history")
 	}
 	p.shows(t, `ALERTS{severity="critical"}`, false)
+	for _, next := range []string{"n2", "n3"} { // At least the second call changes the leader.
+		says(2, ``, "cluster", "transfer", next)
+	}
+	says(2, `n3 leads in term \d+, because n2 was asked to hand over`, "alarm", "history", "-o", "wide")
 
 	for _, n := range l.Nodes() {
 		must(n.Kill())

@@ -59,6 +59,8 @@ type Status struct {
 	Causes []Cause
 	// LeaderOfOthers is the leader that other members follow while this node has none; empty: unknown.
 	LeaderOfOthers storage.NodeID
+	// LeadsBecause says why this node has replaced the previous leader; empty: it has not, or does not know.
+	LeadsBecause string
 	// Unplaced is true if this node has a room or is a witness, but the feature level cannot store that.
 	Unplaced bool
 }

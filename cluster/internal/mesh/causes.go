@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"port67/internal/cluster/gauge"
 	"port67/internal/prose"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -18,11 +19,11 @@ import (
 func (m *Mesh) faults(now time.Time) map[string]peerv1.CallFault {
 	out := map[string]peerv1.CallFault{}
 	for id, p := range m.peers {
-		recent := now.Sub(p.called) < 3*lasting
+		recent := now.Sub(p.Called) < 3*lasting
 		large := p.largeLost >= largeTries && recent
-		small := !p.failingSince.IsZero() && now.Sub(p.failingSince) > lasting
+		small := !p.FailingSince.IsZero() && now.Sub(p.FailingSince) > lasting
 		switch {
-		case (large || small) && recent && p.roundTrips.erratic(), large && now.Sub(p.stumbled) < 3*lasting:
+		case (large || small) && recent && erratic(p.roundTrips), large && now.Sub(p.stumbled) < 3*lasting:
 			out[string(id)] = peerv1.CallFault_CALL_FAULT_LOSS
 		case large:
 			out[string(id)] = peerv1.CallFault_CALL_FAULT_LARGE_PACKETS
@@ -38,7 +39,7 @@ func (m *Mesh) faults(now time.Time) map[string]peerv1.CallFault {
 func (m *Mesh) measurements(now time.Time) map[storage.NodeID]*peerv1.Vitals {
 	all := map[storage.NodeID]*peerv1.Vitals{m.o.Self: m.own}
 	for id, p := range m.peers {
-		if p.settled(now) {
+		if p.Settled(now) {
 			all[id] = p.vitals
 		}
 	}
@@ -52,19 +53,6 @@ func (m *Mesh) Settled(id storage.NodeID) bool {
 	now := time.Now()
 	_, is := m.measurements(now)[id]
 	return is && now.Sub(m.started) > lasting
-}
-
-// contacts returns the lists Running and Reaches of this node's measurements.
-func (m *Mesh) contacts(now time.Time) (running, reaches []string) {
-	for id, p := range m.peers {
-		if p.settled(now) && now.Sub(p.heard()) < fresh {
-			running = append(running, string(id))
-		}
-		if p.settled(now) && p.linked(now) {
-			reaches = append(reaches, string(id))
-		}
-	}
-	return running, reaches
 }
 
 // runs reports whether a member is in contact with any of the nodes that all has the measurements of.
@@ -83,7 +71,7 @@ func (m *Mesh) Apart() map[storage.NodeID][]storage.NodeID {
 	defer m.mu.Unlock()
 	all, out := m.measurements(time.Now()), map[storage.NodeID][]storage.NodeID{}
 	for from, v := range all {
-		for _, n := range m.local.Members {
+		for _, n := range m.local.Nodes {
 			to := n.ID
 			_, fails := v.GetFaults()[string(to)]
 			if _, measured := all[to]; !measured && slices.Contains(v.GetRunning(), string(to)) {
@@ -117,7 +105,7 @@ func (m *Mesh) Causes() (out []membership.Cause) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all := m.measurements(time.Now())
-	nodes := slices.SortedFunc(slices.Values(m.local.Members), func(a, b storage.Node) int {
+	nodes := slices.SortedFunc(slices.Values(m.local.Nodes), func(a, b storage.Node) int {
 		return strings.Compare(a.Name, b.Name)
 	})
 	for _, n := range nodes {
@@ -211,3 +199,28 @@ func causeOf(fault peerv1.CallFault, callers []string, to storage.Node) membersh
 	}
 	return c
 }
+
+// erratic reports whether at least two round trips exceed the shortest by the time of a retransmission.
+func erratic(s gauge.Samples) bool {
+	slices.Sort(s[:])
+	return s[0] > 0 && s[len(s)-2]-s[0] >= retransmitAfter
+}
+
+// floor is the shortest of the recent measurements of a duration. Load only lengthens a round trip, so its
+// floor is the distance.
+type floor struct {
+	least, before time.Duration // in this period and in the previous one; 0: none
+	since         time.Time
+}
+
+const floorPeriod = 15 * time.Second
+
+func (f *floor) add(d time.Duration, now time.Time) {
+	if now.Sub(f.since) > floorPeriod {
+		f.least, f.before, f.since = d, f.least, now
+	}
+	f.least = min(f.least, d)
+}
+
+// value returns 0 until a whole period has been measured.
+func (f *floor) value() time.Duration { return min(f.least, f.before) }

@@ -1,9 +1,5 @@
-// Package mesh judges the leader by its results, and names the causes of partial failures. Each node measures
-// its own commit path (Gauge), and exchanges its measurements with every other member, whether or not there
-// is a leader (design/health.md).
-//
-// A wrong judgement costs an election. It cannot affect an address, because this package only refuses Raft
-// calls and asks for transfers of leadership.
+// Package mesh exchanges a node's measurements with every other member, whether or not there is a leader. It
+// carries out the verdicts of package leading, and names the causes of partial failures (design/health.md).
 //
 // This package is a shell.
 package mesh
@@ -22,17 +18,17 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"port67/internal/beat"
+	"port67/internal/cluster/gauge"
+	"port67/internal/cluster/leading"
+	"port67/internal/warnings"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
 
 const (
-	// calmEvery is the interval between two calls to a member while no node has doubts, and between two
-	// probes that measure a slow disk or leader.
-	calmEvery = time.Second
-	callMax   = time.Second
+	callMax = time.Second
 	// lasting is the time after which a silence or a failure of calls is reported to operators.
-	lasting = 3 * time.Second
+	lasting = leading.Lasting
 	// Every largeEvery, a call is padded to more than a jumbo frame. Large packets count as lost after
 	// largeTries such calls have failed, each right after a small call that succeeded.
 	largeEvery  = 5 * time.Second
@@ -44,30 +40,22 @@ const (
 
 // Local holds the facts that a node knows without calling another node.
 type Local struct {
-	Leader storage.NodeID // according to Raft; empty: none
-	Term   uint64
-	Voters map[storage.NodeID]bool
-	// Members includes this node.
-	Members []storage.Node
-	// Sending is the time that this leader's current entries need on the slowest supported link.
-	Sending time.Duration
-	Writing time.Duration // the age of the current write to the log
-	Busy    bool          // the cluster is short of processor time
-	// Unfit holds the voters that report a trouble or a nearly full disk to this leader.
-	Unfit    map[storage.NodeID]bool
+	// Facts lacks Now, Self, Commits, and the contacts of the members.
+	leading.Facts
+	Nodes    []storage.Node   // the records of the members
+	Writing  time.Duration    // the age of the current write to the log
 	Standing *peerv1.Standing // for the other members
 }
 
 // Options connect a Mesh to its node.
 type Options struct {
 	Self storage.NodeID
-	// Interval is the time between two judgements. Patience is the time without a result after which a
-	// follower wants another leader. Slow is the duration of an entry or a sync that clients notice.
+	// Interval is the time between two verdicts. Patience and Slow are as in leading.Judge.
 	Interval, Patience, Slow time.Duration
 	// RoundTrip is the round trip that the timeouts of this node allow for.
 	RoundTrip time.Duration
 
-	Gauge  *Gauge
+	Gauge  *gauge.Gauge
 	Dialer *Dialer
 	Logger *slog.Logger
 
@@ -79,138 +67,124 @@ type Options struct {
 	Rejected func()
 	// Removed is called when a member answers that this node was removed. It may be nil.
 	Removed func(by storage.NodeID)
-	// HandOver transfers this node's leadership.
-	HandOver func(to storage.NodeID) error
-	// Stretch is told after each judgement how much longer the leader may be silent, and how long an election of
+	// HandOver transfers this node's leadership to the first of some nodes that is fit to lead.
+	HandOver func(why leading.Reason, to []storage.NodeID) (storage.NodeID, error)
+	// Stretch is told after each verdict how much longer the leader may be silent, and how long an election of
 	// this node may take.
 	Stretch func(silence, ballot time.Duration)
 }
 
 // Mesh is one node's part of the measurements. It is safe for concurrent use.
 type Mesh struct {
-	o       Options
-	started time.Time
-	probing atomic.Bool // a probe or a transfer is running
+	o        Options
+	started  time.Time
+	warnings warnings.Limiter
 
 	mu    sync.Mutex
 	local Local
 	own   *peerv1.Vitals // replaced, never modified
 	peers map[storage.NodeID]*peer
-	judge judge
+	judge leading.Judge
+	since leading.Change // the change that made this node the leader
 }
 
 // peer holds what this node knows about another member.
 type peer struct {
-	vitals *peerv1.Vitals // the latest from the member; nil for an earlier release
-	// called is this node's last successful call, and calledBy the last call from the member.
-	called, calledBy time.Time
-	heardSince       time.Time // since when there is contact in some direction
-	roundTrips       samples
-	distance         floor
+	leading.Contact
+	vitals     *peerv1.Vitals // as Said, with the parts that no verdict needs
+	roundTrips gauge.Samples
+	distance   floor
 
-	calling      bool
-	tried        time.Time // the start of the last call
-	failingSince time.Time // zero if the last call succeeded
-	triedLarge   time.Time
-	largeLost    int
-	stumbled     time.Time // the last small call that waited for a retransmission
-}
-
-// heard returns the last contact in either direction.
-func (p *peer) heard() time.Time { return later(p.called, p.calledBy) }
-
-// settled reports whether the member has been in contact for some seconds, and still is.
-func (p *peer) settled(now time.Time) bool {
-	return now.Sub(p.heard()) < lasting && p.heard().Sub(p.heardSince) > lasting
-}
-
-// answers reports whether the latest call to the member has just succeeded.
-func (p *peer) answers(now time.Time) bool {
-	return now.Sub(p.called) < fresh && p.failingSince.IsZero()
-}
-
-// linked reports whether calls succeed in both directions.
-func (p *peer) linked(now time.Time) bool { return p.answers(now) && now.Sub(p.calledBy) < fresh }
-
-func (p *peer) hear(v *peerv1.Vitals, now time.Time) {
-	if now.Sub(p.heard()) > lasting {
-		p.heardSince = now
-	}
-	p.vitals = v
+	calling    bool
+	tried      time.Time // the start of the last call
+	triedLarge time.Time
+	largeLost  int
+	stumbled   time.Time // the last small call that waited for a retransmission
 }
 
 // New returns a Mesh that does nothing until Run is called.
 func New(o Options) *Mesh {
-	return &Mesh{o: o, started: time.Now(), own: &peerv1.Vitals{}, peers: map[storage.NodeID]*peer{}}
+	return &Mesh{
+		o: o, started: time.Now(), own: &peerv1.Vitals{}, peers: map[storage.NodeID]*peer{},
+		judge: leading.Judge{Patience: o.Patience, Slow: o.Slow},
+	}
 }
 
 // Run measures and judges until ctx is done.
 func (m *Mesh) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	alone := func(running *atomic.Bool, f func()) {
+		if running.CompareAndSwap(false, true) {
+			wg.Go(func() { defer running.Store(false); f() })
+		}
+	}
+	var probing, leaving atomic.Bool
 	for beat.Wait(ctx, m.o.Interval) {
-		v, due := m.round(m.o.Local(), time.Now())
+		v, due := m.round(m.o.Local())
 		for _, id := range due {
 			wg.Go(func() { m.call(ctx, id) })
 		}
-		m.o.Stretch(v.silence, v.ballot)
-		if v.reject != "" {
-			m.o.Logger.Warn("a majority cannot get commands committed through the leader, and elects another one",
-				"leader", m.name(v.reject), "remedy", "dhcpctl cluster status names the cause")
-			m.o.Rejected()
+		m.o.Stretch(v.Silence, v.Ballot)
+		if v.Succeeded.Reason != "" {
+			m.o.Logger.Info("this node has replaced the leader", "because", m.Because(v.Succeeded.Term))
 		}
-		if (v.probe || v.handOver != "") && m.probing.CompareAndSwap(false, true) {
-			wg.Go(func() {
-				defer m.probing.Store(false)
-				m.act(ctx, v)
+		switch {
+		case v.Reject != "":
+			m.o.Logger.Warn("a majority cannot get commands committed through the leader, and elects another one",
+				"leader", m.name(v.Reject), "remedy", "dhcpctl cluster status names the cause")
+			m.o.Rejected()
+		case len(v.HandOver) > 0:
+			alone(&leaving, func() { m.handOver(v) })
+		}
+		if v.Probe {
+			alone(&probing, func() {
+				ctx, cancel := context.WithTimeout(ctx, m.o.Patience)
+				defer cancel()
+				m.o.Probe(ctx)
 			})
 		}
 	}
 	return ctx.Err()
 }
 
-// act hands the leadership over, or else probes the commit path.
-func (m *Mesh) act(ctx context.Context, v verdict) {
-	if v.handOver == "" {
-		ctx, cancel := context.WithTimeout(ctx, m.o.Patience)
-		defer cancel()
-		m.o.Probe(ctx)
-		return
-	}
-	m.mu.Lock()
-	m.judge.noteHandOver(time.Now())
-	m.mu.Unlock()
-	if v.calm {
-		m.o.Logger.Info("another node is the better leader, and takes over", "to", m.name(v.handOver))
-	} else {
-		m.o.Logger.Warn("another node would be a much faster or better connected leader, and takes over",
-			"to", m.name(v.handOver), "commit_time", v.entry, "remedy", "check the disk and the network of this node")
-	}
-	if err := m.o.HandOver(v.handOver); err != nil {
-		m.o.Logger.Info("the leadership was not handed over", "error", err)
-	}
-}
-
 // round judges the leader, publishes this node's measurements, and returns the members to call now.
-func (m *Mesh) round(local Local, now time.Time) (v verdict, due []storage.NodeID) {
+func (m *Mesh) round(local Local) (v leading.Verdict, due []storage.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.local = local
 	members := map[storage.NodeID]bool{}
-	for _, n := range local.Members {
+	for _, n := range local.Nodes {
 		if members[n.ID] = true; n.ID != m.o.Self && m.peers[n.ID] == nil {
 			m.peers[n.ID] = &peer{}
 		}
 	}
 	maps.DeleteFunc(m.peers, func(id storage.NodeID, _ *peer) bool { return !members[id] })
-	v = m.decide(now)
+	m.local = local
+	m.complete(&m.local)
+	now := m.local.Now
+	if v = m.judge.Decide(&m.local.Facts); v.Succeeded.Reason != "" {
+		m.since = v.Succeeded
+	}
+	m.own = toProto(&v.Tell)
+	m.own.Faults, m.own.Standing, m.own.Claim = m.faults(now), local.Standing, local.Standing.GetClaim()
 	for id, p := range m.peers {
-		if !p.calling && (v.urgent || now.Sub(p.tried) > calmEvery-m.o.Interval/2) {
+		if !p.calling && (v.Urgent || now.Sub(p.tried) > leading.CalmEvery-m.o.Interval/2) {
 			p.calling, p.tried = true, now
 			due = append(due, id)
 		}
 	}
 	return v, due
+}
+
+// complete adds the facts that Local lacks. The caller holds m.mu.
+func (m *Mesh) complete(l *Local) {
+	l.Now, l.Self = time.Now(), m.o.Self
+	for i, row := range l.Members {
+		if p := m.peers[row.ID]; p != nil {
+			l.Members[i].Contact = p.Contact
+		}
+	}
+	m.o.Gauge.Read(&l.Facts, l.Writing)
 }
 
 // call exchanges measurements with a member, and sometimes also checks that large packets reach it.
@@ -224,14 +198,13 @@ func (m *Mesh) call(ctx context.Context, id storage.NodeID) {
 			p.stumbled = now
 		}
 		if !ok {
-			if p.calling = false; p.failingSince.IsZero() {
-				p.failingSince = began
-			}
+			p.calling = false
+			p.Failed(began)
 			return
 		}
-		p.hear(theirs, now)
-		p.called, p.failingSince = now, time.Time{}
-		p.roundTrips.add(now.Sub(began))
+		p.Answered(fromProto(theirs), now)
+		p.roundTrips.Add(now.Sub(began))
+		p.vitals, p.RoundTrip = theirs, p.roundTrips.Median()
 		p.distance.add(now.Sub(began), now)
 		large = p.largeLost > 0 || now.Sub(p.triedLarge) > largeEvery
 		p.calling = large
@@ -271,8 +244,8 @@ func (m *Mesh) Check(from storage.NodeID, theirs *peerv1.Vitals) *peerv1.Vitals 
 	now := time.Now()
 	theirs.Padding = nil
 	m.with(from, func(p *peer) {
-		p.hear(theirs, now)
-		p.calledBy = now
+		p.vitals = theirs
+		p.Asked(fromProto(theirs), now)
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -290,16 +263,15 @@ func (m *Mesh) Publish(s *peerv1.Standing) {
 // reports to its leader, and to all members if that fails.
 func (m *Mesh) Reported(from storage.NodeID) {
 	m.with(from, func(p *peer) {
-		if now := time.Now(); p.vitals == nil {
-			p.hear(nil, now)
-			p.calledBy = now
+		if p.vitals == nil {
+			p.Asked(nil, time.Now())
 		}
 	})
 }
 
 // Calls reports whether this node's latest call to a member has just succeeded.
 func (m *Mesh) Calls(id storage.NodeID) (yes bool) {
-	m.with(id, func(p *peer) { yes = p.answers(time.Now()) })
+	m.with(id, func(p *peer) { yes = p.Answers(time.Now()) })
 	return yes
 }
 
@@ -307,9 +279,9 @@ func (m *Mesh) Calls(id storage.NodeID) (yes bool) {
 // before 0.6.0, earlier is true, and the standing has only a claim.
 func (m *Mesh) Standing(id storage.NodeID) (s *peerv1.Standing, earlier, current bool) {
 	m.with(id, func(p *peer) {
-		last := p.heard()
+		last := p.Heard()
 		if p.vitals == nil { // Only the answer to a call proves an earlier release.
-			last = p.called
+			last = p.Called
 		}
 		if s, current = p.vitals.GetStanding(), time.Since(last) < lasting; s == nil {
 			s, earlier = &peerv1.Standing{Claim: p.vitals.GetClaim()}, true
@@ -328,7 +300,7 @@ func (m *Mesh) with(id storage.NodeID, f func(*peer)) {
 
 // Heard returns the last contact with a member in either direction, or zero if there was none.
 func (m *Mesh) Heard(id storage.NodeID) (at time.Time) {
-	m.with(id, func(p *peer) { at = p.heard() })
+	m.with(id, func(p *peer) { at = p.Heard() })
 	return at
 }
 
@@ -336,7 +308,7 @@ func (m *Mesh) Heard(id storage.NodeID) (at time.Time) {
 func (m *Mesh) Rejects(id storage.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.judge.rejected == id && time.Now().Before(m.judge.rejectedUntil)
+	return m.judge.Rejects(id, time.Now())
 }
 
 func (m *Mesh) name(id storage.NodeID) string {
@@ -348,7 +320,7 @@ func (m *Mesh) name(id storage.NodeID) string {
 // member returns the record of a member. If the name is unknown, it is the ID.
 func (m *Mesh) member(id storage.NodeID) storage.Node {
 	out := storage.Node{ID: id}
-	for _, n := range m.local.Members {
+	for _, n := range m.local.Nodes {
 		if n.ID == id {
 			out = n
 		}

@@ -18,6 +18,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/cluster/gauge"
+	"port67/internal/cluster/leading"
 	"port67/internal/test/bubble"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -101,14 +103,14 @@ func (t *trial) leads() storage.NodeID {
 	return t.leader
 }
 
-func (t *trial) handOver(to storage.NodeID) error {
-	t.note("hands over to " + string(to))
+func (t *trial) handOver(_ leading.Reason, to []storage.NodeID) (storage.NodeID, error) {
+	t.note("hands over to " + string(to[0]))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.moves {
-		t.leader = to
+		t.leader = to[0]
 	}
-	return nil
+	return to[0], nil
 }
 
 // watchLine measures for how long one end of the line between n1 and n2 leads while that line is down.
@@ -131,16 +133,17 @@ func (t *trial) note(verdict string) {
 
 // commit proposes a command at a node.
 func (t *trial) commit(from storage.NodeID) {
-	asked := t.nodes[from].o.Gauge.Asked()
+	asked := time.Now()
+	t.nodes[from].o.Gauge.Asked(asked)
 	if t.stuck || !t.reaches(from) {
 		return
 	}
 	pass(t.syncs[0])
-	t.nodes["n1"].o.Gauge.Led(t.syncs[0])
+	t.nodes["n1"].o.Gauge.Led(t.syncs[0], true)
 	for i, id := range []storage.NodeID{"n1", "n2", "n3"} {
 		t.nodes[id].o.Gauge.Synced(t.syncs[i])
 	}
-	t.nodes[from].o.Gauge.Answered(asked)
+	t.nodes[from].o.Gauge.Answered(asked, time.Now())
 }
 
 func (t *trial) reaches(from storage.NodeID) bool {
@@ -150,22 +153,25 @@ func (t *trial) reaches(from storage.NodeID) bool {
 // play runs a world.
 func play(w world) *trial {
 	t := &trial{world: w, nodes: map[storage.NodeID]*Mesh{}, began: time.Now(), leader: "n1"}
-	local := Local{Leader: "n1", Term: 2, Voters: map[storage.NodeID]bool{}, Busy: w.busy, Unfit: map[storage.NodeID]bool{w.unfit: true}}
+	var local Local
+	local.Term, local.Busy = 2, w.busy
 	for _, id := range []storage.NodeID{"n1", "n2", "n3"} {
-		local.Voters[id] = true
-		local.Members = append(local.Members, storage.Node{
-			ID: id, Name: string(id), PeerAddr: string(id) + ":6701",
-			Witness: id == w.witness, Drained: id == w.witness || id == w.drained,
+		local.Members = append(local.Members, leading.Member{
+			ID: id, Voter: true, Witness: id == w.witness, Drained: id == w.witness || id == w.drained, DiskLow: id == w.unfit,
 		})
-		gauge := new(Gauge)
+		local.Nodes = append(local.Nodes, storage.Node{
+			ID: id, Name: string(id), PeerAddr: string(id) + ":6701",
+		})
+		gauge := new(gauge.Gauge)
 		t.nodes[id] = New(Options{
 			Self: id, Interval: round, Patience: 2 * time.Second, Slow: 300 * time.Millisecond,
 			Gauge: gauge, Dialer: new(Dialer), Logger: slog.New(slog.DiscardHandler),
 			Local: func() Local {
 				if t.reaches(id) {
-					gauge.Reached()
+					gauge.Reached(time.Now())
 				}
 				l := local
+				l.Members = slices.Clone(l.Members)
 				if l.Leader = t.leads(); id == "n1" {
 					l.Sending = w.sending
 				}
@@ -271,7 +277,7 @@ func TestVerdicts_DoNotFlap(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		if r := play(world{stuck: true, asks: true}); len(r.verdicts) > 2*5 {
 			t.Errorf("%d rejections by two nodes in two minutes, want at most five each", len(r.verdicts))
-		} else if stuck := r.nodes["n2"].o.Gauge.Stuck(); stuck < time.Minute {
+		} else if stuck := r.nodes["n2"].o.Gauge.Progress(time.Now()).Stuck; stuck < time.Minute {
 			t.Errorf("n2 is stuck for %v, want two minutes", stuck)
 		}
 	})

@@ -45,6 +45,10 @@ func newNames() map[string]string {
 		"port67/cluster.MemberStatus.DiskLow":             "an alias of the previous name",
 		"port67/server/admin.MemberStatus.DiskLow":        "an alias of the previous name",
 
+		"port67/storage/membership.Status.LeadsBecause":  "the status leads from the cluster to the history",
+		"port67/cluster.Status.LeadsBecause":             "an alias of the previous name",
+		"port67/server/admin.ClusterStatus.LeadsBecause": "an alias of the previous name",
+
 		"port67/server/admin/admintest.Explainer.ServedElsewhere": "it embeds the server",
 
 		"port67/storage/importer.Concern":                 "a rehearsal judges omissions by it",

@@ -82,6 +82,13 @@ var aims = map[string]aim{
 		pace:    40 * time.Second,
 		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 60, forgets: 80, leaves: 90, moves: 100},
 	},
+	"leaders": {
+		faults:  []string{"leader commits nothing", "leader commits nothing", "partition", "crash", "clean stop"},
+		nodes:   []int{3, 3, 5},
+		pace:    20 * time.Second,
+		set:     func(c *cluster) { c.pace = 1 },
+		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 70, forgets: 95},
+	},
 	"firmware": {
 		faults:  []string{"partition", "partition", "late applying", "crash", "restored from a backup"},
 		weights: &actionWeights{renews: 10, sleeps: 20, forgets: 60, leaves: 100},

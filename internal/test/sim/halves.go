@@ -220,7 +220,7 @@ func (n *node) claimsOthers(except *node) bool {
 func (c *cluster) stopCleanly() {
 	n := c.anyNode()
 	if n.isActiveLeader() {
-		n.transfer("")
+		n.transfer(n.verdicts.judge.Successors(n.facts()))
 	}
 	n.later(c.w.between(0, time.Second), func() {
 		if life := n.life; n.leader != nobody && !n.leading {

@@ -144,8 +144,8 @@ func (n *node) leaderRound() {
 		n.changeMembers(n.conf().with(n.c.indexOf(id), true))
 	}
 	n.leads.disksLow = c.MostDisksLow()
-	if next := c.LeaderWithRoom(); next != "" {
-		n.transfer(next)
+	if n.space != roomy && !n.c.judgesLeaders() {
+		n.verdict()
 	}
 	if v := storage.ViewOf(n.state); len(n.c.operations) > 0 && n.c.operations[0](n, v) {
 		n.c.operations = n.c.operations[1:]
@@ -203,34 +203,22 @@ func (n *node) updateRecords() {
 	}
 }
 
-// transfer makes another node stand for election, unless that node is unfit to lead. If to is empty, it
-// chooses the best node.
-func (n *node) transfer(to storage.NodeID) {
-	var all []policy.Successor
-	for i, other := range n.c.nodes {
-		if other == n || !n.conf().votes(i) {
-			continue
+// transfer makes the first of some voters that is fit to lead stand for election.
+func (n *node) transfer(to []storage.NodeID) {
+	for _, id := range to {
+		i := n.c.indexOf(id)
+		s := policy.Successor{
+			Answers: n.c.w.now-n.acked[i] <= leaderLease*n.c.pace,
+			Behind:  uint64(len(n.log) - min(len(n.log), n.match[i])),
 		}
-		p := n.health.Peer(other.id)
-		record, _ := storage.ViewOf(n.state).Node(other.id)
-		all = append(all, policy.Successor{
-			ID: other.id, Answers: n.c.w.now-n.acked[i] <= leaderLease*n.c.pace,
-			Behind: uint64(len(n.log) - min(len(n.log), n.match[i])), Applied: p.Applied, DiskLow: p.DiskLow,
-			Drained: record.Drained,
-		})
-	}
-	if to == "" {
-		to = policy.NextLeader(all)
-	}
-	for _, s := range all {
-		if s.ID == to && s.Unfit() == "" {
-			next, term := n.c.nodes[n.c.indexOf(to)], n.term
-			n.note("has %s take over", to)
+		if next, term := n.c.nodes[i], n.term; s.Unfit() == "" {
+			n.note("has %s take over", id)
 			n.send(next, func() {
 				if next.term == term && !next.fence.shut {
 					next.campaign(true)
 				}
 			})
+			return
 		}
 	}
 }

@@ -47,7 +47,8 @@ type node struct {
 	fence        fence
 	health       *health.Table
 	reports      map[storage.NodeID]storage.Node // the other nodes' reports since it became leader
-	leads        leadership                      // valid while ready is true
+	verdicts     *verdicts
+	leads        leadership // valid while ready is true
 
 	member  bool   // it is or was a member
 	retired bool   // it never starts again
@@ -157,6 +158,7 @@ func (n *node) start() {
 	n.later(n.c.w.between(0, reportEvery), n.reportHealth)
 	n.later(n.c.w.between(0, leaderEvery), n.leaderRound)
 	n.later(n.c.w.between(0, extendEvery), n.flushes)
+	n.startVerdicts()
 }
 
 // pauseIfPlanned pauses the process if a pause is planned for the next exchange.
@@ -376,6 +378,7 @@ func (n *node) reportHealth() {
 			n.clusterClock.ObserveApplied(uint64(n.applied))
 			n.clusterClock.ObserveLeader(term, at, read)
 			n.lastSync = max(n.lastSync, begun)
+			n.verdicts.gauge.Reached(n.c.w.moment())
 		})
 		return
 	}
@@ -415,6 +418,9 @@ func (n *node) ask(to *node) {
 					return
 				}
 				n.health.Answer(to.id, applied, others, n.c.w.moment())
+				if to.index == n.leader {
+					n.verdicts.gauge.Reached(n.c.w.moment())
+				}
 				for i, seen := range positions {
 					if to.index == n.leader { // Another leader may have taken over, and is judged by earlier marks.
 						n.notePosition(i, seen)

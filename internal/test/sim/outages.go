@@ -19,6 +19,7 @@ var outages = []fault{
 	{"both halves are lost in turn", (*cluster).loseInTurn},
 	{"half returns from old images", (*cluster).loseDisks},
 	{"node cannot be called", (*cluster).closePort},
+	{"leader commits nothing", (*cluster).stickLeader},
 	{"clean stop", (*cluster).stopCleanly},
 }
 

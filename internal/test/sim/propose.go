@@ -37,15 +37,11 @@ func (p *proposal) settle(r storage.Result, err error) {
 // leader, or the result is unknown.
 func (n *node) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
 	n.c.judge.timely(n)
-	until, doubtful := untilOf(ctx), false
+	until, doubtful, own, asked := untilOf(ctx), false, n.verdicts, n.c.w.moment()
+	own.gauge.Asked(asked)
 	for n.c.w.now < until {
 		p := &proposal{command: c}
-		switch {
-		case n.ready:
-			n.enqueue(p)
-		case n.leader != nobody && n.leader != n.index:
-			n.forward(n.c.nodes[n.leader], p)
-		default:
+		if !n.submit(p) {
 			n.c.w.sleep(min(20*time.Millisecond, until-n.c.w.now))
 			continue
 		}
@@ -55,7 +51,7 @@ func (n *node) Propose(ctx context.Context, c storage.Command) (storage.Result, 
 			p.then = k.wake
 			k.wait(min(until, n.c.w.now+forwardMax))
 		}
-		switch {
+		switch own.noteResult(p, asked, n.c.w.moment()); {
 		case p.settled && p.err == nil:
 			n.c.w.running.exchange.said = &p.result
 			n.c.w.running.exchange.entries++
@@ -75,6 +71,19 @@ func (n *node) Propose(ctx context.Context, c storage.Command) (storage.Result, 
 		return storage.Result{}, storage.ErrUnknown
 	}
 	return storage.Result{}, storage.ErrNoLeader
+}
+
+// submit passes a proposal to the leader, and reports whether there is one.
+func (n *node) submit(p *proposal) bool {
+	switch {
+	case n.ready:
+		n.enqueue(p)
+	case n.leader != nobody && n.leader != n.index:
+		n.forward(n.c.nodes[n.leader], p)
+	default:
+		return false
+	}
+	return true
 }
 
 func (n *node) enqueue(p *proposal) {
@@ -144,20 +153,14 @@ func (n *node) Extend(c storage.Extend) {
 func (n *node) flushes() {
 	n.later(extendEvery, n.flushes)
 	for _, c := range n.extends {
-		p := &proposal{command: c}
-		switch {
-		case n.ready:
-			n.enqueue(p)
-		case n.leader != nobody && n.leader != n.index:
-			n.forward(n.c.nodes[n.leader], p)
-		}
+		n.submit(&proposal{command: c})
 	}
 	n.extends = nil
 }
 
 // pump proposes the commands that were queued while the last entry was in flight.
 func (n *node) pump() {
-	if !n.ready || n.flight != nil || len(n.queue) == 0 {
+	if !n.ready || n.flight != nil || len(n.queue) == 0 || n.verdicts.stuckIn == n.term {
 		return
 	}
 	count := min(len(n.queue), 1+n.c.w.chance.IntN(32))

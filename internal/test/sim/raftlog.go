@@ -172,7 +172,7 @@ func (n *node) vote(from *node, term uint64, lastIndex int, lastTerm uint64, tra
 	if !transfer && n.leader != nobody && n.leader != from.index && n.c.w.now-n.heard < patienceMin*n.c.pace {
 		return // The node has a leader, so it refuses to vote.
 	}
-	if conf := n.conf(); n.refusesCalls() || len(n.log) > 0 && !conf.votes(from.index) {
+	if conf := n.conf(); n.refusesCalls() || n.rejects(from) || len(n.log) > 0 && !conf.votes(from.index) {
 		return
 	}
 	if term > n.term {
@@ -332,7 +332,7 @@ func (n *node) receive(from *node, term uint64, prev int, prevTerm uint64, recor
 
 // acceptLeader handles any message from a leader. It returns false if that leader has been deposed.
 func (n *node) acceptLeader(from *node, term uint64) bool {
-	if n.refusesCalls() {
+	if n.refusesCalls() || n.rejects(from) {
 		return false
 	}
 	if term < n.term {

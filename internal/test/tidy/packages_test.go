@@ -76,6 +76,8 @@ var table = []row{
 	{"cluster/trust", shell, []string{"internal/beat", "internal/certs"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
 	{"internal/storage/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
 	{"internal/storage/diskspace", pure, nil, nil, ""},
+	{"internal/cluster/leading", pure, []string{"storage"}, nil, ""},
+	{"internal/cluster/gauge", spine, []string{"internal/cluster/leading"}, nil, "measurements under a mutex; times are arguments"},
 	{"internal/storage/survival", pure, []string{"storage", "storage/membership"}, nil, ""},
 	{"internal/harmless", pure, nil, nil, ""},
 	{"internal/server/boot", pure, []string{"internal/storage/placeholder", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
@@ -104,7 +106,7 @@ var table = []row{
 		[]string{"github.com/hashicorp/raft", "google.golang.org/protobuf/..."}, "Raft's configuration is one of its sources",
 	},
 	{
-		"cluster/internal/mesh", shell, []string{"internal/beat", "proto/peer/v1", "storage", "storage/membership"},
+		"cluster/internal/mesh", shell, []string{"internal/beat", "internal/cluster/...", "internal/warnings", "proto/peer/v1", "storage", "storage/membership"},
 		[]string{"google.golang.org/..."}, "the measurements are protobuf",
 	},
 	{"cluster/fence", shell, []string{"cluster/policy", "proto/peer/v1", "storage"}, []string{"google.golang.org/protobuf/..."}, "high-water marks are protobuf"},
@@ -122,7 +124,7 @@ var table = []row{
 	{
 		"cluster", shell,
 		[]string{
-			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/former", "cluster/internal/mesh", "cluster/internal/takeover", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
+			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/former", "cluster/internal/mesh", "cluster/internal/takeover", "internal/cluster/...", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/storage/consent", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 			"storage/access", "storage/membership",
 		},
@@ -427,7 +429,7 @@ var table = []row{
 	{
 		"internal/test/sim", machinery,
 		[]string{
-			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/test/clients", "internal/storage/survival", "storage/membership", "internal/storage/consent",
+			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/cluster/...", "internal/test/clients", "internal/storage/survival", "storage/membership", "internal/storage/consent",
 			"internal/test/sim/source", "server",
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
 		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",

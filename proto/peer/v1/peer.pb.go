@@ -1266,8 +1266,11 @@ type Vitals struct {
 	Running        []string               `protobuf:"bytes,11,rep,name=running,proto3" json:"running,omitempty"`                                                                                                       // the members with which it has been in contact for some seconds
 	Claim          *TakeOverClaim         `protobuf:"bytes,12,opt,name=claim,proto3" json:"claim,omitempty"`                                                                                                           // unset unless it has taken over from members that are not back yet
 	Standing       *Standing              `protobuf:"bytes,13,opt,name=standing,proto3" json:"standing,omitempty"`                                                                                                     // unset before release 0.6.0, which knows only the claim
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Why it has just tried to hand over its leadership, in words that follow its name; empty: it has not.
+	// The field is unset before release 0.6.0.
+	Leaves        *string `protobuf:"bytes,14,opt,name=leaves,proto3,oneof" json:"leaves,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Vitals) Reset() {
@@ -1389,6 +1392,13 @@ func (x *Vitals) GetStanding() *Standing {
 		return x.Standing
 	}
 	return nil
+}
+
+func (x *Vitals) GetLeaves() string {
+	if x != nil && x.Leaves != nil {
+		return *x.Leaves
+	}
+	return ""
 }
 
 // Standing is a node's position towards take-overs.
@@ -4436,7 +4446,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05split\x18\t \x01(\bR\x05split\x12\x19\n" +
 	"\bdisk_low\x18\n" +
 	" \x01(\bR\adiskLowB\v\n" +
-	"\t_answered\"\xab\x04\n" +
+	"\t_answered\"\xd3\x04\n" +
 	"\x06Vitals\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x16\n" +
 	"\x06doubts\x18\x02 \x01(\bR\x06doubts\x12\x18\n" +
@@ -4452,10 +4462,12 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	" \x03(\tR\areaches\x12\x18\n" +
 	"\arunning\x18\v \x03(\tR\arunning\x123\n" +
 	"\x05claim\x18\f \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x124\n" +
-	"\bstanding\x18\r \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\x1aT\n" +
+	"\bstanding\x18\r \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\x12\x1b\n" +
+	"\x06leaves\x18\x0e \x01(\tH\x00R\x06leaves\x88\x01\x01\x1aT\n" +
 	"\vFaultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
-	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01\"\x8b\x01\n" +
+	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01B\t\n" +
+	"\a_leaves\"\x8b\x01\n" +
 	"\bStanding\x123\n" +
 	"\x05claim\x18\x01 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x1a\n" +
 	"\baccepted\x18\x02 \x03(\x06R\baccepted\x12\x16\n" +
@@ -4906,6 +4918,7 @@ func file_peer_v1_peer_proto_init() {
 	file_peer_v1_peer_proto_msgTypes[5].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[6].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[13].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[14].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[46].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[48].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[57].OneofWrappers = []any{}

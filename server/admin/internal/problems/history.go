@@ -43,6 +43,7 @@ type diary struct {
 	// term is the term in which this node leads with a quorum, or 0. It has done so from leading to led.
 	term         uint64
 	leading, led time.Time
+	because      string // it has replaced the previous leader
 }
 
 // episode is an alarm from its beginning to its end.
@@ -108,7 +109,7 @@ func (d *diary) write(m *memory.Store, s *Standing, st *api.ClusterStatus, all b
 func (d *diary) writeLeader(m *memory.Store, st *api.ClusterStatus, renew bool) {
 	note := func() {
 		n := span(fmt.Sprint(leaderPrefix, d.term), d.leading, d.led, time.Second, 1)
-		n.SeenBy = []string{memberName(st, st.Self)}
+		n.SeenBy, n.Body = []string{memberName(st, st.Self)}, []byte(d.because)
 		m.Add(n)
 	}
 	leads := st.Leader == st.Self && st.LossesBearable >= 0
@@ -122,7 +123,8 @@ func (d *diary) writeLeader(m *memory.Store, st *api.ClusterStatus, renew bool) 
 	if d.led = time.Now(); d.term == 0 {
 		d.term, d.leading, renew = st.Term, d.led, true
 	}
-	if renew {
+	if renew || d.because != st.LeadsBecause {
+		d.because = st.LeadsBecause
 		note()
 	}
 }
@@ -196,11 +198,14 @@ func (fi *Finder) History(ctx context.Context, since time.Time) (out []*adminv1.
 			continue // The leader has only been without a quorum for a moment.
 		}
 		name := strings.Join(n.GetSeenBy(), ", ")
+		text := name + " leads in term " + strings.TrimPrefix(n.GetKey(), leaderPrefix)
+		if len(n.GetBody()) > 0 {
+			text += ", because " + string(n.GetBody())
+		}
 		n = &memory.Note{Start: n.GetStart(), End: n.GetStart(), SeenBy: n.GetSeenBy(), Key: n.GetKey()}
 		out = append(out, entryOf(n, &Alarm{
 			Kind: leaderChanged, Subject: "leader", Title: "Node " + name + " became the leader", Node: name,
-			Text:     name + " leads in term " + strings.TrimPrefix(n.GetKey(), leaderPrefix),
-			Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE,
+			Text: text, Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE,
 		}))
 	}
 	for running := fi.Memory.List(runningKey); len(running) > 1; running = running[1:] {

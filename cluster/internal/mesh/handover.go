@@ -1,0 +1,85 @@
+package mesh
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"port67/internal/cluster/leading"
+	"port67/internal/warnings"
+	"port67/storage"
+)
+
+// handOver carries out a verdict against this leader.
+func (m *Mesh) handOver(v leading.Verdict) {
+	m.leaves(v.Reason)
+	to, err := m.o.HandOver(v.Reason, v.HandOver)
+	because := "this node " + string(v.Reason)
+	switch remedy := remedyFor(v.Reason); {
+	case err != nil:
+		if leftOut, due := m.warnings.Due(warnings.Cause{Trouble: because}, time.Now()); due {
+			m.o.Logger.Info("the leadership was not handed over", "although", because, "error", err,
+				"left_out", leftOut)
+		}
+	case remedy == "":
+		m.o.Logger.Info("another node takes over", "to", m.name(to), "because", because)
+	default:
+		m.o.Logger.Warn("another node takes over", "to", m.name(to), "because", because, "remedy", remedy)
+	}
+}
+
+// remedyFor returns what an operator should do after a handover, or "" if clients noticed nothing.
+func remedyFor(why leading.Reason) string {
+	switch why {
+	case leading.Troubled:
+		return "dhcpctl cluster status names the cause"
+	case leading.DiskLow:
+		return "free some space for the data folder, or enlarge its disk"
+	case leading.CutOff, leading.Slow:
+		return "check the disk and the network of this node"
+	default:
+		return ""
+	}
+}
+
+// leaves records that this leader begins a handover, and publishes the reason.
+func (m *Mesh) leaves(why leading.Reason) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.judge.Leaves(why, time.Now())
+	m.own = proto.CloneOf(m.own)
+	m.own.Leaves = proto.String(string(why))
+}
+
+// Successors returns the voters to which this leader can hand over when it is asked to, best first.
+func (m *Mesh) Successors() []storage.NodeID {
+	local := m.o.Local()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.complete(&local)
+	return m.judge.Successors(&local.Facts)
+}
+
+// Announce tells a successor why this leader goes, because this process may end before its next call. It
+// waits only briefly, because the handover does not depend on it.
+func (m *Mesh) Announce(why leading.Reason, to storage.NodeID) {
+	if why == leading.Asked {
+		m.leaves(why)
+	}
+	if m.Calls(to) {
+		ctx, cancel := context.WithTimeout(context.Background(), m.o.Slow/4)
+		defer cancel()
+		m.exchange(ctx, to, 0)
+	}
+}
+
+// Because returns why this node became the leader of a term, such as "n1 is drained", or "" if it is unknown.
+func (m *Mesh) Because(term uint64) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.since.Term != term || m.since.Reason == "" {
+		return ""
+	}
+	return m.member(m.since.Former).Name + " " + string(m.since.Reason)
+}

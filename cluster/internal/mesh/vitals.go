@@ -1,0 +1,42 @@
+package mesh
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"port67/internal/cluster/leading"
+	peerv1 "port67/proto/peer/v1"
+	"port67/storage"
+)
+
+func toProto(v *leading.Vitals) *peerv1.Vitals {
+	return &peerv1.Vitals{
+		Leader: string(v.Leader), Doubts: v.Doubts, Stalled: v.Stalled, Rejected: string(v.Rejected),
+		Leaves: proto.String(string(v.Leaves)), SyncMicros: v.Sync.Microseconds(),
+		AsLeaderMicros: v.AsLeader.Microseconds(), SendingMicros: v.Sending.Microseconds(),
+		Running: convert[string](v.Running), Reaches: convert[string](v.Reaches),
+	}
+}
+
+// fromProto returns nil for a node that sends no measurements.
+func fromProto(v *peerv1.Vitals) *leading.Vitals {
+	if v == nil {
+		return nil
+	}
+	return &leading.Vitals{
+		Leader: storage.NodeID(v.GetLeader()), Doubts: v.GetDoubts(), Stalled: v.GetStalled(),
+		Rejected: storage.NodeID(v.GetRejected()), Leaves: leading.Reason(v.GetLeaves()), Explains: v.Leaves != nil,
+		Sync: micros(v.GetSyncMicros()), AsLeader: micros(v.GetAsLeaderMicros()),
+		Sending: micros(v.GetSendingMicros()), Reaches: convert[storage.NodeID](v.GetReaches()),
+	}
+}
+
+func convert[To, From ~string](list []From) (out []To) {
+	for _, id := range list {
+		out = append(out, To(id))
+	}
+	return out
+}
+
+func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond }

@@ -1,0 +1,185 @@
+package leading
+
+import (
+	"time"
+
+	"port67/storage"
+)
+
+// Reason says why a leader goes, in words that follow its name.
+type Reason string
+
+// The reasons for a change of leader.
+const (
+	Troubled     Reason = "cannot serve clients"
+	DiskLow      Reason = "has a nearly full disk"
+	CutOff       Reason = "reaches too few nodes"
+	Slow         Reason = "commits much more slowly than another node would"
+	Witness      Reason = "is a witness"
+	Drained      Reason = "is drained"
+	LessLinked   Reason = "reaches fewer members than another node"
+	Rejected     Reason = "commits no commands for a majority"
+	Asked        Reason = "was asked to hand over, or is stopping"
+	Unresponsive Reason = "is not responding"
+)
+
+// Verdict says what a node must do now.
+type Verdict struct {
+	// Reject is the leader whose Raft calls this node begins to refuse.
+	Reject storage.NodeID
+	// HandOver lists the nodes that may take over from this leader, best first.
+	HandOver []storage.NodeID
+	Reason   Reason // for Reject or HandOver
+	// Succeeded says whom this node has just replaced as leader, if the reason is known.
+	Succeeded Change
+
+	Probe  bool // propose a command without effect, to measure the commit path
+	Urgent bool // tell the other members now
+	Tell   Vitals
+	// Silence is the time by which the leader may be silent for longer than usual, and Ballot the time that an
+	// election of this node may take.
+	Silence, Ballot time.Duration
+}
+
+// Change is the reason why a leader has gone, and the term of its successor.
+type Change struct {
+	Former storage.NodeID
+	Reason Reason
+	Term   uint64
+}
+
+// Judge holds the history on which one node's verdicts depend.
+type Judge struct {
+	// Patience is the time without a result after which a follower wants another leader. Slow is the duration
+	// of an entry or a sync that clients notice.
+	Patience, Slow time.Duration
+
+	last time.Time // the previous verdict
+	// from is the start of the time that counts against the leader: its election, the end of the last
+	// rejection, or the end of a pause of this process.
+	from   time.Time
+	leader storage.NodeID // the last that was known
+	term   uint64
+	probed time.Time
+
+	asFollower
+	asLeader
+}
+
+// Decide judges the leader. A node calls it several times per second.
+func (j *Judge) Decide(f *Facts) (v Verdict) {
+	leads, allowance := f.Leader == f.Self, f.Allowance()
+	if leads && j.leader != f.Self {
+		v.Succeeded = Change{j.leader, j.whyGone(f), f.Term}
+	}
+	if !leads { // No other leader would be faster than the disks of its majority.
+		v.Ballot, v.Silence = f.ballot(j.leader), f.starved()
+		allowance += v.Ballot/2 + v.Silence
+	}
+	doubts := f.Commits.Failing > j.Patience/4+allowance
+	j.observe(f, doubts)
+	stalled := !leads && j.stalled(f, allowance)
+	if leads {
+		v.HandOver, v.Reason = j.handOver(f)
+	} else if j.outranked, j.outserved = f.Now, f.Now; stalled {
+		v.Reject, v.Reason = j.reject(f)
+	}
+	v.Probe, v.Urgent = j.probes(f), doubts || stalled
+	v.Tell = j.vitals(f, doubts, stalled)
+	return v
+}
+
+// Allowance returns the time that the leader's current entries need on the slowest supported link.
+func (f *Facts) Allowance() time.Duration {
+	if f.Leader == f.Self {
+		return f.Sending
+	}
+	return f.member(f.Leader).last().Sending
+}
+
+// whyGone returns why the previous leader has gone, or "" if that is unknown. Raft elects only after a
+// silence, or when the leader asks for it, and a leader of this release tells its successor why it asks.
+func (j *Judge) whyGone(f *Facts) Reason {
+	former, rejected := f.member(j.leader), j.accused == j.leader && f.Now.Sub(j.rejectedUntil) < Lasting
+	for m := range f.others {
+		rejected = rejected || m.within(Lasting, f.Now).Rejected == j.leader
+	}
+	switch told := former.within(Lasting, f.Now).Leaves; {
+	case j.leader == "" || j.wasPaused(f):
+		return ""
+	case told != "":
+		return told
+	case rejected:
+		return Rejected
+	case former.Said != nil && former.Said.Explains:
+		return Unresponsive
+	}
+	return ""
+}
+
+// wasPaused reports whether the previous verdict is so long ago that this process was paused, or was applying
+// a large entry, as the leader is.
+func (j *Judge) wasPaused(f *Facts) bool { return f.Now.Sub(j.last) > j.Patience*3/4 }
+
+// observe updates the history. It gives a leader its full time again after each change.
+func (j *Judge) observe(f *Facts, doubts bool) {
+	switch passed := f.Now.Sub(j.last); {
+	case j.wasPaused(f), f.Leader != "" && f.Leader != j.leader:
+		j.from, j.doubted = f.Now, 0
+	case f.Leader == "":
+	case f.Term != j.term:
+		j.from = f.Now
+	case doubts && !f.Busy && f.Now.Sub(j.from) > j.Patience/4:
+		j.doubted = min(j.doubted+passed, j.patience()+j.Patience/4)
+	default:
+		j.doubted = max(0, j.doubted-passed/4)
+	}
+	if j.last = f.Now; f.Leader != "" {
+		j.leader, j.term = f.Leader, f.Term
+	}
+	if j.rejecting && !f.Now.Before(j.rejectedUntil) {
+		j.rejecting, j.from, j.doubted = false, f.Now, 0
+		j.struck, j.strikes = f.Now, min(j.strikes+1, strikesMax)
+	}
+	if f.Commits.Result.After(j.struck) {
+		j.strikes = 0
+	}
+}
+
+// probes reports whether the commit path has to be measured. An idle node has no results, so it measures as
+// soon as any node suspects a fault.
+func (j *Judge) probes(f *Facts) bool {
+	suspects := f.Commits.Slowest > j.Slow || j.strikes > 0
+	for m := range f.others {
+		suspects = suspects || f.Leader != f.Self && m.within(Fresh, f.Now).Doubts
+	}
+	due := f.Commits.Waiting > j.Patience/4 ||
+		suspects && f.Now.Sub(later(j.probed, f.Commits.Result)) >= CalmEvery
+	if due {
+		j.probed = f.Now
+	}
+	return due
+}
+
+// vitals returns what this node tells the other members.
+func (j *Judge) vitals(f *Facts, doubts, stalled bool) Vitals {
+	v := Vitals{
+		Leader: f.Leader, Doubts: doubts, Stalled: stalled, Explains: true,
+		Sync: f.Commits.Sync, AsLeader: j.entryAsLeader(f), Sending: f.Sending,
+	}
+	if j.rejecting {
+		v.Rejected = j.accused
+	}
+	if f.Now.Sub(j.left) < Lasting {
+		v.Leaves = j.leaves
+	}
+	for m := range f.others {
+		if m.Settled(f.Now) && f.Now.Sub(m.Heard()) < Fresh {
+			v.Running = append(v.Running, m.ID)
+		}
+		if m.Settled(f.Now) && m.linked(f.Now) {
+			v.Reaches = append(v.Reaches, m.ID)
+		}
+	}
+	return v
+}
