@@ -50,10 +50,6 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 		b.decision.Path.Link, b.given = "", lastseen.Lease{} // The exchange may end before it sets them.
 		b.otherAgent, b.onlyCopy, b.decision.Silence = s.overrides.namedBy(b), false, 0
 		o, err = s.exchange4(ctx, b)
-		if o == outcome.HandledElsewhere && s.isOnlyCopy(ctx, b) {
-			b.onlyCopy = true
-			o, err = s.exchange4(ctx, b)
-		}
 		o = s.blameRecovery4(b, o)
 		s.remember4(b, began, o)
 		s.noteResult4(b, o, err)
@@ -93,21 +89,17 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	}
 	defer s.inProgress.Leave(b.exchange)
 	s.speakLast(ctx, s.cannotBoot() && query.Firmware(), in)
-	if s.tooOld(in) {
-		return outcome.TooOld, nil
+	if o := s.outdated(b.exchange, in); o != 0 {
+		return o, nil
 	}
-	if s.peers.Overtaken(b.exchange, in.Heard) {
-		return outcome.HandledElsewhere, nil
+	if s.decide4(b, false); s.isOnlyCopy(ctx, b) {
+		if o := s.outdated(b.exchange, in); o != 0 {
+			return o, nil
+		}
+		b.onlyCopy = true
+		s.decide4(b, false)
 	}
-	s.decide4(b, false)
-	s.watchClones(decision, query, in)
-	if decision.Irregular != 0 {
-		s.observer.Irregular(decision.Irregular)
-	}
-	if !decision.Private && (decision.Silence == 0 || decision.Silence == outcome.OutOfTouch) {
-		s.peers.Note(b.exchange, in.Heard, decision.Path) // No other node receives a private message.
-	}
-	s.overrides.note(b)
+	s.noteDecision4(b)
 	if decision.Silence != 0 {
 		if decision.Silence == outcome.OtherServer {
 			return s.overhearNamed(query, in), nil
@@ -148,6 +140,30 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 		return outcome.TooOld, nil
 	}
 	return s.reply4(ctx, b, result, o)
+}
+
+// outdated returns the outcome of a message that needs no decision any more, or 0.
+func (s *Server) outdated(x answering.Exchange, in *Datagram) outcome.Outcome {
+	if s.tooOld(in) {
+		return outcome.TooOld
+	}
+	if s.peers.Overtaken(x, in.Heard) {
+		return outcome.HandledElsewhere
+	}
+	return 0
+}
+
+// noteDecision4 records the parts of a first decision on which other exchanges depend, and its irregularity.
+func (s *Server) noteDecision4(b *buffers4) {
+	d := &b.decision
+	s.watchClones(d, &b.query, &b.in)
+	if d.Irregular != 0 {
+		s.observer.Irregular(d.Irregular)
+	}
+	if !d.Private && (d.Silence == 0 || d.Silence == outcome.OutOfTouch) {
+		s.peers.Note(b.exchange, b.in.Heard, d.Path) // No other node receives a private message.
+	}
+	s.overrides.note(b)
 }
 
 // decide4 makes the decision under the state's read lock, and holds the address to be offered. waited is true

@@ -67,11 +67,8 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 	}
 	defer s.inProgress.Leave(b.exchange)
 	s.speakLast(ctx, s.cannotBoot() && query.Firmware(), in)
-	if s.tooOld(in) {
-		return outcome.TooOld, nil
-	}
-	if s.peers.Overtaken(b.exchange, in.Heard) {
-		return outcome.HandledElsewhere, nil
+	if o := s.outdated(b.exchange, in); o != 0 {
+		return o, nil
 	}
 	s.decide6(b, false, false)
 	if !decision.Private && (decision.Silence == 0 || decision.Silence == outcome.OutOfTouch) {
