@@ -62,10 +62,10 @@ func (s *Server) noteRival(client uint64, accepts bool, o outcome.Outcome, at ti
 		c.client, c.asked = client, at
 		r.used.Store(true)
 	case c.client != client, o == outcome.Duplicate:
-	case accepts && o != outcome.OtherServer:
-		c.accepted = at
 	case at.Before(c.asked):
 		// The exchange of an earlier message has waited for the quorum until now.
+	case accepts && o != outcome.OtherServer:
+		c.accepted = at
 	default: // It has a booking that any node may repeat, or belongs to another server.
 		*c = turnedAway{}
 	}

@@ -34,6 +34,7 @@ func TestServedElsewhere_P1(t *testing.T) {
 		"its offer is from before the failure": {[]message{accepts}, false},
 		"it prefers a foreign server":          {[]message{seeks, {0, true, outcome.OtherServer}}, false},
 		"an earlier request ends later":        {[]message{seeks, {-time.Second, false, outcome.NoQuorum}, {2 * time.Second, true, outcome.NoQuorum}}, true},
+		"an earlier acceptance ends later":     {[]message{seeks, {-2 * time.Second, true, outcome.NoQuorum}, {2 * time.Second, true, outcome.NoQuorum}}, true},
 		"it has a booking":                     {[]message{seeks, {4 * time.Second, false, outcome.Offered}, accepts}, false},
 	} {
 		q, at := &quorum{}, time.Unix(1e9, 0)
