@@ -45,11 +45,12 @@ func remedyFor(why leading.Reason) string {
 
 // leaves records that this leader begins a handover, and publishes the reason.
 func (m *Mesh) leaves(why leading.Reason) {
+	term := m.o.Local().Term
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.judge.Leaves(why, time.Now())
+	m.judge.Leaves(why, term, time.Now())
 	m.own = proto.CloneOf(m.own)
-	m.own.Leaves = proto.String(string(why))
+	m.own.Leaves, m.own.LeftTerm = proto.String(string(why)), term
 }
 
 // Successors returns the voters to which this leader can hand over when it is asked to, best first.
@@ -78,8 +79,8 @@ func (m *Mesh) Announce(why leading.Reason, to storage.NodeID) {
 func (m *Mesh) Because(term uint64) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.since.Term != term || m.since.Reason == "" {
-		return ""
+	if c := m.judge.Latest; c.Term == term && c.Reason != "" {
+		return m.member(c.Former).Name + " " + string(c.Reason)
 	}
-	return m.member(m.since.Former).Name + " " + string(m.since.Reason)
+	return ""
 }

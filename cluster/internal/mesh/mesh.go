@@ -85,7 +85,6 @@ type Mesh struct {
 	own   *peerv1.Vitals // replaced, never modified
 	peers map[storage.NodeID]*peer
 	judge leading.Judge
-	since leading.Change // the change that made this node the leader
 }
 
 // peer holds what this node knows about another member.
@@ -162,9 +161,7 @@ func (m *Mesh) round(local Local) (v leading.Verdict, due []storage.NodeID) {
 	m.local = local
 	m.complete(&m.local)
 	now := m.local.Now
-	if v = m.judge.Decide(&m.local.Facts); v.Succeeded.Reason != "" {
-		m.since = v.Succeeded
-	}
+	v = m.judge.Decide(&m.local.Facts)
 	m.own = toProto(&v.Tell)
 	m.own.Faults, m.own.Standing, m.own.Claim = m.faults(now), local.Standing, local.Standing.GetClaim()
 	for id, p := range m.peers {

@@ -13,7 +13,7 @@ import (
 func toProto(v *leading.Vitals) *peerv1.Vitals {
 	return &peerv1.Vitals{
 		Leader: string(v.Leader), Doubts: v.Doubts, Stalled: v.Stalled, Rejected: string(v.Rejected),
-		Leaves: proto.String(string(v.Leaves)), SyncMicros: v.Sync.Microseconds(),
+		Leaves: proto.String(string(v.Leaves)), LeftTerm: v.LeftTerm, SyncMicros: v.Sync.Microseconds(),
 		AsLeaderMicros: v.AsLeader.Microseconds(), SendingMicros: v.Sending.Microseconds(),
 		Running: convert[string](v.Running), Reaches: convert[string](v.Reaches),
 	}
@@ -26,7 +26,8 @@ func fromProto(v *peerv1.Vitals) *leading.Vitals {
 	}
 	return &leading.Vitals{
 		Leader: storage.NodeID(v.GetLeader()), Doubts: v.GetDoubts(), Stalled: v.GetStalled(),
-		Rejected: storage.NodeID(v.GetRejected()), Leaves: leading.Reason(v.GetLeaves()), Explains: v.Leaves != nil,
+		Rejected: storage.NodeID(v.GetRejected()),
+		Leaves:   leading.Reason(v.GetLeaves()), LeftTerm: v.GetLeftTerm(), Explains: v.Leaves != nil,
 		Sync: micros(v.GetSyncMicros()), AsLeader: micros(v.GetAsLeaderMicros()),
 		Sending: micros(v.GetSendingMicros()), Reaches: convert[storage.NodeID](v.GetReaches()),
 	}

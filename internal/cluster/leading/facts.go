@@ -69,6 +69,7 @@ type Vitals struct {
 	Stalled  bool           // it has waited for so long that it wants another leader
 	Rejected storage.NodeID // the leader whose Raft calls it refuses
 	Leaves   Reason         // why it has just tried to hand over its leadership
+	LeftTerm uint64         // the term in which it has tried that
 	Explains bool           // its release sets Leaves
 	// Sync is the usual duration of a write to its log, and AsLeader the time that an entry would take if it
 	// led. 0 means unknown. Sending is as in Facts.

@@ -38,8 +38,9 @@ type asLeader struct {
 	handOvers            int       // in a row, each within handOverMemory of the one before
 	fledDisk             time.Time // the last handover for lack of disk space
 
-	leaves Reason // of the last handover of any kind, which began at left
-	left   time.Time
+	leaves   Reason // of the last handover of any kind, which began at left
+	left     time.Time
+	leftTerm uint64
 }
 
 // rank says how good a leader a voter is. The first element that differs decides.
@@ -141,9 +142,9 @@ func (j *Judge) better(f *Facts) (best storage.NodeID, why Reason) {
 	return best, why
 }
 
-// Leaves records that this leader begins a handover.
-func (j *Judge) Leaves(why Reason, now time.Time) {
-	switch j.leaves, j.left = why, now; why {
+// Leaves records that the leader of a term begins a handover.
+func (j *Judge) Leaves(why Reason, term uint64, now time.Time) {
+	switch j.leaves, j.leftTerm, j.left = why, term, now; why {
 	case Troubled, Asked:
 	case DiskLow:
 		j.fledDisk = now

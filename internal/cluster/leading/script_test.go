@@ -192,11 +192,11 @@ func (s *story) call(from, to *node) {
 
 func (s *story) handOver(why leading.Reason, to []storage.NodeID) {
 	old := s.leader
-	old.judge.Leaves(why, s.now)
+	old.judge.Leaves(why, s.term, s.now)
 	for _, id := range to {
 		if next := s.node(id); s.follows(next, old) && !next.is["troubled"] {
 			s.say("%s hands over to %s, because it %s", old.id, id, why)
-			s.leader, s.term, old.said = next, s.term+1, &leading.Vitals{Leaves: why, Explains: true}
+			s.leader, s.term, old.said = next, s.term+1, &leading.Vitals{Leaves: why, LeftTerm: s.term, Explains: true}
 			s.call(old, next)
 			return
 		}

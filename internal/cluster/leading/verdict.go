@@ -53,6 +53,8 @@ type Judge struct {
 	// Patience is the time without a result after which a follower wants another leader. Slow is the duration
 	// of an entry or a sync that clients notice.
 	Patience, Slow time.Duration
+	// Latest is the last value of Verdict.Succeeded that had a reason.
+	Latest Change
 
 	last time.Time // the previous verdict
 	// from is the start of the time that counts against the leader: its election, the end of the last
@@ -69,8 +71,8 @@ type Judge struct {
 // Decide judges the leader. A node calls it several times per second.
 func (j *Judge) Decide(f *Facts) (v Verdict) {
 	leads, allowance := f.Leader == f.Self, f.Allowance()
-	if leads && j.leader != f.Self {
-		v.Succeeded = Change{j.leader, j.whyGone(f), f.Term}
+	if leads {
+		v.Succeeded = j.succeeded(f)
 	}
 	if !leads { // No other leader would be faster than the disks of its majority.
 		v.Ballot, v.Silence = f.ballot(j.leader), f.starved()
@@ -97,24 +99,30 @@ func (f *Facts) Allowance() time.Duration {
 	return f.member(f.Leader).last().Sending
 }
 
-// whyGone returns why the previous leader has gone, or "" if that is unknown. Raft elects only after a
-// silence, or when the leader asks for it, and a leader of this release tells its successor why it asks.
-func (j *Judge) whyGone(f *Facts) Reason {
-	former, rejected := f.member(j.leader), j.accused == j.leader && f.Now.Sub(j.rejectedUntil) < Lasting
+// succeeded returns why this node leads, if it has just learned that. Raft elects only after a silence, or
+// when the leader asks for it, and a leader of this release tells its successor why it asks. That message may
+// arrive late, or come from a node that has led too briefly to be seen.
+func (j *Judge) succeeded(f *Facts) Change {
+	c, rejected := Change{Term: f.Term}, j.accused == j.leader && f.Now.Sub(j.rejectedUntil) < Lasting
 	for m := range f.others {
-		rejected = rejected || m.within(Lasting, f.Now).Rejected == j.leader
+		said := m.within(Lasting, f.Now)
+		if said.Leaves != "" && said.LeftTerm+1 == f.Term {
+			c.Former, c.Reason = m.ID, said.Leaves
+		}
+		rejected = rejected || said.Rejected == j.leader
 	}
-	switch told := former.within(Lasting, f.Now).Leaves; {
-	case j.leader == "" || j.wasPaused(f):
-		return ""
-	case told != "":
-		return told
+	switch said := f.member(j.leader).last(); {
+	case c.Reason != "", j.leader == "", j.leader == f.Self, j.wasPaused(f):
 	case rejected:
-		return Rejected
-	case former.Said != nil && former.Said.Explains:
-		return Unresponsive
+		c.Former, c.Reason = j.leader, Rejected
+	case said.Explains && said.Leaves == "":
+		c.Former, c.Reason = j.leader, Unresponsive
 	}
-	return ""
+	if c.Reason == "" || c == j.Latest {
+		return Change{}
+	}
+	j.Latest = c
+	return c
 }
 
 // wasPaused reports whether the previous verdict is so long ago that this process was paused, or was applying
@@ -171,7 +179,7 @@ func (j *Judge) vitals(f *Facts, doubts, stalled bool) Vitals {
 		v.Rejected = j.accused
 	}
 	if f.Now.Sub(j.left) < Lasting {
-		v.Leaves = j.leaves
+		v.Leaves, v.LeftTerm = j.leaves, j.leftTerm
 	}
 	for m := range f.others {
 		if m.Settled(f.Now) && f.Now.Sub(m.Heard()) < Fresh {

@@ -91,7 +91,7 @@ func (n *node) verdict() leading.Verdict {
 	}
 	if len(v.HandOver) > 0 && n.leading {
 		n.note("goes, because it %s", v.Reason)
-		own.judge.Leaves(v.Reason, n.c.w.moment())
+		own.judge.Leaves(v.Reason, n.term, n.c.w.moment())
 		n.transfer(v.HandOver)
 	}
 	return v

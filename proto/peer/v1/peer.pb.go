@@ -1269,6 +1269,7 @@ type Vitals struct {
 	// Why it has just tried to hand over its leadership, in words that follow its name; empty: it has not.
 	// The field is unset before release 0.6.0.
 	Leaves        *string `protobuf:"bytes,14,opt,name=leaves,proto3,oneof" json:"leaves,omitempty"`
+	LeftTerm      uint64  `protobuf:"varint,15,opt,name=left_term,json=leftTerm,proto3" json:"left_term,omitempty"` // the term in which it has tried that
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1399,6 +1400,13 @@ func (x *Vitals) GetLeaves() string {
 		return *x.Leaves
 	}
 	return ""
+}
+
+func (x *Vitals) GetLeftTerm() uint64 {
+	if x != nil {
+		return x.LeftTerm
+	}
+	return 0
 }
 
 // Standing is a node's position towards take-overs.
@@ -4446,7 +4454,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05split\x18\t \x01(\bR\x05split\x12\x19\n" +
 	"\bdisk_low\x18\n" +
 	" \x01(\bR\adiskLowB\v\n" +
-	"\t_answered\"\xd3\x04\n" +
+	"\t_answered\"\xf0\x04\n" +
 	"\x06Vitals\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x16\n" +
 	"\x06doubts\x18\x02 \x01(\bR\x06doubts\x12\x18\n" +
@@ -4463,7 +4471,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\arunning\x18\v \x03(\tR\arunning\x123\n" +
 	"\x05claim\x18\f \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x124\n" +
 	"\bstanding\x18\r \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\x12\x1b\n" +
-	"\x06leaves\x18\x0e \x01(\tH\x00R\x06leaves\x88\x01\x01\x1aT\n" +
+	"\x06leaves\x18\x0e \x01(\tH\x00R\x06leaves\x88\x01\x01\x12\x1b\n" +
+	"\tleft_term\x18\x0f \x01(\x04R\bleftTerm\x1aT\n" +
 	"\vFaultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01B\t\n" +

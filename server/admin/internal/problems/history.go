@@ -110,6 +110,7 @@ func (d *diary) writeLeader(m *memory.Store, st *api.ClusterStatus, renew bool) 
 	note := func() {
 		n := span(fmt.Sprint(leaderPrefix, d.term), d.leading, d.led, time.Second, 1)
 		n.SeenBy, n.Body = []string{memberName(st, st.Self)}, []byte(d.because)
+		n.Rank = n.GetEnd() // A later reason corrects an earlier one.
 		m.Add(n)
 	}
 	leads := st.Leader == st.Self && st.LossesBearable >= 0
