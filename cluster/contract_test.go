@@ -311,7 +311,7 @@ func TestAppendEntries_ALargeEntryHasTheTimeThatASlowLinkNeeds_G21(t *testing.T)
 		defer cancel()
 		committed := make(chan error, 1)
 		go func() {
-			leader.gauge.Asked(time.Now())
+			leader.gauge.Sent(time.Now())
 			committed <- leader.apply(storage.SetConfig{Config: sample().Config, Source: strings.Repeat("#", 4<<20)})
 			cancel()
 		}()

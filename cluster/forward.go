@@ -185,6 +185,7 @@ func (pr *proposer) forward(ctx context.Context, batch []*proposal, leader leade
 	if len(sent) == 0 {
 		return nil
 	}
+	pr.gauge.Sent(time.Now())
 	ctx, cancel := context.WithTimeout(ctx, forwardMax)
 	defer cancel()
 	go func() { // Do not wait for the answer of a node that no longer leads.
@@ -203,6 +204,10 @@ func (pr *proposer) forward(ctx context.Context, batch []*proposal, leader leade
 		return retryUnknown(sent)
 	}
 	for i, p := range sent {
+		switch reply.GetResults()[i].GetStatus() {
+		case peerv1.ForwardedStatus_FORWARDED_STATUS_COMMITTED, peerv1.ForwardedStatus_FORWARDED_STATUS_OVERLOADED:
+			pr.gauge.Moved(time.Now())
+		}
 		again = append(again, endForwarded(p, reply.GetResults()[i])...)
 	}
 	return again

@@ -212,6 +212,7 @@ func (pr *proposer) run(ctx context.Context) error {
 			again = nil
 			waitNextEntry(ctx, begun, len(batch))
 		default:
+			pr.gauge.Sent(time.Now())
 			again = giveBack(batch)
 		}
 		if len(again) > 0 {
@@ -398,7 +399,7 @@ func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command)
 		return nil, err
 	}
 	began := time.Now()
-	pr.gauge.Asked(began)
+	pr.gauge.Sent(began)
 	future := pr.raft.Apply(data, enqueueMax)
 	err = waitFuture(ctx, future)
 	switch {

@@ -102,7 +102,7 @@ func (r *replica) Apply(l *raft.Log) any {
 	}
 	r.term = l.Term
 	r.octets += uint64(len(l.Data))
-	r.gauge.Applied(time.Now())
+	r.gauge.Moved(time.Now())
 	r.wake()
 	for _, c := range entry.Commands {
 		if concernsMembers(c) {

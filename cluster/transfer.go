@@ -131,6 +131,7 @@ func (l *leadership) handOver(why leading.Reason, to []storage.NodeID) (storage.
 	if l.raft.State() != raft.Leader {
 		return "", errNotLeader
 	}
+	l.mesh.Announce(why, l.raft.CurrentTerm(), to) // Nothing may delay the transfer after the check.
 	all := l.transferTargets()
 	isFit := func(id storage.NodeID) bool { return membership.TransferRefusal(all, id) == "" }
 	fit := slices.IndexFunc(to, isFit)
@@ -138,7 +139,6 @@ func (l *leadership) handOver(why leading.Reason, to []storage.NodeID) (storage.
 		wanted := slices.DeleteFunc(all, func(s policy.Successor) bool { return !slices.Contains(to, s.ID) })
 		return "", errors.New(membership.TransferRefusal(wanted, ""))
 	}
-	l.mesh.Announce(why, to[fit])
 	return to[fit], l.transferTo(to[fit])
 }
 

@@ -237,7 +237,7 @@ func (t *tool) clusterTransfer() *cobra.Command {
 	return t.changes(&cobra.Command{
 		Use:   "transfer [NODE]",
 		Short: "Make another node the leader",
-		Long: `Make NODE the leader. Without NODE, the most up-to-date follower becomes the leader.
+		Long: `Make NODE the leader. Without NODE, the best suited follower becomes the leader.
 Clients are not affected. A witness, a drained node, and a node that reaches fewer nodes
 than another pass the leadership on again.`,
 		Example: "  dhcpctl cluster transfer\n  dhcpctl cluster transfer n2",

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -13,7 +14,6 @@ import (
 
 // handOver carries out a verdict against this leader.
 func (m *Mesh) handOver(v leading.Verdict) {
-	m.leaves(v.Reason)
 	to, err := m.o.HandOver(v.Reason, v.HandOver)
 	because := "this node " + string(v.Reason)
 	switch remedy := remedyFor(v.Reason); {
@@ -43,16 +43,6 @@ func remedyFor(why leading.Reason) string {
 	}
 }
 
-// leaves records that this leader begins a handover, and publishes the reason.
-func (m *Mesh) leaves(why leading.Reason) {
-	term := m.o.Local().Term
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.judge.Leaves(why, term, time.Now())
-	m.own = proto.CloneOf(m.own)
-	m.own.Leaves, m.own.LeftTerm = proto.String(string(why)), term
-}
-
 // Successors returns the voters to which this leader can hand over when it is asked to, best first.
 func (m *Mesh) Successors() []storage.NodeID {
 	local := m.o.Local()
@@ -62,17 +52,23 @@ func (m *Mesh) Successors() []storage.NodeID {
 	return m.judge.Successors(&local.Facts)
 }
 
-// Announce tells a successor why this leader goes, because this process may end before its next call. It
-// waits only briefly, because the handover does not depend on it.
-func (m *Mesh) Announce(why leading.Reason, to storage.NodeID) {
-	if why == leading.Asked {
-		m.leaves(why)
+// Announce tells the possible successors why this leader goes, because this process may end before its next
+// call. It waits only briefly, because the handover does not depend on it.
+func (m *Mesh) Announce(why leading.Reason, term uint64, to []storage.NodeID) {
+	m.mu.Lock()
+	m.judge.Leaves(why, term, time.Now())
+	m.own = proto.CloneOf(m.own)
+	m.own.Leaves, m.own.LeftTerm = proto.String(string(why)), term
+	m.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), m.o.Slow/4)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, id := range to {
+		if !m.Heard(id).IsZero() {
+			calls.Go(func() { m.exchange(ctx, id, 0) })
+		}
 	}
-	if m.Calls(to) {
-		ctx, cancel := context.WithTimeout(context.Background(), m.o.Slow/4)
-		defer cancel()
-		m.exchange(ctx, to, 0)
-	}
+	calls.Wait()
 }
 
 // Because returns why this node became the leader of a term, such as "n1 is drained", or "" if it is unknown.

@@ -67,7 +67,8 @@ type Options struct {
 	Rejected func()
 	// Removed is called when a member answers that this node was removed. It may be nil.
 	Removed func(by storage.NodeID)
-	// HandOver transfers this node's leadership to the first of some nodes that is fit to lead.
+	// HandOver transfers this node's leadership to the first of some nodes that is fit to lead. It calls
+	// Announce first.
 	HandOver func(why leading.Reason, to []storage.NodeID) (storage.NodeID, error)
 	// Stretch is told after each verdict how much longer the leader may be silent, and how long an election of
 	// this node may take.

@@ -103,7 +103,8 @@ func (t *trial) leads() storage.NodeID {
 	return t.leader
 }
 
-func (t *trial) handOver(_ leading.Reason, to []storage.NodeID) (storage.NodeID, error) {
+func (t *trial) handOver(why leading.Reason, to []storage.NodeID) (storage.NodeID, error) {
+	t.nodes[t.leads()].Announce(why, 2, to)
 	t.note("hands over to " + string(to[0]))
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -27,11 +27,13 @@ type Gauge struct {
 	waiting  time.Time     // the first proposal since the last result; zero: none
 	sending  time.Duration // the allowance for a large entry on its way
 	result   time.Time     // the last result of a proposal of this node
-	applied  time.Time     // the last entry that this node has applied
-	led      bool          // this process has committed an entry as leader
-	commits  Samples       // from this node's proposal to its result
-	entries  Samples       // of this node's entries in its current leadership
-	syncs    Samples
+	// moved is the last sign that the log moves, and sent the first command for the log after it. Unlike
+	// waiting and result, they include the commands of other nodes, and no refusal by this node ends a wait.
+	sent, moved time.Time
+	led         bool    // this process has committed an entry as leader
+	commits     Samples // from this node's proposal to its result
+	entries     Samples // of this node's entries in its current leadership
+	syncs       Samples
 }
 
 // Reached records that the leader has answered, and that a majority has confirmed its leadership.
@@ -45,7 +47,7 @@ func (g *Gauge) Reached(now time.Time) {
 	g.judge(now)
 }
 
-// Asked records a proposal of this node, or an entry of this leader.
+// Asked records a proposal of this node.
 func (g *Gauge) Asked(now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -67,16 +69,25 @@ func (g *Gauge) Answered(asked, now time.Time) {
 func (g *Gauge) Led(took time.Duration, ordinary bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.waiting, g.led = (time.Time{}), true; ordinary {
+	if g.led = true; ordinary {
 		g.entries.Add(took)
 	}
 }
 
-// Applied records that this node has applied an entry.
-func (g *Gauge) Applied(now time.Time) {
+// Sent records that commands are on their way to the log, or wait for a leader.
+func (g *Gauge) Sent(now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.applied = now
+	if !g.sent.After(g.moved) {
+		g.sent = now
+	}
+}
+
+// Moved records that this node has applied an entry, or that the leader has answered forwarded commands.
+func (g *Gauge) Moved(now time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.moved = now
 }
 
 // Synced records the duration of a write to the log.
@@ -104,11 +115,11 @@ type Progress struct {
 func (g *Gauge) Progress(now time.Time) Progress {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	p := Progress{Idle: now.Sub(g.applied), Usual: g.commits.Median(), Led: g.led}
-	if g.waiting.IsZero() {
-		return p
+	p := Progress{Idle: now.Sub(g.moved), Usual: g.commits.Median(), Led: g.led}
+	if g.sent.After(g.moved) {
+		p.Waiting = now.Sub(g.sent)
 	}
-	if p.Waiting = min(now.Sub(g.waiting), p.Idle); now.Sub(g.reached) <= failsAfter {
+	if !g.waiting.IsZero() && now.Sub(g.reached) <= failsAfter {
 		p.Stuck = max(0, min(now.Sub(g.waiting), now.Sub(g.returned))-g.sending)
 	}
 	return p

@@ -17,7 +17,7 @@ const (
 	// handOverMemory is the time after which a handover no longer counts.
 	handOverMemory = 15 * time.Minute
 	doublingsMax   = 6
-	// diskPause is the minimum time between two handovers for lack of disk space.
+	// diskPause is the time after which a leader tries a handover for lack of disk space again.
 	diskPause = 30 * time.Second
 	// muchSlower is the factor by which a leader must be slower than a follower would be.
 	muchSlower = 5
@@ -36,7 +36,6 @@ type asLeader struct {
 	outranked, outserved time.Time
 	handedOver           time.Time // the last handover to a better leader
 	handOvers            int       // in a row, each within handOverMemory of the one before
-	fledDisk             time.Time // the last handover for lack of disk space
 
 	leaves   Reason // of the last handover of any kind, which began at left
 	left     time.Time
@@ -77,7 +76,8 @@ func (j *Judge) handOver(f *Facts) ([]storage.NodeID, Reason) {
 	if self.Troubled {
 		return j.Successors(f), Troubled
 	}
-	if self.DiskLow && f.Now.Sub(j.fledDisk) > diskPause {
+	if tried := j.leaves == DiskLow && j.leftTerm == f.Term; self.DiskLow &&
+		(!tried || f.Now.Sub(j.left) > diskPause) {
 		if roomy := slices.DeleteFunc(j.Successors(f), func(id storage.NodeID) bool {
 			m := f.member(id)
 			return m.Troubled || m.DiskLow || !m.Answers(f.Now)
@@ -145,9 +145,7 @@ func (j *Judge) better(f *Facts) (best storage.NodeID, why Reason) {
 // Leaves records that the leader of a term begins a handover.
 func (j *Judge) Leaves(why Reason, term uint64, now time.Time) {
 	switch j.leaves, j.leftTerm, j.left = why, term, now; why {
-	case Troubled, Asked:
-	case DiskLow:
-		j.fledDisk = now
+	case Troubled, DiskLow, Asked:
 	default:
 		j.handedOver, j.handOvers = now, min(j.handOvers+1, doublingsMax)
 	}

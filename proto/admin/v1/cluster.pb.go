@@ -3494,7 +3494,7 @@ func (x *RemoveNodeResponse) GetWarnings() []string {
 
 type TransferLeadershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// node is the new leader. Default: the most up-to-date follower.
+	// node is the new leader. Default: the best suited follower.
 	Node          string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	ValidateOnly  bool   `protobuf:"varint,2,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -64,7 +64,7 @@ type ClusterServiceClient interface {
 	UndrainNode(ctx context.Context, in *UndrainNodeRequest, opts ...grpc.CallOption) (*UndrainNodeResponse, error)
 	// RemoveNode removes a node permanently. The machine can rejoin only as a new node.
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
-	// TransferLeadership transfers leadership to the given node, or to the most up-to-date follower.
+	// TransferLeadership transfers leadership to the given node, or to the best suited follower.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
 	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
@@ -410,7 +410,7 @@ type ClusterServiceServer interface {
 	UndrainNode(context.Context, *UndrainNodeRequest) (*UndrainNodeResponse, error)
 	// RemoveNode removes a node permanently. The machine can rejoin only as a new node.
 	RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
-	// TransferLeadership transfers leadership to the given node, or to the most up-to-date follower.
+	// TransferLeadership transfers leadership to the given node, or to the best suited follower.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	// TakeOver continues the service after exactly half of the voters have failed, such as one of two. The
 	// missing nodes join again when they are back. If the survivors cannot prove that they have every lease, a
