@@ -178,8 +178,9 @@ func TestRead_PasswordInURL(t *testing.T) {
 func TestWithoutPasswords(t *testing.T) {
 	for text, want := range map[string]string{
 		"ipmi://root:wo#r/d@bmc1": "ipmi://root@bmc1", "ipmi://root:1234@bmc1/a@b": "ipmi://root@bmc1/a@b",
-		"redis://:w[o]rd@a, ftp://u:p@b":   "redis://@a, ftp://u@b",
-		"docker://alpine:3.19@sha256:abcd": "", "https://[2001:db8::1];ops@example.org": "",
+		"https://ops@example.org:word@bmc1": "https://ops@example.org@bmc1",
+		"redis://:w[o]rd@a, ftp://u:p@b":    "redis://@a, ftp://u@b",
+		"docker://alpine:3.19@sha256:abcd":  "", "https://[2001:db8::1];ops@example.org": "",
 		`{"url":"https://bmc1:8443","owner":"ops@example.org"}`: "", "https://bmc1:8443,ops@example.org": "",
 	} {
 		if got := WithoutPasswords(text); got != cmp.Or(want, text) {

@@ -139,7 +139,7 @@ func IsSecret(heading string) bool {
 
 // urlPassword matches the user and the password of a URL. People do not escape a password, so it may contain
 // the delimiters of a URL.
-var urlPassword = regexp.MustCompile(`(://[^/?#@\s:"<>\[]*):([^@\s"<>]+(?:@[^/?#@\s"<>]*)*)@(sha256:)?`)
+var urlPassword = regexp.MustCompile(`(://[^/?#\s:"<>\[]*):([^@\s"<>]+(?:@[^/?#@\s"<>]*)*)@(sha256:)?`)
 
 // portFirst matches a text that begins with a port, and so is no password.
 var portFirst = regexp.MustCompile(`^\d+[/?#;,|]`)
