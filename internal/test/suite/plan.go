@@ -115,7 +115,7 @@ func terraform() part {
 
 // bulky matches the tests that repeat the paths of smaller tests with many seeds or much data.
 const bulky = "^Test(Writer_ModelOfClientsServersAndLeaders|Writer_ManyClientsOfOneName|Stories|" +
-	"Notifier_GoesOnWithTheNextLeader|Lent_InParts|ImportReservations_InSteps)$"
+	"Notifier_GoesOnWithTheNextLeader|Lent_InParts|ImportReservations_InSteps|Source_BlockedChain)$"
 
 // race runs the unit tests under the race detector, except for tests in which it can find nothing. A quick
 // run also leaves out the bulky tests, the test tools and dhcpctl, which would take half of its time.
