@@ -136,6 +136,10 @@ func trials() []trial {
 			old:    `option host-name "other"; option dhcp-parameter-request-list 1,12;`,
 		},
 		{
+			name: "option 66 that was not requested", kind: harmless.NotAsked, client: dhclient,
+			old: `option tftp-server-name "10.67.0.9"; option dhcp-parameter-request-list 1,66;`,
+		},
+		{
 			name: "MCLT", kind: harmless.FirstLease, client: dhclient, imitated: "default-lease-time 600;",
 			flags: "--mclt 10m",
 		},

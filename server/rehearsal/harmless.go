@@ -75,7 +75,7 @@ func (c *Comparer) harmlessOption(code uint16, was, is []Option) harmless.Kind {
 		return len(all) == 1 && len(all[0].Data) > 6 && bytes.HasPrefix(all[0].Data[6:], []byte("HTTPClient"))
 	}
 	switch {
-	case isFQDN(ipv6, code) && (c.newName(was) == c.newName(is) || c.isWindows()):
+	case isFQDN(ipv6, code) && c.newName(was) == c.newName(is):
 		return harmless.DNSUpdates
 	case ipv6 && code == 16 && httpBoot(was) && httpBoot(is):
 		return harmless.HTTPClass
@@ -90,15 +90,6 @@ func (c *Comparer) harmlessOption(code uint16, was, is []Option) harmless.Kind {
 }
 
 func isFQDN(ipv6 bool, code uint16) bool { return ipv6 && code == 39 || !ipv6 && code == 81 }
-
-// isWindows reports whether the client is Windows, which never adopts a name from DHCP.
-func (c *Comparer) isWindows() bool {
-	if !c.readQuery() {
-		return false
-	}
-	vendor, _ := c.query.Options.Get(60)
-	return bytes.HasPrefix(vendor, []byte("MSFT "))
-}
 
 // newName returns the first label of an FQDN option, which a client may adopt as its host name. It returns
 // "" if the client has sent that label itself (RFC 4702 §2, RFC 4704 §4).

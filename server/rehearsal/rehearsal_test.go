@@ -229,12 +229,11 @@ func TestCompare_AdditionalDerivedOptions(t *testing.T) {
 // dnsmasq sends the reserved name in option 81, and option 66 to every client.
 func TestCompare_NamesThatDnsmasqSends(t *testing.T) {
 	const (
-		fqdn, windows = "\x51\x06\x00\x00\x00own", "\x3c\x08MSFT 5.0"
-		asks, asks66  = "\x37\x01\x03", "\x37\x02\x03\x42"
+		fqdn         = "\x51\x06\x00\x00\x00own"
+		asks, asks66 = "\x37\x01\x03", "\x37\x02\x03\x42"
 	)
 	hardware := []byte{2, 0x67, 0, 0, 0, 1}
 	for _, c := range []struct{ edit, sent, was, want string }{
-		{"", asks + fqdn + windows, "", ""},
 		{"", asks + fqdn, "", "set ddns.domain"},
 		{`ddns: {domain: example.org}, reservations: [{hardware: "02:67:00:00:00:01", hostname: web1}], `, asks + fqdn, "", ""},
 		{"", asks, "10.67.0.9", ""},
