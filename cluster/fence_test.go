@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -79,9 +80,7 @@ func TestFence_WhoWasAwayWhileMembersLeftComesBack_P15(t *testing.T) {
 	_ = away.kill()
 	remove := func(m *member) {
 		t.Helper()
-		if err := stays.RemoveNode(patient(t), m.id); err != nil {
-			t.Fatal(err)
-		}
+		stays.mustRemove(m.id)
 		<-m.done
 		m.stop = nil
 	}
@@ -136,17 +135,20 @@ func (m *member) isRemembered(members []*member) {
 func (m *member) becomesAnother(right *member) {
 	m.t.Helper()
 	was := m.id
-	select {
-	case err := <-m.done:
-		if !errors.Is(err, ErrReplaced) {
-			m.t.Fatalf("Run = %v, want ErrReplaced", err)
+	err := onceHeard(m.t, func(ctx context.Context) (err error) { // The loop plays the service manager.
+		select {
+		case err = <-m.done:
+		case <-ctx.Done():
+			m.t.Fatalf("%s goes on as what it was", m.info.Name)
 		}
-	case <-patient(m.t).Done():
-		m.t.Fatalf("%s goes on as what it was", m.info.Name)
+		m.stop = nil
+		m.relisten()
+		m.start()
+		return err
+	})
+	if !errors.Is(err, ErrReplaced) {
+		m.t.Fatalf("Run = %v, want ErrReplaced", err)
 	}
-	m.stop = nil
-	m.relisten()
-	m.start()
 	if m.id == was {
 		m.t.Fatalf("still %s", was)
 	}

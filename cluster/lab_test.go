@@ -2,15 +2,19 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"net/netip"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"testing"
 	"time"
 
+	"port67/internal/beat"
+	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -208,6 +212,49 @@ func (m *member) grow(name string) *member {
 	added.start()
 	eventually(m.t, name+" votes", func() bool { return m.members.Voters()[added.id] && added.members.Voters()[added.id] })
 	return added
+}
+
+// stalled reports whether the cluster has refused a request because a member was silent. On a busy machine a
+// live member can miss the contact timeout, or lose its leadership.
+func stalled(err error) bool {
+	return errors.Is(err, errNotLeader) ||
+		err != nil && regexp.MustCompile("is not responding|which is not a majority").MatchString(err.Error())
+}
+
+// onceHeard repeats a request while its result is stalled.
+func onceHeard(t *testing.T, request func(context.Context) error) (err error) {
+	t.Helper()
+	for ctx := patient(t); ; beat.Sleep(ctx, 10*time.Millisecond) {
+		if err = request(patient(t)); !stalled(err) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// mustRemove removes a member.
+func (m *member) mustRemove(id storage.NodeID) {
+	m.t.Helper()
+	if err := onceHeard(m.t, func(ctx context.Context) error { return m.RemoveNode(ctx, id) }); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// mustTransfer moves the leadership to a member, or to any member if id is empty.
+func (m *member) mustTransfer(id storage.NodeID) {
+	m.t.Helper()
+	if err := onceHeard(m.t, func(ctx context.Context) error { return m.Transfer(ctx, id) }); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// replaceIn asks the leader of all to replace a member.
+func replaceIn(t *testing.T, all []*member, id storage.NodeID, by *peerv1.ReplaceRequest) error {
+	t.Helper()
+	return onceHeard(t, func(ctx context.Context) error {
+		leader, _ := leaderOf(t, all)
+		_, err := leader.memberChanges.replaceHere(ctx, id, by)
+		return err
+	})
 }
 
 // three makes a cluster of three.

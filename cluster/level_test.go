@@ -119,9 +119,7 @@ func TestLevel_ALeaderDoesNotRepeatWhatItHeardLongAgo_P16(t *testing.T) {
 	old := away.describe()
 	old.Level = 2
 	next.members.Report(old)
-	if err := leader.Transfer(patient(t), next.id); err != nil {
-		t.Fatal(err)
-	}
+	leader.mustTransfer(next.id)
 	eventually(t, "it leads", func() bool { return next.leader.current().ready })
 	if _, ok := next.members.Reports()[away.id]; ok {
 		t.Error("it will write down what it heard before it led")

@@ -231,17 +231,13 @@ func TestRemove_ThreeToOne(t *testing.T) {
 		leader.mustPropose(bind(i))
 	}
 	// A follower is asked to remove the leader, which hands over first.
-	if err := others[0].RemoveNode(patient(t), leader.id); err != nil {
-		t.Fatal(err)
-	}
+	others[0].mustRemove(leader.id)
 	if err := <-leader.done; !errors.Is(err, ErrRemoved) {
 		t.Errorf("Run of the removed node: %v, want ErrRemoved", err)
 	}
 	leader.stop = nil
 	rest, gone := leaderOf(t, others)
-	if err := rest.RemoveNode(patient(t), gone[0].id); err != nil {
-		t.Fatal(err)
-	}
+	rest.mustRemove(gone[0].id)
 	if err := <-gone[0].done; !errors.Is(err, ErrRemoved) {
 		t.Errorf("Run of the removed node: %v, want ErrRemoved", err)
 	}
@@ -287,9 +283,7 @@ func TestRemove_DeadNodeAndTheQuorumThatIsLeft(t *testing.T) {
 	if !errors.Is(err, storage.ErrRefused) || !strings.Contains(err.Error(), others[0].info.Name) {
 		t.Errorf("removal of the last living follower: %v, want a refusal that names the dead one", err)
 	}
-	if err := leader.RemoveNode(patient(t), others[0].id); err != nil {
-		t.Errorf("removal of the dead node: %v", err)
-	}
+	leader.mustRemove(others[0].id)
 	if err := leader.RemoveNode(patient(t), "nobody"); !errors.Is(err, storage.ErrRefused) {
 		t.Errorf("removal of nobody: %v, want ErrRefused", err)
 	}
@@ -302,9 +296,7 @@ func TestTransfer(t *testing.T) {
 	t.Parallel()
 	members := three(t)
 	leader, others := leaderOf(t, members)
-	if err := others[1].Transfer(patient(t), others[0].id); err != nil {
-		t.Fatal(err)
-	}
+	others[1].mustTransfer(others[0].id)
 	eventually(t, "the chosen one leads", func() bool { return others[0].leader.current().ready })
 	if err := others[0].Transfer(patient(t), "nobody"); !errors.Is(err, storage.ErrRefused) {
 		t.Errorf("transfer to nobody: %v, want ErrRefused", err)

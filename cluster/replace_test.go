@@ -30,9 +30,7 @@ func strand(t *testing.T, victim *member, others []*member) {
 	_ = victim.kill()
 	lengthen(t, victim.dir)
 	// Change the leader, so that further entries have another term.
-	if err := leader.Transfer(patient(t), followers[0].id); err != nil {
-		t.Fatal(err)
-	}
+	leader.mustTransfer(followers[0].id)
 	leader = followers[0] // The old leader may consider itself the leader for another moment.
 	eventually(t, "the new leader", func() bool { return leader.leader.current().ready })
 	for i := range 20 {
@@ -51,9 +49,7 @@ func strand(t *testing.T, victim *member, others []*member) {
 	}
 	// Change the leader again, because this one would still send the entries that it had queued for the
 	// victim (G17).
-	if err := leader.Transfer(patient(t), ""); err != nil {
-		t.Fatal(err)
-	}
+	leader.mustTransfer("")
 	leaderOf(t, others)
 	victim.relisten()
 	victim.start()
@@ -128,9 +124,7 @@ func TestG5_ANodeThatCannotTakeItsSnapshotBecomesAnother(t *testing.T) {
 	if got, want := troubleOf(victim, again), victim.replaceRemedy(victim.dir); !strings.Contains(got, want) {
 		t.Errorf("the node reports %q, want the remedy %q", got, want)
 	}
-	if err := leader.RemoveNode(patient(t), again); err != nil {
-		t.Fatal(err)
-	}
+	leader.mustRemove(again)
 	joined := leader.grow(victim.info.Name)
 	eventually(t, "the new member serves", joined.Serving)
 	joined.replica.read(func(v storage.View) {
@@ -269,7 +263,7 @@ func TestReplace_AnAnswerThatWasLostIsAskedForAgain(t *testing.T) {
 	}
 	next := victim.describe()
 	next.ID = storage.NodeID(id)
-	if _, err := leader.memberChanges.replaceHere(patient(t), was, &peerv1.ReplaceRequest{Csr: csr, Node: members.ToProto(next)}); err != nil {
+	if err := replaceIn(t, all, was, &peerv1.ReplaceRequest{Csr: csr, Node: members.ToProto(next)}); err != nil {
 		t.Fatal(err)
 	}
 	// The node returns with its old ID and learns that this membership has ended. It must not mistake that
@@ -302,7 +296,8 @@ func TestReplace_TheFormerCertificateGetsNothingLater(t *testing.T) {
 			eventually(t, "a vote", func() bool { return leader.members.Voters()[next] })
 		},
 	} {
-		leader, others := leaderOf(t, three(t))
+		all := three(t)
+		leader, others := leaderOf(t, all)
 		victim := others[0]
 		was, next := victim.id, victim.describe()
 		next.ID = storage.NodeID(uuid.NewString())
@@ -312,11 +307,11 @@ func TestReplace_TheFormerCertificateGetsNothingLater(t *testing.T) {
 			t.Fatal(err)
 		}
 		request := &peerv1.ReplaceRequest{Csr: csr, Node: members.ToProto(next)}
-		if _, err := leader.memberChanges.replaceHere(patient(t), was, request); err != nil {
+		if err := replaceIn(t, all, was, request); err != nil {
 			t.Fatal(err)
 		}
 		later(leader, victim, next.ID)
-		if _, err := leader.memberChanges.replaceHere(patient(t), was, request); !errors.Is(err, ErrRemoved) {
+		if err := replaceIn(t, all, was, request); !errors.Is(err, ErrRemoved) {
 			t.Errorf("%s: got %v, want %v", name, err, ErrRemoved)
 		}
 	}

@@ -94,6 +94,8 @@ func TestWatchEvents(t *testing.T) {
 	l.want("10.67.1.30 released: tablet 02:67:00:00:00:1e, by ada")
 	c.Apply(storage.DrainNode{ID: node2, Drained: true}, storage.RemoveNode{ID: node2})
 	l.want("node n2 drained", "node n2 removed")
+	const margin = "margin: if one of the two nodes fails, new clients get no address until you act"
+	l.want(margin)
 	conf, err := admintest.Parse(admintest.Source)
 	if err != nil {
 		t.Fatal(err)
@@ -105,7 +107,7 @@ func TestWatchEvents(t *testing.T) {
 	c.Advance(3 * time.Hour) // Leases expire without any command.
 	l.want("10.67.1.5 expired: laptop 02:67:00:00:00:05", "10.68.0.11 expired: camera 02:67:00:00:00:08")
 	c.Lose(storage.ErrNoLeader)
-	l.want("node n3: not responding",
+	l.want("over: "+margin, "node n3: not responding",
 		"quorum: quorum lost: new clients get no address, and existing clients can renew until their booking ends")
 	c.Lose(nil)
 	l.want("over: node n3: not responding")

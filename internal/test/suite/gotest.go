@@ -33,6 +33,10 @@ func (g goTest) run(ctx context.Context, log io.Writer) []result {
 	// Many tests wait for clocks and disks, so four run at a time. The linter includes go vet.
 	argv := slices.Concat([]string{"go", "test", "-json", "-vet=off", "-p=4", "-parallel=4", "-timeout=15m"},
 		g.flags, g.filter, g.packages)
+	if slices.Contains(g.flags, "-race") {
+		// The detector makes tests compute instead of wait, so further packages would only starve their timers.
+		argv[slices.Index(argv, "-p=4")] = "-p=2"
+	}
 	if !g.cached {
 		argv = slices.Insert(argv, 2, "-count=1")
 	}
