@@ -102,7 +102,8 @@ func BenchmarkResults(b *testing.B) {
 			s.xid++
 			for i, o := range outcomes {
 				admit(&parsed[i].in, s.xid)
-				s.server.noteResult4(&parsed[i], o, nil)
+				parsed[i].outcome = o
+				s.server.noteResult4(&parsed[i])
 			}
 		}},
 		{"exchange", func() {
@@ -202,7 +203,7 @@ func BenchmarkServe6(b *testing.B) {
 func BenchmarkStage(b *testing.B) {
 	s := newShop(b)
 	s.dora(b)
-	b4 := buffers4{in: Datagram{Ingress: s.in}}
+	b4 := buffers4{record: record{in: Datagram{Ingress: s.in}}}
 	if err := wire4.ParseInto(&b4.query, s.discover); err != nil {
 		b.Fatal(err)
 	}
@@ -240,7 +241,7 @@ func BenchmarkStage(b *testing.B) {
 func BenchmarkStage6(b *testing.B) {
 	s := newShop6(b)
 	s.sarr(b)
-	b6 := buffers6{in: Datagram{Ingress: s.in}}
+	b6 := buffers6{record: record{in: Datagram{Ingress: s.in}}}
 	if err := wire6.ParseInto(&b6.query, s.solicit); err != nil {
 		b.Fatal(err)
 	}

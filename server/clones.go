@@ -45,11 +45,8 @@ func (s *Server) SeenShared() (out []storage.SharedAddress) {
 	return out
 }
 
-// watchGrant reports the clones that the log has proved in the leases of r, which may be nil.
-func (s *Server) watchGrant(r *storage.Result, link string, in *Datagram) {
-	if r == nil {
-		return
-	}
+// watchGrant reports the clones that the log has proved in the leases of r.
+func (s *diagnosis) watchGrant(r *storage.Result, link string, in *Datagram) {
 	for i := range r.Parts {
 		s.watchGrant(&r.Parts[i], link, in)
 	}
@@ -67,7 +64,7 @@ func (s *Server) watchGrant(r *storage.Result, link string, in *Datagram) {
 
 // watchClones looks for evidence that several machines share the client identifier of a decision. It skips
 // clients whose identity includes the hardware address, because those machines are already distinguished.
-func (s *Server) watchClones(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) {
+func (s *diagnosis) watchClones(d *dhcp4.Decision, q *dhcp4.Query, r *record) {
 	if d.Key == "" || d.Key.IsHardware() || d.Holder != d.Key {
 		return
 	}
@@ -75,19 +72,19 @@ func (s *Server) watchClones(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) {
 	found := false
 	switch q.Type {
 	case dhcp4.Discover, dhcp4.Request:
-		x, found = s.clones.Observe(d.Key, d.Path.Link, q.Hardware(), in.Heard)
+		x, found = s.clones.Observe(d.Key, d.Path.Link, q.Hardware(), r.in.Heard)
 	case dhcp4.Decline:
-		x, found = s.clones.ObserveDecline(d.Key, d.Path.Link, in.Heard)
+		x, found = s.clones.ObserveDecline(d.Key, d.Path.Link, r.in.Heard)
 	}
 	if found {
-		s.suspect(d.Key, d.Path.Link, &x, in, slog.String("giaddr", q.GIAddr.String()))
+		s.suspect(d.Key, d.Path.Link, &x, r, slog.String("giaddr", q.GIAddr.String()))
 	}
 }
 
 // watchClones6 is watchClones for DHCPv6. It distinguishes machines by their link-local addresses, which are
 // unique on a link. Two network cards of one machine have separate IAs.
-func (s *Server) watchClones6(d *dhcp6.Decision, q *dhcp6.Query, in *Datagram) {
-	from := in.Ingress.Src.Addr()
+func (s *diagnosis) watchClones6(d *dhcp6.Decision, q *dhcp6.Query, r *record) {
+	from := r.in.Ingress.Src.Addr()
 	if n := len(q.Relays); n > 0 {
 		from = q.Relays[n-1].Peer
 	}
@@ -100,23 +97,23 @@ func (s *Server) watchClones6(d *dhcp6.Decision, q *dhcp6.Query, in *Datagram) {
 		switch q.Type {
 		case dhcp6.Solicit, dhcp6.Request, dhcp6.Renew, dhcp6.Rebind:
 			b := from.As16()
-			x, found = s.clones.Observe(key, d.Path.Link, b[:], in.Heard)
+			x, found = s.clones.Observe(key, d.Path.Link, b[:], r.in.Heard)
 		case dhcp6.Decline:
-			x, found = s.clones.ObserveDecline(key, d.Path.Link, in.Heard)
+			x, found = s.clones.ObserveDecline(key, d.Path.Link, r.in.Heard)
 		}
 		if found {
-			s.suspect(key, d.Path.Link, &x, in)
+			s.suspect(key, d.Path.Link, &x, r)
 		}
 	}
 }
 
 // suspect reports the clones of client on link, if x shows that they have run at the same time and the log
 // has no proof yet.
-func (s *Server) suspect(client lease.Key, link string, x *exchange.Suspicion, in *Datagram,
+func (s *diagnosis) suspect(client lease.Key, link string, x *exchange.Suspicion, r *record,
 	where ...slog.Attr,
 ) {
 	now, _ := s.time.Upper()
-	var l lease.Lease
+	l := r.result.Lease // A DECLINE has just ended the lease that the clones have shared.
 	var bound []lease.Lease
 	s.reader.Read(func(v storage.View) {
 		now = max(now, v.Clock())
@@ -144,7 +141,7 @@ func (s *Server) suspect(client lease.Key, link string, x *exchange.Suspicion, i
 		s.sightings.of.Put(l.Addr, seen)
 		s.sightings.mu.Unlock()
 	}
-	s.reportClone(&seen, in, append(where, slog.String("link", link))...)
+	s.reportClone(&seen, &r.in, append(where, slog.String("link", link))...)
 }
 
 // boundOn returns the bound leases of client on link.
@@ -171,7 +168,7 @@ func sharer(client lease.Key, station string, last lease.Instant) storage.Sharer
 }
 
 // reportClone counts a client identifier that several machines share, and warns at most once a minute.
-func (s *Server) reportClone(shared *storage.SharedAddress, in *Datagram, where ...slog.Attr) {
+func (s *diagnosis) reportClone(shared *storage.SharedAddress, in *Datagram, where ...slog.Attr) {
 	s.observer.Irregular(outcome.ClonedClient)
 	m, other := &shared.Machines[0], &shared.Machines[1]
 	level := slog.LevelDebug

@@ -9,7 +9,7 @@
 // first commits its command, and the reply is built from the committed result.
 //
 // If another node should answer first, this node waits between deciding and acting, and stays silent if the
-// other node answers meanwhile (package answering, dhcp4/responder.go). Once the other node is known to
+// other node answers meanwhile (internal/server/turn). Once the other node is known to
 // receive the same messages, StandBy takes them before Serve4. Package exchange holds this node's memory of
 // exchanges.
 //
@@ -17,6 +17,8 @@
 //
 //	serve4.go                 the steps from a DHCPv4 datagram to its reply
 //	serve6.go                 the same for DHCPv6, with package dhcp6
+//	steps.go                  the steps that both protocols share
+//	diagnosis.go              the record of an exchange, and the observers that get it at the end
 //	server.go                 the Server type and the interfaces that it depends on
 //	standby.go                messages that another node should answer, held without a full parse
 //	classes.go                the expressions of classes, compiled once for a configuration

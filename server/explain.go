@@ -30,24 +30,25 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explanation.Explana
 		return x
 	}
 	key, _ := x.Query.ClientKey()
+	double := s.double(x, exchangeOf(s.cluster, &x.Query, key))
+	b := &buffers4{record: record{in: in}, query: x.Query}
+	x.Outcome, x.Err = double.exchange4(ctx, b)
+	x.Outcome, x.Turn, x.Dropped = s.blameRecovery4(b, x.Outcome), b.turn, b.omitted
+	s.reader.Read(func(v storage.View) { x.Look(v, key) })
+	return x
+}
+
+// double returns a Server for the dry run of one exchange, which records its results in x.
+func (s *Server) double(x *explanation.Explanation, of answering.Exchange) *Server {
 	r := &dryRun{clock: s.clock, reader: s.reader, x: x}
 	double := New(Options{
 		Self: s.self, Cluster: s.cluster, Reader: s.reader, Proposer: r, Timekeeper: s.time, Notifier: r,
-		Sender: r, Observer: r, Clock: r, Logger: slog.New(slog.DiscardHandler),
+		Sender: r, Sender6: r, Observer: r, Clock: r, Logger: slog.New(slog.DiscardHandler), Boot: s.boot,
 		MessagesMax: 1, WatchedMax: 1, // Tables for many messages would take most of the time.
 	})
-	double.trace, double.classes, double.offers = &x.Trace, s.classes, s.offers.Copy()
-	double.balancer = s.balancer
-	double.probes = s.probes.copied(r, r)
-	double.peers = s.peers.Copy(exchangeOf(s.cluster, &x.Query, key), r)
-	b := &buffers4{in: in, query: x.Query}
-	x.Outcome, x.Err = double.exchange4(ctx, b)
-	x.Outcome = s.blameRecovery4(b, x.Outcome)
-	if x.Trace.Replied && x.Payload != nil {
-		_, x.Dropped = wire4.Encode(x.Trace.Message, nil)
-	}
-	s.reader.Read(func(v storage.View) { x.Look(v, key) })
-	return x
+	double.trace, double.classes, double.balancer = &x.Trace, s.classes, s.balancer
+	double.offers, double.peers, double.probes = s.offers.Copy(), s.peers.Copy(of, r), s.probes.copied(r, r)
+	return double
 }
 
 // dryRun implements the ports of a Server without any side effects, and records the results in x.

@@ -184,26 +184,22 @@ func (s *Server) Overhear(r OverheardReply) {
 	})
 }
 
-// overhearNamed records the foreign server that a client's message names, and returns the outcome of the
-// message. If the client names another relay agent's override, the copy through that agent is answered.
-func (s *Server) overhearNamed(q *dhcp4.Query, in *Datagram) outcome.Outcome {
-	addr, ok := q.ServerID()
-	switch {
-	case !ok || !addr.IsGlobalUnicast():
-	case s.overrides.has(addr, in.Heard):
-		return outcome.HandledElsewhere
-	case !q.NamesAddress(): // The client has accepted the offer of a proxy DHCP server.
-	default:
+// overhearNamed records the foreign server that a client's message names. A client that names no address has
+// accepted the offer of a proxy DHCP server.
+func (s *diagnosis) overhearNamed(b *buffers4) {
+	if b.outcome != outcome.OtherServer {
+		return
+	}
+	if addr, _ := b.query.ServerID(); addr.IsGlobalUnicast() && b.query.NamesAddress() {
 		known := false
 		s.reader.Read(func(v storage.View) { known = isKnown(v, addr) })
-		s.noticeForeign(foreignKey{in.Ingress.Interface, addr}, known, func(f *ForeignServer) { f.Named++ })
+		s.noticeForeign(foreignKey{b.in.Ingress.Interface, addr}, known, func(f *ForeignServer) { f.Named++ })
 	}
-	return outcome.OtherServer
 }
 
 // noticeForeign records a foreign server, and logs it if that is due. A node that is out of touch records
 // nothing, because it may not know all members of the cluster yet.
-func (s *Server) noticeForeign(k foreignKey, known bool, change func(*ForeignServer)) {
+func (s *diagnosis) noticeForeign(k foreignKey, known bool, change func(*ForeignServer)) {
 	if !s.time.InTouch() {
 		return
 	}
@@ -214,7 +210,7 @@ func (s *Server) noticeForeign(k foreignKey, known bool, change func(*ForeignSer
 
 // tellForeign logs a foreign server. A server that only clients have named gets no warning, because some
 // clients invent the server identifier (W-013).
-func (s *Server) tellForeign(f *ForeignServer, known bool) {
+func (s *diagnosis) tellForeign(f *ForeignServer, known bool) {
 	attrs := []any{slog.String("server", f.Addr.String()), slog.String("interface", f.Interface)}
 	switch {
 	case known:

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"port67/internal/recent"
-	"port67/server/dhcp4"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -36,13 +35,17 @@ type omissionTable struct {
 	found *recent.Map[Omission, Omission] // by Link and Code
 }
 
-// noteOmitted records the options that the reply m lacks. BOOTP is left out: its 64 octets nearly never hold
-// all options, and its clients request none.
-func (s *Server) noteOmitted(b *buffers4, m *dhcp4.Message, codes []uint8) {
-	s.observer.Omitted(len(codes))
+// noteOmitted records the options that a reply lacks. BOOTP is left out: its 64 octets nearly never hold all
+// options, and its clients request none.
+func (s *diagnosis) noteOmitted(b *buffers4) {
+	if len(b.omitted) == 0 {
+		return
+	}
+	s.observer.Omitted(len(b.omitted))
 	d, t, now := &b.decision, &s.omissions, s.clock.Now()
-	s.log.Debug("reply too small for all options", "client", d.Key.String(), "dropped", codes, "max", m.MaxSize)
-	if m.Type == 0 {
+	s.log.Debug("reply too small for all options", "client", d.Key.String(), "dropped", b.omitted,
+		"max", b.maxSize)
+	if b.query.Type == 0 {
 		return
 	}
 	t.mu.Lock()
@@ -50,10 +53,10 @@ func (s *Server) noteOmitted(b *buffers4, m *dhcp4.Message, codes []uint8) {
 	if t.found == nil || t.under != d.Config {
 		t.under, t.found = d.Config, recent.NewMap[Omission, Omission](omissionsMax)
 	}
-	for _, code := range codes {
+	for _, code := range b.omitted {
 		k := Omission{Link: d.Path.Link, Code: code}
 		before, _ := t.found.Get(k)
-		t.found.Put(k, Omission{k.Link, code, before.Replies + 1, d.Key.String(), m.MaxSize, now})
+		t.found.Put(k, Omission{k.Link, code, before.Replies + 1, d.Key.String(), b.maxSize, now})
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"port67/internal/recent"
+	"port67/internal/server/turn"
 	"port67/server/dhcp4"
-	"port67/server/exchange"
 	"port67/server/outcome"
 )
 
@@ -73,6 +73,25 @@ func (t *overrideTable) namedBy(b *buffers4) netip.Addr {
 	return netip.Addr{}
 }
 
+// heedOverride follows the first decision about a message. A client that names the override of another relay
+// agent is answered through that agent, unless this message is the only copy. heedOverride returns an outcome
+// if the exchange ends here.
+func (s *Server) heedOverride(ctx context.Context, b *buffers4) outcome.Outcome {
+	if s.isOnlyCopy(ctx, b) {
+		if o := s.outdated(&b.record); o != 0 {
+			return o
+		}
+		b.onlyCopy = true
+		s.decide4(b, false)
+	}
+	if s.overrides.note(b); b.decision.Silence == outcome.OtherServer {
+		if a, _ := b.query.ServerID(); a.IsGlobalUnicast() && s.overrides.has(a, b.in.Heard) {
+			return outcome.HandledElsewhere
+		}
+	}
+	return 0
+}
+
 // isOnlyCopy reports whether b was left to the copy through the relay agent that the client has named, and
 // that copy does not arrive in time. Other exchanges run meanwhile (design/dhcpv4.md#relay-agents).
 func (s *Server) isOnlyCopy(ctx context.Context, b *buffers4) bool {
@@ -86,6 +105,6 @@ func (s *Server) isOnlyCopy(ctx context.Context, b *buffers4) bool {
 	}
 	s.turns.Rest()
 	defer s.turns.Resume(false)
-	s.clock.Wait(ctx, exchange.TakeoverStep, nil)
+	s.clock.Wait(ctx, turn.Step, nil)
 	return !s.peers.Heard(other) && !s.peers.Reported(other)
 }

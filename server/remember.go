@@ -1,8 +1,6 @@
 package server
 
 import (
-	"time"
-
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
 	"port67/server/lastseen"
@@ -18,29 +16,27 @@ func memorable(o outcome.Outcome) bool {
 
 // remember4 records a parsed message as the last one of its client. A leasequery is about a client, but not
 // from the client.
-func (s *Server) remember4(b *buffers4, began time.Time, o outcome.Outcome) {
-	if s.seen == nil || !memorable(o) || b.query.Type > dhcp4.Inform {
-		return
+func (s *diagnosis) remember4(b *buffers4) {
+	if s.seen != nil && memorable(b.outcome) && b.query.Type <= dhcp4.Inform {
+		m := b.lastMessage(b.decision.Path.Link)
+		s.seen.Record(lastseen.ClientOf4(&b.query), &m)
 	}
-	m := lastMessage(&b.in, began, o, b.decision.Path.Link)
-	m.Leases[0] = b.given
-	s.seen.Record(lastseen.ClientOf4(&b.query), &m)
 }
 
 // remember6 is remember4 for DHCPv6.
-func (s *Server) remember6(b *buffers6, began time.Time, o outcome.Outcome) {
-	if s.seen == nil || !memorable(o) {
-		return
+func (s *diagnosis) remember6(b *buffers6) {
+	if s.seen != nil && memorable(b.outcome) {
+		m := b.lastMessage(b.decision.Path.Link)
+		m.Frame = b.in.Ingress.Hardware
+		s.seen.Record(lastseen.ClientOf6(&b.query), &m)
 	}
-	m := lastMessage(&b.in, began, o, b.decision.Path.Link)
-	m.Frame, m.Leases = b.in.Ingress.Hardware, b.given
-	s.seen.Record(lastseen.ClientOf6(&b.query), &m)
 }
 
-func lastMessage(in *Datagram, began time.Time, o outcome.Outcome, link string) lastseen.Message {
+func (r *record) lastMessage(link string) lastseen.Message {
+	in := &r.in.Ingress
 	return lastseen.Message{
-		Time: began, Outcome: o, Interface: in.Ingress.Interface, Src: in.Ingress.Src, Dst: in.Ingress.Dst,
-		Link: link, Payload: in.Payload,
+		Time: r.began, Outcome: r.outcome, Turn: r.turn.Why, Interface: in.Interface, Src: in.Src, Dst: in.Dst,
+		Link: link, Leases: r.given, Payload: r.in.Payload,
 	}
 }
 

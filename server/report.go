@@ -7,23 +7,21 @@ import (
 	"time"
 
 	"port67/internal/warnings"
-	"port67/server/dhcp4"
 	"port67/server/dhcp6"
 	"port67/server/explanation"
 	"port67/server/outcome"
 )
 
-// ended reports the outcome of an exchange to the observer, and logs it at debug level. An outcome that needs
-// an operator's attention is logged as a warning with a remedy, once a minute per cause.
-func (s *Server) ended(q *dhcp4.Query, in Datagram, began time.Time, o outcome.Outcome, err error,
-) outcome.Outcome {
-	now := s.clock.Now()
-	took := now.Sub(began)
+// report4 counts the outcome of an exchange, and logs it at debug level. An outcome that needs an operator's
+// attention is logged as a warning with a remedy, once a minute per cause.
+func (s *Server) report4(b *buffers4) {
+	q, in, o, now := &b.query, &b.in, b.outcome, s.clock.Now()
+	took := now.Sub(b.began)
 	s.observer.Ended(q.Type.Kind(), o, took)
 	level, leftOut := s.levelOf(o, in.Ingress.Interface, q.GIAddr, now)
 	ctx := context.Background()
 	if !s.log.Enabled(ctx, level) {
-		return o
+		return
 	}
 	key, _ := q.ClientKey()
 	attrs := []slog.Attr{
@@ -33,15 +31,14 @@ func (s *Server) ended(q *dhcp4.Query, in Datagram, began time.Time, o outcome.O
 		slog.String("interface", in.Ingress.Interface), slog.String("src", in.Ingress.Src.String()),
 		slog.String("giaddr", q.GIAddr.String()),
 	}
-	if err != nil {
-		attrs = append(attrs, slog.String("error", err.Error()))
+	if b.err != nil {
+		attrs = append(attrs, slog.String("error", b.err.Error()))
 	}
 	if level == slog.LevelWarn {
-		attrs = append(attrs, warning(s.Explain4(ctx, in), o)...)
+		attrs = append(attrs, warning(s.Explain4(ctx, *in), o)...)
 		attrs = append(attrs, slog.Uint64("left_out", leftOut))
 	}
 	s.log.LogAttrs(ctx, level, "exchange", attrs...)
-	return o
 }
 
 // levelOf returns the log level for outcome o of a message that arrived on iface through relay. If a warning
@@ -57,12 +54,11 @@ func (s *Server) levelOf(o outcome.Outcome, iface string, relay netip.Addr, now 
 	return slog.LevelDebug, 0
 }
 
-// ended6 is ended for DHCPv6.
-func (s *Server) ended6(b *buffers6, began time.Time, o outcome.Outcome, err error) {
-	q, in, now := &b.query, &b.in, s.clock.Now()
-	took := now.Sub(began)
+// report6 is report4 for DHCPv6.
+func (s *Server) report6(b *buffers6) {
+	q, in, o, now := &b.query, &b.in, b.outcome, s.clock.Now()
+	took := now.Sub(b.began)
 	s.observer.Ended(q.Type.Kind(), o, took)
-	s.countUnserved6(b, o, err)
 	level, leftOut := s.levelOf(o, in.Ingress.Interface, q.Path(), now)
 	ctx := context.Background()
 	if !s.log.Enabled(ctx, level) {
@@ -77,8 +73,8 @@ func (s *Server) ended6(b *buffers6, began time.Time, o outcome.Outcome, err err
 	if len(q.Relays) > 0 {
 		attrs = append(attrs, slog.String("link_address", q.Relays[len(q.Relays)-1].Link.String()))
 	}
-	if err != nil {
-		attrs = append(attrs, slog.String("error", err.Error()))
+	if b.err != nil {
+		attrs = append(attrs, slog.String("error", b.err.Error()))
 	}
 	if level == slog.LevelWarn {
 		attrs = append(attrs, slog.String("why", o.Meaning()), slog.String("remedy", o.Remedy()),

@@ -99,33 +99,32 @@ func (s *Server) Arrived(in Datagram) {
 	s.results.Arrived(in.Ingress, g, q, in.Heard)
 }
 
-// noteResult4 records the answer of a DHCPv4 exchange that ended in o.
-func (s *Server) noteResult4(b *buffers4, o outcome.Outcome, err error) {
-	if q := &b.query; s.results != nil && o != outcome.HandledElsewhere {
+// noteResult4 records the answer of a DHCPv4 exchange.
+func (s *diagnosis) noteResult4(b *buffers4) {
+	if q, o := &b.query, b.outcome; s.results != nil && o != outcome.HandledElsewhere {
 		a := results.Answer{Exchange: b.exchange, Firmware: q.Firmware()}
 		a.XID, a.Trying = q.XID, int64(q.Secs)*1000
 		if id, names := q.ServerID(); names && o != outcome.OtherServer {
 			a.Named = id == b.in.Ingress.Local || id == b.in.Ingress.Dst && !slices.Contains(b.in.Ingress.Loopback, id)
 			a.Named = a.Named && b.decision.Config != nil && !b.decision.Config.IsSharedIdentifier(id)
 		}
-		s.noteResult(&b.in, &a, func() lease.Key { return b.decision.Key }, o, err)
+		s.noteResult(&b.record, &a, func() lease.Key { return b.decision.Key })
 	}
 }
 
 // noteResult6 is noteResult4 for DHCPv6.
-func (s *Server) noteResult6(b *buffers6, o outcome.Outcome, err error) {
-	if q := &b.query; s.results != nil && o != outcome.HandledElsewhere && q.Type != dhcp6.Confirm {
+func (s *diagnosis) noteResult6(b *buffers6) {
+	if q := &b.query; s.results != nil && b.outcome != outcome.HandledElsewhere && q.Type != dhcp6.Confirm {
 		a := results.Answer{Exchange: b.exchange, Firmware: q.Firmware()}
 		a.Trying = int64(q.Elapsed()) * 10
-		s.noteResult(&b.in, &a, func() lease.Key { return dhcp6.Machine(q) }, o, err)
+		s.noteResult(&b.record, &a, func() lease.Key { return dhcp6.Machine(q) })
 	}
 }
 
 // noteResult completes a and records it. It calls client only for the rare client that has asked before.
-func (s *Server) noteResult(in *Datagram, a *results.Answer, client func() lease.Key, o outcome.Outcome,
-	err error,
-) {
-	switch failure := sendError(err); {
+func (s *diagnosis) noteResult(r *record, a *results.Answer, client func() lease.Key) {
+	in, o := &r.in, r.outcome
+	switch failure := sendError(r.err); {
 	case o == outcome.Offered:
 		a.Kind = results.Offer
 	case o == outcome.Acknowledged, o == outcome.Renewed, o == outcome.RenewedWithoutQuorum:
@@ -147,7 +146,7 @@ func (s *Server) noteResult(in *Datagram, a *results.Answer, client func() lease
 	}
 }
 
-func (s *Server) hasLease(client lease.Key) (yes bool) {
+func (s *diagnosis) hasLease(client lease.Key) (yes bool) {
 	s.reader.Read(func(v storage.View) {
 		yes = slices.ContainsFunc(v.Held(client), func(l lease.Lease) bool { return l.Status == lease.Bound })
 	})

@@ -40,7 +40,7 @@ func accepts4(q *dhcp4.Query) bool {
 }
 
 // noteRival records the end of an exchange. accepts is true if the message accepts an offer.
-func (s *Server) noteRival(client uint64, accepts bool, o outcome.Outcome, at time.Time) {
+func (s *diagnosis) noteRival(client uint64, accepts bool, o outcome.Outcome, at time.Time) {
 	r := &s.rival
 	if o != outcome.OutOfTouch && !r.used.Load() {
 		return

@@ -38,7 +38,7 @@ func TestServedElsewhere_P1(t *testing.T) {
 		"it has a booking":                     {[]message{seeks, {4 * time.Second, false, outcome.Offered}, accepts}, false},
 	} {
 		q, at := &quorum{}, time.Unix(1e9, 0)
-		s := &Server{time: q}
+		s := New(Options{Timekeeper: q})
 		for _, m := range c.messages {
 			at = at.Add(m.after)
 			s.noteRival(67, m.accepts, m.ends, at)

@@ -2,75 +2,48 @@ package server
 
 import (
 	"context"
-	"errors"
 	"net/netip"
-	"time"
 
 	"port67/server/answering"
 	"port67/server/dhcp4"
 	"port67/server/exchange"
-	"port67/server/lastseen"
 	"port67/server/outcome"
 	"port67/server/wire4"
 	"port67/storage"
-	"port67/storage/config"
 	"port67/storage/lease"
 )
 
-const (
-	// ageMax is the age beyond which a packet is neither proposed nor answered (safety.md P11).
-	ageMax = 10 * time.Second
-	// budget is the maximum time that an exchange may wait. It ends before the client's first retransmission
-	// (RFC 2131 §4.1).
-	budget = 2500 * time.Millisecond
-	// lastTurn is the time after which a node without a quorum answers a message that other nodes may have
-	// received. A majority answers sooner, even if its first node is silent.
-	lastTurn = 2 * exchange.TakeoverStep
-	// offerTries is the maximum number of attempts to hold a free address when other exchanges keep taking it
-	// first. After that, the pool counts as exhausted.
-	offerTries = 32
-)
-
-// Serve4 handles one DHCPv4 or BOOTP datagram, sends the reply and returns the outcome. It also reports the
-// outcome to the observer and the debug log.
+// Serve4 handles one DHCPv4 or BOOTP datagram, sends the reply, hands the record of the exchange to the
+// observers, and returns the outcome.
 //
 // Serve4 runs in the caller's goroutine and starts no other, holds no lock while it waits, and reads only the
 // server's clock, so that both the listener and the simulator can call it. It keeps no reference to
 // in.Payload.
 func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
-	began := s.clock.Now()
-	s.observeDelay(&in, began)
 	b := s.buffers.Get().(*buffers4) // Not returned to the pool after a panic.
-	b.in = in
-	o, err := outcome.Malformed, wire4.ParseInto(&b.query, in.Payload)
-	if err == nil {
-		if b.query.Broken > 0 {
-			s.observer.Ignored(b.query.Broken)
-		}
-		b.decision.Path.Link, b.given = "", lastseen.Lease{} // The exchange may end before it sets them.
-		b.otherAgent, b.onlyCopy, b.decision.Silence = s.overrides.namedBy(b), false, 0
-		o, err = s.exchange4(ctx, b)
-		o = s.blameRecovery4(b, o)
-		s.remember4(b, began, o)
-		s.noteResult4(b, o, err)
-		s.noteRival(b.exchange.Client, accepts4(&b.query), o, in.Heard)
+	b.record, b.decision, b.omitted, b.onlyCopy = s.begin(in), dhcp4.Decision{}, nil, false
+	if b.err = wire4.ParseInto(&b.query, in.Payload); b.err == nil {
+		b.outcome, b.err = s.exchange4(ctx, b)
+		b.outcome = s.blameRecovery4(b, b.outcome)
+		s.observe4(b)
 	}
-	o = s.ended(&b.query, in, began, o, err)
-	s.countUnserved4(b, o, err)
+	s.report4(b)
+	o := b.outcome
 	s.buffers.Put(b)
 	return o
 }
 
-// buffers4 holds the working memory of one exchange. It is reused, so no reference to it may be kept.
+// buffers4 holds the record and the working memory of one exchange. It is reused, so no reference to it may
+// be kept.
 type buffers4 struct {
-	in       Datagram
+	record
 	query    dhcp4.Query
-	exchange answering.Exchange
 	self     dhcp4.Self
 	decision dhcp4.Decision
 	room     dhcp4.Room
-	payload  []byte         // of the reply
-	given    lastseen.Lease // in the reply
+	payload  []byte  // of the reply
+	omitted  []uint8 // the options for which a reply of at most maxSize octets had no room
+	maxSize  int
 
 	otherAgent netip.Addr // result of overrideTable.namedBy
 	onlyCopy   bool       // as in dhcp4.Self
@@ -88,37 +61,25 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 		return o, nil
 	}
 	defer s.inProgress.Leave(b.exchange)
-	s.speakLast(ctx, s.cannotBoot() && query.Firmware(), in)
-	if o := s.outdated(b.exchange, in); o != 0 {
+	if o := s.outdated(&b.record); o != 0 {
 		return o, nil
 	}
-	if s.decide4(b, false); s.isOnlyCopy(ctx, b) {
-		if o := s.outdated(b.exchange, in); o != 0 {
-			return o, nil
-		}
-		b.onlyCopy = true
-		s.decide4(b, false)
+	b.otherAgent = s.overrides.namedBy(b)
+	s.decide4(b, false)
+	if o := s.heedOverride(ctx, b); o != 0 {
+		return o, nil
 	}
-	s.noteDecision4(b)
+	s.takeTurn(&b.record, decision.Turn, decision.Path, decision.Private, decision.Silence)
 	if decision.Silence != 0 {
-		if decision.Silence == outcome.OtherServer {
-			return s.overhearNamed(query, in), nil
-		}
 		return decision.Silence, nil
 	}
-	// Only waiting has a timeout: if the cluster does not respond, the remaining booking can still be sent.
-	waiting := ctx
-	if decision.Waits() { // Other exchanges avoid the timer and its shared lock.
-		bounded, cancel := s.clock.WithTimeout(ctx, budget)
-		defer cancel()
-		waiting = bounded
-	}
-	if len(decision.Ahead) > 0 {
-		if s.awaitAhead(waiting, b.exchange, in, decision.Path, decision.Ahead) {
-			return outcome.HandledElsewhere, nil
+	waiting, cancel := s.bounded(ctx, decision.Waits())
+	defer cancel()
+	if b.turn.Waits() {
+		if o := s.awaitTurn(waiting, &b.record, decision.Path); o != 0 {
+			return o, nil
 		}
-		s.decide4(b, true)
-		if decision.Silence != 0 {
+		if s.decide4(b, true); decision.Silence != 0 {
 			return decision.Silence, nil
 		}
 	}
@@ -142,37 +103,13 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	return s.reply4(ctx, b, result, o)
 }
 
-// outdated returns the outcome of a message that needs no decision any more, or 0.
-func (s *Server) outdated(x answering.Exchange, in *Datagram) outcome.Outcome {
-	if s.tooOld(in) {
-		return outcome.TooOld
-	}
-	if s.peers.Overtaken(x, in.Heard) {
-		return outcome.HandledElsewhere
-	}
-	return 0
-}
-
-// noteDecision4 records the parts of a first decision on which other exchanges depend, and its irregularity.
-func (s *Server) noteDecision4(b *buffers4) {
-	d := &b.decision
-	s.watchClones(d, &b.query, &b.in)
-	if d.Irregular != 0 {
-		s.observer.Irregular(d.Irregular)
-	}
-	if !d.Private && (d.Silence == 0 || d.Silence == outcome.OutOfTouch) {
-		s.peers.Note(b.exchange, b.in.Heard, d.Path) // No other node receives a private message.
-	}
-	s.overrides.note(b)
-}
-
 // decide4 makes the decision under the state's read lock, and holds the address to be offered. waited is true
 // if this node has already waited for the nodes ahead of it.
 func (s *Server) decide4(b *buffers4, waited bool) {
 	self := &b.self
 	*self = dhcp4.Self{
 		Node: s.self, Exchange: b.exchange, InTouch: s.time.InTouch(), Leader: s.time.Leader(),
-		Waited: waited, OnlyCopy: b.onlyCopy, Peers: s.peers, Trace: s.trace,
+		Waited: waited, OnlyCopy: b.onlyCopy, CannotBoot: s.cannotBoot(), Peers: s.peers, Trace: s.trace,
 	}
 	self.Upper, self.Anchored = s.time.Upper()
 	if s.probes.port != nil {
@@ -186,7 +123,6 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 		self.Offers = offers
 		s.look(b, offers)
 		offers.Return()
-		s.reportClassErrors(d.Key, d.ClassErrors)
 		client := exchange.Client{Key: d.Holder, Link: d.Path.Link}
 		switch {
 		case d.Silence == outcome.OtherServer && d.Drop && !b.otherAgent.IsValid():
@@ -202,47 +138,9 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 	}
 }
 
-// decider is the working memory of an exchange of either protocol. Unlike a closure, it costs no allocation.
-type decider interface {
-	decide(v storage.View, classes dualClassifier)
-}
-
 func (b *buffers4) decide(v storage.View, classes dualClassifier) {
 	b.self.Classes = classes
 	b.decision = dhcp4.Decide(v, &b.query, &b.in.Ingress, &b.self)
-}
-
-// look lets b decide on the current state. If the configuration is new to this node, look compiles its class
-// expressions first.
-func (s *Server) look(b decider, offers *exchange.OffersAt) {
-	for {
-		var missing *config.Compiled
-		s.reader.Read(func(v storage.View) {
-			classes, ok := s.classes.of(v.Config())
-			if !ok {
-				missing = v.Config()
-				return
-			}
-			s.limits.Follow(v.Config())
-			s.noteServing(v)
-			if offers.Behind {
-				s.offers.Applied(v)
-			}
-			b.decide(v, classes)
-		})
-		if missing == nil {
-			return
-		}
-		s.classes.compile(missing)
-	}
-}
-
-// reportClassErrors counts and logs the class tests that failed for a client.
-func (s *Server) reportClassErrors(client lease.Key, errs []error) {
-	if len(errs) > 0 {
-		s.observer.ClassErrors(len(errs))
-		s.log.Debug("class tests failed", "client", client.String(), "errors", errors.Join(errs...))
-	}
 }
 
 // limitStranger applies limits.strangers to a proposal for a client that may be forged. It returns
@@ -294,47 +192,11 @@ func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result
 	return storage.Result{}, outcomeOfError(err), err // No commit, no answer. The client retransmits.
 }
 
-// propose submits c to the cluster, and lets other exchanges run while it waits.
-func (s *Server) propose(ctx context.Context, c storage.Command) (storage.Result, error) {
-	s.turns.Rest()
-	defer s.turns.Resume(true)
-	began := s.clock.Now()
-	s.backlog.Enter(began)
-	defer s.backlog.Leave(began)
-	return s.proposer.Propose(ctx, c)
-}
-
-// awaitAhead waits for the nodes ahead and reports whether one answered. Other exchanges run meanwhile.
-func (s *Server) awaitAhead(ctx context.Context, x answering.Exchange, in *Datagram, p answering.Path,
-	ahead []storage.NodeID,
-) bool {
-	s.standby.learn(x, in, p)
-	if ask := s.peers.ToAsk(p, ahead); len(ask) > 0 {
-		s.notifier.Ask(x, ask)
-	}
-	s.turns.Rest()
-	defer s.turns.Resume(false)
-	return s.peers.AwaitRest(ctx, x, in.Heard, p, ahead, in.stoodBy)
-}
-
-// speakLast waits, if last is set, until a message is lastTurn old. Other exchanges run meanwhile.
-func (s *Server) speakLast(ctx context.Context, last bool, in *Datagram) {
-	if !last {
-		return
-	}
-	s.turns.Rest()
-	defer s.turns.Resume(false)
-	s.clock.Wait(ctx, min(lastTurn, max(0, lastTurn-s.clock.Now().Sub(in.Heard))), nil)
-}
-
-// cannotBoot reports whether firmware should get its answer, and so its boot server, from another node.
-func (s *Server) cannotBoot() bool { return s.boot != nil && s.boot.Broken() }
-
 // reply4 builds and sends the reply, if the client gets one, and then notifies the other nodes. o is the
 // outcome if the reply is an ACK.
 func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result, o outcome.Outcome,
 ) (outcome.Outcome, error) {
-	s.watchGrant(&result, b.decision.Path.Link, &b.in)
+	b.result = result
 	query, d := &b.query, &b.decision
 	m, silence := dhcp4.Reply(d, result, &b.room)
 	switch {
@@ -346,53 +208,21 @@ func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result,
 		if err := s.send4(ctx, b, &m, dhcp4.Destination(query, &m, &b.in.Ingress)); err != nil {
 			return outcome.SendFailed, err
 		}
-		o, b.given = outcomeOfReply(query, d, &m, o), given4(&m, result.Told)
+		o, b.given[0] = outcomeOfReply(query, d, &m, o), given4(&m, result.Told)
 	}
 	var offered netip.Addr
 	if o == outcome.Offered {
 		offered = m.YIAddr
 	}
-	s.answered(b.exchange, d, offered)
+	s.answered(b.exchange, d.Private, offered)
 	return o, nil
 }
 
 // send4 encodes a reply and sends it.
 func (s *Server) send4(ctx context.Context, b *buffers4, m *dhcp4.Message, to answering.Dest) error {
-	var dropped []uint8
-	b.payload, dropped = wire4.Encode(*m, b.payload[:0])
-	if len(dropped) > 0 {
-		s.noteOmitted(b, m, dropped)
-	}
+	b.payload, b.omitted = wire4.Encode(*m, b.payload[:0])
+	b.maxSize = m.MaxSize
 	return s.sender.Send4(ctx, b.payload, b.in.Ingress.Back(to))
-}
-
-// answered records that this node has handled x, and notifies the nodes that may also have received x.
-// offered is the offered address if the reply was an OFFER.
-func (s *Server) answered(x answering.Exchange, d *dhcp4.Decision, offered netip.Addr) {
-	if !d.Private {
-		s.peers.Answered(x)
-		s.notifier.Handled(x, offered)
-	}
-}
-
-// tooOld reports whether a packet is older than ageMax, or has a time in the future because the clock was set
-// back.
-func (s *Server) tooOld(in *Datagram) bool {
-	age := s.clock.Now().Sub(in.Heard)
-	return age < 0 || age > ageMax
-}
-
-// promptly is the time within which a message is handled, unless the node was paused or is very busy.
-const promptly = 100 * time.Millisecond
-
-// late returns the age of a message in seconds, or 0 if the age is less than the constant promptly. The
-// result is up to three seconds too high and never too low, because cluster time is counted in whole seconds
-// and nodes know only a bound on that time.
-func late(age time.Duration) lease.Seconds {
-	if age < promptly {
-		return 0
-	}
-	return lease.Seconds(age/time.Second) + answering.LateMin
 }
 
 // outcomeOfReply returns the outcome of a message that was answered with m. ack is the outcome if the request
@@ -431,14 +261,6 @@ func outcomeOfLeaving(t dhcp4.MessageType, r storage.Refusal) outcome.Outcome {
 		return outcome.TooManyDeclines // V4-175
 	}
 	return outcome.RefusedUnheard
-}
-
-// outcomeOfError returns the outcome of a proposal that came back without a result.
-func outcomeOfError(err error) outcome.Outcome {
-	if errors.Is(err, storage.ErrNoLeader) || errors.Is(err, storage.ErrOverloaded) {
-		return outcome.NoQuorum
-	}
-	return outcome.Uncertain
 }
 
 // exchangeOf returns the Exchange that identifies message q of client k.

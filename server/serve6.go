@@ -9,7 +9,6 @@ import (
 	"port67/server/answering"
 	"port67/server/dhcp6"
 	"port67/server/exchange"
-	"port67/server/lastseen"
 	"port67/server/outcome"
 	"port67/server/wire6"
 	"port67/storage"
@@ -21,41 +20,30 @@ const (
 	serverPort6 = 547
 )
 
-// Serve6 handles one DHCPv6 datagram, sends the reply and returns the outcome. It follows the outline of
-// Serve4, but answers no leasequery, probes no address, and does not handle relay agents that override the
-// server identifier.
+// Serve6 is Serve4 for DHCPv6. It answers no leasequery, probes no address, and does not handle relay agents
+// that override the server identifier.
 func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
-	began := s.clock.Now()
-	s.observeDelay(&in, began)
 	b := s.buffers6.Get().(*buffers6) // Not returned to the pool after a panic.
-	b.in = in
-	o, err := outcome.Malformed, wire6.ParseInto(&b.query, in.Payload)
-	if err == nil {
-		if b.query.Broken > 0 {
-			s.observer.Ignored(b.query.Broken)
-		}
-		o, err = s.exchange6(ctx, b)
-		o = s.blameRecovery6(b, o)
-		s.remember6(b, began, o)
-		s.noteResult6(b, o, err)
-		s.noteRival(b.exchange.Client, b.query.Type == dhcp6.Request, o, in.Heard)
+	b.record, b.decision, b.noPrefix = s.begin(in), dhcp6.Decision{}, 0
+	if b.err = wire6.ParseInto(&b.query, in.Payload); b.err == nil {
+		b.outcome, b.err = s.exchange6(ctx, b)
+		b.outcome = s.blameRecovery6(b, b.outcome)
+		s.observe6(b)
 	}
-	s.ended6(b, began, o, err)
-	b.decision, b.given, b.noPrefix = dhcp6.Decision{}, [2]lastseen.Lease{}, 0
+	s.report6(b)
+	o := b.outcome
 	s.buffers6.Put(b)
 	return o
 }
 
-// buffers6 holds the working memory of one exchange. It is reused, so no reference to it may be kept.
+// buffers6 is buffers4 for DHCPv6.
 type buffers6 struct {
-	in       Datagram
+	record
 	query    dhcp6.Query
-	exchange answering.Exchange
 	self     dhcp6.Self
 	decision dhcp6.Decision
-	payload  []byte            // of the reply
-	given    [2]lastseen.Lease // in the reply
-	noPrefix outcome.Outcome   // as in dhcp6.ReplyResult
+	payload  []byte          // of the reply
+	noPrefix outcome.Outcome // as in dhcp6.ReplyResult
 }
 
 // exchange6 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
@@ -66,57 +54,53 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 		return o, nil
 	}
 	defer s.inProgress.Leave(b.exchange)
-	s.speakLast(ctx, s.cannotBoot() && query.Firmware(), in)
-	if o := s.outdated(b.exchange, in); o != 0 {
+	if o := s.outdated(&b.record); o != 0 {
 		return o, nil
 	}
 	s.decide6(b, false, false)
-	if !decision.Private && (decision.Silence == 0 || decision.Silence == outcome.OutOfTouch) {
-		s.peers.Note(b.exchange, in.Heard, decision.Path)
-	}
+	s.takeTurn(&b.record, decision.Turn, decision.Path, decision.Private, decision.Silence)
 	if decision.Silence != 0 {
 		return decision.Silence, nil
 	}
-	waiting := ctx // See exchange4.
-	if decision.Waits() {
-		bounded, cancel := s.clock.WithTimeout(ctx, budget)
-		defer cancel()
-		waiting = bounded
-	}
-	if len(decision.Ahead) > 0 {
-		if s.awaitAhead(waiting, b.exchange, in, decision.Path, decision.Ahead) {
-			return outcome.HandledElsewhere, nil
+	waiting, cancel := s.bounded(ctx, decision.Waits())
+	defer cancel()
+	if b.turn.Waits() {
+		if o := s.awaitTurn(waiting, &b.record, decision.Path); o != 0 {
+			return o, nil
 		}
-		s.decide6(b, true, false)
-		if decision.Silence != 0 {
+		if s.decide6(b, true, false); decision.Silence != 0 {
 			return decision.Silence, nil
 		}
 	}
-	if decision.Stranger && decision.Command != nil && !s.admitStranger(glance(in), in) {
-		if !decision.Rapid {
-			return outcome.RateLimited, nil
-		}
-		if s.decide6(b, true, true); decision.Silence != 0 {
-			return decision.Silence, nil
-		}
-		if decision.Command != nil { // The ADVERTISE needs a proposal too.
-			return outcome.RateLimited, nil
-		}
+	if o := s.limitStranger6(b); o != 0 {
+		return o, nil
 	}
 	s.speakLast(ctx, decision.Last, in)
 	if s.tooOld(in) {
 		return outcome.TooOld, nil
 	}
-	s.watchClones6(decision, query, in)
-	result, o, err := s.commit6(waiting, decision)
+	result, o, err := s.commit6(waiting, b)
 	if err != nil {
 		return o, err
 	}
-	s.watchGrant(result, decision.Path.Link, in)
 	if s.tooOld(in) {
 		return outcome.TooOld, nil
 	}
 	return s.reply6(ctx, b, result, o)
+}
+
+// limitStranger6 is limitStranger for DHCPv6.
+func (s *Server) limitStranger6(b *buffers6) outcome.Outcome {
+	d := &b.decision
+	if !d.Stranger || d.Command == nil || s.admitStranger(glance(&b.in), &b.in) {
+		return 0
+	}
+	if d.Rapid {
+		if s.decide6(b, true, true); d.Silence != 0 || d.Command == nil {
+			return d.Silence
+		}
+	}
+	return outcome.RateLimited
 }
 
 // decide6 makes the decision under the state's read lock, and holds the addresses to be offered. waited is
@@ -125,7 +109,7 @@ func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 	self := &b.self
 	*self = dhcp6.Self{
 		Node: s.self, Exchange: b.exchange, InTouch: s.time.InTouch(), Leader: s.time.Leader(),
-		Waited: waited, Peers: s.peers, OfferOnly: offerOnly,
+		Waited: waited, CannotBoot: s.cannotBoot(), Peers: s.peers, OfferOnly: offerOnly,
 	}
 	self.Upper, self.Anchored = s.time.Upper()
 	for range offerTries {
@@ -135,7 +119,6 @@ func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 		self.Offers = offers
 		s.look(b, offers)
 		offers.Return()
-		s.reportClassErrors(b.decision.Key, b.decision.ClassErrors)
 		if s.hold6(&b.decision, now) {
 			return
 		}
@@ -152,7 +135,7 @@ func (b *buffers6) decide(v storage.View, classes dualClassifier) {
 // one of them first, so that the caller must decide again.
 func (s *Server) hold6(d *dhcp6.Decision, now time.Time) bool {
 	for i := range d.IAs {
-		if a := &d.IAs[i]; a.Hold && len(d.Ahead) == 0 {
+		if a := &d.IAs[i]; a.Hold {
 			client := exchange.Client{Key: a.Key, Link: d.Path.Link}
 			if !s.offers.Hold(client, d.Offer(&a.Results[0].Lease), a.Firm, now) {
 				return false
@@ -164,7 +147,8 @@ func (s *Server) hold6(d *dhcp6.Decision, now time.Time) bool {
 
 // commit6 proposes the decision's command, if it has one, and returns the cluster's result or nil. With an
 // error, the exchange ends here in the returned outcome. Otherwise a non-zero outcome overrides the reply's.
-func (s *Server) commit6(ctx context.Context, d *dhcp6.Decision) (*storage.Result, outcome.Outcome, error) {
+func (s *Server) commit6(ctx context.Context, b *buffers6) (*storage.Result, outcome.Outcome, error) {
+	d := &b.decision
 	if d.Command == nil {
 		for i := range d.IAs {
 			for _, extend := range d.IAs[i].Extend {
@@ -180,11 +164,12 @@ func (s *Server) commit6(ctx context.Context, d *dhcp6.Decision) (*storage.Resul
 		}
 		return nil, outcomeOfError(err), err // No commit, no answer. The client retransmits.
 	}
+	b.result = result
 	now := s.clock.Now()
 	for i := range d.IAs {
 		a := &d.IAs[i]
 		client := exchange.Client{Key: a.Key, Link: d.Path.Link}
-		for _, r := range a.Told(&result) {
+		for _, r := range a.Told(&b.result) {
 			switch {
 			case r.Refusal != storage.Granted || !r.Lease.Addr.IsValid():
 			case d.Reply == dhcp6.Advertise:
@@ -194,7 +179,7 @@ func (s *Server) commit6(ctx context.Context, d *dhcp6.Decision) (*storage.Resul
 			}
 		}
 	}
-	return &result, 0, nil
+	return &b.result, 0, nil
 }
 
 // reply6 builds and sends the reply, if the client gets one, and then notifies the other nodes. o is the
@@ -210,13 +195,10 @@ func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result
 		}
 		b.given, b.noPrefix = given6(&m.Message), m.NoPrefix
 	}
-	if !b.decision.Private {
-		s.peers.Answered(b.exchange)
-		// Unlike in DHCPv4, other nodes are not told the offered address
-		// (design/dhcpv6.md#identity-associations). If another client takes that address, the REPLY simply
-		// carries a different one, whereas a NAK would make the client start over.
-		s.notifier.Handled(b.exchange, netip.Addr{})
-	}
+	// Unlike in DHCPv4, other nodes are not told the offered address (design/dhcpv6.md#identity-associations).
+	// If another client takes that address, the REPLY simply carries a different one, whereas a NAK would make
+	// the client start over.
+	s.answered(b.exchange, b.decision.Private, netip.Addr{})
 	return o, nil
 }
 

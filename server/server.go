@@ -178,9 +178,29 @@ type Options struct {
 
 // Server answers clients. Its methods may be called from any number of goroutines.
 type Server struct {
+	*common
+	diagnosis
+
+	trace       *dhcp4.Trace // records how decisions are made; nil except in a dry run
+	buffers     sync.Pool    // of *buffers4
+	buffers6    sync.Pool    // of *buffers6
+	inProgress  *exchange.InProgress
+	classes     *classes
+	limits      *exchange.Limits
+	topSenders  exchange.TopSenders
+	probes      *probeCache
+	scan        leaseScan
+	standby     standby
+	backlog     exchange.Backlog
+	balancer    *exchange.Balancer
+	pauses      results.Pauses
+	canHandOver atomic.Bool // answering.CanHandOver at the last decision
+}
+
+// common holds the ports of a Server, and the tables of the steps that diagnosis also reads.
+type common struct {
 	self     storage.NodeID
 	cluster  string
-	trace    *dhcp4.Trace // records how decisions are made; nil except in a dry run
 	reader   Reader
 	proposer Proposer
 	time     Timekeeper
@@ -193,35 +213,11 @@ type Server struct {
 	log      *slog.Logger
 	changes  Changes
 	boot     interface{ Broken() bool }
-	scan     leaseScan
 
-	buffers    sync.Pool // of *buffers4
-	buffers6   sync.Pool // of *buffers6
-	inProgress *exchange.InProgress
-	offers     *exchange.Offers
-	classes    *classes
-	limits     *exchange.Limits
-	topSenders exchange.TopSenders
-	peers      *exchange.Peers
-	standby    standby
-	backlog    exchange.Backlog
-	balancer   *exchange.Balancer
-	warnings   warnings.Limiter
-	probes     *probeCache
-	foreign    foreignTable
-	rival      rivalSigns
-	overrides  overrideTable
-	omissions  omissionTable
-	unserved   unservedTable
-	waiting    waitingTable
-	pauses     results.Pauses
-	clones     *exchange.Clones
-	sightings  sightings
-	seen       *lastseen.Store
-
-	broadcasts  broadcastTable
-	results     resultTable // broadcasts, if it has these methods
-	canHandOver atomic.Bool // answering.CanHandOver at the last decision
+	offers    *exchange.Offers
+	peers     *exchange.Peers
+	overrides overrideTable
+	warnings  warnings.Limiter
 }
 
 // New returns a Server that uses the ports in o.
@@ -236,20 +232,23 @@ func New(o Options) *Server {
 		o.Turns = noTurns{}
 	}
 	watched := limit(o.WatchedMax, 65_536)
+	c := &common{
+		self: o.Self, cluster: o.Cluster, reader: o.Reader, proposer: o.Proposer, time: o.Timekeeper,
+		notifier: o.Notifier, sender: o.Sender, sender6: o.Sender6, turns: o.Turns, observer: o.Observer,
+		clock: o.Clock, log: o.Logger, changes: o.Changes, boot: o.Boot,
+		offers: exchange.NewOffers(limit(o.OffersMax, 65_536)),
+		peers:  exchange.NewPeers(limit(o.MessagesMax, 65_536), o.Clock),
+	}
 	s := &Server{
-		self: o.Self, cluster: o.Cluster,
-		reader: o.Reader, proposer: o.Proposer, time: o.Timekeeper, notifier: o.Notifier,
-		sender: o.Sender, sender6: o.Sender6, turns: o.Turns, broadcasts: o.Broadcasts,
-		observer: o.Observer, clock: o.Clock, log: o.Logger, changes: o.Changes, seen: o.LastMessages,
-		boot:       o.Boot,
+		common: c,
+		diagnosis: diagnosis{
+			common: c, seen: o.LastMessages, broadcasts: o.Broadcasts, clones: exchange.NewClones(watched),
+		},
 		buffers:    sync.Pool{New: func() any { return &buffers4{} }},
 		buffers6:   sync.Pool{New: func() any { return &buffers6{} }},
 		inProgress: exchange.NewInProgress(limit(o.ExchangesMax, 16_384)),
-		offers:     exchange.NewOffers(limit(o.OffersMax, 65_536)),
 		classes:    &classes{log: o.Logger, clock: o.Clock},
 		limits:     exchange.NewLimits(watched),
-		clones:     exchange.NewClones(watched),
-		peers:      exchange.NewPeers(limit(o.MessagesMax, 65_536), o.Clock),
 		probes:     newProbes(o.Clock, o.Prober),
 		standby: standby{
 			paths:  recent.NewMap[origin, answering.Path](originsMax),

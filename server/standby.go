@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"port67/internal/recent"
+	"port67/internal/server/turn"
 	"port67/internal/warnings"
 	"port67/server/answering"
 	"port67/server/dhcp4"
@@ -193,7 +194,7 @@ func (b *standby) add(m *pendingMessage) {
 // be from the future, and is not young.
 func (m *pendingMessage) young(now time.Time) bool {
 	age := now.Sub(m.in.Heard)
-	return age >= 0 && age < exchange.TakeoverStep
+	return age >= 0 && age < turn.Step
 }
 
 // take removes all messages, or those before the first young one.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/server/exchange"
 	"port67/server/outcome"
@@ -141,7 +142,7 @@ func TestStandBy_AnsweredMessagesAreOnlyCounted(t *testing.T) {
 	early := w.datagram("DISCOVER xid=3 cid=0102")
 	w.notice("n2", early)
 	w.standBy(early)
-	w.now = w.now.Add(exchange.TakeoverStep)
+	w.now = w.now.Add(turn.Step)
 	if due, more := w.server.Sweep(); len(due) > 0 || more || w.ended[outcome.HandledElsewhere] != 4 {
 		t.Errorf("%d due, more %t, outcomes %v; want only four handled elsewhere", len(due), more, w.ended)
 	}
@@ -156,15 +157,15 @@ func TestStandBy_HA_002_TakesOverInItsTurn(t *testing.T) {
 	for _, in := range []Datagram{w.datagram("DISCOVER xid=2"), w.solicit(2)} {
 		in.Heard, w.waited = w.now, 0
 		clear(w.standBy(in).Payload) // The listener reuses its buffer.
-		if due := w.sweep(exchange.TakeoverStep - 1); len(due) > 0 {
+		if due := w.sweep(turn.Step - 1); len(due) > 0 {
 			t.Fatal("a message is due before the leader has had its time")
 		}
 		due := w.sweep(1)
 		if len(due) != 1 {
 			t.Fatalf("%d messages are due, want 1", len(due))
 		}
-		if o := w.serve(due[0]); o != outcome.Offered || w.waited != exchange.TakeoverStep {
-			t.Errorf("%v after another %v, want an offer after %v", o, w.waited, exchange.TakeoverStep)
+		if o := w.serve(due[0]); o != outcome.Offered || w.waited != turn.Step {
+			t.Errorf("%v after another %v, want an offer after %v", o, w.waited, turn.Step)
 		}
 	}
 }
@@ -184,7 +185,7 @@ func TestStandBy_MessagesThatNeedAFullDecision(t *testing.T) {
 func TestStandBy_CopyOfAPendingMessageIsADuplicate(t *testing.T) {
 	w := newWatcher(t)
 	w.standBy(w.standBy(w.datagram("DISCOVER xid=2")))
-	if due := w.sweep(exchange.TakeoverStep); len(due) != 1 || w.ended[outcome.Duplicate] != 1 {
+	if due := w.sweep(turn.Step); len(due) != 1 || w.ended[outcome.Duplicate] != 1 {
 		t.Errorf("%d due, outcomes %v; want one of each", len(due), w.ended)
 	}
 }
@@ -196,7 +197,7 @@ func TestStandBy_TwoTransactionsBeforeOneSweep(t *testing.T) {
 		w.notice("n2", w.standBy(w.datagram(fmt.Sprintf("REQUEST xid=%d sid=10.67.0.3 ip=10.67.1.9", xid))))
 		w.now = w.now.Add(time.Millisecond)
 	}
-	if due := w.sweep(exchange.TakeoverStep); len(due) > 0 {
+	if due := w.sweep(turn.Step); len(due) > 0 {
 		t.Errorf("%d answered REQUESTs are served again", len(due))
 	}
 }

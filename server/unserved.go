@@ -198,9 +198,9 @@ func causeOf(o outcome.Outcome) outcome.Outcome {
 	return 0
 }
 
-// countUnserved4 counts a DHCPv4 exchange that ended in o, if its client needs an address and got none.
-func (s *Server) countUnserved4(b *buffers4, o outcome.Outcome, err error) {
-	q, d := &b.query, &b.decision
+// countUnserved4 counts a DHCPv4 exchange, if its client needs an address and got none.
+func (s *diagnosis) countUnserved4(b *buffers4) {
+	q, d, o := &b.query, &b.decision, b.outcome
 	if q.Type != dhcp4.Discover && q.Type != dhcp4.Request && q.Type != 0 {
 		return
 	}
@@ -212,7 +212,7 @@ func (s *Server) countUnserved4(b *buffers4, o outcome.Outcome, err error) {
 	}
 	cause := UnservedCause{Outcome: o, Link: d.Path.Link}
 	a := Attempt{Client: config.FormatHardware(q.Hardware()), Classes: d.Classes, key: d.Key}
-	a.Failure, a.exchange, a.offer = sendError(err), b.exchange, d.Reply == dhcp4.OfferMsg
+	a.Failure, a.exchange, a.offer = sendError(b.err), b.exchange, d.Reply == dhcp4.OfferMsg
 	if q.Relayed() {
 		a.Relay = q.GIAddr
 	}
@@ -233,8 +233,8 @@ func (s *Server) countUnserved4(b *buffers4, o outcome.Outcome, err error) {
 
 // countUnserved6 is countUnserved4 for DHCPv6. A router that gets no prefix is counted separately, even if it
 // gets an address.
-func (s *Server) countUnserved6(b *buffers6, o outcome.Outcome, err error) {
-	q, d := &b.query, &b.decision
+func (s *diagnosis) countUnserved6(b *buffers6) {
+	q, d, o := &b.query, &b.decision, b.outcome
 	// Clients send their REQUEST to other servers as a matter of course, for example for prefixes.
 	asks := q.Type == dhcp6.Solicit || q.Type == dhcp6.Request
 	if o == outcome.OtherServer || !asks && o != outcome.SendFailed {
@@ -246,7 +246,7 @@ func (s *Server) countUnserved6(b *buffers6, o outcome.Outcome, err error) {
 	count := func(o outcome.Outcome, prefixes bool) {
 		cause := UnservedCause{Outcome: o, Link: d.Path.Link, Prefixes: prefixes}
 		a := Attempt{Classes: d.Classes, Relay: q.RelayAddress(b.in.Ingress.Src.Addr()), key: dhcp6.Machine(q)}
-		a.Failure, a.exchange = sendError(err), b.exchange
+		a.Failure, a.exchange = sendError(b.err), b.exchange
 		a.offer = q.Type == dhcp6.Solicit && !d.Rapid
 		if cause.Link == "" {
 			cause.Addr = a.Relay
@@ -277,7 +277,7 @@ func sendError(err error) *outcome.SendError {
 
 // countUnserved completes an attempt and counts it. An interface without a subnet is not counted, because it
 // is found without any message.
-func (s *Server) countUnserved(cause UnservedCause, a *Attempt, in *answering.Ingress) {
+func (s *diagnosis) countUnserved(cause UnservedCause, a *Attempt, in *answering.Ingress) {
 	if cause.Link == "" && !cause.Addr.IsValid() {
 		return
 	}
@@ -325,7 +325,7 @@ func (s *Server) UnservedClients() (out []UnservedClients) {
 
 // servedElsewhere reports whether other nodes serve the clients whose replies this node cannot send. They get
 // acceptMax for the last client, if they have served an earlier one.
-func (s *Server) servedElsewhere(v storage.View, c *unservedCounter, now time.Time) bool {
+func (s *diagnosis) servedElsewhere(v storage.View, c *unservedCounter, now time.Time) bool {
 	served := func(a *Attempt) bool {
 		return a.servedSince(v, c.Prefixes) && (a.offer || s.peers.Reported(a.exchange))
 	}

@@ -58,7 +58,7 @@ func waits(o outcome.Outcome, seconds uint16) bool {
 }
 
 // noteWaiting records that a client has just got no address.
-func (s *Server) noteWaiting(key lease.Key, cause UnservedCause) {
+func (s *diagnosis) noteWaiting(key lease.Key, cause UnservedCause) {
 	since := waitingSince{cause: cause, time: s.clock.Now()}
 	since.upper, _ = s.time.Upper()
 	t := &s.waiting
@@ -76,7 +76,7 @@ func (s *Server) noteWaiting(key lease.Key, cause UnservedCause) {
 
 // stillWaiting calls f for each recorded client that has got no lease since its attempt. It asks the state,
 // because another node may have served the client.
-func (s *Server) stillWaiting(f func(lease.Key, UnservedCause)) {
+func (s *diagnosis) stillWaiting(f func(lease.Key, UnservedCause)) {
 	type entry struct {
 		waitingClient
 		waitingSince

@@ -134,6 +134,7 @@ func (t *tool) devicePage(c *cobra.Command, d *adminv1.Device, missing []string,
 	for _, advice := range d.GetAdvice() {
 		p.add("what to do", advice)
 	}
+	p.add("turn", last.GetTurn())
 	p.add("sent name", d.GetSentName())
 	p.add("hostname", d.GetHostname())
 	p.add("hardware", d.GetHardwareAddress())

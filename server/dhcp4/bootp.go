@@ -59,8 +59,8 @@ func (c *chooser) bootp() Decision {
 	if o := c.bootUnwanted(c.settingsFor(a)); o != 0 {
 		return noAnswer(o)
 	}
-	if ahead := c.ahead(0); len(ahead) > 0 {
-		return Decision{Ahead: ahead}
+	if c.waits(0) {
+		return Decision{}
 	}
 	c.mode, c.named = storage.BOOTP, a
 	var d Decision

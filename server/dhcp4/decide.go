@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"port67/internal/feature"
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/server/forcerenew"
 	"port67/server/outcome"
@@ -37,6 +38,8 @@ type Self struct {
 	// OnlyCopy is true if the client names the server identifier override of another relay agent, and no copy
 	// of the message has come through that agent.
 	OnlyCopy bool
+	// CannotBoot is true if this node cannot deliver its boot files.
+	CannotBoot bool
 	// Trace records how the decision and the reply were made. It may be nil.
 	Trace  *Trace
 	Offers answering.Offers
@@ -93,7 +96,8 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 	if d.Reply != 0 {
 		c.dnsName = c.prospect()
 	}
-	d.Sender, d.Last = c.Sender, (d.Proposal.Command == nil || d.Proposal.Fallback) && d.Silence == 0 && c.last()
+	d.Sender = c.Sender
+	c.setTurn(&d)
 	self.Trace.decided(&c, &d)
 	return d
 }
@@ -106,6 +110,7 @@ type chooser struct {
 	near [4]*config.CompiledSubnet // storage for the client's candidate subnets
 	// keepsName is set if a renewal is answered without the change of name that it requests.
 	keepsName bool
+	verdict   turn.Verdict // the result of waits; zero if the message has not called it
 }
 
 // decide decides by the message type. The Sender of the Decision is not set yet.

@@ -3,6 +3,7 @@ package dhcp4
 import (
 	"net/netip"
 
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/server/forcerenew"
 	"port67/server/names"
@@ -22,6 +23,8 @@ type Decision struct {
 	Sender
 	// Silence is the outcome if the exchange ends without an answer, otherwise 0.
 	Silence outcome.Outcome
+	// Turn says when this node answers, and why. Ahead and Last repeat parts of it.
+	Turn turn.Verdict
 	// Ahead lists, in order, the nodes that should answer before this one. This node waits a while for each.
 	Ahead    []storage.NodeID
 	Proposal Proposal
@@ -116,7 +119,7 @@ func noAnswer(o outcome.Outcome) Decision { return Decision{Silence: o} }
 
 // Waits reports whether the reply must wait for other nodes, for a probe, or for the cluster.
 func (d *Decision) Waits() bool {
-	return len(d.Ahead) > 0 || d.Probe.Addr.IsValid() || d.Proposal.Command != nil
+	return len(d.Ahead) > 0 || d.Turn.Waits() || d.Probe.Addr.IsValid() || d.Proposal.Command != nil
 }
 
 // WithoutRapidCommit turns a rapid commit back into an ordinary OFFER.

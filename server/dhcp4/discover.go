@@ -60,8 +60,8 @@ func (c *chooser) discover() Decision {
 	if !c.self.InTouch {
 		return c.offerBooked(minSecs)
 	}
-	if ahead := c.ahead(minSecs); len(ahead) > 0 {
-		return Decision{Ahead: ahead}
+	if c.waits(minSecs) {
+		return Decision{}
 	}
 	asked, _ := c.query.addr(optRequestedAddress)
 	wish, taken := asked, c.self.Offers.Held()
@@ -110,11 +110,11 @@ func (c *chooser) discover() Decision {
 func (c *chooser) offerBooked(minSecs lease.Seconds) Decision {
 	client := c.client()
 	answer := c.restOfBooking(&client, netip.Addr{})
-	if !answer.Booked || c.last() && !c.repeated(minSecs) {
+	if !answer.Booked || c.premature(minSecs) {
 		return noAnswer(outcome.OutOfTouch)
 	}
-	if ahead := c.ahead(minSecs); len(ahead) > 0 {
-		return Decision{Ahead: ahead}
+	if c.waits(minSecs) {
+		return Decision{}
 	}
 	if instead, settings := c.without(answer.Result.Lease.Addr); instead != 0 { // V4-105
 		return Decision{Reply: OfferMsg, Answer: Answer{Instead: instead, settings: settings}}

@@ -30,8 +30,8 @@ func (c *chooser) decline() Decision {
 	case !held && c.heldByOther(a):
 		return noAnswer(outcome.NotHolder) // V4-172
 	}
-	if ahead := c.ahead(0); len(ahead) > 0 {
-		return Decision{Ahead: ahead}
+	if c.waits(0) {
+		return Decision{}
 	}
 	command := storage.Decline{
 		Addr: a, Key: c.Key, Held: held, HType: c.query.HType, CHAddr: string(c.query.Hardware()),
@@ -80,8 +80,8 @@ func (c *chooser) release() Decision {
 	case !c.onHold(a) && c.heldByOther(a):
 		return noAnswer(outcome.NotHolder)
 	}
-	if ahead := c.ahead(0); len(ahead) > 0 {
-		return Decision{Ahead: ahead}
+	if c.waits(0) {
+		return Decision{}
 	}
 	command := storage.Release{Addr: a, Key: c.Key, HType: c.query.HType, CHAddr: string(c.query.Hardware())}
 	if c.view.Level() >= feature.Arrivals {
@@ -117,8 +117,8 @@ func (c *chooser) inform() Decision {
 	if has.IsValid() && !c.place.link.Contains(has) {
 		return noAnswer(outcome.OffLink) // V4-195
 	}
-	if ahead := c.ahead(0); len(ahead) > 0 {
-		return Decision{Ahead: ahead}
+	if c.waits(0) {
+		return Decision{}
 	}
 	c.named = has
 	d := Decision{Reply: ACK}

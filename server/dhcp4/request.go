@@ -48,8 +48,8 @@ func (c *chooser) request() Decision {
 	if o := c.identify(); o != 0 {
 		return noAnswer(o)
 	}
-	if ahead := c.ahead(0); len(ahead) > 0 {
-		return Decision{Ahead: ahead}
+	if c.waits(0) {
+		return Decision{}
 	}
 	link := c.Path.Link
 	if c.place.by == ByAddress {
@@ -152,8 +152,8 @@ func (c *chooser) linkless() Decision {
 	if o := c.identify(); o != 0 {
 		return noAnswer(o)
 	}
-	if ahead := c.ahead(0); len(ahead) > 0 {
-		return Decision{Ahead: ahead}
+	if c.waits(0) {
+		return Decision{}
 	}
 	return Decision{Reply: ACK, Proposal: Proposal{Stranger: true, Command: storage.Bind{
 		Client: c.client(), Link: storage.NoLink, Addr: c.named, Mode: c.mode, AskedLease: c.query.asked(),

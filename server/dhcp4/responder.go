@@ -1,6 +1,7 @@
 package dhcp4
 
 import (
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/storage"
 	"port67/storage/lease"
@@ -9,54 +10,44 @@ import (
 // secsPatient is the value of secs from which every node that receives a message answers it (HA-002).
 const secsPatient = 3
 
-// ahead returns, in order, the nodes that should answer before this one, or none if this node answers at
-// once. Every node that receives the message computes the same order (RFC 3074, HA-002).
-//
-// A node answers at once if the client sent it a unicast, if the client chose its server identifier, or if it
-// is the leader. All nodes answer at once if the client got no answer before, or has been trying for some
-// seconds longer than minSecs, unless the first node is busy: more answers would only add to the load. Nodes
-// that do not receive messages on this path are not waited for.
-func (c *chooser) ahead(minSecs lease.Seconds) []storage.NodeID {
-	if c.Private || c.self.Waited {
-		return nil
+// facts returns what package turn needs to know about the message. The client counts as patient after
+// minSecs and some more seconds.
+func (c *chooser) facts(t answering.Turn, minSecs lease.Seconds) turn.Facts {
+	named, _ := c.namedNode(t.Node)
+	return turn.Facts{
+		Turn: t, View: c.view, Path: c.Path, Bucket: c.Key.Bucket(), Named: named, Private: c.Private,
+		Probed: c.probed(), Patient: lease.Seconds(c.query.secs()) >= secsPatient+minSecs,
 	}
-	first := c.responder(c.self.turn())
-	if first == c.self.Node {
-		return nil
-	}
-	if c.repeated(minSecs) && !c.self.Peers.Busy(first) {
-		return nil
-	}
-	return answering.Ahead(c.view, c.self.Node, first, c.Key.Bucket(), c.Path, c.self.Peers)
 }
 
-// responder returns the node that answers first: the one that the client chose, if any.
-func (c *chooser) responder(t answering.Turn) storage.NodeID {
-	id, ok := c.chosen(t.Node)
-	if !ok {
-		id, _ = c.first(t)
+// ownFacts is like facts, and adds what only a full decision knows.
+func (c *chooser) ownFacts(minSecs lease.Seconds) turn.Facts {
+	s := c.self
+	f := c.facts(answering.Turn{Node: s.Node, Leader: s.Leader, Handover: s.Handover, Peers: s.Peers}, minSecs)
+	f.Exchange, f.Waited, f.NoBootFiles = s.Exchange, s.Waited, s.CannotBoot && c.query.Firmware()
+	return f
+}
+
+// waits reports whether other nodes should answer before this one. Only a message that one node alone should
+// answer calls it.
+func (c *chooser) waits(minSecs lease.Seconds) bool {
+	f := c.ownFacts(minSecs)
+	c.verdict = turn.Of(&f)
+	return c.verdict.Waits()
+}
+
+// setTurn completes d with this node's turn. Only now is it known whether the answer needs the log, and
+// whether the message has no need for an order.
+func (c *chooser) setTurn(d *Decision) {
+	unlogged := !c.self.InTouch && (d.Proposal.Command == nil || d.Proposal.Fallback)
+	if open := c.verdict.Why == 0; d.Silence == 0 && (open || unlogged && !c.verdict.Waits()) {
+		f := c.ownFacts(0)
+		f.AnyNode, f.NoQuorum = true, unlogged
+		if v := turn.Of(&f); open || v.Why == turn.NoQuorum {
+			c.verdict = v
+		}
 	}
-	return id
-}
-
-// first returns the node that answers a client that has not chosen a server, and whether it does so as the
-// leader. If addresses are probed, the bucket's owner answers, because each node probes its own share in
-// advance.
-func (c *chooser) first(t answering.Turn) (id storage.NodeID, leads bool) {
-	if c.probed() {
-		t.Leader = ""
-	}
-	return answering.Responder(c.view, t.Leader, t.Handover, c.Key.Bucket(), c.Path, t.Peers)
-}
-
-func (s *Self) turn() answering.Turn {
-	return answering.Turn{Node: s.Node, Leader: s.Leader, Handover: s.Handover, Peers: s.Peers}
-}
-
-// chosen returns the node whose own address the client named as its server, if that node still serves.
-func (c *chooser) chosen(self storage.NodeID) (storage.NodeID, bool) {
-	id, ok := c.namedNode(self)
-	return id, ok && (id == self || c.view.BucketsOf(id) != (lease.BucketSet{}))
+	d.Turn, d.Ahead, d.Last = c.verdict, c.verdict.Ahead, c.verdict.Why == turn.NoQuorum
 }
 
 // namedNode returns the node whose own address the client named as its server. self is this node.
@@ -74,20 +65,12 @@ func (c *chooser) namedNode(self storage.NodeID) (storage.NodeID, bool) {
 	return c.view.OwnerOfAddress(sid)
 }
 
-// last reports whether this node must let all other nodes answer first: it has no quorum, so its answer may
-// need no commit and may have outdated settings, and the client has not turned to this node alone.
-func (c *chooser) last() bool {
-	if c.self.InTouch || c.Private {
-		return false
-	}
-	id, _ := c.namedNode(c.self.Node)
-	return id != c.self.Node
-}
-
-// repeated reports whether the client has been trying for some seconds longer than minSecs, or has sent this
-// kind of message before and got no answer.
-func (c *chooser) repeated(minSecs lease.Seconds) bool {
-	return lease.Seconds(c.query.secs()) >= secsPatient+minSecs || c.self.Peers.Unanswered(c.self.Exchange)
+// premature reports whether a node without a quorum leaves a DISCOVER unanswered. Some clients collect offers
+// for seconds, so even a late offer could displace that of a node with a quorum.
+func (c *chooser) premature(minSecs lease.Seconds) bool {
+	f := c.ownFacts(minSecs)
+	f.NoQuorum = true
+	return f.Yields() && !f.Patient && !f.Peers.Unanswered(f.Exchange)
 }
 
 // WaitsFor returns the other node that should answer a DISCOVER or REQUEST that came by p. It returns the
@@ -100,10 +83,9 @@ func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Pa
 		return ""
 	}
 	c := chooser{view: view, Sender: Sender{Key: key, Path: p, Config: view.Config(), query: q, ingress: in}}
-	first := c.responder(t)
-	if first == t.Node || q.Type == Request && c.otherServer() ||
-		q.secs() >= secsPatient && !t.Peers.Busy(first) {
-		return ""
+	f := c.facts(t, 0)
+	if first := turn.Awaited(&f); first != "" && (q.Type != Request || !c.otherServer()) {
+		return first
 	}
-	return first
+	return ""
 }

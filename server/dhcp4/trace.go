@@ -99,9 +99,9 @@ func (t *Trace) decided(c *chooser, d *Decision) {
 	case ByAddress, ByInterface:
 	}
 	t.Denied = d.Classes != nil && d.Config.Denies(d.Classes)
-	if t.First, t.Chosen = c.chosen(c.self.Node); !t.Chosen {
-		t.First, t.Leads = c.first(c.self.turn())
-	}
+	facts := c.ownFacts(0)
+	first := facts.First()
+	t.First, t.Chosen, t.Leads = first.First, first.Chosen, first.Leads
 	if d.place.link == nil {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/storage"
@@ -24,6 +25,8 @@ type Self struct {
 	Leader   storage.NodeID
 	Handover answering.Handover
 	Waited   bool
+	// CannotBoot is true if this node cannot deliver its boot files.
+	CannotBoot bool
 	// OfferOnly forbids a rapid commit, because limits.strangers is exceeded.
 	OfferOnly bool
 	Offers    answering.Offers
@@ -59,9 +62,15 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 	}
 	d := Decision{Silence: o}
 	if o == 0 {
-		d = c.decide()
-		d.propose()
-		d.Last = d.Reply != 0 && !self.InTouch && !c.Private
+		facts := c.facts()
+		verdict := turn.Of(&facts)
+		if !verdict.Waits() {
+			d = c.decide()
+			d.propose()
+		}
+		if last := verdict.Why == turn.NoQuorum; !last || d.Reply != 0 {
+			d.Turn, d.Ahead, d.Last = verdict, verdict.Ahead, last
+		}
 	}
 	if d.Reply != 0 {
 		c.dnsName = c.prospect()
@@ -219,9 +228,6 @@ func (s *Sender) settings(a netip.Addr) *config.Effective {
 
 // decide decides by the message type. The Sender of the Decision is not set yet.
 func (c *chooser) decide() Decision {
-	if ahead := c.ahead(); len(ahead) > 0 {
-		return Decision{Ahead: ahead}
-	}
 	switch c.query.Type {
 	case Solicit:
 		return c.solicit()
@@ -237,19 +243,16 @@ func (c *chooser) decide() Decision {
 	return Decision{Reply: Reply}
 }
 
-// ahead returns the nodes that should answer before this one, as in dhcp4. All nodes share one DUID, so a
-// client cannot choose a node.
-func (c *chooser) ahead() []storage.NodeID {
-	if c.Private || c.self.Waited {
-		return nil
+// facts returns what package turn needs to know about the message. All nodes share one DUID, so a client
+// cannot name a node.
+func (c *chooser) facts() turn.Facts {
+	s := c.self
+	return turn.Facts{
+		Turn: answering.Turn{Node: s.Node, Leader: s.Leader, Handover: s.Handover, Peers: s.Peers},
+		View: c.view, Exchange: s.Exchange, Path: c.Path, Bucket: c.Key.Bucket(), Private: c.Private,
+		Patient: c.query.Elapsed() >= patientFor, Waited: s.Waited, NoQuorum: !s.InTouch,
+		NoBootFiles: s.CannotBoot && c.query.Firmware(),
 	}
-	bucket := c.Key.Bucket()
-	first, _ := answering.Responder(c.view, c.self.Leader, c.self.Handover, bucket, c.Path, c.self.Peers)
-	long := c.query.Elapsed() >= patientFor || c.self.Peers.Unanswered(c.self.Exchange)
-	if first == c.self.Node || long && !c.self.Peers.Busy(first) {
-		return nil
-	}
-	return answering.Ahead(c.view, c.self.Node, first, bucket, c.Path, c.self.Peers)
 }
 
 // WaitsFor returns the other node that should answer a message that came by p. It returns the empty ID if
@@ -261,11 +264,9 @@ func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Pa
 	if !wantsLease || q.ClientID == nil || private(q, in) {
 		return ""
 	}
-	first, _ := answering.Responder(view, t.Leader, t.Handover, Machine(q).Bucket(), p, t.Peers)
-	if first == t.Node || q.Elapsed() >= patientFor && !t.Peers.Busy(first) {
-		return ""
-	}
-	return first
+	return turn.Awaited(&turn.Facts{
+		Turn: t, View: view, Path: p, Bucket: Machine(q).Bucket(), Patient: q.Elapsed() >= patientFor,
+	})
 }
 
 // private reports whether no other node can have received the message.

@@ -3,6 +3,7 @@ package dhcp6
 import (
 	"slices"
 
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/server/names"
 	"port67/server/outcome"
@@ -22,6 +23,8 @@ type Decision struct {
 	Sender
 	// Silence is the outcome if the exchange ends without an answer, otherwise 0.
 	Silence outcome.Outcome
+	// Turn is as in dhcp4.Decision.
+	Turn turn.Verdict
 	// Ahead lists, in order, the nodes that should answer before this one.
 	Ahead []storage.NodeID
 	// Command is the command to commit, or nil. The commands of several IAs form a storage.Batch.
@@ -134,7 +137,7 @@ func (d *Decision) propose() {
 }
 
 // Waits reports whether the reply must wait for other nodes or for the cluster.
-func (d *Decision) Waits() bool { return len(d.Ahead) > 0 || d.Command != nil }
+func (d *Decision) Waits() bool { return len(d.Ahead) > 0 || d.Turn.Waits() || d.Command != nil }
 
 // Link returns the client's link; nil if it is not known.
 func (s *Sender) Link() *config.Link { return s.link }

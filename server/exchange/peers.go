@@ -9,13 +9,16 @@ import (
 	"time"
 
 	"port67/internal/recent"
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/storage"
 )
 
 const (
-	// TakeoverStep is the wait for each node that should answer before this one (safety.md §3).
-	TakeoverStep = 250 * time.Millisecond
+	// TakeoverStep is the wait for each node that should answer before this one.
+	//
+	// Deprecated: The wait is not a part of the API.
+	TakeoverStep = turn.Step
 	// retryWindow is the time for which a client's message is remembered. If it got no answer, the same kind
 	// of message within this time is a retransmission.
 	retryWindow = time.Minute
@@ -103,7 +106,7 @@ type delayStats struct {
 
 // with returns p after a notice about a client that has waited.
 func (p delayStats) with(waited, now int64) delayStats {
-	if waited >= p.waited || now-p.waitedAt > int64(TakeoverStep) {
+	if waited >= p.waited || now-p.waitedAt > int64(turn.Step) {
 		return delayStats{now, waited, now}
 	}
 	p.at = now
@@ -327,7 +330,7 @@ func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.
 	}
 	n.mu.Unlock()
 
-	n.clock.Wait(ctx, max(0, time.Duration(steps)*TakeoverStep+late-waited), w.done)
+	n.clock.Wait(ctx, max(0, time.Duration(steps)*turn.Step+late-waited), w.done)
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -346,11 +349,11 @@ func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.
 }
 
 // late returns the extra time that clients currently wait for a node because of its load. It returns 0 if the
-// node has not answered any client within that time plus TakeoverStep: a busy node also sends notices late.
+// node has not answered any client within that time plus turn.Step: a busy node also sends notices late.
 func (n *Peers) late(id storage.NodeID) time.Duration {
 	p := n.pace[n.node(id)]
 	late := min(time.Duration(p.waited), lateMax)
-	if late < lateFrom || n.clock.Now().UnixNano()-p.at > int64(TakeoverStep+late) {
+	if late < lateFrom || n.clock.Now().UnixNano()-p.at > int64(turn.Step+late) {
 		return 0
 	}
 	return late
@@ -435,7 +438,7 @@ func (n *Peers) AnsweredBy(from storage.NodeID, x answering.Exchange) {
 		return
 	}
 	for i, id := range w.ahead {
-		if id == from || now-m.heard < int64(i+1)*int64(TakeoverStep)*3/4 {
+		if id == from || now-m.heard < int64(i+1)*int64(turn.Step)*3/4 {
 			break
 		}
 		n.missed(peerPath{m.path, n.node(id)})

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/server/dhcp4"
 	"port67/storage"
@@ -50,7 +51,7 @@ func newTestNeighbours() (*Peers, *testClock) {
 }
 
 func TestNeighbours_Await(t *testing.T) {
-	const wait = 2 * TakeoverStep
+	const wait = 2 * turn.Step
 	ahead := []storage.NodeID{"n2", "n3"}
 	for _, c := range []struct {
 		name  string
@@ -241,12 +242,12 @@ func TestPeers_NobodyWaitsForWhoHasNotHeard(t *testing.T) {
 		"one has heard": {func(n *Peers, x answering.Exchange) {
 			n.HeardBy("n2", x, false)
 			n.HeardBy("n3", x, true)
-		}, 2 * TakeoverStep},
+		}, 2 * turn.Step},
 		"a word about another message": {func(n *Peers, x answering.Exchange) {
 			x.XID++
 			n.HeardBy("n2", x, false)
 			n.HeardBy("n3", x, false)
-		}, 2 * TakeoverStep},
+		}, 2 * turn.Step},
 	} {
 		n, clock := newTestNeighbours()
 		_, _, x := said("c", 1)
@@ -287,12 +288,12 @@ func TestPeers_WhoIsLate(t *testing.T) {
 		n.AnsweredBy("n2", x)
 	}
 	for i, step := range []struct{ after, want time.Duration }{
-		{30 * time.Millisecond, TakeoverStep},
-		{700 * time.Millisecond, TakeoverStep + 700*time.Millisecond},
-		{5 * time.Second, TakeoverStep + lateMax},
+		{30 * time.Millisecond, turn.Step},
+		{700 * time.Millisecond, turn.Step + 700*time.Millisecond},
+		{5 * time.Second, turn.Step + lateMax},
 	} {
 		answer("a", step.after)
-		if busy := step.want > TakeoverStep; n.Busy("n2") != busy {
+		if busy := step.want > turn.Step; n.Busy("n2") != busy {
 			t.Errorf("answered after %v: busy is %v", step.after, !busy)
 		}
 		if got := took("b", uint32(i)); got != step.want {
@@ -302,12 +303,12 @@ func TestPeers_WhoIsLate(t *testing.T) {
 	}
 	answer("a", 700*time.Millisecond)
 	// Otherwise all nodes would take over the clients of a busy node whenever its notices are late.
-	if c.now = c.now.Add(TakeoverStep + 700*time.Millisecond); !n.Busy("n2") {
+	if c.now = c.now.Add(turn.Step + 700*time.Millisecond); !n.Busy("n2") {
 		t.Error("its notices are as late as its answers, and it no longer counts as busy")
 	}
 	c.now = c.now.Add(1)
-	if got := took("c", 1); got != TakeoverStep {
-		t.Errorf("it has said nothing for a while: the next waits %v, want %v", got, TakeoverStep)
+	if got := took("c", 1); got != turn.Step {
+		t.Errorf("it has said nothing for a while: the next waits %v, want %v", got, turn.Step)
 	}
 }
 
@@ -357,7 +358,7 @@ func TestNeighbours_ThirdLearnsWhomTheSecondReplaced(t *testing.T) {
 		heard := clock.now
 		n.Note(x, heard, relayPath)
 		clock.meanwhile = func(time.Duration) {
-			clock.now = clock.now.Add(TakeoverStep + time.Millisecond)
+			clock.now = clock.now.Add(turn.Step + time.Millisecond)
 			n.AnsweredBy("n3", x)
 		}
 		if !n.Await(t.Context(), x, heard, relayPath, ahead) {

@@ -3,6 +3,7 @@ package exchange
 import (
 	"time"
 
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/storage"
 )
@@ -39,7 +40,7 @@ func (n *Peers) StandBy(x answering.Exchange, heard time.Time, p answering.Path,
 	m := n.message(t)
 	switch since := time.Duration(heard.UnixNano() - m.heard); {
 	case m.heard == 0 || since > retryWindow || m.answered && m.xid != x.XID:
-	case !m.answered && m.xid == x.XID && since >= 0 && since < TakeoverStep:
+	case !m.answered && m.xid == x.XID && since >= 0 && since < turn.Step:
 		return Repeated
 	default:
 		return Due
@@ -68,7 +69,7 @@ func (n *Peers) Progress(x answering.Exchange, heard time.Time, p answering.Path
 		return Answered
 	}
 	age := now.Sub(heard)
-	if first != "" && age >= 0 && age < TakeoverStep+n.late(first) && !n.silent(n.path(p), first) {
+	if first != "" && age >= 0 && age < turn.Step+n.late(first) && !n.silent(n.path(p), first) {
 		return Pending
 	}
 	if ok && m.heard == heard.UnixNano() {

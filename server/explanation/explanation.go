@@ -17,6 +17,7 @@ import (
 	"cmp"
 	"errors"
 	"net/netip"
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/server/dhcp4"
 	"port67/server/outcome"
@@ -44,7 +45,8 @@ type Explanation struct {
 	To      answering.Dest
 	// Dropped are the codes of the options for which the reply has no room.
 	Dropped []uint8
-	// Wait is the time that this node would wait for other nodes to answer.
+	// Turn says when this node would answer, and Wait is the time that it would wait for other nodes.
+	Turn turn.Verdict
 	Wait time.Duration
 	// Command is the command that this node would propose to the cluster, or nil. Result is its expected result.
 	Command storage.Command

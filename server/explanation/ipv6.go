@@ -94,7 +94,7 @@ func (x *OfIPv6) Lines() []Line {
 		add("lease", fmt.Sprintf("%s of %v: %v", lease.UnitWords(l.Addr, l.Bits), l.Client, l.StatusAt(x.Clock)))
 	}
 	add("name", x.Name)
-	add("turn", x.turn())
+	add("turn", x.turn(x.Decision.Key))
 	for i := range x.Reply.IAs {
 		ia := &x.Reply.IAs[i]
 		var parts []string
@@ -122,14 +122,6 @@ func (x *OfIPv6) way() string {
 		text += ", through a relay agent on the link of " + x.Query.Relays[i].Link.String()
 	}
 	return text
-}
-
-func (x *OfIPv6) turn() string {
-	if x.Owner == "" || x.Owner == x.Self {
-		return ""
-	}
-	return fmt.Sprintf("%s answers this client first; %s answers after %v",
-		x.node(x.Owner), x.node(x.Self), x.Wait)
 }
 
 // reserved describes the address and the prefix of a reservation.

@@ -7,8 +7,10 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"port67/internal/prose"
+	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/server/dhcp4"
 	"port67/server/outcome"
@@ -107,7 +109,8 @@ func (x *Explanation) Lines() []Line {
 		add("addresses", x.Shortage.What())
 	}
 	add("name", x.Name)
-	add("turn", x.turn())
+	client, _ := x.Query.ClientKey()
+	add("turn", x.turn(client))
 	add("cluster", x.cluster())
 	for _, l := range x.times() {
 		add(l.Topic, l.Text)
@@ -239,32 +242,32 @@ func (x *Explanation) leaseWords(l *lease.Lease) string {
 	return text
 }
 
-// turn describes which node answers first, and how long this node waits for it.
-func (x *Explanation) turn() string {
-	t := &x.Trace
-	key, ok := x.Query.ClientKey()
-	if !ok || t.Subnet == nil || t.First == "" && !t.Decision.Private {
-		return ""
-	}
-	whose := fmt.Sprintf("%s answers clients of bucket %d", x.node(t.First), key.Bucket())
+// turn describes which node answers a client first, and how long this node waits for it.
+func (x *Explanation) turn(client lease.Key) string {
+	v, self := &x.Turn, x.node(x.Self)
+	whose := fmt.Sprintf("%s answers clients of bucket %d", x.node(v.First), client.Bucket())
 	switch {
-	case t.Chosen:
-		whose = "the client chose " + x.node(t.First)
-	case t.Leads:
-		whose = x.node(t.First) + " answers as the leader"
+	case v.Chosen:
+		whose = "the client chose " + x.node(v.First)
+	case v.Leads:
+		whose = x.node(v.First) + " answers as the leader"
 	}
-	switch {
-	case t.Decision.Private:
-		return "the message was sent to this node only, which answers at once"
-	case len(t.Ahead) > 0:
-		names := prose.Each(t.Ahead, x.node)
-		return fmt.Sprintf("%s; %s waits %v for %s, and answers if there is no reply by then",
-			whose, x.node(x.Self), x.Wait, strings.Join(names, ", then "))
-	case t.First == x.Self:
+	switch v.Why {
+	case turn.Private:
+		return v.Why.String() + ", which answers at once"
+	case turn.AnyNode:
+		return v.Why.String() + " at once"
+	case turn.IsFirst:
 		return whose + ", at once"
+	case turn.Waited, turn.Repeated, turn.OthersSilent:
+		return fmt.Sprintf("%s, but %s answers at once: %v", whose, self, v.Why)
+	case turn.Behind:
+		return fmt.Sprintf("%s; %s waits %v for %s, and answers if there is no reply by then",
+			whose, self, x.Wait, strings.Join(prose.Each(v.Ahead, x.node), ", then "))
+	case turn.NoBootFiles, turn.NoQuorum:
+		return fmt.Sprintf("%s waits %v: %v", self, x.Wait.Round(10*time.Millisecond), v.Why)
 	}
-	return fmt.Sprintf("%s, but %s answers at once: the nodes before it do not answer, or do not receive the "+
-		"client's messages", whose, x.node(x.Self))
+	return ""
 }
 
 // cluster describes the command that would be proposed to the cluster, and its result.

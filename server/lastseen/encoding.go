@@ -11,17 +11,18 @@ import (
 	"slices"
 	"time"
 
+	"port67/internal/server/turn"
 	"port67/server/outcome"
 )
 
 // The encoding begins with header. Each record consists of its length (2 bytes), its CRC-32 (4 bytes) and
-// these fields, each with its length in front (2 bytes): the time, the outcome, the interface, the link, and
-// the compact message. Readers ignore further fields. The outcome is its keyword, because the numbers differ
-// between releases.
+// these fields, each with its length in front (2 bytes): the time, the outcome, the interface, the link, the
+// compact message, and the turn, which release 0.5.0 does not write. Readers ignore further fields. The
+// outcome is its keyword, because the numbers differ between releases.
 const (
 	header        = "port67 last messages 1\n"
 	recordHeadLen = 6
-	fieldsLen     = 5
+	fieldsLen     = 6
 )
 
 // ErrDamaged means that encoded messages are cut off or damaged, or have the format of a later release.
@@ -38,7 +39,7 @@ func encode(w io.Writer, messages iter.Seq[*Message], base time.Time) error {
 		compact = m.appendCompact(compact[:0])
 		b = appendField(append(b[:0], make([]byte, recordHeadLen)...), millis[:])
 		b = appendField(appendField(appendField(b, m.Outcome.String()), m.Interface), m.Link)
-		b = appendField(b, compact)
+		b = appendField(appendField(b, compact), []byte{byte(m.Turn)})
 		binary.BigEndian.PutUint16(b, uint16(len(b)-recordHeadLen))
 		binary.BigEndian.PutUint32(b[2:], crc32.ChecksumIEEE(b[recordHeadLen:]))
 		_, _ = out.Write(b)
@@ -80,15 +81,18 @@ func decode(r io.Reader, base time.Time, f func(*Message)) error {
 		}
 		m.Time = time.UnixMilli(base.UnixMilli() + int64(binary.BigEndian.Uint64(fields[0])))
 		m.Outcome, m.Interface, m.Link = outcomes[string(fields[1])], string(fields[2]), string(fields[3])
+		if m.Turn = 0; len(fields[5]) == 1 {
+			m.Turn = turn.Reason(fields[5][0])
+		}
 		f(&m)
 	}
 }
 
-// split returns the fields of a record, and reports whether all are present.
+// split returns the fields of a record, and reports whether all but the last are present.
 func split(b []byte) (fields [fieldsLen][]byte, ok bool) {
 	for i := range fields {
 		if len(b) < 2 || len(b)-2 < int(binary.BigEndian.Uint16(b)) {
-			return fields, false
+			return fields, i == fieldsLen-1
 		}
 		end := 2 + int(binary.BigEndian.Uint16(b))
 		fields[i], b = b[2:end], b[end:]

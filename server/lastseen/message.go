@@ -18,6 +18,7 @@ import (
 	"net/netip"
 	"time"
 
+	"port67/internal/server/turn"
 	"port67/server/outcome"
 	"port67/storage/lease"
 )
@@ -29,6 +30,7 @@ const PayloadMax = 1500
 type Message struct {
 	Time    time.Time // by the system clock, in milliseconds
 	Outcome outcome.Outcome
+	Turn    turn.Reason // why it was this node's turn; 0 if unknown
 	// Interface, Src and Dst are as in answering.Ingress, and Frame is its Hardware.
 	Interface string
 	Src       netip.AddrPort

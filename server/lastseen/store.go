@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"port67/internal/server/turn"
 	"port67/server/outcome"
 	"port67/storage/lease"
 )
@@ -20,7 +21,7 @@ const (
 	ClientSize = 300
 	// slotDataLen is the number of bytes of a compact message in one slot. A longer message continues in
 	// further slots, so that the Store remembers fewer clients instead of parts of messages.
-	slotDataLen = 251
+	slotDataLen = 250
 	// returnAfter is the minimum time between two messages that make a client a regular one. A flood that two
 	// relay agents forward contains each message twice, but at the same time.
 	returnAfter = time.Second
@@ -48,6 +49,7 @@ type slot struct {
 	size         uint16 // of the whole compact message
 	kind         uint16
 	outcome      outcome.Outcome
+	turn         turn.Reason
 	list         uint8 // 0 in a free slot, and in a continuation
 	phase        Phase
 	data         [slotDataLen]byte
@@ -116,7 +118,7 @@ func (s *Store) record(c Client, m *Message, regular bool) {
 	e := &s.slots[i]
 	e.key, e.millis, e.leaseTime, e.outcome, e.phase = key, millis, m.Leases[0].Time, m.Outcome, c.phase
 	e.place, e.size, e.list = s.placeOf(place{m.Interface, m.Link}), uint16(len(s.compact)), newcomers
-	if e.kind = c.kind; regular {
+	if e.kind, e.turn = c.kind, m.Turn; regular {
 		e.list = regulars
 	}
 	s.link(i)
@@ -269,7 +271,7 @@ func (s *Store) read(i int32, m *Message) bool {
 	}
 	p := s.places[e.place]
 	m.Time, m.Outcome, m.Interface, m.Link = time.UnixMilli(e.millis), e.outcome, p.iface, p.link
-	s.compact = s.compact[:0]
+	m.Turn, s.compact = e.turn, s.compact[:0]
 	for ; i != 0; i = s.slots[i].more {
 		s.compact = append(s.compact, s.slots[i].data[:]...)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"math/rand/v2"
 	"net/netip"
 	"reflect"
@@ -13,6 +14,7 @@ import (
 	"time"
 	"unsafe"
 
+	"port67/internal/server/turn"
 	"port67/server/outcome"
 	"port67/storage/lease"
 )
@@ -194,6 +196,20 @@ func TestDecode_CorrectsForTheOtherClock(t *testing.T) {
 	got, err := Decode(Encode([]Message{*discover(0)}, noon.Add(time.Minute)), noon.Add(time.Hour))
 	if err != nil || len(got) != 1 || !got[0].Time.Equal(noon.Add(59*time.Minute)) {
 		t.Errorf("%v, %v; want a message that is one minute old", got, err)
+	}
+}
+
+func TestDecode_WithAndWithoutTheTurn(t *testing.T) {
+	m := discover(0)
+	m.Turn = turn.Behind
+	b := Encode([]Message{*m}, noon)
+	// Release 0.5.0 ends its records before the three bytes of this field.
+	old := bytes.Clone(b[len(header) : len(b)-3])
+	binary.BigEndian.PutUint16(old, uint16(len(old)-recordHeadLen))
+	binary.BigEndian.PutUint32(old[2:], crc32.ChecksumIEEE(old[recordHeadLen:]))
+	got, err := Decode(append(b, old...), noon)
+	if err != nil || len(got) != 2 || got[0].Turn != turn.Behind || got[1].Turn != 0 {
+		t.Errorf("%v, %v; want the turn only in the first of two messages", got, err)
 	}
 }
 

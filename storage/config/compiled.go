@@ -45,7 +45,7 @@ type Compiled struct {
 	BootFiles []string
 
 	bootSources []bootSource
-	loaded      map[string]bool // the boot files that settings name, unlike scripts
+	loaded      map[string]bool // the boot files that settings name; it lacks those that only a script names
 
 	definitions *option.Definitions          // set if there are templates
 	labelled    map[reservation.Label]string // the Named classes of labels

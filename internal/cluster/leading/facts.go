@@ -134,10 +134,10 @@ func (c *Contact) linked(now time.Time) bool { return c.Answers(now) && now.Sub(
 
 // within returns what the member has said, if it was heard within a time. Otherwise it returns zero values.
 func (c *Contact) within(age time.Duration, now time.Time) Vitals {
-	if c.Said == nil || now.Sub(c.Heard()) >= age {
+	if now.Sub(c.Heard()) >= age {
 		return Vitals{}
 	}
-	return *c.Said
+	return c.last()
 }
 
 // last returns what the member has said last, or zero values.

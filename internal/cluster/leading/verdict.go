@@ -73,8 +73,7 @@ func (j *Judge) Decide(f *Facts) (v Verdict) {
 	leads, allowance := f.Leader == f.Self, f.Allowance()
 	if leads {
 		v.Succeeded = j.succeeded(f)
-	}
-	if !leads { // No other leader would be faster than the disks of its majority.
+	} else { // No other leader would be faster than the disks of its majority.
 		v.Ballot, v.Silence = f.ballot(j.leader), f.starved()
 		allowance += v.Ballot/2 + v.Silence
 	}

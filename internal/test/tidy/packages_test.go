@@ -136,15 +136,16 @@ var table = []row{
 
 	{"server/forcerenew", pure, []string{"storage/lease"}, nil, ""},
 	{"server/outcome", pure, nil, nil, ""},
+	{"internal/server/turn", pure, []string{"server/answering", "storage", "storage/lease"}, nil, ""},
 	{"server/answering", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{
 		"server/lastseen", spine,
-		[]string{"server/internal/search", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/wire4", "server/wire6", "storage/lease"},
+		[]string{"internal/server/turn", "server/internal/search", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/wire4", "server/wire6", "storage/lease"},
 		nil, "a table under a mutex; its owner opens the file",
 	},
-	{"server/exchange", spine, []string{"internal/recent", "server/answering", "server/outcome", "storage", "storage/config", "storage/lease"}, nil, "tables under a mutex; time is a port"},
+	{"server/exchange", spine, []string{"internal/recent", "internal/server/turn", "server/answering", "server/outcome", "storage", "storage/config", "storage/lease"}, nil, "tables under a mutex; time is a port"},
 	{
-		"server/dhcp4", pure, []string{"server/answering", "server/forcerenew", "server/hostname", "server/names", "server/outcome", "server/timers", "storage", "storage/config", "storage/lease"}, nil, "",
+		"server/dhcp4", pure, []string{"internal/server/turn", "server/answering", "server/forcerenew", "server/hostname", "server/names", "server/outcome", "server/timers", "storage", "storage/config", "storage/lease"}, nil, "",
 	},
 	{
 		"server/rarp", pure, []string{"internal/recent", "server/answering", "server/outcome", "storage", "storage/config", "storage/lease"}, nil, "",
@@ -176,10 +177,10 @@ var table = []row{
 	{"server/internal/outbound", shell, []string{"storage/config"}, nil, ""},
 	{"server/timers", pure, []string{"storage/config", "storage/lease"}, nil, ""},
 	{
-		"server/dhcp6", pure, []string{"server/answering", "server/hostname", "server/names", "server/outcome", "server/timers", "storage", "storage/config", "storage/lease"}, nil, "",
+		"server/dhcp6", pure, []string{"internal/server/turn", "server/answering", "server/hostname", "server/names", "server/outcome", "server/timers", "storage", "storage/config", "storage/lease"}, nil, "",
 	},
 	{"server/wire6", codec, []string{"server/answering", "server/dhcp6"}, nil, "our own parser and encoder"},
-	{"server/explanation", pure, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/names", "server/outcome", "storage", "storage/config", "storage/lease", "storage/shortage"}, nil, ""},
+	{"server/explanation", pure, []string{"internal/server/turn", "server/answering", "server/dhcp4", "server/dhcp6", "server/names", "server/outcome", "storage", "storage/config", "storage/lease", "storage/shortage"}, nil, ""},
 	{"server/wire4", codec, []string{"server/answering", "server/dhcp4", "storage/lease"}, nil, "our own parser and encoder"},
 	{
 		"server/classify", codec, []string{"storage/config", "storage/option", "storage/option6"}, []string{"cel.dev/cel-go/..."},
@@ -188,7 +189,7 @@ var table = []row{
 	{
 		"server", spine,
 		[]string{
-			"internal/recent", "internal/server/results", "internal/warnings", "server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/exchange", "server/explanation", "server/forcerenew",
+			"internal/recent", "internal/server/results", "internal/server/turn", "internal/warnings", "server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/exchange", "server/explanation", "server/forcerenew",
 			"server/lastseen", "server/leasequery", "server/outcome", "server/rarp", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/shortage",
 		}, nil,
 		"keeps tables under a mutex; time is a port",

@@ -34,6 +34,7 @@ var pureMore = []struct{ dir, path, why string }{
 	{"internal/storage/placeholder", "regexp", "a match depends on its input alone, and Apply matches nothing"},
 	{"storage/membership", "time", "times that a node has measured, to be shown; no clock"},
 	{"internal/cluster/leading", "time", "times that a node has measured; no clock"},
+	{"internal/server/turn", "time", "the lengths of waits; no clock"},
 	{"server/explanation", "time", "a Duration, to be shown; no clock"},
 	{"server/forcerenew", "crypto/md5", "the one digest that RFC 6704 knows"},
 }

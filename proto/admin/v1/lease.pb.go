@@ -659,7 +659,9 @@ type LastMessage struct {
 	CircuitId       string `protobuf:"bytes,17,opt,name=circuit_id,json=circuitId,proto3" json:"circuit_id,omitempty"`
 	RemoteId        string `protobuf:"bytes,18,opt,name=remote_id,json=remoteId,proto3" json:"remote_id,omitempty"`
 	// vendor_class is option 60, or the classes in the DHCPv6 option 16. It has the same form as circuit_id.
-	VendorClass   string `protobuf:"bytes,90,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
+	VendorClass string `protobuf:"bytes,90,opt,name=vendor_class,json=vendorClass,proto3" json:"vendor_class,omitempty"`
+	// turn says why the node has handled the message late, or in place of another node. It is empty otherwise.
+	Turn          string `protobuf:"bytes,91,opt,name=turn,proto3" json:"turn,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -823,6 +825,13 @@ func (x *LastMessage) GetRemoteId() string {
 func (x *LastMessage) GetVendorClass() string {
 	if x != nil {
 		return x.VendorClass
+	}
+	return ""
+}
+
+func (x *LastMessage) GetTurn() string {
+	if x != nil {
+		return x.Turn
 	}
 	return ""
 }
@@ -2778,7 +2787,7 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"fromBackup\x125\n" +
 	"\bend_time\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12)\n" +
 	"\x10reservation_name\x18\x15 \x01(\tR\x0freservationNameB\a\n" +
-	"\x05_iaid\"\xdd\x04\n" +
+	"\x05_iaid\"\xf1\x04\n" +
 	"\vLastMessage\x12\x18\n" +
 	"\asummary\x18\x01 \x01(\tR\asummary\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
@@ -2800,7 +2809,8 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\n" +
 	"circuit_id\x18\x11 \x01(\tR\tcircuitId\x12\x1b\n" +
 	"\tremote_id\x18\x12 \x01(\tR\bremoteId\x12!\n" +
-	"\fvendor_class\x18Z \x01(\tR\vvendorClass\"\xba\x02\n" +
+	"\fvendor_class\x18Z \x01(\tR\vvendorClass\x12\x12\n" +
+	"\x04turn\x18[ \x01(\tR\x04turn\"\xba\x02\n" +
 	"\x11ListLeasesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +

@@ -142,7 +142,7 @@ const endOf = (l) => (l.end_time ? when(l.end_time) : isBound(l) && l.permanent 
 function verdict(d, missing) {
   const bound = d.leases.filter(isBound);
   const heard = d.last_messages.length > 0;
-  const asked = [...d.last_messages.map((m) => el("p", {}, el("strong", {}, m.summary))), d.boot_story ? el("p", {}, d.boot_story) : ""];
+  const asked = [...d.last_messages.map((m) => el("p", {}, el("strong", {}, m.summary), m.turn ? `. ${m.turn}.` : "")), d.boot_story ? el("p", {}, d.boot_story) : ""];
   const gaps = missing.length > 0 && el("p", {}, `Messages that other nodes have received may be missing: ${missing.join("; ")}.`);
   const advice = d.advice.map((text, i) => el("p.advice", {}, !i && el("strong", {}, "What to do: "), text,
     i === d.advice.length - 1 && [" ", manual("operations/diagnosis.md#a-client-has-no-address", "More in the manual")]));

@@ -29,6 +29,9 @@ func (m *Message) Describe(conf *config.Compiled) *adminv1.LastMessage {
 		HardwareAddress: config.FormatHardware([]byte(m.Hardware)), Hostname: m.Hostname,
 		CircuitId: circuit, RemoteId: remote, VendorClass: lease.OctetsText(m.VendorClass),
 	}
+	if m.Turn.Unusual() {
+		out.Turn = fmt.Sprintf("%s took the message: %v", m.Node, m.Turn)
+	}
 	if m.IsIPv6() {
 		out.Family = adminv1.AddressFamily_ADDRESS_FAMILY_IPV6
 	}

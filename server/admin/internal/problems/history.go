@@ -43,7 +43,7 @@ type diary struct {
 	// term is the term in which this node leads with a quorum, or 0. It has done so from leading to led.
 	term         uint64
 	leading, led time.Time
-	because      string // it has replaced the previous leader
+	because      string // why the present leader has replaced the previous one
 }
 
 // episode is an alarm from its beginning to its end.
