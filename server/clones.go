@@ -64,7 +64,7 @@ func (s *diagnosis) watchGrant(r *storage.Result, link string, in *Datagram) {
 
 // watchClones looks for evidence that several machines share the client identifier of a decision. It skips
 // clients whose identity includes the hardware address, because those machines are already distinguished.
-func (s *diagnosis) watchClones(d *dhcp4.Decision, q *dhcp4.Query, r *record) {
+func (s *diagnosis) watchClones(d *dhcp4.Decision, q *dhcp4.Query, in *Datagram) {
 	if d.Key == "" || d.Key.IsHardware() || d.Holder != d.Key {
 		return
 	}
@@ -72,19 +72,19 @@ func (s *diagnosis) watchClones(d *dhcp4.Decision, q *dhcp4.Query, r *record) {
 	found := false
 	switch q.Type {
 	case dhcp4.Discover, dhcp4.Request:
-		x, found = s.clones.Observe(d.Key, d.Path.Link, q.Hardware(), r.in.Heard)
+		x, found = s.clones.Observe(d.Key, d.Path.Link, q.Hardware(), in.Heard)
 	case dhcp4.Decline:
-		x, found = s.clones.ObserveDecline(d.Key, d.Path.Link, r.in.Heard)
+		x, found = s.clones.ObserveDecline(d.Key, d.Path.Link, in.Heard)
 	}
 	if found {
-		s.suspect(d.Key, d.Path.Link, &x, r, slog.String("giaddr", q.GIAddr.String()))
+		s.suspect(d.Key, d.Path.Link, &x, in, slog.String("giaddr", q.GIAddr.String()))
 	}
 }
 
 // watchClones6 is watchClones for DHCPv6. It distinguishes machines by their link-local addresses, which are
 // unique on a link. Two network cards of one machine have separate IAs.
-func (s *diagnosis) watchClones6(d *dhcp6.Decision, q *dhcp6.Query, r *record) {
-	from := r.in.Ingress.Src.Addr()
+func (s *diagnosis) watchClones6(d *dhcp6.Decision, q *dhcp6.Query, in *Datagram) {
+	from := in.Ingress.Src.Addr()
 	if n := len(q.Relays); n > 0 {
 		from = q.Relays[n-1].Peer
 	}
@@ -97,23 +97,23 @@ func (s *diagnosis) watchClones6(d *dhcp6.Decision, q *dhcp6.Query, r *record) {
 		switch q.Type {
 		case dhcp6.Solicit, dhcp6.Request, dhcp6.Renew, dhcp6.Rebind:
 			b := from.As16()
-			x, found = s.clones.Observe(key, d.Path.Link, b[:], r.in.Heard)
+			x, found = s.clones.Observe(key, d.Path.Link, b[:], in.Heard)
 		case dhcp6.Decline:
-			x, found = s.clones.ObserveDecline(key, d.Path.Link, r.in.Heard)
+			x, found = s.clones.ObserveDecline(key, d.Path.Link, in.Heard)
 		}
 		if found {
-			s.suspect(key, d.Path.Link, &x, r)
+			s.suspect(key, d.Path.Link, &x, in)
 		}
 	}
 }
 
 // suspect reports the clones of client on link, if x shows that they have run at the same time and the log
 // has no proof yet.
-func (s *diagnosis) suspect(client lease.Key, link string, x *exchange.Suspicion, r *record,
+func (s *diagnosis) suspect(client lease.Key, link string, x *exchange.Suspicion, in *Datagram,
 	where ...slog.Attr,
 ) {
 	now, _ := s.time.Upper()
-	l := r.result.Lease // A DECLINE has just ended the lease that the clones have shared.
+	var l lease.Lease
 	var bound []lease.Lease
 	s.reader.Read(func(v storage.View) {
 		now = max(now, v.Clock())
@@ -141,7 +141,7 @@ func (s *diagnosis) suspect(client lease.Key, link string, x *exchange.Suspicion
 		s.sightings.of.Put(l.Addr, seen)
 		s.sightings.mu.Unlock()
 	}
-	s.reportClone(&seen, &r.in, append(where, slog.String("link", link))...)
+	s.reportClone(&seen, in, append(where, slog.String("link", link))...)
 }
 
 // boundOn returns the bound leases of client on link.

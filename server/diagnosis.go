@@ -28,7 +28,8 @@ type record struct {
 }
 
 // diagnosis holds the tables that tell operators what has happened to clients. No step of an exchange reads
-// or writes them.
+// them. Only the search for clones runs between the steps, because it needs the messages in the order of
+// their arrival, and the lease as it was before the commit.
 type diagnosis struct {
 	*common
 	seen       *lastseen.Store
@@ -50,7 +51,6 @@ func (s *diagnosis) observe4(b *buffers4) {
 	if d.Irregular != 0 {
 		s.observer.Irregular(d.Irregular)
 	}
-	s.watchClones(d, q, &b.record)
 	s.watchGrant(&b.result, d.Path.Link, &b.in)
 	s.remember4(b)
 	s.noteResult4(b)
@@ -64,7 +64,6 @@ func (s *diagnosis) observe4(b *buffers4) {
 func (s *diagnosis) observe6(b *buffers6) {
 	q, d := &b.query, &b.decision
 	s.countFlaws(d.Key, q.Broken, d.ClassErrors)
-	s.watchClones6(d, q, &b.record)
 	s.watchGrant(&b.result, d.Path.Link, &b.in)
 	s.remember6(b)
 	s.noteResult6(b)

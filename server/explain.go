@@ -85,8 +85,8 @@ func (r *dryRun) Send4(_ context.Context, payload []byte, to answering.Dest) err
 	return nil
 }
 
-// Now implements Clock.
-func (r *dryRun) Now() time.Time { return r.clock.Now() }
+// Now implements Clock: the waits so far count as past.
+func (r *dryRun) Now() time.Time { return r.clock.Now().Add(r.x.Wait) }
 
 // WithTimeout implements Clock.
 func (r *dryRun) WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {

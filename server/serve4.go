@@ -69,6 +69,7 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 	if o := s.heedOverride(ctx, b); o != 0 {
 		return o, nil
 	}
+	s.watchClones(decision, query, in)
 	s.takeTurn(&b.record, decision.Turn, decision.Path, decision.Private, decision.Silence)
 	if decision.Silence != 0 {
 		return decision.Silence, nil

@@ -79,6 +79,7 @@ func (s *Server) exchange6(ctx context.Context, b *buffers6) (outcome.Outcome, e
 	if s.tooOld(in) {
 		return outcome.TooOld, nil
 	}
+	s.watchClones6(decision, query, in)
 	result, o, err := s.commit6(waiting, b)
 	if err != nil {
 		return o, err

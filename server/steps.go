@@ -79,7 +79,8 @@ func (s *Server) look(b decider, offers *exchange.OffersAt) {
 func (s *Server) takeTurn(r *record, v turn.Verdict, p answering.Path, private bool,
 	silence outcome.Outcome,
 ) {
-	if r.turn = v; !private && (silence == 0 || silence == outcome.OutOfTouch) {
+	r.turn = v
+	if !private && (silence == 0 && v.Why != turn.NoBootFiles || silence == outcome.OutOfTouch) {
 		s.peers.Note(r.exchange, r.in.Heard, p)
 	}
 }
@@ -98,8 +99,15 @@ func (s *Server) bounded(ctx context.Context, waits bool) (context.Context, cont
 func (s *Server) awaitTurn(ctx context.Context, r *record, p answering.Path) outcome.Outcome {
 	if r.turn.Why == turn.NoBootFiles {
 		s.speakLast(ctx, true, &r.in)
-		if o := s.outdated(r); o != 0 || len(r.turn.Ahead) == 0 {
+		if o := s.outdated(r); o != 0 {
 			return o
+		}
+		// Until now this node has denied that it has the message, so that the others do not wait for it.
+		if private := r.turn.First == ""; !private {
+			s.peers.Note(r.exchange, r.in.Heard, p)
+		}
+		if len(r.turn.Ahead) == 0 {
+			return 0
 		}
 	}
 	s.standby.learn(r.exchange, &r.in, p)

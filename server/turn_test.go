@@ -59,11 +59,14 @@ func TestServe4_WithoutBootFilesAnswersFirmwareLast(t *testing.T) {
 			t.Errorf("%v after %v; waits: want %v", o, w.waited, c.waits)
 		}
 	}
-	answered := firmware("4")
-	w.notice("n2", answered)
 	w.server.clock = waitingClock{w}
-	if o := w.serve(answered); o != outcome.HandledElsewhere {
-		t.Errorf("a message that another node has answered ends as %v", o)
+	for repeat := range 3 {
+		w.now = w.now.Add(4 * time.Second)
+		answered := firmware("4")
+		w.notice("n2", answered)
+		if o := w.serve(answered); o != outcome.HandledElsewhere {
+			t.Errorf("message %d, which another node has answered, ends as %v", repeat, o)
+		}
 	}
 }
 

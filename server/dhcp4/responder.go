@@ -28,22 +28,21 @@ func (c *chooser) ownFacts(minSecs lease.Seconds) turn.Facts {
 	return f
 }
 
-// waits reports whether other nodes should answer before this one. Only a message that one node alone should
-// answer calls it.
+// waits reports whether other nodes should answer before this one. Each path that leads to an answer
+// calls it.
 func (c *chooser) waits(minSecs lease.Seconds) bool {
 	f := c.ownFacts(minSecs)
 	c.verdict = turn.Of(&f)
 	return c.verdict.Waits()
 }
 
-// setTurn completes d with this node's turn. Only now is it known whether the answer needs the log, and
-// whether the message has no need for an order.
+// setTurn completes d with this node's turn. Only now is it known whether the answer needs the log.
 func (c *chooser) setTurn(d *Decision) {
-	unlogged := !c.self.InTouch && (d.Proposal.Command == nil || d.Proposal.Fallback)
-	if open := c.verdict.Why == 0; d.Silence == 0 && (open || unlogged && !c.verdict.Waits()) {
+	unlogged := d.Proposal.Command == nil || d.Proposal.Fallback
+	if !c.self.InTouch && unlogged && d.Silence == 0 && !c.verdict.Waits() {
 		f := c.ownFacts(0)
-		f.AnyNode, f.NoQuorum = true, unlogged
-		if v := turn.Of(&f); open || v.Why == turn.NoQuorum {
+		f.Waited, f.NoQuorum = true, true
+		if v := turn.Of(&f); v.Why == turn.NoQuorum {
 			c.verdict = v
 		}
 	}

@@ -244,7 +244,7 @@ func (x *Explanation) leaseWords(l *lease.Lease) string {
 
 // turn describes which node answers a client first, and how long this node waits for it.
 func (x *Explanation) turn(client lease.Key) string {
-	v, self := &x.Turn, x.node(x.Self)
+	v, self, wait := &x.Turn, x.node(x.Self), x.Wait.Round(10*time.Millisecond)
 	whose := fmt.Sprintf("%s answers clients of bucket %d", x.node(v.First), client.Bucket())
 	switch {
 	case v.Chosen:
@@ -255,17 +255,15 @@ func (x *Explanation) turn(client lease.Key) string {
 	switch v.Why {
 	case turn.Private:
 		return v.Why.String() + ", which answers at once"
-	case turn.AnyNode:
-		return v.Why.String() + " at once"
 	case turn.IsFirst:
 		return whose + ", at once"
 	case turn.Waited, turn.Repeated, turn.OthersSilent:
 		return fmt.Sprintf("%s, but %s answers at once: %v", whose, self, v.Why)
 	case turn.Behind:
 		return fmt.Sprintf("%s; %s waits %v for %s, and answers if there is no reply by then",
-			whose, self, x.Wait, strings.Join(prose.Each(v.Ahead, x.node), ", then "))
+			whose, self, wait, strings.Join(prose.Each(v.Ahead, x.node), ", then "))
 	case turn.NoBootFiles, turn.NoQuorum:
-		return fmt.Sprintf("%s waits %v: %v", self, x.Wait.Round(10*time.Millisecond), v.Why)
+		return fmt.Sprintf("%s waits %v: %v", self, wait, v.Why)
 	}
 	return ""
 }

@@ -6,7 +6,6 @@ type Reason uint8
 // The reasons. With Behind, NoBootFiles and NoQuorum, the node waits before it answers.
 const (
 	Private Reason = iota + 1
-	AnyNode
 	IsFirst
 	Waited
 	Repeated
@@ -20,7 +19,6 @@ const (
 func (r Reason) String() string {
 	return map[Reason]string{
 		Private:      "the message was sent to this node only",
-		AnyNode:      "any node that receives such a message answers it",
 		IsFirst:      "it is the first node for this client",
 		Waited:       "it has waited for its turn",
 		Repeated:     "the client has been asking without an answer",

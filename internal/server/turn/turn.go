@@ -33,7 +33,6 @@ type Facts struct {
 	Named    storage.NodeID // the node whose own address the client names as its server; empty: none
 
 	Private     bool // no other node can have received the message
-	AnyNode     bool // the answer needs no order, as for a renewal
 	Probed      bool // addresses are probed before they are offered
 	Patient     bool // the client says that it has been trying for some seconds
 	Waited      bool // this node has already waited for its turn
@@ -41,11 +40,11 @@ type Facts struct {
 	NoQuorum    bool // this node knows no leader, and would answer without the log
 }
 
-// Verdict is a node's turn for a message. The zero Verdict belongs to a message that no node answers.
+// Verdict is a node's turn for a message. It is zero if the node has dropped the message before.
 type Verdict struct {
 	Why Reason
 	// First is the node that answers first. Chosen is true if the client has named it, and Leads if it is first
-	// because it leads. First is empty if the order does not matter.
+	// because it leads. First is empty for a private message.
 	First         storage.NodeID
 	Chosen, Leads bool
 	// Ahead lists, in order, the nodes for which this node waits. An answer of one of them ends the exchange.
@@ -84,11 +83,8 @@ func Awaited(f *Facts) storage.NodeID {
 
 // place returns the verdict that follows from the first node alone.
 func (f *Facts) place(remembers bool) (v Verdict) {
-	switch {
-	case f.Private:
+	if f.Private {
 		return Verdict{Why: Private}
-	case f.AnyNode:
-		return Verdict{Why: AnyNode}
 	}
 	switch v = f.First(); {
 	case v.First == f.Node:

@@ -42,7 +42,7 @@ func (s *story) Busy(id storage.NodeID) bool                     { return s.has(
 //	NODE is [not] WORD     deaf, busy, drained, sharing its clients, cut-off, or bootless
 //	client is [not] WORD   repeating, patient, firmware, or probed
 //	broadcast [NODE]       prints the turn of each node; the client names NODE as its server
-//	unicast, renewal       the same for a private message, and for one that needs no order
+//	unicast                the same for a message that reaches one node alone
 func TestOf_Stories(t *testing.T) {
 	files, _ := filepath.Glob("testdata/*.txt")
 	if len(files) == 0 {
@@ -82,7 +82,7 @@ func (s *story) run(words []string) {
 		}
 	case len(words) > 2 && words[1] == "is":
 		s.is[words[0]+" "+words[len(words)-1]] = words[2] != "not"
-	case slices.Contains([]string{"broadcast", "unicast", "renewal"}, words[0]):
+	case words[0] == "broadcast" || words[0] == "unicast":
 		for _, id := range s.nodes {
 			if !s.has(id, "deaf") {
 				s.receive(id, words[0], storage.NodeID(strings.Join(words[1:], "")))
@@ -97,7 +97,7 @@ func (s *story) run(words []string) {
 func (s *story) receive(id storage.NodeID, how string, named storage.NodeID) {
 	f := turn.Facts{
 		Turn: answering.Turn{Node: id, Leader: s.nodes[0], Peers: s}, View: s.view(), Bucket: bucket, Named: named,
-		Private: how == "unicast", AnyNode: how == "renewal", Probed: s.has("client", "probed"),
+		Private: how == "unicast", Probed: s.has("client", "probed"),
 		Patient: s.has("client", "patient"), NoQuorum: s.has(id, "cut-off"),
 		NoBootFiles: s.has(id, "bootless") && s.has("client", "firmware"),
 	}
@@ -151,7 +151,7 @@ func (s *story) view() storage.View {
 
 func TestReason_NumbersAreStored(t *testing.T) {
 	stored := []turn.Reason{
-		turn.Private, turn.AnyNode, turn.IsFirst, turn.Waited, turn.Repeated, turn.OthersSilent, turn.Behind,
+		turn.Private, turn.IsFirst, turn.Waited, turn.Repeated, turn.OthersSilent, turn.Behind,
 		turn.NoBootFiles, turn.NoQuorum,
 	}
 	for i, r := range stored {
