@@ -49,13 +49,14 @@ func newNames() map[string]string {
 		"port67/cluster.Status.LeadsBecause":             "an alias of the previous name",
 		"port67/server/admin.ClusterStatus.LeadsBecause": "an alias of the previous name",
 
-		"port67/server/dhcp4.Self.CannotBoot":        "package server knows the boot server",
-		"port67/server/dhcp6.Self.CannotBoot":        "package server knows the boot server",
-		"port67/server/dhcp4.Decision.Turn":          "package server waits as it demands",
-		"port67/server/dhcp6.Decision.Turn":          "package server waits as it demands",
-		"port67/server/explanation.Explanation.Turn": "package server makes the dry run",
-		"port67/server/explanation.OfIPv6.Turn":      "it embeds Explanation",
-		"port67/server/lastseen.Message.Turn":        "package server records it, and the API shows it",
+		"port67/server/dhcp4.Self.CannotBoot":         "package server knows the boot server",
+		"port67/server/dhcp6.Self.CannotBoot":         "package server knows the boot server",
+		"port67/server/dhcp4.Decision.Turn":           "package server waits as it demands",
+		"port67/server/dhcp6.Decision.Turn":           "package server waits as it demands",
+		"port67/server/explanation.Explanation.Turn":  "package server makes the dry run",
+		"port67/server/explanation.OfIPv6.Turn":       "it embeds Explanation",
+		"port67/server/lastseen.Message.Turn":         "package server records it, and the API shows it",
+		"port67/server/rehearsal/change.Message.Turn": "it embeds that message",
 
 		"port67/server/admin/admintest.Explainer.ServedElsewhere": "it embeds the server",
 
