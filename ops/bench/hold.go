@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"port67/internal/beat"
 	"port67/ops/lab"
@@ -33,17 +34,11 @@ func cpuPerExchange(ctx context.Context, b *testbed, rate int, opts options,
 	if err != nil {
 		return nil, o, err
 	}
-	var wg sync.WaitGroup
-	errs := make([]error, len(b.nodes))
-	for i, n := range b.nodes {
-		if opts.profiles != "" {
-			wg.Go(func() { errs[i] = profile(ctx, n, opts) })
-		}
-	}
+	profiled := profileAll(ctx, b.nodes, opts)
 	o, err = sampled(b, func() (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
-	wg.Wait()
+	errProfile := profiled()
 	after, errCPU := cpuTimes(b.nodes)
-	if err = errors.Join(append(errs, err, errCPU)...); err != nil {
+	if err = errors.Join(errProfile, err, errCPU); err != nil {
 		return nil, o, err
 	}
 	exchanges := time.Duration(max(1, o.completed*int(opts.period/time.Second)))
@@ -53,13 +48,16 @@ func cpuPerExchange(ctx context.Context, b *testbed, rate int, opts options,
 	return took, o, nil
 }
 
-// idle prints the share of a core that each node uses without clients.
-func idle(ctx context.Context, name string, b *testbed, period time.Duration) error {
-	shares, err := idleShares(ctx, b, period)
-	if err == nil {
-		fmt.Printf("%s: without clients, %% of a core by node: %.2f\n", name, shares)
+// idle prints the share of a core that each node uses without clients. It takes profiles afterwards, because
+// profiling costs more than such a node does.
+func idle(ctx context.Context, name string, b *testbed, opts options) error {
+	shares, err := idleShares(ctx, b, opts.idle)
+	if err != nil {
+		return err
 	}
-	return err
+	fmt.Printf("%s: without clients, %% of a core by node: %.2f\n", name, shares)
+	opts.period = opts.idle
+	return profileAll(ctx, b.nodes, opts)()
 }
 
 // idleShares returns the percentage of a core that each node uses. It measures the second of two periods,
@@ -90,6 +88,17 @@ func cpuTimes(nodes []*lab.Node) (all []time.Duration, err error) {
 		all = append(all, t)
 	}
 	return all, nil
+}
+
+// profileAll starts to profile the nodes, if opts names a folder, and returns a function that awaits the end.
+func profileAll(ctx context.Context, nodes []*lab.Node, opts options) (wait func() error) {
+	var all errgroup.Group
+	for _, n := range nodes {
+		if opts.profiles != "" {
+			all.Go(func() error { return profile(ctx, n, opts) })
+		}
+	}
+	return all.Wait
 }
 
 // profile writes NAME.cpu, which covers the time for which a rate is held, and NAME.allocs and NAME.metrics.

@@ -39,7 +39,7 @@ func main() {
 	flag.IntVar(&opts.hold, "hold", 0, "only hold this rate, and write profiles of the nodes to the folder of "+
 		"-profiles")
 	flag.StringVar(&opts.profiles, "profiles", "", "folder for the profiles NODE.cpu and NODE.allocs, of "+
-		"-hold or of a storm")
+		"-hold, of -idle or of a storm")
 	flag.IntVar(&opts.leases, "leases", 0, "number of leases to import into Port67 before the measurement")
 	flag.StringVar(&opts.bin, "bin", "", "measure port67d and dhcpctl of this folder; empty: build them")
 	flag.BoolVar(&opts.rates, "rates", false, "look for the clean rate only")
@@ -270,7 +270,7 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 		return f, errors.Join(err, b.stop())
 	}
 	if opts.idle > 0 {
-		return figures{}, errors.Join(idle(ctx, s.name, b, opts.idle), b.stop())
+		return figures{}, errors.Join(idle(ctx, s.name, b, opts), b.stop())
 	}
 	if opts.hold > 0 {
 		return figures{}, errors.Join(hold(ctx, s.name, b, opts), b.stop())
@@ -293,7 +293,7 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 // waiting measures the delays in normal operation, and when a whole site is powered on.
 func waiting(ctx context.Context, s subject, b *testbed, opts options) (f figures, err error) {
 	f.Equal, err = atEqualRates(ctx, s.name, b, opts)
-	if err != nil || b.six || strings.HasPrefix(s.name, blind) {
+	if err != nil || opts.delays || b.six || strings.HasPrefix(s.name, blind) {
 		return f, err
 	}
 	f.Hall, err = switchedOn(ctx, b)

@@ -76,14 +76,11 @@ func storm(ctx context.Context, b *testbed, rate int, opts options) (r stormResu
 	wg.Go(func() {
 		r.Status, _ = slowest(during, 5*time.Second, func() error { _, err := b.lab.Status(ctx, 1); return err })
 	})
-	if opts.profiles != "" {
-		opts.period = stormLasts
-		for _, n := range b.nodes {
-			wg.Go(func() { _ = profile(ctx, n, opts) }) // A node that is too busy leaves no profile.
-		}
-	}
+	opts.period = stormLasts
+	profiled := profileAll(ctx, b.nodes, opts)
 	err = c.run(during, rate*int(stormLasts/time.Second), rate, stormRenewEvery)
 	wg.Wait()
+	_ = profiled() // A node that is too busy leaves no profile.
 	after, errAfter := b.lab.Status(ctx, 1)
 	for i := range c.clients {
 		if sent := c.clients[i].renewing; sent > 0 {
