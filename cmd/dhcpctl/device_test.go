@@ -154,3 +154,21 @@ func TestSharedLines_AskedAddressFirst(t *testing.T) {
 		t.Errorf("got %q, want %q", &out, want)
 	}
 }
+
+// The turn appears only if a node has answered in place of another one.
+func TestDevice_SaysWhyAnotherNodeAnswered(t *testing.T) {
+	c, ctl := deviceCluster(t)
+	all := storage.SetBuckets{Epoch: 1}
+	for b := range all.Owners {
+		all.Owners[b] = admintest.Self
+	}
+	c.Apply(all)
+	impatient := admintest.Relayed(0x21, "10.71.0.1", "\x35\x01") // It has been trying for nine seconds.
+	c.Receive("n2", time.Now(), "10.71.0.1", impatient)
+	wantMatch(t, "a follower's answer", ctl(0, "device", "02:67:00:00:00:21"),
+		`(?m)^turn:? +n2 took the message: the client has been asking without an answer$`)
+	c.Receive("n1", time.Now(), "10.71.0.1", admintest.Relayed(0x22, "10.71.0.1", "\x35\x01"))
+	if got := ctl(0, "device", "02:67:00:00:00:22"); strings.Contains(got, "took the message") {
+		t.Errorf("the leader's answer is explained:\n%s", got)
+	}
+}

@@ -1,6 +1,7 @@
 package tidy
 
 import (
+	"go/ast"
 	"slices"
 	"strings"
 	"testing"
@@ -117,4 +118,23 @@ func wayTo(from, to string, direct, libraries map[string][]string) []string {
 		}
 	}
 	return nil
+}
+
+// The transport sometimes answers for a follower, so the library's VerifyLeader proves nothing by itself. Only
+// reporter.leads adds the missing check.
+func TestCalls_VerifyLeaderHasOneCaller(t *testing.T) {
+	r := load(t)
+	var callers []string
+	for _, dir := range r.packages() {
+		for _, f := range r.in(dir) {
+			for node := range ast.Preorder(f.ast) {
+				if s, ok := node.(*ast.SelectorExpr); ok && s.Sel.Name == "VerifyLeader" && !f.test() {
+					callers = append(callers, f.path)
+				}
+			}
+		}
+	}
+	if !slices.Equal(callers, []string{"cluster/report.go"}) {
+		t.Errorf("VerifyLeader is called in %v; use reporter.leads in cluster/report.go", callers)
+	}
 }
