@@ -236,6 +236,25 @@ func TestTell_ReachesTheOthers(t *testing.T) {
 	}
 }
 
+// The sender must notice a restart although it has nothing to tell, or its next notices would be lost, and the
+// restarted node would answer those clients again.
+func TestTell_ReconnectsWhileIdle(t *testing.T) {
+	t.Parallel()
+	members := three(t)
+	h := AnswerNotice{Client: 1, XID: 2, Type: 1, Offered: [4]byte{10, 67, 1, 9}, Earlier: true}
+	sender, receiver := members[1], members[2]
+	sender.options.OnOffer = func() []AnswerNotice { return []AnswerNotice{h} }
+	for _, restarted := range []*member{sender, receiver} {
+		if err := restarted.kill(); err != nil {
+			t.Fatal(err)
+		}
+		before := len(receiver.heard.all())
+		restarted.relisten()
+		restarted.start()
+		eventually(t, "told", func() bool { return len(receiver.heard.all()) > before })
+	}
+}
+
 // A node that was down first learns the open offers of the other nodes (design/answering.md#offers).
 func TestTell_BeginsWithWhatIsOnOffer(t *testing.T) {
 	t.Parallel()

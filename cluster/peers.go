@@ -244,14 +244,14 @@ func tellFirst(stream tellStream, earlier []AnswerNotice) bool {
 
 // tellOn sends exchanges on one stream until it breaks.
 func (p *peers) tellOn(ctx context.Context, l *link, stream tellStream, bound func() int64) {
+	// gRPC reports a broken connection only to a call on the stream. This one returns when the stream ends.
+	broken := make(chan error, 1)
+	go func() { broken <- stream.RecvMsg(new(peerv1.ExchangesReply)) }()
 	for {
 		var first AnswerNotice
 		select {
 		case first = <-l.tells:
-		case <-stream.Context().Done(): // The connection broke. Return now instead of at the next Send.
-			return
-		case <-ctx.Done():
-			_, _ = stream.CloseAndRecv()
+		case <-broken:
 			return
 		}
 		if len(l.tells) < batchMax {
