@@ -120,7 +120,13 @@ func (l *leadership) transfer(id storage.NodeID) (err error) {
 	if id == "" {
 		to = l.mesh.Successors()
 	}
-	_, err = l.handOver(leading.Asked, to)
+	why := leading.Asked
+	l.replica.read(func(v storage.View) {
+		if self, _ := v.Node(l.id); self.Drained && !self.Witness { // A node that stops drains itself first.
+			why = leading.Draining
+		}
+	})
+	_, err = l.handOver(why, to)
 	return err
 }
 

@@ -42,7 +42,7 @@ type Facts struct {
 	Busy    bool // the cluster is short of processor time
 }
 
-// Member is a row in the table of members. Only the leader knows Troubled, DiskLow and Applied of the others.
+// Member is a row in the table of members. Followers learn Troubled, DiskLow and Applied from the leader.
 type Member struct {
 	ID                      storage.NodeID
 	Voter, Witness, Drained bool
@@ -174,6 +174,11 @@ func (f *Facts) majority() int {
 		voters += oneIf(f.Members[i].Voter)
 	}
 	return voters/2 + 1
+}
+
+// callsMajority reports whether this node and the voters that answer its calls are a majority.
+func (f *Facts) callsMajority() bool {
+	return f.rank(f.member(f.Self), func(m *Member) bool { return m.Answers(f.Now) })[hasMajority] == 1
 }
 
 func oneIf(b bool) int {

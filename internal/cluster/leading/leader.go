@@ -145,7 +145,7 @@ func (j *Judge) better(f *Facts) (best storage.NodeID, why Reason) {
 // Leaves records that the leader of a term begins a handover.
 func (j *Judge) Leaves(why Reason, term uint64, now time.Time) {
 	switch j.leaves, j.leftTerm, j.left = why, term, now; why {
-	case Troubled, DiskLow, Asked:
+	case Troubled, DiskLow, Asked, Draining:
 	default:
 		j.handedOver, j.handOvers = now, min(j.handOvers+1, doublingsMax)
 	}

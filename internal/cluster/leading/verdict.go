@@ -19,8 +19,10 @@ const (
 	Drained      Reason = "is drained"
 	LessLinked   Reason = "reaches fewer members than another node"
 	Rejected     Reason = "commits no commands for a majority"
-	Asked        Reason = "was asked to hand over, or is stopping"
+	Asked        Reason = "was asked to hand over"
+	Draining     Reason = "was drained, or is stopping"
 	Unresponsive Reason = "is not responding"
+	NoQuorum     Reason = "led until the quorum was lost"
 )
 
 // Verdict says what a node must do now.
@@ -63,6 +65,8 @@ type Judge struct {
 	leader storage.NodeID // the last that was known
 	term   uint64
 	probed time.Time
+	// apart is the time for which this node could call no majority, since it last had a working leader.
+	apart time.Duration
 
 	asFollower
 	asLeader
@@ -112,9 +116,11 @@ func (j *Judge) succeeded(f *Facts) Change {
 	}
 	switch said := f.member(j.leader).last(); {
 	case c.Reason != "", j.leader == "", j.leader == f.Self, j.wasPaused(f):
+	case j.apart > j.Patience/4: // Then every leader would seem to have failed.
+		c.Former, c.Reason = j.leader, NoQuorum
 	case rejected:
 		c.Former, c.Reason = j.leader, Rejected
-	case said.Explains && said.Leaves == "":
+	case said.Explains && (said.Leaves == "" || said.LeftTerm < j.term):
 		c.Former, c.Reason = j.leader, Unresponsive
 	}
 	if c.Reason == "" || c == j.Latest {
@@ -130,7 +136,13 @@ func (j *Judge) wasPaused(f *Facts) bool { return f.Now.Sub(j.last) > j.Patience
 
 // observe updates the history. It gives a leader its full time again after each change.
 func (j *Judge) observe(f *Facts, doubts bool) {
-	switch passed := f.Now.Sub(j.last); {
+	passed := f.Now.Sub(j.last)
+	if !f.callsMajority() && !j.wasPaused(f) {
+		j.apart += passed
+	} else if f.Leader != "" && !doubts {
+		j.apart = 0
+	}
+	switch {
 	case j.wasPaused(f), f.Leader != "" && f.Leader != j.leader:
 		j.from, j.doubted = f.Now, 0
 	case f.Leader == "":
