@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,6 +38,18 @@ func TestExplain6_Turn(t *testing.T) {
 	const want = "n2 answers as the leader; n1 waits 500ms for n2, then n3, and answers if there is no reply by then"
 	for client := range byte(12) {
 		if got := turnLine(w.server.Explain6(t.Context(), w.solicit(2+client)).Lines()); got != want {
+			t.Errorf("client %d: got %q", client, got)
+		}
+	}
+}
+
+// The leader n2 is skipped, also for the clients of its own buckets.
+func TestExplain6_SaysThatTheLeaderIsSkipped(t *testing.T) {
+	w := newWatcher(t)
+	w.server.peers.Connected("n2", false)
+	for client := range byte(12) {
+		got := turnLine(w.server.Explain6(t.Context(), w.solicit(2+client)).Lines())
+		if !strings.HasPrefix(got, "the leader n2 does not answer") || strings.Contains(got, "n2 answers") {
 			t.Errorf("client %d: got %q", client, got)
 		}
 	}

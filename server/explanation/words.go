@@ -244,6 +244,7 @@ func (x *Explanation) leaseWords(l *lease.Lease) string {
 
 // turn describes which node answers a client first, and how long this node waits for it.
 func (x *Explanation) turn(client lease.Key) string {
+	const skipped = "does not answer such messages, or does not receive them"
 	v, self, wait := &x.Turn, x.node(x.Self), x.Wait.Round(10*time.Millisecond)
 	whose := fmt.Sprintf("%s answers clients of bucket %d", x.node(v.First), client.Bucket())
 	switch {
@@ -251,6 +252,10 @@ func (x *Explanation) turn(client lease.Key) string {
 		whose = "the client chose " + x.node(v.First)
 	case v.Leads:
 		whose = x.node(v.First) + " answers as the leader"
+	case v.Replaces != "" && v.Replaces == v.First:
+		whose = fmt.Sprintf("the leader %s %s", x.node(v.First), skipped)
+	case v.Replaces != "":
+		whose = fmt.Sprintf("the leader %s %s, so %s", x.node(v.Replaces), skipped, whose)
 	}
 	switch v.Why {
 	case turn.Private:

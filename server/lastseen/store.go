@@ -101,11 +101,15 @@ func (s *Store) record(c Client, m *Message, regular bool) {
 	key, millis := s.keyOf(c), m.Time.UnixMilli()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	why := m.Turn
 	if i := s.find(key); i != 0 {
 		last := &s.slots[i]
 		since := millis - last.millis
 		if m.Outcome == outcome.Informed && since/1000 < int64(last.leaseTime) && last.leaseTime != 0 {
 			return
+		}
+		if last.outcome == outcome.Offered && m.Outcome == outcome.Acknowledged && last.turn.Unusual() {
+			why = last.turn // The client has chosen this node because of that offer.
 		}
 		regular = regular || last.list == regulars || since >= returnAfter.Milliseconds()
 		s.supersede(i, c, m)
@@ -118,7 +122,7 @@ func (s *Store) record(c Client, m *Message, regular bool) {
 	e := &s.slots[i]
 	e.key, e.millis, e.leaseTime, e.outcome, e.phase = key, millis, m.Leases[0].Time, m.Outcome, c.phase
 	e.place, e.size, e.list = s.placeOf(place{m.Interface, m.Link}), uint16(len(s.compact)), newcomers
-	if e.kind, e.turn = c.kind, m.Turn; regular {
+	if e.kind, e.turn = c.kind, why; regular {
 		e.list = regulars
 	}
 	s.link(i)

@@ -199,6 +199,26 @@ func TestDecode_CorrectsForTheOtherClock(t *testing.T) {
 	}
 }
 
+// The ACK that follows a late OFFER is prompt, and must not hide why this node has the client.
+func TestStore_KeepsTheTurnOfTheOffer(t *testing.T) {
+	s := New(10)
+	for i, step := range []struct {
+		outcome    outcome.Outcome
+		turn, want turn.Reason
+	}{
+		{outcome.Offered, turn.Behind, turn.Behind},
+		{outcome.Acknowledged, turn.IsFirst, turn.Behind},
+		{outcome.Acknowledged, turn.Private, turn.Private},
+	} {
+		m := discover(1)
+		m.Time, m.Outcome, m.Turn = noon.Add(time.Duration(i)*time.Second), step.outcome, step.turn
+		record(s, m)
+		if got := s.slots[s.find(s.keyOf(clientOf(m)))].turn; got != step.want {
+			t.Errorf("message %d: %q, want %q", i, got, step.want)
+		}
+	}
+}
+
 func TestDecode_WithAndWithoutTheTurn(t *testing.T) {
 	m := discover(0)
 	m.Turn = turn.Behind

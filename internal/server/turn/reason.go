@@ -21,13 +21,13 @@ func (r Reason) String() string {
 		Private:      "the message was sent to this node only",
 		IsFirst:      "it is the first node for this client",
 		Waited:       "it has waited for its turn",
-		Repeated:     "the client has been asking without an answer",
+		Repeated:     "the client has been asking without an answer, so every node answers",
 		OthersSilent: "the nodes before it do not answer, or do not receive the client's messages",
-		Behind:       "the nodes before it did not answer in time",
+		Behind:       "the nodes before it reported no answer in time, or did not receive the message",
 		NoBootFiles:  "it cannot deliver its boot files, so it lets the other nodes answer first",
 		NoQuorum:     "it has no quorum, so it lets the other nodes answer first",
 	}[r]
 }
 
-// Unusual reports whether an answer for this reason shows that another node or the quorum was missing.
+// Unusual reports whether an answer for this reason shows that an answer, a node or the quorum was missing.
 func (r Reason) Unusual() bool { return r >= Repeated && r <= NoQuorum }

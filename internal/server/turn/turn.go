@@ -47,6 +47,8 @@ type Verdict struct {
 	// because it leads. First is empty for a private message.
 	First         storage.NodeID
 	Chosen, Leads bool
+	// Replaces is the leader, if it would be first but does not answer on this path.
+	Replaces storage.NodeID
 	// Ahead lists, in order, the nodes for which this node waits. An answer of one of them ends the exchange.
 	Ahead []storage.NodeID
 }
@@ -58,6 +60,9 @@ func (v *Verdict) Waits() bool { return len(v.Ahead) > 0 || v.Why == NoBootFiles
 // HA-002).
 func Of(f *Facts) Verdict {
 	v := f.place(true)
+	if v.First != "" && !v.Chosen && !v.Leads && !f.Probed && f.Peers.Silent(f.Path, f.Leader) {
+		v.Replaces = f.Leader
+	}
 	if v.Why == Behind {
 		if v.Ahead = answering.Ahead(f.View, f.Node, v.First, f.Bucket, f.Path, f.Peers); len(v.Ahead) == 0 {
 			v.Why = OthersSilent

@@ -30,7 +30,7 @@ func (m *Message) Describe(conf *config.Compiled) *adminv1.LastMessage {
 		CircuitId: circuit, RemoteId: remote, VendorClass: lease.OctetsText(m.VendorClass),
 	}
 	if m.Turn.Unusual() {
-		out.Turn = fmt.Sprintf("%s took the message: %v", m.Node, m.Turn)
+		out.Turn = fmt.Sprintf("%s took the client: %v", m.Node, m.Turn)
 	}
 	if m.IsIPv6() {
 		out.Family = adminv1.AddressFamily_ADDRESS_FAMILY_IPV6
