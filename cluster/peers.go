@@ -245,8 +245,11 @@ func tellFirst(stream tellStream, earlier []AnswerNotice) bool {
 // tellOn sends exchanges on one stream until it breaks.
 func (p *peers) tellOn(ctx context.Context, l *link, stream tellStream, bound func() int64) {
 	// gRPC reports a broken connection only to a call on the stream. This one returns when the stream ends.
-	broken := make(chan error, 1)
-	go func() { broken <- stream.RecvMsg(new(peerv1.ExchangesReply)) }()
+	broken := make(chan struct{})
+	go func() {
+		defer close(broken)
+		_ = stream.RecvMsg(new(peerv1.ExchangesReply))
+	}()
 	for {
 		var first AnswerNotice
 		select {
