@@ -115,18 +115,12 @@ func (l *leadership) insist(id storage.NodeID) error {
 }
 
 // transfer is handOver on request, to id or else to the best other voter.
-func (l *leadership) transfer(id storage.NodeID) (err error) {
-	to := []storage.NodeID{id}
-	if id == "" {
-		to = l.mesh.Successors()
+func (l *leadership) transfer(id storage.NodeID) error {
+	to, why := l.mesh.Successors()
+	if id != "" {
+		to = []storage.NodeID{id}
 	}
-	why := leading.Asked
-	l.replica.read(func(v storage.View) {
-		if self, _ := v.Node(l.id); self.Drained && !self.Witness { // A node that stops drains itself first.
-			why = leading.Draining
-		}
-	})
-	_, err = l.handOver(why, to)
+	_, err := l.handOver(why, to)
 	return err
 }
 

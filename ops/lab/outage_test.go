@@ -83,6 +83,9 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 		says(2, ``, "cluster", "transfer", next)
 	}
 	says(2, `n3 leads in term \d+, because n2 was asked to hand over`, "alarm", "history", "-o", "wide")
+	says(2, ``, "node", "drain", "n3")
+	says(2, `leads in term \d+, because n3 was drained`, "alarm", "history", "-o", "wide")
+	says(2, ``, "node", "undrain", "n3")
 
 	for _, n := range l.Nodes() {
 		must(n.Kill())

@@ -25,6 +25,8 @@ const (
 	// returnAfter is the minimum time between two messages that make a client a regular one. A flood that two
 	// relay agents forward contains each message twice, but at the same time.
 	returnAfter = time.Second
+	// acceptedWithin is the time after an OFFER in which an ACK belongs to it.
+	acceptedWithin = 2 * time.Minute
 )
 
 // The lists of messages, each from the oldest message to the newest. Their numbers are the indexes of the
@@ -108,7 +110,8 @@ func (s *Store) record(c Client, m *Message, regular bool) {
 		if m.Outcome == outcome.Informed && since/1000 < int64(last.leaseTime) && last.leaseTime != 0 {
 			return
 		}
-		if last.outcome == outcome.Offered && m.Outcome == outcome.Acknowledged && last.turn.Unusual() {
+		accepts := last.outcome == outcome.Offered && m.Outcome == outcome.Acknowledged
+		if accepts && last.turn.Unusual() && since < acceptedWithin.Milliseconds() {
 			why = last.turn // The client has chosen this node because of that offer.
 		}
 		regular = regular || last.list == regulars || since >= returnAfter.Milliseconds()

@@ -204,14 +204,17 @@ func TestStore_KeepsTheTurnOfTheOffer(t *testing.T) {
 	s := New(10)
 	for i, step := range []struct {
 		outcome    outcome.Outcome
+		second     time.Duration
 		turn, want turn.Reason
 	}{
-		{outcome.Offered, turn.Behind, turn.Behind},
-		{outcome.Acknowledged, turn.IsFirst, turn.Behind},
-		{outcome.Acknowledged, turn.Private, turn.Private},
+		{outcome.Offered, 0, turn.Behind, turn.Behind},
+		{outcome.Acknowledged, 1, turn.IsFirst, turn.Behind},
+		{outcome.Acknowledged, 2, turn.Private, turn.Private},
+		{outcome.Offered, 3, turn.Behind, turn.Behind},
+		{outcome.Acknowledged, 3600, turn.Private, turn.Private},
 	} {
 		m := discover(1)
-		m.Time, m.Outcome, m.Turn = noon.Add(time.Duration(i)*time.Second), step.outcome, step.turn
+		m.Time, m.Outcome, m.Turn = noon.Add(step.second*time.Second), step.outcome, step.turn
 		record(s, m)
 		if got := s.slots[s.find(s.keyOf(clientOf(m)))].turn; got != step.want {
 			t.Errorf("message %d: %q, want %q", i, got, step.want)

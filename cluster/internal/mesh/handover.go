@@ -43,13 +43,14 @@ func remedyFor(why leading.Reason) string {
 	}
 }
 
-// Successors returns the voters to which this leader can hand over when it is asked to, best first.
-func (m *Mesh) Successors() []storage.NodeID {
+// Successors returns the voters to which this leader can hand over when it is asked to, best first, and the
+// reason that it gives.
+func (m *Mesh) Successors() ([]storage.NodeID, leading.Reason) {
 	local := m.o.Local()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.complete(&local)
-	return m.judge.Successors(&local.Facts)
+	return m.judge.Successors(&local.Facts), local.WhyAsked()
 }
 
 // Announce tells the possible successors why this leader goes, because this process may end before its next

@@ -178,7 +178,16 @@ func (f *Facts) majority() int {
 
 // callsMajority reports whether this node and the voters that answer its calls are a majority.
 func (f *Facts) callsMajority() bool {
-	return f.rank(f.member(f.Self), func(m *Member) bool { return m.Answers(f.Now) })[hasMajority] == 1
+	return f.isMajority(func(m *Member) bool { return m.ID == f.Self || m.Answers(f.Now) })
+}
+
+// isMajority reports whether the voters among some members are a majority.
+func (f *Facts) isMajority(among func(*Member) bool) bool {
+	votes := 0
+	for i := range f.Members {
+		votes += oneIf(f.Members[i].Voter && among(&f.Members[i]))
+	}
+	return votes >= f.majority()
 }
 
 func oneIf(b bool) int {

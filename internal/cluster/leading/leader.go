@@ -155,16 +155,23 @@ func (j *Judge) Leaves(why Reason, term uint64, now time.Time) {
 func (f *Facts) rank(voter *Member, reaches func(*Member) bool) (r rank) {
 	r[serves], r[hasRoom] = oneIf(!voter.Troubled), oneIf(!voter.DiskLow)
 	r[notWitness], r[notDrained] = oneIf(!voter.Witness), oneIf(!voter.Drained)
-	votes := 0
+	linked := func(m *Member) bool { return m == voter || reaches(m) }
 	for i := range f.Members {
-		if m := &f.Members[i]; m == voter || reaches(m) {
+		if m := &f.Members[i]; linked(m) {
 			r[links]++
 			r[answering] += oneIf(!m.Witness)
-			votes += oneIf(m.Voter)
 		}
 	}
-	r[hasMajority] = oneIf(votes >= f.majority())
+	r[hasMajority] = oneIf(f.isMajority(linked))
 	return r
+}
+
+// WhyAsked returns the reason of a handover on request. A node that stops drains itself first.
+func (f *Facts) WhyAsked() Reason {
+	if self := f.member(f.Self); self.Drained && !self.Witness {
+		return Draining
+	}
+	return Asked
 }
 
 // rankOf returns the rank of another voter. stranded is true if this leader has no majority.
