@@ -181,6 +181,9 @@ func requirementOf(c Command) (n requirement) {
 		for i := range c.Changes {
 			r.Load(&c.Changes[i].Record)
 			n.raise(r.Level(), "a field of this reservation")
+			if len(c.Changes[i].Record.Options) > 0 {
+				n.raise(feature.RecordOptions, "an option of a reservation outside the configuration")
+			}
 		}
 	case Batch:
 		for _, part := range c.Commands {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/storage/schema"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/classify"
 	"port67/storage/config"
@@ -27,7 +28,7 @@ func (t *tool) configNoun() *cobra.Command {
 		`Show, check and change the configuration, which is the same on all nodes. FILE is a YAML
 file, or - for standard input.`,
 		t.configShow(), t.configValidate(), t.configDiff(), t.configApply(), t.configEdit(),
-		t.configHistory(), t.configRollback())
+		t.configHistory(), t.configRollback(), t.configSchema())
 }
 
 // readFile reads a file, or standard input for -.
@@ -144,6 +145,26 @@ config diff.`,
 			if err == nil && len(problems) > 0 {
 				return &doneError{exitRefused}
 			}
+			return err
+		},
+	}
+}
+
+// configSchema returns the command that prints the JSON Schema of the configuration.
+func (t *tool) configSchema() *cobra.Command {
+	return &cobra.Command{
+		Use:   "schema",
+		Short: "Print a JSON Schema, for completion and checks in an editor",
+		Long: `Print a JSON Schema of the configuration file. Editors that use the YAML language server
+apply it to a file that begins with this line:
+
+  # yaml-language-server: $schema=dhcp.schema.json
+
+The schema checks the keys and the structure. dhcpctl config validate checks the values.`,
+		Example: "  dhcpctl config schema > dhcp.schema.json",
+		Args:    exactly(),
+		RunE: func(*cobra.Command, []string) error {
+			_, err := raw(t.out).Write(schema.JSON())
 			return err
 		},
 	}
@@ -311,16 +332,15 @@ func (t *tool) configApply() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "apply FILE",
 		Short: "Apply a configuration file on all nodes",
-		Long: `Apply a configuration file on all nodes at once, and show what it changes. dhcpctl asks
-for confirmation if the file would strand leases, or undo changes that others have made
-since the file was written. In a script, add --yes to confirm. A script undoes changes
-by others with a warning, unless you add --protect or the file names its revision.
+		Long: `Apply a configuration file on all nodes at once, and show the same forecast as dhcpctl
+config diff. dhcpctl asks for confirmation if a client would lose its address, or if the
+file would undo changes that others have made since it was written. In a script, add
+--yes to confirm. A script undoes changes by others with a warning, unless you add
+--protect or the file names its revision.
 
 To find changes by others, dhcpctl compares the file with the revision that config show
 has named in the file's first line. Without that line, dhcpctl uses the revision given
-with --expect-revision, or else the most similar revision.
-
-With --dry-run, dhcpctl also shows which clients would notice the change.`,
+with --expect-revision, or else the most similar revision.`,
 		Example: `  dhcpctl config apply dhcp.yaml --comment 'pool for floor 3'
   dhcpctl config apply dhcp.yaml --dry-run`,
 		Args: exactly("FILE"),
@@ -442,7 +462,7 @@ func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) err
 func (t *tool) replace(c *cobra.Command, e *edit, diff *adminv1.DiffConfigRequest,
 	change func(expected *uint64) (revisionResponse, error), what string,
 ) error {
-	diff.Rehearse = t.dryRun && (t.format == "table" || t.format == "wide") // Other formats omit the diff.
+	diff.Rehearse = true
 	d, err := t.diff(c, diff)
 	if err != nil {
 		return err

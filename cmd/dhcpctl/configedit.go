@@ -160,7 +160,7 @@ func (j *editJob) apply(c *cobra.Command, source string) error {
 func (j *editJob) preview(c *cobra.Command, source string) (*adminv1.DiffConfigResponse, error) {
 	base := j.base.GetRevision()
 	d, err := j.diff(c, &adminv1.DiffConfigRequest{
-		Source: source, Name: j.file, ExpectedRevision: &base, Rehearse: j.dryRun,
+		Source: source, Name: j.file, ExpectedRevision: &base, Rehearse: true,
 	})
 	if err != nil {
 		return nil, err

@@ -46,7 +46,7 @@ func TestConfigEdit(t *testing.T) {
 		code                  int
 		output, active, kept  string
 	}{
-		"applied":     {change, "", "y", 0, `lease.default: .*\nApply\? .*the edit is active, revision 2`, "2h", ""},
+		"applied":     {change, "", "y", 0, `lease.default: (?s:.*)gets another lease time(?s:.*)\nApply\? .*the edit is active, revision 2`, "2h", ""},
 		"without ask": {change, "--yes", "", 0, `the edit is active`, "2h", ""},
 		"private":     {`f() { stat -c %a "$1" "${1%/*}"; }; f`, "", "", 0, `\n600\n700\nunchanged, revision 1`, "1h", ""},
 		"emptied":     {"truncate -s 0", "--yes", "", 0, `unchanged`, "1h", ""},

@@ -34,8 +34,6 @@ func TestConfigDiff_ShowsTheClientsThatWouldNotice(t *testing.T) {
 	wantMatch(t, "exit code", ctl(exitDifferences, "config", "diff", file, "--exit-code"), want)
 	wantMatch(t, "JSON", ctl(0, "config", "diff", file, "-o", "json"), `"affected_count": 1,`)
 	wantMatch(t, "dry run", ctl(0, "config", "apply", file, "--dry-run"), want)
-	if got := ctl(0, "config", "apply", file, "--yes"); strings.Contains(got, "robot") {
-		t.Errorf("a real apply has rehearsed:\n%s", got)
-	}
+	wantMatch(t, "a change that harms nobody", ctl(0, "config", "apply", file), want)
 	wantMatch(t, "no change", ctl(0, "config", "diff", file, "--exit-code"), "no changes")
 }

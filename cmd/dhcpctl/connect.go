@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -101,6 +102,9 @@ func (l *link) connect() (*grpc.ClientConn, error) {
 	creds, dialer, options := insecure.NewCredentials(), l.dialSocket, []grpc.DialOption{}
 	if len(l.servers) > 0 {
 		conf, err := l.tlsConfig()
+		if errors.Is(err, fs.ErrNotExist) && l.context != "" && filepath.Base(l.token) == l.context+".token" {
+			return nil, fmt.Errorf("context %s: not logged in: run dhcpctl login", l.context)
+		}
 		if err != nil && l.context != "" {
 			return nil, fmt.Errorf("context %s: %w: restore the file, or save the context again with dhcpctl "+
 				"context add %s --replace", l.context, err, l.context)

@@ -16,9 +16,9 @@ const deviceEvents = 10
 
 // deviceCommand returns the command that shows what the console's device page shows.
 func (t *tool) deviceCommand() *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "device NAME",
-		Short: "Show whether a device has an address, and why not",
+		Short: "List devices, or show whether a device has an address, and why not",
 		Long: `Show whether a device has an address, and why not. The first line describes the last
 message that any node has received from the device, and its outcome. Then come the
 boot files that it has requested, its leases and reservations, what it would get now,
@@ -27,7 +27,7 @@ address, the output begins with both machines and the remedy.
 
 NAME is a host name, the name as the device has sent it, an address, a hardware address
 in any notation, a client identifier, a DUID, a circuit ID or a remote ID, or a part of
-one. If several devices match, they are listed.
+one. If several devices match, they are listed. If NAME is also a command, put -- first.
 The command needs no quorum. It fails if no device matches.`,
 		Example: "  dhcpctl device printer\n  dhcpctl device 02:67:00:00:00:09\n  dhcpctl device 10.67.1.5 -o json",
 		Args:    exactly("NAME"),
@@ -50,6 +50,8 @@ The command needs no quorum. It fails if no device matches.`,
 			})
 		},
 	}
+	c.AddCommand(t.deviceList(), t.deviceReserve())
+	return c
 }
 
 // sharedLines prints each address that one of the devices shares with another machine, and the remedy. The
@@ -85,7 +87,7 @@ func (t *tool) deviceChoice(resp *adminv1.FindDevicesResponse) error {
 		for _, l := range boundLeases(d) {
 			addresses = append(addresses, l.GetAddress())
 		}
-		table.add(d.GetKey(), orNone(cmp.Or(d.GetSentName(), d.GetHostname())),
+		table.add(d.GetKey(), orNone(cmp.Or(d.GetName(), d.GetSentName(), d.GetHostname())),
 			orNone(strings.Join(addresses, ",")), orNone(firstMessage(d).GetSummary()))
 	}
 	err := table.print(t.out, false)
@@ -135,9 +137,13 @@ func (t *tool) devicePage(c *cobra.Command, d *adminv1.Device, missing []string,
 		p.add("what to do", advice)
 	}
 	p.add("turn", last.GetTurn())
+	if d.GetName() != d.GetHostname() && d.GetName() != d.GetSentName() {
+		p.add("name", d.GetName())
+	}
 	p.add("sent name", d.GetSentName())
 	p.add("hostname", d.GetHostname())
 	p.add("hardware", d.GetHardwareAddress())
+	p.add("manufacturer", d.GetManufacturer())
 	p.add("DUID", d.GetDuid())
 	p.add("client", d.GetClient())
 	p.add("vendor class", last.GetVendorClass())

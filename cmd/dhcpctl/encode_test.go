@@ -48,7 +48,8 @@ func TestWriteJSON(t *testing.T) {
       "relay_agent_info": "AQID",
       "duid": "",
       "from_backup": false,
-      "reservation_name": ""
+      "reservation_name": "",
+      "device_name": ""
     },
     {
       "address": "10.67.1.6",
@@ -64,7 +65,8 @@ func TestWriteJSON(t *testing.T) {
       "relay_agent_info": "",
       "duid": "",
       "from_backup": false,
-      "reservation_name": ""
+      "reservation_name": "",
+      "device_name": ""
     }
   ],
   "next_page_token": ""

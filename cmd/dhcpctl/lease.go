@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -187,7 +188,7 @@ func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 			status += "*"
 		}
 		table.add(l.GetAddress(), status, hardwareOf(l),
-			orNone(l.GetHostname()), leaseUntil(l), l.GetClient(), orNone(clock(l.GetStartTime())),
+			orNone(oneWord(deviceName(l))), leaseUntil(l), l.GetClient(), orNone(clock(l.GetStartTime())),
 			orNone(clock(l.GetLastTime())), spanOrInfinite(l.GetLeaseTime()), orNone(clock(l.GetReusableTime())),
 			orNone(relayValue(l.GetCircuitId())), orNone(relayValue(l.GetRemoteId())), yesNo(l.GetReserved()),
 			leaseEnd(l))
@@ -201,6 +202,12 @@ func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 	t.keptNotes(all.GetLeases())
 	return nil
 }
+
+// deviceName returns the name of a lease's device. A node of an earlier release knows only the host name.
+func deviceName(l *adminv1.Lease) string { return cmp.Or(l.GetDeviceName(), l.GetHostname()) }
+
+// oneWord replaces spaces by no-break spaces, so that awk and cut still find the following columns.
+func oneWord(name string) string { return strings.ReplaceAll(name, " ", "\u00a0") }
 
 // hardwareOf returns a client's hardware address for display, or the identifier of a DHCPv6 client that has
 // none.
@@ -270,7 +277,8 @@ func (t *tool) leaseShow() *cobra.Command {
 		Short: "Show the lease of an address",
 		Long: `Show the lease of an address: which client has it, or had it last, and until when. The
 output begins with the last message of that client, if a node remembers one. For an
-address in a delegated prefix, the router that has the prefix is shown.`,
+address in a delegated prefix, the router that has the prefix is shown. ADDRESS can also
+be the name or the hardware address of a device.`,
 		Example: "  dhcpctl lease show 10.67.1.5\n  dhcpctl lease show 2001:db8:1000:ab17::1",
 		Args:    exactly("ADDRESS"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -310,6 +318,9 @@ func (t *tool) leasePairs(l *adminv1.Lease) error {
 	p.add("client", l.GetClient())
 	p.add("hardware", l.GetHardwareAddress())
 	p.add("DUID", l.GetDuid())
+	if deviceName(l) != l.GetHostname() {
+		p.add("name", deviceName(l))
+	}
 	p.add("hostname", l.GetHostname())
 	p.add("subnet", orNone(l.GetSubnet()))
 	p.add("reserved", yesNo(l.GetReserved()))
@@ -350,8 +361,8 @@ delegated prefix.`,
 
 // leaseOwner returns the client of a lease for display, with its host name if known.
 func leaseOwner(l *adminv1.Lease) string {
-	if l.GetHostname() != "" {
-		return l.GetHostname() + " (" + l.GetClient() + ")"
+	if deviceName(l) != "" {
+		return deviceName(l) + " (" + l.GetClient() + ")"
 	}
 	return l.GetClient()
 }

@@ -16,7 +16,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/status"
 
 	"port67/client"
 	"port67/client/contexts"
@@ -60,6 +62,47 @@ Compare it with the output of this command on a node:
 	f.StringVar(&l.passwordFile, "password-file", "", "file with the password in its first line")
 	f.StringVar(&l.fingerprint, "fingerprint", "", "expected SHA-256 fingerprint of the cluster's authority")
 	return l.c
+}
+
+// logoutCommand returns the command that ends a login.
+func (t *tool) logoutCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "logout",
+		Short: "End the login of the current context",
+		Long: `End the login of the current context: the cluster revokes its token, and dhcpctl deletes
+the token from this machine. The context stays, so dhcpctl login needs no address. If no
+node can be reached, the token is still deleted, and the exit code is not 0.`,
+		Example: "  dhcpctl logout",
+		Args:    exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			file, err := contexts.Read(t.getenv)
+			if err != nil {
+				return err
+			}
+			folder, _ := contexts.Folder(t.getenv) // The contexts were read from there.
+			name := cmp.Or(t.context, t.getenv("PORT67_CONTEXT"), file.Current, contexts.Local)
+			_, token := loginFiles(folder, name)
+			if i := file.Find(name); i < 0 || file.Contexts[i].Token != token {
+				return fmt.Errorf("context %s has no login: choose another with --context", name)
+			}
+			if _, err := os.Stat(token); errors.Is(err, os.ErrNotExist) {
+				return t.report(&adminv1.LogoutResponse{}, "already logged out of context %s", name)
+			}
+			t.link.take(&file.Contexts[file.Find(name)], func(string, string) bool { return false })
+			if t.conn, err = t.link.connect(); err == nil {
+				_, err = call(t, c, waitDefault, adminv1.NewAccessServiceClient, adminv1.AccessServiceClient.Logout,
+					&adminv1.LogoutRequest{})
+			}
+			if failed := os.Remove(token); failed != nil {
+				return failed
+			}
+			if err != nil && status.Code(err) != codes.Unauthenticated { // An expired login needs no revocation.
+				fmt.Fprintln(t.err, "the token is deleted here, but copies of it stay valid until the login expires")
+				return err
+			}
+			return t.report(&adminv1.LogoutResponse{}, "logged out of context %s", name)
+		},
+	}
 }
 
 const fingerprintCommand = "openssl x509 -in /var/lib/port67/ca.crt -noout -fingerprint -sha256"

@@ -116,6 +116,20 @@ func TestLogin_Password(t *testing.T) {
 	types("", "subnet list", exitUnreachable, "no cluster is chosen")
 	types("y\n", "login "+at+ada, exitDone, "logged in as ada")
 	types("", "subnet list", exitDone, "10.67.0.0/16")
+	tokens := func() (n int) {
+		cluster.Read(func(v storage.View) {
+			book := v.Accounts()
+			n = len(book.Tokens())
+		})
+		return n
+	}
+	before := tokens()
+	types("", "logout", exitDone, "logged out of context 127.0.0.1")
+	if after := tokens(); after != before-1 {
+		t.Errorf("%d tokens after the logout, want %d", after, before-1)
+	}
+	types("", "logout", exitDone, "already logged out")
+	types("", "subnet list", exitRefused, "dhcpctl login")
 	types("", "login"+ada, exitDone, "logged in as ada")
 	types("", "login", exitUsage, "add --user")
 

@@ -116,7 +116,7 @@ Exit codes: 0 success; 1 refused or failed; 2 wrong usage; 3 no quorum, or no no
 be reached; 4 dhcpctl rehearse found differences.`,
 		Example: `  dhcpctl status
   dhcpctl doctor
-  dhcpctl lease list --subnet 10.67.0.0/16 --status bound
+  dhcpctl device list --state without-address
   dhcpctl config apply dhcp.yaml
   dhcpctl explain --hardware 02:67:00:00:00:01 --link 10.67.0.0/16
   dhcpctl --server n1.example.org:6702 --cert admin.crt --key admin.key --ca ca.crt node list
@@ -142,17 +142,31 @@ be reached; 4 dhcpctl rehearse found differences.`,
 		"output format: table, wide (with more columns), json or yaml; csv for reservation list and lease list")
 	root.PersistentFlags().DurationVar(&t.wait, "timeout", 0,
 		"how long to wait for an answer (default 15s, longer for some commands)")
-	root.AddCommand(t.clusterNoun(), t.nodeNoun(), t.relayNoun(), t.leaseNoun(), t.subnetNoun(),
-		t.reservationNoun(),
-		t.configNoun(), t.explainCommand(), t.importNoun(), t.exportNoun(), t.contextNoun(), t.versionCommand(),
-		t.completionCommand(), t.manCommand())
-	root.AddCommand(t.captureCommand(), t.backupNoun(), t.userNoun(), t.auditNoun(), t.nameNoun(), t.zoneNoun(),
-		t.receiverNoun(), t.sourceNoun(), t.alarmNoun())
-	root.AddCommand(t.needsLinux(t.probeCommand()), t.needsLinux(t.loadCommand()), t.doctorCommand(),
-		t.topCommand(), t.eventsCommand(), t.checkNoun(), t.consoleCommand(), t.deviceCommand(),
-		t.rehearseCommand(), t.loginCommand(), t.statusCommand())
+	t.addGroups(root)
 	t.complete(root)
 	return root
+}
+
+// addGroups adds all commands, grouped by task, with the daily ones first.
+func (t *tool) addGroups(root *cobra.Command) {
+	group := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, c := range commands {
+			c.GroupID = title
+		}
+		root.AddCommand(commands...)
+	}
+	group("Every day", t.statusCommand(), t.deviceCommand(), t.leaseNoun(), t.reservationNoun(), t.subnetNoun(),
+		t.configNoun(), t.alarmNoun(), t.doctorCommand(), t.explainCommand(), t.eventsCommand(), t.topCommand(),
+		t.consoleCommand())
+	group("Find faults", t.captureCommand(), t.checkNoun(), t.relayNoun(), t.needsLinux(t.probeCommand()),
+		t.needsLinux(t.loadCommand()))
+	group("Run the cluster", t.clusterNoun(), t.nodeNoun(), t.backupNoun())
+	group("Connect other systems", t.nameNoun(), t.zoneNoun(), t.receiverNoun(), t.sourceNoun())
+	group("Move from or to another server", t.importNoun(), t.rehearseCommand(), t.exportNoun())
+	group("Access", t.loginCommand(), t.logoutCommand(), t.contextNoun(), t.userNoun(), t.auditNoun())
+	group("About dhcpctl", t.versionCommand(), t.completionCommand(), t.manCommand())
+	root.SetHelpCommandGroupID("About dhcpctl")
 }
 
 // helpCommand returns the help command. It is hidden, because it is only for users who do not know --help

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -84,6 +85,21 @@ func reservationFlags(flags *pflag.FlagSet, r *adminv1.Reservation) {
 			flag.Value = clearable{flag.Value}
 		}
 	}
+	optionFlag(flags, r)
+}
+
+// optionFlag adds --option, which writes to r.
+func optionFlag(flags *pflag.FlagSet, r *adminv1.Reservation) {
+	flags.Func("option", "DHCP option as `NAME=VALUE`, such as ntp-servers=10.67.0.1,10.67.0.2; may be repeated",
+		func(words string) error {
+			name, value, ok := strings.Cut(words, "=")
+			if ok {
+				r.Options = append(r.Options, &adminv1.Option{Name: name, Value: value})
+			} else if words != "" {
+				return errors.New("the value is missing: use the form NAME=VALUE")
+			}
+			return nil
+		})
 }
 
 // clearable is a flag for labels that also accepts an empty value, which adds no label.
@@ -295,8 +311,9 @@ func (e *edit) revisionWords(c *cobra.Command, r *adminv1.Reservation, revision 
 }
 
 // keyHelp explains the argument KEY.
-const keyHelp = `KEY identifies the reservation by its address, a hardware address, id:HEX for a client
-identifier, or a value preceded by duid:, circuit-id:, remote-id:, relay-id: or class:.`
+const keyHelp = `KEY identifies the reservation by the name of its device, its address, a hardware
+address, id:HEX for a client identifier, or a value preceded by duid:, circuit-id:,
+remote-id:, relay-id: or class:.`
 
 // rarpWarning is printed for a change that may end an answer to RARP.
 const rarpWarning = "a device that got its address by RARP may still use it, because RARP has no leases: " +
@@ -311,7 +328,7 @@ func (t *tool) reservationUpdate() *cobra.Command {
 		Use:   "update KEY",
 		Short: "Change a reservation",
 		Long: `Change a reservation. Only the fields for which you give a flag are changed. An empty
-value clears a field, and --label replaces all labels.
+value clears a field. --label replaces all labels, and --option all options.
 
 ` + keyHelp,
 		Example: "  dhcpctl reservation update 10.67.0.100 --hardware 02:67:00:00:00:02",
@@ -322,6 +339,9 @@ value clears a field, and --label replaces all labels.
 				if flags = append(flags, flagOf(f)); c.Flags().Changed(flagOf(f)) {
 					paths = append(paths, f.Name)
 				}
+			}
+			if flags = append(flags, "option"); c.Flags().Changed("option") {
+				paths = append(paths, "options")
 			}
 			for _, key := range unlabel {
 				paths = append(paths, "labels."+key)

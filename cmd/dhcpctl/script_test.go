@@ -301,13 +301,13 @@ func TestShortSpan(t *testing.T) {
 func TestFlags_OfWhatChanges(t *testing.T) {
 	shows := []string{"list", "show", "history", "watch", "status", "validate", "diff", "version", "completion",
 		"explain", "leases", "dhcpctl export csv", "foreign-servers", "capture", "verify", "restore", "export", "create", "probe", "doctor",
-		"top", "events", "wait", "load", "check", "test", "pools", "cluster", "console", "device", "rehearse", "login"} // export kea leases, check pools
+		"top", "events", "wait", "load", "check", "test", "pools", "cluster", "console", "device", "rehearse", "login", "logout", "schema"} // export kea leases, check pools
 	asks := []string{
 		"dhcpctl cluster remove", "dhcpctl cluster advance-time", "dhcpctl cluster recovery end", "dhcpctl cluster upgrade finalize",
 		"dhcpctl cluster take-over", "dhcpctl cluster authority retire", "dhcpctl lease delete", "dhcpctl lease clear-declined",
 		"dhcpctl reservation delete", "dhcpctl config apply", "dhcpctl config edit", "dhcpctl config rollback",
 		"dhcpctl import kea", "dhcpctl import isc", "dhcpctl import microsoft", "dhcpctl import dnsmasq", "dhcpctl import csv", "dhcpctl user delete", "dhcpctl probe", "dhcpctl load",
-		"dhcpctl cluster forget-old",
+		"dhcpctl cluster forget-old", "dhcpctl subnet add",
 	}
 	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
 	book.Every(tool.root(), func(c *cobra.Command) {

@@ -108,7 +108,7 @@ func TestSubnetName_EveryCommand(t *testing.T) {
 	arguments := map[string]string{
 		"check pools": "--subnet", "events": endless, "lease watch": endless, "subnet show": "",
 		"explain": "--hardware 02:67:00:00:00:43 --link", "import csv": sheet + " --subnet",
-		"lease list": "--subnet", "lease renew": "--dry-run --subnet", "reservation list": "--subnet",
+		"device list": "--subnet", "lease list": "--subnet", "lease renew": "--dry-run --subnet", "reservation list": "--subnet",
 		"reservation add":    "--dry-run --hardware 02:67:00:00:00:44 --address 10.71.0.201 --subnet",
 		"reservation update": "02:67:00:00:00:41 --dry-run --hostname a --subnet",
 		"reservation delete": "02:67:00:00:00:41 --dry-run --subnet",

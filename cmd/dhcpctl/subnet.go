@@ -19,9 +19,9 @@ const subnetPage = 1000
 
 // subnetNoun returns the commands for subnets.
 func (t *tool) subnetNoun() *cobra.Command {
-	return noun("subnet", "Show subnets and their usage",
-		"Show subnets and their usage. To change subnets, use dhcpctl config apply.",
-		t.subnetList(), t.subnetShow())
+	return noun("subnet", "Show subnets and their usage, and add subnets",
+		"Show subnets and their usage, and add subnets. To change a subnet, use dhcpctl config edit.",
+		t.subnetList(), t.subnetShow(), t.subnetAdd())
 }
 
 // subnetList returns the command that lists subnets.
@@ -82,7 +82,7 @@ func (t *tool) subnetTable(subnets []*adminv1.Subnet, wide bool) error {
 		return nil
 	}
 	if len(subnets) == 0 {
-		fmt.Fprintln(t.err, "no subnets: add them to the configuration, see dhcpctl config apply")
+		fmt.Fprintln(t.err, "no subnets: add them with dhcpctl subnet add")
 		return nil
 	}
 	name := "+NAME"

@@ -29,6 +29,9 @@ type rollout struct {
 	steadiness
 	c       *cobra.Command
 	program *adminv1.Program // installed on all nodes
+	// restarted holds the IDs of the nodes that were restarted. It is nil unless all nodes are to be restarted,
+	// whatever release they run.
+	restarted map[string]bool
 }
 
 // clusterUpgradeRun returns the command that restarts all nodes with their installed programs.
@@ -48,24 +51,30 @@ Witnesses come first, and the leader last. The command stops at the first proble
 it to continue.`,
 		Example: "  dhcpctl cluster upgrade run --dry-run\n  dhcpctl cluster upgrade run",
 		Args:    exactly(),
-		RunE: func(c *cobra.Command, _ []string) error {
-			if r.steady < 0 || r.within <= r.steady {
-				return usagef(c, "--steady must not be negative, and --within must be longer than --steady")
-			}
-			ctx, stop := untilStopped(c)
-			defer stop()
-			err := r.run(ctx)
-			if err != nil && ctx.Err() != nil {
-				return errors.New("interrupted: repeat the command to continue")
-			}
-			return err
-		},
+		RunE:    func(*cobra.Command, []string) error { return r.begin() },
 	}
+	r.flags()
+	return t.changes(r.c)
+}
+
+func (r *rollout) flags() {
 	r.c.Flags().DurationVar(&r.steady, "steady", steadyTime,
 		"how long the cluster must be healthy before and after each restart")
 	r.c.Flags().DurationVar(&r.within, "within", 10*time.Minute, "give up after this time for one node")
 	r.outageFlag(r.c)
-	return t.changes(r.c)
+}
+
+func (r *rollout) begin() error {
+	if r.steady < 0 || r.within <= r.steady {
+		return usagef(r.c, "--steady must not be negative, and --within must be longer than --steady")
+	}
+	ctx, stop := untilStopped(r.c)
+	defer stop()
+	err := r.run(ctx)
+	if err != nil && ctx.Err() != nil {
+		return errors.New("interrupted: repeat the command to continue")
+	}
+	return err
 }
 
 func (r *rollout) run(ctx context.Context) error {
@@ -111,6 +120,9 @@ func (r *rollout) run(ctx context.Context) error {
 			return err
 		}
 	}
+	if r.restarted != nil {
+		return r.report(st, "all nodes were restarted, and run %s", version)
+	}
 	if st.GetLevelCommon() > st.GetLevel() {
 		return r.report(st, "all nodes run %s; when you are satisfied: dhcpctl cluster upgrade finalize", version)
 	}
@@ -138,13 +150,15 @@ func (r *rollout) check(programs []*adminv1.Program) error {
 	return nil
 }
 
-// outdated returns the nodes that do not run r.program, in the order of their restarts.
+// outdated returns the nodes that still need a restart, in the order of their restarts.
 func (r *rollout) outdated(st *adminv1.GetStatusResponse) []*adminv1.Node {
 	rank := func(n *adminv1.Node) int {
 		return slices.Index([]bool{n.GetId() == st.GetLeaderId(), n.GetSelf(), !n.GetWitness(), true}, true)
 	}
-	left := slices.DeleteFunc(slices.Clone(st.GetNodes()),
-		func(n *adminv1.Node) bool { return r.program != nil && n.GetVersion() == r.program.GetVersion() })
+	left := slices.DeleteFunc(slices.Clone(st.GetNodes()), func(n *adminv1.Node) bool {
+		return r.program != nil && n.GetVersion() == r.program.GetVersion() &&
+			(r.restarted == nil || r.restarted[n.GetId()])
+	})
 	slices.SortStableFunc(left, func(a, b *adminv1.Node) int { return cmp.Compare(rank(b), rank(a)) })
 	return left
 }
@@ -191,10 +205,13 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 	if err != nil {
 		return nil, err
 	}
-	// If the answer is lost, the node may be restarting, and the wait shows whether it is.
+	// If the answer is lost, the node may be restarting. The wait shows that only by a new release.
 	_, err = r.restartNode(r.c, n.GetId(), false)
-	if err != nil && status.Code(err) != codes.Unavailable {
+	if err != nil && (status.Code(err) != codes.Unavailable || r.restarted != nil) {
 		return nil, err
+	}
+	if r.restarted != nil {
+		r.restarted[n.GetId()] = true
 	}
 	r.warnOfOutage(st, name)
 	fmt.Fprintf(r.err, "%s: restarting\n", name)
@@ -249,15 +266,27 @@ func (t *tool) restartNode(c *cobra.Command, node string, validateOnly bool,
 
 // nodeRestart returns the command that restarts one node.
 func (t *tool) nodeRestart() *cobra.Command {
-	return t.changes(&cobra.Command{
-		Use:   "restart NODE",
-		Short: "Restart a node, if the cluster can spare it",
+	r, all := &rollout{tool: t, restarted: map[string]bool{}}, false
+	r.c = &cobra.Command{
+		Use:   "restart [NODE]",
+		Short: "Restart a node if the cluster can spare it, or all nodes in turn",
 		Long: `Restart a node: it hands over its clients and exits, and systemd starts the installed
 program. The command is refused if that program does not accept the node file, if another
-node is not responding or stopping, or if the quorum needs it. It does not wait for the node.`,
-		Example: "  dhcpctl node restart n2 && dhcpctl cluster upgrade wait",
-		Args:    exactly("NODE"),
+node is not responding or stopping, or if the quorum needs it. It does not wait for the node.
+
+--all restarts all nodes one at a time, with the checks, the waits and the order of dhcpctl
+cluster upgrade run. Use it after you have changed the node files.`,
+		Example: "  dhcpctl node restart n2 && dhcpctl cluster upgrade wait\n  dhcpctl node restart --all",
+		Args: func(c *cobra.Command, args []string) error {
+			if all {
+				return exactly()(c, args)
+			}
+			return exactly("NODE")(c, args)
+		},
 		RunE: func(c *cobra.Command, args []string) error {
+			if all {
+				return r.begin()
+			}
 			st, err := t.status(c)
 			if err != nil {
 				return err
@@ -269,5 +298,8 @@ node is not responding or stopping, or if the quorum needs it. It does not wait 
 			t.warnOfOutage(st, resp.GetNode().GetName())
 			return t.report(resp, "restart of node %s begun", resp.GetNode().GetName())
 		},
-	})
+	}
+	r.c.Flags().BoolVar(&all, "all", false, "restart all nodes, one at a time")
+	r.flags()
+	return t.changes(r.c)
 }

@@ -94,6 +94,10 @@ func TestUpgradeRun(t *testing.T) {
 		{"a single restart warns", "node restart n2", &upgradable{tolerance: 1, losses: alone}, 0, "n2", "while node n2 is stopped, dock"},
 		{"a node loses its boot files", upgrade, &upgradable{tolerance: 1, lacksFiles: "n2"}, 1, "n2", "node n2: mode 0640"},
 		{"a repeated run continues", upgrade, &upgradable{tolerance: 1, lacksFiles: "n2", restarted: []string{"n2"}}, 0, "n2 n3 n1", ""},
+		{
+			"all nodes restart although one runs the release", "node restart --all --steady 0s",
+			&upgradable{tolerance: 1, restarted: []string{"n2"}}, 0, "n2 n2 n3 n1", "all nodes were restarted",
+		},
 		{"the quorum still counts", upgrade + brief + allow, &upgradable{losses: alone}, 1, "", "cannot tolerate the loss"},
 		{"so does the only serving node", upgrade + brief + allow, &upgradable{tolerance: 1, losses: only}, 1, "", "no new leases anywhere"},
 	} {

@@ -24,8 +24,8 @@ console on this machine. All data is removed when the command ends.
 
 Without --interface, three nodes serve a simulated site with relay agents and devices.
 This mode does not need root, and no DHCP message reaches a real network. In the console
-you can stop and start nodes, cut the lines between them, and switch on 2,000 devices at
-once. Some devices get no address on purpose, so that the console has alarms to show.
+you can stop and start nodes, cut the lines between them, switch on 2,000 devices at
+once, and plant faults that leave some devices without an address.
 
 With --interface, one node serves the real clients on that link, and needs root. It
 first probes the link for 8 seconds. If another DHCP server answers, or if the link

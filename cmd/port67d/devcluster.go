@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -41,10 +42,11 @@ const (
 
 // devCluster is the cluster of port67d dev, with the site that it serves.
 type devCluster struct {
-	dir   string
-	site  *site.Site
-	nodes []*devNode
-	lines []devLine
+	failover atomic.Pointer[devFailover]
+	dir      string
+	site     *site.Site
+	nodes    []*devNode
+	lines    []devLine
 
 	acting sync.Mutex // serializes the starts and stops of nodes
 

@@ -9,8 +9,10 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"port67/cmd/port67d/internal/site"
+	"port67/internal/beat"
 )
 
 // devState is the answer to every call of the controls.
@@ -18,6 +20,15 @@ type devState struct {
 	Nodes   []devNodeState `json:"nodes"`
 	Lines   []devLineState `json:"lines"`
 	Devices site.Figures   `json:"devices"`
+	// Failover is set if the last action has stopped the leader.
+	Failover *devFailover `json:"failover"`
+}
+
+// devFailover describes the end of a leader.
+type devFailover struct {
+	Stopped   string  `json:"stopped"`
+	Successor string  `json:"successor"` // empty until another node leads
+	Seconds   float64 `json:"seconds"`
 }
 
 type devNodeState struct {
@@ -45,7 +56,7 @@ func (c *devCluster) controls(ctx context.Context) http.Handler {
 		mux.HandleFunc("POST /dev/"+path, func(w http.ResponseWriter, r *http.Request) {
 			c.acting.Lock()
 			defer c.acting.Unlock()
-			err := ctx.Err()
+			err, former, began := ctx.Err(), c.leader(), time.Now()
 			if err == nil {
 				err = act(r)
 			}
@@ -54,6 +65,9 @@ func (c *devCluster) controls(ctx context.Context) http.Handler {
 				return
 			}
 			c.site.ForgetWaits()
+			if c.failover.Store(nil); former != nil && former.running.Load() == nil {
+				c.watchFailover(ctx, former, began)
+			}
 			c.choose()
 			answer(w, r)
 		})
@@ -69,6 +83,10 @@ func (c *devCluster) controls(ctx context.Context) http.Handler {
 	})
 	action("lines/{a}/{b}/cut", func(r *http.Request) error { return c.cut(r, true) })
 	action("lines/{a}/{b}/mend", func(r *http.Request) error { return c.cut(r, false) })
+	action("faults", func(*http.Request) error {
+		c.site.PlantFaults()
+		return nil
+	})
 	action("devices", func(r *http.Request) error {
 		count := cmp.Or(r.URL.Query().Get("count"), strconv.Itoa(site.Crowd))
 		n, err := strconv.Atoi(count)
@@ -80,8 +98,23 @@ func (c *devCluster) controls(ctx context.Context) http.Handler {
 	return mux
 }
 
+// watchFailover measures the time until another node leads. The next action ends the measurement.
+func (c *devCluster) watchFailover(ctx context.Context, former *devNode, stopped time.Time) {
+	pending := &devFailover{Stopped: former.settings.Name}
+	c.failover.Store(pending)
+	go func() {
+		for c.failover.Load() == pending && beat.Sleep(ctx, 10*time.Millisecond) {
+			if next := c.leader(); next != nil {
+				c.failover.CompareAndSwap(pending,
+					&devFailover{pending.Stopped, next.settings.Name, time.Since(stopped).Seconds()})
+			}
+		}
+	}()
+}
+
 func (c *devCluster) state() devState {
-	s, leader := devState{Lines: []devLineState{}, Devices: c.site.Figures()}, c.leader()
+	s := devState{Lines: []devLineState{}, Devices: c.site.Figures(), Failover: c.failover.Load()}
+	leader := c.leader()
 	for _, d := range c.nodes {
 		failure, _ := d.failure.Load().(string)
 		s.Nodes = append(s.Nodes, devNodeState{d.settings.Name, d.running.Load() != nil, d == leader, failure})

@@ -166,10 +166,11 @@ func (l *lastMessages) answer(in *peerv1.LastMessagesRequest) *peerv1.LastMessag
 		return &peerv1.LastMessagesReply{}
 	}
 	if in.Page != nil {
-		found, next := l.store.Page(in.GetPage(), lastMessagesPage)
+		found, next := l.store.PageOf(&lastseen.Query{Brief: in.GetBrief()}, in.GetPage(), lastMessagesPage)
 		return &peerv1.LastMessagesReply{Messages: lastseen.Encode(found, time.Now()), NextPage: &next}
 	}
 	q := lastseen.Query{Renewals: in.GetRenewals(), Words: in.GetWords(), SentNames: in.GetSentNames()}
+	q.Brief = in.GetBrief()
 	q.Address, _ = netip.AddrFromSlice(in.GetAddress())
 	for _, h := range in.GetHolders() {
 		q.Holders = append(q.Holders, lastseen.Holder{
@@ -202,7 +203,7 @@ func (l *lastMessages) ask(ctx context.Context, id storage.NodeID, q *lastseen.Q
 		return l.store.Find(q), nil
 	}
 	in := &peerv1.LastMessagesRequest{
-		Renewals: q.Renewals, Words: q.Words, SentNames: q.SentNames, Address: q.Address.AsSlice(),
+		Renewals: q.Renewals, Words: q.Words, SentNames: q.SentNames, Address: q.Address.AsSlice(), Brief: q.Brief,
 	}
 	for _, h := range q.Holders {
 		in.Holders = append(in.Holders, &peerv1.LeaseHolder{Client: []byte(h.Client), Hardware: []byte(h.Hardware)})

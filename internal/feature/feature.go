@@ -103,4 +103,6 @@ const (
 	// Grantees keeps two cards apart whose reservation has no address, and keeps a certain lease for the
 	// identity that it was granted to.
 	Grantees = 6
+	// RecordOptions are the DHCP options of a reservation outside the configuration.
+	RecordOptions = 6
 )

@@ -34,7 +34,7 @@ func Of(root *cobra.Command, version string) {
 	usual := new(cobra.Command).UsageFunc()
 	root.SetUsageFunc(func(c *cobra.Command) error {
 		hideSwitchValues(c)
-		if !c.HasAvailableSubCommands() {
+		if !c.HasAvailableSubCommands() || strings.Contains(c.Use, " ") && c.HasParent() {
 			return usual(c)
 		}
 		// The command requires a subcommand, so its usage must have no line without one.

@@ -200,7 +200,7 @@ func (b *browser) openLink(n *Node, link string) {
 func (b *browser) open(page string) {
 	b.t.Helper()
 	tabs := map[string]string{
-		"Doctor": "Overview", "Leases": "Devices", "Reservations": "Devices", "Names": "Devices", "Explain": "Devices",
+		"Doctor": "Overview", "All devices": "Devices", "Leases": "Devices", "Reservations": "Devices", "Names": "Devices", "Explain": "Devices",
 		"Past alarms": "Activity", "Events": "Activity", "Audit": "Activity", "Configuration": "Settings", "Nodes": "Settings", "Accounts": "Settings",
 	}
 	if tab, ok := tabs[page]; ok {

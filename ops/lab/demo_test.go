@@ -93,13 +93,13 @@ func (b *browser) pressByKeyboard(text string) {
 func TestDemo(t *testing.T) {
 	link := startDemo(t)
 	b := newBrowser(t, func(any) {})
-	desk := look{"desk", "light", 1280, 780}
+	desk := look{"desk", "light", 1280, 830}
 	b.wear(desk)
 	b.do("open the link", chromedp.Navigate(link))
 	b.until(`text(".survival").includes("can lose 1 more node, or any one room")`)
 	b.until(`document.querySelectorAll(".topology .room").length === 3 && text(".topology").includes("10.10.0.1")`)
-	b.until(`number(".graph:nth-child(3) b") === 10`) // The site has ten devices that get no address.
-	pass := func(seconds int) {                       // The graphs of the picture need a past.
+	b.until(`document.querySelector(".survival.is-good") && text(".alarm-state").includes("No alarms")`)
+	pass := func(seconds int) { // The graphs of the picture need a past.
 		for range seconds / 20 {
 			if full() {
 				b.until(fmt.Sprint("Date.now() > ", time.Now().Add(20*time.Second).UnixMilli()))
@@ -113,11 +113,19 @@ func TestDemo(t *testing.T) {
 	b.pressByKeyboard("Stop the leader")
 	b.until(`text(".topology .node.is-bad").includes(leader) && text(".topology .is-leader")`)
 	b.until(`text(".survival").includes("can lose no more nodes. 2 of 3 nodes running")`)
-	b.until(`text(".glance section").includes(leader + " is not responding")`)
+	b.until(`text(".alarm-list").includes(leader + " is not responding")`)
 	b.until(`document.body.textContent.includes("now 2 of 3 nodes") && number(".graph b") > 0`)
-	b.until(`text(".survival").includes("1 critical alarm") && text("#critical").includes("1")`)
+	b.until(`new RegExp("^n. took over [0-9.]+ m?s after " + leader + " stopped. No device has lost").test(text(".story"))`)
+	b.until(`text(".survival.is-good strong") === "Every device that asks gets an address."`)
 	pass(20)
 	b.judge("failover", desk)
+
+	b.pressByKeyboard("Plant faults")
+	b.until(`text(".survival").includes("1 critical alarm") && text("#critical").includes("1")`)
+	b.pressByKeyboard("10 devices get no address.")
+	b.until(`document.querySelectorAll(".devices tbody tr").length === 10 && text(".devices").includes("no free address")`)
+	b.open("Overview")
+	b.see("This is a simulation")
 
 	b.pressByKeyboard("Switch on 2,000 devices")
 	b.until(`number("#dev-with-address") > 2000 && text("#dev-held-twice") === "0"`)

@@ -79,6 +79,7 @@ const layoutFaults = `(() => {
 // is not first, because it is already open after the login.
 var crowdedPages = []struct{ name, act, text string }{
 	{"leases", `location.hash = "#/leases"`, "50\u202f000 leases"},
+	{"all-devices", `location.hash = "#/devices"`, "With an address 50\u202f000"},
 	{"overview", `location.hash = "#/"`, "this node"},
 	{"lease", `location.hash = "#/leases/10.80.100.1"`, "Device details"},
 	{"reservations", `location.hash = "#/reservations"`, "4\u202f000 reservations"},

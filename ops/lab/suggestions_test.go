@@ -92,7 +92,7 @@ subnets:
 	b.do("press / in a dialog", chromedp.WaitVisible("dialog"), chromedp.Focus("dialog button"), slash)
 	want("the dialog keeps the focus", `document.activeElement.closest("dialog") !== null`)
 	b.do("open the leases by name", script(`location.hash = "#/leases?subnet=Küche 1/Ost"`),
-		chromedp.WaitVisible(`//td//*[text()="K-chen-Waage"]`), chromedp.SendKeys("[name=search]", "0/1"))
+		chromedp.WaitVisible(`//td//*[text()="Küchen-Waage"]`), chromedp.SendKeys("[name=search]", "0/1"))
 	want("another field keeps the slash", `document.activeElement.value === "0/1"`)
 	b.do("open the subnet by name", script(`location.hash = "#/subnets/küche 1/ost"`),
 		chromedp.WaitVisible(`//h1/span[text()="10.67.0.0/16"]`), chromedp.WaitVisible(`//h2[text()="Pools"]`))

@@ -352,28 +352,15 @@ func (v *visit) play(message *rehearsal.Message) (kept, keeps bool) {
 	return kept, keeps
 }
 
-// failing returns the start with which the client loses its address, or nil. An assumed start that already
-// fails under the imported configuration is not the client's, unless no other is left.
+// failing returns the start with which the client loses its address, or nil.
 func (v *visit) failing(starts []rehearsal.Message) *rehearsal.Message {
-	var unexplained *rehearsal.Message
-	possible := false
-	for i := range starts {
-		start := &starts[i]
-		kept, keeps := v.play(start)
-		if request, ok := v.stage.Reboot(start, v.held[0].Addr); ok && keeps && v.c != nil && v.edited {
-			v.play(&request) // Only a REQUEST shows the lease time.
+	fate := v.stage.PlayStarts(starts, v.held[0].Addr, func(m *rehearsal.Message, isStart bool) (bool, bool) {
+		if !isStart && (v.c == nil || !v.edited) { // The capture shows the lease time.
+			return true, true
 		}
-		if kept && !keeps {
-			return start
-		}
-		if possible = possible || kept; !keeps {
-			unexplained = cmp.Or(unexplained, start)
-		}
-	}
-	if possible {
-		return nil
-	}
-	return unexplained
+		return v.play(m)
+	})
+	return cmp.Or(fate.Start, fate.Unexplained)
 }
 
 // playFiled returns the answer to a client that is known only from the files, and the message for it.

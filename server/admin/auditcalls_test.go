@@ -120,6 +120,7 @@ func changingCalls(recipient string) [][2]string {
 		{"DeleteReservation", `key: "10.67.0.101"`}, {"ChangeReservations", "changes {reservation {" + device + "}}"},
 		{"ImportReservations", `table: "address,hardware\n10.67.0.102,02:67:00:00:00:03\n"`},
 		{"PutSourceKey", `name: "netbox" authorization: "Token 1"`}, {"PauseSource", `name: "netbox"`},
+		{"ReserveDevices", `devices: "camera"`},
 		{"RenewLeases", "all: true"}, {"ImportLeases", ""}, {"ReleaseLease", `address: "10.67.1.5"`},
 		{"DeleteLease", `address: "10.67.1.5" force: true`}, {"QuarantineLease", `address: "10.67.1.50"`},
 		{"ClearDeclined", ""}, {"ClearDeclined", "force: true"},

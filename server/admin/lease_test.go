@@ -140,7 +140,7 @@ func TestGetLease(t *testing.T) {
 	}
 	_, err = client.GetLease(deadline(t), &adminv1.GetLeaseRequest{Address: "10.67.1.50"})
 	wantCode(t, err, codes.NotFound)
-	_, err = client.GetLease(deadline(t), &adminv1.GetLeaseRequest{Address: "printer"})
+	_, err = client.GetLease(deadline(t), &adminv1.GetLeaseRequest{Address: "nobody"})
 	wantCode(t, err, codes.InvalidArgument)
 	_, err = client.GetLease(deadline(t), &adminv1.GetLeaseRequest{})
 	wantCode(t, err, codes.InvalidArgument)

@@ -102,7 +102,9 @@ func TestCreateReservation_Refused(t *testing.T) {
 			codes.InvalidArgument, "02:67:00:00:00:01",
 		},
 		"options": {
-			&adminv1.Reservation{Hardware: []string{"02:67:00:00:00:02"}, Options: []*adminv1.Option{{Code: 7}}},
+			&adminv1.Reservation{
+				Address: "10.67.0.101", Hardware: []string{"02:67:00:00:00:02"}, Options: []*adminv1.Option{{Code: 7}},
+			},
 			codes.InvalidArgument, "options",
 		},
 	} {
@@ -169,7 +171,7 @@ func TestUpdateReservation_Refused(t *testing.T) {
 	}{
 		"unknown":        {"10.67.0.99", "hostname", codes.NotFound},
 		"unknown client": {"id:0102", "hostname", codes.NotFound},
-		"not a key":      {"printer", "hostname", codes.InvalidArgument},
+		"not a key":      {"nobody", "hostname", codes.InvalidArgument},
 		"not a field":    {"10.67.0.100", "subnet", codes.InvalidArgument},
 		"invalid then":   {"10.67.0.100", "hardware", codes.InvalidArgument},
 	} {

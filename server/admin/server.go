@@ -173,6 +173,7 @@ type Server struct {
 	sources   *reservations.Sources
 	uses      *subnets.UsageHistory
 	logins    accounts.Logins
+	rosters   devices.Rosters
 	// rehearsing is a semaphore that allows one rehearsal at a time.
 	rehearsing chan struct{}
 }
@@ -408,12 +409,6 @@ func (s *Server) newEvents(stopping <-chan struct{}) *events.Service {
 func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredentials,
 	first ...grpc.ServerOption,
 ) *grpc.Server {
-	g := grpc.NewServer(append(first,
-		grpc.Creds(creds),
-		grpc.MaxRecvMsgSize(messageLenMax),
-		grpc.ChainUnaryInterceptor(s.report, s.recoverCall, s.authorize, s.auditCall, s.resolveCall),
-		grpc.ChainStreamInterceptor(s.recoverStream, s.authorizeStream, s.auditStream, s.resolveStream),
-	)...)
 	b, o := s.backend, &s.opt
 	far := api.PeerDialer{Cluster: b.Cluster, Identity: o.Identity}
 	networks := &subnets.Service{Backend: b, Uses: s.uses}
@@ -421,8 +416,15 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	messages := &devices.Captures{Backend: b, Stopping: ctx.Done(), Tap: o.Tap, Explainer: o.Explainer}
 	finding := &devices.Service{
 		Backend: b, Finder: s.finder, Journal: o.Cluster, Captures: messages, Others: far, Forecasts: forecasts,
-		AskReport: o.AskReport, Records: s.sources.Records,
+		AskReport: o.AskReport, Records: s.sources.Records, Rosters: &s.rosters,
 	}
+	g := grpc.NewServer(append(first,
+		grpc.Creds(creds),
+		grpc.MaxRecvMsgSize(messageLenMax),
+		grpc.ChainUnaryInterceptor(s.report, s.recoverCall, s.authorize, s.auditCall, s.resolveCall,
+			finding.ResolveCall),
+		grpc.ChainStreamInterceptor(s.recoverStream, s.authorizeStream, s.auditStream, s.resolveStream),
+	)...)
 	adminv1.RegisterSubnetServiceServer(g, networks)
 	adminv1.RegisterExplainServiceServer(g, forecasts)
 	adminv1.RegisterCaptureServiceServer(g, messages)

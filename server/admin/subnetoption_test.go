@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
 )
 
 const hall = "subnets:\n  - prefix: 10.67.0.0/24\n"
@@ -120,5 +121,20 @@ func TestDraft_Delete(t *testing.T) {
 	_, err = in(t, hall+lab+"shared-networks: [{name: floor, subnets: [10.67.0.0/24, 10.68.0.0/24]}]\n").DraftSubnet(deadline(t), only)
 	if got := wantCode(t, err, codes.FailedPrecondition).Message(); !strings.Contains(got, "shared network floor") {
 		t.Errorf("got %q, want the name of the shared network", got)
+	}
+}
+
+func TestDraftOptions(t *testing.T) {
+	api := adminv1.NewSubnetServiceClient(serve(t, sample(t)))
+	draft, err := api.DraftOptions(deadline(t), &adminv1.DraftOptionsRequest{
+		Options: map[string]string{"domain-name": "", "42": "10.67.0.1, 10.67.0.2"},
+	})
+	want := strings.Replace(admintest.Source, "domain-name: example.org", "ntp-servers: [10.67.0.1, 10.67.0.2]", 1)
+	if err != nil || draft.GetSource() != want {
+		t.Errorf("%v, got\n%s\nwant\n%s", err, draft.GetSource(), want)
+	}
+	_, err = api.DraftOptions(deadline(t), &adminv1.DraftOptionsRequest{Options: map[string]string{"routers": "x"}})
+	if err == nil || !strings.Contains(err.Error(), "options.routers") {
+		t.Errorf("got %v, want an error for options.routers", err)
 	}
 }

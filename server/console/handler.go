@@ -15,6 +15,7 @@ import (
 
 	"port67/docs"
 	"port67/internal/origin"
+	"port67/internal/storage/schema"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/console/internal/manual"
 	"port67/server/reservationapi"
@@ -42,6 +43,7 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 	mux := http.NewServeMux()
 	mux.Handle("/v1/", rest)
 	mux.HandleFunc("GET /openapi.json", openAPI)
+	mux.HandleFunc("GET /dhcp.schema.json", configSchema)
 	mux.HandleFunc("GET /reservationfields.js", reservationFields)
 	mux.HandleFunc("POST /session", s.begin)
 	mux.HandleFunc("DELETE /session", s.end)
@@ -49,6 +51,12 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 	mux.Handle("GET "+manual.Path, manual.Handler{Pages: docs.Manual, Release: origin.Release})
 	mux.Handle("/", http.FileServerFS(pages))
 	return guarded(mux), nil
+}
+
+// configSchema serves the JSON Schema of the configuration file.
+func configSchema(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(schema.JSON()) // An error means that the caller has disconnected.
 }
 
 // reservationFields serves the fields of a reservation as a JavaScript module.

@@ -11,6 +11,7 @@ import (
 	"port67/server/answering"
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
+	"port67/server/hostname"
 	"port67/server/internal/search"
 	"port67/server/wire4"
 	"port67/server/wire6"
@@ -170,6 +171,17 @@ func (d *Details) setSentNames(fqdn, plain string) {
 			d.SentNames[i] = search.Legible(name)
 		}
 	}
+}
+
+// hasOtherName reports whether m has a name that is not a valid DNS name, so that no lease stores it.
+func (p *Parser) hasOtherName(m *Message) bool {
+	var fqdn, plain string
+	if c, ok := p.parse(m); ok && c.ipv6 {
+		fqdn = p.v6.SentName()
+	} else if ok {
+		fqdn, plain = p.v4.SentNames()
+	}
+	return hostname.Clean(fqdn) != fqdn || hostname.Clean(plain) != plain
 }
 
 // sameTime is the maximum difference between the times at which nodes record one transaction.

@@ -24,6 +24,9 @@ const (
 type Query struct {
 	// All selects every message, also the earlier messages. The other fields are then ignored.
 	All bool
+	// Brief omits the payload of a message that says no more than its lease. It makes All omit the earlier
+	// messages, and makes Renewals include the messages that say more.
+	Brief bool
 	// Holders are the clients of leases.
 	Holders []Holder
 	// Renewals limits the messages of Holders to renewals that may be missing from the log, and omits their
@@ -67,7 +70,7 @@ func (s *Store) Find(q *Query) (found []Message) {
 		return nil
 	}
 	if q.All {
-		found, _ = s.Page(0, math.MaxInt)
+		found, _ = s.PageOf(q, 0, math.MaxInt)
 		return found
 	}
 	if len(q.Holders) > 0 {
@@ -100,6 +103,11 @@ func (s *Store) Find(q *Query) (found []Message) {
 // page. The first page is at position 0. The pages include the earlier messages of other phases. As with All,
 // a client that sends meanwhile may be missed, or be returned twice.
 func (s *Store) Page(position uint32, size int) (found []Message, next uint32) {
+	return s.PageOf(&Query{All: true}, position, size)
+}
+
+// PageOf is Page for a Query with All.
+func (s *Store) PageOf(q *Query, position uint32, size int) (found []Message, next uint32) {
 	if s == nil {
 		return nil, 0
 	}
@@ -108,13 +116,21 @@ func (s *Store) Page(position uint32, size int) (found []Message, next uint32) {
 	s.mu.Unlock()
 	found = make([]Message, 0, most)
 	first := int32(min(max(position, firstSlot), math.MaxInt32-1))
-	for i, m := range s.from(first, newcomers, regulars, earlier) {
+	lists := []uint8{newcomers, regulars, earlier}
+	if q.Brief {
+		lists = lists[:2]
+	}
+	var p Parser
+	for i, m := range s.from(first, lists...) {
 		if size <= 0 {
 			return found, uint32(i)
 		}
-		size -= envelopeLen + len(m.Payload) + len(m.Interface) + len(m.Link)
-		found = append(found, *m)
-		found[len(found)-1].Payload = slices.Clone(m.Payload)
+		kept := *m
+		if kept.Payload = nil; !q.Brief || m.Leases[0].Time == 0 || p.hasOtherName(m) {
+			kept.Payload = slices.Clone(m.Payload)
+		}
+		size -= envelopeLen + len(kept.Payload) + len(m.Interface) + len(m.Link)
+		found = append(found, kept)
 	}
 	return found, 0
 }
@@ -128,14 +144,17 @@ func newest(all []Message, n int) []Message {
 // lookUp returns the messages of q.Holders.
 func (s *Store) lookUp(q *Query) (found []Message) {
 	var m Message
+	var p Parser
 	for _, h := range q.Holders {
 		for _, c := range h.clients() {
-			if !s.get(c, &m) || q.Renewals && (m.Leases[0].Time == 0 || m.Outcome == outcome.Acknowledged) {
+			if !s.get(c, &m) {
 				continue
 			}
 			kept := m
-			if kept.Payload = nil; !q.Renewals {
+			if kept.Payload = nil; !q.Renewals || q.Brief && p.hasOtherName(&m) {
 				kept.Payload = slices.Clone(m.Payload)
+			} else if m.Leases[0].Time == 0 || m.Outcome == outcome.Acknowledged {
+				continue
 			}
 			found = append(found, kept)
 		}

@@ -118,6 +118,42 @@ func (s *Stage) Accept(m *Message, offer *Answer) Message {
 	return out
 }
 
+// Fate is the result of a holder's possible starts.
+type Fate struct {
+	// Start is the first start after which the client loses its address only under the rehearsed configuration,
+	// and At the message with which that happens. Both are nil if there is no such start.
+	Start, At *Message
+	// Unexplained is a start that fails, if the client keeps its address with no start under the earlier
+	// configuration either. Otherwise a start that already fails there is not the client's.
+	Unexplained *Message
+}
+
+// PlayStarts plays the possible starts of the holder of address a, each followed by its REQUEST, because only
+// a REQUEST shows the lease time. play plays one message, and reports whether the client keeps the address
+// under the earlier and under the rehearsed configuration.
+func (s *Stage) PlayStarts(starts []Message, a netip.Addr,
+	play func(m *Message, isStart bool) (kept, keeps bool),
+) (f Fate) {
+	possible := false
+	for i := range starts {
+		start := &starts[i]
+		kept, keeps := play(start, true)
+		if possible = possible || kept; kept && !keeps {
+			return Fate{Start: start, At: start}
+		} else if !keeps {
+			f.Unexplained = cmp.Or(f.Unexplained, start)
+		} else if request, ok := s.Reboot(start, a); ok {
+			if kept, keeps := play(&request, false); kept && !keeps {
+				return Fate{Start: start, At: &request}
+			}
+		}
+	}
+	if possible {
+		return Fate{}
+	}
+	return f
+}
+
 // entrancesMax is the maximum number of known entrances of a link. It bounds the work for one client.
 const entrancesMax = 16
 

@@ -27,6 +27,8 @@ func WhyInFile(req *adminv1.CreateReservationRequest, level uint32) string {
 		return "it has neither an address nor a host name"
 	case level < RecordsLevel:
 		return "the feature level is below 3"
+	case level < feature.RecordOptions && len(m.GetOptions())+len(m.GetOptions6()) > 0:
+		return "it has options, and the feature level is below 6"
 	}
 	return ""
 }

@@ -69,10 +69,7 @@ func Diff(old, updated *Config, leases iter.Seq[lease.Lease]) Changes {
 		return out
 	}
 	for l := range leases {
-		if before.stranded(&l) != "" {
-			continue
-		}
-		if why := after.stranded(&l); why != "" {
+		if why := after.Strands(before, &l); why != "" {
 			out.Stranded = append(out.Stranded, UnentitledLease{Lease: l, Reason: why})
 		}
 	}
@@ -105,6 +102,15 @@ func sameStored(a, b any) bool {
 	return errA == nil && errB == nil && bytes.Equal(x, y)
 }
 
+// Strands returns why the holder of l may keep the lease under old, but not under c. Otherwise it returns "".
+// A lease does not show the classes of its client, so only the classes known and unknown count.
+func (c *Compiled) Strands(old *Compiled, l *lease.Lease) string {
+	if why := c.stranded(l); why != "" && old.stranded(l) == "" {
+		return why
+	}
+	return ""
+}
+
 // stranded returns why the holder of l may not keep the lease under c, or "" if it may.
 func (c *Compiled) stranded(l *lease.Lease) string {
 	s, ok := c.SubnetOf(l.Addr)
@@ -114,7 +120,7 @@ func (c *Compiled) stranded(l *lease.Lease) string {
 	holder := c.Holder(l)
 	own, reserved := s.Link.ReservationFor(&holder)
 	if at, ok := s.ReservationAt(l.Addr); ok {
-		if reserved && own == at {
+		if reserved && own.Is(at) {
 			return ""
 		}
 		return "it is reserved for another client"
@@ -137,6 +143,8 @@ func (c *Compiled) stranded(l *lease.Lease) string {
 		class = Known
 	}
 	switch {
+	case slices.Contains(c.Config.Deny, class):
+		return class + " clients are denied"
 	case s.Link.guard.rejectsAll(class):
 		return "its shared network " + s.Link.Name + " is not open to " + class + " clients"
 	case s.guard.rejectsAll(class):

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -50,14 +51,54 @@ func FromRecord(r *reservation.Record) *Reservation {
 	return own
 }
 
+// loadOptions replaces the options of r by those of a record.
+func (r *Reservation) loadOptions(from *reservation.Record) {
+	r.Options, r.Options6 = nil, nil
+	for _, o := range from.Options {
+		if len(o) < 3 || len(o) < 3+int(o[2]) { // The level of a command is checked before its validity.
+			continue
+		}
+		code, space, data := binary.BigEndian.Uint16(o), o[3:3+int(o[2])], o[3+int(o[2]):]
+		switch last := len(r.Options6) - 1; {
+		case from.Subnet.Addr().Is4():
+			r.Options = append(r.Options, Option{Code: uint8(code), Data: data, Space: string(space)})
+		case last >= 0 && r.Options6[last].Code == code:
+			r.Options6[last].Data = append(r.Options6[last].Data, data)
+		default:
+			r.Options6 = append(r.Options6, Option6{Code: code, Data: [][]byte{data}})
+		}
+	}
+}
+
+// storedOptions returns the options of r as a record has them.
+func (r *Reservation) storedOptions() (out [][]byte) {
+	add := func(code uint16, space string, data []byte) {
+		out = append(out, slices.Concat([]byte{byte(code >> 8), byte(code), byte(len(space))}, []byte(space), data))
+	}
+	for _, o := range r.Options {
+		add(uint16(o.Code), o.Space, o.Data)
+	}
+	for _, o := range r.Options6 {
+		for _, data := range o.Data {
+			add(o.Code, "", data)
+		}
+	}
+	return out
+}
+
 // recorded compiles a record as if it were a reservation in s.
 func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
 	own := FromRecord(r)
 	if s.byAddr[r.Address] != nil {
 		own.Address = netip.Addr{} // The configuration has since reserved it for another client.
 	}
+	settings, effective := noSettings, s.Effective
+	if len(r.Options) > 0 {
+		settings = layerOf(&own.Settings)
+		effective = effective.with(settings)
+	}
 	return &CompiledReservation{
-		Reservation: own, Record: r.Number, Subnet: s, Keys: own.Keys(), Effective: s.Effective, layer: noSettings,
+		Reservation: own, Record: r.Number, Subnet: s, Keys: own.Keys(), Effective: effective, layer: settings,
 		places: own.places(), Name: r.Name, Labels: r.Labels,
 		overruled: r.Source != "" && own.Address != r.Address,
 	}

@@ -139,7 +139,7 @@ var userContexts = words.within("a JSON object in quotes", "%s: %s", func(s stri
 	return strings.HasPrefix(s, "{") && json.Valid([]byte(s))
 })
 
-// Load replaces r by the reservation in a record, but keeps the settings, which a record does not have.
+// Load replaces r by the reservation in a record, but keeps the settings that a record does not have.
 // Settings are large, so clearing them for each record would slow down lists by a tenth.
 func (r *Reservation) Load(from *reservation.Record) {
 	one := func(value string) [][]byte {
@@ -152,6 +152,7 @@ func (r *Reservation) Load(from *reservation.Record) {
 	r.Address, r.Hostname, r.OneDevice, r.UserContext = from.Address, from.Hostname, from.OneDevice, ""
 	r.Hardware, r.ClientID, r.DUID = from.Hardware, from.ClientID, from.DUID
 	r.CircuitID, r.RemoteID, r.RelayID = one(from.Place.Circuit), one(from.Place.Remote), one(from.Place.Relay)
+	r.loadOptions(from)
 }
 
 // Store is the inverse of Load. The caller has checked that a record can hold r.
@@ -161,6 +162,7 @@ func (r *Reservation) Store(to *reservation.Record) {
 	if places := r.places(); len(places) > 0 {
 		to.Place = places[0]
 	}
+	to.Options = r.storedOptions()
 }
 
 // compileReservations compiles the global reservations and determines the look-up steps. The subnets must

@@ -125,7 +125,7 @@ func changeKeys(e *editor, at path, w *writer, old, updated *config.Reservation)
 // preserve the rest of it, and return false if the text can only be changed by hand. The caller must validate
 // the result.
 type Part struct {
-	Subnet int // counted from 0
+	Subnet int // counted from 0; Whole for the top of the file
 	Pool   int // counted from 0; Whole for the subnet itself
 }
 
@@ -133,6 +133,9 @@ type Part struct {
 const Whole = -1
 
 func (p Part) path() path {
+	if p.Subnet == Whole {
+		return nil
+	}
 	if p.Pool == Whole {
 		return path{"subnets", strconv.Itoa(p.Subnet)}
 	}
@@ -160,7 +163,9 @@ func (p Part) Remove(text string) (string, bool) {
 // from Quoted or List, or pass IsValue; an empty value removes the key.
 func (p Part) Set(text, key, value string) (string, bool) {
 	e, at, order := newEditor(text), p.path(), subnetForm.order()
-	if p.Pool != Whole {
+	if p.Subnet == Whole {
+		order = fileForm.order()
+	} else if p.Pool != Whole {
 		order = poolForm.order()
 	}
 	item, ok := e.find(at)

@@ -50,23 +50,27 @@ type Record struct {
 	Revision uint64
 	// Source names the reservation source that wrote the record, and is empty for a manual record (level 5).
 	Source string
+	// Options are the DHCP options in the IP version of Subnet (level 6). Each consists of its code in two
+	// octets, the length and the name of its space of sub-options, and its data.
+	Options [][]byte
 }
 
 // stored returns the fields of r in the order of their encoding. A further field goes to the end, after the
 // first storedAlways fields.
-func (r *Record) stored() [storedAlways + 1]any {
+func (r *Record) stored() [storedAlways + 2]any {
 	return [...]any{
 		&r.Number, &r.Revision, &r.Subnet, &r.Address, &r.Hardware, &r.ClientID, &r.DUID, &r.OneDevice,
 		&r.Place.Circuit, &r.Place.Remote, &r.Place.Relay, &r.Hostname, &r.Name, &r.Note,
-		&r.Created.By, &r.Changed.By, &r.Created.At, &r.Changed.At, &r.Labels, &r.Source,
+		&r.Created.By, &r.Changed.By, &r.Created.At, &r.Changed.At, &r.Labels, &r.Source, &r.Options,
 	}
 }
 
-// SameContent reports whether r and o differ at most in their numbers, stamps, revisions and sources.
+// SameContent reports whether r and o differ at most in their numbers, stamps, revisions and sources, and in
+// their options, which no table has.
 func (r *Record) SameContent(o *Record) bool {
 	with := *o
 	with.Number, with.Revision, with.Source = r.Number, r.Revision, r.Source
-	with.Created, with.Changed = r.Created, r.Changed
+	with.Created, with.Changed, with.Options = r.Created, r.Changed, r.Options
 	var a, b [256]byte
 	return string(r.Append(a[:0])) == string(with.Append(b[:0]))
 }
@@ -131,6 +135,9 @@ func (r *Record) Wrong() (why string, field Field) {
 		return "one-device passes the address of a place from one device to the next: specify a place " +
 				"and an address",
 			FieldOneDevice
+	}
+	if slices.ContainsFunc(r.Options, func(o []byte) bool { return len(o) < 3 || len(o) < 3+int(o[2]) }) {
+		return "an option is cut off", ""
 	}
 	if why, field = r.wrongValues(); why == "" {
 		why, field = r.wrongWords()

@@ -212,7 +212,8 @@ func Check(root *cobra.Command, c Command) error {
 	if err != nil {
 		return err
 	}
-	if verb.HasSubCommands() && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") && rest[0] != "…" {
+	onlyVerbs := verb.HasSubCommands() && !strings.Contains(verb.Use, " ")
+	if onlyVerbs && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") && rest[0] != "…" {
 		return fmt.Errorf("%s has no %s", verb.CommandPath(), rest[0])
 	}
 	if !c.Mention {

@@ -12,6 +12,7 @@ import (
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
 	all := newNamesOfEmergencies()
+	maps.Copy(all, newNamesOfDevices())
 	maps.Copy(all, map[string]string{
 		"port67/server/admin.Options.Memory":          "package cmd/port67d knows the data folder",
 		"port67/server/admin.Server.Alarms":           "package cmd/port67d passes the alarms to the metrics",
@@ -195,4 +196,18 @@ func additions(old, now *surface, reasons map[string]string) (out []string) {
 	}
 	slices.Sort(out)
 	return out
+}
+
+// newNamesOfDevices is the part of newNames for the list of devices and the forecast of a change.
+func newNamesOfDevices() map[string]string {
+	return map[string]string{
+		"port67/server/lastseen.Query.Brief":             "the API asks the nodes through cmd/port67d",
+		"port67/server/lastseen.Store.PageOf":            "package cmd/port67d answers the other nodes",
+		"port67/server/rehearsal.Fate":                   "changes and migrations share the player",
+		"port67/server/rehearsal.Stage.PlayStarts":       "changes and migrations share the player",
+		"port67/server/rehearsal/change.Result.Holders":  "the API lists the stranded leases",
+		"port67/server/rehearsal/change.Result.Unrouted": "the API writes the warnings",
+		"port67/storage/config.Compiled.Strands":         "the API adds the records to both configurations",
+		"port67/storage/reservation.Record.Options":      "every stored part of a record is a field",
+	}
 }

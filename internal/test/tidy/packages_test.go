@@ -40,6 +40,7 @@ var table = []row{
 	{"internal/storage/cells", codec, []string{"storage/text"}, []string{"golang.org/x/text/encoding/charmap"}, "the code page of Windows"},
 	{"storage/table", codec, []string{"internal/storage/cells", "storage/text"}, nil, "tables as spreadsheets save them"},
 	{"internal/storage/naming", pure, nil, nil, ""},
+	{"internal/storage/schema", codec, []string{"storage/config", "storage/option", "storage/option6"}, nil, "JSON Schema"},
 	{"internal/memlimit", shell, nil, nil, ""},
 	{"internal/storage/placeholder", pure, []string{"storage/option"}, nil, ""},
 	{"storage/config", pure, []string{"internal/storage/naming", "internal/storage/placeholder", "storage/lease", "storage/option", "storage/option6", "storage/reservation"}, nil, ""},
@@ -140,7 +141,7 @@ var table = []row{
 	{"server/answering", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{
 		"server/lastseen", spine,
-		[]string{"internal/server/turn", "server/internal/search", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/wire4", "server/wire6", "storage/lease"},
+		[]string{"server/hostname", "internal/server/turn", "server/internal/search", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/wire4", "server/wire6", "storage/lease"},
 		nil, "a table under a mutex; its owner opens the file",
 	},
 	{"server/exchange", spine, []string{"internal/recent", "internal/server/turn", "server/answering", "server/outcome", "storage", "storage/config", "storage/lease"}, nil, "tables under a mutex; time is a port"},
@@ -204,7 +205,7 @@ var table = []row{
 			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
 		}, nil, "",
 	},
-	{"server/rehearsal/change", spine, []string{"server/answering", "server/dhcp4", "server/dhcp6", "server/lastseen", "server/outcome", "server/rehearsal", "storage", "storage/config", "storage/lease", "storage/option"}, nil, ""},
+	{"server/rehearsal/change", spine, []string{"server/wire4", "server/answering", "server/dhcp4", "server/dhcp6", "server/lastseen", "server/outcome", "server/rehearsal", "storage", "storage/config", "storage/lease", "storage/option"}, nil, ""},
 	{
 		"server/expectation", spine,
 		[]string{
@@ -240,11 +241,11 @@ var table = []row{
 	{"server/admin/internal/activity", shell, []string{"server/admin/internal/memory", "internal/beat", "proto/admin/v1", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/api", shell, []string{"server/internal/search", "client", "internal/certs", "internal/storage/consent", "proto/admin/v1", "server", "server/answering", "server/explanation", "server/lastseen", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/membership", "storage/reservation", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/backups", shell, []string{"server/admin/internal/memory", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/problems", "storage", "storage/backup", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/configs", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/classify", "server/lastseen", "server/rehearsal", "server/rehearsal/change", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/lease", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/devices", shell, []string{"server/internal/search", "internal/server/boot", "proto/peer/v1", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/lastmessage", "server/admin/internal/leases", "server/admin/internal/problems", "server/admin/internal/reservations", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/hostname", "server/internal/ask", "server/lastseen", "server/outcome", "server/reservationapi", "server/tap", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/option", "storage/reservation", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/configs", shell, []string{"internal/memlimit", "storage/option", "storage/option6", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/classify", "server/lastseen", "server/rehearsal", "server/rehearsal/change", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/lease", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/devices", shell, []string{"server/internal/search", "internal/server/boot", "proto/peer/v1", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/lastmessage", "server/admin/internal/leases", "server/admin/internal/problems", "server/admin/internal/reservations", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/hostname", "server/internal/ask", "server/lastseen", "server/outcome", "server/reservationapi", "server/tap", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/option", "storage/reservation", "storage/text"}, []string{"github.com/gopacket/gopacket/macs", "google.golang.org/..."}, "gRPC; the manufacturers of network cards"},
 	{"server/admin/internal/dnsnames", shell, []string{"server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/dnsupdate", "server/names", "storage", "storage/config", "storage/lease", "storage/reservation", "storage/zone"}, nil, ""},
 	{"server/admin/internal/events", shell, []string{"server/admin/internal/lastmessage", "server/lastseen", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/leases", "server/admin/internal/problems", "server/admin/internal/reservations", "server/notify", "storage", "storage/config", "storage/history", "storage/lease", "storage/receiver"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/lastmessage", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/lastseen", "server/outcome", "storage/config", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/lastmessage", shell, []string{"server/hostname", "proto/admin/v1", "server/admin/internal/api", "server/lastseen", "server/outcome", "storage/config", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/leases", shell, []string{"internal/storage/consent", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/hostname", "server/lastseen", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/reservation"}, []string{"golang.org/x/sync/errgroup", "google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/members", shell, []string{"server/admin/internal/reservations", "internal/certs", "internal/server/hearing", "internal/storage/consent", "internal/storage/survival", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/internal/activity", "server/admin/internal/api", "server/admin/internal/problems", "server/admin/internal/subnets", "server/findings", "storage", "storage/access", "storage/config", "storage/lease", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/problems", shell, []string{"internal/server/boot", "storage/reservation", "internal/server/ports", "internal/server/results", "storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/findings", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
@@ -258,7 +259,7 @@ var table = []row{
 	{
 		"server/console", shell,
 		[]string{
-			"docs", "internal/origin", "proto/admin/v1", "proto/admin/v1/rest", "server/admin",
+			"internal/storage/schema", "docs", "internal/origin", "proto/admin/v1", "proto/admin/v1/rest", "server/admin",
 			"server/console/internal/manual", "server/reservationapi",
 		},
 		[]string{"github.com/grpc-ecosystem/grpc-gateway/v2/runtime", "google.golang.org/..."}, "REST",
@@ -306,7 +307,7 @@ var table = []row{
 	{
 		"cmd/dhcpctl", shell,
 		[]string{
-			"client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/certs", "internal/handback", "internal/origin", "internal/progress", "internal/storage/survival", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
+			"internal/storage/schema", "client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/certs", "internal/handback", "internal/origin", "internal/progress", "internal/storage/survival", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
 			"internal/thousands", "server/classify", "server/findings", "server/reservationapi", "server/spreadsheet", "internal/server/sheet",
 			"ops/migration", "server/rehearsal",
 			"storage/access",

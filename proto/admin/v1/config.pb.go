@@ -267,7 +267,8 @@ func (x *Overwritten) GetAuthor() string {
 	return ""
 }
 
-// StrandedLease is a lease whose client cannot keep its address. The address stays booked until the booking ends.
+// StrandedLease is a bound lease whose client cannot keep its address, according to the rehearsal. A client
+// that was not played is judged by its lease. The address stays booked until the booking ends.
 type StrandedLease struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lease         *Lease                 `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
@@ -877,9 +878,11 @@ type DiffConfigRequest struct {
 	// rollback_revision, if set, is used instead of source. The response then shows the effect of a rollback to
 	// that revision.
 	RollbackRevision uint64 `protobuf:"varint,5,opt,name=rollback_revision,json=rollbackRevision,proto3" json:"rollback_revision,omitempty"`
-	// rehearse requests the field rehearsal of the response. The call then takes up to two seconds longer for
-	// 50,000 clients.
-	Rehearse      bool `protobuf:"varint,6,opt,name=rehearse,proto3" json:"rehearse,omitempty"`
+	// rehearse requests the field rehearsal of the response.
+	Rehearse bool `protobuf:"varint,6,opt,name=rehearse,proto3" json:"rehearse,omitempty"`
+	// changes_only omits the forecast, which takes up to two seconds for 50,000 clients. The response then
+	// lacks the stranded leases, the rehearsal, and the warnings that depend on the messages of clients.
+	ChangesOnly   bool `protobuf:"varint,7,opt,name=changes_only,json=changesOnly,proto3" json:"changes_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -952,6 +955,13 @@ func (x *DiffConfigRequest) GetRollbackRevision() uint64 {
 func (x *DiffConfigRequest) GetRehearse() bool {
 	if x != nil {
 		return x.Rehearse
+	}
+	return false
+}
+
+func (x *DiffConfigRequest) GetChangesOnly() bool {
+	if x != nil {
+		return x.ChangesOnly
 	}
 	return false
 }
@@ -1425,14 +1435,15 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\achanges\x18\x04 \x01(\bR\achanges\"x\n" +
 	"\x15ListRevisionsResponse\x127\n" +
 	"\trevisions\x18\x01 \x03(\v2\x19.port67.admin.v1.RevisionR\trevisions\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xe6\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x89\x02\n" +
 	"\x11DiffConfigRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05stale\x18\x03 \x01(\bR\x05stale\x120\n" +
 	"\x11expected_revision\x18\x04 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12+\n" +
 	"\x11rollback_revision\x18\x05 \x01(\x04R\x10rollbackRevision\x12\x1a\n" +
-	"\brehearse\x18\x06 \x01(\bR\brehearseB\x14\n" +
+	"\brehearse\x18\x06 \x01(\bR\brehearse\x12!\n" +
+	"\fchanges_only\x18\a \x01(\bR\vchangesOnlyB\x14\n" +
 	"\x12_expected_revision\"\x81\x03\n" +
 	"\x12DiffConfigResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x121\n" +

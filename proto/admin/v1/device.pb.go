@@ -10,6 +10,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -21,6 +22,66 @@ const (
 	// Verify that runtime/protoimpl is sufficiently up-to-date.
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
+
+// DeviceState says whether a device has an address.
+type DeviceState int32
+
+const (
+	DeviceState_DEVICE_STATE_UNSPECIFIED DeviceState = 0
+	// The device has asked for an address in the last ten minutes, and got none.
+	DeviceState_DEVICE_STATE_WITHOUT_ADDRESS DeviceState = 1
+	// The device has a bound lease.
+	DeviceState_DEVICE_STATE_WITH_ADDRESS DeviceState = 2
+	// The device has had a lease or has sent a message, but needs no address now.
+	DeviceState_DEVICE_STATE_INACTIVE DeviceState = 3
+	// The device has a reservation, but neither a lease nor a remembered message.
+	DeviceState_DEVICE_STATE_NEVER_SEEN DeviceState = 4
+)
+
+// Enum value maps for DeviceState.
+var (
+	DeviceState_name = map[int32]string{
+		0: "DEVICE_STATE_UNSPECIFIED",
+		1: "DEVICE_STATE_WITHOUT_ADDRESS",
+		2: "DEVICE_STATE_WITH_ADDRESS",
+		3: "DEVICE_STATE_INACTIVE",
+		4: "DEVICE_STATE_NEVER_SEEN",
+	}
+	DeviceState_value = map[string]int32{
+		"DEVICE_STATE_UNSPECIFIED":     0,
+		"DEVICE_STATE_WITHOUT_ADDRESS": 1,
+		"DEVICE_STATE_WITH_ADDRESS":    2,
+		"DEVICE_STATE_INACTIVE":        3,
+		"DEVICE_STATE_NEVER_SEEN":      4,
+	}
+)
+
+func (x DeviceState) Enum() *DeviceState {
+	p := new(DeviceState)
+	*p = x
+	return p
+}
+
+func (x DeviceState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (DeviceState) Descriptor() protoreflect.EnumDescriptor {
+	return file_admin_v1_device_proto_enumTypes[0].Descriptor()
+}
+
+func (DeviceState) Type() protoreflect.EnumType {
+	return &file_admin_v1_device_proto_enumTypes[0]
+}
+
+func (x DeviceState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use DeviceState.Descriptor instead.
+func (DeviceState) EnumDescriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{0}
+}
 
 type FindDevicesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -176,8 +237,13 @@ type Device struct {
 	SentName string `protobuf:"bytes,80,opt,name=sent_name,json=sentName,proto3" json:"sent_name,omitempty"`
 	// boot_fetches lists the device's last requests for boot files, oldest first, as far as the running nodes
 	// remember them. boot_story says the same in sentences. Both are empty if the search finds several devices.
-	BootFetches   []*BootFetch `protobuf:"bytes,160,rep,name=boot_fetches,json=bootFetches,proto3" json:"boot_fetches,omitempty"`
-	BootStory     string       `protobuf:"bytes,161,opt,name=boot_story,json=bootStory,proto3" json:"boot_story,omitempty"`
+	BootFetches []*BootFetch `protobuf:"bytes,160,rep,name=boot_fetches,json=bootFetches,proto3" json:"boot_fetches,omitempty"`
+	BootStory   string       `protobuf:"bytes,161,opt,name=boot_story,json=bootStory,proto3" json:"boot_story,omitempty"`
+	// boot_steps are the sentences of boot_story. If the last step has failed, so has the boot.
+	BootSteps []*BootStep `protobuf:"bytes,162,rep,name=boot_steps,json=bootSteps,proto3" json:"boot_steps,omitempty"`
+	// name and manufacturer are as in ListedDevice.
+	Name          string `protobuf:"bytes,163,opt,name=name,proto3" json:"name,omitempty"`
+	Manufacturer  string `protobuf:"bytes,164,opt,name=manufacturer,proto3" json:"manufacturer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -317,6 +383,585 @@ func (x *Device) GetBootStory() string {
 	return ""
 }
 
+func (x *Device) GetBootSteps() []*BootStep {
+	if x != nil {
+		return x.BootSteps
+	}
+	return nil
+}
+
+func (x *Device) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Device) GetManufacturer() string {
+	if x != nil {
+		return x.Manufacturer
+	}
+	return ""
+}
+
+// BootStep is one sentence of the story of a boot.
+type BootStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Text  string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	// result is as in BootFetch.
+	Result        string `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BootStep) Reset() {
+	*x = BootStep{}
+	mi := &file_admin_v1_device_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BootStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BootStep) ProtoMessage() {}
+
+func (x *BootStep) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BootStep.ProtoReflect.Descriptor instead.
+func (*BootStep) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *BootStep) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *BootStep) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
+}
+
+type ListDevicesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
+	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// search, if set, must occur in a name, an address, the hardware address, the manufacturer or a label.
+	Search string `protobuf:"bytes,3,opt,name=search,proto3" json:"search,omitempty"`
+	// subnet, if set, limits the list to the devices of one subnet.
+	Subnet string `protobuf:"bytes,4,opt,name=subnet,proto3" json:"subnet,omitempty"`
+	// states, if set, limits the list to devices in one of these states.
+	States []DeviceState `protobuf:"varint,5,rep,packed,name=states,proto3,enum=port67.admin.v1.DeviceState" json:"states,omitempty"`
+	// reserved and random_hardware, if set, must equal the fields of ListedDevice.
+	Reserved       *bool `protobuf:"varint,6,opt,name=reserved,proto3,oneof" json:"reserved,omitempty"`
+	RandomHardware *bool `protobuf:"varint,7,opt,name=random_hardware,json=randomHardware,proto3,oneof" json:"random_hardware,omitempty"`
+	// order_by is name (the default), address, subnet, manufacturer, last_time or state. Append " desc" to
+	// reverse the order. Devices without a value come last in both orders.
+	OrderBy       string `protobuf:"bytes,8,opt,name=order_by,json=orderBy,proto3" json:"order_by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDevicesRequest) Reset() {
+	*x = ListDevicesRequest{}
+	mi := &file_admin_v1_device_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDevicesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDevicesRequest) ProtoMessage() {}
+
+func (x *ListDevicesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDevicesRequest.ProtoReflect.Descriptor instead.
+func (*ListDevicesRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ListDevicesRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListDevicesRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ListDevicesRequest) GetSearch() string {
+	if x != nil {
+		return x.Search
+	}
+	return ""
+}
+
+func (x *ListDevicesRequest) GetSubnet() string {
+	if x != nil {
+		return x.Subnet
+	}
+	return ""
+}
+
+func (x *ListDevicesRequest) GetStates() []DeviceState {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
+func (x *ListDevicesRequest) GetReserved() bool {
+	if x != nil && x.Reserved != nil {
+		return *x.Reserved
+	}
+	return false
+}
+
+func (x *ListDevicesRequest) GetRandomHardware() bool {
+	if x != nil && x.RandomHardware != nil {
+		return *x.RandomHardware
+	}
+	return false
+}
+
+func (x *ListDevicesRequest) GetOrderBy() string {
+	if x != nil {
+		return x.OrderBy
+	}
+	return ""
+}
+
+type ListDevicesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Devices       []*ListedDevice        `protobuf:"bytes,1,rep,name=devices,proto3" json:"devices,omitempty"`
+	NextPageToken string                 `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// totals counts the devices that match the request apart from its states.
+	Totals *DeviceTotals `protobuf:"bytes,3,opt,name=totals,proto3" json:"totals,omitempty"`
+	// missing_nodes is as in FindDevicesResponse.
+	MissingNodes  []string `protobuf:"bytes,4,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDevicesResponse) Reset() {
+	*x = ListDevicesResponse{}
+	mi := &file_admin_v1_device_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDevicesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDevicesResponse) ProtoMessage() {}
+
+func (x *ListDevicesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDevicesResponse.ProtoReflect.Descriptor instead.
+func (*ListDevicesResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ListDevicesResponse) GetDevices() []*ListedDevice {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+func (x *ListDevicesResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListDevicesResponse) GetTotals() *DeviceTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
+func (x *ListDevicesResponse) GetMissingNodes() []string {
+	if x != nil {
+		return x.MissingNodes
+	}
+	return nil
+}
+
+// DeviceTotals counts devices by their state.
+type DeviceTotals struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	WithoutAddress uint64                 `protobuf:"varint,1,opt,name=without_address,json=withoutAddress,proto3" json:"without_address,omitempty"`
+	WithAddress    uint64                 `protobuf:"varint,2,opt,name=with_address,json=withAddress,proto3" json:"with_address,omitempty"`
+	Inactive       uint64                 `protobuf:"varint,3,opt,name=inactive,proto3" json:"inactive,omitempty"`
+	NeverSeen      uint64                 `protobuf:"varint,4,opt,name=never_seen,json=neverSeen,proto3" json:"never_seen,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *DeviceTotals) Reset() {
+	*x = DeviceTotals{}
+	mi := &file_admin_v1_device_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceTotals) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceTotals) ProtoMessage() {}
+
+func (x *DeviceTotals) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceTotals.ProtoReflect.Descriptor instead.
+func (*DeviceTotals) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *DeviceTotals) GetWithoutAddress() uint64 {
+	if x != nil {
+		return x.WithoutAddress
+	}
+	return 0
+}
+
+func (x *DeviceTotals) GetWithAddress() uint64 {
+	if x != nil {
+		return x.WithAddress
+	}
+	return 0
+}
+
+func (x *DeviceTotals) GetInactive() uint64 {
+	if x != nil {
+		return x.Inactive
+	}
+	return 0
+}
+
+func (x *DeviceTotals) GetNeverSeen() uint64 {
+	if x != nil {
+		return x.NeverSeen
+	}
+	return 0
+}
+
+// ListedDevice is a device in a list.
+type ListedDevice struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// key is as in Device.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// name is the first of these that exists: the name of the device's reservation, its reserved host name, the
+	// name as the device has sent it, and the host name of its lease. Requests that take the address of a lease
+	// or the key of a reservation also accept each of these names.
+	Name  string      `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	State DeviceState `protobuf:"varint,3,opt,name=state,proto3,enum=port67.admin.v1.DeviceState" json:"state,omitempty"`
+	// reason describes the last message of a device without a bound lease, as in "no free address".
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// addresses are those of the bound leases or, if there are none, the reserved addresses.
+	Addresses       []string `protobuf:"bytes,5,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	Subnet          string   `protobuf:"bytes,6,opt,name=subnet,proto3" json:"subnet,omitempty"`
+	SubnetName      string   `protobuf:"bytes,7,opt,name=subnet_name,json=subnetName,proto3" json:"subnet_name,omitempty"`
+	HardwareAddress string   `protobuf:"bytes,8,opt,name=hardware_address,json=hardwareAddress,proto3" json:"hardware_address,omitempty"`
+	// manufacturer owns the first three octets of the hardware address, according to the IEEE's registry.
+	Manufacturer string `protobuf:"bytes,9,opt,name=manufacturer,proto3" json:"manufacturer,omitempty"`
+	// random_hardware is true if the hardware address is locally administered, as the random ones of phones are.
+	RandomHardware bool `protobuf:"varint,10,opt,name=random_hardware,json=randomHardware,proto3" json:"random_hardware,omitempty"`
+	// last_time is the time of the last message that a node or a lease shows.
+	LastTime *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
+	// reserved is true if the device has a reservation. labels are those of its reservations.
+	Reserved      bool              `protobuf:"varint,12,opt,name=reserved,proto3" json:"reserved,omitempty"`
+	Labels        map[string]string `protobuf:"bytes,13,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListedDevice) Reset() {
+	*x = ListedDevice{}
+	mi := &file_admin_v1_device_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListedDevice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListedDevice) ProtoMessage() {}
+
+func (x *ListedDevice) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListedDevice.ProtoReflect.Descriptor instead.
+func (*ListedDevice) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ListedDevice) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ListedDevice) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ListedDevice) GetState() DeviceState {
+	if x != nil {
+		return x.State
+	}
+	return DeviceState_DEVICE_STATE_UNSPECIFIED
+}
+
+func (x *ListedDevice) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ListedDevice) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *ListedDevice) GetSubnet() string {
+	if x != nil {
+		return x.Subnet
+	}
+	return ""
+}
+
+func (x *ListedDevice) GetSubnetName() string {
+	if x != nil {
+		return x.SubnetName
+	}
+	return ""
+}
+
+func (x *ListedDevice) GetHardwareAddress() string {
+	if x != nil {
+		return x.HardwareAddress
+	}
+	return ""
+}
+
+func (x *ListedDevice) GetManufacturer() string {
+	if x != nil {
+		return x.Manufacturer
+	}
+	return ""
+}
+
+func (x *ListedDevice) GetRandomHardware() bool {
+	if x != nil {
+		return x.RandomHardware
+	}
+	return false
+}
+
+func (x *ListedDevice) GetLastTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastTime
+	}
+	return nil
+}
+
+func (x *ListedDevice) GetReserved() bool {
+	if x != nil {
+		return x.Reserved
+	}
+	return false
+}
+
+func (x *ListedDevice) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+type ReserveDevicesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// devices are the keys, names or addresses of up to 5000 devices.
+	Devices []string `protobuf:"bytes,1,rep,name=devices,proto3" json:"devices,omitempty"`
+	// labels are added to the reservations, and replace labels with the same keys.
+	Labels        map[string]string `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	ValidateOnly  bool              `protobuf:"varint,3,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReserveDevicesRequest) Reset() {
+	*x = ReserveDevicesRequest{}
+	mi := &file_admin_v1_device_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReserveDevicesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReserveDevicesRequest) ProtoMessage() {}
+
+func (x *ReserveDevicesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReserveDevicesRequest.ProtoReflect.Descriptor instead.
+func (*ReserveDevicesRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ReserveDevicesRequest) GetDevices() []string {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+func (x *ReserveDevicesRequest) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+func (x *ReserveDevicesRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+type ReserveDevicesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// reservations are the reservations that were created or changed.
+	Reservations  []*Reservation `protobuf:"bytes,1,rep,name=reservations,proto3" json:"reservations,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReserveDevicesResponse) Reset() {
+	*x = ReserveDevicesResponse{}
+	mi := &file_admin_v1_device_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReserveDevicesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReserveDevicesResponse) ProtoMessage() {}
+
+func (x *ReserveDevicesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReserveDevicesResponse.ProtoReflect.Descriptor instead.
+func (*ReserveDevicesResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ReserveDevicesResponse) GetReservations() []*Reservation {
+	if x != nil {
+		return x.Reservations
+	}
+	return nil
+}
+
 // DeviceForecast is the reply that a device would get if it asked now.
 type DeviceForecast struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -340,7 +985,7 @@ type DeviceForecast struct {
 
 func (x *DeviceForecast) Reset() {
 	*x = DeviceForecast{}
-	mi := &file_admin_v1_device_proto_msgTypes[3]
+	mi := &file_admin_v1_device_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -352,7 +997,7 @@ func (x *DeviceForecast) String() string {
 func (*DeviceForecast) ProtoMessage() {}
 
 func (x *DeviceForecast) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[3]
+	mi := &file_admin_v1_device_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -365,7 +1010,7 @@ func (x *DeviceForecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceForecast.ProtoReflect.Descriptor instead.
 func (*DeviceForecast) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{3}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DeviceForecast) GetFamily() AddressFamily {
@@ -436,7 +1081,7 @@ type WatchMessagesRequest struct {
 
 func (x *WatchMessagesRequest) Reset() {
 	*x = WatchMessagesRequest{}
-	mi := &file_admin_v1_device_proto_msgTypes[4]
+	mi := &file_admin_v1_device_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -448,7 +1093,7 @@ func (x *WatchMessagesRequest) String() string {
 func (*WatchMessagesRequest) ProtoMessage() {}
 
 func (x *WatchMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[4]
+	mi := &file_admin_v1_device_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -461,7 +1106,7 @@ func (x *WatchMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMessagesRequest.ProtoReflect.Descriptor instead.
 func (*WatchMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{4}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WatchMessagesRequest) GetHardware() string {
@@ -493,7 +1138,7 @@ type WatchMessagesResponse struct {
 
 func (x *WatchMessagesResponse) Reset() {
 	*x = WatchMessagesResponse{}
-	mi := &file_admin_v1_device_proto_msgTypes[5]
+	mi := &file_admin_v1_device_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -505,7 +1150,7 @@ func (x *WatchMessagesResponse) String() string {
 func (*WatchMessagesResponse) ProtoMessage() {}
 
 func (x *WatchMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[5]
+	mi := &file_admin_v1_device_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -518,7 +1163,7 @@ func (x *WatchMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMessagesResponse.ProtoReflect.Descriptor instead.
 func (*WatchMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WatchMessagesResponse) GetNodeName() string {
@@ -563,7 +1208,7 @@ type BootFetch struct {
 
 func (x *BootFetch) Reset() {
 	*x = BootFetch{}
-	mi := &file_admin_v1_device_proto_msgTypes[6]
+	mi := &file_admin_v1_device_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -575,7 +1220,7 @@ func (x *BootFetch) String() string {
 func (*BootFetch) ProtoMessage() {}
 
 func (x *BootFetch) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[6]
+	mi := &file_admin_v1_device_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -588,7 +1233,7 @@ func (x *BootFetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootFetch.ProtoReflect.Descriptor instead.
 func (*BootFetch) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BootFetch) GetNode() string {
@@ -651,14 +1296,14 @@ var File_admin_v1_device_proto protoreflect.FileDescriptor
 
 const file_admin_v1_device_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/device.proto\x12\x0fport67.admin.v1\x1a\x16admin/v1/capture.proto\x1a\x16admin/v1/cluster.proto\x1a\x16admin/v1/explain.proto\x1a\x14admin/v1/lease.proto\x1a\x1aadmin/v1/reservation.proto\x1a\x1egoogle/protobuf/duration.proto\"@\n" +
+	"\x15admin/v1/device.proto\x12\x0fport67.admin.v1\x1a\x16admin/v1/capture.proto\x1a\x16admin/v1/cluster.proto\x1a\x16admin/v1/explain.proto\x1a\x14admin/v1/lease.proto\x1a\x1aadmin/v1/reservation.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"@\n" +
 	"\x12FindDevicesRequest\x12\x16\n" +
 	"\x06search\x18\x01 \x01(\tR\x06search\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\tR\x04link\"\x81\x01\n" +
 	"\x13FindDevicesResponse\x121\n" +
 	"\adevices\x18\x01 \x03(\v2\x17.port67.admin.v1.DeviceR\adevices\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12#\n" +
-	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\"\x9d\x05\n" +
+	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\"\x92\x06\n" +
 	"\x06Device\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bhostname\x18\x02 \x01(\tR\bhostname\x12)\n" +
@@ -677,7 +1322,65 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\tsent_name\x18P \x01(\tR\bsentName\x12>\n" +
 	"\fboot_fetches\x18\xa0\x01 \x03(\v2\x1a.port67.admin.v1.BootFetchR\vbootFetches\x12\x1e\n" +
 	"\n" +
-	"boot_story\x18\xa1\x01 \x01(\tR\tbootStory\"\xa6\x02\n" +
+	"boot_story\x18\xa1\x01 \x01(\tR\tbootStory\x129\n" +
+	"\n" +
+	"boot_steps\x18\xa2\x01 \x03(\v2\x19.port67.admin.v1.BootStepR\tbootSteps\x12\x13\n" +
+	"\x04name\x18\xa3\x01 \x01(\tR\x04name\x12#\n" +
+	"\fmanufacturer\x18\xa4\x01 \x01(\tR\fmanufacturer\"6\n" +
+	"\bBootStep\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
+	"\x06result\x18\x02 \x01(\tR\x06result\"\xc1\x02\n" +
+	"\x12ListDevicesRequest\x12\x1b\n" +
+	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x16\n" +
+	"\x06search\x18\x03 \x01(\tR\x06search\x12\x16\n" +
+	"\x06subnet\x18\x04 \x01(\tR\x06subnet\x124\n" +
+	"\x06states\x18\x05 \x03(\x0e2\x1c.port67.admin.v1.DeviceStateR\x06states\x12\x1f\n" +
+	"\breserved\x18\x06 \x01(\bH\x00R\breserved\x88\x01\x01\x12,\n" +
+	"\x0frandom_hardware\x18\a \x01(\bH\x01R\x0erandomHardware\x88\x01\x01\x12\x19\n" +
+	"\border_by\x18\b \x01(\tR\aorderByB\v\n" +
+	"\t_reservedB\x12\n" +
+	"\x10_random_hardware\"\xd2\x01\n" +
+	"\x13ListDevicesResponse\x127\n" +
+	"\adevices\x18\x01 \x03(\v2\x1d.port67.admin.v1.ListedDeviceR\adevices\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x125\n" +
+	"\x06totals\x18\x03 \x01(\v2\x1d.port67.admin.v1.DeviceTotalsR\x06totals\x12#\n" +
+	"\rmissing_nodes\x18\x04 \x03(\tR\fmissingNodes\"\x95\x01\n" +
+	"\fDeviceTotals\x12'\n" +
+	"\x0fwithout_address\x18\x01 \x01(\x04R\x0ewithoutAddress\x12!\n" +
+	"\fwith_address\x18\x02 \x01(\x04R\vwithAddress\x12\x1a\n" +
+	"\binactive\x18\x03 \x01(\x04R\binactive\x12\x1d\n" +
+	"\n" +
+	"never_seen\x18\x04 \x01(\x04R\tneverSeen\"\xa2\x04\n" +
+	"\fListedDevice\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x1c.port67.admin.v1.DeviceStateR\x05state\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1c\n" +
+	"\taddresses\x18\x05 \x03(\tR\taddresses\x12\x16\n" +
+	"\x06subnet\x18\x06 \x01(\tR\x06subnet\x12\x1f\n" +
+	"\vsubnet_name\x18\a \x01(\tR\n" +
+	"subnetName\x12)\n" +
+	"\x10hardware_address\x18\b \x01(\tR\x0fhardwareAddress\x12\"\n" +
+	"\fmanufacturer\x18\t \x01(\tR\fmanufacturer\x12'\n" +
+	"\x0frandom_hardware\x18\n" +
+	" \x01(\bR\x0erandomHardware\x127\n" +
+	"\tlast_time\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\blastTime\x12\x1a\n" +
+	"\breserved\x18\f \x01(\bR\breserved\x12A\n" +
+	"\x06labels\x18\r \x03(\v2).port67.admin.v1.ListedDevice.LabelsEntryR\x06labels\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdd\x01\n" +
+	"\x15ReserveDevicesRequest\x12\x18\n" +
+	"\adevices\x18\x01 \x03(\tR\adevices\x12J\n" +
+	"\x06labels\x18\x02 \x03(\v22.port67.admin.v1.ReserveDevicesRequest.LabelsEntryR\x06labels\x12#\n" +
+	"\rvalidate_only\x18\x03 \x01(\bR\fvalidateOnly\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"Z\n" +
+	"\x16ReserveDevicesResponse\x12@\n" +
+	"\freservations\x18\x01 \x03(\v2\x1c.port67.admin.v1.ReservationR\freservations\"\xa6\x02\n" +
 	"\x0eDeviceForecast\x126\n" +
 	"\x06family\x18\x01 \x01(\x0e2\x1e.port67.admin.v1.AddressFamilyR\x06family\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x12\x18\n" +
@@ -703,9 +1406,17 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\x06result\x18\x05 \x01(\tR\x06result\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x18\n" +
 	"\aaddress\x18\a \x01(\tR\aaddress\x12)\n" +
-	"\x10hardware_address\x18\b \x01(\tR\x0fhardwareAddress2\xcb\x01\n" +
+	"\x10hardware_address\x18\b \x01(\tR\x0fhardwareAddress*\xa4\x01\n" +
+	"\vDeviceState\x12\x1c\n" +
+	"\x18DEVICE_STATE_UNSPECIFIED\x10\x00\x12 \n" +
+	"\x1cDEVICE_STATE_WITHOUT_ADDRESS\x10\x01\x12\x1d\n" +
+	"\x19DEVICE_STATE_WITH_ADDRESS\x10\x02\x12\x19\n" +
+	"\x15DEVICE_STATE_INACTIVE\x10\x03\x12\x1b\n" +
+	"\x17DEVICE_STATE_NEVER_SEEN\x10\x042\x88\x03\n" +
 	"\rDeviceService\x12X\n" +
-	"\vFindDevices\x12#.port67.admin.v1.FindDevicesRequest\x1a$.port67.admin.v1.FindDevicesResponse\x12`\n" +
+	"\vFindDevices\x12#.port67.admin.v1.FindDevicesRequest\x1a$.port67.admin.v1.FindDevicesResponse\x12X\n" +
+	"\vListDevices\x12#.port67.admin.v1.ListDevicesRequest\x1a$.port67.admin.v1.ListDevicesResponse\x12a\n" +
+	"\x0eReserveDevices\x12&.port67.admin.v1.ReserveDevicesRequest\x1a'.port67.admin.v1.ReserveDevicesResponse\x12`\n" +
 	"\rWatchMessages\x12%.port67.admin.v1.WatchMessagesRequest\x1a&.port67.admin.v1.WatchMessagesResponse0\x01B\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
 
 var (
@@ -720,47 +1431,72 @@ func file_admin_v1_device_proto_rawDescGZIP() []byte {
 	return file_admin_v1_device_proto_rawDescData
 }
 
-var file_admin_v1_device_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_admin_v1_device_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_admin_v1_device_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_admin_v1_device_proto_goTypes = []any{
-	(*FindDevicesRequest)(nil),    // 0: port67.admin.v1.FindDevicesRequest
-	(*FindDevicesResponse)(nil),   // 1: port67.admin.v1.FindDevicesResponse
-	(*Device)(nil),                // 2: port67.admin.v1.Device
-	(*DeviceForecast)(nil),        // 3: port67.admin.v1.DeviceForecast
-	(*WatchMessagesRequest)(nil),  // 4: port67.admin.v1.WatchMessagesRequest
-	(*WatchMessagesResponse)(nil), // 5: port67.admin.v1.WatchMessagesResponse
-	(*BootFetch)(nil),             // 6: port67.admin.v1.BootFetch
-	(*Lease)(nil),                 // 7: port67.admin.v1.Lease
-	(*Reservation)(nil),           // 8: port67.admin.v1.Reservation
-	(*LeaseEvent)(nil),            // 9: port67.admin.v1.LeaseEvent
-	(*LastMessage)(nil),           // 10: port67.admin.v1.LastMessage
-	(*SharedAddress)(nil),         // 11: port67.admin.v1.SharedAddress
-	(AddressFamily)(0),            // 12: port67.admin.v1.AddressFamily
-	(*ExplainResponse)(nil),       // 13: port67.admin.v1.ExplainResponse
-	(*CapturedMessage)(nil),       // 14: port67.admin.v1.CapturedMessage
-	(*durationpb.Duration)(nil),   // 15: google.protobuf.Duration
+	(DeviceState)(0),               // 0: port67.admin.v1.DeviceState
+	(*FindDevicesRequest)(nil),     // 1: port67.admin.v1.FindDevicesRequest
+	(*FindDevicesResponse)(nil),    // 2: port67.admin.v1.FindDevicesResponse
+	(*Device)(nil),                 // 3: port67.admin.v1.Device
+	(*BootStep)(nil),               // 4: port67.admin.v1.BootStep
+	(*ListDevicesRequest)(nil),     // 5: port67.admin.v1.ListDevicesRequest
+	(*ListDevicesResponse)(nil),    // 6: port67.admin.v1.ListDevicesResponse
+	(*DeviceTotals)(nil),           // 7: port67.admin.v1.DeviceTotals
+	(*ListedDevice)(nil),           // 8: port67.admin.v1.ListedDevice
+	(*ReserveDevicesRequest)(nil),  // 9: port67.admin.v1.ReserveDevicesRequest
+	(*ReserveDevicesResponse)(nil), // 10: port67.admin.v1.ReserveDevicesResponse
+	(*DeviceForecast)(nil),         // 11: port67.admin.v1.DeviceForecast
+	(*WatchMessagesRequest)(nil),   // 12: port67.admin.v1.WatchMessagesRequest
+	(*WatchMessagesResponse)(nil),  // 13: port67.admin.v1.WatchMessagesResponse
+	(*BootFetch)(nil),              // 14: port67.admin.v1.BootFetch
+	nil,                            // 15: port67.admin.v1.ListedDevice.LabelsEntry
+	nil,                            // 16: port67.admin.v1.ReserveDevicesRequest.LabelsEntry
+	(*Lease)(nil),                  // 17: port67.admin.v1.Lease
+	(*Reservation)(nil),            // 18: port67.admin.v1.Reservation
+	(*LeaseEvent)(nil),             // 19: port67.admin.v1.LeaseEvent
+	(*LastMessage)(nil),            // 20: port67.admin.v1.LastMessage
+	(*SharedAddress)(nil),          // 21: port67.admin.v1.SharedAddress
+	(*timestamppb.Timestamp)(nil),  // 22: google.protobuf.Timestamp
+	(AddressFamily)(0),             // 23: port67.admin.v1.AddressFamily
+	(*ExplainResponse)(nil),        // 24: port67.admin.v1.ExplainResponse
+	(*CapturedMessage)(nil),        // 25: port67.admin.v1.CapturedMessage
+	(*durationpb.Duration)(nil),    // 26: google.protobuf.Duration
 }
 var file_admin_v1_device_proto_depIdxs = []int32{
-	2,  // 0: port67.admin.v1.FindDevicesResponse.devices:type_name -> port67.admin.v1.Device
-	7,  // 1: port67.admin.v1.Device.leases:type_name -> port67.admin.v1.Lease
-	8,  // 2: port67.admin.v1.Device.reservations:type_name -> port67.admin.v1.Reservation
-	9,  // 3: port67.admin.v1.Device.last_event:type_name -> port67.admin.v1.LeaseEvent
-	10, // 4: port67.admin.v1.Device.last_messages:type_name -> port67.admin.v1.LastMessage
-	11, // 5: port67.admin.v1.Device.shared_addresses:type_name -> port67.admin.v1.SharedAddress
-	3,  // 6: port67.admin.v1.Device.forecasts:type_name -> port67.admin.v1.DeviceForecast
-	6,  // 7: port67.admin.v1.Device.boot_fetches:type_name -> port67.admin.v1.BootFetch
-	12, // 8: port67.admin.v1.DeviceForecast.family:type_name -> port67.admin.v1.AddressFamily
-	13, // 9: port67.admin.v1.DeviceForecast.explanation:type_name -> port67.admin.v1.ExplainResponse
-	14, // 10: port67.admin.v1.WatchMessagesResponse.message:type_name -> port67.admin.v1.CapturedMessage
-	15, // 11: port67.admin.v1.BootFetch.age:type_name -> google.protobuf.Duration
-	0,  // 12: port67.admin.v1.DeviceService.FindDevices:input_type -> port67.admin.v1.FindDevicesRequest
-	4,  // 13: port67.admin.v1.DeviceService.WatchMessages:input_type -> port67.admin.v1.WatchMessagesRequest
-	1,  // 14: port67.admin.v1.DeviceService.FindDevices:output_type -> port67.admin.v1.FindDevicesResponse
-	5,  // 15: port67.admin.v1.DeviceService.WatchMessages:output_type -> port67.admin.v1.WatchMessagesResponse
-	14, // [14:16] is the sub-list for method output_type
-	12, // [12:14] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	3,  // 0: port67.admin.v1.FindDevicesResponse.devices:type_name -> port67.admin.v1.Device
+	17, // 1: port67.admin.v1.Device.leases:type_name -> port67.admin.v1.Lease
+	18, // 2: port67.admin.v1.Device.reservations:type_name -> port67.admin.v1.Reservation
+	19, // 3: port67.admin.v1.Device.last_event:type_name -> port67.admin.v1.LeaseEvent
+	20, // 4: port67.admin.v1.Device.last_messages:type_name -> port67.admin.v1.LastMessage
+	21, // 5: port67.admin.v1.Device.shared_addresses:type_name -> port67.admin.v1.SharedAddress
+	11, // 6: port67.admin.v1.Device.forecasts:type_name -> port67.admin.v1.DeviceForecast
+	14, // 7: port67.admin.v1.Device.boot_fetches:type_name -> port67.admin.v1.BootFetch
+	4,  // 8: port67.admin.v1.Device.boot_steps:type_name -> port67.admin.v1.BootStep
+	0,  // 9: port67.admin.v1.ListDevicesRequest.states:type_name -> port67.admin.v1.DeviceState
+	8,  // 10: port67.admin.v1.ListDevicesResponse.devices:type_name -> port67.admin.v1.ListedDevice
+	7,  // 11: port67.admin.v1.ListDevicesResponse.totals:type_name -> port67.admin.v1.DeviceTotals
+	0,  // 12: port67.admin.v1.ListedDevice.state:type_name -> port67.admin.v1.DeviceState
+	22, // 13: port67.admin.v1.ListedDevice.last_time:type_name -> google.protobuf.Timestamp
+	15, // 14: port67.admin.v1.ListedDevice.labels:type_name -> port67.admin.v1.ListedDevice.LabelsEntry
+	16, // 15: port67.admin.v1.ReserveDevicesRequest.labels:type_name -> port67.admin.v1.ReserveDevicesRequest.LabelsEntry
+	18, // 16: port67.admin.v1.ReserveDevicesResponse.reservations:type_name -> port67.admin.v1.Reservation
+	23, // 17: port67.admin.v1.DeviceForecast.family:type_name -> port67.admin.v1.AddressFamily
+	24, // 18: port67.admin.v1.DeviceForecast.explanation:type_name -> port67.admin.v1.ExplainResponse
+	25, // 19: port67.admin.v1.WatchMessagesResponse.message:type_name -> port67.admin.v1.CapturedMessage
+	26, // 20: port67.admin.v1.BootFetch.age:type_name -> google.protobuf.Duration
+	1,  // 21: port67.admin.v1.DeviceService.FindDevices:input_type -> port67.admin.v1.FindDevicesRequest
+	5,  // 22: port67.admin.v1.DeviceService.ListDevices:input_type -> port67.admin.v1.ListDevicesRequest
+	9,  // 23: port67.admin.v1.DeviceService.ReserveDevices:input_type -> port67.admin.v1.ReserveDevicesRequest
+	12, // 24: port67.admin.v1.DeviceService.WatchMessages:input_type -> port67.admin.v1.WatchMessagesRequest
+	2,  // 25: port67.admin.v1.DeviceService.FindDevices:output_type -> port67.admin.v1.FindDevicesResponse
+	6,  // 26: port67.admin.v1.DeviceService.ListDevices:output_type -> port67.admin.v1.ListDevicesResponse
+	10, // 27: port67.admin.v1.DeviceService.ReserveDevices:output_type -> port67.admin.v1.ReserveDevicesResponse
+	13, // 28: port67.admin.v1.DeviceService.WatchMessages:output_type -> port67.admin.v1.WatchMessagesResponse
+	25, // [25:29] is the sub-list for method output_type
+	21, // [21:25] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_device_proto_init() }
@@ -773,18 +1509,20 @@ func file_admin_v1_device_proto_init() {
 	file_admin_v1_explain_proto_init()
 	file_admin_v1_lease_proto_init()
 	file_admin_v1_reservation_proto_init()
+	file_admin_v1_device_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_device_proto_rawDesc), len(file_admin_v1_device_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   7,
+			NumEnums:      1,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_admin_v1_device_proto_goTypes,
 		DependencyIndexes: file_admin_v1_device_proto_depIdxs,
+		EnumInfos:         file_admin_v1_device_proto_enumTypes,
 		MessageInfos:      file_admin_v1_device_proto_msgTypes,
 	}.Build()
 	File_admin_v1_device_proto = out.File

@@ -19,8 +19,10 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	DeviceService_FindDevices_FullMethodName   = "/port67.admin.v1.DeviceService/FindDevices"
-	DeviceService_WatchMessages_FullMethodName = "/port67.admin.v1.DeviceService/WatchMessages"
+	DeviceService_FindDevices_FullMethodName    = "/port67.admin.v1.DeviceService/FindDevices"
+	DeviceService_ListDevices_FullMethodName    = "/port67.admin.v1.DeviceService/ListDevices"
+	DeviceService_ReserveDevices_FullMethodName = "/port67.admin.v1.DeviceService/ReserveDevices"
+	DeviceService_WatchMessages_FullMethodName  = "/port67.admin.v1.DeviceService/WatchMessages"
 )
 
 // DeviceServiceClient is the client API for DeviceService service.
@@ -35,6 +37,12 @@ type DeviceServiceClient interface {
 	// or client key returns a device even if nothing else is known about the device. The search includes the
 	// last messages that the nodes remember, so it also finds devices that have never had an address.
 	FindDevices(ctx context.Context, in *FindDevicesRequest, opts ...grpc.CallOption) (*FindDevicesResponse, error)
+	// ListDevices returns one entry for each device that has a lease, a reservation or a remembered message.
+	ListDevices(ctx context.Context, in *ListDevicesRequest, opts ...grpc.CallOption) (*ListDevicesResponse, error)
+	// ReserveDevices gives each device a reservation unless it has one, and adds labels to these reservations.
+	// A new reservation has the device's address, or else a free address of its subnet. The call needs a quorum,
+	// and changes all devices or none.
+	ReserveDevices(ctx context.Context, in *ReserveDevicesRequest, opts ...grpc.CallOption) (*ReserveDevicesResponse, error)
 	// WatchMessages streams one device's messages as any node receives or sends them, until the caller ends the
 	// call. The answering node calls the other nodes with the caller's token, so a caller without a token gets
 	// only the answering node's messages.
@@ -53,6 +61,26 @@ func (c *deviceServiceClient) FindDevices(ctx context.Context, in *FindDevicesRe
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(FindDevicesResponse)
 	err := c.cc.Invoke(ctx, DeviceService_FindDevices_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deviceServiceClient) ListDevices(ctx context.Context, in *ListDevicesRequest, opts ...grpc.CallOption) (*ListDevicesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListDevicesResponse)
+	err := c.cc.Invoke(ctx, DeviceService_ListDevices_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deviceServiceClient) ReserveDevices(ctx context.Context, in *ReserveDevicesRequest, opts ...grpc.CallOption) (*ReserveDevicesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReserveDevicesResponse)
+	err := c.cc.Invoke(ctx, DeviceService_ReserveDevices_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -90,6 +118,12 @@ type DeviceServiceServer interface {
 	// or client key returns a device even if nothing else is known about the device. The search includes the
 	// last messages that the nodes remember, so it also finds devices that have never had an address.
 	FindDevices(context.Context, *FindDevicesRequest) (*FindDevicesResponse, error)
+	// ListDevices returns one entry for each device that has a lease, a reservation or a remembered message.
+	ListDevices(context.Context, *ListDevicesRequest) (*ListDevicesResponse, error)
+	// ReserveDevices gives each device a reservation unless it has one, and adds labels to these reservations.
+	// A new reservation has the device's address, or else a free address of its subnet. The call needs a quorum,
+	// and changes all devices or none.
+	ReserveDevices(context.Context, *ReserveDevicesRequest) (*ReserveDevicesResponse, error)
 	// WatchMessages streams one device's messages as any node receives or sends them, until the caller ends the
 	// call. The answering node calls the other nodes with the caller's token, so a caller without a token gets
 	// only the answering node's messages.
@@ -106,6 +140,12 @@ type UnimplementedDeviceServiceServer struct{}
 
 func (UnimplementedDeviceServiceServer) FindDevices(context.Context, *FindDevicesRequest) (*FindDevicesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method FindDevices not implemented")
+}
+func (UnimplementedDeviceServiceServer) ListDevices(context.Context, *ListDevicesRequest) (*ListDevicesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListDevices not implemented")
+}
+func (UnimplementedDeviceServiceServer) ReserveDevices(context.Context, *ReserveDevicesRequest) (*ReserveDevicesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReserveDevices not implemented")
 }
 func (UnimplementedDeviceServiceServer) WatchMessages(*WatchMessagesRequest, grpc.ServerStreamingServer[WatchMessagesResponse]) error {
 	return status.Error(codes.Unimplemented, "method WatchMessages not implemented")
@@ -149,6 +189,42 @@ func _DeviceService_FindDevices_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DeviceService_ListDevices_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListDevicesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeviceServiceServer).ListDevices(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeviceService_ListDevices_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeviceServiceServer).ListDevices(ctx, req.(*ListDevicesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeviceService_ReserveDevices_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReserveDevicesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeviceServiceServer).ReserveDevices(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeviceService_ReserveDevices_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeviceServiceServer).ReserveDevices(ctx, req.(*ReserveDevicesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _DeviceService_WatchMessages_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(WatchMessagesRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -170,6 +246,14 @@ var DeviceService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "FindDevices",
 			Handler:    _DeviceService_FindDevices_Handler,
+		},
+		{
+			MethodName: "ListDevices",
+			Handler:    _DeviceService_ListDevices_Handler,
+		},
+		{
+			MethodName: "ReserveDevices",
+			Handler:    _DeviceService_ReserveDevices_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -441,11 +441,13 @@ type Lease struct {
 	// ListLeases, GetLease and FindDevices include the renewals that nodes have answered without the log. If
 	// such a node cannot be asked, and in other calls, the lease may end later, but never after booked_time.
 	EndTime *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
-	// reservation_name is the display name or else the hostname of the address's reservation. It is empty if
-	// the reservation is for another client. Only ListLeases sets the field, and its search includes it.
+	// reservation_name is the display name or else the hostname of the client's reservation. Only ListLeases,
+	// GetLease and FindDevices set the field, and the search of ListLeases includes it.
 	ReservationName string `protobuf:"bytes,21,opt,name=reservation_name,json=reservationName,proto3" json:"reservation_name,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// device_name is the name of the device, as in ListedDevice. The same calls set the field.
+	DeviceName    string `protobuf:"bytes,22,opt,name=device_name,json=deviceName,proto3" json:"device_name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
@@ -621,6 +623,13 @@ func (x *Lease) GetEndTime() *timestamppb.Timestamp {
 func (x *Lease) GetReservationName() string {
 	if x != nil {
 		return x.ReservationName
+	}
+	return ""
+}
+
+func (x *Lease) GetDeviceName() string {
+	if x != nil {
+		return x.DeviceName
 	}
 	return ""
 }
@@ -2758,7 +2767,7 @@ var File_admin_v1_lease_proto protoreflect.FileDescriptor
 
 const file_admin_v1_lease_proto_rawDesc = "" +
 	"\n" +
-	"\x14admin/v1/lease.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd3\x06\n" +
+	"\x14admin/v1/lease.proto\x12\x0fport67.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf4\x06\n" +
 	"\x05Lease\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x124\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x1c.port67.admin.v1.LeaseStatusR\x06status\x12\x16\n" +
@@ -2786,7 +2795,9 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\vfrom_backup\x18\x13 \x01(\bR\n" +
 	"fromBackup\x125\n" +
 	"\bend_time\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12)\n" +
-	"\x10reservation_name\x18\x15 \x01(\tR\x0freservationNameB\a\n" +
+	"\x10reservation_name\x18\x15 \x01(\tR\x0freservationName\x12\x1f\n" +
+	"\vdevice_name\x18\x16 \x01(\tR\n" +
+	"deviceNameB\a\n" +
 	"\x05_iaid\"\xf1\x04\n" +
 	"\vLastMessage\x12\x18\n" +
 	"\asummary\x18\x01 \x01(\tR\asummary\x12.\n" +

@@ -99,7 +99,9 @@ type Reservation struct {
 	ClientId []string `protobuf:"bytes,4,rep,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
 	Hostname string   `protobuf:"bytes,5,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	Rarp     bool     `protobuf:"varint,6,opt,name=rarp,proto3" json:"rarp,omitempty"`
-	// options is read-only, and is kept when other fields change. Change options in the configuration file.
+	// options are the reservation's own DHCP options. A request gives the name or the code of each option, and
+	// its value as in DraftSubnetRequest. In requests, the field also holds the options of an IPv6 reservation.
+	// A change of a record that gives no options keeps them, unless its update_mask names the field.
 	Options []*Option `protobuf:"bytes,7,rep,name=options,proto3" json:"options,omitempty"`
 	// circuit_id, remote_id and relay_id are sub-options 1, 2 and 12 of option 82. For each of these fields
 	// that is set, the client's sub-option must equal one of the listed values.
@@ -628,8 +630,8 @@ type UpdateReservationRequest struct {
 	Subnet      string       `protobuf:"bytes,2,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	Reservation *Reservation `protobuf:"bytes,3,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// update_mask lists the fields to change: address, hardware, client_id, circuit_id, remote_id, relay_id,
-	// hostname or one_device. For a record, name, note and labels are also allowed, and labels.KEY sets or
-	// removes one label. For a reservation in the configuration file, class, prefix and rarp are also
+	// hostname, one_device or options. For a record, name, note and labels are also allowed, and labels.KEY
+	// sets or removes one label. For a reservation in the configuration file, class, prefix and rarp are also
 	// allowed.
 	UpdateMask *fieldmaskpb.FieldMask `protobuf:"bytes,4,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	// expected_revision, if set, must be the current revision of the configuration, and a record must not have

@@ -2002,19 +2002,128 @@ func (x *DraftPoolResponse) GetRevision() uint64 {
 	return 0
 }
 
+type DraftOptionsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// options has the same meaning as in DraftSubnetRequest.
+	Options map[string]string `protobuf:"bytes,1,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// ipv6 selects the options of DHCPv6.
+	Ipv6          bool `protobuf:"varint,2,opt,name=ipv6,proto3" json:"ipv6,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DraftOptionsRequest) Reset() {
+	*x = DraftOptionsRequest{}
+	mi := &file_admin_v1_subnet_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DraftOptionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DraftOptionsRequest) ProtoMessage() {}
+
+func (x *DraftOptionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_subnet_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DraftOptionsRequest.ProtoReflect.Descriptor instead.
+func (*DraftOptionsRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *DraftOptionsRequest) GetOptions() map[string]string {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *DraftOptionsRequest) GetIpv6() bool {
+	if x != nil {
+		return x.Ipv6
+	}
+	return false
+}
+
+type DraftOptionsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// source and revision have the same meaning as in DraftSubnetResponse.
+	Source        string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	Revision      uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DraftOptionsResponse) Reset() {
+	*x = DraftOptionsResponse{}
+	mi := &file_admin_v1_subnet_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DraftOptionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DraftOptionsResponse) ProtoMessage() {}
+
+func (x *DraftOptionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_subnet_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DraftOptionsResponse.ProtoReflect.Descriptor instead.
+func (*DraftOptionsResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *DraftOptionsResponse) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *DraftOptionsResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type ListOptionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// prefix selects the IP version. If the subnet is configured, the response contains its values.
 	Prefix string `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// pool, if set, is the range of a pool in the subnet. The response then contains the pool's values.
-	Pool          string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
+	Pool string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
+	// global requests the values at the top of the configuration. prefix then only selects the IP version.
+	Global        bool `protobuf:"varint,3,opt,name=global,proto3" json:"global,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListOptionsRequest) Reset() {
 	*x = ListOptionsRequest{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[21]
+	mi := &file_admin_v1_subnet_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2026,7 +2135,7 @@ func (x *ListOptionsRequest) String() string {
 func (*ListOptionsRequest) ProtoMessage() {}
 
 func (x *ListOptionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[21]
+	mi := &file_admin_v1_subnet_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2039,7 +2148,7 @@ func (x *ListOptionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOptionsRequest.ProtoReflect.Descriptor instead.
 func (*ListOptionsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{21}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListOptionsRequest) GetPrefix() string {
@@ -2056,6 +2165,13 @@ func (x *ListOptionsRequest) GetPool() string {
 	return ""
 }
 
+func (x *ListOptionsRequest) GetGlobal() bool {
+	if x != nil {
+		return x.Global
+	}
+	return false
+}
+
 type ListOptionsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Options []*SettableOption      `protobuf:"bytes,1,rep,name=options,proto3" json:"options,omitempty"`
@@ -2068,7 +2184,7 @@ type ListOptionsResponse struct {
 
 func (x *ListOptionsResponse) Reset() {
 	*x = ListOptionsResponse{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[22]
+	mi := &file_admin_v1_subnet_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2080,7 +2196,7 @@ func (x *ListOptionsResponse) String() string {
 func (*ListOptionsResponse) ProtoMessage() {}
 
 func (x *ListOptionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[22]
+	mi := &file_admin_v1_subnet_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2093,7 +2209,7 @@ func (x *ListOptionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOptionsResponse.ProtoReflect.Descriptor instead.
 func (*ListOptionsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{22}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListOptionsResponse) GetOptions() []*SettableOption {
@@ -2130,7 +2246,7 @@ type SettableOption struct {
 
 func (x *SettableOption) Reset() {
 	*x = SettableOption{}
-	mi := &file_admin_v1_subnet_proto_msgTypes[23]
+	mi := &file_admin_v1_subnet_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2142,7 +2258,7 @@ func (x *SettableOption) String() string {
 func (*SettableOption) ProtoMessage() {}
 
 func (x *SettableOption) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_subnet_proto_msgTypes[23]
+	mi := &file_admin_v1_subnet_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2155,7 +2271,7 @@ func (x *SettableOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettableOption.ProtoReflect.Descriptor instead.
 func (*SettableOption) Descriptor() ([]byte, []int) {
-	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{23}
+	return file_admin_v1_subnet_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SettableOption) GetCode() uint32 {
@@ -2386,10 +2502,20 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"G\n" +
 	"\x11DraftPoolResponse\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision\"@\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\"\xb2\x01\n" +
+	"\x13DraftOptionsRequest\x12K\n" +
+	"\aoptions\x18\x01 \x03(\v21.port67.admin.v1.DraftOptionsRequest.OptionsEntryR\aoptions\x12\x12\n" +
+	"\x04ipv6\x18\x02 \x01(\bR\x04ipv6\x1a:\n" +
+	"\fOptionsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"J\n" +
+	"\x14DraftOptionsResponse\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\"X\n" +
 	"\x12ListOptionsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x12\n" +
-	"\x04pool\x18\x02 \x01(\tR\x04pool\"\x92\x01\n" +
+	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06global\x18\x03 \x01(\bR\x06global\"\x92\x01\n" +
 	"\x13ListOptionsResponse\x129\n" +
 	"\aoptions\x18\x01 \x03(\v2\x1f.port67.admin.v1.SettableOptionR\aoptions\x12@\n" +
 	"\tinherited\x18Z \x01(\v2\".port67.admin.v1.EffectiveSettingsR\tinherited\"\x92\x01\n" +
@@ -2406,13 +2532,14 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\fTREND_STEADY\x10\x02\x12\x11\n" +
 	"\rTREND_FILLING\x10\x03\x12\x0e\n" +
 	"\n" +
-	"TREND_FULL\x10\x042\xa8\x04\n" +
+	"TREND_FULL\x10\x042\x85\x05\n" +
 	"\rSubnetService\x12X\n" +
 	"\vListSubnets\x12#.port67.admin.v1.ListSubnetsRequest\x1a$.port67.admin.v1.ListSubnetsResponse\x12R\n" +
 	"\tGetSubnet\x12!.port67.admin.v1.GetSubnetRequest\x1a\".port67.admin.v1.GetSubnetResponse\x12a\n" +
 	"\x0eGetSubnetUsage\x12&.port67.admin.v1.GetSubnetUsageRequest\x1a'.port67.admin.v1.GetSubnetUsageResponse\x12X\n" +
 	"\vDraftSubnet\x12#.port67.admin.v1.DraftSubnetRequest\x1a$.port67.admin.v1.DraftSubnetResponse\x12R\n" +
-	"\tDraftPool\x12!.port67.admin.v1.DraftPoolRequest\x1a\".port67.admin.v1.DraftPoolResponse\x12X\n" +
+	"\tDraftPool\x12!.port67.admin.v1.DraftPoolRequest\x1a\".port67.admin.v1.DraftPoolResponse\x12[\n" +
+	"\fDraftOptions\x12$.port67.admin.v1.DraftOptionsRequest\x1a%.port67.admin.v1.DraftOptionsResponse\x12X\n" +
 	"\vListOptions\x12#.port67.admin.v1.ListOptionsRequest\x1a$.port67.admin.v1.ListOptionsResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
 
 var (
@@ -2428,7 +2555,7 @@ func file_admin_v1_subnet_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_subnet_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admin_v1_subnet_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_admin_v1_subnet_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_admin_v1_subnet_proto_goTypes = []any{
 	(Trend)(0),                     // 0: port67.admin.v1.Trend
 	(*Usage)(nil),                  // 1: port67.admin.v1.Usage
@@ -2452,14 +2579,17 @@ var file_admin_v1_subnet_proto_goTypes = []any{
 	(*DraftSubnetResponse)(nil),    // 19: port67.admin.v1.DraftSubnetResponse
 	(*DraftPoolRequest)(nil),       // 20: port67.admin.v1.DraftPoolRequest
 	(*DraftPoolResponse)(nil),      // 21: port67.admin.v1.DraftPoolResponse
-	(*ListOptionsRequest)(nil),     // 22: port67.admin.v1.ListOptionsRequest
-	(*ListOptionsResponse)(nil),    // 23: port67.admin.v1.ListOptionsResponse
-	(*SettableOption)(nil),         // 24: port67.admin.v1.SettableOption
-	nil,                            // 25: port67.admin.v1.DraftSubnetRequest.OptionsEntry
-	nil,                            // 26: port67.admin.v1.DraftPoolRequest.OptionsEntry
-	(*durationpb.Duration)(nil),    // 27: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),  // 28: google.protobuf.Timestamp
-	(*fieldmaskpb.FieldMask)(nil),  // 29: google.protobuf.FieldMask
+	(*DraftOptionsRequest)(nil),    // 22: port67.admin.v1.DraftOptionsRequest
+	(*DraftOptionsResponse)(nil),   // 23: port67.admin.v1.DraftOptionsResponse
+	(*ListOptionsRequest)(nil),     // 24: port67.admin.v1.ListOptionsRequest
+	(*ListOptionsResponse)(nil),    // 25: port67.admin.v1.ListOptionsResponse
+	(*SettableOption)(nil),         // 26: port67.admin.v1.SettableOption
+	nil,                            // 27: port67.admin.v1.DraftSubnetRequest.OptionsEntry
+	nil,                            // 28: port67.admin.v1.DraftPoolRequest.OptionsEntry
+	nil,                            // 29: port67.admin.v1.DraftOptionsRequest.OptionsEntry
+	(*durationpb.Duration)(nil),    // 30: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 31: google.protobuf.Timestamp
+	(*fieldmaskpb.FieldMask)(nil),  // 32: google.protobuf.FieldMask
 }
 var file_admin_v1_subnet_proto_depIdxs = []int32{
 	1,  // 0: port67.admin.v1.Subnet.usage:type_name -> port67.admin.v1.Usage
@@ -2468,47 +2598,50 @@ var file_admin_v1_subnet_proto_depIdxs = []int32{
 	4,  // 3: port67.admin.v1.Subnet.forecast:type_name -> port67.admin.v1.Forecast
 	2,  // 4: port67.admin.v1.Subnet.shortages:type_name -> port67.admin.v1.Shortage
 	0,  // 5: port67.admin.v1.Forecast.trend:type_name -> port67.admin.v1.Trend
-	27, // 6: port67.admin.v1.Forecast.full_in:type_name -> google.protobuf.Duration
-	27, // 7: port67.admin.v1.Forecast.observed:type_name -> google.protobuf.Duration
+	30, // 6: port67.admin.v1.Forecast.full_in:type_name -> google.protobuf.Duration
+	30, // 7: port67.admin.v1.Forecast.observed:type_name -> google.protobuf.Duration
 	1,  // 8: port67.admin.v1.Pool.usage:type_name -> port67.admin.v1.Usage
 	4,  // 9: port67.admin.v1.Pool.forecast:type_name -> port67.admin.v1.Forecast
-	27, // 10: port67.admin.v1.EffectiveSettings.lease_default:type_name -> google.protobuf.Duration
-	27, // 11: port67.admin.v1.EffectiveSettings.lease_min:type_name -> google.protobuf.Duration
-	27, // 12: port67.admin.v1.EffectiveSettings.lease_max:type_name -> google.protobuf.Duration
+	30, // 10: port67.admin.v1.EffectiveSettings.lease_default:type_name -> google.protobuf.Duration
+	30, // 11: port67.admin.v1.EffectiveSettings.lease_min:type_name -> google.protobuf.Duration
+	30, // 12: port67.admin.v1.EffectiveSettings.lease_max:type_name -> google.protobuf.Duration
 	9,  // 13: port67.admin.v1.EffectiveSettings.options:type_name -> port67.admin.v1.Option
-	27, // 14: port67.admin.v1.EffectiveSettings.pressure_max:type_name -> google.protobuf.Duration
-	27, // 15: port67.admin.v1.EffectiveSettings.min_secs:type_name -> google.protobuf.Duration
+	30, // 14: port67.admin.v1.EffectiveSettings.pressure_max:type_name -> google.protobuf.Duration
+	30, // 15: port67.admin.v1.EffectiveSettings.min_secs:type_name -> google.protobuf.Duration
 	8,  // 16: port67.admin.v1.EffectiveSettings.bootp:type_name -> port67.admin.v1.BOOTPSettings
 	7,  // 17: port67.admin.v1.EffectiveSettings.values:type_name -> port67.admin.v1.SettingValue
-	27, // 18: port67.admin.v1.BOOTPSettings.lease:type_name -> google.protobuf.Duration
+	30, // 18: port67.admin.v1.BOOTPSettings.lease:type_name -> google.protobuf.Duration
 	3,  // 19: port67.admin.v1.ListSubnetsResponse.subnets:type_name -> port67.admin.v1.Subnet
 	3,  // 20: port67.admin.v1.GetSubnetResponse.subnet:type_name -> port67.admin.v1.Subnet
 	16, // 21: port67.admin.v1.GetSubnetUsageResponse.series:type_name -> port67.admin.v1.UsageSeries
 	17, // 22: port67.admin.v1.UsageSeries.samples:type_name -> port67.admin.v1.UsageSample
-	28, // 23: port67.admin.v1.UsageSample.time:type_name -> google.protobuf.Timestamp
-	29, // 24: port67.admin.v1.DraftSubnetRequest.update_mask:type_name -> google.protobuf.FieldMask
-	25, // 25: port67.admin.v1.DraftSubnetRequest.options:type_name -> port67.admin.v1.DraftSubnetRequest.OptionsEntry
-	29, // 26: port67.admin.v1.DraftPoolRequest.update_mask:type_name -> google.protobuf.FieldMask
-	26, // 27: port67.admin.v1.DraftPoolRequest.options:type_name -> port67.admin.v1.DraftPoolRequest.OptionsEntry
-	24, // 28: port67.admin.v1.ListOptionsResponse.options:type_name -> port67.admin.v1.SettableOption
-	6,  // 29: port67.admin.v1.ListOptionsResponse.inherited:type_name -> port67.admin.v1.EffectiveSettings
-	10, // 30: port67.admin.v1.SubnetService.ListSubnets:input_type -> port67.admin.v1.ListSubnetsRequest
-	12, // 31: port67.admin.v1.SubnetService.GetSubnet:input_type -> port67.admin.v1.GetSubnetRequest
-	14, // 32: port67.admin.v1.SubnetService.GetSubnetUsage:input_type -> port67.admin.v1.GetSubnetUsageRequest
-	18, // 33: port67.admin.v1.SubnetService.DraftSubnet:input_type -> port67.admin.v1.DraftSubnetRequest
-	20, // 34: port67.admin.v1.SubnetService.DraftPool:input_type -> port67.admin.v1.DraftPoolRequest
-	22, // 35: port67.admin.v1.SubnetService.ListOptions:input_type -> port67.admin.v1.ListOptionsRequest
-	11, // 36: port67.admin.v1.SubnetService.ListSubnets:output_type -> port67.admin.v1.ListSubnetsResponse
-	13, // 37: port67.admin.v1.SubnetService.GetSubnet:output_type -> port67.admin.v1.GetSubnetResponse
-	15, // 38: port67.admin.v1.SubnetService.GetSubnetUsage:output_type -> port67.admin.v1.GetSubnetUsageResponse
-	19, // 39: port67.admin.v1.SubnetService.DraftSubnet:output_type -> port67.admin.v1.DraftSubnetResponse
-	21, // 40: port67.admin.v1.SubnetService.DraftPool:output_type -> port67.admin.v1.DraftPoolResponse
-	23, // 41: port67.admin.v1.SubnetService.ListOptions:output_type -> port67.admin.v1.ListOptionsResponse
-	36, // [36:42] is the sub-list for method output_type
-	30, // [30:36] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	31, // 23: port67.admin.v1.UsageSample.time:type_name -> google.protobuf.Timestamp
+	32, // 24: port67.admin.v1.DraftSubnetRequest.update_mask:type_name -> google.protobuf.FieldMask
+	27, // 25: port67.admin.v1.DraftSubnetRequest.options:type_name -> port67.admin.v1.DraftSubnetRequest.OptionsEntry
+	32, // 26: port67.admin.v1.DraftPoolRequest.update_mask:type_name -> google.protobuf.FieldMask
+	28, // 27: port67.admin.v1.DraftPoolRequest.options:type_name -> port67.admin.v1.DraftPoolRequest.OptionsEntry
+	29, // 28: port67.admin.v1.DraftOptionsRequest.options:type_name -> port67.admin.v1.DraftOptionsRequest.OptionsEntry
+	26, // 29: port67.admin.v1.ListOptionsResponse.options:type_name -> port67.admin.v1.SettableOption
+	6,  // 30: port67.admin.v1.ListOptionsResponse.inherited:type_name -> port67.admin.v1.EffectiveSettings
+	10, // 31: port67.admin.v1.SubnetService.ListSubnets:input_type -> port67.admin.v1.ListSubnetsRequest
+	12, // 32: port67.admin.v1.SubnetService.GetSubnet:input_type -> port67.admin.v1.GetSubnetRequest
+	14, // 33: port67.admin.v1.SubnetService.GetSubnetUsage:input_type -> port67.admin.v1.GetSubnetUsageRequest
+	18, // 34: port67.admin.v1.SubnetService.DraftSubnet:input_type -> port67.admin.v1.DraftSubnetRequest
+	20, // 35: port67.admin.v1.SubnetService.DraftPool:input_type -> port67.admin.v1.DraftPoolRequest
+	22, // 36: port67.admin.v1.SubnetService.DraftOptions:input_type -> port67.admin.v1.DraftOptionsRequest
+	24, // 37: port67.admin.v1.SubnetService.ListOptions:input_type -> port67.admin.v1.ListOptionsRequest
+	11, // 38: port67.admin.v1.SubnetService.ListSubnets:output_type -> port67.admin.v1.ListSubnetsResponse
+	13, // 39: port67.admin.v1.SubnetService.GetSubnet:output_type -> port67.admin.v1.GetSubnetResponse
+	15, // 40: port67.admin.v1.SubnetService.GetSubnetUsage:output_type -> port67.admin.v1.GetSubnetUsageResponse
+	19, // 41: port67.admin.v1.SubnetService.DraftSubnet:output_type -> port67.admin.v1.DraftSubnetResponse
+	21, // 42: port67.admin.v1.SubnetService.DraftPool:output_type -> port67.admin.v1.DraftPoolResponse
+	23, // 43: port67.admin.v1.SubnetService.DraftOptions:output_type -> port67.admin.v1.DraftOptionsResponse
+	25, // 44: port67.admin.v1.SubnetService.ListOptions:output_type -> port67.admin.v1.ListOptionsResponse
+	38, // [38:45] is the sub-list for method output_type
+	31, // [31:38] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_subnet_proto_init() }
@@ -2522,7 +2655,7 @@ func file_admin_v1_subnet_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_subnet_proto_rawDesc), len(file_admin_v1_subnet_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   26,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

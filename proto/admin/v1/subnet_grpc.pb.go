@@ -24,6 +24,7 @@ const (
 	SubnetService_GetSubnetUsage_FullMethodName = "/port67.admin.v1.SubnetService/GetSubnetUsage"
 	SubnetService_DraftSubnet_FullMethodName    = "/port67.admin.v1.SubnetService/DraftSubnet"
 	SubnetService_DraftPool_FullMethodName      = "/port67.admin.v1.SubnetService/DraftPool"
+	SubnetService_DraftOptions_FullMethodName   = "/port67.admin.v1.SubnetService/DraftOptions"
 	SubnetService_ListOptions_FullMethodName    = "/port67.admin.v1.SubnetService/ListOptions"
 )
 
@@ -49,6 +50,9 @@ type SubnetServiceClient interface {
 	// DraftPool returns the text of the current configuration with a pool added, changed or deleted. The call
 	// works like DraftSubnet.
 	DraftPool(ctx context.Context, in *DraftPoolRequest, opts ...grpc.CallOption) (*DraftPoolResponse, error)
+	// DraftOptions returns the text of the current configuration with changed global options. The call works
+	// like DraftSubnet.
+	DraftOptions(ctx context.Context, in *DraftOptionsRequest, opts ...grpc.CallOption) (*DraftOptionsResponse, error)
 	// ListOptions returns the DHCP options that a subnet or a pool can set, sorted by code, with the values
 	// that it sets itself. The list includes the options that the configuration defines.
 	ListOptions(ctx context.Context, in *ListOptionsRequest, opts ...grpc.CallOption) (*ListOptionsResponse, error)
@@ -112,6 +116,16 @@ func (c *subnetServiceClient) DraftPool(ctx context.Context, in *DraftPoolReques
 	return out, nil
 }
 
+func (c *subnetServiceClient) DraftOptions(ctx context.Context, in *DraftOptionsRequest, opts ...grpc.CallOption) (*DraftOptionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DraftOptionsResponse)
+	err := c.cc.Invoke(ctx, SubnetService_DraftOptions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *subnetServiceClient) ListOptions(ctx context.Context, in *ListOptionsRequest, opts ...grpc.CallOption) (*ListOptionsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListOptionsResponse)
@@ -144,6 +158,9 @@ type SubnetServiceServer interface {
 	// DraftPool returns the text of the current configuration with a pool added, changed or deleted. The call
 	// works like DraftSubnet.
 	DraftPool(context.Context, *DraftPoolRequest) (*DraftPoolResponse, error)
+	// DraftOptions returns the text of the current configuration with changed global options. The call works
+	// like DraftSubnet.
+	DraftOptions(context.Context, *DraftOptionsRequest) (*DraftOptionsResponse, error)
 	// ListOptions returns the DHCP options that a subnet or a pool can set, sorted by code, with the values
 	// that it sets itself. The list includes the options that the configuration defines.
 	ListOptions(context.Context, *ListOptionsRequest) (*ListOptionsResponse, error)
@@ -171,6 +188,9 @@ func (UnimplementedSubnetServiceServer) DraftSubnet(context.Context, *DraftSubne
 }
 func (UnimplementedSubnetServiceServer) DraftPool(context.Context, *DraftPoolRequest) (*DraftPoolResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DraftPool not implemented")
+}
+func (UnimplementedSubnetServiceServer) DraftOptions(context.Context, *DraftOptionsRequest) (*DraftOptionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DraftOptions not implemented")
 }
 func (UnimplementedSubnetServiceServer) ListOptions(context.Context, *ListOptionsRequest) (*ListOptionsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListOptions not implemented")
@@ -286,6 +306,24 @@ func _SubnetService_DraftPool_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _SubnetService_DraftOptions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DraftOptionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SubnetServiceServer).DraftOptions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SubnetService_DraftOptions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SubnetServiceServer).DraftOptions(ctx, req.(*DraftOptionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _SubnetService_ListOptions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListOptionsRequest)
 	if err := dec(in); err != nil {
@@ -330,6 +368,10 @@ var SubnetService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DraftPool",
 			Handler:    _SubnetService_DraftPool_Handler,
+		},
+		{
+			MethodName: "DraftOptions",
+			Handler:    _SubnetService_DraftOptions_Handler,
 		},
 		{
 			MethodName: "ListOptions",

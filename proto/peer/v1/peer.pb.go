@@ -3121,6 +3121,7 @@ type LastMessagesRequest struct {
 	// page, if set, requests one page of all messages: 0, or next_page of the previous reply.
 	Page          *uint32 `protobuf:"varint,7,opt,name=page,proto3,oneof" json:"page,omitempty"`
 	SentNames     bool    `protobuf:"varint,80,opt,name=sent_names,json=sentNames,proto3" json:"sent_names,omitempty"` // as in lastseen.Query
+	Brief         bool    `protobuf:"varint,81,opt,name=brief,proto3" json:"brief,omitempty"`                          // as in lastseen.Query
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3207,6 +3208,13 @@ func (x *LastMessagesRequest) GetPage() uint32 {
 func (x *LastMessagesRequest) GetSentNames() bool {
 	if x != nil {
 		return x.SentNames
+	}
+	return false
+}
+
+func (x *LastMessagesRequest) GetBrief() bool {
+	if x != nil {
+		return x.Brief
 	}
 	return false
 }
@@ -4583,7 +4591,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\rclock_seconds\x18\x03 \x01(\x03R\fclockSeconds\x12!\n" +
 	"\fwall_seconds\x18\x04 \x01(\x03R\vwallSeconds\x12\x1a\n" +
 	"\breckoned\x18\x05 \x01(\bR\breckoned\x12\x14\n" +
-	"\x05event\x18\x06 \x01(\fR\x05event\"\x8f\x02\n" +
+	"\x05event\x18\x06 \x01(\fR\x05event\"\xa5\x02\n" +
 	"\x13LastMessagesRequest\x125\n" +
 	"\aholders\x18\x01 \x03(\v2\x1b.port67.peer.v1.LeaseHolderR\aholders\x12\x1a\n" +
 	"\brenewals\x18\x02 \x01(\bR\brenewals\x12\x1a\n" +
@@ -4593,7 +4601,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\aaddress\x18\x06 \x01(\fR\aaddress\x12\x17\n" +
 	"\x04page\x18\a \x01(\rH\x00R\x04page\x88\x01\x01\x12\x1d\n" +
 	"\n" +
-	"sent_names\x18P \x01(\bR\tsentNamesB\a\n" +
+	"sent_names\x18P \x01(\bR\tsentNames\x12\x14\n" +
+	"\x05brief\x18Q \x01(\bR\x05briefB\a\n" +
 	"\x05_page\"A\n" +
 	"\vLeaseHolder\x12\x16\n" +
 	"\x06client\x18\x01 \x01(\fR\x06client\x12\x1a\n" +

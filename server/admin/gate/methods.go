@@ -43,6 +43,7 @@ func NeedOf(method string) (Need, bool) {
 		adminv1.ReservationService_UpdateReservation_FullMethodName,
 		adminv1.ReservationService_DeleteReservation_FullMethodName,
 		adminv1.ReservationService_ChangeReservations_FullMethodName,
+		adminv1.DeviceService_ReserveDevices_FullMethodName,
 		adminv1.ReservationService_ImportReservations_FullMethodName:
 		return Need{Role: access.Editor}, true
 	case adminv1.ConfigService_ApplyConfig_FullMethodName, adminv1.ConfigService_RollbackConfig_FullMethodName,
@@ -95,7 +96,8 @@ func viewersMay(method string) bool {
 		adminv1.SubnetService_DraftSubnet_FullMethodName, adminv1.SubnetService_DraftPool_FullMethodName,
 		adminv1.ClusterService_ListRelays_FullMethodName, adminv1.AlarmService_ListAlarms_FullMethodName,
 		adminv1.SearchService_Suggest_FullMethodName, adminv1.SourceService_ListSources_FullMethodName,
-		adminv1.AlarmService_ListAlarmHistory_FullMethodName,
+		adminv1.AlarmService_ListAlarmHistory_FullMethodName, adminv1.DeviceService_ListDevices_FullMethodName,
+		adminv1.SubnetService_DraftOptions_FullMethodName,
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch",
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
 		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo":

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"html"
 	"maps"
 	"net/http"
 	"net/url"
@@ -109,7 +110,7 @@ func (p *Provider) Handler(enter LoginFunc, refused func(r *http.Request, err er
 				w.Header().Set("Referrer-Policy", "no-referrer")
 				next, err := do(w, r)
 				if err == nil {
-					http.Redirect(w, r, next, http.StatusSeeOther)
+					goOn(w, r, next)
 					return
 				}
 				refused(r, err)
@@ -126,6 +127,20 @@ func (p *Provider) Handler(enter LoginFunc, refused func(r *http.Request, err er
 		}))
 	}
 	return mux
+}
+
+// goOn sends the browser to the next step. A browser applies the form-action policy of the provider's login
+// form to all redirects that follow the form, and a policy may forbid the plain HTTP of dhcpctl. A page ends
+// that chain.
+func goOn(w http.ResponseWriter, r *http.Request, next string) {
+	if !strings.HasPrefix(next, "http://127.0.0.1:") || r.URL.Path != "/sign-in/done" {
+		http.Redirect(w, r, next, http.StatusSeeOther)
+		return
+	}
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.Header().Set("Refresh", "0; url="+next)
+	fmt.Fprintf(w, `<!doctype html><title>Port67</title><a href="%s">Continue to dhcpctl</a>`,
+		html.EscapeString(next))
 }
 
 // describe returns the provider's name and the sign-in URL for the login page, or an empty object if there is

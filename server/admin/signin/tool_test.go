@@ -26,7 +26,12 @@ func TestSignIn_Tool(t *testing.T) {
 	if code, text := b.ask(t, "GET", "/sign-in?tool="+request[:20], ""); code != 400 {
 		t.Errorf("a part of the link: %d %s, want 400", code, text)
 	}
-	_, arrived := b.ask(t, "GET", "/sign-in?tool="+request, "")
+	// A redirect would fall under the form-action policy of the provider's form.
+	_, page := b.ask(t, "GET", "/sign-in?tool="+request, "")
+	_, arrived, _ := strings.Cut(page, `href="`)
+	if arrived, _, _ = strings.Cut(arrived, `"`); !strings.HasPrefix(arrived, tool.URL+"/") {
+		t.Fatalf("got %s, want a page with a link to %s", page, tool.URL)
+	}
 	u, err := url.Parse(arrived)
 	if err != nil {
 		t.Fatal(err)

@@ -2,7 +2,7 @@
 import { get, may, post } from "./api.js";
 import { capitalised, newSubnet } from "./doctor.js";
 import { ask, el, field, fill, many, span, when, word, write } from "./dom.js";
-import { deviceOf, pageOfSubnet } from "./links.js";
+import { deviceOf, devicesOf, pageOfSubnet } from "./links.js";
 
 /**
  * @typedef {object} Alarm
@@ -233,6 +233,7 @@ function detailsOf(a, status) {
   const text = a.subject === "recovery" && status.recovery ? capitalised(status.recovery) : a.kind === "quorum_lost" ? capitalised(a.text) : `${a.subject}: ${a.text}`;
   return [
     el("p", {}, text),
+    Number(a.device_count) > 0 && el("p", {}, el("a", { href: devicesOf({ state: "without_address", subnet: a.subnet }) }, "List the devices without an address")),
     a.mute && el("p", {}, el("b", {}, `Muted by ${a.mute.author} until ${when(a.mute.end_time)}: `), a.mute.reason),
     a.remedy && el("p", {}, el("b", {}, "What to do: "), capitalised(a.remedy)),
     a.kind === "quorum_lost" && withoutQuorum(status),

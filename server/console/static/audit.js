@@ -1,6 +1,6 @@
 // The audit page: the cluster's audit records, each chained to the previous record by a hash.
 import { follow } from "./api.js";
-import { el, field, fill, many, problem, when, word } from "./dom.js";
+import { el, field, fill, many, problem, person, when, word } from "./dom.js";
 import { begin, search } from "./search.js";
 import { table } from "./table.js";
 
@@ -26,7 +26,7 @@ const csv = () => Object.fromEntries(["number", "time", "author", "description",
 function recordsOf({ items, rest }) {
   return table("Audit records, newest first", ["#Number", "Time", "User", "Change", "Outcome", "=Method", "=From"], items, "No matching records.",
     { rest, csv, noun: "record", filter: false, cellsOf: (r) => [
-      r.number, el("span.tight", { "data-sort": r.number }, when(r.time)), el("span.tight", { title: word(r.role, "ROLE_") }, r.author), el("span.lines", {}, r.description),
+      r.number, el("span.tight", { "data-sort": r.number }, when(r.time)), el("span.tight", { title: `${r.author}, ${word(r.role, "ROLE_")}` }, person(r.author)?.textContent), el("span.lines", {}, r.description),
       el("span", { class: { granted: "good", begun: "faint" }[r.outcome] ?? "bad" }, r.outcome.replaceAll("_", " ")),
       el("span.faint", {}, r.method), r.source,
     ] });

@@ -1,6 +1,6 @@
 // The configuration page: edit the configuration, compare it with the active revision, apply it, and roll it back.
 import { known, may, me, post } from "./api.js";
-import { ask, count, el, fill, many, problem, when, word } from "./dom.js";
+import { ago, ask, count, el, fill, many, person, problem, when, word } from "./dom.js";
 import { newEditor } from "./editor.js";
 import { manual } from "./manual.js";
 import { preview } from "./preview.js";
@@ -55,7 +55,7 @@ export async function configuration(place) {
     forget();
     editor.set(r.source);
     state.textContent = `Revision ${r.revision}` + (revision && revision !== inForce ? ", not in force" : ", in force") +
-      (r.author ? `, by ${r.author}` : "") + (r.create_time ? `, ${when(r.create_time)}` : "");
+      (r.author ? `, by ${person(r.author).textContent}` : "") + (r.create_time ? `, ${when(r.create_time)}` : "");
   };
   const attempt = (act) => async ({ currentTarget: button }) => {
     if (button.ariaBusy) return;
@@ -68,7 +68,7 @@ export async function configuration(place) {
     button.ariaBusy = null;
   };
   const compare = async (request) => {
-    const diff = await post("/v1/config:diff", request);
+    const diff = await post("/v1/config:diff", { ...request, changes_only: true });
     fill(answer);
     return place.isConnected && { request, diff };
   };
@@ -172,7 +172,7 @@ const together = 3; // reservation changes that a row shows; the rest are collap
 /** historyOf lists the revisions and the reservation changes between them, newest first. */
 function historyOf(revisions, changed, { show, rollBack }, inForce) {
   const rows = revisions.map((r) => ({ time: r.create_time, cells: [
-    r.revision, el("span.tight", {}, when(r.create_time)), r.author,
+    r.revision, ago(r.create_time), person(r.author),
     r.changes.length > 0 && [r.changes.map((words) => el("div", {}, words)), r.change_count > r.changes.length && el("div.faint", {}, `and ${count(r.change_count - r.changes.length)} more`)],
     r.comment,
     el("span.tight", {}, el("button.plain", { onclick: show(r) }, "Show"),
@@ -183,7 +183,7 @@ function historyOf(revisions, changed, { show, rollBack }, inForce) {
   return table("History", ["#Revision", "Time", "Author", "Changes", "-Comment", ""], [...rows, null].flatMap((row, i) => {
     const list = meanwhile.get(i) ?? [];
     const lines = list.map((c) => el("div", {}, c.description, list.length > 1 && el("span.faint", {}, ` ${c.author}, ${when(c.time)}`), others(c)));
-    return [list.length > 0 && ["", el("span.tight", {}, when(list[0].time)), [...new Set(list.map((c) => c.author))].join(", "),
+    return [list.length > 0 && ["", ago(list[0].time), [...new Set(list.map((c) => c.author))].map((a, i) => [i ? ", " : "", person(a)]),
       [lines.slice(0, together), list.length > together && el("details", {}, el("summary", {}, `${count(list.length - together)} more`), lines.slice(together))], "", ""],
     row?.cells].filter(Boolean);
   }));

@@ -7,7 +7,8 @@ import { simulated } from "./mode.js";
  * @typedef {object} State
  * @property {{name: string, running: boolean, leader: boolean, failure: string}[]} nodes
  * @property {{between: string[], cut: boolean}[]} lines
- * @property {{with_address: number, held_twice: number, waiting: number, longest_wait_seconds: number}} devices
+ * @property {{with_address: number, held_twice: number, waiting: number, longest_wait_seconds: number, lost: number, faults: boolean}} devices
+ * @property {{stopped: string, successor: string, seconds: number} | null} failover
  */
 
 /**
@@ -22,12 +23,12 @@ const every = 500; // ms between two updates
  * @param {State} state
  * @returns {Control[][]}
  */
-function controlsOf({ nodes, lines }) {
-  const crowd = { text: "Switch on 2,000 devices", path: "devices" };
-  if (nodes.length === 1) return [[crowd]];
+function controlsOf({ nodes, lines, devices }) {
+  const site = [{ text: "Switch on 2,000 devices", path: "devices" }, { text: "Plant faults", path: "faults", off: devices.faults }];
+  if (nodes.length === 1) return [site];
   const last = nodes.filter((n) => n.running).length < 2; // The console needs one node.
   return [
-    [{ text: "Stop the leader", path: "nodes/leader/stop", off: last || !nodes.some((n) => n.leader) }, crowd],
+    [{ text: "Stop the leader", path: "nodes/leader/stop", off: last || !nodes.some((n) => n.leader) }, ...site],
     nodes.map(({ name, running }) => (running
       ? { text: `Stop ${name}`, path: `nodes/${name}/stop`, off: last }
       : { text: `Start ${name}`, path: `nodes/${name}/start`, broken: true })),
@@ -39,6 +40,19 @@ function controlsOf({ nodes, lines }) {
 
 /** @param {number} seconds */
 const duration = (seconds) => (seconds < 1 ? `${Math.ceil(seconds * 1000)} ms` : `${seconds.toFixed(1)} s`);
+
+/**
+ * storyOf says what has happened since the leader was stopped, or since the faults were planted.
+ * @param {State} state
+ */
+function storyOf({ failover, devices, nodes }) {
+  if (!failover) return [devices.faults && "Ten more devices get no address: one pool is full, one is closed, and one relay agent has no subnet. Each alarm leads to its remedy."];
+  const { stopped, successor, seconds } = failover;
+  if (!successor) return [nodes.filter((n) => n.running).length < 2 ? `${stopped} has stopped, and one node alone cannot elect a leader.` : `${stopped} has stopped. The other nodes are electing a leader…`];
+  return [el("strong", {}, `${successor} took over ${duration(seconds)} after ${stopped} stopped.`),
+    devices.lost ? ` ${count(devices.lost)} leases have run out.` : " No device has lost its address.",
+    devices.longest_wait_seconds > 0 && ` No new device has waited for more than ${duration(devices.longest_wait_seconds)}.`];
+}
 
 /**
  * devPanel fills place with the controls, and keeps them current until left is aborted. It returns when the panel is shown. On a real node it does nothing.
@@ -57,6 +71,7 @@ export async function devPanel(place, left) {
   let refusal = "";
   let silent = false;
   const trouble = el("p.bad", { role: "alert" });
+  const story = el("p.story", { role: "status" });
   const [holding, twice, wait] = ["with-address", "held-twice", "longest-wait"].map((name) => el("dd", { id: "dev-" + name }));
   // The buttons are never replaced, and never disabled, so that they keep the keyboard focus.
   const buttons = controlsOf(state).map((group, g) => group.map((_, i) =>
@@ -70,6 +85,8 @@ export async function devPanel(place, left) {
       button.classList.toggle("broken", Boolean(broken));
     }));
     const { with_address, held_twice, longest_wait_seconds: longest } = state.devices;
+    const told = el("p", {}, storyOf(state));
+    if (told.textContent !== story.textContent) story.replaceChildren(...told.childNodes);
     write(holding, count(with_address));
     write(twice, count(held_twice));
     twice.className = held_twice ? "bad" : "good";
@@ -110,7 +127,7 @@ export async function devPanel(place, left) {
   place.replaceChildren(el("section.dev", { "aria-label": "Simulation" },
     el("div", {},
       el("p", {}, el("strong", {}, "This is a simulation: "), state.nodes.length > 1 ? "three real nodes serve" : "one real node serves",
-        " simulated devices, of which a few get no address on purpose."),
+        " simulated devices."),
       el("div.controls", {}, buttons.map((group, g) => el("div", { role: "group", "aria-label": ["Experiments", "Nodes", "Lines"][g] }, group))),
       trouble),
     el("div", {},
@@ -118,6 +135,7 @@ export async function devPanel(place, left) {
       el("dl", {},
         figure(holding, "with an address", "Devices that hold a lease now"),
         figure(twice, "addresses held twice", "Addresses that two devices have ever held at the same time"),
-        figure(wait, "longest wait", "From DISCOVER to ACK, since your last action. It includes the devices that are still waiting.")))));
+        figure(wait, "longest wait", "From DISCOVER to ACK, since your last action. It includes the devices that are still waiting."))),
+    story));
   setTimeout(update, every);
 }

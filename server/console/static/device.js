@@ -1,6 +1,6 @@
 // The device page: whether a device has an address and why, its current and past leases, and the available actions.
 import { all, follow, get, may, me, query } from "./api.js";
-import { el, facts, field, fill, many, problem, span, when, word } from "./dom.js";
+import { ago, el, facts, field, fill, many, problem, span, when, word } from "./dom.js";
 import { capitalised, concerning } from "./doctor.js";
 import { pageNamed } from "./find.js";
 import { past, rowMenu, statusOf } from "./leases.js";
@@ -33,8 +33,8 @@ export async function device(place, what, _, left) {
     const { devices, more, missing_nodes: missing } = await get("/v1/devices", { search: what });
     if (devices.length === 1) {
       const [d] = devices;
-      fill(title, "Device / ", d.sent_name || d.hostname || el("span.mono", {}, d.key));
-      document.title = `${d.sent_name || d.hostname || d.key} · Port67`;
+      fill(title, "Device / ", d.name || el("span.mono", {}, d.key));
+      document.title = `${d.name || d.key} · Port67`;
       await pageOfDevice(body, d, missing, show, watching.signal);
     } else if (devices.length) {
       fill(body, shared(devices), el("p", {}, `${many(devices.length, "device")}${more ? " and more" : ""} match. Choose one.`), choice(devices));
@@ -54,7 +54,7 @@ const shared = (devices) => [...new Map(devices.flatMap((d) => d.shared_addresse
   el("div.problem", {}, el("p", {}, el("strong", {}, s.text)), el("p", {}, capitalised(s.remedy))));
 
 const choice = (devices) => table("Devices", ["Device", "Name", "Addresses", "-Circuit", "-Last message"], devices.map((d) => [
-  el("a.mono", { href: deviceOf(d.key) }, d.key), d.sent_name || d.hostname, addressesOf(d).join(", "), relayValue(latest(d, "circuit_id")), d.last_messages[0]?.summary]));
+  el("a.mono", { href: deviceOf(d.key) }, d.key), d.name, addressesOf(d).join(", "), relayValue(latest(d, "circuit_id")), d.last_messages[0]?.summary]));
 
 /** latest returns a field from the last messages of a device, or else from its leases. */
 const latest = (d, name) => [...d.last_messages, ...d.leases].find((x) => x[name])?.[name];
@@ -103,7 +103,8 @@ const versionOf = (f) => (f.family === "ADDRESS_FAMILY_IPV6" ? "IPv6" : "IPv4");
 /** card shows facts below a title, or nothing if no fact has a value. */
 const card = (title, pairs) => pairs.some(([, value]) => value) && el("section", {}, el("h2", {}, title), facts(pairs));
 
-const identity = (d) => [["Sent name", d.sent_name], ["Name", d.hostname], ["Hardware address", mono(d.hardware_address)], ["DUID", mono(d.duid)], ["Client", mono(d.client)],
+const identity = (d) => [["Name", d.name], ["Sent name", d.sent_name !== d.name && d.sent_name], ["Host name", d.hostname !== d.name && d.hostname],
+  ["Hardware address", mono(d.hardware_address)], ["Manufacturer", d.manufacturer], ["DUID", mono(d.duid)], ["Client ID", d.client.startsWith("id:") && mono(d.client.slice(3))],
   ["Vendor class", [...new Set(d.last_messages.map((m) => m.vendor_class).filter(Boolean))].join("; ")]];
 
 /** network says where the device is in the IP version of a forecast. Without an address, it lists the pools of the device's link. */
@@ -136,19 +137,23 @@ const findings = (list, open) => list.length > 0 && el("details", { open }, el("
 
 const isBound = (l) => l.status === "LEASE_STATUS_BOUND";
 
-const endOf = (l) => (l.end_time ? when(l.end_time) : isBound(l) && l.permanent ? "never" : "");
+const endOf = (l) => (l.end_time ? ago(l.end_time) : isBound(l) && l.permanent ? "never" : "");
+
+const bootSteps = (steps) => steps.length > 0 && el("ol.steps", { "aria-label": "The last boot" },
+  steps.map((s) => el("li", { class: "icon " + ({ sent: "circle-check", running: "loader" }[s.result] ?? "circle-x") }, s.text)));
 
 /** verdict says what the device has last asked, whether it has an address, and what to do. missing lists the nodes whose messages are unknown. */
 function verdict(d, missing) {
   const bound = d.leases.filter(isBound);
   const heard = d.last_messages.length > 0;
-  const asked = [...d.last_messages.map((m) => el("p", {}, el("strong", {}, m.summary), m.turn ? `. ${m.turn}.` : "")), d.boot_story ? el("p", {}, d.boot_story) : ""];
+  const asked = [...d.last_messages.map((m) => el("p", {}, el("strong", {}, m.summary), m.turn ? `. ${m.turn}.` : "")), bootSteps(d.boot_steps)];
+  const failed = ["refused", "broken"].includes(d.boot_steps.at(-1)?.result);
   const gaps = missing.length > 0 && el("p", {}, `Messages that other nodes have received may be missing: ${missing.join("; ")}.`);
   const advice = d.advice.map((text, i) => el("p.advice", {}, !i && el("strong", {}, "What to do: "), text,
     i === d.advice.length - 1 && [" ", manual("operations/diagnosis.md#a-client-has-no-address", "More in the manual")]));
   if (bound.length) {
-    return el(advice.length ? "div.problem" : "div.done", {}, asked, el("p", {}, "It has ", bound.map((l, i) => [i ? "; " : "", el("span.mono", {}, l.address),
-      l.end_time ? ` until ${when(l.end_time)}` : " permanently", l.booked_time && `, and the address stays booked for it until ${when(l.booked_time)}`]), "."), advice, gaps);
+    return el(advice.length || failed ? "div.problem" : "div.done", {}, asked, el("p", {}, "It has ", bound.map((l, i) => [i ? "; " : "", el("span.mono", {}, l.address),
+      l.end_time ? [", whose lease ends ", ago(l.end_time)] : " permanently"]), "."), advice, gaps);
   }
   const last = d.leases.find((l) => l.status !== "LEASE_STATUS_DECLINED" && l.status !== "LEASE_STATUS_OFFERED");
   return el("div.problem", {}, asked,
@@ -161,7 +166,7 @@ function verdict(d, missing) {
 function leasesOf(d, again) {
   return table("Leases", ["Address", "Status", "Subnet", "=Lease ends", "-Booked until", ""], d.leases.map((l) => [
     el("a.mono", { href: pageOf(l.address) }, l.address), statusOf(l), l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet),
-    el("span.tight", {}, endOf(l)), el("span.tight", {}, l.permanent ? "permanent" : when(l.booked_time)),
+    el("span.tight", {}, endOf(l)), el("span.tight", {}, l.permanent ? "permanent" : ago(l.booked_time)),
     rowMenu(l, again),
   ]));
 }

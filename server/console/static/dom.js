@@ -180,6 +180,20 @@ export function when(text, seconds = false) {
     (seconds ? `:${pad(t.getSeconds())}` : "");
 }
 
+/** ago shows a time relative to now, as in "5 min ago" or "in 2 h". Its tooltip has the exact time. */
+export const ago = (text) => (text ? el("time.relative.tight", { datetime: text, title: when(text, true), "data-sort": Date.parse(text) }, relative(text)) : "");
+
+function relative(text) {
+  const seconds = (Date.parse(text) - Date.now()) / 1000;
+  const words = span(Math.abs(seconds)).split(" ", 2).join(" ");
+  return Math.abs(seconds) < 10 ? "just now" : seconds < 0 ? `${words} ago` : `in ${words}`;
+}
+
+setInterval(() => document.querySelectorAll("time.relative").forEach((t) => write(t, relative(t.dateTime))), 10_000);
+
+/** person returns the author of a change without the way in which the author has connected. */
+export const person = (author) => author && el("span", { title: author }, author.replace(/ via socket$/, ""));
+
 export const count = (n) => Number(n).toLocaleString("en").replaceAll(",", "\u202f");
 
 /** many formats a count with its noun: 1 lease, 2 leases. */

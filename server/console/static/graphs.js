@@ -7,7 +7,7 @@ import { pastAlarms } from "./history.js";
  * @typedef {{end_time: string, nodes: number, leases: string, mean_wait?: string, longest_wait?: string, waiting_devices: number}} Sample
  * @typedef {{end: number, leases: number, mean: number, longest: number, waiting: number, nodes: number}} Point in ms; NaN: no value
  * @typedef {{from: number, to: number, tone: string, text: string}} Mark in ms; tone: a severity, or "config"
- * @typedef {{title: string, format: (value: number) => string, floor: number, lines: {name: string, of: (points: Point[]) => number}[]}} Graph
+ * @typedef {{title: string, href?: string, format: (value: number) => string, floor: number, lines: {name: string, of: (points: Point[]) => number}[]}} Graph
  */
 
 const day = 86_400_000, hour = 3600_000, zoomed = 300_000, shortest = 60_000; // ms
@@ -34,7 +34,7 @@ const graphs = [
   { title: "Leases per second", format: amount, floor: 2, lines: [{ name: "granted or renewed", of: (list) => mean(list.map((p) => p.leases)) }] },
   { title: "Waiting time for an answer", format: (ms) => (ms < 1000 ? amount(ms) + " ms" : amount(ms / 1000) + " s"), floor: 10,
     lines: [{ name: "mean", of: (list) => mean(list.map((p) => p.mean)) }, { name: "longest", of: (list) => most(list.map((p) => p.longest)) }] },
-  { title: "Devices without an address", format: amount, floor: 2, lines: [{ name: "that a node heard in 10 min", of: (list) => most(list.map((p) => p.waiting)) }] },
+  { title: "Devices without an address", href: "#/devices?state=without_address", format: amount, floor: 2, lines: [{ name: "that a node heard in 10 min", of: (list) => most(list.map((p) => p.waiting)) }] },
 ];
 
 /**
@@ -104,7 +104,7 @@ function panel(g, point) {
       plot.ariaValueText = values.textContent;
     }
   };
-  return { element: el("figure.graph", {}, el("figcaption", {}, g.title), values, plot, ends), draw };
+  return { element: el("figure.graph", {}, el("figcaption", {}, g.href ? el("a", { href: g.href }, g.title) : g.title), values, plot, ends), draw };
 }
 
 /**

@@ -1,12 +1,12 @@
 // The lease search, and the page of one address with its history and actions.
 import { all, get, known, may, post, remove } from "./api.js";
-import { ask, count, el, facts, fill, many, span, when, word } from "./dom.js";
+import { ago, ask, count, el, facts, fill, many, person, span, when, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
 import { menu } from "./menu.js";
 import { change, clientOf, end, relayValue, reservationOf, reserve } from "./reservations.js";
 import { allSubnets, begin, remember, search, subnetChoice } from "./search.js";
-import { remoteTable, table } from "./table.js";
+import { dense, remoteTable, table } from "./table.js";
 
 const families = { ADDRESS_FAMILY_IPV4: "IPv4", ADDRESS_FAMILY_IPV6: "IPv6" };
 const statuses = ["bound", "offered", "released", "expired", "declined"];
@@ -30,23 +30,22 @@ export async function leases(place, _, parameters, left) {
   await shown;
 }
 
-const time = (text) => el("span.tight", {}, when(text));
 const clipped = (text) => text && el("span.clipped", { title: text }, text);
 
 // Each column of the list has a title, the field by which the node sorts it, and its cell.
 const columns = [
   ["Address", "address", (l) => el("a.mono", { href: pageOf(l.address) }, l.address)],
-  ["Name", "name", (l) => [clipped(l.reservation_name || l.hostname), l.reservation_name && l.hostname !== l.reservation_name && el("div.faint", {}, clipped(l.hostname))]],
+  ["Name", "name", (l) => clipped(l.device_name)],
   ["Status", "status", (l) => el(l.from_backup ? "span" : "span.tight", {}, statusOf(l))],
   ["Hardware address", "hardware_address", (l) => el("a.mono", { href: deviceOf(l.hardware_address || l.client) }, l.hardware_address || l.client)],
   ["=Subnet", "subnet", (l) => l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
   ["=Circuit", "circuit_id", (l) => clipped(relayValue(l.circuit_id))],
   ["Lease ends", "end_time", (l) => endOf(l)],
-  ["=Booked until", "booked_time", (l) => (l.permanent ? "permanent" : time(l.booked_time))],
+  ["=Booked until", "booked_time", (l) => (l.permanent ? "permanent" : ago(l.booked_time))],
 ];
 
 /** endOf returns the time at which the client's lease ends. */
-const endOf = (l) => (l.end_time ? time(l.end_time) : l.permanent ? "never" : el("span.faint", {}, "–"));
+const endOf = (l) => (l.end_time ? ago(l.end_time) : l.permanent ? "never" : el("span.faint", {}, "–"));
 
 const csv = ["address", "status", "hostname", "reservation_name", "hardware_address", "client", "subnet", "circuit_id", "remote_id", "reserved", "start_time",
   "last_time", "end_time", "booked_time", "permanent"];
@@ -75,7 +74,7 @@ async function listTable({ order_by: order, ...wanted }, look, sorted) {
   const [field, descending] = order.split(" ");
   const shown = await remoteTable("Leases", [...columns.map(([title]) => title), ""], Object.values(wanted).some(Boolean) ? "No matching leases." : "No client has a lease yet.",
     source, { column: columns.findIndex(([, name]) => name === field), descending: Boolean(descending), text: "" }, (view) => sorted(orderOf(view)));
-  return shown;
+  return dense(shown);
 }
 
 export const rowMenu = (l, again) => leaseActions(l.address, l, l.reserved, again).length > 0 && menu(l.address, () => leaseActions(l.address, l, l.reserved, again));
@@ -105,16 +104,18 @@ function unlessMissing(e) {
   if (e.status !== 404) throw e;
 }
 
+const both = (time) => time && [ago(time), el("span.faint", {}, ` · ${when(time)}`)];
+
 function factsOf(what, l, r) {
   const reserved = ["Reserved for", r && [el("span.mono", {}, clientOf(r)), r.hostname && ` · ${r.hostname}`]];
   if (!l) return facts([["Status", "No client has had this address."], reserved]);
   return facts([
-    ["Status", statusOf(l)], ["Name", l.hostname], ["Hardware address", l.hardware_address && el("span.mono", {}, l.hardware_address)],
+    ["Status", statusOf(l)], ["Name", l.device_name], ["Hardware address", l.hardware_address && el("a.mono", { href: deviceOf(l.hardware_address) }, l.hardware_address)],
     ["Prefix", l.address !== what && el("a.mono", { href: pageOf(l.address) }, l.address)],
-    ["Client", el("a.mono", { href: deviceOf(l.client) }, l.client)], reserved,
+    ["Client", !l.client.startsWith("hw:") && el("a.mono", { href: deviceOf(l.client) }, l.client)], reserved,
     ["Circuit", relayValue(l.circuit_id)], ["Remote ID", relayValue(l.remote_id)], ["Subnet", l.subnet && el("a.mono", { href: pageOfSubnet(l.subnet) }, l.subnet)],
-    ["Since", when(l.start_time)], ["Last message", when(l.last_time)], ["Lease time", l.lease_time && span(l.lease_time)],
-    ["Lease ends", when(l.end_time)], [manual("operations/leases.md#lease-time-and-booking", "Booked until"), l.permanent ? "permanent" : when(l.booked_time)], ["Reusable from", when(l.reusable_time)],
+    ["Since", both(l.start_time)], ["Last message", both(l.last_time)], ["Lease time", l.lease_time && span(l.lease_time)],
+    ["Lease ends", both(l.end_time)], [manual("operations/leases.md#lease-time-and-booking", "Booked until"), l.permanent ? "permanent" : both(l.booked_time)], ["Reusable from", both(l.reusable_time)],
   ]);
 }
 
@@ -124,7 +125,7 @@ function factsOf(what, l, r) {
  */
 export function leaseActions(address, l, reserved, again) {
   const at = "/v1/leases/" + encodeURIComponent(address);
-  const holder = l && (l.hostname || l.hardware_address || l.client);
+  const holder = l && (l.device_name || l.hardware_address || l.client);
   const prefix = address.includes("/");
   const bound = l?.status === "LEASE_STATUS_BOUND";
   const declined = l?.status === "LEASE_STATUS_DECLINED";
@@ -169,7 +170,7 @@ export async function past(whose) {
         el("span.tight", { "data-sort": Date.parse(e.time) }, when(e.time)), word(e.kind, "LEASE_EVENT_KIND_"),
         whose.address ? el("a.mono", { href: deviceOf(e.client) }, e.hardware_address || e.client)
           : el("a.mono", { href: pageOf(e.address) }, e.address),
-        e.hostname, e.permanent ? "permanent" : when(e.booked_time), e.author,
+        e.hostname, e.permanent ? "permanent" : when(e.booked_time), person(e.author),
       ] }),
     el("p.faint", {}, note),
   ];

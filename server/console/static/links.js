@@ -13,5 +13,8 @@ export const pageOfSubnet = (prefix) => "#/subnets/" + prefix;
 /** pageOfPool returns the link to a pool on the page of its subnet. */
 export const pageOfPool = (prefix, range) => `${pageOfSubnet(prefix)}?pool=${range}`;
 
+/** devicesOf returns the link to the list of devices, with filters such as subnet and state. */
+export const devicesOf = (filters) => "#/devices?" + new URLSearchParams(Object.entries(filters).filter(([, value]) => value));
+
 /** leasesOf returns the link to the leases of a subnet. */
 export const leasesOf = (prefix) => "#/leases?subnet=" + prefix;

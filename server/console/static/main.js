@@ -1,11 +1,12 @@
 // The application frame: login, routing between pages, and the cluster status.
 import { get, may, me, post, remove } from "./api.js";
-import { el, fill, many, quorumClass, problem } from "./dom.js";
+import { el, fill, many, person, quorumClass, problem } from "./dom.js";
 import { accounts, ownPassword } from "./accounts.js";
 import { criticalOf } from "./alarms.js";
 import { audit } from "./audit.js";
 import { configuration, forget } from "./configuration.js";
 import { device } from "./device.js";
+import { devices } from "./devices.js";
 import { doctor } from "./doctor.js";
 import { events as eventsPage } from "./events.js";
 import { explain } from "./explain.js";
@@ -25,7 +26,7 @@ import { subnets } from "./subnets.js";
 // to fill, the rest of the path, the query parameters, and a signal that is aborted when the page is left.
 const tabs = [
   ["Overview", [["", "Status", overview], ["doctor", "Doctor", doctor]]],
-  ["Devices", [["leases", "Leases", (at, rest, ...more) => (rest ? lease : leases)(at, rest, ...more)], ["reservations", "Reservations", reservations],
+  ["Devices", [["devices", "All devices", devices], ["leases", "Leases", (at, rest, ...more) => (rest ? lease : leases)(at, rest, ...more)], ["reservations", "Reservations", reservations],
     ["names", "Names", names], ["explain", "Explain", explain], ["device", "Device", device]]],
   ["Subnets", [["subnets", "Subnets", byName(subnets)], ["map", "Address map", byName(map)]]],
   ["Activity", [["events", "Events", eventsPage], ["history", "Past alarms", alarmHistory], ["audit", "Audit", audit]]],
@@ -144,7 +145,7 @@ async function enter() {
   fill(header.querySelector("nav"), tabs.map(([title, [[path]]]) => el("a", { href: "#/" + path }, title)));
   fill(document.querySelector("#who"), me.auth_method === "login"
     ? menu(`the account ${me.name}`, () => [["Change password", () => ownPassword(login)], ["Log out", logOut]], [el("i", {}, [...me.name][0]), el("span", {}, me.name)])
-    : el("span.faint", {}, me.name));
+    : el("span.faint", {}, person(me.name)));
   header.hidden = false;
   listen();
   await show();

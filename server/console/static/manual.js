@@ -7,6 +7,7 @@ import { el } from "./dom.js";
  */
 const topics = {
   doctor: "operations/diagnosis.md#doctor-what-is-wrong",
+  devices: "operations/console.md#the-list-of-devices",
   leases: "operations/leases.md",
   reservations: "operations/reservations.md",
   names: "operations/names.md",

@@ -118,7 +118,7 @@ async function nodePage(place, id, left) {
     change(body, facts([
       ["Status", [stateOf(n), n.self && el("span.faint", {}, " · you are connected to this node")]], ["Role", word(n.role, "NODE_ROLE_")],
       ["Last contact", !n.self && contactOf(n)], ["Log entries behind", n.alive && count(n.lag)],
-      ["Clients answered", n.answered != null && `${count(n.answered)} in the last 10 minutes`], ["Buckets", `${n.buckets} of 256`],
+      ["Clients answered", n.answered != null && `${count(n.answered)} in the last 10 minutes`], ["Share of the clients", el("span", { title: `${n.buckets} of 256 buckets` }, `${Math.round(n.buckets / 2.56)} %`)],
       ["Addresses", mono(n.addresses.join(", "))], ["Peer address", mono(n.peer_address)], ["Admin address", mono(n.admin_address)],
       ["Version", `${n.version}, feature level ${n.level}`], ["ID", mono(n.id)],
     ]));

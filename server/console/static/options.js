@@ -10,7 +10,7 @@ const synonyms = { routers: "gateway", "domain-name-servers": "dns", "domain-sea
   "boot-file-name": "pxe", "tftp-server-name": "pxe", "ntp-servers": "time", "ntp-server": "time" };
 
 /** optionsOf fetches the options that a subnet or one of its pools can set, with their current values, and the settings that it inherits. */
-export const optionsOf = (prefix, pool) => get("/v1/options", { prefix, pool });
+export const optionsOf = (prefix, pool, global) => get("/v1/options", { prefix, pool, global });
 
 /** optionValues returns the form data for the options that have a value, except for those named in except. */
 export const optionValues = (known, except = []) => Object.fromEntries(known.filter((o) => o.value && !except.includes(o.name)).map((o) => ["options." + o.name, o.value]));

@@ -1,30 +1,48 @@
-// The overview page: what the cluster survives, its picture, the alarms, the graphs, and the usage of the subnets.
+// The overview page: the devices and the subnets first, then the alarms, the cluster and the graphs.
 import { alarmList, criticalOf } from "./alarms.js";
 import { all, get } from "./api.js";
 import { devPanel } from "./dev.js";
-import { el, fill, many, quorumClass, when } from "./dom.js";
+import { states } from "./devices.js";
+import { count, el, fill, many, quorumClass, when } from "./dom.js";
 import { activityGraphs } from "./graphs.js";
+import { devicesOf } from "./links.js";
 import { nodeTable } from "./nodes.js";
 import { allSubnets } from "./search.js";
-import { subnetTable, totalsOf } from "./subnets.js";
+import { briefTable } from "./subnets.js";
 import { topology } from "./topology.js";
 
 const subnetsEvery = 10_000; // ms
+const devicesEvery = 2000; // ms, at least
 const relaysEvery = 5000; // ms
 const silence = 4000; // ms; a node sends its status every second
-const most = 10; // number of subnets per page
+const most = 8; // number of subnets per page
 
 export async function overview(place, _, __, left) {
   const [dev, alarms, graphs] = [el("div", {}), el("div", {}), el("section", {})];
   const verdict = el("p.survival", { role: "status" });
   const picture = el("div.picture", {});
   const nodes = nodeTable();
-  const subnets = Object.assign(subnetTable([], undefined, { size: most, summary: totalsOf, noun: "subnet" }), { hidden: true });
-  place.append(dev, verdict, el("div.glance", {}, el("section", {}, el("h2", {}, "Alarms"), alarms, el("p", {}, el("a", { href: "#/history" }, "Past alarms"))), el("section", {}, el("h2", {}, "Nodes and relay agents"), picture)), graphs,
-    el("h2", {}, "Nodes"), nodes, el("h2", {}, "Subnets, fullest first"), subnets);
+  const subnets = Object.assign(briefTable(most), { hidden: true });
+  const tiles = el("div.tiles", {});
+  place.append(dev, verdict, tiles, el("div.glance", {}, el("section", {}, el("h2", {}, "Subnets, fullest first"), subnets),
+    el("section", {}, el("div.heading", {}, el("h2", {}, "Alarms"), el("a", { href: "#/history" }, "Past alarms")), alarms, el("h2", {}, "Nodes and relay agents"), picture)),
+  graphs, el("h2", {}, "Nodes"), nodes);
 
   let status = await get("/v1/cluster");
-  let [relays, names, critical, timer] = [[], new Map(), 0];
+  let [relays, names, critical, timer, totals] = [[], new Map(), 0];
+  const drawTiles = () => {
+    const tile = (n, title, icon, href, tone) => el("a", { href, class: tone }, el("b", {}, count(n)), el("span", { class: "icon " + icon }, title));
+    const next = el("div", {}, totals && Object.entries(states).map(([state, [title, icon]]) => tile(totals[state], title, icon, devicesOf({ state }),
+      state === "without_address" && Number(totals[state]) > 0 && "bad")), tile(names.size, "Subnets", "network", "#/subnets"));
+    if (next.textContent !== tiles.textContent) fill(tiles, [...next.childNodes]);
+  };
+  const countDevices = async () => { // Counting a million devices takes a while, so it then happens less often.
+    const begun = Date.now();
+    ({ totals } = await get("/v1/devices:list", { page_size: 1 }).catch(() => ({ totals })));
+    if (left.aborted) return;
+    drawTiles();
+    setTimeout(() => left.aborted || countDevices(), Math.max(devicesEvery, 30 * (Date.now() - begun)));
+  };
   const say = (tone, headline, ...rest) => {
     const next = el("p", { class: "survival is-" + tone, role: "status" }, el("strong", {}, headline), " ", rest);
     verdict.className = next.className;
@@ -37,9 +55,7 @@ export async function overview(place, _, __, left) {
   };
   const update = (now) => {
     status = now;
-    const tone = Number(status.revision) ? quorumClass(status) : "bad";
-    say(critical && tone === "good" ? "plain" : tone, ...verdictOf(status),
-      critical > 0 && el("b.bad", {}, ` ${many(critical, "critical alarm")}: some devices are not served.`));
+    say(...verdictOf(status, totals, critical), critical > 0 && el("b.bad", {}, ` ${many(critical, "critical alarm")}.`));
     draw();
     nodes.show(status);
     const at = new Date();
@@ -55,13 +71,14 @@ export async function overview(place, _, __, left) {
   };
   if (left.aborted) return;
   update(status);
+  const counted = countDevices().then(() => left.aborted || update(status));
   addEventListener("cluster", ({ detail }) => update(detail), { signal: left });
   addEventListener("resize", draw, { signal: left });
   alarmList(alarms, left, (list) => {
     critical = criticalOf(list);
     return list;
   });
-  await Promise.all([devPanel(dev, left), activityGraphs(graphs, () => status.nodes.length, left),
+  await Promise.all([counted, devPanel(dev, left), activityGraphs(graphs, () => status.nodes.length, left),
     repeat(relaysEvery, async () => {
       relays = await all("/v1/relays", "relays");
       draw();
@@ -71,16 +88,23 @@ export async function overview(place, _, __, left) {
       names = new Map(list.map((s) => [s.prefix, s.name]));
       subnets.update(list.toSorted((a, b) => fullness(b) - fullness(a)));
       subnets.hidden = false;
+      drawTiles();
       draw();
     })]);
 }
 
 const fullness = ({ usage: { used, size } }) => (Number(size) ? used / size : -1);
 
-/** verdictOf returns the sentence that says what the cluster survives, and the facts after it. */
-function verdictOf({ has_quorum: quorum, quorum_margin: margin, nodes, revision, node_name: self }) {
-  const running = `${nodes.filter((n) => n.alive).length} of ${many(nodes.length, "node")} running`;
-  if (!quorum) return [`As ${self} sees it: ${margin}.`, running + "."];
-  if (!Number(revision)) return ["The cluster has no configuration, and serves no client.", "Create the first under Settings."];
-  return [`The cluster ${margin}.`, running + "."];
+/** verdictOf returns the tone, the headline and the facts after it. The headline is about the devices, unless the cluster cannot serve them. */
+function verdictOf(status, totals, critical) {
+  const { has_quorum: quorum, quorum_margin: margin, nodes, revision, node_name: self } = status;
+  const running = `${nodes.filter((n) => n.alive).length} of ${many(nodes.length, "node")} running.`;
+  if (!quorum) return ["bad", `As ${self} sees it: ${margin}.`, running];
+  if (!Number(revision)) return ["bad", "The cluster has no configuration, and serves no client.", "Create the first under Settings."];
+  const cluster = el("span", { class: quorumClass(status) === "good" ? null : "warn" }, `The cluster ${margin}. ${running}`);
+  const [waiting, served] = [Number(totals?.without_address), Number(totals?.with_address)];
+  if (waiting) return [critical ? "bad" : "warn", el("a", { href: devicesOf({ state: "without_address" }) }, `${many(waiting, "device")} ${waiting === 1 ? "gets" : "get"} no address.`), cluster];
+  if (!totals) return ["plain", "Counting the devices…", cluster];
+  if (critical) return ["bad", "Some devices are not served correctly.", cluster];
+  return [served ? "good" : "plain", served ? "Every device that asks gets an address." : "No device has an address yet.", cluster];
 }

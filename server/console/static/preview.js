@@ -24,7 +24,7 @@ import { table } from "./table.js";
  * @param {object} change
  * @param {string} change.title
  * @param {object} change.request the request for /v1/config:diff
- * @param {Diff} change.diff its response
+ * @param {Diff} change.diff its response without the forecast
  * @param {string} [change.action] the label of the button; without it, the dialog can only be closed
  * @param {(values: {comment: string}) => Promise<unknown>} change.apply
  * @param {unknown} [change.note] is shown below the verdict
@@ -34,15 +34,27 @@ import { table } from "./table.js";
  */
 export function preview({ title, request, diff, action, apply, note, lines, grave }) {
   const verdict = el("div", { role: "status" });
-  const clients = rehearsal(request, diff, (/** @type {Rehearsal} */ played) => judge(verdict, diff, played));
+  const [warned, lost] = [el("div", {}, warnings(diff)), el("div", {})];
+  let harms = false;
+  const { place: clients, done } = rehearsal(request, diff, (/** @type {Diff} */ whole, /** @type {Rehearsal} */ played) => {
+    harms = judge(verdict, whole, played);
+    fill(warned, warnings(whole));
+    fill(lost, stranded(whole));
+  });
   judge(verdict, diff);
+  const informed = async (/** @type {{comment: string}} */ values) => {
+    const shown = harms;
+    await done;
+    if (harms && !shown) throw new Error("The forecast has just arrived, and clients would lose their addresses. Read it, and confirm again.");
+    return apply(values);
+  };
   return ask(title, el("div.preview", {}, verdict, note, action && field("comment", { maxlength: 200 }, "Comment"),
-    undone(diff), warnings(diff), clients, stranded(diff), changes(diff), lines && [el("h2", {}, "In the text"), lines],
-    el("p", {}, manual("operations/configuration-details.md#the-report-of-config-diff", "How to read this preview"))), action, apply, grave, true);
+    undone(diff), warned, clients, lost, changes(diff), lines && [el("h2", {}, "In the text"), lines],
+    el("p", {}, manual("operations/configuration-details.md#the-report-of-config-diff", "How to read this preview"))), action, informed, grave, true);
 }
 
 /**
- * judge writes the verdict. It is green only after every known client was played, and no client would notice the change.
+ * judge writes the verdict, and reports whether clients lose addresses. The verdict is green only after every known client was played, and no client would notice the change.
  * @param {HTMLElement} verdict
  * @param {Diff} diff
  * @param {Rehearsal} [played]
@@ -59,6 +71,7 @@ function judge(verdict, diff, played) {
   fill(verdict, el("strong", {}, [size, harm.join(", and ")].filter(Boolean).join(": ") + "."), diff.changes.length > 0 && [
     el("p", {}, played ? played.summary || (!unsure && "No client was compared.") : "Checking which clients would notice…"),
     unsure && el("p", {}, "Not all clients could be checked.")]);
+  return lost > 0;
 }
 
 /** @param {Diff} diff */

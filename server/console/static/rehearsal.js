@@ -3,12 +3,12 @@ import { post } from "./api.js";
 import { count, el, fill, many } from "./dom.js";
 
 /**
- * rehearsal returns an element that shows the affected clients as soon as the node has played their messages. request and diff are a call of
- * /v1/config:diff and its result. The rehearsal is cancelled if the element leaves the page first, so nobody has to wait for it. played is
- * called with the result.
+ * rehearsal returns an element that shows the affected clients as soon as the node has played their messages, and a promise of that moment. request and
+ * diff are a call of /v1/config:diff and its result. The rehearsal is cancelled if the element leaves the page first. played is called with the whole
+ * diff and with its rehearsal.
  */
 export function rehearsal(request, diff, played) {
-  if (!diff.changes.length) return null;
+  if (!diff.changes.length) return {};
   const place = el("section.rehearsal", { "aria-label": "Affected clients" });
   const gone = new AbortController();
   let shown = false;
@@ -16,14 +16,15 @@ export function rehearsal(request, diff, played) {
     if (shown && !place.isConnected) gone.abort();
     shown ||= place.isConnected;
   }, 50);
-  post("/v1/config:diff", { ...request, rehearse: true }, gone.signal)
-    .then((answer) => answer.rehearsal ?? failed("the configuration has changed in the meantime"), (e) => failed(e.message))
-    .then((r) => {
+  const done = post("/v1/config:diff", { ...request, rehearse: true }, gone.signal)
+    .catch((e) => ({ ...diff, rehearsal: failed(e.message) }))
+    .then((whole) => {
+      const r = whole.rehearsal ?? failed("the configuration has changed in the meantime");
       fill(place, affected(r));
-      played(r);
+      played(whole, r);
     })
     .finally(() => clearInterval(watch));
-  return place;
+  return { place, done };
 }
 
 const failed = (why) => ({ failure: why.replace(/\.$/, ""), groups: [], missing_nodes: [] });

@@ -4,8 +4,9 @@ import { ask, el, field, fill, lines, listed, revocable } from "./dom.js";
 import { menu } from "./menu.js";
 import { columns } from "./reservationfields.js"; // The node generates this module.
 import { importTable } from "./reservationtable.js";
+import { optionFields, optionsOf } from "./options.js";
 import { allSubnets, begin, search, subnetChoice } from "./search.js";
-import { table } from "./table.js";
+import { dense, table } from "./table.js";
 
 export async function reservations(place, _, parameters, left) {
   const form = el("form.row", { role: "search" }, el("input.grow", {
@@ -34,14 +35,14 @@ const csv = (list) => ({
 /** reservationTable lists reservations. It calls again after a reservation was changed or deleted. options are those of table. */
 export function reservationTable(list, again, none = "No matching reservations.", options = {}) {
   const words = (r) => `${r.note} ${labelsOf(r)}`;
-  return table("Reservations", ["Address", "Name", "Client", "-Subnet", ""], list, none, { ...options, csv, words, cellsOf: (r) => [
+  return dense(table("Reservations", ["Address", "Name", "Client", "-Subnet", ""], list, none, { ...options, csv, words, cellsOf: (r) => [
     r.address || r.prefix ? [r.address, r.prefix].filter(Boolean).map((a) => el("div", {}, el("a.mono", { href: "#/leases/" + encodeURIComponent(a) }, a)))
       : el("span.faint", {}, "options only"),
-    [r.hostname, r.name && el("span.faint", { title: r.note }, r.hostname && " · ", r.name),
+    [el("span", { title: r.note }, r.name || r.hostname), r.name && r.hostname && el("span.faint", {}, " · ", r.hostname),
       r.source && el("span.faint", { title: "Change this reservation in its source, or pause the source." }, " · from ", r.source)].filter(Boolean),
     el("span.mono", {}, clientOf(r)), el("span.mono", {}, r.subnet),
     may("ROLE_EDITOR") && menu(nameOf(r), () => [["Change", () => change(r, again)], ["Delete", () => end(r, again), true]]),
-  ] });
+  ] }));
 }
 
 /** clientOf lists the identifiers by which a reservation matches its client. */
@@ -84,12 +85,23 @@ const fieldsOf = (r) => el("div.fields", {},
   furtherTexts.map((name) => field(name, { value: r[name] }, name[0].toUpperCase() + name.slice(1).replaceAll("_", " "))),
   r.number !== "0" && [ // A reservation in the configuration file has comments instead of these fields.
     field("name", { value: r.name, example: "Printer, second floor" }, "Display name"),
-    field("labels", { value: labelsOf(r), example: "rack=b12, owner=ada" }, "Labels"), el("div.whole", {}, lines("note", r.note, "Note"))]);
+    field("labels", { value: labelsOf(r), example: "rack=b12, owner=ada" }, "Labels"), el("div.whole", {}, lines("note", r.note, "Note"))],
+  optionFields(optionsIn(r), () => optionsOf(isIPv6(r) ? "::/0" : "0.0.0.0/0").then(({ options }) => ({ options, inherited: { options: [] } }))));
+
+/** isIPv6 reports whether the open form, or else r, is for IPv6. */
+const isIPv6 = (r) => (document.querySelector("dialog [name=address]")?.value || r.address || r.prefix || r.subnet || "").includes(":");
+
+/** optionsIn returns the form data for the options of a reservation. */
+const optionsIn = (r) => Object.fromEntries([...r.options ?? [], ...r.options6 ?? []].map((o) => ["options." + (o.name || o.code), o.value]));
+
+/** optionsFrom is the inverse of optionsIn. It omits empty values. */
+const optionsFrom = (values) => Object.entries(values).filter(([name, value]) => name.startsWith("options.") && value.trim())
+  .map(([name, value]) => ({ name: name.slice("options.".length), value }));
 
 const labelsOf = (r) => Object.entries(r.labels ?? {}).map(([key, value]) => `${key}=${value}`).join(", ");
 
 /** labeled parses the format of labelsOf. A comma starts a new label only if key= follows, so "floor=2, left" is one label. */
-function labeled(text) {
+export function labeled(text) {
   const labels = {};
   for (const label of text.split(/,(?=[^,]*=)/).map((l) => l.trim()).filter(Boolean)) {
     const [key, ...value] = label.split("=").map((part) => part.trim());
@@ -101,11 +113,11 @@ function labeled(text) {
 }
 
 const bodyOf = ({ subnet, address, prefix, hostname, hardware, client_id: id, name, note, labels, ...rest }) => ({ ...(subnet && { subnet }), address, prefix, hostname,
-  ...Object.fromEntries(furtherTexts.map((key) => [key, rest[key]])),
+  ...Object.fromEntries(furtherTexts.map((key) => [key, rest[key]])), options: optionsFrom(rest),
   hardware: listed(hardware), client_id: listed(id), ...(name != null && { name, note, labels: labeled(labels) }) });
 
 /** restored returns the fields that are needed to undo a change or a deletion. */
-const restored = (r) => Object.fromEntries(columns.filter((c) => !c.file_only && c.name !== "subnet").map((c) => [c.name, r[c.name]]));
+const restored = (r) => ({ ...Object.fromEntries(columns.filter((c) => !c.file_only && c.name !== "subnet").map((c) => [c.name, r[c.name]])), options: optionsFrom(optionsIn(r)) });
 
 /** freeAddress returns the address that the cluster would choose now for a new reservation in a subnet. It changes nothing. */
 async function freeAddress(subnet) {
@@ -156,7 +168,11 @@ const put = async (r, values) => (await patch(keyOf(r) + query({ subnet: r.subne
 /** change shows the dialog that changes a reservation. */
 export async function change(r, again) {
   let now;
-  const done = await ask(`Change the reservation of ${nameOf(r)}`, fieldsOf(r), "Change", async (values) => { now = await put(r, bodyOf({ ...values, subnet: "" })); });
+  const done = await ask(`Change the reservation of ${nameOf(r)}`, fieldsOf(r), "Change", async (values) => {
+    const body = bodyOf({ ...values, subnet: "" });
+    if (JSON.stringify(body.options) === JSON.stringify(optionsFrom(optionsIn(r)))) delete body.options; // The file keeps its text.
+    now = await put(r, body);
+  });
   if (!done) return;
   again();
   if (r.number !== "0") revocable(`The reservation of ${nameOf(r)} was changed.`, () => put(now, restored(r)), again);

@@ -16,9 +16,27 @@ export const addSubnet = (place, again, given = {}) => propose(place, "New subne
   const inherit = () => known().then(({ inherited }) => showSettings(inheriting, inherited), () => {}); // Preview reports errors.
   prefix.addEventListener("change", inherit);
   inherit();
-  return [prefix, field("pools", { example: "10.67.0.100-10.67.0.199", value: values.pools, required: Boolean(values.asked), autofocus: Boolean(values.prefix) }, "Pools: ranges, separated by commas"),
+  return [prefix, field("pools", { example: "10.67.0.100-10.67.0.199", value: values.pools ?? (values.asked && poolFor(values.prefix, values.routers)), required: Boolean(values.asked), autofocus: Boolean(values.prefix) }, "Pools: ranges, separated by commas"),
     ...inheriting, ...about(values), optionFields(values, known, ownFields)];
 }, (values) => ({ ...settingsBody(values), pools: ranges(values.pools), options: changedOptions({}, values) }), again, given);
+
+/** poolFor proposes the half of an IPv4 prefix that does not contain the router, without the first and the last address of the prefix. */
+function poolFor(prefix, router) {
+  const number = (address) => address?.split(".").reduce((n, octet) => n * 256 + Number(octet), 0);
+  const words = (n) => [24, 16, 8, 0].map((shift) => (n >>> shift) & 255).join(".");
+  const [address, length] = prefix.split("/");
+  if (address.includes(":") || !(length <= 29)) return "";
+  const [first, half] = [number(address), 2 ** (31 - length)];
+  return (number(router) >= first + half ? [first + 1, first + half - 1] : [first + half, first + 2 * half - 2]).map(words).join("-");
+}
+
+/** changeGlobalOptions shows the dialog for the options that all subnets of an IP version inherit. */
+export const changeGlobalOptions = (place, ipv6, again) => reported(async () => {
+  const { options: known } = await optionsOf(ipv6 ? "::/0" : "0.0.0.0/0", "", true);
+  const before = optionValues(known);
+  await propose(place, `Options for all ${ipv6 ? "IPv6" : "IPv4"} subnets`, "/v1/options:draft",
+    (values) => optionFields(values, async () => ({ options: known, inherited: { options: [] } })), (values) => ({ ipv6, options: changedOptions(before, values) }), again, before);
+});
 
 /** changeSubnet shows the dialog for the subnet's own settings. Unchanged fields keep their text in the configuration. */
 export const changeSubnet = (place, prefix, again) => reported(async () => {
@@ -104,7 +122,7 @@ const withdraw = (place, what, path, request, effect, deleted, restored) => repo
 /** changeOf compares a draft with the active configuration, and returns the argument for preview. */
 async function changeOf(draft) {
   const request = { source: draft.source, name: fileName, expected_revision: draft.revision };
-  const [diff, { revision: now }] = await Promise.all([post("/v1/config:diff", request), get("/v1/config").catch(() => ({}))]);
+  const [diff, { revision: now }] = await Promise.all([post("/v1/config:diff", { ...request, changes_only: true }), get("/v1/config").catch(() => ({}))]);
   return { request, diff, lines: linesOf(now?.source ?? "", draft.source), apply: (more) => post("/v1/config:apply", { ...request, ...more }) };
 }
 

@@ -1,12 +1,12 @@
 // The list of subnets, and the page of one subnet with its usage graphs, settings and reservations.
 import { get, may } from "./api.js";
 import { count, el, facts, fill, many, span, svg, when } from "./dom.js";
-import { leasesOf, pageOfSubnet } from "./links.js";
+import { devicesOf, leasesOf, pageOfSubnet } from "./links.js";
 import { menu } from "./menu.js";
 import { reservationTable, reserve } from "./reservations.js";
 import { allSubnets, begin } from "./search.js";
-import { addSubnet, changePool, changeSubnet, deletePool, deleteSubnet } from "./subnetforms.js";
-import { table } from "./table.js";
+import { addSubnet, changeGlobalOptions, changePool, changeSubnet, deletePool, deleteSubnet } from "./subnetforms.js";
+import { dense, table } from "./table.js";
 
 const mayChange = () => may("ROLE_EDITOR", true);
 
@@ -18,10 +18,11 @@ async function subnetList(place, parameters) {
   const found = el("div", {});
   const show = async () => fill(found, subnetTable(await allSubnets(), undefined, {
     noun: "subnet", summary: totalsOf, filter: "Name, prefix, shared network or note",
-    actions: (s) => [["Leases", () => { location.hash = leasesOf(s.prefix); }], ...mayChange()
+    actions: (s) => [["Devices", () => { location.hash = devicesOf({ subnet: s.prefix }); }], ["Leases", () => { location.hash = leasesOf(s.prefix); }], ...mayChange()
       ? [["Change", () => changeSubnet(place, s.prefix, show)], ["New pool", () => changePool(place, s.prefix, null, show)], ["Delete", () => deleteSubnet(place, s, show, show), true]] : []],
   }));
-  place.append(mayChange() ? el("div.row.end", {}, el("button.main", { onclick: () => add() }, "New subnet…")) : "", found);
+  const global = menu("all subnets", () => [false, true].map((ipv6) => [`Options for all ${ipv6 ? "IPv6" : "IPv4"} subnets`, () => changeGlobalOptions(place, ipv6, show)]), "Global options…");
+  place.append(mayChange() ? el("div.row.end", {}, global, el("button.main", { onclick: () => add() }, "New subnet…")) : "", found);
   await show();
   if (!parameters.has("new") || !place.isConnected) return;
   history.replaceState(null, "", "#/subnets");
@@ -30,7 +31,7 @@ async function subnetList(place, parameters) {
 }
 
 /** totalsOf sums up the usage of subnets. IPv6 pools are too large for a meaningful total size. */
-export function totalsOf(list) {
+function totalsOf(list) {
   const [four, six] = [false, true].map((is6) => list.filter((s) => s.prefix.includes(":") === is6));
   const sum = (some, name) => count(some.reduce((n, s) => n + Number(s.usage[name]), 0));
   return [four.length && `${sum(four, "used")} of ${sum(four, "size")} IPv4 addresses in use`, six.length && `${sum(six, "used")} in use for IPv6`].filter(Boolean).join(", ");
@@ -48,7 +49,7 @@ async function subnetPage(place, prefix, pool) {
     const [{ subnet }, usage, reserved] = await Promise.all([get("/v1/subnets/" + prefix, { stale: true }), get(`/v1/subnets/${prefix}:usage`),
       begin("/v1/reservations", "reservations", { subnet: prefix, stale: true })]);
     fill(body, subnet.shortages.map((s) => el("div.problem", {}, s.text, s.remedy && el("div", {}, s.remedy))),
-      el("div.row", {}, el("a.button", { href: leasesOf(prefix) }, "Leases"), !prefix.includes(":") && el("a.button", { href: "#/map/" + prefix }, "Address map"),
+      el("div.row", {}, el("a.button", { href: devicesOf({ subnet: prefix }) }, "Devices"), el("a.button", { href: leasesOf(prefix) }, "Leases"), !prefix.includes(":") && el("a.button", { href: "#/map/" + prefix }, "Address map"),
         mayChange() && [el("button.apart", { onclick: () => changeSubnet(body, prefix, show) }, "Change subnet…"),
           menu(prefix, () => [["Delete subnet", () => deleteSubnet(body, subnet, gone, show), true]])]),
       factsOf(subnet),
@@ -71,14 +72,14 @@ export function subnetsWith(list, text) {
 
 const factsOf = (s) => facts([
   ["Name", s.name], ["Note", s.note && el("span.lines", {}, s.note)],
-  ["In use", [use(s.usage), `, ${count(s.usage.used)} of `, amount(s.usage.size)]], ["Declined", Number(s.usage.declined) > 0 && count(s.usage.declined)],
+  ["In use", [use(s.usage), ", ", inUse(s), " of ", amount(s.usage.size)]], ["Declined", Number(s.usage.declined) > 0 && declined(s.prefix, s.usage)],
   ["Forecast", forecast(s.forecast)], ["Shared network", s.shared_network], ["Relay agents", s.relays.join(", ")], ["Interfaces", s.interfaces.join(", ")],
   ["Only for", s.classes.join(", ")], ["Service address", s.service_address && [s.service_address, s.service_address_node && ` on ${s.service_address_node}`]],
   ["New clients from", when(s.from)], ["New clients until", when(s.until)],
 ]);
 
 const poolTable = (place, s, again, chosen) => table("Pools", ["Pool", "Usage", "#Free", "#-Declined", "-Only for", "-Open", ""], s.pools.map((p) => [
-  [el("span.mono", { "aria-current": p.range === chosen && "true" }, p.range, p.length ? ` in /${p.length}` : ""), p.name && el("div.faint", { title: p.note }, p.name)], use(p.usage), free(p.usage), count(p.usage.declined), p.classes.join(", "),
+  [el("span.mono", { "aria-current": p.range === chosen && "true" }, p.range, p.length ? ` in /${p.length}` : ""), p.name && el("div.faint", { title: p.note }, p.name)], use(p.usage), free(p.usage), declined(s.prefix, p.usage), p.classes.join(", "),
   [p.from && `from ${when(p.from)}`, p.until && `until ${when(p.until)}`].filter(Boolean).join(" ") || "always",
   mayChange() && menu(p.range, () => [["Change", () => changePool(place, s.prefix, p, again)], ["Delete", () => deletePool(place, s.prefix, p, again), true]]),
 ]), "No pools: clients only get reserved addresses.");
@@ -130,13 +131,21 @@ const csv = () => ({
 /** subnetTable shows the usage of subnets, with a link to the page of each. options are those of table, and actions, which returns the menu of a subnet. */
 export function subnetTable(list, none = "No subnet is configured yet.", { actions, ...options } = {}) {
   const words = (s) => [s.note, ...s.pools.flatMap((p) => [p.name, p.note])].join(" ");
-  return table("Subnets", ["Subnet", "Name", "Usage", "#In use", "#Free", "#=Declined", "Forecast", "=Pools", ...actions ? [""] : []], list, none, { ...options, csv, words, cellsOf: (s) => [
+  return dense(table("Subnets", ["Subnet", "Name", "Usage", "#In use", "#Free", "#=Declined", "-Forecast", "=Pools", ...actions ? [""] : []], list, none, { ...options, csv, words, cellsOf: (s) => [
     el("a.mono", { href: pageOfSubnet(s.prefix) }, s.prefix), [s.name && el("span", { title: s.note }, s.name), s.shared_network && el("span.faint", {}, ` ${s.shared_network}`)],
-    use(s.usage), el("a", { href: leasesOf(s.prefix), title: `Leases of ${s.prefix}` }, count(s.usage.used)), free(s.usage), count(s.usage.declined), forecast(s.forecast),
+    use(s.usage), inUse(s), free(s.usage), declined(s.prefix, s.usage), forecast(s.forecast),
     s.pools.map((p) => el("div.tight", {}, el("span.mono", {}, p.range, p.length ? ` in /${p.length}` : ""), s.pools.length > 1 && [" ", use(p.usage)])),
     ...actions ? [menu(s.prefix, () => actions(s))] : [],
-  ] });
+  ] }));
 }
+
+/** briefTable shows only the names and the usage of subnets. */
+export const briefTable = (size) => dense(table("Subnets", ["Name", "Usage", "#In use", "#-Free"], [], "No subnet is configured yet.", { size, cellsOf: (s) => [
+  [el(s.name ? "a" : "a.mono", { href: pageOfSubnet(s.prefix) }, s.name || s.prefix), s.name && el("span.mono.faint", {}, " ", s.prefix)], use(s.usage), inUse(s), free(s.usage)] }));
+
+const inUse = (s) => el("a", { href: leasesOf(s.prefix), title: `Leases of ${s.prefix}` }, count(s.usage.used));
+
+const declined = (prefix, usage) => (Number(usage.declined) ? el("a", { href: leasesOf(prefix) + "&statuses=LEASE_STATUS_DECLINED" }, count(usage.declined)) : "0");
 
 const free = (usage) => el("span", { "data-sort": usage.free }, amount(usage.free));
 

@@ -50,6 +50,12 @@ export async function remoteTable(caption, columns, none, source, view, sorted) 
   return element;
 }
 
+/** dense makes a phone show each row of a table as its name with one line below it. It returns the table. */
+export function dense(shown) {
+  shown.classList.add("dense");
+  return shown;
+}
+
 /** inBrowser returns the source of a table whose rows are sorted and filtered here. */
 function inBrowser(columns, items, { cellsOf = (cells) => cells, csv, summary, words = () => "", rest, size = 100 }) {
   const known = new WeakMap(); // The cells, texts and keys of a row are created when they are first needed.
@@ -187,6 +193,7 @@ function textOf(cell) {
   if (Array.isArray(cell)) return cell.map(textOf).join("");
   if (!(cell instanceof Element)) return cell instanceof Node ? cell.textContent : String(cell);
   if (cell.matches("button, summary")) return "";
+  if (cell.matches("time.relative")) return cell.title;
   const text = textOf([...cell.childNodes]);
   return cell.matches("div, p, li") ? ` ${text} ` : text;
 }

@@ -4,6 +4,7 @@
 //
 //	change.go   the inputs, the result, and the order in which clients are played
 //	client.go   the known clients, and the messages that stand for them
+//	harm.go     the leases that are lost, and the clients without a router
 //	unheard.go  the reserved hosts that no node has heard
 //	unshown.go  the changed values that no played message shows
 //
@@ -75,6 +76,12 @@ type Result struct {
 	// Classes has, for small groups, a class that all clients of the group are in under the current
 	// configuration.
 	Classes map[*rehearsal.Group]string
+	// Holders has an entry for each leased address whose client was played. The value is the group that says why
+	// the client loses the address, or nil if the client keeps it.
+	Holders map[netip.Addr]*rehearsal.Group
+	// Unrouted has a relay agent for each subnet whose relayed clients would no longer get a router, or would
+	// get their first address without one.
+	Unrouted map[netip.Prefix]netip.Addr
 }
 
 // Headline returns the first line of a report. It also counts what could not be checked.
@@ -109,7 +116,8 @@ type run struct {
 	devices          map[deviceKey]*device
 	names            map[string]*config.Link // the link on which each device was counted first
 	entrances        *rehearsal.Entrances
-	affected         []*client             // in the order in which they were counted
+	affected         []*client // in the order in which they were counted
+	losers           map[netip.Addr]*device
 	reserved         []*device             // the hosts that no node has heard
 	byClass          map[*config.Link]bool // the links on which the change depends on classes
 	listed           map[Value]bool
@@ -125,6 +133,8 @@ type run struct {
 // Rehearse returns which clients would notice o.Config. It fails if the state does not accept o.Config.
 func Rehearse(o Options) (*Result, error) {
 	r := &run{Options: o, comparer: rehearsal.Comparer{Definitions: o.Config.Definitions()}}
+	r.result.Holders, r.result.Unrouted = map[netip.Addr]*rehearsal.Group{}, map[netip.Prefix]netip.Addr{}
+	r.losers = map[netip.Addr]*device{}
 	if err := r.setStages(); err != nil {
 		return nil, err
 	}
@@ -154,6 +164,7 @@ func Rehearse(o Options) (*Result, error) {
 		}
 	}
 	r.count()
+	r.explainLosses()
 	r.describeGroups()
 	result := r.result // A copy, so that the result does not keep the states alive.
 	return &result, nil
@@ -267,33 +278,30 @@ func (r *run) repeat(c *client) bool {
 	}
 	r.add(c)
 	held := slices.Clone(r.before.Leases)
-	for i := range starts {
-		start := &starts[i]
-		same := r.play(start)
-		if !slices.Equal(r.before.Leases, held) { // The client does not start here, or moves anyway.
-			r.withdraw()
-			r.seek(c, start, true)
-			continue
-		}
-		if !same {
-			return r.lose(c, start, start)
-		}
-		r.add(c)
-		// Only a REQUEST shows the lease time, because the offer to a holder has the remaining time.
-		if request, ok := r.guide.Reboot(start, held[0].Addr); ok {
-			if !r.play(&request) {
-				return r.lose(c, &request, start)
-			}
-			r.add(c)
-		}
+	for _, l := range held {
+		r.result.Holders[l.Addr] = nil
 	}
-	return true
+	fate := r.guide.PlayStarts(starts, held[0].Addr, func(m *rehearsal.Message, isStart bool) (bool, bool) {
+		keeps := r.play(m)
+		kept := slices.Equal(r.before.Leases, held)
+		if kept && keeps {
+			r.add(c)
+		} else if !kept && isStart { // The client does not start here, or moves anyway.
+			r.withdraw()
+			r.seek(c, m, true)
+		}
+		return kept, kept && keeps
+	})
+	return fate.Start == nil || r.lose(c, fate.At, fate.Start)
 }
 
 // lose records that m does not let the client keep its addresses, and returns false. The client starts over
 // with the message start; nil stands for its first start.
 func (r *run) lose(c *client, m, start *rehearsal.Message) bool {
 	if r.withdraw(); keeps(&r.before) {
+		for _, l := range r.before.Leases {
+			r.losers[l.Addr] = c.device
+		}
 		c.loss = &loss{kept: r.before, at: *m, start: start}
 		r.before = rehearsal.Answer{} // The next answer must not reuse the memory.
 	}
@@ -390,6 +398,7 @@ func (r *run) add(c *client) {
 		found = []rehearsal.Difference{{What: rehearsal.WhatRenewal, Before: "an answer"}}
 	}
 	r.show(found)
+	r.checkRouter(c)
 	name := r.nameOf(c)
 	if len(found) > 0 {
 		r.affected = append(r.affected, c)

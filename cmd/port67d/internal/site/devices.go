@@ -63,17 +63,17 @@ func residents() []model {
 		{office, 1, "reception-pc", windows},
 		{office, 18, "laptop-%02d", windows},
 		{phones, 16, "deskphone-2%02d", "yealink"},
-		{lab, 4, "raspberrypi-%d", linux},
+		{lab, 2, "raspberrypi-%d", linux},
 		{guests, 1, "lobby-display", android},
 		{campus, 2, "library-kiosk-%d", windows},
 	}
 }
 
-// unserved returns the devices to which Config gives no address: their pool is full, their pool is closed, or
-// their relay agent has no subnet.
+// unserved returns the devices of PlantFaults. Config gives ten of them no address: their pool is full, their
+// pool is closed, or their relay agent has no subnet.
 func unserved() []model {
 	return []model{
-		{lab, 3, "oscilloscope-%d", "udhcp 1.36.1"},
+		{lab, 5, "oscilloscope-%d", "udhcp 1.36.1"},
 		{warehouse, 4, "scanner-%d", android},
 		{annex, 3, "camera-%d", "AXIS,Network Camera,P3265-LV,11.11"},
 	}

@@ -48,12 +48,13 @@ type Site struct {
 	nodes   []netip.Addr
 	links   []atomic.Pointer[sandbox.Link] // by node; nil while the node is stopped
 
-	mu       sync.Mutex
-	served   []*load.Crowd // the devices that should get an address
-	unserved []*load.Crowd
-	crowds   []*load.Crowd // those of served that SwitchOn has created
-	created  int           // the devices in crowds
-	pending  int           // the devices that SwitchOn has accepted, and that have not started
+	mu        sync.Mutex
+	served    []*load.Crowd // the devices that should get an address
+	residents int           // the first of served, which have one device each
+	unserved  []*load.Crowd
+	crowds    []*load.Crowd // those of served that SwitchOn has created
+	created   int           // the devices in crowds
+	pending   int           // the devices that SwitchOn has accepted, and that have not started
 }
 
 // New returns a site without devices, whose relay agents forward to all nodes.
@@ -125,12 +126,19 @@ func (s *Site) Populate(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, m := range unserved() { // They come later, so that they find the small pool full.
+	s.residents = len(s.served)
+	s.served = append(s.served, s.devices.Add(visitors(guests, 2, 1)), s.devices.Add(visitors(campus, 1, 501)))
+	return nil
+}
+
+// PlantFaults switches on the devices that get no address, unless they are on.
+func (s *Site) PlantFaults() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range unserved()[len(s.unserved):] {
 		g := load.Group{Clients: m.count, Via: []int{m.relay}, Habits: m.habits()}
 		s.unserved = append(s.unserved, s.devices.Add(g))
 	}
-	s.served = append(s.served, s.devices.Add(visitors(guests, 2, 1)), s.devices.Add(visitors(campus, 1, 501)))
-	return nil
 }
 
 // SwitchOn switches on n devices for ten minutes. Crowd of them start at once, and the others as fast as the
@@ -195,6 +203,10 @@ type Figures struct {
 	// address on purpose.
 	Waiting     int     `json:"waiting"`
 	LongestWait float64 `json:"longest_wait_seconds"`
+	// Lost is the number of the permanent devices that have no address.
+	Lost int `json:"lost"`
+	// Faults reports whether PlantFaults was called.
+	Faults bool `json:"faults"`
 }
 
 // Figures returns the current measurements.
@@ -208,6 +220,10 @@ func (s *Site) Figures() (f Figures) {
 		waiting, longest := c.Waits()
 		f.Waiting, f.LongestWait = f.Waiting+waiting, max(f.LongestWait, longest.Seconds())
 	}
+	for _, c := range s.served[:s.residents] {
+		f.Lost += 1 - c.Holding()
+	}
+	f.Faults = len(s.unserved) > 0
 	twice := map[netip.Addr]bool{}
 	for _, v := range s.devices.Checker().Violations() {
 		twice[v.Addr()] = true

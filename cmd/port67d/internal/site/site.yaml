@@ -22,12 +22,12 @@ subnets:
     options: {routers: [10.30.0.1]}
   - prefix: 10.40.0.0/24
     name: Lab
-    note: The pool is too small on purpose. Enlarge it, and three more devices get an address.
+    note: The pool is too small for the devices of the planted faults. Enlarge it, and they get an address.
     pools: [10.40.0.10-10.40.0.13]
     options: {routers: [10.40.0.1]}
   - prefix: 10.50.0.0/24
     name: Warehouse
-    note: The pool is closed on purpose. Remove its end date, and the scanners get an address.
+    note: The pool is closed on purpose. Remove its end date, and the scanners of the planted faults get an address.
     pools:
       - {range: 10.50.0.10-10.50.0.99, until: 2025-01-01T00:00:00Z}
     options: {routers: [10.50.0.1]}

@@ -94,7 +94,7 @@ func TestFigures_LongestWait(t *testing.T) {
 		defer stop()
 		s.unserved = append(s.unserved, s.devices.Add(load.Group{Clients: 1}))
 		advance(time.Minute)
-		if got, want := switchOn(t, s, 2, 2*time.Second), (Figures{Waiting: 2, LongestWait: 2}); got != want {
+		if got, want := switchOn(t, s, 2, 2*time.Second), (Figures{Waiting: 2, LongestWait: 2, Faults: true}); got != want {
 			t.Errorf("without an answer: got %+v, want %+v", got, want)
 		}
 		answers.Store(true)
@@ -103,7 +103,7 @@ func TestFigures_LongestWait(t *testing.T) {
 			t.Errorf("got %+v, want the 3 to 5 s of one retransmission", got)
 		}
 		s.ForgetWaits()
-		if got, want := s.Figures(), (Figures{Holding: 2}); got != want {
+		if got, want := s.Figures(), (Figures{Holding: 2, Faults: true}); got != want {
 			t.Errorf("after ForgetWaits: got %+v, want %+v", got, want)
 		}
 	})

@@ -58,6 +58,8 @@ http:
     - {selector: port67.admin.v1.ConfigService.RollbackConfig, post: "/v1/config:rollback", body: "*"}
 
     - {selector: port67.admin.v1.DeviceService.FindDevices, get: /v1/devices}
+    - {selector: port67.admin.v1.DeviceService.ListDevices, get: "/v1/devices:list"}
+    - {selector: port67.admin.v1.DeviceService.ReserveDevices, post: "/v1/devices:reserve", body: "*"}
     - {selector: port67.admin.v1.DeviceService.WatchMessages, get: "/v1/devices:messages"}
 
     - {selector: port67.admin.v1.DoctorService.ListFindings, get: /v1/findings}
@@ -122,4 +124,5 @@ http:
     - {selector: port67.admin.v1.SubnetService.GetSubnetUsage, get: "/v1/subnets/{prefix=*/**}:usage"}
     - {selector: port67.admin.v1.SubnetService.DraftSubnet, post: "/v1/subnets:draft", body: "*"}
     - {selector: port67.admin.v1.SubnetService.DraftPool, post: "/v1/subnets:draftPool", body: "*"}
+    - {selector: port67.admin.v1.SubnetService.DraftOptions, post: "/v1/options:draft", body: "*"}
     - {selector: port67.admin.v1.SubnetService.ListOptions, get: /v1/options}

@@ -109,7 +109,7 @@ func auditWords(r *access.Record, changes []string) string {
 	}
 	switch method {
 	case "UpdateReservation", "ChangeReservations", "ImportReservations", "SyncSource", "PauseSource",
-		"PutSourceKey", "TakeOver", "MuteAlarm":
+		"PutSourceKey", "TakeOver", "MuteAlarm", "ReserveDevices":
 		return done + " " + what
 	}
 	return what + " " + done

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"net/netip"
 	"reflect"
 	"strconv"
 	"sync/atomic"
@@ -25,8 +24,6 @@ import (
 const (
 	// editTries is the maximum number of attempts at an edit that conflicts with concurrent changes.
 	editTries = 5
-	// strandedMax is the maximum number of stranded leases that a diff lists.
-	strandedMax = 1000
 	// commentLenMax is the maximum length of a revision's comment.
 	commentLenMax = 1000
 )
@@ -357,20 +354,19 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 		return nil, err
 	}
 	now.pinDefaults(next.Config)
-	changes := config.Diff(now.Config, next.Config, func(yield func(lease.Lease) bool) {
-		for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
-			if l.Booked > now.Now && !yield(l) {
-				return
-			}
+	changes := config.Diff(now.Config, next.Config, nil)
+	resp := &adminv1.DiffConfigResponse{Revision: now.Revision}
+	for _, c := range changes.Changes {
+		resp.Changes = append(resp.Changes, &adminv1.Change{Kind: string(c.Kind), Path: c.Path, Text: c.Text})
+	}
+	resp.Warnings = s.warningsOf(now.Config, next.Config, req)
+	if !req.GetChangesOnly() && len(changes.Changes) > 0 {
+		if s.forecast(ctx, &now, next.Config, resp); !req.GetRehearse() {
+			resp.Rehearsal = nil
 		}
-	})
+	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
-	}
-	resp := diffOf(s.Backend, now, changes)
-	resp.Warnings = s.warningsOf(now.Config, next.Config, req)
-	if req.GetRehearse() && len(changes.Changes) > 0 {
-		resp.Rehearsal = s.rehearse(ctx, next.Config)
 	}
 	if r := req.GetRollbackRevision(); r != 0 {
 		resp.BaseRevision = r
@@ -385,26 +381,6 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 		s.remember(req.GetSource(), next)
 	}
 	return resp, nil
-}
-
-// diffOf converts a diff for the API.
-func diffOf(b api.Backend, now State, c config.Changes) *adminv1.DiffConfigResponse {
-	resp := &adminv1.DiffConfigResponse{Revision: now.Revision, StrandedCount: uint64(len(c.Stranded))}
-	for _, ch := range c.Changes {
-		resp.Changes = append(resp.Changes, &adminv1.Change{
-			Kind: string(ch.Kind), Path: ch.Path, Text: ch.Text,
-		})
-	}
-	for i := range c.Stranded {
-		if i == strandedMax {
-			break
-		}
-		s := &c.Stranded[i]
-		resp.Stranded = append(resp.Stranded, &adminv1.StrandedLease{
-			Lease: b.LeaseOf(&s.Lease, now.Compiled, now.Now), Reason: s.Reason,
-		})
-	}
-	return resp
 }
 
 // mayChangeServers allows only administrators to change the receivers and the sources, because the nodes

@@ -2,12 +2,17 @@ package configs
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
 	"os"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
 
+	"port67/internal/memlimit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/lastmessage"
 	"port67/server/lastseen"
@@ -25,24 +30,85 @@ const (
 	groupsMax = 100
 	// valuesMax is the maximum number of unchecked values that a response names.
 	valuesMax = 10
-
-	rehearsalsBusy = "this node is busy with other rehearsals; try again, or use another node"
+	// strandedMax is the maximum number of stranded leases that a diff lists.
+	strandedMax = 1000
+	// bytesPerLease is the memory that a rehearsal needs for a lease in two copies of the state.
+	bytesPerLease = 1500
 )
 
-// rehearse returns which clients would notice next. The state is locked only to freeze it. A rehearsal that
-// fails does not fail the call, because the rest of the diff is still right.
-func (s *Service) rehearse(ctx context.Context, next *config.Config) *adminv1.Rehearsal {
+var errRehearsalsBusy = errors.New("this node is busy with other rehearsals; try again, or use another node")
+
+// forecast adds to resp which clients would notice next, and which of them would lose their addresses
+// (design/admin.md#rehearsing-a-change). A rehearsal that fails does not fail the call, because the leases
+// still show the worst effects.
+func (s *Service) forecast(ctx context.Context, now *State, next *config.Config,
+	resp *adminv1.DiffConfigResponse,
+) {
+	played, missing, err := s.rehearse(ctx, next)
+	if err != nil {
+		played, resp.Rehearsal = new(change.Result), &adminv1.Rehearsal{Failure: err.Error()}
+	} else {
+		resp.Rehearsal = rehearsalOf(played)
+		resp.Rehearsal.MissingNodes = missing
+	}
+	for _, subnet := range slices.SortedFunc(maps.Keys(played.Unrouted), netip.Prefix.Compare) {
+		resp.Warnings = append(resp.Warnings, unrouted(subnet, played.Unrouted[subnet]))
+	}
+	resp.Warnings = resp.Warnings[:min(len(resp.Warnings), warningsMax)]
+	var after *config.Compiled
+	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
+		cause, wasPlayed := played.Holders[l.Addr]
+		if wasPlayed && cause == nil || l.StatusAt(now.Now) != lease.Bound || now.Compiled == nil {
+			continue
+		}
+		if after == nil {
+			after, _ = config.Compile(next) // next is valid.
+			s.Cluster.Read(func(v storage.View) { after.Beside(v.Reservations().Copy()) })
+		}
+		why := after.Strands(now.Compiled, &l)
+		if why == "" && wasPlayed {
+			why = valid(cause.Why)
+		}
+		if why == "" {
+			continue
+		}
+		if resp.StrandedCount++; len(resp.Stranded) < strandedMax {
+			out := s.LeaseOf(&l, now.Compiled, now.Now)
+			resp.Stranded = append(resp.Stranded, &adminv1.StrandedLease{Lease: out, Reason: why})
+		}
+	}
+}
+
+// unrouted returns the warning about a subnet whose clients behind a relay agent get no router.
+func unrouted(subnet netip.Prefix, relay netip.Addr) string {
+	remedy := "set the option routers"
+	if subnet.Contains(relay) {
+		remedy = fmt.Sprintf("add options: {routers: [%v]}", relay)
+	}
+	return fmt.Sprintf("subnet %v: the clients behind the relay agent %v get no router, so they cannot reach "+
+		"other networks or renew by unicast: %s", subnet, relay, remedy)
+}
+
+// rehearse returns which clients would notice next, and the nodes whose messages are missing. The state is
+// locked only to freeze it.
+func (s *Service) rehearse(ctx context.Context, next *config.Config) (*change.Result, []string, error) {
+	var leases int64
+	s.Cluster.Read(func(v storage.View) { leases = int64(v.LeaseCount() + v.Reservations().Len()) })
+	if need, limit := leases*bytesPerLease, memlimit.Of(os.DirFS("/")); need > limit/2 {
+		return nil, nil, fmt.Errorf("a rehearsal would need %d MiB, which is more than half of this node's "+
+			"memory; use a larger node", need>>20)
+	}
 	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
 	defer cancel()
 	select {
 	case s.Rehearsing <- struct{}{}:
 		defer func() { <-s.Rehearsing }()
 	case <-ctx.Done():
-		return &adminv1.Rehearsal{Failure: rehearsalsBusy}
+		return nil, nil, errRehearsalsBusy
 	}
 	nodes, missing := lastmessage.AskEachNode(ctx, s.Backend, &lastseen.Query{All: true})
 	if ctx.Err() != nil {
-		return &adminv1.Rehearsal{Failure: rehearsalsBusy}
+		return nil, nil, errRehearsalsBusy
 	}
 	o := change.Options{Config: next, Now: time.Now()}
 	for _, n := range nodes {
@@ -56,7 +122,7 @@ func (s *Service) rehearse(ctx context.Context, next *config.Config) *adminv1.Re
 	}
 	turns, err := newNetworkTurns()
 	if err != nil {
-		return &adminv1.Rehearsal{Failure: err.Error()}
+		return nil, nil, err
 	}
 	defer turns.close()
 	o.Continue = func() bool {
@@ -67,12 +133,7 @@ func (s *Service) rehearse(ctx context.Context, next *config.Config) *adminv1.Re
 	o.State = s.Snapshots.Freeze(func(v storage.View) { clock = v.Clock() })
 	o.At = s.Cluster.Wall(clock)
 	result, err := change.Rehearse(o)
-	if err != nil {
-		return &adminv1.Rehearsal{Failure: err.Error()}
-	}
-	out := rehearsalOf(result)
-	out.MissingNodes = missing
-	return out
+	return result, missing, err
 }
 
 // networkTurns lets a node with one processor receive messages during a long computation. Go looks at the

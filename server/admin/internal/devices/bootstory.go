@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/prose"
 	"port67/internal/server/boot"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
@@ -69,12 +70,12 @@ func (s *Service) addBoot(ctx context.Context, d *device) {
 	slices.SortStableFunc(all, func(a, b *adminv1.BootFetch) int {
 		return cmp.Compare(b.GetAge().AsDuration(), a.GetAge().AsDuration())
 	})
-	d.out.BootFetches, d.out.BootStory = all, bootStory(all)
+	d.out.BootFetches, d.out.BootSteps = all, bootSteps(all)
+	d.out.BootStory = strings.Join(prose.Each(d.out.GetBootSteps(), (*adminv1.BootStep).GetText), " ")
 }
 
-// bootStory describes the requests of the last boot. fetches are sorted, oldest first.
-func bootStory(fetches []*adminv1.BootFetch) string {
-	var told []string
+// bootSteps describes the requests of the last boot. fetches are sorted, oldest first.
+func bootSteps(fetches []*adminv1.BootFetch) (told []*adminv1.BootStep) {
 	wentOn := false
 	for i, f := range slices.Backward(fetches) {
 		age := f.GetAge().AsDuration()
@@ -87,9 +88,10 @@ func bootStory(fetches []*adminv1.BootFetch) string {
 		if i+1 < len(fetches) && sentence(f, "") == sentence(fetches[i+1], "") {
 			continue // Firmware repeats a request that fails.
 		}
-		told = slices.Insert(told, 0, sentence(f, lastmessage.AgeWords(age)+" ago"))
+		step := &adminv1.BootStep{Text: sentence(f, lastmessage.AgeWords(age)+" ago"), Result: f.GetResult()}
+		told = slices.Insert(told, 0, step)
 	}
-	return strings.Join(told, " ")
+	return told
 }
 
 func sentence(f *adminv1.BootFetch, when string) string {

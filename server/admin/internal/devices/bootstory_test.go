@@ -1,8 +1,10 @@
 package devices
 
 import (
+	"strings"
 	"testing"
 
+	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -13,7 +15,9 @@ func TestBootStory_OmitsMissesBeforeASuccess(t *testing.T) {
 		all = append(all, &adminv1.BootFetch{Node: "n1", Protocol: "TFTP", File: f[0], Result: f[1], Reason: "why"})
 	}
 	const want = "Fetched a from n1 (TFTP) 0 s ago. Fetched c from n1 (TFTP) 0 s ago. Asked n1 for d (TFTP) 0 s ago: why."
-	if got := bootStory(all); got != want {
-		t.Errorf("got %q, want %q", got, want)
+	steps := bootSteps(all)
+	got := strings.Join(prose.Each(steps, (*adminv1.BootStep).GetText), " ")
+	if got != want || steps[2].GetResult() != "refused" {
+		t.Errorf("got %v, want %q with a refused last step", steps, want)
 	}
 }

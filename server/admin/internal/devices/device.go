@@ -16,7 +16,6 @@ import (
 	"port67/server/admin/internal/leases"
 	"port67/server/admin/internal/problems"
 	"port67/server/admin/internal/reservations"
-	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/history"
@@ -42,6 +41,7 @@ type Service struct {
 	Records   *reservations.Service
 	Journal   api.Journal
 	AskReport func(context.Context, storage.NodeID, *peerv1.ReportRequest) (*peerv1.ReportReply, error)
+	Rosters   *Rosters
 }
 
 // FindDevices returns the devices that match a search text.
@@ -88,13 +88,14 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	for _, d := range g.all {
 		all = append(all, d.out.GetLeases()...)
 	}
-	leases.AddRenewals(ctx, s.Backend, all)
+	leases.AddHeard(ctx, s.Backend, all)
 	for _, d := range g.all {
 		d.finish()
 		d.addShared(shared)
 		if len(d.out.GetLeases()) == 0 {
 			s.recall(ctx, d)
 		}
+		d.out.Name = cmp.Or(d.out.GetName(), d.out.GetSentName(), d.out.GetHostname())
 		resp.Devices = append(resp.Devices, d.out)
 	}
 	if len(g.all) == 1 {
@@ -119,6 +120,14 @@ type scopedReservation struct {
 	scope       configs.Scope
 	reservation *config.Reservation
 	record      *reservation.Record // nil if the reservation is in the configuration file
+}
+
+// name returns the name that the reservation gives to its device, or "".
+func (p scopedReservation) name() string {
+	if p.record != nil {
+		return cmp.Or(p.record.Name, p.record.Hostname)
+	}
+	return p.reservation.Hostname
 }
 
 // apiReservation converts p for the API.
@@ -292,12 +301,16 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 			return cmp.Or(cmp.Compare(leaseRank(&a, now.Now), leaseRank(&b, now.Now)), cmp.Compare(b.Last, a.Last))
 		})
 		for i := range d.has[:min(len(d.has), deviceLeasesMax)] {
-			d.out.Leases = append(d.out.Leases, s.LeaseOf(&d.has[i], now.Compiled, now.Now))
+			l := s.LeaseOf(&d.has[i], now.Compiled, now.Now)
+			l.ReservationName = leases.ReservationName(now.Compiled, &d.has[i])
+			d.out.Leases = append(d.out.Leases, l)
 		}
 	}
 	for p := range s.allReservations(now) {
 		d := g.find(reservationIdentifiers(p.reservation))
-		if d == nil {
+		if d != nil {
+			d.out.Name = cmp.Or(d.out.GetName(), p.name())
+		} else {
 			d = cmp.Or(holder[p.reservation.Address], holder[p.reservation.Prefix.Addr()])
 		}
 		if d != nil {
@@ -321,18 +334,14 @@ func leaseRank(l *lease.Lease, now lease.Instant) int {
 func (d *device) finish() {
 	slices.SortStableFunc(d.identifiers, func(a, b deviceIdentifier) int { return cmp.Compare(a.kind, b.kind) })
 	for _, m := range slices.Backward(d.identifiers) {
-		switch m.kind {
+		switch d.out.Key = m.String(); m.kind {
 		case byHardware:
-			d.out.HardwareAddress = config.FormatHardware([]byte(m.value))
-			d.out.Key = d.out.HardwareAddress
+			d.out.HardwareAddress, d.out.Manufacturer = d.out.GetKey(), manufacturerOf(m.value)
 		case byDUID:
 			d.out.Duid = hex.EncodeToString([]byte(m.value))
-			d.out.Key = reservationapi.DUIDMark + d.out.Duid
 		case byClient:
-			d.out.Client = lease.Key(m.value).String()
-			d.out.Key = d.out.Client
+			d.out.Client = d.out.GetKey()
 		case byPlace:
-			d.out.Key = m.value
 		}
 	}
 	if len(d.has) > 0 {
@@ -340,6 +349,7 @@ func (d *device) finish() {
 	}
 	for _, l := range d.out.GetLeases() {
 		d.out.Hostname = cmp.Or(d.out.GetHostname(), l.GetHostname())
+		d.out.Name = cmp.Or(d.out.GetName(), l.GetReservationName())
 	}
 	for _, r := range d.out.GetReservations() {
 		d.out.Hostname = cmp.Or(d.out.GetHostname(), r.GetHostname())

@@ -7,7 +7,6 @@ import (
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/lastmessage"
 	"port67/server/admin/internal/problems"
-	"port67/server/hostname"
 	"port67/server/lastseen"
 	"port67/storage"
 	"port67/storage/config"
@@ -62,12 +61,7 @@ func sentName(messages []*lastmessage.Message) string {
 	if newest == nil {
 		return ""
 	}
-	for _, name := range newest.SentNames {
-		if name != "" && hostname.Clean(name) != name {
-			return name
-		}
-	}
-	return ""
+	return newest.SentName()
 }
 
 // gatherMessages adds the last messages of the devices. It returns the nodes that gave no answer.

@@ -11,6 +11,7 @@ import (
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
 	"port67/server/admin/internal/lastmessage"
+	"port67/server/admin/internal/leases"
 	"port67/server/lastseen"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -84,12 +85,13 @@ func (s *Service) candidates(ctx context.Context, now *configs.State, w *deviceQ
 	var g deviceIndex
 	about := map[*device]*adminv1.SuggestedDevice{}
 	var holders []lastseen.Holder
-	note := func(ids []deviceIdentifier, name, address string) {
+	note := func(ids []deviceIdentifier, reserved, name, address string) {
 		if g.find(ids) == nil && len(g.all) == most || len(ids) == 0 {
 			return
 		}
 		g.add(ids)
 		d := g.find(ids)
+		d.out.Name = cmp.Or(d.out.GetName(), reserved)
 		about[d] = &adminv1.SuggestedDevice{
 			Name: cmp.Or(about[d].GetName(), name), Address: cmp.Or(about[d].GetAddress(), address),
 		}
@@ -99,16 +101,16 @@ func (s *Service) candidates(ctx context.Context, now *configs.State, w *deviceQ
 			return cmp.Compare(leaseRank(&a, now.Now), leaseRank(&b, now.Now))
 		})
 		for _, l := range found.leases {
-			note(leaseIdentifiers(&l), l.Hostname, lease.UnitWords(l.Addr, l.Bits))
+			note(leaseIdentifiers(&l), leases.ReservationName(now.Compiled, &l), l.Hostname,
+				lease.UnitWords(l.Addr, l.Bits))
 			holders = append(holders, lastseen.Holder{Client: l.Client, Hardware: l.CHAddr})
 		}
 		for _, p := range found.reservations {
 			r := s.apiReservation(now.Config, p)
-			note(reservationIdentifiers(p.reservation), cmp.Or(r.GetName(), r.GetHostname()),
-				cmp.Or(r.GetAddress(), r.GetPrefix()))
+			note(reservationIdentifiers(p.reservation), p.name(), "", cmp.Or(r.GetAddress(), r.GetPrefix()))
 		}
 		for _, m := range found.messages {
-			note(messageIdentifiers(m), m.Hostname, "")
+			note(messageIdentifiers(m), "", m.Hostname, "")
 		}
 	}
 	messages := slices.Concat(exact.messages, partial.messages)
@@ -119,7 +121,7 @@ func (s *Service) candidates(ctx context.Context, now *configs.State, w *deviceQ
 	for _, d := range g.all {
 		d.finish()
 		about[d].Key = d.out.GetKey()
-		about[d].Name = cmp.Or(sentName(slices.DeleteFunc(slices.Clone(messages),
+		about[d].Name = cmp.Or(d.out.GetName(), sentName(slices.DeleteFunc(slices.Clone(messages),
 			func(m *lastmessage.Message) bool { return g.find(messageIdentifiers(m)) != d })), about[d].GetName())
 		out = append(out, about[d])
 	}

@@ -36,11 +36,12 @@ type nodeMessages struct {
 // AskNodes is like AskEachNode, but returns one list.
 func AskNodes(ctx context.Context, b api.Backend, q *lastseen.Query) (found []*Message, missing []string) {
 	nodes, missing := AskEachNode(ctx, b, q)
+	var parser lastseen.Parser
 	for _, n := range nodes {
 		for i := range n.List {
 			m := &Message{Message: n.List[i], Node: n.node, Own: n.Own}
-			if !q.Renewals {
-				m.Details = m.Message.Details()
+			if len(m.Payload) > 0 {
+				m.Details = parser.Details(&m.Message)
 			}
 			found = append(found, m)
 		}

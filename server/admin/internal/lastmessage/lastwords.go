@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/hostname"
 	"port67/server/outcome"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -35,11 +36,7 @@ func (m *Message) Describe(conf *config.Compiled) *adminv1.LastMessage {
 	if m.IsIPv6() {
 		out.Family = adminv1.AddressFamily_ADDRESS_FAMILY_IPV6
 	}
-	for _, l := range m.Leases {
-		if l.Addr.IsValid() {
-			out.Addresses = append(out.Addresses, lease.UnitWords(l.Addr, l.Bits))
-		}
-	}
+	out.Addresses = m.addresses()
 	way := "on " + m.Interface + " of " + m.Node
 	switch {
 	case m.Relay.IsValid():
@@ -56,9 +53,28 @@ func (m *Message) Describe(conf *config.Compiled) *adminv1.LastMessage {
 	if label != "" {
 		way += " (" + label + ")"
 	}
-	out.Summary = fmt.Sprintf("Asked %s ago %s: %s", AgeWords(time.Since(m.Time)), way,
-		m.outcomeWords(strings.Join(out.Addresses, " and ")))
+	out.Summary = fmt.Sprintf("Asked %s ago %s: %s", AgeWords(time.Since(m.Time)), way, m.OutcomeWords())
 	return out
+}
+
+// addresses returns the addresses and prefixes in the reply.
+func (m *Message) addresses() (all []string) {
+	for _, l := range m.Leases {
+		if l.Addr.IsValid() {
+			all = append(all, lease.UnitWords(l.Addr, l.Bits))
+		}
+	}
+	return all
+}
+
+// SentName returns the name as the client has sent it, or "" if a lease stores that name unchanged.
+func (m *Message) SentName() string {
+	for _, name := range m.SentNames {
+		if name != "" && hostname.Clean(name) != name {
+			return name
+		}
+	}
+	return ""
 }
 
 // Routed reports whether the client sent m from an address of its own, so that m may have passed routers.
@@ -112,9 +128,9 @@ func AgeWords(d time.Duration) string {
 	return fmt.Sprintf("%d days", d/day)
 }
 
-// outcomeWords returns the outcome of m in a few words. given lists the addresses in the reply.
-func (m *Message) outcomeWords(given string) string {
-	if given != "" {
+// OutcomeWords returns the outcome of m in a few words.
+func (m *Message) OutcomeWords() string {
+	if given := strings.Join(m.addresses(), " and "); given != "" {
 		if m.LacksPrefix() {
 			given += " and no prefix"
 		}

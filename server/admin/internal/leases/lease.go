@@ -55,7 +55,7 @@ func (s *Service) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest
 	}
 	filter.Statuses = req.GetStatuses()
 	lastmessage.AddSenders(ctx, s.Backend, &filter.Search)
-	return s.page(ctx, &filter, s.reservationNames(), s.Seek(ctx, &filter, from), size)
+	return s.page(ctx, &filter, namesIn(s.Backend), s.Seek(ctx, &filter, from), size)
 }
 
 // page collects the first size leases of all that match the filter.
@@ -83,7 +83,7 @@ func (s *Service) page(ctx context.Context, filter *api.LeaseFilter, names reser
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	AddRenewals(ctx, s.Backend, resp.GetLeases())
+	AddHeard(ctx, s.Backend, resp.GetLeases())
 	return resp, nil
 }
 
@@ -100,6 +100,7 @@ func (s *Service) GetLease(ctx context.Context, req *adminv1.GetLeaseRequest,
 		return nil, err
 	}
 	l := s.LeaseOf(&k.lease, k.conf, k.now)
+	l.ReservationName = ReservationName(k.conf, &k.lease)
 	if begun := s.journalStart(ctx, &k.lease); begun != 0 {
 		l.StartTime = api.TimeOf(begun)
 	}

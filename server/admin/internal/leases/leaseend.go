@@ -1,6 +1,7 @@
 package leases
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"strings"
@@ -23,23 +24,38 @@ func renewable(l *adminv1.Lease) bool {
 	return l.GetEndTime() != nil && l.GetStatus() == adminv1.LeaseStatus_LEASE_STATUS_BOUND
 }
 
-// AddRenewals corrects the ends of leases that nodes have renewed without the log.
-func AddRenewals(ctx context.Context, b api.Backend, leases []*adminv1.Lease) {
-	if b.LastMessages == nil {
-		return
-	}
-	q := lastseen.Query{Renewals: true}
+// AddHeard adds what only the nodes' last messages show: the renewals without the log, and the names as
+// devices have sent them.
+func AddHeard(ctx context.Context, b api.Backend, leases []*adminv1.Lease) {
+	q := lastseen.Query{Renewals: true, Brief: true}
 	for _, l := range leases {
-		if !renewable(l) {
+		if l.GetClient() == "" {
 			continue
 		}
 		client, _ := lease.ParseKey(l.GetClient()) // leaseOf has written both texts.
 		hardware, _ := hex.DecodeString(strings.ReplaceAll(l.GetHardwareAddress(), ":", ""))
 		q.Holders = append(q.Holders, lastseen.Holder{Client: client, Hardware: string(hardware)})
 	}
+	var list []*lastmessage.Message
 	if len(q.Holders) > 0 {
-		list, _ := lastmessage.AskNodes(ctx, b, &q)
-		prolong(leases, list)
+		list, _ = lastmessage.AskNodes(ctx, b, &q)
+	}
+	prolong(leases, list)
+	name(leases, list)
+}
+
+// name sets the names of the leases' devices.
+func name(leases []*adminv1.Lease, messages []*lastmessage.Message) {
+	type sender struct{ client, stored string }
+	sent := map[sender]string{}
+	for _, m := range messages {
+		if name := m.SentName(); name != "" {
+			sent[sender{m.Client.String(), m.Hostname}] = name
+		}
+	}
+	for _, l := range leases {
+		client, _, _ := strings.Cut(l.GetClient(), "/") // A message comes from the machine, not from an IA.
+		l.DeviceName = cmp.Or(l.GetReservationName(), sent[sender{client, l.GetHostname()}], l.GetHostname())
 	}
 }
 
@@ -82,5 +98,6 @@ func (s *Service) lastOfHolder(ctx context.Context, k *leaseSnapshot, out *admin
 		Holders: []lastseen.Holder{{Client: l.Client, Hardware: l.CHAddr}},
 	})
 	prolong([]*adminv1.Lease{out}, list)
+	name([]*adminv1.Lease{out}, list)
 	return lastmessage.Latest(list, l.Addr.Is6()).Describe(k.conf)
 }

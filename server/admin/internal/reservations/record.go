@@ -45,6 +45,11 @@ func recordUsing(e *reservationapi.Entry, c *config.Compiled, from *adminv1.Rese
 		return r, api.ErrField("reservation", "the reservation belongs in the configuration file, because %s: add "+
 			"it there", why)
 	}
+	if len(from.GetOptions())+len(from.GetOptions6()) > 0 {
+		if err := setOptions(e, from, c.Config, in.Prefix); err != nil {
+			return r, err
+		}
+	}
 	r.Number, r.Subnet = from.GetNumber(), in.Prefix
 	e.Store(&r)
 	return r, nil
@@ -55,10 +60,16 @@ func Recorded(b api.Backend, r *reservation.Record) *adminv1.Reservation {
 	return dated(b, reservationapi.Message(r), r)
 }
 
-// dated sets the timestamps and the owner of out, which is the message for r, and returns out.
+// dated sets the timestamps, the options and the owner of out, which is the message for r, and returns out.
 func dated(b api.Backend, out *adminv1.Reservation, r *reservation.Record) *adminv1.Reservation {
 	if r.Source != "" {
 		b.Cluster.Read(func(v storage.View) { out.Source = storage.OwnerOf(v.Config(), r) })
+	}
+	if len(r.Options) > 0 {
+		var c *config.Config
+		b.Cluster.Read(func(v storage.View) { c = v.Config().Config })
+		own := config.FromRecord(r)
+		out.Options, out.Options6 = api.OptionsOf(c, own.Options), api.Options6Of(own.Options6)
 	}
 	out.CreateTime = b.Wall(r.Created.At)
 	if out.ChangeTime = out.CreateTime; r.Changed.At != r.Created.At {
@@ -160,6 +171,7 @@ func (s *Service) commitRecords(ctx context.Context, book *reservation.Book,
 	if problems := textProblems(book, changes); len(problems) > 0 {
 		return nil, errProblem(subject, problems[0], changes)
 	}
+	keepOptions(book, changes)
 	r, err := s.Propose(ctx, subject, storage.ChangeReservations{Changes: changes, Author: api.AuthorOf(ctx)})
 	if r.Refusal == storage.BadReservation {
 		err = cmp.Or(s.refusedField(subject, changes), err)
@@ -168,6 +180,18 @@ func (s *Service) commitRecords(ctx context.Context, book *reservation.Book,
 		_ = s.Barrier(ctx) // A follower learns the result before it applies the change.
 	}
 	return r.Reserved, err
+}
+
+// keepOptions gives each changed record its present options, unless the change has a list of options, which
+// may be empty. Tables and earlier programs know no options.
+func keepOptions(book *reservation.Book, changes []storage.ReservationChange) {
+	for i := range changes {
+		r := &changes[i].Record
+		old, ok := book.Get(r.Number)
+		if ok && r.Options == nil && old.Subnet.Addr().Is4() == r.Subnet.Addr().Is4() {
+			r.Options = old.Options
+		}
+	}
 }
 
 // textProblems returns the changes whose new texts exceed the limits. The log does not check these limits,
@@ -358,7 +382,11 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 ) (*adminv1.Reservation, uint64, error) {
 	var e reservationapi.Entry
 	e.Load(&old)
-	if err := setMasked(&e, req, true); err != nil {
+	now, err := s.configInForce(ctx)
+	if err == nil {
+		err = setMasked(&e, req, now.Config, old.Subnet, true)
+	}
+	if err != nil {
 		return nil, 0, err
 	}
 	if why := reservationapi.WhyNoRecord(e.Message()); why != "" {
@@ -370,7 +398,9 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 		Record:   reservation.Record{Number: old.Number, Subnet: old.Subnet},
 		Expected: req.GetReservation().GetRecordRevision(),
 	}
-	e.Store(&change.Record)
+	if e.Store(&change.Record); change.Record.Options == nil {
+		change.Record.Options = [][]byte{} // See keepOptions.
+	}
 	return s.changeGuarded(ctx, &old, change,
 		recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})
 }

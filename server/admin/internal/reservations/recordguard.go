@@ -76,7 +76,8 @@ func (s *Service) changedSince(now *configs.State, r *reservation.Record) bool {
 			break
 		}
 		method, ok := strings.CutPrefix(a.Method, "ReservationService/")
-		several := method == "ChangeReservations" || method == "ImportReservations"
+		ok = ok || method == "DeviceService/ReserveDevices"
+		several := method == "ChangeReservations" || method == "ImportReservations" || method == a.Method
 		if ok && a.At == at && a.Author == r.Changed.By && a.Outcome == storage.Granted.String() &&
 			(method == "UpdateReservation" || several && changed) {
 			return true

@@ -116,15 +116,11 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 	if want == nil {
 		return nil, api.ErrField("reservation", "missing")
 	}
-	if len(want.GetOptions())+len(want.GetOptions6()) > 0 {
-		return nil, api.ErrField("reservation.options", "options can be set only in the configuration file")
-	}
 	entry, err := parseReservation(want)
 	if err != nil {
 		return nil, err
 	}
-	made := entry.Reservation
-	if len(made.Names()) == 0 {
+	if len(entry.Names()) == 0 {
 		return nil, api.ErrField("reservation",
 			"no identifier: give hardware or client_id, or circuit_id, remote_id and relay_id, or class")
 	}
@@ -132,10 +128,14 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 	if err != nil {
 		return nil, err
 	}
-	at, err := scopeFor(now.Compiled, want.GetSubnet(), made.Address)
+	at, err := scopeFor(now.Compiled, want.GetSubnet(), entry.Address)
+	if err == nil {
+		err = setOptions(&entry, want, now.Config, at.Prefix)
+	}
 	if err != nil {
 		return nil, err
 	}
+	made := entry.Reservation
 	var level uint32
 	s.Cluster.Read(func(v storage.View) { level = v.Level() })
 	why := reservationapi.WhyInFile(req, level)
@@ -188,7 +188,7 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 		one(ctx, req, configfile.Change, func(c *config.Config, in configs.ReservationList, i int) error {
 			r := &(*in.List)[i]
 			changed := reservationapi.Entry{Reservation: *r}
-			if err := setMasked(&changed, req, false); err != nil {
+			if err := setMasked(&changed, req, c, in.Scope.Prefix, false); err != nil {
 				return err
 			}
 			if err := s.freeOfRecords(in.Scope.Prefix, r, &changed.Reservation); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/configs"
 	"port67/server/admin/internal/lastmessage"
 	"port67/server/reservationapi"
 	"port67/storage/config"
@@ -35,7 +36,9 @@ func setFields(to *reservationapi.Entry, from *adminv1.Reservation) error {
 
 // setMasked copies the fields that the update mask of req names. isRecord is false for a reservation in the
 // configuration file.
-func setMasked(to *reservationapi.Entry, req *adminv1.UpdateReservationRequest, isRecord bool) error {
+func setMasked(to *reservationapi.Entry, req *adminv1.UpdateReservationRequest, c *config.Config,
+	subnet netip.Prefix, isRecord bool,
+) error {
 	var names []string
 	for _, f := range reservationapi.Fields() {
 		if isRecord || !f.RecordOnly {
@@ -47,8 +50,14 @@ func setMasked(to *reservationapi.Entry, req *adminv1.UpdateReservationRequest, 
 			setLabel(to, req.GetReservation(), key)
 			continue
 		}
+		if name == "options" {
+			if err := setOptions(to, req.GetReservation(), c, subnet); err != nil {
+				return err
+			}
+			continue
+		}
 		if !slices.Contains(names, name) {
-			return api.ErrField("update_mask", "%q cannot be changed here: use one of %s", name,
+			return api.ErrField("update_mask", "%q cannot be changed here: use one of %s, options", name,
 				strings.Join(names, ", "))
 		}
 		f := reservationapi.Named(name)
@@ -57,6 +66,21 @@ func setMasked(to *reservationapi.Entry, req *adminv1.UpdateReservationRequest, 
 		}
 	}
 	return nil
+}
+
+// setOptions replaces the options of a reservation in a subnet, which is zero for a global reservation.
+func setOptions(to *reservationapi.Entry, from *adminv1.Reservation, c *config.Config, subnet netip.Prefix,
+) error {
+	if !subnet.IsValid() && (to.Address.Is6() || to.Prefix.IsValid() || len(from.GetOptions6()) > 0) {
+		subnet = netip.PrefixFrom(netip.IPv6Unspecified(), 0)
+	}
+	own, err := configs.ParseOptions("options", c, subnet, slices.Concat(from.GetOptions(), from.GetOptions6()))
+	if err == nil && subnet.Addr().Is6() {
+		to.Options6 = own.Options6
+	} else if err == nil {
+		to.Options = own.Options
+	}
+	return err
 }
 
 // setLabel copies one label, or removes it if from lacks it.

@@ -37,7 +37,7 @@ type subnetDraft struct {
 	part    configfile.Part
 	pools   string            // the name of the request field that contains pools
 	options map[string]string // the request field options
-	known   settableOptions
+	known   configs.Settable
 }
 
 // draft begins a draft of the subnet with that prefix. A subnet that is not configured would come last.
@@ -52,7 +52,7 @@ func (s *Service) draft(ctx context.Context, words string) (*subnetDraft, error)
 	}
 	all := cmp.Or(now.Config, new(config.Config)).Subnets
 	d := &subnetDraft{
-		now: now, source: now.Source, prefix: prefix, known: settableIn(now.Config, prefix),
+		now: now, source: now.Source, prefix: prefix, known: configs.SettableIn(now.Config, prefix),
 		part: configfile.Part{Subnet: len(all), Pool: configfile.Whole},
 	}
 	if i := slices.IndexFunc(all, func(s config.Subnet) bool { return s.Prefix == prefix }); i >= 0 {
@@ -91,7 +91,7 @@ func (s *Service) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetReque
 	case d.prefix.Addr().Is6() && len(req.GetRouters()) > 0:
 		err = api.ErrField("routers", "IPv6 clients learn their routers from router advertisements: leave it out")
 	case adds && d.subnet != nil:
-		err = api.ErrField("prefix", "%s already exists: change it on its page", d.prefix)
+		err = api.ErrField("prefix", "%s already exists: change that subnet instead", d.prefix)
 	case adds:
 		err = d.addSubnet(req)
 	case d.subnet == nil:
@@ -277,7 +277,9 @@ func (d *subnetDraft) checked() (*adminv1.DraftSubnetResponse, error) {
 		return nil, d.errFields(problems)
 	}
 	for _, change := range config.Diff(d.now.Config, c, nil).Changes {
-		if !change.At.Within(subnet) {
+		if d.part.Subnet == configfile.Whole && !strings.HasPrefix(change.Path, "option") {
+			return nil, errByHand("the global options")
+		} else if d.part.Subnet != configfile.Whole && !change.At.Within(subnet) {
 			return nil, errByHand(subnet.String())
 		}
 	}

@@ -21,7 +21,7 @@ const Path = "/manual/"
 const index = Path + "operations/README.md"
 
 // frame surrounds each page. Its arguments are the title, the URL of the first page, the release, the links
-// to the sections, and the text.
+// to the sections, the text, and the words that were searched for.
 const frame = `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -34,6 +34,9 @@ const frame = `<!doctype html>
 <a class="skip" href="#main">Skip to content</a>
 <header>
 <a class="brand" href="%[2]s"><img src="/icon.svg" alt="" width="18" height="18"> Port67 %[3]s manual</a>
+<form action="/manual/search" role="search">
+<input type="search" name="q" value="%[6]s" aria-label="Search the manual" placeholder="Search the manual">
+</form>
 <a href="%[2]s">All pages</a> <a href="/">Console</a>
 </header>
 <main id="main" tabindex="-1"><nav aria-label="On this page">%[4]s</nav><article>%[5]s</article></main>
@@ -53,6 +56,15 @@ func (h Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, index, http.StatusFound)
 		return
 	}
+	const policy = "Content-Security-Policy" // The search is a form without a script.
+	strict := w.Header().Get(policy)
+	w.Header().Set(policy, strings.Replace(strict, "form-action 'none'", "form-action 'self'", 1))
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	if words := r.FormValue("q"); name == "search" {
+		fmt.Fprintf(w, frame, "Search", index, html.EscapeString(h.Release), "", h.results(words),
+			html.EscapeString(words))
+		return
+	}
 	status := http.StatusOK
 	source, err := fs.ReadFile(h.Pages, name)
 	if err != nil {
@@ -64,7 +76,7 @@ func (h Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	fmt.Fprintf(w, frame, html.EscapeString(p.title), index, html.EscapeString(h.Release), &p.sections, &text)
+	fmt.Fprintf(w, frame, html.EscapeString(p.title), index, html.EscapeString(h.Release), &p.sections,
+		&text, "")
 }

@@ -28,3 +28,22 @@ func TestHandler(t *testing.T) {
 		}
 	}
 }
+
+func TestHandler_Search(t *testing.T) {
+	h := Handler{Pages: fstest.MapFS{
+		"a.md":            {Data: []byte("# Keys\nA [relay](x.md) <agent>.\n```\n# Relay agent\n```\n")},
+		"operations/b.md": {Data: []byte("# Links\n## Relay agents\nEach has an address.\n## Other\nA relay.\n")},
+	}}
+	for query, want := range map[string]string{
+		"RELAY+agent": `<li><a href="/manual/operations/b.md#relay-agents">Links: Relay agents</a><p><b></b>Each has an ` +
+			`address.</p><li><a href="/manual/a.md#keys">Keys</a><p>A <b>relay</b> &lt;agent&gt;. # Relay agent</p></ol>`,
+		"%22%3E%3Cb%FF": `value="&#34;&gt;&lt;b`,
+		"":              "No section contains",
+	} {
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, Path+"search?q="+query, nil))
+		if !strings.Contains(w.Body.String(), want) {
+			t.Errorf("%s: got\n%s\nwant %s", query, w.Body, want)
+		}
+	}
+}

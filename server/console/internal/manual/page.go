@@ -61,7 +61,17 @@ func below(n ast.Node) (all []ast.Node) {
 
 var punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 
-// heading gives a heading the anchor that it has on GitHub and GitLab, because the links use that anchor.
+// anchorOf returns the anchor that a heading has on GitHub and GitLab, because the links use that anchor.
+// earlier counts the headings of the page so far.
+func anchorOf(words string, earlier map[string]int) string {
+	anchor := strings.ReplaceAll(strings.ToLower(punctuation.ReplaceAllString(words, "")), " ", "-")
+	if earlier[anchor]++; earlier[anchor] > 1 {
+		return fmt.Sprintf("%s-%d", anchor, earlier[anchor]-1)
+	}
+	return anchor
+}
+
+// heading gives a heading its anchor.
 func (p *page) heading(h *ast.Heading) {
 	words := ""
 	for _, n := range below(h) {
@@ -69,10 +79,7 @@ func (p *page) heading(h *ast.Heading) {
 			words += string(t.Value(p.source))
 		}
 	}
-	anchor := strings.ReplaceAll(strings.ToLower(punctuation.ReplaceAllString(words, "")), " ", "-")
-	if p.anchors[anchor]++; p.anchors[anchor] > 1 {
-		anchor = fmt.Sprintf("%s-%d", anchor, p.anchors[anchor]-1)
-	}
+	anchor := anchorOf(words, p.anchors)
 	h.SetAttributeString("id", anchor)
 	switch h.Level {
 	case 1:

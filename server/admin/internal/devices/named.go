@@ -1,0 +1,278 @@
+package devices
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/reservations"
+	"port67/server/internal/search"
+	"port67/server/reservationapi"
+	"port67/storage/config"
+	"port67/storage/lease"
+	"port67/storage/text"
+)
+
+// find returns the device for each text: its key, one of its names, or its address. Only whole texts match,
+// because the caller may change the device. field names the texts in errors.
+func (r *roster) find(field string, texts ...string) ([]summary, error) {
+	normal := func(words string) string {
+		if hardware, ok := api.ParseHardware(text.Trim(words)); ok {
+			return config.FormatHardware(hardware)
+		}
+		return search.Fold(text.Trim(words))
+	}
+	found := make(map[string][]summary, len(texts))
+	for _, words := range texts {
+		found[normal(words)] = nil
+	}
+	note := func(d *summary, words string) {
+		if list, wanted := found[words]; wanted && words != "" &&
+			(len(list) == 0 || list[len(list)-1].start != d.start) {
+			found[words] = append(list, *d)
+		}
+	}
+	for d := range r.all(false) {
+		note(d, d.key())
+		for name := range r.names(d) {
+			note(d, search.Fold(name))
+		}
+		for t := range r.addresses(d) {
+			note(d, lease.UnitWords(t.addr, t.bits))
+		}
+	}
+	var out []summary
+	for _, words := range texts {
+		switch list := found[normal(words)]; len(list) {
+		case 0:
+			return nil, api.ErrField(field, "%.80q is not an address, and no device has this name: see dhcpctl "+
+				"device list", words)
+		case 1:
+			out = append(out, list[0])
+		default:
+			return nil, api.ErrField(field, "%.80q matches %d devices: use one of %s", words, len(list),
+				api.Candidates(list, func(d summary) string {
+					return cmp.Or(strings.Join(r.describe(&d).GetAddresses(), ", "), d.key())
+				}))
+		}
+	}
+	return out, nil
+}
+
+// named returns the device with a name, and the roster that has it.
+func (s *Service) named(ctx context.Context, field, name string) (*roster, *summary, error) {
+	r, err := s.roster(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	found, err := r.find(field, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	return r, &found[0], nil
+}
+
+// ResolveCall is an interceptor that replaces the name of a device in a request with the address of its
+// lease, or with the key of its reservation. So a name cannot evade the restriction of an account to subnets.
+func (s *Service) ResolveCall(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler,
+) (any, error) {
+	if err := s.resolve(ctx, req); err != nil {
+		return nil, err
+	}
+	return next(ctx, req)
+}
+
+func (s *Service) resolve(ctx context.Context, req any) error {
+	switch req := req.(type) {
+	case *adminv1.GetLeaseRequest:
+		return s.resolveAddress(ctx, &req.Address, true)
+	case *adminv1.ReleaseLeaseRequest:
+		return s.resolveAddress(ctx, &req.Address, false)
+	case *adminv1.DeleteLeaseRequest:
+		return s.resolveAddress(ctx, &req.Address, false)
+	case *adminv1.UpdateReservationRequest:
+		return s.resolveKey(ctx, &req.Key, &req.Subnet)
+	case *adminv1.DeleteReservationRequest:
+		return s.resolveKey(ctx, &req.Key, &req.Subnet)
+	}
+	return nil
+}
+
+// isName reports whether words cannot be meant as an address or as a key with a kind. The errors for those
+// say more.
+func isName(words string) bool {
+	kind, _, marked := strings.Cut(words, ":")
+	return strings.Trim(text.Trim(words), "0123456789./") != "" && (!marked || strings.Contains(kind, " "))
+}
+
+// resolveAddress replaces a name with the address of the device's lease. If the device has several leases,
+// only a call that reads may take the first.
+func (s *Service) resolveAddress(ctx context.Context, address *string, reads bool) error {
+	if _, isHardware := api.ParseHardware(*address); !isName(*address) && !isHardware {
+		return nil
+	}
+	r, d, err := s.named(ctx, "address", *address)
+	if err != nil {
+		return err
+	}
+	var all []*trace
+	for t := range r.chain(d.start) {
+		if t.kind == boundLease || t.kind == pastLease && d.place.kind != boundLease {
+			all = append(all, t)
+		}
+	}
+	slices.SortFunc(all, func(a, b *trace) int {
+		return cmp.Or(a.addr.BitLen()-b.addr.BitLen(), cmp.Compare(b.seen, a.seen))
+	})
+	unit := func(t *trace) string { return lease.UnitWords(t.addr, t.bits) }
+	switch {
+	case len(all) == 0:
+		return api.ErrNotFound("lease", *address, "this device has no lease: dhcpctl device says why")
+	case len(all) > 1 && !reads:
+		return api.ErrField("address", "%q has %d leases: use one of %s", *address, len(all),
+			api.Candidates(all, unit))
+	}
+	*address = unit(all[0])
+	return nil
+}
+
+// reservationsOf returns the reservations of a device.
+func (s *Service) reservationsOf(r *roster, d *summary) (all []*adminv1.Reservation) {
+	for t := range r.chain(d.start) {
+		if t.kind == reserved {
+			all = append(all, s.apiReservation(r.now.Config, r.extras[t.extra].scopedReservation))
+		}
+	}
+	return all
+}
+
+// resolveKey replaces a name with the key and the subnet of the device's reservation.
+func (s *Service) resolveKey(ctx context.Context, key, subnet *string) error {
+	if _, err := reservations.Match(*key); err == nil || !isName(*key) {
+		return nil
+	}
+	r, d, err := s.named(ctx, "key", *key)
+	if err != nil {
+		return err
+	}
+	all := slices.DeleteFunc(s.reservationsOf(r, d), func(o *adminv1.Reservation) bool {
+		return *subnet != "" && o.GetSubnet() != *subnet
+	})
+	if own := slices.DeleteFunc(slices.Clone(all), func(o *adminv1.Reservation) bool {
+		return !search.For(*key).Is(o.GetName(), o.GetHostname())
+	}); len(own) > 0 {
+		all = own
+	}
+	switch len(all) {
+	case 0:
+		return api.ErrNotFound("reservation", *key, "this device has no reservation")
+	case 1:
+		*key, *subnet = keyOf(all[0]), all[0].GetSubnet()
+		return nil
+	}
+	return api.ErrField("subnet", "missing: %q has reservations in %s", *key,
+		api.Candidates(all, (*adminv1.Reservation).GetSubnet))
+}
+
+// keyOf returns a key that identifies a reservation in its subnet.
+func keyOf(r *adminv1.Reservation) string {
+	first := func(mark string, values []string) string {
+		if len(values) == 0 {
+			return ""
+		}
+		if strings.HasPrefix(values[0], reservationapi.DUIDMark) {
+			return values[0]
+		}
+		return mark + values[0]
+	}
+	return cmp.Or(r.GetAddress(), r.GetPrefix(), first("", r.GetHardware()), first("id:", r.GetClientId()),
+		first("circuit-id:", r.GetCircuitId()), first("remote-id:", r.GetRemoteId()),
+		first("relay-id:", r.GetRelayId()), first("class:", r.GetClass()))
+}
+
+// ReserveDevices creates the missing reservations of devices, and labels all their reservations.
+func (s *Service) ReserveDevices(ctx context.Context, req *adminv1.ReserveDevicesRequest,
+) (*adminv1.ReserveDevicesResponse, error) {
+	if n := len(req.GetDevices()); n == 0 || n > api.PageSizeMax {
+		return nil, api.ErrField("devices", "%d devices: give 1 to %d", n, api.PageSizeMax)
+	}
+	if err := s.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	r, err := s.roster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found, err := r.find("devices", req.GetDevices()...)
+	if err != nil {
+		return nil, err
+	}
+	changes, seen := &adminv1.ChangeReservationsRequest{ValidateOnly: true}, map[int32]bool{}
+	var names []string // of the device of each change
+	for i := range found {
+		d := &found[i]
+		if seen[d.start] {
+			continue
+		}
+		seen[d.start] = true
+		own, err := s.changesFor(r, d, req.GetLabels())
+		if err != nil {
+			return nil, err
+		}
+		changes.Changes = append(changes.Changes, own...)
+		names = append(names, slices.Repeat([]string{cmp.Or(d.name, d.key())}, len(own))...)
+	}
+	if len(names) == 0 {
+		return &adminv1.ReserveDevicesResponse{}, nil
+	}
+	resp, err := s.Records.ChangeReservations(ctx, changes)
+	if problems := resp.GetProblems(); len(problems) > 0 {
+		return nil, api.ErrField("devices", "%s: %s", names[problems[0].GetIndex()], problems[0].GetText())
+	}
+	if changes.ValidateOnly = false; err == nil && !req.GetValidateOnly() {
+		resp, err = s.Records.ChangeReservations(ctx, changes)
+	}
+	return &adminv1.ReserveDevicesResponse{Reservations: resp.GetReservations()}, err
+}
+
+// changesFor returns the changes after which a device has a reservation with these labels.
+func (s *Service) changesFor(r *roster, d *summary, labels map[string]string,
+) (changes []*adminv1.ReservationChange, err error) {
+	name := cmp.Or(d.name, d.key())
+	for _, own := range s.reservationsOf(r, d) {
+		wanted := map[string]string{}
+		maps.Copy(wanted, own.GetLabels())
+		if maps.Copy(wanted, labels); maps.Equal(wanted, own.GetLabels()) {
+			continue
+		}
+		if own.GetNumber() == 0 {
+			return nil, api.ErrField("devices", "%s is reserved in the configuration file, which has no labels: "+
+				"leave this device out", name)
+		}
+		own.Labels, own.Options, own.Options6 = wanted, nil, nil // The record keeps its options.
+		changes = append(changes, &adminv1.ReservationChange{Reservation: own})
+	}
+	if d.reserved {
+		return changes, nil
+	}
+	sub := r.subnet(d)
+	if sub == nil {
+		return nil, api.ErrField("devices", "%s is in no configured subnet: add its subnet first", name)
+	}
+	made := &adminv1.Reservation{Subnet: sub.Prefix.String(), Name: d.name, Labels: labels}
+	if d.hardware() != "" {
+		made.Hardware = []string{d.key()}
+	} else {
+		made.ClientId = []string{strings.TrimPrefix(d.key(), "id:")}
+	}
+	if d.state == adminv1.DeviceState_DEVICE_STATE_WITH_ADDRESS && d.place.bits == 0 {
+		made.Address = d.place.addr.String()
+	}
+	return []*adminv1.ReservationChange{{Reservation: made, ChooseAddress: made.GetAddress() == ""}}, nil
+}

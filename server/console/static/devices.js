@@ -1,0 +1,179 @@
+// The list of devices, with or without an address.
+import { all, get, may, post, query } from "./api.js";
+import { ago, ask, count, el, field, fill, many, word } from "./dom.js";
+import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
+import { labeled } from "./reservations.js";
+import { allSubnets, remember, search, subnetChoice } from "./search.js";
+import { dense, remoteTable } from "./table.js";
+
+/**
+ * @typedef {object} Device A ListedDevice of the API.
+ * @property {string} key
+ * @property {string} name
+ * @property {string} state
+ * @property {string} reason
+ * @property {string[]} addresses
+ * @property {string} subnet
+ * @property {string} subnet_name
+ * @property {string} hardware_address
+ * @property {string} manufacturer
+ * @property {boolean} random_hardware
+ * @property {string} last_time
+ * @property {boolean} reserved
+ * @property {Record<string, string>} labels
+ */
+
+/** @typedef {Record<string, string>} Values The data of a form, or the DeviceTotals of the API. */
+/** @typedef {{column: number, descending: boolean}} View */
+
+const pageSize = 100;
+
+/** states has the title and the icon of each state, by its name in URLs and totals. */
+export const states = {
+  with_address: ["With an address", "circle-check"], without_address: ["Without an address", "circle-x"],
+  inactive: ["Inactive", "moon"], never_seen: ["Reserved, never seen", "circle-dashed"],
+};
+
+/** @type {Record<string, [string, Record<string, boolean>]>} */
+const kinds = { reserved: ["reserved", { reserved: true }], unreserved: ["not reserved", { reserved: false }],
+  random: ["random hardware address", { random_hardware: true }] };
+
+/** @param {Device} d */
+const stateOf = (d) => /** @type {keyof typeof states} */ (word(d.state, "DEVICE_STATE_").replace(" ", "_"));
+
+/** @param {Device} d */
+const labelsOf = (d) => Object.entries(d.labels).map(([key, value]) => `${key}=${value}`);
+
+/**
+ * Each column after the name has a title, the field by which the node sorts it, and its cell.
+ * @type {[string, string, (d: Device) => unknown][]}
+ */
+const columns = [
+  ["Addresses", "address", (d) => d.addresses.map((a) => el("div", {}, el("a.mono", { href: pageOf(a) }, a)))],
+  ["Subnet", "subnet", (d) => d.subnet && el(d.subnet_name ? "a" : "a.mono", { href: pageOfSubnet(d.subnet), title: d.subnet }, d.subnet_name || d.subnet)],
+  ["=Manufacturer", "manufacturer", (d) => [d.random_hardware ? el("span.faint.icon.shuffle", { title: "The hardware address is locally administered, and may change." }, "random address")
+    : el("span.clipped", { title: d.manufacturer }, d.manufacturer), d.name && el("div.mono.faint", {}, d.hardware_address)]],
+  ["Last seen", "last_time", (d) => d.last_time && ago(d.last_time)],
+  ["State", "state", (d) => [el("span", { class: `state icon ${stateOf(d)} ${states[stateOf(d)][1]}` }, el("span", {}, states[stateOf(d)][0])), d.reason && el("div.faint.reason", {}, d.reason)]],
+];
+
+/**
+ * devices shows the list. Its filters and its order are in the URL.
+ * @param {HTMLElement} place
+ * @param {string} _
+ * @param {URLSearchParams} parameters
+ * @param {AbortSignal} left
+ */
+export async function devices(place, _, parameters, left) {
+  const hidden = (/** @type {string} */ name) => el("input", { type: "hidden", name, value: parameters.get(name) });
+  const order = hidden("order_by");
+  const form = el("form.row", { role: "search" },
+    el("input.grow", { type: "search", name: "search", value: parameters.get("search"), autocomplete: "off",
+      "aria-label": "Search devices", placeholder: "Name, address, MAC, manufacturer or label" }),
+    subnetChoice(parameters.get("subnet"), allSubnets()),
+    el("select", { name: "kind", "aria-label": "Kind of device" }, el("option", { value: "" }, "all kinds"),
+      Object.entries(kinds).map(([value, [title]]) => el("option", { value, selected: parameters.get("kind") === value }, title))),
+    hidden("state"), order);
+  const chosen = selection();
+  await search(place, form, left, "devices", (/** @type {Values} */ wanted) => listOf(wanted, chosen, (by) => {
+    order.value = by;
+    remember("devices", form);
+  }));
+}
+
+/**
+ * listOf returns the totals and the table of the devices that match a search.
+ * @param {Values} wanted
+ * @param {ReturnType<typeof selection>} chosen
+ * @param {(order: string) => void} sorted
+ */
+async function listOf(wanted, chosen, sorted) {
+  const { order_by: order, state, kind, ...filters } = wanted;
+  const fields = ["name", ...columns.map(([, name]) => name)];
+  const orderOf = (/** @type {View} */ { column, descending }) => (column < 0 ? "" : fields[column] + (descending ? " desc" : ""));
+  const request = (/** @type {View} */ view) => ({ ...filters, ...kinds[kind]?.[1], states: state && "DEVICE_STATE_" + state.toUpperCase(), order_by: orderOf(view) });
+  const tokens = new Map(); // by order and page number
+  const [chips, gaps] = [el("div.chips", { role: "group", "aria-label": "States" }), el("div", {})];
+  const source = {
+    noun: "device",
+    sortable: () => true,
+    /** @type {(view: View, number: number) => Promise<object>} */
+    async page(view, number) {
+      const answer = await get("/v1/devices:list", { ...request(view), page_size: pageSize, page_token: tokens.get(orderOf(view) + number) });
+      /** @type {{devices: Device[], totals: Values, missing_nodes: string[]}} */
+      const { devices: list, totals, missing_nodes: missing } = answer;
+      if (!list.length && number) return source.page(view, number - 1);
+      tokens.set(orderOf(view) + (number + 1), answer.next_page_token);
+      const sum = Object.values(totals).reduce((n, more) => n + Number(more), 0);
+      const chip = (/** @type {string} */ name, /** @type {string} */ title, /** @type {number | string} */ n) => (!name || name === state || Number(n) > 0) &&
+        el("a", { href: "#/devices" + query({ ...wanted, order_by: orderOf(view), state: name }), class: name, "aria-current": name === state && "true" }, title, " ", el("b", {}, count(n)));
+      fill(chips, chip("", "All", sum), Object.entries(states).map(([name, [title]]) => chip(name, title, totals[name])));
+      fill(gaps, missing.map((node) => el("p.warn", {}, `Node ${node}, so devices without an address may be missing.`)));
+      chosen.offer(list);
+      return { rows: list.map((d) => [nameOf(d, chosen), ...columns.map(([, , cell]) => cell(d))]), number, first: number * pageSize,
+        more: Boolean(answer.next_page_token), total: state ? Number(totals[state]) : sum };
+    },
+    lines: async (/** @type {View} */ view) => [["name", "addresses", "subnet", "subnet_name", "hardware_address", "manufacturer", "last_time", "state", "reason", "reserved", "labels"],
+      ...(await all("/v1/devices:list", "devices", request(view))).map((/** @type {Device} */ d) => [d.name, d.addresses.join(" "), d.subnet, d.subnet_name,
+        d.hardware_address, d.manufacturer, d.last_time, stateOf(d), d.reason, d.reserved, labelsOf(d).join(", ")])],
+  };
+  const [by, descending] = order.split(" ");
+  const shown = await remoteTable("Devices", ["Name", ...columns.map(([title]) => title)], Object.values(wanted).some(Boolean) ? "No matching devices." : "No device has asked yet.",
+    source, { column: fields.indexOf(by), descending: Boolean(descending), text: "" }, (/** @type {View} */ view) => sorted(orderOf(view)));
+  dense(shown).classList.add("devices");
+  if (may("ROLE_EDITOR")) shown.querySelector(".totals")?.after(chosen.bar(() => Reflect.get(shown, "reload")()));
+  return [chips, gaps, shown];
+}
+
+/**
+ * @param {Device} d
+ * @param {ReturnType<typeof selection>} chosen
+ */
+const nameOf = (d, chosen) => el("div.named", {}, may("ROLE_EDITOR") && chosen.box(d),
+  el("div", {}, el(d.name ? "a.title" : "a.title.mono", { href: deviceOf(d.key), title: d.name }, el("bdi", {}, d.name || d.key)),
+    d.reserved && el("span.icon.pin.faint", { role: "img", "aria-label": "reserved", title: "reserved" }), labelsOf(d).map((l) => el("span.tag", {}, l))));
+
+/** selection holds the chosen devices, also while the search changes. */
+function selection() {
+  /** @type {Map<string, Device>} */
+  const chosen = new Map();
+  /** @type {Device[]} */
+  let page = [];
+  /** @type {() => void} */
+  let reload;
+  const mark = () => {
+    for (const box of document.querySelectorAll("input.choose")) Object.assign(box, { checked: chosen.has(box.getAttribute("value") ?? "") });
+    [reserve.hidden, label.hidden] = [!chosen.size, !chosen.size];
+    every.textContent = chosen.size ? `Clear ${count(chosen.size)} selected` : "Select this page";
+  };
+  /** @type {(action: string, content: unknown[]) => Promise<void>} */
+  const change = async (action, content) => {
+    const added = [...chosen.values()].filter((d) => !d.reserved).length;
+    const effect = added ? `${many(added, "device")} will get a reservation. Each keeps its address, or else gets a free address of its subnet.` : "All these devices already have a reservation.";
+    if (!await ask(`${action} ${many(chosen.size, "device")}`, [el("p", {}, effect), content], action,
+      (/** @type {Values} */ values) => post("/v1/devices:reserve", { devices: [...chosen.keys()], labels: labeled(values.labels ?? "") }))) return;
+    chosen.clear();
+    mark();
+    every.focus();
+    reload();
+  };
+  const every = el("button.plain", { type: "button", onclick: () => {
+    if (chosen.size) chosen.clear();
+    else for (const d of page) chosen.set(d.key, d);
+    mark();
+  } });
+  const reserve = el("button", { type: "button", onclick: () => change("Reserve", []) }, "Reserve…");
+  const label = el("button", { type: "button", onclick: () => change("Label", [field("labels", { required: true, example: "rack=b12, owner=ada" }, "Labels to add")]) }, "Label…");
+  return {
+    offer: (/** @type {Device[]} */ list) => { page = list; },
+    box: (/** @type {Device} */ d) => el("input.choose", { type: "checkbox", value: d.key, checked: chosen.has(d.key), "aria-label": `Select ${d.name || d.key}`, onchange: () => {
+      if (!chosen.delete(d.key)) chosen.set(d.key, d);
+      mark();
+    } }),
+    bar(/** @type {() => void} */ again) {
+      reload = again;
+      mark();
+      return el("div.buttons.selected", {}, every, reserve, label);
+    },
+  };
+}
