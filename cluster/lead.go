@@ -9,6 +9,7 @@ import (
 
 	"port67/cluster/policy"
 	"port67/internal/beat"
+	"port67/internal/storage/alone"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -131,6 +132,7 @@ type leaderLoop struct {
 	ticked     time.Time // when the last tick was proposed; at most one per second
 	checked    time.Time // when the last checkpoint was committed; initially the start of the term
 	checkpoint uint64    // log index of the last checkpoint, 0 before the first
+	proven     uint64    // alone.Changes at the last checkpoint
 
 	slowRound  time.Time // when the less urgent checks last ran
 	promotions policy.Promotions
@@ -235,15 +237,16 @@ func (l *leaderLoop) tick(ctx context.Context, now time.Time) {
 func (l *leaderLoop) commitCheckpoint(ctx context.Context, now time.Time) {
 	n := l.n
 	var checkpoint storage.Checkpoint
-	n.replica.read(func(v storage.View) { checkpoint = v.Checkpoint(now.Unix()) })
+	var changes uint64
+	n.replica.read(func(v storage.View) { checkpoint, changes = v.Checkpoint(now.Unix()), alone.Changes(v) })
 	index := checkpoint.Index
 	since, interval := now.Sub(l.checked).Milliseconds(), n.timing.Checkpoint.Milliseconds()
-	if !policy.CheckpointDue(index-min(index, l.checkpoint), since, interval) ||
-		!l.propose(ctx, checkpoint) {
+	due := changes != l.proven || policy.CheckpointDue(index-min(index, l.checkpoint), since, interval)
+	if !due || !l.propose(ctx, checkpoint) {
 		return
 	}
 	// Do not count the checkpoint's own entry, or an idle cluster would commit checkpoints endlessly.
-	l.checked, l.checkpoint = now, n.replica.position().index
+	l.checked, l.checkpoint, l.proven = now, n.replica.position().index, changes
 	n.states.compare(ctx, index)
 }
 

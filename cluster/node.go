@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -69,6 +70,7 @@ type Node struct {
 	clusterClock *ctime.ClusterClock
 	proposer     *proposer
 	states       *stateComparison
+	lone         atomic.Pointer[loneCopy] // nil while it has a quorum
 
 	// The other members, and the connections to them.
 	members *members.Directory
@@ -341,7 +343,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
 		n.certificates.keepRenewed, n.endDrain, n.rejoiner.run, n.data.watch, n.states.watch,
 		n.leadership.watchCommits, n.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,
-		n.awaitFatal,
+		n.keepAlone, n.awaitFatal,
 	} {
 		group.Go(func() error { return f(ctx) })
 	}

@@ -27,6 +27,7 @@
 //	limits.go                 messages that are dropped because their senders send too much
 //	clones.go                 machines that send the same client identifier
 //	foreign.go                detection of foreign DHCP servers
+//	alone.go                  reservations that are served without a quorum
 //	rival.go                  signs that other members serve while this node has no quorum
 //	override.go               the server identifiers that relay agents have chosen for the cluster
 //	omitted.go                options that did not fit into replies

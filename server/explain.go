@@ -34,7 +34,11 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explanation.Explana
 	b := &buffers4{record: record{in: in}, query: x.Query}
 	x.Outcome, x.Err = double.exchange4(ctx, b)
 	x.Outcome, x.Turn, x.Dropped = s.blameRecovery4(b, x.Outcome), b.turn, b.omitted
-	s.reader.Read(func(v storage.View) { x.Look(v, key) })
+	if b.loneCopy != nil {
+		x.Look(b.loneCopy.View(), key)
+	} else {
+		s.reader.Read(func(v storage.View) { x.Look(v, key) })
+	}
 	return x
 }
 
@@ -47,6 +51,7 @@ func (s *Server) double(x *explanation.Explanation, of answering.Exchange) *Serv
 		MessagesMax: 1, WatchedMax: 1, // Tables for many messages would take most of the time.
 	})
 	double.trace, double.classes, double.balancer = &x.Trace, s.classes, s.balancer
+	double.lone, double.loneClasses = s.lone, s.loneClasses
 	double.offers, double.peers, double.probes = s.offers.Copy(), s.peers.Copy(of, r), s.probes.copied(r, r)
 	return double
 }

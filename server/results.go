@@ -127,7 +127,8 @@ func (s *diagnosis) noteResult(r *record, a *results.Answer, client func() lease
 	switch failure := sendError(r.err); {
 	case o == outcome.Offered:
 		a.Kind = results.Offer
-	case o == outcome.Acknowledged, o == outcome.Renewed, o == outcome.RenewedWithoutQuorum:
+	case o == outcome.Acknowledged, o == outcome.Renewed, o == outcome.RenewedWithoutQuorum,
+		o == outcome.ServedAlone:
 		a.Kind = results.Ack
 	case failure != nil && failure.Fault == outcome.Firewalled:
 		a.Kind = results.NotSent

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 
+	"port67/internal/storage/alone"
 	"port67/server/answering"
 	"port67/server/dhcp4"
 	"port67/server/exchange"
@@ -45,8 +46,9 @@ type buffers4 struct {
 	omitted  []uint8 // the options for which a reply of at most maxSize octets had no room
 	maxSize  int
 
-	otherAgent netip.Addr // result of overrideTable.namedBy
-	onlyCopy   bool       // as in dhcp4.Self
+	otherAgent netip.Addr  // result of overrideTable.namedBy
+	onlyCopy   bool        // as in dhcp4.Self
+	loneCopy   *alone.Copy // in a dry run, the copy on which the decision is based; nil for the node's state
 }
 
 // exchange4 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
@@ -122,7 +124,9 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.handover(self.Leader, &b.in, now)
 		offers := s.offers.At(now, b.exchange)
 		self.Offers = offers
-		s.look(b, offers)
+		if s.look(b, offers); !self.InTouch {
+			s.decideAlone(b)
+		}
 		offers.Return()
 		client := exchange.Client{Key: d.Holder, Link: d.Path.Link}
 		switch {
@@ -167,7 +171,9 @@ func (s *Server) limitStranger(b *buffers4) outcome.Outcome {
 // will have. With an error, the exchange ends here in the returned outcome.
 func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result, outcome.Outcome, error) {
 	if d.Proposal.Command == nil {
-		if d.Answer.Booked {
+		if d.Answer.Alone {
+			return d.Answer.Result, outcome.ServedAlone, nil
+		} else if d.Answer.Booked {
 			return d.Answer.Result, outcome.RenewedWithoutQuorum, nil
 		}
 		if d.Answer.Extend != nil {
@@ -214,6 +220,8 @@ func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result,
 	var offered netip.Addr
 	if o == outcome.Offered {
 		offered = m.YIAddr
+	} else if o == outcome.ServedAlone && s.trace == nil {
+		s.lone.GrantedAlone(result.Lease)
 	}
 	s.answered(b.exchange, d.Private, offered)
 	return o, nil

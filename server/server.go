@@ -166,6 +166,8 @@ type Options struct {
 	Broadcasts broadcastTable
 	// Boot tells whether the node can serve its boot files. If not, it answers firmware last. It may be nil.
 	Boot interface{ Broken() bool }
+	// Alone provides the reservations that are served without a quorum. If it is nil, none are.
+	Alone loneNode
 
 	OffersMax    int // addresses on offer at once; 65 536
 	ExchangesMax int // exchanges under way at once; 16 384
@@ -186,6 +188,8 @@ type Server struct {
 	buffers6    sync.Pool    // of *buffers6
 	inProgress  *exchange.InProgress
 	classes     *classes
+	lone        loneNode
+	loneClasses *classes // of the configuration in lone
 	limits      *exchange.Limits
 	topSenders  exchange.TopSenders
 	probes      *probeCache
@@ -257,6 +261,7 @@ func New(o Options) *Server {
 		balancer: exchange.NewBalancer(o.Self, cmp.Or(o.BalanceInterval, exchange.BalanceInterval),
 			limit(o.BalanceMessages, exchange.BalanceMessages)),
 	}
+	s.lone, s.loneClasses = o.Alone, &classes{log: o.Logger, clock: o.Clock}
 	if s.results, _ = o.Broadcasts.(resultTable); s.results != nil {
 		s.results.CompareWith(s.peers.ReportedSince)
 	}

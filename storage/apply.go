@@ -150,6 +150,8 @@ func (s *State) dispatch(c Command) Result {
 		return s.beginRecovery(c)
 	case ForgetOldMembers:
 		return s.forgetOldMembers()
+	case EndWaits:
+		return s.endWaits(c)
 	case Batch:
 		return s.joint(c)
 	}
@@ -208,7 +210,7 @@ const (
 	declinesKept  lease.Seconds = 86400
 )
 
-// prune removes the declines, tokens and former server identifiers that have expired.
+// prune removes the declines, tokens, former server identifiers and waits that have expired.
 func (s *State) prune() {
 	n, kept := 0, declineWindow
 	if s.level >= feature.Declines {
@@ -223,6 +225,7 @@ func (s *State) prune() {
 		s.accessDigest.changed()
 	}
 	s.pruneFormers()
+	s.pruneEnded()
 }
 
 // advanceTime advances the clock because an operator states that all devices were off for c.By.
@@ -235,4 +238,23 @@ func (s *State) advanceTime(c AdvanceTime) Result {
 	s.prune()
 	s.expireLeases()
 	return Result{}
+}
+
+// NextDue returns the next time at which a Tick is needed, because an address becomes reusable, or a token or
+// a wait ends. While an index is incomplete, a Tick is due at once. The result is false if nothing will ever
+// be due.
+func (v View) NextDue() (lease.Instant, bool) {
+	if v.s.leases.Collecting() || v.s.leases.Uncounted() {
+		return v.s.clock, true
+	}
+	at, ok := v.s.leases.NextDue()
+	if t, waits := v.s.ended.Due(); waits && (!ok || t < at) {
+		at, ok = t, true
+	}
+	for i := range v.s.tokens {
+		if t := v.s.tokens[i].Expires; !ok || t < at {
+			at, ok = t, true
+		}
+	}
+	return at, ok
 }

@@ -69,7 +69,9 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.revision++
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })
 	s.awaitLonger(compiled)
+	promises := s.promisesAtRisk(compiled)
 	s.config, s.text = compiled.Beside(s.reservations), text
+	s.endPromises(promises)
 	s.history = append(slices.Clone(s.history), Revision{
 		Revision: s.revision, Source: c.Source, Author: c.Author, Comment: c.Comment, Wall: c.Wall, At: s.clock,
 	})

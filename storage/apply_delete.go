@@ -39,6 +39,9 @@ func (s *State) deleteLease(c DeleteLease) Result {
 	if l.FreeFrom() > s.clock && !c.Force {
 		return Result{Refusal: StillBooked, Lease: l, Detail: "the client may still use the address"}
 	}
+	if c.Force {
+		s.endHold(&l)
+	}
 	s.leases.Delete(c.Addr)
 	return Result{Lease: l}
 }

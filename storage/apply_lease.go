@@ -258,6 +258,9 @@ func (s *State) takeLease(c TakeLease) Result {
 		return refuse(OutOfService, "declined, in quarantine")
 	case held && !own, c.Declined && held && l.Status != lease.Declined:
 		return refuse(InUse, "booked for, or offered to, "+l.Client.String())
+	case !c.Declined && c.Left > 0 && q.promisedAway(c.Addr):
+		return refuse(Reserved, "a node may give the address to another device, because of without-quorum: change "+
+			"the reservation or turn the setting off, and import the lease when the address no longer waits")
 	case has && !own && c.Left == 0:
 		return refuse(InUse, "the lease has ended, and "+l.Client.String()+" has had the address since")
 	}

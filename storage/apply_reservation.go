@@ -82,6 +82,7 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 		}
 	}
 	s.reassign(func() []netip.Addr { return s.reassignedBy(c.Changes, records) })
+	defer s.endPromises(s.promisesOf(c.Changes))
 	for i := range records { // Delete all old records first, because one may take another's address.
 		n := &records[i]
 		before, had := s.reservations.Get(n.Number)
@@ -286,7 +287,7 @@ func (p *reservationPlan) addressFree(r *reservation.Record, sub *config.Compile
 	if why := sub.WhyNotReserved(a); why != "" {
 		return why
 	}
-	if p.isOwn(a) {
+	if p.isNodes(a) {
 		return p.whyNotOpen(a)
 	}
 	o, taken := sub.ReservationAt(a)

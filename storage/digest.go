@@ -46,6 +46,12 @@ func (s *State) Digest() [32]byte {
 	if len(s.sources) > 0 { // Likewise.
 		b = append(b, s.sourcesDigest.digest[:]...)
 	}
+	if len(s.ended.All()) > 0 { // Likewise.
+		if !s.endedDigest.valid {
+			s.endedDigest = cache{valid: true, digest: sha256.Sum256(appendEnded(nil, s.ended))}
+		}
+		b = append(b, s.endedDigest.digest[:]...)
+	}
 	return sha256.Sum256(s.appendMoving(s.dated.append(b)))
 }
 
@@ -57,7 +63,7 @@ func (s *State) digest() [32]byte {
 	reader := State{
 		clock: s.clock, anomalies: s.anomalies, leases: s.leases, declines: s.declines, access: s.access,
 		trail: s.trail, zones: s.zones, serials: s.serials, reservations: s.reservations, receivers: s.receivers,
-		dated: s.dated, sources: s.sources,
+		dated: s.dated, sources: s.sources, ended: s.ended,
 		settled: cache{valid: true, digest: sha256.Sum256(s.appendSettled(nil))},
 	}
 	return reader.Digest()

@@ -37,7 +37,7 @@ func (c *linkClient) entitlementTo(sub *config.CompiledSubnet, a netip.Addr, bit
 	}
 	if r, reserved := sub.ReservationAt(a); reserved {
 		own := r.Is(c.reservation)
-		e.allowed, e.reservedToOther = own && sub.Open(c.classes) && !c.s.isOwn(a), !own
+		e.allowed, e.reservedToOther = own && sub.Open(c.classes) && !c.s.isNodes(a), !own
 		if c.router {
 			e.bits = uint8(r.Prefix.Bits())
 			e.allowed = e.allowed && (bits == 0 || bits == e.bits)
@@ -89,7 +89,7 @@ func (c *linkClient) reservedAddress(except netip.Addr) (netip.Addr, bool) {
 			return a, false
 		}
 	}
-	return a, sub.Link == c.link && sub.Open(c.classes) && !c.s.isOwn(a) && c.free(sub, a, bits)
+	return a, sub.Link == c.link && sub.Open(c.classes) && !c.s.isNodes(a) && c.free(sub, a, bits)
 }
 
 // denied reports whether the current configuration excludes the client from all service (V4-088).
@@ -118,10 +118,12 @@ func (c *linkClient) open(pool *config.CompiledPool) bool {
 }
 
 // free reports whether the client can now get address a of sub, or the prefix a/bits: no other client holds
-// it, and it is not in quarantine.
+// it, it is not in quarantine, and it does not wait for another device.
 func (c *linkClient) free(sub *config.CompiledSubnet, a netip.Addr, bits uint8) bool {
 	l, ok := c.at(a, bits)
 	switch {
+	case c.awaited(a):
+		return false
 	case !ok || l.FreeFrom() <= c.s.clock:
 		return c.certain(sub, a, bits, &l) && !c.full(sub, a)
 	case l.Restored != lease.NotRestored && !c.certain(sub, a, bits, &l):

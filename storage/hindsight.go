@@ -117,6 +117,9 @@ func (s *State) allowForConfig(c *config.Compiled) {
 func (s *State) allowFor(other *State) {
 	s.predecessor.addMembers(other)
 	s.dated = s.dated.later(other.dated)
+	for _, w := range other.ended.All() {
+		s.hindsight.contested = append(s.hindsight.contested, w.Addr)
+	}
 	if other.reservations.Revision == s.reservations.Revision {
 		return
 	}

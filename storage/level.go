@@ -85,6 +85,7 @@ var commandLevels = []levelRow{
 	when(feature.Rooms, "a room or a witness", func(c ReplaceNode) bool { return c.Node.placed() }),
 
 	kind[BeginRecovery](feature.Rivals, "a recovery after a take-over"),
+	kind[EndWaits](feature.Alone, "a reservation without a quorum"),
 	kind[ForgetOldMembers](feature.Rivals, "the search for old nodes"),
 	when(feature.Rivals, "the search for old nodes", func(c RemoveNode) bool { return c.Sought }),
 }

@@ -39,6 +39,7 @@ const (
 
 	predecessorSection = "predecessor" // the cluster from which this one was restored
 	authoritySection   = "authority"   // the second authority, during a replacement
+	endedSection       = "ended"       // the addresses that wait after a reservation without a quorum
 
 	leasesPerSection = 4096
 	sectionNameMax   = 32
@@ -74,7 +75,7 @@ func (s *State) Freeze() Frozen {
 			identity: s.identity, level: s.level, revision: s.revision, text: s.text,
 			history:  s.history, // never changed in place
 			recovery: s.recovery, doubt: s.doubt, slowPools: s.slowPools, reassigned: s.reassigned,
-			waits: s.waits, dated: s.dated, predecessor: s.predecessor, sources: s.sources,
+			waits: s.waits, dated: s.dated, predecessor: s.predecessor, sources: s.sources, ended: s.ended,
 			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(),
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,
 		},
@@ -120,6 +121,9 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if len(f.settled.sources) > 0 {
 		w.section(sourcesSection, appendSources(nil, f.settled.sources))
+	}
+	if b := appendEnded(nil, f.settled.ended); len(b) > 0 {
+		w.section(endedSection, b)
 	}
 	w.section(endSection, f.digest[:])
 	return w.n, w.err
@@ -289,12 +293,14 @@ func (r *restorer) take(name string, payload []byte) error {
 		r.state.predecessor = parsePredecessor(&p)
 	case name == authoritySection && r.settled == len(settled):
 		r.state.identity.second = secondAuthority{p.octets(), p.octets()}
+	case name == endedSection && r.settled == len(settled):
+		r.state.ended = p.ended()
 	case name == endSection && r.settled == len(settled):
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true
 	case slices.Contains([]string{
 		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
-		predecessorSection, authoritySection, sourcesSection, endSection,
+		predecessorSection, authoritySection, sourcesSection, endedSection, endSection,
 	}, name) || known(name):
 		return errors.New("out of order")
 	default:

@@ -15,6 +15,7 @@
 //	choose.go              the choice of an address for a client
 //	booking.go quota.go    the length of a booking; limits on the number of leases
 //	terms.go machines.go   firm and revocable leases; proof that two machines use one address
+//	standing.go            reservations that are served without a quorum; the waits after them
 //	provisional.go         leases that may still turn out to belong to firmware
 //	shared.go              the addresses that two machines use now
 //	bootp.go ia.go         special rules for BOOTP clients and DHCPv6 clients
@@ -45,6 +46,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/standing"
 	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -121,6 +123,9 @@ type State struct {
 	// sourcesDigest.changed after a change.
 	sources       []SourceState
 	sourcesDigest cache
+	// ended holds the addresses whose reservation was served without a quorum (level 6). Call setEnded.
+	ended       standing.Waits
+	endedDigest cache
 	// trail enters the digest through its last hash, which covers all of its records.
 	trail access.Trail
 

@@ -306,22 +306,6 @@ func (v View) Doubt() lease.Instant {
 	return v.s.doubt
 }
 
-// NextDue returns the next time at which a Tick is needed, because an address becomes reusable or a token
-// expires. While an index is incomplete, a Tick is due at once. The result is false if nothing will ever be
-// due.
-func (v View) NextDue() (lease.Instant, bool) {
-	if v.s.leases.Collecting() || v.s.leases.Uncounted() {
-		return v.s.clock, true
-	}
-	at, ok := v.s.leases.NextDue()
-	for i := range v.s.tokens {
-		if t := v.s.tokens[i].Expires; !ok || t < at {
-			at, ok = t, true
-		}
-	}
-	return at, ok
-}
-
 // Digest returns the digest of the state.
 func (v View) Digest() [32]byte { return v.s.digest() }
 
@@ -439,6 +423,8 @@ func (c *linkClient) obstacle(sub *config.CompiledSubnet, a netip.Addr) string {
 		return "subnet " + sub.Prefix.String() + " is not open to the client's classes"
 	case !e.allowed:
 		return c.s.whyNotOpen(a)
+	case c.awaited(a):
+		return awaitedWords
 	case c.free(sub, a, e.bits):
 		return "offered to another client by this node"
 	}

@@ -54,6 +54,7 @@ type Log struct {
 	swept time.Time    // the hour in which expired files were last removed
 	said  string       // the last error that was logged; empty after a success
 	done  atomic.Int64 // when the whole journal was last written, ns since 1970
+	alone aloneLines
 }
 
 // New returns a Log that writes while Run runs.
@@ -148,10 +149,12 @@ func (l *Log) write() (all bool, err error) {
 	for range roundMax {
 		records, next, err := l.opt.After(l.place)
 		if err == nil && next == l.place {
-			return true, l.files.sync()
+			if err = l.writeAlone(); err == nil {
+				return true, l.files.sync()
+			}
 		}
 		if err == nil {
-			err = l.append(records)
+			err = l.append(linesOf(records))
 		}
 		if err != nil {
 			l.files.close() // A partial write is cut off, or counted, when the files are reopened.
@@ -162,16 +165,12 @@ func (l *Log) write() (all bool, err error) {
 	return false, l.files.sync()
 }
 
-// append writes the lines of some records, each to the file of its day.
-func (l *Log) append(records []journal.Record) error {
+// append writes some lines, each to the file of its day.
+func (l *Log) append(lines []line) error {
 	l.buf.Reset()
 	encoder := json.NewEncoder(&l.buf)
 	encoder.SetEscapeHTML(false)
-	for i := range records {
-		next, ok := lineOf(&records[i])
-		if !ok {
-			continue
-		}
+	for _, next := range lines {
 		next.Node, next.Cluster = l.opt.Node, l.opt.Cluster
 		if l.files.full(next.Time, l.buf.Len()) {
 			if err := l.files.write(l.buf.Bytes()); err != nil {

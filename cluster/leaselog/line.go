@@ -59,6 +59,16 @@ func kindOf(w history.EventKind) string {
 
 func utc(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
 
+// linesOf converts the records that are written.
+func linesOf(records []journal.Record) (lines []line) {
+	for i := range records {
+		if l, ok := lineOf(&records[i]); ok {
+			lines = append(lines, l)
+		}
+	}
+	return lines
+}
+
 // lineOf converts a record to a line. ok is false for records that are not written.
 func lineOf(r *journal.Record) (l line, ok bool) {
 	l = line{Time: utc(r.Wall), TimeReckoned: r.Reckoned, LogIndex: r.Index, Ordinal: r.Ordinal}
@@ -98,7 +108,7 @@ func wallOf(r *journal.Record, i lease.Instant) *time.Time {
 func parseLine(b []byte) (line, error) {
 	var l line
 	err := json.Unmarshal(b, &l)
-	if err == nil && l.LogIndex == 0 {
+	if err == nil && l.LogIndex == 0 && l.Kind != boundAlone && l.Kind != "gap" {
 		err = fmt.Errorf("no log_index in %.80q", b)
 	}
 	return l, err

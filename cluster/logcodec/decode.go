@@ -66,7 +66,8 @@ func (d *decoder) command(m *raftlogv1.Command) storage.Command {
 		return d.clientCommand(m)
 	case *raftlogv1.Command_SetConfig, *raftlogv1.Command_DeleteLease, *raftlogv1.Command_ReleaseLease,
 		*raftlogv1.Command_TakeLease, *raftlogv1.Command_ClearDeclined, *raftlogv1.Command_AdvanceTime,
-		*raftlogv1.Command_EndRecovery, *raftlogv1.Command_BeginRecovery, *raftlogv1.Command_ForgetOldMembers:
+		*raftlogv1.Command_EndRecovery, *raftlogv1.Command_BeginRecovery, *raftlogv1.Command_ForgetOldMembers,
+		*raftlogv1.Command_EndWaits:
 		return d.operatorCommand(m)
 	case *raftlogv1.Command_SetBuckets:
 		d.check("SetBuckets", k.SetBuckets)
@@ -177,6 +178,9 @@ func (d *decoder) operatorCommand(m *raftlogv1.Command) storage.Command {
 		c := k.BeginRecovery
 		d.check("BeginRecovery", c)
 		return storage.BeginRecovery{Term: c.Term, Since: lease.Instant(c.Since), Wall: c.Wall}
+	case *raftlogv1.Command_EndWaits:
+		d.check("EndWaits", k.EndWaits)
+		return storage.EndWaits{Through: k.EndWaits.GetThrough()}
 	case *raftlogv1.Command_ForgetOldMembers:
 		d.check("ForgetOldMembers", k.ForgetOldMembers)
 		return storage.ForgetOldMembers{}

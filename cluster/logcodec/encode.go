@@ -18,7 +18,7 @@ func encodeCommand(c storage.Command, known *preparedConfig) (*raftlogv1.Command
 		e.clientCommand(m, c)
 	case storage.DeleteLease, storage.ReleaseLease, storage.TakeLease, storage.ClearDeclined,
 		storage.AdvanceTime, storage.EndRecovery, storage.SetConfig, storage.BeginRecovery,
-		storage.ForgetOldMembers:
+		storage.ForgetOldMembers, storage.EndWaits:
 		e.operatorCommand(m, c)
 	default:
 		e.clusterCommand(m, c)
@@ -110,6 +110,8 @@ func (e *encoder) operatorCommand(m *raftlogv1.Command, c storage.Command) {
 		m.Kind = &raftlogv1.Command_BeginRecovery{BeginRecovery: &raftlogv1.BeginRecovery{
 			Term: c.Term, Since: int64(c.Since), Wall: c.Wall,
 		}}
+	case storage.EndWaits:
+		m.Kind = &raftlogv1.Command_EndWaits{EndWaits: &raftlogv1.EndWaits{Through: c.Through}}
 	case storage.ForgetOldMembers:
 		m.Kind = &raftlogv1.Command_ForgetOldMembers{ForgetOldMembers: &raftlogv1.ForgetOldMembers{}}
 	}

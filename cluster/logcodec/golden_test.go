@@ -236,7 +236,7 @@ func story() []storage.Entry {
 			storage.PauseSource{Name: "netbox", Paused: true}),
 		one(t+480, storage.PutNode{Node: level6}, storage.SetLevel{Level: 6},
 			storage.BeginRecovery{Term: 7, Since: t + 420, Wall: 1_800_000_480}, storage.ForgetOldMembers{},
-			storage.RemoveNode{ID: n2.ID, Sought: true}),
+			storage.RemoveNode{ID: n2.ID, Sought: true}, storage.EndWaits{Through: 3}),
 	}
 }
 

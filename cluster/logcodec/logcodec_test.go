@@ -31,7 +31,7 @@ func kinds() []storage.Command {
 	return []storage.Command{
 		storage.Offer{}, storage.Bind{}, storage.Extend{}, storage.Release{}, storage.Decline{}, storage.Tick{},
 		storage.SetConfig{}, storage.DeleteLease{}, storage.ReleaseLease{}, storage.TakeLease{}, storage.ClearDeclined{},
-		storage.AdvanceTime{}, storage.EndRecovery{}, storage.BeginRecovery{}, storage.ForgetOldMembers{}, storage.SetBuckets{}, storage.Found{}, storage.PutNode{}, storage.RemoveNode{},
+		storage.AdvanceTime{}, storage.EndRecovery{}, storage.BeginRecovery{}, storage.ForgetOldMembers{}, storage.EndWaits{}, storage.SetBuckets{}, storage.Found{}, storage.PutNode{}, storage.RemoveNode{},
 		storage.DrainNode{}, storage.AddToken{}, storage.UseToken{}, storage.SetLevel{}, storage.Checkpoint{},
 		storage.ReplaceNode{}, storage.Conflict{}, storage.PutAccount{}, storage.DeleteAccount{}, storage.AddAPIToken{},
 		storage.RevokeAPIToken{}, storage.Audited{Command: storage.Tick{}}, storage.Batch{},

@@ -18,7 +18,7 @@ func Idempotent(c storage.Command) bool {
 		storage.PutZoneKey, storage.DeleteZoneKey, storage.RetryNames, storage.NoteReceivers,
 		storage.PutReceiverKey, storage.DeleteReceiverKey, storage.ResumeReceiver, storage.ChangeAuthority,
 		storage.Conclude, storage.NoteSource, storage.PauseSource, storage.PutSourceKey, storage.BeginRecovery,
-		storage.ForgetOldMembers:
+		storage.ForgetOldMembers, storage.EndWaits:
 		return true
 	}
 	return false
@@ -47,7 +47,7 @@ func Routine(c storage.Command) bool {
 	switch c.(type) {
 	case storage.Bind, storage.Extend, storage.Tick, storage.Checkpoint, storage.Release, storage.Decline,
 		storage.Conflict, storage.PutNode, storage.SetBuckets, storage.Batch, storage.LeadZones,
-		storage.NoteRecords, storage.NoteReceivers, storage.NoteSource:
+		storage.NoteRecords, storage.NoteReceivers, storage.NoteSource, storage.EndWaits:
 		return true
 	}
 	return false

@@ -289,6 +289,7 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, r *adminv1.Reservation)
 	if err != nil {
 		return err
 	}
+	t.warn(resp.GetWarnings())
 	words := e.revisionWords(c, resp.GetReservation(), resp.GetRevision())
 	if why := resp.GetFileReason(); t.dryRun && why != "" {
 		words += "\nThe reservation goes into the configuration file, because " + why + "."
@@ -361,6 +362,7 @@ value clears a field. --label replaces all labels, and --option all options.
 			if err != nil {
 				return err
 			}
+			t.warn(resp.GetWarnings())
 			moves := c.Flags().Changed("address") || c.Flags().Changed("hardware")
 			if rarp := resp.GetReservation().GetRarp(); rarp && moves || !rarp && c.Flags().Changed("rarp") {
 				t.warn([]string{rarpWarning})
@@ -400,7 +402,7 @@ only if the address is in a pool that the client may use.
 			if err != nil {
 				return err
 			}
-			if resp.GetReservation().GetRarp() {
+			if t.warn(resp.GetWarnings()); resp.GetReservation().GetRarp() {
 				t.warn([]string{rarpWarning})
 			}
 			if err := t.confirm(c, "Delete the reservation %s?", reservationName(resp.GetReservation())); err != nil {

@@ -71,7 +71,9 @@ func (r *rollout) begin() error {
 	ctx, stop := untilStopped(r.c)
 	defer stop()
 	err := r.run(ctx)
-	if err != nil && ctx.Err() != nil {
+	if err != nil && ctx.Err() != nil && r.restarted != nil {
+		return errors.New("interrupted: restart the remaining nodes one by one, or begin again")
+	} else if err != nil && ctx.Err() != nil {
 		return errors.New("interrupted: repeat the command to continue")
 	}
 	return err

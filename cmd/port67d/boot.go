@@ -99,7 +99,8 @@ func (n *node) listenForBoot() {
 		n.log.Warn("boot.folder overlaps with private files of the node", "error", w)
 	}
 	n.boot = bootserver.New(bootserver.Options{
-		Node: s.Name, Folder: s.BootFolder, Rate: rate, Read: n.Read, Count: n.counts.BootRequest, Log: n.log,
+		Node: s.Name, Folder: s.BootFolder, Rate: rate, Read: n.readServed, Count: n.counts.BootRequest,
+		Alone: n.Alone, Log: n.log,
 		Witness: s.Witness, InTouch: func() bool { return n.cluster.InTouch() }, Secrets: s.secrets(),
 		BlockSize: s.BootBlockSize, SinglePort: s.BootOnePort,
 		Opened: func(err error) { n.closed.Note("boot.folder", err) },

@@ -204,7 +204,7 @@ func (n *node) wanted6() (wanted bool) {
 
 // linksOf returns the interfaces that are configured for the subnet of an address.
 func (n *node) linksOf(a netip.Addr) (names []string) {
-	n.cluster.Read(func(v storage.View) {
+	n.readServed(func(v storage.View) {
 		if v.Config() == nil {
 			return
 		}
@@ -226,7 +226,7 @@ func (n *node) newServer() *server.Server {
 		Notifier: n.cluster, Sender: sender, Sender6: sender, Turns: n.listener, Observer: n.counts,
 		Clock: clock.System{}, Logger: n.log,
 		Changes: changeFeed{n.cluster.Changes(), n.cluster},
-		Prober:  n.listener, LastMessages: n.seen.store, Broadcasts: n.sources.Table, Boot: n.boot,
+		Prober:  n.listener, LastMessages: n.seen.store, Broadcasts: n.sources.Table, Boot: n.boot, Alone: n,
 	})
 }
 

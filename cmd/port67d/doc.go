@@ -28,6 +28,7 @@
 //	devcluster.go devnode.go    the cluster of port67d dev; its site, lines and console are below internal
 //	devcontrols.go              the HTTP calls that stop its nodes, cut its lines and switch on its devices
 //	sitecertificate.go          the site's own certificate
+//	alone.go                    reservations that are served without a quorum
 //	boot.go                     the server for boot files
 //	kea.go                      Kea's command API, for programs written for Kea
 //	foreign.go                  port67d check, for a Kea configuration

@@ -53,8 +53,8 @@ func (n *node) openListener(o listen.Options) (l clientListener, err error) {
 	return l, nil
 }
 
-// stuckAfter is the time for which a node's proposals may have no result although its leader answers. The other
-// nodes replace a leader much sooner, so the fault is then in this process.
+// stuckAfter is the time for which a node's proposals may have no result although its leader answers. The
+// other nodes replace a leader much sooner, so the fault is then in this process.
 const stuckAfter = 30 * time.Second
 
 // stuck returns an error if the node's commit path does not move, or if the node does not read the messages
@@ -84,7 +84,7 @@ func (n *node) holdAddresses(ctx context.Context) error {
 		var patience time.Duration
 		var outdone string
 		every, inTouch := lookEvery, n.cluster.InTouch()
-		n.cluster.Read(func(v storage.View) {
+		n.readServed(func(v storage.View) {
 			if v.Config() == nil || !v.Config().HasServiceAddresses() {
 				return
 			}
@@ -121,7 +121,8 @@ func (n *node) holdAddresses(ctx context.Context) error {
 	}
 }
 
-// isLastHolder reports whether some service address would be on no node if the member self gave up its buckets.
+// isLastHolder reports whether some service address would be on no node if the member self gave up its
+// buckets.
 func isLastHolder(v storage.View, self storage.NodeID) bool {
 	serving, _ := v.Serving()
 	return slices.ContainsFunc(v.Config().Subnets(), func(s *config.CompiledSubnet) bool {
@@ -135,8 +136,8 @@ func isLastHolder(v storage.View, self storage.NodeID) bool {
 	})
 }
 
-// patienceOf returns how long a node without a leader waits before it takes a free service address. Each member
-// has another time, so that two members do not take the address at once.
+// patienceOf returns how long a node without a leader waits before it takes a free service address. Each
+// member has another time, so that two members do not take the address at once.
 func patienceOf(v storage.View, self storage.NodeID) (d time.Duration) {
 	for _, m := range v.Nodes() {
 		if m.ID < self && !m.Removed && !m.Witness {

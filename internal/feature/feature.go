@@ -105,4 +105,6 @@ const (
 	Grantees = 6
 	// RecordOptions are the DHCP options of a reservation outside the configuration.
 	RecordOptions = 6
+	// Alone adds the key without-quorum, and the waits of addresses whose reservation has ended under it.
+	Alone = 6
 )

@@ -249,7 +249,13 @@ func (s *Sender) reservation(link *config.Link) (*config.CompiledReservation, bo
 		return nil, false
 	}
 	id := s.identity()
-	return link.ReservationFor(&id)
+	r, ok := link.ReservationFor(&id)
+	if ok && s.unlabelled && r.Labels != nil {
+		bare := *r
+		bare.Labels = nil
+		return &bare, true
+	}
+	return r, ok
 }
 
 // identity returns the identifiers by which reservations can match the client.

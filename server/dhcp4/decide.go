@@ -6,6 +6,7 @@ import (
 
 	"port67/internal/feature"
 	"port67/internal/server/turn"
+	"port67/internal/storage/alone"
 	"port67/server/answering"
 	"port67/server/forcerenew"
 	"port67/server/outcome"
@@ -40,6 +41,8 @@ type Self struct {
 	OnlyCopy bool
 	// CannotBoot is true if this node cannot deliver its boot files.
 	CannotBoot bool
+	// Alone is set if the view is that of this copy, from which a node without a quorum serves reservations.
+	Alone *alone.Copy
 	// Trace records how the decision and the reply were made. It may be nil.
 	Trace  *Trace
 	Offers answering.Offers
@@ -84,6 +87,7 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 	c := chooser{view: view, self: self, Sender: Sender{
 		Key: key, Holder: key, Private: private(q, in), Config: view.Config(),
 		query: q, ingress: in, trace: self.Trace, revision: view.Revision(), keys: q.keys(key),
+		unlabelled: self.Alone != nil,
 	}}
 	if q.renewable() {
 		secret := forcerenew.Secret(view.Secret(forcerenew.Purpose))

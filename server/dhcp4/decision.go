@@ -65,6 +65,8 @@ type Answer struct {
 	Hold, Firm bool
 	// Booked is true if Result is the remaining booking of a client that boots while the log is unavailable.
 	Booked bool
+	// Alone is true if Result is a reserved address that is served without a quorum. Booked is then true, too.
+	Alone bool
 	// Extend extends the booking of a renewal after the answer. It is nil if that is not needed.
 	Extend *storage.Extend
 	// Instead is the content of an OFFER without an address. settings are the settings for that OFFER.
@@ -98,6 +100,8 @@ type Sender struct {
 	revision uint64
 	keys     []lease.Key // every Key by which a reservation could match the client
 	varies   bool        // the client sometimes omits its identifier, which is Key
+	// unlabelled hides the labels of the client's reservation.
+	unlabelled bool
 	// relayInfo is option 82 of the message or, for a renewal, of the lease. class is the class of the
 	// reservation, as stored in that lease.
 	relayInfo []byte

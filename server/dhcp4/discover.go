@@ -57,7 +57,9 @@ func (c *chooser) discover() Decision {
 	if lease.Seconds(c.query.secs()) < minSecs {
 		return noAnswer(outcome.TooEarly)
 	}
-	if !c.self.InTouch {
+	if c.self.Alone != nil {
+		return c.alone(OfferMsg, minSecs)
+	} else if !c.self.InTouch {
 		return c.offerBooked(minSecs)
 	}
 	if c.waits(minSecs) {

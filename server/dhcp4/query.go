@@ -9,6 +9,7 @@
 //	query.go client.go               a client's message, and what it says of the client
 //	link.go relay.go                 the client's link, and whether its relay agent is trusted
 //	responder.go                     which node answers first
+//	alone.go                         the answers of a node that serves reservations alone
 //	discover.go without.go           which address is offered, or what is sent instead
 //	request.go deny.go               REQUEST, and when a client gets a NAK
 //	leaving.go                       DECLINE, RELEASE and INFORM

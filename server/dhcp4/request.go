@@ -48,7 +48,9 @@ func (c *chooser) request() Decision {
 	if o := c.identify(); o != 0 {
 		return noAnswer(o)
 	}
-	if c.waits(0) {
+	if c.self.Alone != nil {
+		return c.alone(ACK, 0)
+	} else if c.waits(0) {
 		return Decision{}
 	}
 	link := c.Path.Link
@@ -103,15 +105,19 @@ func (c *chooser) selecting(bind storage.Bind) Decision {
 }
 
 // mayRepeat reports whether this node may answer from its own copy of a booking. It may not if cluster time
-// has no upper bound, or if the configuration says so. It also may not accept an offer in the name of
-// another node, whose settings may be newer (RFC 2131 §3.1 step 4).
+// has no upper bound, or if the configuration says so.
 func (c *chooser) mayRepeat() bool {
-	if c.mode == storage.Selecting {
-		if id, named := c.namedNode(c.self.Node); named && id != c.self.Node {
-			return false
-		}
+	return !c.choseAnother() && c.self.Anchored && c.Config.Config.Renewals != config.RenewalsCommitted
+}
+
+// choseAnother reports whether the client accepts the offer of another node. That node's settings may be
+// newer, so only the log can answer in its name (RFC 2131 §3.1 step 4).
+func (c *chooser) choseAnother() bool {
+	if c.mode != storage.Selecting {
+		return false
 	}
-	return c.self.Anchored && c.Config.Config.Renewals != config.RenewalsCommitted
+	id, named := c.namedNode(c.self.Node)
+	return named && id != c.self.Node
 }
 
 // restOfBooking returns the answer that a booting client can get without the log, for the address named or,

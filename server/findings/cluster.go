@@ -57,7 +57,7 @@ func checkCluster(f *Facts, r *Report) {
 		// The client may simply prefer another server, and keepalived may keep an address on a running node.
 		// A slow disk delays no client while a majority is fast. The other kinds matter only after a failure.
 		switch i.GetKind() {
-		case "offers", "address", "disk", "distance", "relay", "room", "level":
+		case "offers", "address", "disk", "distance", "relay", "room", "level", "wait":
 			verdict = Warning
 		case "boot": // checkBoot reports it for every node.
 			continue

@@ -110,12 +110,14 @@ func Checks() []Check {
 		{"addresses", checkAddresses},
 		{"boot files", checkBoot},
 		{"reservations", checkScripts},
+		{"power cut", checkPowerCut},
 		{"access", checkAccess},
 	}
 }
 
 // Examine runs all checks. A check that finds no problem reports that it passed or was skipped. The
-// checks of access and scripts stay silent, and so does the check of boot files if there are none.
+// checks of access, scripts and power cuts stay silent, and so does the check of boot files if there are
+// none.
 func Examine(f *Facts) (all []Finding) {
 	listed, alarmed := f.Status.GetProblems(), map[string]bool{}
 	for _, a := range listed.GetAlarms() {

@@ -1,6 +1,7 @@
 package keaapi
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -10,8 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
 	"port67/storage/config"
+	"port67/storage/configfile"
 	"port67/storage/importer/kea"
 	"port67/storage/reservation"
 )
@@ -79,7 +82,37 @@ func (h *host) entry() (e reservationapi.Entry) {
 		to := identifiers(&e.Reservation, one.kind)
 		*to = append(*to, octets)
 	}
+	e.Options, e.Options6 = h.recordOptions()
 	return e
+}
+
+// recordOptions returns the options of a record. The admin API gives them in the words of the configuration
+// file.
+func (h *host) recordOptions() (four []config.Option, six []config.Option6) {
+	if len(h.GetOptions())+len(h.GetOptions6()) == 0 {
+		return nil, nil
+	}
+	c := h.conf.compiled.Config
+	definitions, _ := configfile.Encode(&config.Config{ // The configuration is valid.
+		OptionDefinitions: c.OptionDefinitions, OptionSpaces: c.OptionSpaces,
+	})
+	add := func(key string, o *adminv1.Option) {
+		for _, value := range []string{o.GetValue(), configfile.Quoted(o.GetValue())} {
+			source := fmt.Sprintf("%s%s:\n  %s: %s\n", strings.TrimPrefix(string(definitions), "{}\n"), key,
+				cmp.Or(o.GetName(), fmt.Sprint(o.GetCode())), value)
+			if parsed, problems := configfile.Decode("", []byte(source)); len(problems) == 0 {
+				four, six = append(four, parsed.Options...), append(six, parsed.Options6...)
+				return
+			}
+		}
+	}
+	for _, o := range h.GetOptions() {
+		add("options", o)
+	}
+	for _, o := range h.GetOptions6() {
+		add("options6", o)
+	}
+	return four, six
 }
 
 // split returns a host in the form of Kea's configuration, and the rest of its reservation.

@@ -71,7 +71,8 @@ func newImpairments(count func() map[string]int) prometheus.Collector {
 	const help = "Problems that can affect clients even if all nodes look healthy, by kind: commits " +
 		"(nothing is committed), offers (the replies of a node do not reach clients), subnet (no node " +
 		"serves the link of a subnet), zone (updates of an external DNS zone fail), receiver (an event " +
-		"receiver gets no events), log (this node has restarted, and cannot apply its log without a quorum), " +
+		"receiver gets no events), wait (reserved addresses wait for a node), " +
+		"log (this node has restarted, and cannot apply its log without a quorum), " +
 		"predecessor (a node of the cluster from which this one was restored is running), calls (nodes cannot " +
 		"call a running node), disk (the syncs of a node are slow), source (reservations do not follow their " +
 		"inventory), boot (this node lacks boot files that the configuration names)."

@@ -242,7 +242,8 @@ func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Durati
 		m.longest.CompareAndSwap(old, int64(took))
 	}
 	switch o {
-	case outcome.Acknowledged, outcome.Renewed, outcome.RenewedWithoutQuorum, outcome.AnsweredByBOOTP:
+	case outcome.Acknowledged, outcome.Renewed, outcome.RenewedWithoutQuorum, outcome.AnsweredByBOOTP,
+		outcome.ServedAlone:
 		m.leases.Add(1)
 	}
 	m.packets.WithLabelValues(word, o.String()).Inc()

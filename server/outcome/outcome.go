@@ -103,6 +103,7 @@ const (
 	NoOpenPoolTold
 	Recovering
 	RecoveringTold
+	ServedAlone
 )
 
 // String returns the keyword of o, in snake case.
@@ -120,7 +121,9 @@ func All() []Outcome {
 		switch o := Outcome(o + 1); o {
 		case ExhaustedTold:
 			all = append(all, o, NoOpenPool, NoOpenPoolTold, Recovering, RecoveringTold)
-		case NoOpenPool, NoOpenPoolTold, Recovering, RecoveringTold:
+		case RenewedWithoutQuorum:
+			all = append(all, o, ServedAlone)
+		case NoOpenPool, NoOpenPoolTold, Recovering, RecoveringTold, ServedAlone:
 		default:
 			all = append(all, o)
 		}
@@ -166,7 +169,7 @@ func (o Outcome) NeedsAttention() bool {
 	switch o {
 	case Exhausted, ExhaustedTold, AddressesInUse, UnknownLink, UnknownRelay, NoConfig, NoIdentifier, OutOfTouch,
 		NoQuorum, RenewedWithoutQuorum, TooManyDeclines, ReservedButHeld, OverLimit, SendFailed, NoOpenPool,
-		NoOpenPoolTold, Recovering, RecoveringTold:
+		NoOpenPoolTold, Recovering, RecoveringTold, ServedAlone:
 		return true
 	}
 	return false

@@ -39,6 +39,12 @@ var outcomes = [...]entry{
 		"Start nodes until a majority is running. Otherwise the leases gradually expire. dhcpctl cluster " +
 			"status shows which nodes are not responding.",
 	},
+	ServedAlone: {
+		"served_alone",
+		"A reserved device got its address from a node without a quorum, because its subnet has " +
+			"`without-quorum`. The device renews through the log when the quorum returns.",
+		"Start nodes until a majority is running. dhcpctl cluster status shows which nodes are not responding.",
+	},
 	Denied: {
 		"denied", "The cluster refused the address that a client asked for, and the client was told so.",
 		"Nothing, unless it happens often: then look for clients that roam, or for two devices with one " +

@@ -9,6 +9,7 @@
 //	config.go keys.go               cluster-wide settings; the tables of all keys
 //	settings.go settingkeys.go      inherited settings, and the table of their keys
 //	setting.go form.go              how a key is stored; the syntax of values
+//	standing.go                     reservations that are served without a quorum
 //	subnet.go pool.go addrrange.go  shared networks and subnets; pools; address ranges
 //	ipv6.go                         IPv6 subnets and prefix delegation
 //	reservation.go identifier.go    reservations, and the identifiers that match clients

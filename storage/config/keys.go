@@ -246,6 +246,11 @@ var groupKeys = []Key{
 			"docs/operations/conflicts.md.",
 	},
 	{
+		Name: "without-quorum",
+		Text: "What a node serves while it has no quorum, besides the rest of each booking. See " +
+			"docs/datacentre.md.",
+	},
+	{
 		Name: "bootp", Source: "RFC 951",
 		Text: "Settings for BOOTP clients. BOOTP has no lease time and no renewal, so a client uses its address " +
 			"indefinitely.",

@@ -72,6 +72,8 @@ type Subnet struct {
 	Reservations   []Reservation `json:"reservations,omitempty"`
 	EarlyReuse     bool          `json:"early_reuse,omitempty"`
 	Allocation     Allocation    `json:"allocation,omitempty"`
+	// WithoutQuorum is what a node serves here while it has no quorum.
+	WithoutQuorum withoutQuorum `json:"without_quorum,omitzero"`
 	// KeaID is the ID that the subnet had in Kea; 0 is unset. KeaNumber returns the effective ID.
 	KeaID uint32 `json:"kea_id,omitempty"`
 }
@@ -156,6 +158,7 @@ var subnetKeys = slices.Concat(
 			}),
 		},
 	},
+	withoutQuorumKeys,
 	within(func(s *Subnet) *ReservationScope { return &s.ReservationScope }, scopeKeys),
 	[]Entry[Subnet]{
 		inheriting(func(s *Subnet) *Settings { return &s.Settings }),

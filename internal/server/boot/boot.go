@@ -74,6 +74,25 @@ func Decide(v storage.View, r Request) Answer {
 	return a
 }
 
+// Alone is Decide for a source whose reservation the node serves without a quorum. Its labels may be
+// outdated, so it gets no script that uses one.
+func Alone(v storage.View, r Request) Answer {
+	c := v.Config()
+	sub, _ := c.SubnetOf(r.From)
+	reserved, _ := sub.ReservationAt(r.From)
+	bare := *reserved
+	bare.Labels = nil
+	m := config.Machine{Node: r.Node, Address: r.From, Reservation: &bare}
+	if len(bare.Hardware) == 1 { // The log has no lease that shows which of several cards asks.
+		m.HType, m.Hardware = 1, string(bare.Hardware[0])
+	}
+	a := For(c, &m, ScriptName(c, r.Folder, r.Name), v.Nodes()...)
+	if a.Refusal != nil && !a.Stranger {
+		a.Refusal = fmt.Errorf("the node has no quorum, so it uses no labels: %w", a.Refusal)
+	}
+	return a
+}
+
 // ScriptName returns the name of the script that a request means, or else name. A request can spell a script
 // in all ways in which it can spell the file that the script hides. If several scripts fit and none exactly,
 // the result is empty.

@@ -19,10 +19,19 @@ func admit(c *config.Compiled, m *config.Machine, nodes []storage.Node) error {
 	if !ok {
 		return errors.New("its address is in no subnet of the configuration")
 	}
-	if !served(c, sub, nodes, m.Node) {
+	if !served(c, sub, nodes, m.Node) && !bootsByRecord(m.Reservation) {
 		return ErrNotServed
 	}
 	return nil
+}
+
+// bootsByRecord reports whether r, which may be nil, is a record with a boot file of its own. The subnet
+// knows only the reservations in the configuration.
+func bootsByRecord(r *config.CompiledReservation) bool {
+	const bootFile, bootURL6 = 67, 59
+	return r != nil && r.Record != 0 &&
+		(slices.ContainsFunc(r.Options, func(o config.Option) bool { return o.Code == bootFile }) ||
+			slices.ContainsFunc(r.Options6, func(o config.Option6) bool { return o.Code == bootURL6 }))
 }
 
 // Used reports whether the nodes serve boot files to any subnet.

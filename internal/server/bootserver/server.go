@@ -19,6 +19,7 @@ import (
 	"port67/internal/beat"
 	"port67/internal/server/boot"
 	"port67/internal/server/tftp"
+	"port67/internal/storage/alone"
 	"port67/internal/warnings"
 	"port67/storage"
 	"port67/storage/config"
@@ -70,6 +71,8 @@ type Options struct {
 	Read    func(func(storage.View))
 	// InTouch reports whether the state is current.
 	InTouch func() bool
+	// Alone returns the reservations that the node serves without a quorum, or nil. It may be nil.
+	Alone func() *alone.Copy
 	// Count is called for each request that has ended.
 	Count func(protocol, result string)
 	// Opened is told why the ports cannot be opened, or nil. It may be nil.
@@ -98,6 +101,11 @@ func New(opt Options) *Server {
 	opt.Log = warnings.Limit(opt.Log, slog.LevelWarn)
 	return &Server{opt: opt, running: map[netip.Addr]int{}, decide: func(q boot.Request) (a boot.Answer) {
 		q.Outdated, q.Folder = !opt.InTouch(), opt.Folder
+		if opt.Alone != nil {
+			if c := opt.Alone(); c != nil && c.Serves(q.From) {
+				return boot.Alone(c.View(), q)
+			}
+		}
 		opt.Read(func(v storage.View) { a = boot.Decide(v, q) })
 		return a
 	}}

@@ -1,6 +1,7 @@
-// Package consent has the procedures that break bookings: a forced deletion, and an advance of cluster
-// time. A node answers within a booking from its own copy of the state, even without a quorum. So these
-// procedures need every member, not only a majority (design/cluster.md#breaking-a-booking).
+// Package consent has the procedures that break bookings: a forced deletion, an advance of cluster time, and
+// the end of a reservation that is served without a quorum. A node answers within a booking from its own copy
+// of the state, even without a quorum. So these procedures need every member, not only a majority
+// (design/cluster.md#breaking-a-booking).
 //
 // This package is a spine.
 package consent
@@ -164,6 +165,22 @@ func Advance(ctx context.Context, c Cluster, cmd storage.AdvanceTime) (storage.R
 		return r, &MissingError{names, cmd}
 	}
 	return r, nil
+}
+
+// EndWaits commits that every member has applied the changes for which addresses wait, if that is so. The
+// leader repeats it. A member that joins meanwhile serves alone only from a log that has these changes.
+func EndWaits(ctx context.Context, c Cluster) error {
+	var cmd storage.EndWaits
+	c.Read(func(v storage.View) { cmd.Through = v.Waits().Open() })
+	if cmd.Through == 0 {
+		return nil
+	}
+	missing := len(c.Silent()) > 0 || len(unconfirmed(ctx, c)) > 0
+	if missing {
+		return nil
+	}
+	_, err := c.Propose(ctx, cmd)
+	return err
 }
 
 // Advances reports whether e may advance cluster time.

@@ -10,10 +10,11 @@ import (
 // aim narrows a world to one subject. An ordinary world mixes everything, so it takes thousands of them until
 // three rare things meet at one address. An aimed world is small, and plays little else.
 type aim struct {
-	faults []string      // the names of the only kinds of faults; a repeated name occurs more often
-	pool   int           // the addresses on each link; by default, there are fewer than clients
-	nodes  []int         // the sizes of the cluster; by default, it has three nodes
-	pace   time.Duration // the mean time between two faults; by default, 8 s
+	faults  []string      // the names of the only kinds of faults; a repeated name occurs more often
+	devices int           // by default, 4 to 8
+	pool    int           // the addresses on each link; by default, there are fewer than clients
+	nodes   []int         // the sizes of the cluster; by default, it has three nodes
+	pace    time.Duration // the mean time between two faults; by default, 8 s
 	// weights replaces what the devices do, and set changes what else was drawn. Both are optional.
 	weights *actionWeights
 	set     func(c *cluster)
@@ -94,12 +95,51 @@ var aims = map[string]aim{
 		weights: &actionWeights{renews: 10, sleeps: 20, forgets: 60, leaves: 100},
 		set:     func(c *cluster) { c.trusting, c.uefi = false, true },
 	},
+	"alone": {
+		faults:  []string{"node is left alone", "node is left alone", "node is left alone", "snapshot"},
+		pool:    1,
+		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 100},
+		set:     servesAlone, devices: 3,
+	},
+	"alone-members": {
+		faults: []string{
+			"node is left alone", "promise moved", "promise moved", "node removed", "node joins", "disk set back",
+			"lease deleted by force", "lease taken in", "power cut", "new configuration", "clock drifts otherwise",
+		},
+		pool:    2,
+		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 90, leaves: 95, declines: 100},
+		set:     servesAlone, devices: 3,
+	},
+	"alone-halves": {
+		faults: []string{
+			"half is lost", "both halves are lost in turn", "node is left alone", "promise moved", "promise moved",
+			"clean stop",
+		},
+		nodes:   []int{2, 2, 4},
+		pool:    2,
+		pace:    20 * time.Second,
+		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 100},
+		set:     servesAlone, devices: 3,
+	},
+	"alone-restores": {
+		faults:  []string{"restored from a backup", "node is left alone", "promise moved", "promise moved"},
+		pool:    2,
+		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 100},
+		set:     servesAlone, devices: 3,
+	},
 	"restores": {faults: []string{"restored from a backup", "reservation changed", "new configuration"}},
 	"hindsight": {
 		faults:  []string{"restored from a backup", "new configuration", "new configuration", "new configuration"},
 		pool:    6,
 		weights: &actionWeights{hurries: 40, moves: 100},
 	},
+}
+
+func servesAlone(c *cluster) {
+	c.promises, c.oneLink, c.swaps, c.cards, c.regroups, c.blanks = true, true, false, false, false, false
+	c.squatters = 0
+	c.pace, c.net.lost, c.net.steady = 4, min(c.net.lost, 50), true
+	c.net.slowest, c.stillMax, c.quirkSet = time.Second, time.Second, c.quirkSet&uint(c.w.chance.Uint32())
 }
 
 // Aims returns the names of the subjects that a world can be aimed at.
@@ -113,7 +153,7 @@ func (o *Options) sizeForAim(w *world) {
 	if sizes := aims[o.Aim].nodes; sizes != nil {
 		o.Nodes = cmp.Or(o.Nodes, sizes[w.chance.IntN(len(sizes))])
 	}
-	o.Nodes, o.Devices = cmp.Or(o.Nodes, 3), cmp.Or(o.Devices, 4+w.chance.IntN(5))
+	o.Nodes, o.Devices = cmp.Or(o.Nodes, 3), cmp.Or(o.Devices, aims[o.Aim].devices, 4+w.chance.IntN(5))
 	o.Pool, o.Lasts = cmp.Or(o.Pool, aims[o.Aim].pool, 1+w.chance.IntN(3)), cmp.Or(o.Lasts, 5*time.Minute)
 	o.faultPace, o.IPv4Only = cmp.Or(aims[o.Aim].pace, 8*time.Second), !w.oneIn(4) || o.IPv4Only
 }

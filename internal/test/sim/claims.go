@@ -10,6 +10,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"port67/cluster/ctime"
+	"port67/internal/storage/alone"
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/storage"
@@ -23,6 +24,7 @@ type exchange struct {
 	said  *storage.Result // the result from the log; nil if nothing was proposed, or there is no result
 	// entries is the number of log entries that have decided on the message.
 	entries int
+	alone   *alone.Copy // what the node served without a quorum when it decided; may be nil
 }
 
 // claim is an address that a client believes it may use, until a moment of true time.
@@ -204,7 +206,10 @@ func (j *judge) offered(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	if n.applied < len(j.log)-1 || !own.Has(lease.AddrBucket(a)) {
 		d.terms = 0
 	}
-	n.note("offers %v to d%d", a, d.id)
+	if n.note("offers %v to d%d", a, d.id); j.promised(n, a, d) {
+		d.terms = 0
+		return
+	}
 	_, promised := reservationAt(n, a)
 	l, _ := storage.ViewOf(n.state).Lease(a)
 	other, held := j.offers[of]
@@ -284,6 +289,11 @@ func (j *judge) granted(n *node, d *device, m *dhcpv4.DHCPv4, x *exchange) {
 	switch {
 	case j.overtaken(a, d.phase == off || m.TransactionID != d.xid):
 		return
+	case j.promised(n, a, d):
+		if server, _ := netip.AddrFromSlice(m.ServerIdentifier().To4()); m.TransactionID == d.xid {
+			j.spokeLast(n, d, server, x)
+		}
+		return
 	case !ok:
 		j.broken("P2: %s tells d%d that it has %v, of which nothing is committed", n.id, d.id, a)
 		return
@@ -340,7 +350,11 @@ func (j *judge) clusterTime() ctime.Millis {
 }
 
 func reservationAt(n *node, a netip.Addr) (*config.CompiledReservation, bool) {
-	sub, ok := storage.ViewOf(n.state).Config().SubnetOf(a)
+	conf := storage.ViewOf(n.state).Config()
+	if conf == nil { // The node has restarted, and serves alone.
+		return nil, false
+	}
+	sub, ok := conf.SubnetOf(a)
 	if !ok {
 		return nil, false
 	}

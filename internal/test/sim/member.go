@@ -9,6 +9,7 @@ import (
 
 	"port67/cluster/health"
 	"port67/cluster/policy"
+	"port67/internal/storage/alone"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -33,6 +34,7 @@ type leadership struct {
 	lastRound  time.Duration
 	checked    time.Duration // when it committed its last checkpoint
 	checkpoint uint64        // the index of that checkpoint
+	proven     uint64        // alone.Changes at that checkpoint
 	promotions policy.Promotions
 	// disksLow means that most disks have no room for new bindings.
 	disksLow bool
@@ -184,8 +186,9 @@ func (n *node) commitCheckpoint() {
 	v, l := storage.ViewOf(n.state), &n.leads
 	since := n.c.w.now - l.checked
 	entries := v.Index() - min(v.Index(), l.checkpoint)
-	if policy.CheckpointDue(entries, since.Milliseconds(), checkEvery.Milliseconds()) {
-		l.checked, l.checkpoint = n.c.w.now, v.Index()+1
+	if alone.Changes(v) != l.proven ||
+		policy.CheckpointDue(entries, since.Milliseconds(), checkEvery.Milliseconds()) {
+		l.checked, l.checkpoint, l.proven = n.c.w.now, v.Index()+1, alone.Changes(v)
 		n.command(v.Checkpoint(n.clocks.wallTime().Unix()))
 	}
 }

@@ -49,6 +49,7 @@ type node struct {
 	reports      map[storage.NodeID]storage.Node // the other nodes' reports since it became leader
 	verdicts     *verdicts
 	leads        leadership // valid while ready is true
+	lone         loneCopy
 
 	member  bool   // it is or was a member
 	retired bool   // it never starts again
@@ -149,7 +150,7 @@ func (n *node) start() {
 		BalanceInterval: interval, BalanceMessages: messages,
 		ExchangesMax: exchanges, OffersMax: offers, MessagesMax: talks,
 		Self: n.id, Cluster: "sim", Reader: n, Proposer: n, Timekeeper: n, Notifier: n, Sender: n,
-		Sender6: n, Prober: n, Observer: n.c.judge, Clock: n,
+		Sender6: n, Prober: n, Observer: n.c.judge, Clock: n, Alone: n,
 		Logger: slog.New(slog.DiscardHandler), WatchedMax: 4096,
 	})
 	n.note("starts at index %d", n.applied)
@@ -159,6 +160,9 @@ func (n *node) start() {
 	n.later(n.c.w.between(0, leaderEvery), n.leaderRound)
 	n.later(n.c.w.between(0, extendEvery), n.flushes)
 	n.startVerdicts()
+	if n.lone = (loneCopy{applied: n.applied, since: n.c.w.now}); n.c.promises {
+		n.later(reportEvery, n.keepAlone)
+	}
 }
 
 // pauseIfPlanned pauses the process if a pause is planned for the next exchange.
@@ -187,7 +191,7 @@ func (n *node) crash() {
 
 // hear handles a client's datagram.
 func (n *node) hear(payload []byte, in answering.Ingress) {
-	if !n.up {
+	if !n.up || n.c.outOfReach(n, payload) {
 		return
 	}
 	n.c.judge.overhears(n, payload)

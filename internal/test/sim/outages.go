@@ -20,6 +20,8 @@ var outages = []fault{
 	{"half returns from old images", (*cluster).loseDisks},
 	{"node cannot be called", (*cluster).closePort},
 	{"leader commits nothing", (*cluster).stickLeader},
+	{"node is left alone", (*cluster).strand},
+	{"promise moved", func(c *cluster) { c.operate(c.movePromise) }},
 	{"clean stop", (*cluster).stopCleanly},
 }
 

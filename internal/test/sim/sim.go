@@ -108,6 +108,12 @@ type cluster struct {
 	// trusting means that other clients get released addresses at once (early-reuse), and that no RELEASE is
 	// forged.
 	trusting bool
+	// promises means that reservations are served without a quorum.
+	promises bool
+	oneLink  bool // all devices begin on the first link
+	// stranded is a node that is left alone, and withIt the set of devices that reach only this node.
+	stranded *node
+	withIt   uint32
 	// doubtful means that leaders often do not learn the result of a proposal.
 	doubtful bool
 	// configWithBinding means that the configuration changes just before or just after the next binding.

@@ -45,6 +45,7 @@ func build(o Options, words bool) *cluster {
 	if o.level == 0 {
 		w.withOwnChance(chanceOfTrust+1, c.drawSharing)
 	}
+	w.withOwnChance(chanceOfTrust+3, func() { c.promises = c.current && o.Aim == "" && w.oneIn(2) })
 	if c.takeAim(); c.trusting {
 		c.net.slowest = min(c.net.slowest, time.Second) // Nodes cannot know how long a RELEASE was in transit.
 	}
@@ -55,6 +56,9 @@ func build(o Options, words bool) *cluster {
 	c.found()
 	c.makeDevices()
 	c.faults = newFaults(c)
+	if c.oneLink {
+		w.after(10*time.Second, c.hurry)
+	}
 	if c.regroups {
 		w.withOwnChance(chanceOfTrust+2, func() { w.after(time.Minute, c.regroup) })
 	}
@@ -163,6 +167,7 @@ func (c *cluster) config() *config.Config {
 		c.w.withOwnChance(chanceOfIPv6+c.edits6, func() { c.config6(out) })
 	}
 	c.furtherSettings(out)
+	c.promiseAlone(out)
 	return out
 }
 
@@ -374,7 +379,7 @@ func (c *cluster) found() {
 
 // makeDevices creates the clients. Some share an identifier, as cloned machines do.
 func (c *cluster) makeDevices() {
-	clones := c.w.oneIn(4) && !c.swaps && !c.cards || c.clones
+	clones := c.w.oneIn(4) && !c.swaps && !c.cards && !c.oneLink || c.clones
 	for i := range c.o.Devices {
 		c.w.withOwnChance(chanceOfDevices+uint64(i), func() { c.makeDevice(i, clones && i%8 == 1 && !c.trusting) })
 	}
@@ -397,6 +402,9 @@ func (c *cluster) makeDevice(i int, clone bool) {
 	}
 	if d.blank = c.blanks && i%8 > 1 && d.cid != nil; d.blank {
 		d.firmware, d.bootp, d.flickers = true, false, false
+	}
+	if c.oneLink {
+		d.site = c.sites[0]
 	}
 	if c.swaps {
 		d.site, d.spare = c.sites[1], i%2 == 1

@@ -43,12 +43,12 @@ var table = []row{
 	{"internal/storage/schema", codec, []string{"storage/config", "storage/option", "storage/option6"}, nil, "JSON Schema"},
 	{"internal/memlimit", shell, nil, nil, ""},
 	{"internal/storage/placeholder", pure, []string{"storage/option"}, nil, ""},
-	{"storage/config", pure, []string{"internal/storage/naming", "internal/storage/placeholder", "storage/lease", "storage/option", "storage/option6", "storage/reservation"}, nil, ""},
+	{"storage/config", pure, []string{"internal/storage/standing", "internal/storage/naming", "internal/storage/placeholder", "storage/lease", "storage/option", "storage/option6", "storage/reservation"}, nil, ""},
 	{"storage/reservation", pure, []string{"storage/internal/tree", "storage/lease"}, nil, ""},
 	{"storage/access", pure, []string{"storage/lease"}, nil, ""},
 	{"storage/zone", pure, []string{"storage/internal/tree", "storage/lease"}, nil, ""},
 	{"storage/receiver", pure, []string{"storage/lease"}, nil, ""},
-	{"storage", pure, []string{"storage/access", "storage/config", "storage/lease", "storage/receiver", "storage/reservation", "storage/zone"}, nil, ""},
+	{"storage", pure, []string{"internal/storage/standing", "storage/access", "storage/config", "storage/lease", "storage/receiver", "storage/reservation", "storage/zone"}, nil, ""},
 	{"storage/storagetest", machinery, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/history", pure, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/membership", pure, []string{"storage", "storage/lease"}, nil, ""},
@@ -75,6 +75,8 @@ var table = []row{
 	{"cluster/ctime", spine, []string{"storage/lease"}, nil, ""},
 	{"cluster/policy", pure, []string{"storage", "storage/lease", "storage/membership"}, nil, ""},
 	{"cluster/trust", shell, []string{"internal/beat", "internal/certs"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
+	{"internal/storage/standing", pure, []string{"storage/lease"}, nil, ""},
+	{"internal/storage/alone", pure, []string{"internal/storage/standing", "storage", "storage/lease"}, nil, ""},
 	{"internal/storage/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
 	{"internal/storage/diskspace", pure, nil, nil, ""},
 	{"internal/cluster/leading", pure, []string{"storage"}, nil, ""},
@@ -83,7 +85,7 @@ var table = []row{
 	{"internal/harmless", pure, nil, nil, ""},
 	{"internal/server/boot", pure, []string{"internal/storage/placeholder", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
 	{
-		"internal/server/bootserver", shell, []string{"internal/beat", "internal/server/boot", "internal/server/ports", "internal/server/tftp", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease", "storage/reservation"},
+		"internal/server/bootserver", shell, []string{"internal/storage/alone", "internal/beat", "internal/server/boot", "internal/server/ports", "internal/server/tftp", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease", "storage/reservation"},
 		[]string{"golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "TFTP and HTTP for boot files",
 	},
 	{"internal/server/ports", shell, []string{"internal/beat"}, []string{"golang.org/x/sys/unix"}, "options of sockets"},
@@ -125,7 +127,7 @@ var table = []row{
 	{
 		"cluster", shell,
 		[]string{
-			"cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/former", "cluster/internal/mesh", "cluster/internal/takeover", "internal/cluster/...", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
+			"internal/storage/alone", "cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/former", "cluster/internal/mesh", "cluster/internal/takeover", "internal/cluster/...", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/storage/consent", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 			"storage/access", "storage/membership",
 		},
@@ -146,7 +148,7 @@ var table = []row{
 	},
 	{"server/exchange", spine, []string{"internal/recent", "internal/server/turn", "server/answering", "server/outcome", "storage", "storage/config", "storage/lease"}, nil, "tables under a mutex; time is a port"},
 	{
-		"server/dhcp4", pure, []string{"internal/server/turn", "server/answering", "server/forcerenew", "server/hostname", "server/names", "server/outcome", "server/timers", "storage", "storage/config", "storage/lease"}, nil, "",
+		"server/dhcp4", pure, []string{"internal/storage/alone", "internal/server/turn", "server/answering", "server/forcerenew", "server/hostname", "server/names", "server/outcome", "server/timers", "storage", "storage/config", "storage/lease"}, nil, "",
 	},
 	{
 		"server/rarp", pure, []string{"internal/recent", "server/answering", "server/outcome", "storage", "storage/config", "storage/lease"}, nil, "",
@@ -190,7 +192,7 @@ var table = []row{
 	{
 		"server", spine,
 		[]string{
-			"internal/recent", "internal/server/results", "internal/server/turn", "internal/warnings", "server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/exchange", "server/explanation", "server/forcerenew",
+			"internal/storage/alone", "internal/recent", "internal/server/results", "internal/server/turn", "internal/warnings", "server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/exchange", "server/explanation", "server/forcerenew",
 			"server/lastseen", "server/leasequery", "server/outcome", "server/rarp", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/shortage",
 		}, nil,
 		"keeps tables under a mutex; time is a port",
@@ -241,15 +243,15 @@ var table = []row{
 	{"server/admin/internal/activity", shell, []string{"server/admin/internal/memory", "internal/beat", "proto/admin/v1", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/api", shell, []string{"server/internal/search", "client", "internal/certs", "internal/storage/consent", "proto/admin/v1", "server", "server/answering", "server/explanation", "server/lastseen", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/membership", "storage/reservation", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/backups", shell, []string{"server/admin/internal/memory", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/problems", "storage", "storage/backup", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/configs", shell, []string{"internal/memlimit", "storage/option", "storage/option6", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/classify", "server/lastseen", "server/rehearsal", "server/rehearsal/change", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/lease", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/devices", shell, []string{"server/internal/search", "internal/server/boot", "proto/peer/v1", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/lastmessage", "server/admin/internal/leases", "server/admin/internal/problems", "server/admin/internal/reservations", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/hostname", "server/internal/ask", "server/lastseen", "server/outcome", "server/reservationapi", "server/tap", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/option", "storage/reservation", "storage/text"}, []string{"github.com/gopacket/gopacket/macs", "google.golang.org/..."}, "gRPC; the manufacturers of network cards"},
+	{"server/admin/internal/configs", shell, []string{"storage/reservation", "internal/memlimit", "storage/option", "storage/option6", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/classify", "server/lastseen", "server/rehearsal", "server/rehearsal/change", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/lease", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/devices", shell, []string{"internal/storage/standing", "server/internal/search", "internal/server/boot", "proto/peer/v1", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/lastmessage", "server/admin/internal/leases", "server/admin/internal/problems", "server/admin/internal/reservations", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/hostname", "server/internal/ask", "server/lastseen", "server/outcome", "server/reservationapi", "server/tap", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/option", "storage/reservation", "storage/text"}, []string{"github.com/gopacket/gopacket/macs", "google.golang.org/..."}, "gRPC; the manufacturers of network cards"},
 	{"server/admin/internal/dnsnames", shell, []string{"server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/dnsupdate", "server/names", "storage", "storage/config", "storage/lease", "storage/reservation", "storage/zone"}, nil, ""},
 	{"server/admin/internal/events", shell, []string{"server/admin/internal/lastmessage", "server/lastseen", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/leases", "server/admin/internal/problems", "server/admin/internal/reservations", "server/notify", "storage", "storage/config", "storage/history", "storage/lease", "storage/receiver"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/lastmessage", shell, []string{"server/hostname", "proto/admin/v1", "server/admin/internal/api", "server/lastseen", "server/outcome", "storage/config", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/leases", shell, []string{"internal/storage/consent", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/hostname", "server/lastseen", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/reservation"}, []string{"golang.org/x/sync/errgroup", "google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/members", shell, []string{"server/admin/internal/reservations", "internal/certs", "internal/server/hearing", "internal/storage/consent", "internal/storage/survival", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/internal/activity", "server/admin/internal/api", "server/admin/internal/problems", "server/admin/internal/subnets", "server/findings", "storage", "storage/access", "storage/config", "storage/lease", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/problems", shell, []string{"internal/server/boot", "storage/reservation", "internal/server/ports", "internal/server/results", "storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/findings", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/reservations", shell, []string{"internal/beat", "server/admin/internal/problems", "server/internal/outbound", "server/notify", "storage/receiver", "server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/reservationapi", "internal/server/sheet", "internal/storage/naming", "internal/memlimit", "storage/lease", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/reservation", "storage/table", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/reservations", shell, []string{"internal/storage/standing", "internal/beat", "server/admin/internal/problems", "server/internal/outbound", "server/notify", "storage/receiver", "server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/reservationapi", "internal/server/sheet", "internal/storage/naming", "internal/memlimit", "storage/lease", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/reservation", "storage/table", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/subnets", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/problems", "server/classify", "storage", "storage/config", "storage/configfile", "storage/option", "storage/option6", "storage/shortage", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{
 		"server/admin/signin", shell, []string{"internal/handback", "storage/text"}, []string{"github.com/coreos/go-oidc/v3/oidc", "golang.org/x/oauth2"},
@@ -297,7 +299,7 @@ var table = []row{
 	{"cmd/port67d/internal/site", shell, []string{"internal/beat", "internal/thousands", "ops/load", "ops/sandbox", "server/listen"}, nil, ""},
 	{
 		"cmd/port67d", shell,
-		[]string{"client", "cluster/...", "internal/beat", "internal/server/bootserver", "internal/server/hearing/...", "internal/server/ports", "internal/server/tftp", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/...", "cmd/port67d/internal/..."},
+		[]string{"internal/storage/alone", "client", "cluster/...", "internal/beat", "internal/server/bootserver", "internal/server/hearing/...", "internal/server/ports", "internal/server/tftp", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/...", "cmd/port67d/internal/..."},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
@@ -431,7 +433,7 @@ var table = []row{
 	{
 		"internal/test/sim", machinery,
 		[]string{
-			"cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/cluster/...", "internal/test/clients", "internal/storage/survival", "storage/membership", "internal/storage/consent",
+			"internal/storage/alone", "cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/cluster/...", "internal/test/clients", "internal/storage/survival", "storage/membership", "internal/storage/consent",
 			"internal/test/sim/source", "server",
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
 		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",

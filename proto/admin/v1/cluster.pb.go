@@ -487,7 +487,9 @@ type GetStatusResponse struct {
 	OldNodes []string `protobuf:"bytes,52,rep,name=old_nodes,json=oldNodes,proto3" json:"old_nodes,omitempty"`
 	// clean_stops forecasts the effect of a clean stop of each node, where that differs from losses: one of two
 	// voters gives up its vote before it stops.
-	CleanStops    []*Loss `protobuf:"bytes,53,rep,name=clean_stops,json=cleanStops,proto3" json:"clean_stops,omitempty"`
+	CleanStops []*Loss `protobuf:"bytes,53,rep,name=clean_stops,json=cleanStops,proto3" json:"clean_stops,omitempty"`
+	// served_alone is the number of reserved devices that the answering node serves now without a quorum.
+	ServedAlone   uint32 `protobuf:"varint,54,opt,name=served_alone,json=servedAlone,proto3" json:"served_alone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -800,6 +802,13 @@ func (x *GetStatusResponse) GetCleanStops() []*Loss {
 		return x.CleanStops
 	}
 	return nil
+}
+
+func (x *GetStatusResponse) GetServedAlone() uint32 {
+	if x != nil {
+		return x.ServedAlone
+	}
+	return 0
 }
 
 // DeviceCounts counts the devices that have an address, and those that lack one.
@@ -4588,7 +4597,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x05apart\x18\x15 \x03(\tR\x05apartB\v\n" +
 	"\t_answered\"/\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
-	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\x9e\r\n" +
+	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xc1\r\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -4635,7 +4644,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x0ftake_over_doubt\x183 \x01(\tR\rtakeOverDoubt\x12\x1b\n" +
 	"\told_nodes\x184 \x03(\tR\boldNodes\x126\n" +
 	"\vclean_stops\x185 \x03(\v2\x15.port67.admin.v1.LossR\n" +
-	"cleanStopsB\x18\n" +
+	"cleanStops\x12!\n" +
+	"\fserved_alone\x186 \x01(\rR\vservedAloneB\x18\n" +
 	"\x16_recovery_closed_pools\"b\n" +
 	"\fDeviceCounts\x12\x1b\n" +
 	"\twith_ipv4\x18\x01 \x01(\x04R\bwithIpv4\x12\x1b\n" +

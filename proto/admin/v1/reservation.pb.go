@@ -563,7 +563,9 @@ type CreateReservationResponse struct {
 	Revision    uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	// file_reason says why the reservation is in the configuration file, such as "the request has a comment".
 	// It is empty for a record.
-	FileReason    string `protobuf:"bytes,3,opt,name=file_reason,json=fileReason,proto3" json:"file_reason,omitempty"`
+	FileReason string `protobuf:"bytes,3,opt,name=file_reason,json=fileReason,proto3" json:"file_reason,omitempty"`
+	// warnings say what clients notice of the change, and name plausible mistakes.
+	Warnings      []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -617,6 +619,13 @@ func (x *CreateReservationResponse) GetFileReason() string {
 		return x.FileReason
 	}
 	return ""
+}
+
+func (x *CreateReservationResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 type UpdateReservationRequest struct {
@@ -726,9 +735,11 @@ func (x *UpdateReservationRequest) GetValidateOnly() bool {
 }
 
 type UpdateReservationResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Reservation   *Reservation           `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
-	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Reservation *Reservation           `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
+	Revision    uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// warnings say what clients notice of the change, and name plausible mistakes.
+	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -775,6 +786,13 @@ func (x *UpdateReservationResponse) GetRevision() uint64 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *UpdateReservationResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 type ChangeReservationsRequest struct {
@@ -1648,8 +1666,10 @@ func (x *DeleteReservationRequest) GetValidateOnly() bool {
 type DeleteReservationResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// reservation is the deleted reservation.
-	Reservation   *Reservation `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
-	Revision      uint64       `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	Reservation *Reservation `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
+	Revision    uint64       `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// warnings say what clients notice of the change, and name plausible mistakes.
+	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1696,6 +1716,13 @@ func (x *DeleteReservationResponse) GetRevision() uint64 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *DeleteReservationResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 var File_admin_v1_reservation_proto protoreflect.FileDescriptor
@@ -1755,12 +1782,13 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\acomment\x18\x03 \x01(\tR\acomment\x12#\n" +
 	"\rvalidate_only\x18\x04 \x01(\bR\fvalidateOnly\x12%\n" +
 	"\x0echoose_address\x18\x05 \x01(\bR\rchooseAddressB\x14\n" +
-	"\x12_expected_revision\"\x98\x01\n" +
+	"\x12_expected_revision\"\xb4\x01\n" +
 	"\x19CreateReservationResponse\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1f\n" +
 	"\vfile_reason\x18\x03 \x01(\tR\n" +
-	"fileReason\"\xc8\x02\n" +
+	"fileReason\x12\x1a\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\xc8\x02\n" +
 	"\x18UpdateReservationRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x12>\n" +
@@ -1770,10 +1798,11 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\x11expected_revision\x18\x05 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12\x18\n" +
 	"\acomment\x18\x06 \x01(\tR\acomment\x12#\n" +
 	"\rvalidate_only\x18\a \x01(\bR\fvalidateOnlyB\x14\n" +
-	"\x12_expected_revision\"w\n" +
+	"\x12_expected_revision\"\x93\x01\n" +
 	"\x19UpdateReservationResponse\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision\"~\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1a\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"~\n" +
 	"\x19ChangeReservationsRequest\x12<\n" +
 	"\achanges\x18\x01 \x03(\v2\".port67.admin.v1.ReservationChangeR\achanges\x12#\n" +
 	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"\x92\x01\n" +
@@ -1838,10 +1867,11 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\x11expected_revision\x18\x03 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12\x18\n" +
 	"\acomment\x18\x04 \x01(\tR\acomment\x12#\n" +
 	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnlyB\x14\n" +
-	"\x12_expected_revision\"w\n" +
+	"\x12_expected_revision\"\x93\x01\n" +
 	"\x19DeleteReservationResponse\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision*\xde\x01\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1a\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings*\xde\x01\n" +
 	"\x11ImportedRowResult\x12#\n" +
 	"\x1fIMPORTED_ROW_RESULT_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19IMPORTED_ROW_RESULT_ADDED\x10\x01\x12\x1f\n" +

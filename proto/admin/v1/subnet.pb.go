@@ -302,9 +302,11 @@ type Subnet struct {
 	Note string `protobuf:"bytes,23,opt,name=note,proto3" json:"note,omitempty"`
 	// kea_id is the subnet ID for programs written for Kea. If the configuration sets no ID, the ID is derived
 	// from the prefix.
-	KeaId         uint32 `protobuf:"varint,24,opt,name=kea_id,json=keaId,proto3" json:"kea_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	KeaId uint32 `protobuf:"varint,24,opt,name=kea_id,json=keaId,proto3" json:"kea_id,omitempty"`
+	// served_without_quorum is true if a node without a quorum serves the reserved devices of the subnet.
+	ServedWithoutQuorum bool `protobuf:"varint,25,opt,name=served_without_quorum,json=servedWithoutQuorum,proto3" json:"served_without_quorum,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Subnet) Reset() {
@@ -475,6 +477,13 @@ func (x *Subnet) GetKeaId() uint32 {
 		return x.KeaId
 	}
 	return 0
+}
+
+func (x *Subnet) GetServedWithoutQuorum() bool {
+	if x != nil {
+		return x.ServedWithoutQuorum
+	}
+	return false
 }
 
 // Forecast predicts the usage of a subnet. It is a linear fit to the samples that the answering node has
@@ -2336,7 +2345,7 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\x05pools\x18\x03 \x03(\tR\x05pools\x12\x1e\n" +
 	"\n" +
 	"recovering\x18F \x01(\bR\n" +
-	"recovering\"\xd6\x05\n" +
+	"recovering\"\x8a\x06\n" +
 	"\x06Subnet\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12%\n" +
 	"\x0eshared_network\x18\x02 \x01(\tR\rsharedNetwork\x12,\n" +
@@ -2363,7 +2372,8 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\tshortages\x18\x0f \x03(\v2\x19.port67.admin.v1.ShortageR\tshortages\x12\x12\n" +
 	"\x04name\x18\x16 \x01(\tR\x04name\x12\x12\n" +
 	"\x04note\x18\x17 \x01(\tR\x04note\x12\x15\n" +
-	"\x06kea_id\x18\x18 \x01(\rR\x05keaId\"\xa3\x01\n" +
+	"\x06kea_id\x18\x18 \x01(\rR\x05keaId\x122\n" +
+	"\x15served_without_quorum\x18\x19 \x01(\bR\x13servedWithoutQuorum\"\xa3\x01\n" +
 	"\bForecast\x12,\n" +
 	"\x05trend\x18\x01 \x01(\x0e2\x16.port67.admin.v1.TrendR\x05trend\x122\n" +
 	"\afull_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\x125\n" +

@@ -1,6 +1,6 @@
 // The list of devices, with or without an address.
 import { all, get, may, post, query } from "./api.js";
-import { ago, ask, count, el, field, fill, many, word } from "./dom.js";
+import { ago, ask, count, el, field, fill, many, problem, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
 import { labeled } from "./reservations.js";
 import { allSubnets, remember, search, subnetChoice } from "./search.js";
@@ -150,7 +150,8 @@ function selection() {
   const change = async (action, content) => {
     const added = [...chosen.values()].filter((d) => !d.reserved).length;
     const effect = added ? `${many(added, "device")} will get a reservation. Each keeps its address, or else gets a free address of its subnet.` : "All these devices already have a reservation.";
-    if (!await ask(`${action} ${many(chosen.size, "device")}`, [el("p", {}, effect), content], action,
+    const refusal = await post("/v1/devices:reserve", { devices: [...chosen.keys()], validate_only: true }).then(() => null, problem);
+    if (!await ask(`${action} ${many(chosen.size, "device")}`, refusal ?? [el("p", {}, effect), content], refusal ? "" : action,
       (/** @type {Values} */ values) => post("/v1/devices:reserve", { devices: [...chosen.keys()], labels: labeled(values.labels ?? "") }))) return;
     chosen.clear();
     mark();

@@ -361,6 +361,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	}
 	resp.Warnings = s.warningsOf(now.Config, next.Config, req)
 	if !req.GetChangesOnly() && len(changes.Changes) > 0 {
+		resp.Warnings = append(s.aloneWarnings(now.Compiled, next.Config), resp.Warnings...)
 		if s.forecast(ctx, &now, next.Config, resp); !req.GetRehearse() {
 			resp.Rehearsal = nil
 		}

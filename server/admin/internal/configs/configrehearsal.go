@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"port67/internal/memlimit"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/lastmessage"
 	"port67/server/lastseen"
 	"port67/server/rehearsal"
@@ -51,8 +53,10 @@ func (s *Service) forecast(ctx context.Context, now *State, next *config.Config,
 		resp.Rehearsal = rehearsalOf(played)
 		resp.Rehearsal.MissingNodes = missing
 	}
-	for _, subnet := range slices.SortedFunc(maps.Keys(played.Unrouted), netip.Prefix.Compare) {
-		resp.Warnings = append(resp.Warnings, unrouted(subnet, played.Unrouted[subnet]))
+	relayed := newlyRelayed(now.Compiled, next)
+	maps.Copy(relayed, played.Unrouted)
+	for _, subnet := range slices.SortedFunc(maps.Keys(relayed), netip.Prefix.Compare) {
+		resp.Warnings = append(resp.Warnings, unrouted(subnet, relayed[subnet]))
 	}
 	resp.Warnings = resp.Warnings[:min(len(resp.Warnings), warningsMax)]
 	var after *config.Compiled
@@ -77,6 +81,27 @@ func (s *Service) forecast(ctx context.Context, now *State, next *config.Config,
 			resp.Stranded = append(resp.Stranded, &adminv1.StrandedLease{Lease: out, Reason: why})
 		}
 	}
+}
+
+// newlyRelayed returns a relay agent of each IPv4 subnet that next adds with relay agents but without a
+// router. No client has asked there yet, so a rehearsal cannot show that.
+func newlyRelayed(old *config.Compiled, next *config.Config) map[netip.Prefix]netip.Addr {
+	out := map[netip.Prefix]netip.Addr{}
+	var after *config.Compiled
+	for i := range next.Subnets {
+		p, relays := next.Subnets[i].Prefix, next.Subnets[i].Relays
+		if len(relays) == 0 || p.Addr().Is6() || old == nil {
+			continue
+		} else if _, known := old.Subnet(p); known {
+			continue
+		} else if after == nil {
+			after, _ = config.Compile(next) // next is valid.
+		}
+		if sub, _ := after.Subnet(p); len(sub.Neighbours()) == len(relays) {
+			out[p] = relays[0]
+		}
+	}
+	return out
 }
 
 // unrouted returns the warning about a subnet whose clients behind a relay agent get no router.
@@ -133,7 +158,39 @@ func (s *Service) rehearse(ctx context.Context, next *config.Config) (*change.Re
 	o.State = s.Snapshots.Freeze(func(v storage.View) { clock = v.Clock() })
 	o.At = s.Cluster.Wall(clock)
 	result, err := change.Rehearse(o)
+	if err == nil {
+		s.nameExamples(result, o.Messages)
+	}
 	return result, missing, err
+}
+
+// nameExamples gives the examples of the groups the names that lists show: that of a record, or else the name
+// as the client has sent it.
+func (s *Service) nameExamples(r *change.Result, messages []change.Message) {
+	groups, _ := r.Groups()
+	names := map[string]string{}
+	for _, g := range groups[:min(len(groups), groupsMax)] {
+		if card, ok := api.ParseHardware(g.Example); ok {
+			names[string(card)] = ""
+		}
+	}
+	var parser lastseen.Parser
+	const cardAt, cardEnd = 28, 34 // in a DHCPv4 message; parsing all messages would take too long
+	for _, m := range messages {
+		if p := m.Message.Payload; len(p) > cardEnd {
+			if name, wanted := names[string(p[cardAt:cardEnd])]; wanted && name == "" {
+				sent := lastmessage.Message{Details: parser.Details(m.Message)}
+				names[string(p[cardAt:cardEnd])] = sent.SentName()
+			}
+		}
+	}
+	s.Cluster.Read(func(v storage.View) {
+		for _, g := range groups[:min(len(groups), groupsMax)] {
+			card, _ := api.ParseHardware(g.Example)
+			reserved := api.RecordedName(v.Reservations(), string(card))
+			r.Hostnames[g] = cmp.Or(reserved, names[string(card)], r.Hostnames[g])
+		}
+	})
 }
 
 // networkTurns lets a node with one processor receive messages during a long computation. Go looks at the

@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"reflect"
 	"slices"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
+	"port67/storage/reservation"
 )
 
 // warningsMax is the maximum number of warnings in a diff.
@@ -33,7 +36,7 @@ func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRe
 	}) {
 		out = append(out, p.String())
 	}
-	out = append(out, endedRARP(old, next)...)
+	out = slices.Concat(out, endedRARP(old, next), s.redefinedOptions(old, next))
 	found := next.WarningsExcept(withheld)
 	if old != nil && len(found) > 0 {
 		before := make(map[string]bool) // by text, because paths change when a list does
@@ -54,6 +57,31 @@ func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRe
 		}
 	}
 	return out[:min(len(out), warningsMax)]
+}
+
+// redefinedOptions warns of a record whose options next would read differently, because a record stores
+// octets.
+func (s *Service) redefinedOptions(old, next *config.Config) []string {
+	if old == nil || reflect.DeepEqual(old.OptionDefinitions, next.OptionDefinitions) &&
+		reflect.DeepEqual(old.OptionSpaces, next.OptionSpaces) {
+		return nil
+	}
+	var records *reservation.Book
+	s.Cluster.Read(func(v storage.View) { records = v.Reservations().Copy() })
+	for r := range records.All(0) {
+		if len(r.Options) == 0 {
+			continue
+		}
+		own := config.FromRecord(&r).Options
+		before, after := api.OptionsOf(old, own), api.OptionsOf(next, own)
+		for i := range min(len(before), len(after)) {
+			if before[i].GetName() != "" && before[i].GetValue() != after[i].GetValue() {
+				return []string{fmt.Sprintf("the option %s gets another type, but reservations outside the file "+
+					"keep its octets, such as that of %v: set the option there again", before[i].GetName(), r.Address)}
+			}
+		}
+	}
+	return nil
 }
 
 // endedRARP warns about each address that a device gets by RARP under old, but not under next. The device may

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"port67/internal/storage/standing"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -49,8 +50,35 @@ func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainRespon
 	})
 	for _, a := range reserved {
 		add(a.Is6(), s.reservedAdvice(d, a, would[a.Is6()], now))
+		add(a.Is6(), s.waitAdvice(a))
 	}
 	return advice
+}
+
+// waitAdvice says for what the reserved address a waits, or returns "".
+func (s *Service) waitAdvice(a netip.Addr) string {
+	var last standing.Wait
+	s.Cluster.Read(func(v storage.View) {
+		sub, ok := v.Config().SubnetOf(a)
+		if !ok {
+			return
+		}
+		r, reserved := sub.ReservationAt(a)
+		for _, w := range v.Waits().At(a) {
+			if reserved && w.Until > last.Until && standing.Of([]standing.Wait{w}).Bar(a, r.Identities()) {
+				last = w
+			}
+		}
+	})
+	text := "The former reservation of " + a.String() + " was served without a quorum, " +
+		"so the device gets the address "
+	switch {
+	case last.Until == 0:
+		return ""
+	case last.Open():
+		return text + "only " + s.WaitWords(last.Lease) + "."
+	}
+	return text + "only from " + s.Cluster.Wall(last.Until).UTC().Format(time.DateTime) + " UTC."
 }
 
 // sender returns the identity in a message as a lease without an address. A renewal passes no relay agent, so

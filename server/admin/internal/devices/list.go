@@ -173,7 +173,9 @@ func (d *summary) isRandom() bool {
 }
 
 func (d *summary) key() string {
-	if d.identity.by == byPlace {
+	if d.identity.by == byPlace && d.identity.addr.IsValid() { // Its first identifier need not be unique.
+		return d.identity.addr.String()
+	} else if d.identity.by == byPlace {
 		place, _, _ := strings.Cut(d.identity.id, " ")
 		return place
 	}

@@ -3,7 +3,9 @@ package devices
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -49,8 +51,17 @@ func (r *roster) find(field string, texts ...string) ([]summary, error) {
 	}
 	var out []summary
 	for _, words := range texts {
-		switch list := found[normal(words)]; len(list) {
+		list := found[normal(words)]
+		if own := slices.DeleteFunc(slices.Clone(list), func(d summary) bool {
+			return !r.reservedAs(&d, words)
+		}); len(own) > 0 {
+			list = own // A client can send any name.
+		}
+		switch _, isHardware := api.ParseHardware(words); len(list) {
 		case 0:
+			if isHardware || !isName(words) {
+				return nil, api.ErrField(field, "no device is known by %.80q: see dhcpctl device list", words)
+			}
 			return nil, api.ErrField(field, "%.80q is not an address, and no device has this name: see dhcpctl "+
 				"device list", words)
 		case 1:
@@ -63,6 +74,16 @@ func (r *roster) find(field string, texts ...string) ([]summary, error) {
 		}
 	}
 	return out, nil
+}
+
+// reservedAs reports whether a reservation gives a device this name.
+func (r *roster) reservedAs(d *summary, name string) bool {
+	for t := range r.chain(d.start) {
+		if t.kind == reserved && search.For(name).Is(t.name, r.extras[t.extra].reservation.Hostname) {
+			return true
+		}
+	}
+	return false
 }
 
 // named returns the device with a name, and the roster that has it.
@@ -107,8 +128,12 @@ func (s *Service) resolve(ctx context.Context, req any) error {
 // isName reports whether words cannot be meant as an address or as a key with a kind. The errors for those
 // say more.
 func isName(words string) bool {
-	kind, _, marked := strings.Cut(words, ":")
-	return strings.Trim(text.Trim(words), "0123456789./") != "" && (!marked || strings.Contains(kind, " "))
+	words = text.Trim(words)
+	kind, rest, marked := strings.Cut(words, ":")
+	if marked {
+		return strings.Contains(kind, " ") || strings.HasPrefix(rest, " ")
+	}
+	return words != "" && (strings.Trim(words, "0123456789./") != "" || !strings.Contains(words, "."))
 }
 
 // resolveAddress replaces a name with the address of the device's lease. If the device has several leases,
@@ -164,10 +189,13 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string) error {
 	all := slices.DeleteFunc(s.reservationsOf(r, d), func(o *adminv1.Reservation) bool {
 		return *subnet != "" && o.GetSubnet() != *subnet
 	})
-	if own := slices.DeleteFunc(slices.Clone(all), func(o *adminv1.Reservation) bool {
-		return !search.For(*key).Is(o.GetName(), o.GetHostname())
-	}); len(own) > 0 {
-		all = own
+	// The name that a client sends does not stand for a reservation that has another name.
+	byName := r.reservedAs(d, *key)
+	if all = slices.DeleteFunc(all, func(o *adminv1.Reservation) bool {
+		return !search.For(*key).Is(o.GetName(), o.GetHostname()) && (byName || o.GetName()+o.GetHostname() != "")
+	}); len(all) == 0 && !byName && d.reserved && !search.For(*key).Is(d.name) {
+		return api.ErrNotFound("reservation", *key, fmt.Sprintf("the device that sends this name is reserved as "+
+			"%q: use that name", d.name))
 	}
 	switch len(all) {
 	case 0:
@@ -196,6 +224,9 @@ func keyOf(r *adminv1.Reservation) string {
 		first("relay-id:", r.GetRelayId()), first("class:", r.GetClass()))
 }
 
+// problemsNamed is the number of refused devices that an error names.
+const problemsNamed = 10
+
 // ReserveDevices creates the missing reservations of devices, and labels all their reservations.
 func (s *Service) ReserveDevices(ctx context.Context, req *adminv1.ReserveDevicesRequest,
 ) (*adminv1.ReserveDevicesResponse, error) {
@@ -214,56 +245,64 @@ func (s *Service) ReserveDevices(ctx context.Context, req *adminv1.ReserveDevice
 		return nil, err
 	}
 	changes, seen := &adminv1.ChangeReservationsRequest{ValidateOnly: true}, map[int32]bool{}
-	var names []string // of the device of each change
+	var names, problems []string // names has the device of each change
 	for i := range found {
 		d := &found[i]
 		if seen[d.start] {
 			continue
 		}
 		seen[d.start] = true
-		own, err := s.changesFor(r, d, req.GetLabels())
-		if err != nil {
-			return nil, err
+		own, why := s.changesFor(r, d, req.GetLabels())
+		if why != "" {
+			problems = append(problems, cmp.Or(d.name, d.key())+" "+why)
 		}
 		changes.Changes = append(changes.Changes, own...)
 		names = append(names, slices.Repeat([]string{cmp.Or(d.name, d.key())}, len(own))...)
 	}
-	if len(names) == 0 {
-		return &adminv1.ReserveDevicesResponse{}, nil
+	resp := &adminv1.ChangeReservationsResponse{}
+	if len(names) > 0 {
+		resp, err = s.Records.ChangeReservations(ctx, changes)
 	}
-	resp, err := s.Records.ChangeReservations(ctx, changes)
-	if problems := resp.GetProblems(); len(problems) > 0 {
-		return nil, api.ErrField("devices", "%s: %s", names[problems[0].GetIndex()], problems[0].GetText())
+	for _, p := range resp.GetProblems() {
+		why := strings.Replace(p.GetText(), "specify an address outside the pools", "add a reservation with an "+
+			"address outside the pools", 1)
+		problems = append(problems, names[p.GetIndex()]+": "+why)
 	}
-	if changes.ValidateOnly = false; err == nil && !req.GetValidateOnly() {
+	if more := len(problems) - problemsNamed; more > 0 {
+		problems = append(problems[:problemsNamed], fmt.Sprint("and ", more, " more"))
+	}
+	if len(problems) > 0 {
+		return nil, api.ErrField("devices", "%s", strings.Join(problems, "; "))
+	}
+	if changes.ValidateOnly = false; err == nil && len(names) > 0 && !req.GetValidateOnly() {
 		resp, err = s.Records.ChangeReservations(ctx, changes)
 	}
 	return &adminv1.ReserveDevicesResponse{Reservations: resp.GetReservations()}, err
 }
 
-// changesFor returns the changes after which a device has a reservation with these labels.
+// changesFor returns the changes after which a device has a reservation with these labels, or why not.
 func (s *Service) changesFor(r *roster, d *summary, labels map[string]string,
-) (changes []*adminv1.ReservationChange, err error) {
-	name := cmp.Or(d.name, d.key())
+) (changes []*adminv1.ReservationChange, why string) {
+	sub, here := r.subnet(d), false
 	for _, own := range s.reservationsOf(r, d) {
+		prefix, err := netip.ParsePrefix(own.GetSubnet())
+		here = here || err != nil || sub == nil || sub.Link.Contains(prefix.Addr()) ||
+			sub.Link.Twin != nil && sub.Link.Twin.Contains(prefix.Addr()) // A global reservation has no prefix.
 		wanted := map[string]string{}
 		maps.Copy(wanted, own.GetLabels())
 		if maps.Copy(wanted, labels); maps.Equal(wanted, own.GetLabels()) {
 			continue
 		}
 		if own.GetNumber() == 0 {
-			return nil, api.ErrField("devices", "%s is reserved in the configuration file, which has no labels: "+
-				"leave this device out", name)
+			return nil, "is reserved in the configuration file, which has no labels: leave this device out"
 		}
 		own.Labels, own.Options, own.Options6 = wanted, nil, nil // The record keeps its options.
 		changes = append(changes, &adminv1.ReservationChange{Reservation: own})
 	}
-	if d.reserved {
-		return changes, nil
-	}
-	sub := r.subnet(d)
-	if sub == nil {
-		return nil, api.ErrField("devices", "%s is in no configured subnet: add its subnet first", name)
+	if here {
+		return changes, ""
+	} else if sub == nil {
+		return nil, "is in no configured subnet: add its subnet first"
 	}
 	made := &adminv1.Reservation{Subnet: sub.Prefix.String(), Name: d.name, Labels: labels}
 	if d.hardware() != "" {
@@ -274,5 +313,6 @@ func (s *Service) changesFor(r *roster, d *summary, labels map[string]string,
 	if d.state == adminv1.DeviceState_DEVICE_STATE_WITH_ADDRESS && d.place.bits == 0 {
 		made.Address = d.place.addr.String()
 	}
-	return []*adminv1.ReservationChange{{Reservation: made, ChooseAddress: made.GetAddress() == ""}}, nil
+	chosen := made.GetAddress() == ""
+	return append(changes, &adminv1.ReservationChange{Reservation: made, ChooseAddress: chosen}), ""
 }

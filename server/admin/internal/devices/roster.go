@@ -7,6 +7,7 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -227,7 +228,8 @@ func (s *Service) addReservations(r *roster) {
 			s.Cluster.Read(func(v storage.View) { held = heldBy(v, own, ids[0].kind == byPlace) })
 		}
 		if ids[0].kind == byPlace {
-			ids[0].value += " " + p.scope.String() // Switches in different subnets have equal ports.
+			// Different switches have equal ports.
+			ids[0].value += " " + p.scope.String() + " " + strings.Join(own.Names(), " ")
 		}
 		r.extras = append(r.extras, extra{scopedReservation: p})
 		i := r.add(t, ids)

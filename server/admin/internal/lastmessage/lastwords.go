@@ -139,6 +139,8 @@ func (m *Message) OutcomeWords() string {
 			return "was offered " + given + ", but has not requested it"
 		case outcome.Renewed, outcome.RenewedWithoutQuorum:
 			return "renewed " + given
+		case outcome.ServedAlone:
+			return "got " + given + " from a node without a quorum"
 		}
 		return "got " + given
 	}

@@ -100,7 +100,7 @@ func (s *Service) GetLease(ctx context.Context, req *adminv1.GetLeaseRequest,
 		return nil, err
 	}
 	l := s.LeaseOf(&k.lease, k.conf, k.now)
-	l.ReservationName = ReservationName(k.conf, &k.lease)
+	l.ReservationName = namesIn(s.Backend).of(&k.lease)
 	if begun := s.journalStart(ctx, &k.lease); begun != 0 {
 		l.StartTime = api.TimeOf(begun)
 	}

@@ -12,16 +12,18 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // reservationNames finds the names of reserved leases.
 type reservationNames struct {
-	conf *config.Compiled // may be nil
+	conf    *config.Compiled  // may be nil
+	records *reservation.Book // may be nil
 }
 
 // namesIn returns the names of the current reservations. They are safe to read without the lock of the state.
 func namesIn(b api.Backend) (n reservationNames) {
-	b.Cluster.Read(func(v storage.View) { n = reservationNames{v.Config()} })
+	b.Cluster.Read(func(v storage.View) { n = reservationNames{v.Config(), v.Reservations().Copy()} })
 	return n
 }
 
@@ -44,13 +46,15 @@ func (n reservationNames) of(l *lease.Lease) string {
 	holder := n.conf.Holder(l)
 	if r, ok := sub.Link.ReservationFor(&holder); ok {
 		return cmp.Or(r.Name, r.Hostname)
+	} else if n.records == nil || l.Addr.Is4() {
+		return ""
 	}
-	return ""
+	return api.RecordedName(n.records, l.CHAddr) // Most machines are reserved only for IPv4.
 }
 
 // ReservationName returns the name of the reservation of a lease's client. conf may be nil.
 func ReservationName(conf *config.Compiled, l *lease.Lease) string {
-	return reservationNames{conf}.of(l)
+	return reservationNames{conf: conf}.of(l)
 }
 
 // leaseOrders lists the values of order_by, for error messages.

@@ -76,10 +76,11 @@ func (fi *Finder) addCluster(alarms raised, st *api.ClusterStatus, outlook *Outl
 	}
 	switch without := time.Since(fi.alarms.led); {
 	case st.LossesBearable < 0:
-		alarms.add(quorumLost.of("", &Alarm{
-			Subject: "quorum", Text: quorumMargin(*st),
-			Details: "the quorum is lost: new clients get no address, and existing leases gradually expire",
-		}))
+		details := "the quorum is lost: new clients get no address, and existing leases gradually expire"
+		if st.ServedAlone > 0 {
+			details = "the quorum is lost: " + aloneWords(st) + ", and their leases gradually expire"
+		}
+		alarms.add(quorumLost.of("", &Alarm{Subject: "quorum", Text: quorumMargin(*st), Details: details}))
 	case without > settleTime:
 		alarms.add(noLeader.of("", &Alarm{
 			Subject: "leader", Text: "new clients get no address, although a majority is running",

@@ -43,6 +43,7 @@ const (
 	impairedDisk        = "disk"
 	impairedSource      = "source"
 	impairedBoot        = "boot"
+	impairedWait        = "wait"
 )
 
 const PredecessorRemedy = "stop every node of the old cluster, and move its data folder aside"
@@ -80,7 +81,7 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 		})))
 	}
 	self := memberName(&st, st.Self)
-	if st.Unapplied > 0 && st.Leader == "" {
+	if st.Unapplied > 0 && st.Leader == "" && st.ServedAlone == 0 {
 		remedy := "start nodes until a majority runs"
 		if st.LossesBearable >= 0 || st.LeaderOfOthers != "" {
 			remedy = "wait for the election, or repair the calls or disks that are named here"
@@ -121,7 +122,7 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 			out = append(out, contestedAddresses(v.Config().Subnets(), st.Members, contested)...)
 		}
 	})
-	return slices.Concat(out, failedDeliveries(c), staleSources(c))
+	return slices.Concat(out, failedDeliveries(c), staleSources(c), waitingAddresses(c, &st))
 }
 
 func apartFromLeader(st *api.ClusterStatus) bool {
@@ -194,7 +195,7 @@ func CountImpairments(list []Impairment) map[string]int {
 	count := map[string]int{
 		ImpairedCommits: 0, ImpairedOffers: 0, ImpairedSubnet: 0, ImpairedZone: 0, ImpairedReceiver: 0,
 		ImpairedLog: 0, impairedPredecessor: 0, impairedCalls: 0, impairedDisk: 0, impairedDistance: 0,
-		impairedRelay: 0, impairedRoom: 0, impairedLevel: 0, impairedSource: 0,
+		impairedRelay: 0, impairedRoom: 0, impairedLevel: 0, impairedSource: 0, impairedWait: 0,
 	}
 	for i := range list {
 		count[list[i].Kind]++

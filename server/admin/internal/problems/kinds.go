@@ -65,6 +65,7 @@ const (
 	addressShared
 	addressesShared
 	reservationBlocked
+	addressesWait
 	nodeNotResponding
 	nodeTrouble
 	callsFail
@@ -156,6 +157,8 @@ var alarmKinds = [...]struct {
 	reservationBlocked: {"reservation_blocked", stopsSome, "pools",
 		"Another device uses the reserved address NAME", "operations/conflicts.md#addresses-in-use",
 		"find the other device"},
+	addressesWait: {"addresses_wait", weakens, "cluster", "Reserved addresses wait for NAME",
+		"datacentre.md#starting-from-a-power-cut", "start that node; if it is lost, switch it off and remove it"},
 	nodeNotResponding: {"node_not_responding", weakens, "cluster", "Node NAME is not responding",
 		"operations/emergency.md#one-node-is-down", "start the node, or check the network between the nodes"},
 	nodeTrouble: {"node_trouble", weakens, "cluster", "Node NAME does not serve normally",

@@ -23,7 +23,9 @@ func NodesOf(st api.ClusterStatus) []*adminv1.Node {
 		}
 		n := nodeOf(&st.Members[i], st.Self)
 		if n.GetSelf() && n.GetTrouble() == "" && st.LossesBearable < 0 && st.Unapplied > 0 {
-			n.Trouble = "serves no client until there is a quorum"
+			if n.Trouble = "serves no client until there is a quorum"; st.ServedAlone > 0 {
+				n.Trouble = "serves only reserved devices until there is a quorum"
+			}
 			n.TroubleKind = adminv1.TroubleKind_TROUBLE_KIND_AWAITS_QUORUM
 		}
 		nodes = append(nodes, n)

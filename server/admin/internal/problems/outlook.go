@@ -52,6 +52,7 @@ type Outlook struct {
 	now      []survival.Set // the result of Serving without a failure
 	Segments []*hearing.Segment
 	Unjudged []string
+	alone    []string // the subnets whose reserved devices are served without a quorum
 }
 
 // Outlook returns the outlook in this node's view.
@@ -63,7 +64,7 @@ func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook 
 	if c == nil || fi.Sources == nil {
 		return o
 	}
-	o.Segments = hearing.Segments(o.Site, c, fi.Sources.Reports(st, maxAge))
+	o.Segments, o.alone = hearing.Segments(o.Site, c, fi.Sources.Reports(st, maxAge)), subnetsAlone(c)
 	judged := map[*config.Link]bool{}
 	for _, g := range o.Segments {
 		judged[g.Link] = true
@@ -125,6 +126,8 @@ func (o *Outlook) Loss(lost survival.Set) (l *adminv1.Loss, harmless bool) {
 	}
 	l.Subnets, l.UnprovenSubnets = sortedOnce(l.Subnets), sortedOnce(l.UnprovenSubnets)
 	switch full := o.Names(o.FullDisks(lost)); {
+	case l.GetQuorumLost() && o.Answering&^lost != 0 && len(o.alone) > 0:
+		l.Text = "no new leases, except for the reserved devices in " + some(o.alone)
 	case l.GetQuorumLost() || o.Answering&^lost == 0:
 		l.QuorumLost, l.Text = true, "no new leases anywhere"
 	case len(full) > 0:

@@ -12,6 +12,8 @@ import (
 // quorumMargin says in words how many more voters can fail.
 func quorumMargin(st api.ClusterStatus) string {
 	switch n := st.LossesBearable; {
+	case st.ServedAlone > 0:
+		return "no quorum: " + aloneWords(&st)
 	case n < 0 && st.Unapplied == 0 && st.AppliedIndex == 0:
 		return "unknown: this new node has received no data yet; try again in a few seconds, or on another node"
 	case n < 0 && st.Unapplied > 0:

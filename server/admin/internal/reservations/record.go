@@ -375,11 +375,10 @@ func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 	return b.All(0)
 }
 
-// updateRecord changes the fields of a record that the request names. It also returns the revision of the
-// configuration.
+// updateRecord changes the fields of a record that the request names.
 func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 	req *adminv1.UpdateReservationRequest,
-) (*adminv1.Reservation, uint64, error) {
+) (*adminv1.UpdateReservationResponse, error) {
 	var e reservationapi.Entry
 	e.Load(&old)
 	now, err := s.configInForce(ctx)
@@ -387,10 +386,10 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 		err = setMasked(&e, req, now.Config, old.Subnet, true)
 	}
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	if why := reservationapi.WhyNoRecord(e.Message()); why != "" {
-		return nil, 0, api.ErrField("update_mask",
+		return nil, api.ErrField("update_mask",
 			"the reservation belongs in the configuration file, because %s: "+
 				"delete the reservation, and add it there", why)
 	}
@@ -401,8 +400,12 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 	if e.Store(&change.Record); change.Record.Options == nil {
 		change.Record.Options = [][]byte{} // See keepOptions.
 	}
-	return s.changeGuarded(ctx, &old, change,
+	resp := &adminv1.UpdateReservationResponse{
+		Warnings: s.foresee(transition{config.FromRecord(&old), &e.Reservation}),
+	}
+	resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &old, change,
 		recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})
+	return resp, err
 }
 
 // changeRecord changes one record.

@@ -138,10 +138,14 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 	made := entry.Reservation
 	var level uint32
 	s.Cluster.Read(func(v storage.View) { level = v.Level() })
-	why := reservationapi.WhyInFile(req, level)
+	why, warnings := reservationapi.WhyInFile(req, level), s.foresee(transition{now: &made})
 	switch {
 	case why == "":
-		return s.createRecord(ctx, req, &entry, at, &now)
+		resp, err := s.createRecord(ctx, req, &entry, at, &now)
+		if err == nil {
+			resp.Warnings = warnings
+		}
+		return resp, err
 	case req.GetChooseAddress() && !made.Address.IsValid():
 		return nil, api.ErrField("choose_address", "the reservation goes into the configuration file, because %s. "+
 			"The cluster cannot choose an address there: give the address", why)
@@ -149,7 +153,7 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 		return nil, api.ErrField("reservation", "the reservation goes into the configuration file, because %s. "+
 			"The file has no name, note and labels: write a comment in the file instead", why)
 	}
-	resp := &adminv1.CreateReservationResponse{FileReason: why}
+	resp := &adminv1.CreateReservationResponse{FileReason: why, Warnings: warnings}
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
 		func(c *config.Config) (configfile.Edit, error) {
 			in, err := at.ListIn(c)
@@ -181,8 +185,7 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 	case err != nil:
 		return nil, err
 	case ok:
-		resp.Reservation, resp.Revision, err = s.updateRecord(ctx, r, req)
-		return resp, err
+		return s.updateRecord(ctx, r, req)
 	}
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
 		one(ctx, req, configfile.Change, func(c *config.Config, in configs.ReservationList, i int) error {
@@ -194,6 +197,7 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 			if err := s.freeOfRecords(in.Scope.Prefix, r, &changed.Reservation); err != nil {
 				return err
 			}
+			resp.Warnings = s.foresee(transition{r, &changed.Reservation})
 			*r = changed.Reservation
 			resp.Reservation = Describe(c, in.Scope, r)
 			return nil
@@ -210,6 +214,7 @@ func (s *Service) DeleteReservation(ctx context.Context, req *adminv1.DeleteRese
 	case err != nil:
 		return nil, err
 	case ok:
+		resp.Warnings = s.foresee(transition{was: config.FromRecord(&r)})
 		change := storage.ReservationChange{Delete: true, Record: reservation.Record{Number: r.Number}}
 		resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &r, change,
 			recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})
@@ -218,6 +223,7 @@ func (s *Service) DeleteReservation(ctx context.Context, req *adminv1.DeleteRese
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
 		one(ctx, req, configfile.Delete, func(c *config.Config, in configs.ReservationList, i int) error {
 			resp.Reservation = Describe(c, in.Scope, &(*in.List)[i])
+			resp.Warnings = s.foresee(transition{was: &(*in.List)[i]})
 			*in.List = slices.Delete(*in.List, i, i+1)
 			return nil
 		}))

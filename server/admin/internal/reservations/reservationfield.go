@@ -56,7 +56,12 @@ func setMasked(to *reservationapi.Entry, req *adminv1.UpdateReservationRequest, 
 			}
 			continue
 		}
-		if !slices.Contains(names, name) {
+		if f := reservationapi.Fields(); !isRecord && slices.ContainsFunc(f, func(f reservationapi.Field) bool {
+			return f.RecordOnly && f.Name == name
+		}) {
+			return api.ErrField("update_mask", "%q cannot be changed here, because the reservation is in the "+
+				"configuration file: write a comment there instead", name)
+		} else if !slices.Contains(names, name) {
 			return api.ErrField("update_mask", "%q cannot be changed here: use one of %s, options", name,
 				strings.Join(names, ", "))
 		}

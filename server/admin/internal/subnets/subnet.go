@@ -90,6 +90,7 @@ func (s *Service) subnetOf(v storage.View, sub *config.CompiledSubnet) *adminv1.
 		EarlyReuse:       sub.EarlyReuse,
 		Allocation:       string(sub.Allocation),
 	}
+	out.ServedWithoutQuorum = sub.WithoutQuorum.Reservations
 	if sub.Link.Name != sub.Prefix.String() {
 		out.SharedNetwork = sub.Link.Name
 	}

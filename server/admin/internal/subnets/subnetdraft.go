@@ -90,6 +90,8 @@ func (s *Service) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetReque
 	switch adds := req.GetUpdateMask() == nil && !req.GetDelete(); {
 	case d.prefix.Addr().Is6() && len(req.GetRouters()) > 0:
 		err = api.ErrField("routers", "IPv6 clients learn their routers from router advertisements: leave it out")
+	case len(req.GetRouters()) > 0 && req.GetOptions()["routers"] != "":
+		err = api.ErrField("routers", "also given among the options: give the routers once")
 	case adds && d.subnet != nil:
 		err = api.ErrField("prefix", "%s already exists: change that subnet instead", d.prefix)
 	case adds:
@@ -310,6 +312,8 @@ func (d *subnetDraft) errFields(problems []configfile.Problem) error {
 		}); i >= 0 {
 			field = fieldKeys[i].field
 		}
+		// A request has no field for exclusions.
+		p.Text = strings.Replace(p.Text, "client: add it to exclude", "client: leave it out of the pool", 1)
 		bad.FieldViolations = append(bad.FieldViolations, &errdetails.BadRequest_FieldViolation{
 			Field: field, Description: p.Text,
 		})

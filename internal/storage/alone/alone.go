@@ -1,0 +1,119 @@
+// Package alone determines what a node serves without a quorum: the reservations that its whole log promises,
+// whichever of its last entries are committed (design/alone.md).
+//
+// This package is pure.
+package alone
+
+import (
+	"iter"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"port67/internal/storage/standing"
+	"port67/storage"
+	"port67/storage/lease"
+)
+
+// Log yields the entries that a node has stored but not applied, oldest first, with their indexes.
+type Log = iter.Seq2[uint64, storage.Entry]
+
+// Used reports whether a subnet in v is served without a quorum.
+func Used(v storage.View) bool { return v.Config() != nil && v.Config().Config.ServesAlone() }
+
+// Changes returns a number that rises with each change of what is promised in v, or 0 if nothing is. The
+// leader then commits a checkpoint at once, which proves to a restarted node that the change is committed.
+func Changes(v storage.View) uint64 {
+	if !Used(v) {
+		return 0
+	}
+	return v.Revision() + v.Reservations().Revision
+}
+
+// Survey returns the index up to which log proves itself to be committed, and whether a configuration in it
+// has a subnet that is served without a quorum.
+func Survey(log Log) (committed uint64, used bool) {
+	for _, e := range log {
+		for _, c := range e.Commands {
+			switch c := storage.Bare(c).(type) {
+			case storage.Checkpoint:
+				committed = max(committed, c.Index)
+			case storage.SetConfig:
+				used = used || c.Config.ServesAlone()
+			}
+		}
+	}
+	return committed, used
+}
+
+// Copy is what a node serves alone. It never changes. It is valid until the node applies another entry,
+// because the node may then confirm the end of a promise.
+type Copy struct {
+	state    *storage.State
+	promises map[netip.Addr]standing.Promise
+}
+
+// Build applies log to s, a private copy of the state of node self. A promise counts only if it holds in
+// every state from the entry committed on: the cluster may have continued from any of them. Build returns nil
+// if no subnet is served without a quorum.
+func Build(s *storage.State, self storage.NodeID, committed uint64, log Log) *Copy {
+	c := &Copy{state: s}
+	for index, e := range log {
+		first := index > committed && c.promises == nil
+		if first {
+			c.narrow(self)
+		}
+		s.Apply(index, e)
+		between := index > committed && slices.ContainsFunc(e.Commands, changesPromises)
+		if between {
+			c.narrow(self)
+		}
+	}
+	if c.narrow(self); !Used(c.View()) {
+		return nil
+	}
+	return c
+}
+
+// changesPromises reports whether c can end a promise. Other commands give its address to no other client.
+func changesPromises(c storage.Command) bool {
+	switch storage.Bare(c).(type) {
+	case storage.SetConfig, storage.ChangeReservations:
+		return true
+	}
+	return false
+}
+
+// narrow keeps the promises that also hold in the present state. The cluster awaits only its members, so a
+// node that is none has no promises.
+func (c *Copy) narrow(self storage.NodeID) {
+	now := c.View().Promises()
+	if m, known := c.View().Node(self); !known || m.Removed {
+		clear(now)
+	}
+	if c.promises == nil {
+		c.promises = now
+	}
+	maps.DeleteFunc(c.promises, func(a netip.Addr, p standing.Promise) bool { return !now[a].Equal(p) })
+}
+
+// View returns the state after the node's last entry, which may not be committed.
+func (c *Copy) View() storage.View { return storage.ViewOf(c.state) }
+
+// Len returns the number of reservations that are served. c may be nil.
+func (c *Copy) Len() int {
+	if c == nil {
+		return 0
+	}
+	return len(c.promises)
+}
+
+// Serves reports whether the reservation of address a is served.
+func (c *Copy) Serves(a netip.Addr) bool { return c.promises[a].Lease > 0 }
+
+// Grant returns the lease for a client on a link, and false if the client is not served.
+func (c *Copy) Grant(client *storage.Client, link string, asked lease.Seconds) (lease.Lease, bool) {
+	l, ok := c.View().Reserved(client, link, asked)
+	l.Told = min(l.Told, c.promises[l.Addr].Lease)
+	return l, ok && c.Serves(l.Addr)
+}

@@ -1,0 +1,67 @@
+package configs
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/lease"
+	"port67/storage/reservation"
+)
+
+// aloneWarnings states the price of without-quorum where next turns it on, and names the addresses that wait
+// because next ends their reservations (safety.md §3, rule 7).
+func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out []string) {
+	for i := range next.Subnets {
+		sub, was := &next.Subnets[i], false
+		if old != nil {
+			before, ok := old.Subnet(sub.Prefix)
+			was = ok && before.WithoutQuorum.Reservations
+		}
+		if sub.WithoutQuorum.Reservations && !was {
+			out = append(out, fmt.Sprintf("subnet %v: with without-quorum, the address of a changed reservation "+
+				"stays with its former device for as long as any node is down", sub.Prefix))
+		}
+	}
+	if old == nil || !old.Config.ServesAlone() {
+		return out
+	}
+	ended, span := s.endedPromises(next)
+	switch len(ended) {
+	case 0:
+		return out
+	case 1:
+		return append(out, fmt.Sprintf("another device can get %v only %s", ended[0], s.WaitWords(span)))
+	}
+	return append(out, fmt.Sprintf("other devices can get %v and %d more reserved addresses only %s", ended[0],
+		len(ended)-1, s.WaitWords(span)))
+}
+
+// endedPromises returns the addresses whose promises next ends, and the longest lease of these promises. It
+// reads copies, so that the log does not wait.
+func (s *Service) endedPromises(next *config.Config) (ended []netip.Addr, span lease.Seconds) {
+	var old *config.Config
+	var addresses []netip.Addr
+	after, _ := config.Compile(next) // next is valid.
+	var records *reservation.Book
+	s.Cluster.Read(func(v storage.View) {
+		old, addresses, records = v.Config().Config, v.ReservedAddresses(), v.Reservations().Copy()
+	})
+	before, problems := config.Compile(old)
+	if len(problems) > 0 {
+		return nil, 0
+	}
+	before, after = before.Beside(records), after.Beside(records)
+	for r := range records.All(0) {
+		addresses = append(addresses, r.Address)
+	}
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	for _, a := range slices.Compact(addresses) {
+		if p := before.Standing(a); !after.Standing(a).Covers(p) {
+			ended, span = append(ended, a), max(span, p.Lease)
+		}
+	}
+	return ended, span
+}

@@ -1,0 +1,106 @@
+package reservations
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"port67/internal/storage/standing"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// transition is a reservation before and after a call. Either may be nil.
+type transition struct{ was, now *config.Reservation }
+
+// foresee returns what clients notice of a change of one reservation, and its plausible mistakes. It is
+// called before the change. A rehearsal of the whole site would take too long for each reservation.
+func (s *Service) foresee(c transition) (warnings []string) {
+	var ended standing.Promise
+	var own, taken lease.Lease
+	s.Cluster.Read(func(v storage.View) {
+		if c.was != nil {
+			ended, own = v.Config().Standing(c.was.Address), running(v, c.was.Address)
+		}
+		if c.now == nil {
+			return
+		}
+		if c.was != nil && c.was.Address == c.now.Address {
+			own = lease.Lease{}
+			if (standing.Promise{Device: c.now.Identities(), Lease: ended.Lease}).Covers(ended) {
+				ended = standing.Promise{}
+			}
+		}
+		if l := running(v, c.now.Address); l.Addr.IsValid() && c.displaces(v.Config(), &l) {
+			taken = l
+		}
+		warnings = c.strayRouters(v.Config())
+	})
+	if own.Addr.IsValid() && c.now != nil && c.now.Address.IsValid() {
+		warnings = append(warnings, fmt.Sprintf("%s has %v now, and gets %v at its next renewal", holderWords(&own),
+			own.Addr, c.now.Address))
+	}
+	if taken.Addr.IsValid() {
+		until := "it is deleted"
+		if at := s.Cluster.Wall(taken.FreeFrom()); !at.IsZero() {
+			until = at.UTC().Format(time.DateTime) + " UTC"
+		}
+		warnings = append(warnings, fmt.Sprintf("%s has %v now, and will lose it; its lease keeps the address "+
+			"from the reserved device until %s", holderWords(&taken), taken.Addr, until))
+	}
+	if ended.Lease > 0 {
+		warnings = append(warnings, fmt.Sprintf("another device can get %v only %s", c.was.Address,
+			s.WaitWords(ended.Lease)))
+	}
+	return warnings
+}
+
+// running returns the lease of a if a client uses it, and otherwise the zero Lease.
+func running(v storage.View, a netip.Addr) lease.Lease {
+	if l, ok := v.Lease(a); ok && l.StatusAt(v.Clock()) == lease.Bound {
+		return l
+	}
+	return lease.Lease{}
+}
+
+func holderWords(l *lease.Lease) string {
+	if l.CHAddr != "" {
+		return config.FormatHardware([]byte(l.CHAddr))
+	}
+	return l.Client.String()
+}
+
+// displaces reports whether the change reserves the address of l for another device than its client.
+func (c transition) displaces(conf *config.Compiled, l *lease.Lease) bool {
+	holder := conf.Holder(l)
+	lists := func(r *config.Reservation) bool {
+		return slices.ContainsFunc(holder.Device(), func(id string) bool {
+			return slices.Contains(r.Identities(), id)
+		})
+	}
+	already := c.was != nil && c.was.Address == l.Addr && !lists(c.was)
+	return len(c.now.DeviceKeys()) > 0 && !lists(c.now) && !already
+}
+
+// strayRouters warns of new routers in the options of a reservation that are not on its link.
+func (c transition) strayRouters(conf *config.Compiled) (warnings []string) {
+	routers := func(r *config.Reservation) (all []netip.Addr) {
+		const optionRouters = 3
+		for i := 0; r != nil && i < len(r.Options); i++ {
+			for data := r.Options[i].Data; r.Options[i].Code == optionRouters && len(data) >= 4; data = data[4:] {
+				all = append(all, netip.AddrFrom4([4]byte(data)))
+			}
+		}
+		return all
+	}
+	sub, ok := conf.SubnetOf(c.now.Address)
+	for _, a := range routers(c.now) {
+		if ok && !sub.Link.Contains(a) && !slices.Contains(routers(c.was), a) {
+			warnings = append(warnings, fmt.Sprintf("the router %v lies outside %v, so most clients cannot reach it: "+
+				"use an address in the subnet", a, sub.Prefix))
+		}
+	}
+	return warnings
+}

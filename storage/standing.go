@@ -1,0 +1,215 @@
+package storage
+
+import (
+	"encoding/binary"
+	"net/netip"
+	"slices"
+
+	"port67/internal/storage/standing"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// Under without-quorum, a reservation is a booking without an end, which any node may repeat. So ending it
+// needs every member, and its address waits until then (safety.md §3, rule 7).
+
+// EndWaits is the command that a leader commits when every member has applied the changes up to Through.
+type EndWaits struct{ Through uint64 }
+
+func (EndWaits) command() {}
+
+// endWaits gives the confirmed waits their end. A node may have granted a lease just before it confirmed.
+func (s *State) endWaits(c EndWaits) Result {
+	s.setEnded(s.ended.Confirmed(c.Through, func(span lease.Seconds) lease.Instant {
+		return rest(s.clock.Add(span), s.clock, &s.config.Booking)
+	}))
+	return Result{}
+}
+
+func (s *State) setEnded(t standing.Waits) {
+	s.ended = t
+	s.endedDigest.changed()
+}
+
+// pruneEnded removes the waits that are over.
+func (s *State) pruneEnded() {
+	if due, ok := s.ended.Due(); ok && due <= s.clock {
+		s.setEnded(s.ended.Without(func(w standing.Wait) bool { return w.Until <= s.clock }))
+	}
+}
+
+// promisesAt returns the promises for some addresses, as the waits that they would become.
+func (s *State) promisesAt(addresses []netip.Addr) (out []standing.Wait) {
+	for _, a := range addresses {
+		if p := s.config.Standing(a); p.Lease > 0 {
+			out = append(out, standing.Wait{Addr: a, Promise: p, Since: s.clock, Until: lease.Never})
+		}
+	}
+	return out
+}
+
+// endPromises begins a wait for each result of promisesAt that the state no longer covers.
+func (s *State) endPromises(before []standing.Wait) {
+	before = slices.DeleteFunc(before, func(w standing.Wait) bool {
+		return s.config.Standing(w.Addr).Covers(w.Promise)
+	})
+	for i := range before {
+		before[i].Change = s.revision + s.reservations.Revision
+	}
+	if len(before) > 0 {
+		s.setEnded(s.ended.With(before))
+	}
+}
+
+// promisesAtRisk returns the promises that the configuration next may end. The records are many, so they
+// count only if next changes the rules of a subnet.
+func (s *State) promisesAtRisk(next *config.Compiled) []standing.Wait {
+	if s.config == nil || !s.config.Config.ServesAlone() {
+		return nil
+	}
+	addresses := slices.Concat(ViewOf(s).ReservedAddresses(), ViewOf(&State{config: next}).ReservedAddresses())
+	if slices.ContainsFunc(s.config.Subnets(), func(old *config.CompiledSubnet) bool {
+		sub, stays := next.Subnet(old.Prefix)
+		return old.WithoutQuorum.Reservations &&
+			(!stays || sub.WithoutQuorum != old.WithoutQuorum || sub.Link.Identity.Match != old.Link.Identity.Match)
+	}) {
+		addresses = s.appendRecorded(addresses)
+	}
+	return s.promisesAt(addresses)
+}
+
+func (s *State) appendRecorded(addresses []netip.Addr) []netip.Addr {
+	for r := range s.reservations.All(0) {
+		addresses = append(addresses, r.Address)
+	}
+	return addresses
+}
+
+// promisesOf returns the promises that changes may end.
+func (s *State) promisesOf(changes []ReservationChange) []standing.Wait {
+	if !s.config.Config.ServesAlone() {
+		return nil
+	}
+	var addresses []netip.Addr
+	for i := range changes {
+		if r, ok := s.reservations.Get(changes[i].Record.Number); ok {
+			addresses = append(addresses, r.Address)
+		}
+	}
+	return s.promisesAt(addresses)
+}
+
+// awaited reports whether a node may still give a to another device than this client. No node does that while
+// the client has a booking of a, because that booking is older than the promise, and so in each node's copy.
+func (c *linkClient) awaited(a netip.Addr) bool {
+	if len(c.s.ended.At(a)) == 0 || !c.s.ended.Bar(a, c.shown.Device()) {
+		return false
+	}
+	l, has := c.s.leases.Get(a)
+	return !has || l.Reusable <= c.s.clock || !c.isGrantee(&l)
+}
+
+// awaitedWords is the reason why a client does not get such an address.
+const awaitedWords = "its former reservation was served without a quorum, and a node may still serve it"
+
+// promisedAway reports whether a node may give a to another device than this client, now or in a wait.
+func (c *linkClient) promisedAway(a netip.Addr) bool {
+	p := c.s.config.Standing(a)
+	own := slices.ContainsFunc(c.shown.Device(), func(id string) bool { return slices.Contains(p.Device, id) })
+	return p.Lease > 0 && !own || c.awaited(a)
+}
+
+// endHold ends the confirmed waits for the client of l, because an operator states that it is off.
+func (s *State) endHold(l *lease.Lease) {
+	if len(s.ended.At(l.Addr)) == 0 {
+		return
+	}
+	holder := s.config.Holder(l)
+	s.setEnded(s.ended.Without(func(w standing.Wait) bool {
+		return w.Addr == l.Addr && !w.Open() && !standing.Of([]standing.Wait{w}).Bar(w.Addr, holder.Device())
+	}))
+}
+
+// isNodes reports whether a is the address of a member, and no client may get it. A member may lease its
+// address under a promise. The last lease shows that the reservation is for this machine, and not a mistake.
+func (s *State) isNodes(a netip.Addr) bool {
+	if !s.isOwn(a) {
+		return false
+	}
+	l, has := s.leases.Get(a)
+	if !has || l.Booked == 0 || s.config.Standing(a).Lease == 0 {
+		return true
+	}
+	_, forHolder := s.promise(&l)
+	return !forHolder
+}
+
+// mayServeAlone reports whether the state shows no other client than the device of p on address a.
+func (s *State) mayServeAlone(a netip.Addr, p standing.Promise) bool {
+	l, has := s.leases.Get(a)
+	booked := has && l.FreeFrom() > s.clock && (l.Status == lease.Declined || s.isPromisedAway(&l))
+	awaited := s.ended.Contradict(a, p)
+	return !booked && !awaited && !s.isNodes(a)
+}
+
+// Promises returns the addresses that a node may serve from this state alone. It reads every reservation.
+func (v View) Promises() map[netip.Addr]standing.Promise {
+	out := map[netip.Addr]standing.Promise{}
+	if v.s.config == nil || !v.s.config.Config.ServesAlone() {
+		return out
+	}
+	for _, a := range v.s.appendRecorded(v.ReservedAddresses()) {
+		if p := v.s.config.Standing(a); p.Lease > 0 && v.s.mayServeAlone(a, p) {
+			out[a] = p
+		}
+	}
+	return out
+}
+
+// Waits returns the addresses that wait because a promise has ended.
+func (v View) Waits() standing.Waits { return v.s.ended }
+
+// Reserved returns the lease that the log would grant to c for its reserved address on link, but books
+// nothing. It returns false if the client has no such address, or cannot get it.
+func (v View) Reserved(c *Client, link string, asked lease.Seconds) (lease.Lease, bool) {
+	on, known := v.s.link(link)
+	if !known {
+		return lease.Lease{}, false
+	}
+	q := v.s.clientOn(c, on)
+	a, ok := q.reservedAddress(netip.Addr{})
+	if !ok || q.denied() {
+		return lease.Lease{}, false
+	}
+	e := q.entitlementTo(q.reservation.Subnet, a, 0)
+	return lease.Lease{
+		Addr: a, Client: c.Key, Status: lease.Bound, Told: v.s.leaseTime(q.effective(e), e, asked), HType: c.HType,
+		CHAddr: c.CHAddr, Hostname: c.Hostname, RelayInfo: c.RelayInfo,
+	}, e.allowed
+}
+
+func appendEnded(b []byte, t standing.Waits) []byte {
+	for _, w := range t.All() {
+		b = binary.AppendUvarint(appendText(b, w.Addr.AsSlice()), uint64(len(w.Device)))
+		for _, id := range w.Device {
+			b = appendText(b, id)
+		}
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(w.Lease)), w.Change)
+		b = binary.AppendVarint(binary.AppendVarint(b, int64(w.Since)), int64(w.Until))
+	}
+	return b
+}
+
+func (p *parser) ended() standing.Waits {
+	var all []standing.Wait
+	for len(p.rest) > 0 && p.err == nil {
+		w := standing.Wait{Addr: p.addr()}
+		for range p.count() {
+			w.Device = append(w.Device, p.text())
+		}
+		w.Lease, w.Change = lease.Seconds(p.uint32()), p.uvarint()
+		w.Since, w.Until = lease.Instant(p.varint()), lease.Instant(p.varint())
+		all = append(all, w)
+	}
+	return standing.Of(all)
+}
