@@ -50,7 +50,8 @@ func (n *Node) keepAlone(ctx context.Context) error {
 			since, applied = time.Now(), now
 			n.lone.Store(nil)
 		}
-		if n.lone.Load() != nil || time.Since(since) < aloneAfter || n.info.Witness || n.data.damaged != nil {
+		early := time.Since(since) < max(aloneAfter, 4*n.timing.StartupTimeout)
+		if n.lone.Load() != nil || early || n.info.Witness || n.data.damaged != nil {
 			continue
 		}
 		c, err := n.copyAlone(applied)

@@ -130,6 +130,7 @@ type candidate struct {
 	free        bool
 	quarantined bool // the address was found in use, and the client cannot have it back yet
 	awaited     bool // a node without a quorum may still give the address to another device
+	grantee     bool // lease was granted to the identity that the client presents
 	// uncertain is set if the cluster was restored from a backup, has not booked the address itself, and cannot
 	// rule out that another client uses it.
 	uncertain bool
@@ -158,7 +159,7 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	k.handover = k.held && !k.own && (c.mayTakeOver(l) || c.selectsOffer(b.Mode, l))
 	k.free = !k.held || k.own || k.handover || givenBack(sub, l)
 	k.quarantined = k.held && l.Status == lease.Declined && !c.returns(sub, l)
-	k.awaited = c.awaited(b.Addr)
+	k.awaited, k.grantee = c.awaited(b.Addr), k.own && c.isGrantee(l)
 	// Below level 3, a BOOTP client gets its address from the backup even if another client has it by now.
 	k.uncertain = (l.Reusable <= now || l.Restored != lease.NotRestored) &&
 		!c.certain(sub, b.Addr, k.length, l) && (b.Mode != BOOTP || c.s.level >= feature.RecoveryProbes)
@@ -234,10 +235,8 @@ type judgement struct {
 func judge(k *candidate) judgement {
 	renews := k.mode == Renewing || k.mode == Rebinding
 	switch {
-	case k.awaited && k.own && k.held: // P13
-		return judgement{refusal: HolderWaits, detail: awaitedWords}
 	case k.awaited:
-		return judgement{refusal: InUse, detail: awaitedWords}
+		return judgeAwaited(k)
 	case k.uncertain:
 		// A client that renews an address has it, so the old cluster booked it for no other client. Any other
 		// request, even from the holder in the backup, may be for an address that another client has by now. If the

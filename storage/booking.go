@@ -133,6 +133,8 @@ func (s *State) extend(c Extend) Result {
 	switch {
 	case q.denied():
 		return refuse(Filtered, "the client is in a class that is not served")
+	case q.awaited(c.Addr):
+		return refuse(InUse, awaitedWords)
 	case t.reservedToOther:
 		return refuse(Reserved, "reserved for another client")
 	case !t.allowed:

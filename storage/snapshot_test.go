@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
+	"port67/internal/storage/standing"
 	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -77,6 +78,10 @@ func everything(t testing.TB) *State {
 	s.declines, s.sources = make([]declineRecord, 1), make([]SourceState, 1)
 	fill(t, reflect.ValueOf(&s.sources[0]).Elem())
 	fill(t, reflect.ValueOf(&s.declines[0]).Elem())
+	s.ended = standing.Of([]standing.Wait{{
+		Addr: addr("10.67.0.16"), Promise: standing.Promise{Device: []string{"ha", "hb"}, Lease: 600}, Change: 4,
+		Since: 5, Until: lease.Never,
+	}})
 	s.serials.Begin(1_800_000_000)
 	s.serials.Changed(3)
 	s.leases.SetMoved(1_999_999, addr("10.67.0.2"))
@@ -106,6 +111,7 @@ func local() map[string]string {
 		"config":      "compared as text",
 		"leases":      "compared by their sum and by Check",
 		"zonesDigest": "a cache of the digest", "receiversDigest": "the same", "sourcesDigest": "the same",
+		"endedDigest": "the same",
 	}
 }
 
@@ -138,7 +144,7 @@ func TestEverything_P14(t *testing.T) {
 			}
 			continue
 		}
-		opts := cmp.Options{cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, secondAuthority{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, zone.Serials{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
+		opts := cmp.Options{cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, secondAuthority{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, zone.Serials{}, standing.Waits{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
 		if diff := cmp.Diff(a.Interface(), b.Interface(), opts); diff != "" {
 			t.Errorf("field %s: written (-), restored (+):\n%s", name, diff)
 		}
@@ -158,6 +164,7 @@ func TestEverything_P14(t *testing.T) {
 func TestDigest_SeesEveryField_P9(t *testing.T) {
 	base := everything(t).Digest()
 	changes := map[string]func(*State){
+		"ended": func(s *State) { s.setEnded(standing.Waits{}) },
 		"clock": func(s *State) { s.clock++ }, "dated": func(s *State) { s.dated.wall++ }, "waits": func(s *State) { s.waits[0].until++ },
 		"anomalies": func(s *State) { s.anomalies++ }, "level": func(s *State) { s.level++ },
 		"declines": func(s *State) { s.declines[0].at++ },

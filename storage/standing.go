@@ -99,14 +99,26 @@ func (s *State) promisesOf(changes []ReservationChange) []standing.Wait {
 	return s.promisesAt(addresses)
 }
 
-// awaited reports whether a node may still give a to another device than this client. No node does that while
-// the client has a booking of a, because that booking is older than the promise, and so in each node's copy.
+// awaited reports whether a node may still give a to another device than this client. That holds even for the
+// former device once its reservation has gone, because several clients may have matched that reservation.
 func (c *linkClient) awaited(a netip.Addr) bool {
-	if len(c.s.ended.At(a)) == 0 || !c.s.ended.Bar(a, c.shown.Device()) {
+	if len(c.s.ended.At(a)) == 0 {
 		return false
 	}
-	l, has := c.s.leases.Get(a)
-	return !has || l.Reusable <= c.s.clock || !c.isGrantee(&l)
+	r := c.reservation
+	return r == nil || r.Address != a || c.hasRivals() || c.s.ended.Bar(a, r.Identities())
+}
+
+// judgeAwaited decides about an address that waits for another device. Its holder keeps the rest of its
+// booking, and gets no NAK (P13).
+func judgeAwaited(k *candidate) judgement {
+	switch {
+	case !k.own || !k.held:
+		return judgement{refusal: InUse, detail: awaitedWords}
+	case k.grantee && k.lease.Status == lease.Bound && k.booked >= PromiseMin && !k.uncertain:
+		return judgement{runsOut: true}
+	}
+	return judgement{refusal: HolderWaits, detail: awaitedWords}
 }
 
 // awaitedWords is the reason why a client does not get such an address.
@@ -114,19 +126,19 @@ const awaitedWords = "its former reservation was served without a quorum, and a 
 
 // promisedAway reports whether a node may give a to another device than this client, now or in a wait.
 func (c *linkClient) promisedAway(a netip.Addr) bool {
-	p := c.s.config.Standing(a)
-	own := slices.ContainsFunc(c.shown.Device(), func(id string) bool { return slices.Contains(p.Device, id) })
-	return p.Lease > 0 && !own || c.awaited(a)
+	own := c.reservation != nil && c.reservation.Address == a
+	return c.s.config.Standing(a).Lease > 0 && !own || c.awaited(a)
 }
 
-// endHold ends the confirmed waits for the client of l, because an operator states that it is off.
+// endHold ends the confirmed waits that are only for the client of l, because an operator states that it is
+// off.
 func (s *State) endHold(l *lease.Lease) {
 	if len(s.ended.At(l.Addr)) == 0 {
 		return
 	}
 	holder := s.config.Holder(l)
 	s.setEnded(s.ended.Without(func(w standing.Wait) bool {
-		return w.Addr == l.Addr && !w.Open() && !standing.Of([]standing.Wait{w}).Bar(w.Addr, holder.Device())
+		return w.Addr == l.Addr && !w.Open() && !w.Bars(holder.Device())
 	}))
 }
 
@@ -148,7 +160,7 @@ func (s *State) isNodes(a netip.Addr) bool {
 func (s *State) mayServeAlone(a netip.Addr, p standing.Promise) bool {
 	l, has := s.leases.Get(a)
 	booked := has && l.FreeFrom() > s.clock && (l.Status == lease.Declined || s.isPromisedAway(&l))
-	awaited := s.ended.Contradict(a, p)
+	awaited := s.ended.Bar(a, p.Device)
 	return !booked && !awaited && !s.isNodes(a)
 }
 
@@ -182,8 +194,10 @@ func (v View) Reserved(c *Client, link string, asked lease.Seconds) (lease.Lease
 		return lease.Lease{}, false
 	}
 	e := q.entitlementTo(q.reservation.Subnet, a, 0)
+	// A recovery waits only for the usual lease time, because no backup shows these leases.
+	told := min(v.s.leaseTime(q.effective(e), e, asked), v.s.leaseTime(q.effective(e), e, 0))
 	return lease.Lease{
-		Addr: a, Client: c.Key, Status: lease.Bound, Told: v.s.leaseTime(q.effective(e), e, asked), HType: c.HType,
+		Addr: a, Client: c.Key, Status: lease.Bound, Told: told, HType: c.HType,
 		CHAddr: c.CHAddr, Hostname: c.Hostname, RelayInfo: c.RelayInfo,
 	}, e.allowed
 }

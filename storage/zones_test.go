@@ -10,7 +10,7 @@ import (
 	"port67/storage/zone"
 )
 
-func standing(a, name string) zone.Record {
+func standingRecord(a, name string) zone.Record {
 	return zone.Record{Addr: addr(a), Name: name, Client: lease.Key("h" + a), Forward: zone.Standing, Reverse: zone.Standing, Written: 67}
 }
 
@@ -18,12 +18,12 @@ func standing(a, name string) zone.Record {
 func TestNoteRecords_OnlyInThePresentTerm(t *testing.T) {
 	w := newWorld(t, office())
 	first := w.must(LeadZones{Node: "a"}).Revision
-	w.must(NoteRecords{Term: first, Records: []zone.Record{standing("10.67.0.12", "a.example.org")}})
+	w.must(NoteRecords{Term: first, Records: []zone.Record{standingRecord("10.67.0.12", "a.example.org")}})
 	second := w.must(LeadZones{Node: "b"}).Revision
 	if first == second {
 		t.Fatalf("both terms are %d", first)
 	}
-	w.want(WrongEpoch, NoteRecords{Term: first, Records: []zone.Record{standing("10.67.0.13", "b.example.org")}})
+	w.want(WrongEpoch, NoteRecords{Term: first, Records: []zone.Record{standingRecord("10.67.0.13", "b.example.org")}})
 	w.want(Internal, NoteRecords{Term: second, Records: make([]zone.Record, 1)})
 	if got := ViewOf(w.s).ZoneRecords(netip.Addr{}, 10); len(got) != 1 || got[0].Name != "a.example.org" {
 		t.Errorf("%v", got)
@@ -36,7 +36,7 @@ func TestZoneRecords_ByPage(t *testing.T) {
 	term := w.must(LeadZones{}).Revision
 	var all []zone.Record
 	for i := range 20 {
-		all = append(all, standing(fmt.Sprint("10.67.0.", 1+i/3), fmt.Sprintf("host-%02d.example.org", i)))
+		all = append(all, standingRecord(fmt.Sprint("10.67.0.", 1+i/3), fmt.Sprintf("host-%02d.example.org", i)))
 	}
 	w.must(NoteRecords{Term: term, Records: all})
 	for limit := 1; limit < 8; limit++ {

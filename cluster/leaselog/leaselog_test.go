@@ -333,3 +333,28 @@ func TestFiles_ExpireWithoutEvents(t *testing.T) {
 	l.round()
 	w.want("leases.log: 3.0")
 }
+
+// TestNoteAlone: a lease without a log entry is written, and a restart neither repeats nor skips an event.
+func TestNoteAlone(t *testing.T) {
+	w := newWorld(t)
+	for index, want := range []string{"0.0", "0.0 7.0 7.0", "0.0 7.0 7.0 8.0 8.0"} {
+		if index > 0 {
+			w.happen(uint64(6+index), history.Bound)
+		}
+		l := w.start()
+		l.NoteAlone(lease.Lease{Addr: netip.MustParseAddr("10.67.0.9"), Told: 600})
+		l.round()
+		l.files.close()
+		w.want("leases.log: " + want)
+	}
+}
+
+func TestNoteAlone_AGapReplacesWhatDoesNotFit(t *testing.T) {
+	l := newWorld(t).start()
+	for range aloneMax + 1 {
+		l.NoteAlone(lease.Lease{})
+	}
+	if all := l.alone.lines; len(all) != aloneMax/2 || all[0].Kind != "gap" || all[0].BeginTime == nil {
+		t.Errorf("got %d lines that begin with %+v, want a gap and the newer half", len(all), all[0])
+	}
+}

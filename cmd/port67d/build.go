@@ -295,7 +295,7 @@ func (n *node) unready() error {
 	}
 	now := readinessInput{
 		trouble: n.cluster.trouble(), inTouch: n.cluster.InTouch(), drained: n.cluster.Drained(),
-		shares: n.cluster.Shares(), name: n.settings.Name, witness: n.settings.Witness,
+		shares: n.cluster.Shares(), name: n.settings.Name, witness: n.settings.Witness, alone: n.Alone().Len() > 0,
 		unheard: whyUnheard(n.settings.Interfaces, n.listener.Unserved4()),
 	}
 	if now.unheard == "" && !now.shares {

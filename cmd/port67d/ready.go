@@ -41,6 +41,7 @@ type readinessInput struct {
 	unheard    string // why the node receives no messages from clients; empty if it may receive some
 	configured bool   // the node has a configuration
 	inTouch    bool   // the node is in contact with the leader
+	alone      bool   // the node serves reserved devices without a quorum
 	drained    bool   // the node should have no clients
 	shares     bool   // the node has a share of the addresses
 	witness    bool   // the node only has to follow a leader
@@ -58,6 +59,8 @@ func (s readinessInput) unready() error {
 		return errors.New("no contact with the leader: this witness does not count towards the quorum")
 	case s.unheard != "":
 		return errors.New(s.unheard)
+	case s.alone:
+		return errors.New("no contact with the leader: reserved devices are served, but other new clients are not")
 	case !s.configured && !s.inTouch:
 		return errors.New("no contact with the leader: this node has not applied the log yet, and " +
 			"serves no clients")

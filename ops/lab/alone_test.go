@@ -147,6 +147,7 @@ func TestAlone_MovedReservation(t *testing.T) {
 	former := r.boots(before)
 	r.gets(former, address, time.Minute)
 	r.must(r.Partition(ctx, 3, Peers))
+	r.says(1, "cluster status", `no new leases, except for the reserved devices in 10\.67`)
 	r.says(3, "cluster status", `n3 serves 1 reserved device alone`)
 	r.must(r.WaitDead(ctx, 1, 3))
 	for _, dry := range []string{"--dry-run=true", "--dry-run=false"} {

@@ -87,7 +87,7 @@ func (h *host) entry() (e reservationapi.Entry) {
 }
 
 // recordOptions returns the options of a record. The admin API gives them in the words of the configuration
-// file.
+// file, but without brackets and quotes.
 func (h *host) recordOptions() (four []config.Option, six []config.Option6) {
 	if len(h.GetOptions())+len(h.GetOptions6()) == 0 {
 		return nil, nil
@@ -97,7 +97,7 @@ func (h *host) recordOptions() (four []config.Option, six []config.Option6) {
 		OptionDefinitions: c.OptionDefinitions, OptionSpaces: c.OptionSpaces,
 	})
 	add := func(key string, o *adminv1.Option) {
-		for _, value := range []string{o.GetValue(), configfile.Quoted(o.GetValue())} {
+		for _, value := range []string{o.GetValue(), "[" + o.GetValue() + "]", configfile.Quoted(o.GetValue())} {
 			source := fmt.Sprintf("%s%s:\n  %s: %s\n", strings.TrimPrefix(string(definitions), "{}\n"), key,
 				cmp.Or(o.GetName(), fmt.Sprint(o.GetCode())), value)
 			if parsed, problems := configfile.Decode("", []byte(source)); len(problems) == 0 {

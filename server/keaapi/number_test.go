@@ -1,10 +1,12 @@
 package keaapi_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage"
 )
 
 // number gives the subnets of the sample cluster the IDs that they had in Kea.
@@ -25,6 +27,26 @@ func (n *node) number(t *testing.T, ids map[string]string) {
 	}
 	if _, err := configs.ApplyConfig(t.Context(), &adminv1.ApplyConfigRequest{Source: text}); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestReservation_ShowsTheOptionsOfARecord(t *testing.T) {
+	n := serve(t)
+	for i := range 3 * storage.Level {
+		n.cluster.Upgrade(fmt.Sprint("n", 1+i%3))
+	}
+	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
+	made, err := adminv1.NewReservationServiceClient(n.root).CreateReservation(t.Context(),
+		&adminv1.CreateReservationRequest{Reservation: &adminv1.Reservation{
+			Address: "10.67.0.77", Hardware: []string{"02:67:00:00:00:77"},
+			Options: []*adminv1.Option{{Name: "ntp-servers", Value: "10.67.0.8,10.67.0.9"}},
+		}})
+	if err != nil || made.GetReservation().GetNumber() == 0 {
+		t.Fatalf("got %v, %v; want a record", made, err)
+	}
+	got := n.ask(t, "dhcp4", "reservation-get", `{"subnet-id":172195840,"ip-address":"10.67.0.77"}`).words(t)
+	if !strings.Contains(got, "10.67.0.9") {
+		t.Errorf("got %s, want the option", got)
 	}
 }
 

@@ -198,7 +198,8 @@ var outcomes = [...]entry{
 	OutOfTouch: {
 		"out_of_touch",
 		"This node has had no contact with the leader for several seconds. It therefore offers addresses only " +
-			"to clients that have a booking, and does not answer leasequeries.",
+			"to clients that have a booking or a reservation under `without-quorum`, and only when they ask again. " +
+			"It does not answer leasequeries.",
 		"Check the network between the nodes: dhcpctl cluster status.",
 	},
 	NoQuorum: {

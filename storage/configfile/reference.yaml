@@ -632,6 +632,15 @@ subnets:
     # and `lowest` assigns a pool's lower addresses first. Default: spread.
     allocation: spread
 
+    # What a node serves while it has no quorum, besides the rest of each booking. See docs/datacentre.md.
+    #
+    # reservations: Let a node without a quorum give reserved devices their addresses, even after a restart. The
+    #   price: if you change or remove such a reservation, its address goes to another device only after every node
+    #   has applied the change or has been removed, and `lease` has passed. Default: off.
+    # lease: The lease time that such a node grants, unless the device's usual lease time is shorter. Allowed:
+    #   between 5m and 1d. Default: 10m.
+    without-quorum: {reservations: off, lease: 10m}
+
     # Address ranges for clients. A pool that has only a range can be written as just that range.
     #
     # range: The addresses of the pool: FIRST-LAST, a single address or a prefix. Clients never get the network

@@ -80,11 +80,12 @@ func Alone(v storage.View, r Request) Answer {
 	c := v.Config()
 	sub, _ := c.SubnetOf(r.From)
 	reserved, _ := sub.ReservationAt(r.From)
-	bare := *reserved
-	bare.Labels = nil
-	m := config.Machine{Node: r.Node, Address: r.From, Reservation: &bare}
-	if len(bare.Hardware) == 1 { // The log has no lease that shows which of several cards asks.
-		m.HType, m.Hardware = 1, string(bare.Hardware[0])
+	if reserved.Record != 0 { // Only a record has labels, and each look-up returns a copy of it.
+		reserved.Labels = nil
+	}
+	m := config.Machine{Node: r.Node, Address: r.From, Reservation: reserved}
+	if len(reserved.Hardware) == 1 { // The log has no lease that shows which of several cards asks.
+		m.HType, m.Hardware = 1, string(reserved.Hardware[0])
 	}
 	a := For(c, &m, ScriptName(c, r.Folder, r.Name), v.Nodes()...)
 	if a.Refusal != nil && !a.Stranger {

@@ -21,13 +21,14 @@ type Log = iter.Seq2[uint64, storage.Entry]
 // Used reports whether a subnet in v is served without a quorum.
 func Used(v storage.View) bool { return v.Config() != nil && v.Config().Config.ServesAlone() }
 
-// Changes returns a number that rises with each change of what is promised in v, or 0 if nothing is. The
-// leader then commits a checkpoint at once, which proves to a restarted node that the change is committed.
+// Changes returns a number that rises with each change of the promises or the members in v, or 0 if nothing
+// is promised. The leader then commits a checkpoint at once, which proves to a restarted node that the change
+// is committed.
 func Changes(v storage.View) uint64 {
 	if !Used(v) {
 		return 0
 	}
-	return v.Revision() + v.Reservations().Revision
+	return v.Revision() + v.Reservations().Revision + uint64(len(v.Nodes()))
 }
 
 // Survey returns the index up to which log proves itself to be committed, and whether a configuration in it

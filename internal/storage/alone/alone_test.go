@@ -140,6 +140,54 @@ func TestWait_NeedsEveryMemberAndTheShortLease(t *testing.T) {
 	}
 }
 
+// A node that is cut off may serve card 1 under any identifier.
+func TestWait_BarsClientsThatWereOneWithTheFormerDevice(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1)))
+	s.must(s.Must(s.reserve(1, 2), bind(2)))
+	s.must(s.Must(s.reserve(2)))
+	s.Pass(time.Minute)
+	before, _ := s.view().Lease(address)
+	extended := s.Apply(storage.Extend{Addr: address, Key: client(2).Key, HType: 1, CHAddr: client(2).CHAddr})
+	if r := s.Apply(bind(2)); r.Refusal != storage.Granted || r.Lease.Booked != before.Booked ||
+		extended.Refusal == storage.Granted {
+		t.Errorf("the remaining card: got %+v and an extension %v, want the rest of its booking", r, extended.Refusal)
+	}
+	s.Pass(1000 * time.Hour)
+	s.gets(2, false, "after its booking")
+	s.must(s.Must(s.reserve()))
+	guest := bind(1)
+	if guest.Client.Key = lease.ClientIDKey([]byte("vm")); s.Apply(guest).Refusal == storage.Granted {
+		t.Error("a guest on the former card gets the address")
+	}
+}
+
+func TestGrant_NoLongerThanTheUsualLease(t *testing.T) {
+	s := newSite(t, "lease: {default: 10m, max: 1d}, without-quorum: {reservations: on, lease: 1d}")
+	s.must(s.Must(s.reserve(1)))
+	if l, _ := s.copyOf("n1", 0).Grant(client(1), link, 86400); l.Told != 600 {
+		t.Errorf("got %d s, want 600", l.Told)
+	}
+}
+
+func TestAlone_ScriptForAReservationInTheFile(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.set("next-server: node\nboot-scripts: {a.ipxe: \"echo {{address}}\"}",
+		on+", reservations: [{address: 10.67.1.1, hardware: 02:67:00:00:00:01}]")))
+	a := boot.Alone(s.view(), boot.Request{From: address, Node: netip.MustParseAddr("10.67.0.2"), Name: "a.ipxe"})
+	if !strings.Contains(a.Script, address.String()) {
+		t.Errorf("got %+v, want the script", a)
+	}
+}
+
+func TestChanges_CountANewMember(t *testing.T) {
+	s := newSite(t, on)
+	before := alone.Changes(s.view())
+	if s.must(s.Must(storage.PutNode{Node: storagetest.Member("n3", "10.67.0.4")})); alone.Changes(s.view()) == before {
+		t.Error("no checkpoint would prove to the new node that it is a member")
+	}
+}
+
 func TestWait_OnlyIfThePromiseShrinks(t *testing.T) {
 	s := newSite(t, on)
 	s.must(s.Must(s.reserve(1)))

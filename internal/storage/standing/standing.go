@@ -116,16 +116,11 @@ func (t Waits) Confirmed(through uint64, end func(lease.Seconds) lease.Instant) 
 	return Of(all)
 }
 
-// Bar reports whether a waits for another device than the client that has these identities.
-func (t Waits) Bar(a netip.Addr, client []string) bool {
-	return slices.ContainsFunc(t.At(a), func(w Wait) bool {
-		return !slices.ContainsFunc(client, func(id string) bool { return slices.Contains(w.Device, id) })
-	})
+// Bar reports whether a waits for identities that are not all among those of device. Only a reservation that
+// still has all of them makes its client the one that a node may serve.
+func (t Waits) Bar(a netip.Addr, device []string) bool {
+	return slices.ContainsFunc(t.At(a), func(w Wait) bool { return w.Bars(device) })
 }
 
-// Contradict reports whether a waits for another device than that of p.
-func (t Waits) Contradict(a netip.Addr, p Promise) bool {
-	return slices.ContainsFunc(t.At(a), func(w Wait) bool {
-		return !within(w.Device, p.Device) && !within(p.Device, w.Device)
-	})
-}
+// Bars is Waits.Bar for one wait.
+func (w *Wait) Bars(device []string) bool { return !within(w.Device, device) }

@@ -21,8 +21,8 @@ func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out 
 			was = ok && before.WithoutQuorum.Reservations
 		}
 		if sub.WithoutQuorum.Reservations && !was {
-			out = append(out, fmt.Sprintf("subnet %v: with without-quorum, the address of a changed reservation "+
-				"stays with its former device for as long as any node is down", sub.Prefix))
+			out = append(out, fmt.Sprintf("subnet %v: with without-quorum, no other device gets the address of "+
+				"a changed reservation for as long as any node is down", sub.Prefix))
 		}
 	}
 	if old == nil || !old.Config.ServesAlone() {

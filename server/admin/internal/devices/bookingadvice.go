@@ -50,13 +50,13 @@ func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainRespon
 	})
 	for _, a := range reserved {
 		add(a.Is6(), s.reservedAdvice(d, a, would[a.Is6()], now))
-		add(a.Is6(), s.waitAdvice(a))
+		add(a.Is6(), s.waitAdvice(d, a))
 	}
 	return advice
 }
 
 // waitAdvice says for what the reserved address a waits, or returns "".
-func (s *Service) waitAdvice(a netip.Addr) string {
+func (s *Service) waitAdvice(d *device, a netip.Addr) string {
 	var last standing.Wait
 	s.Cluster.Read(func(v storage.View) {
 		sub, ok := v.Config().SubnetOf(a)
@@ -65,7 +65,8 @@ func (s *Service) waitAdvice(a netip.Addr) string {
 		}
 		r, reserved := sub.ReservationAt(a)
 		for _, w := range v.Waits().At(a) {
-			if reserved && w.Until > last.Until && standing.Of([]standing.Wait{w}).Bar(a, r.Identities()) {
+			if reserved && w.Until > last.Until && w.Bars(r.Identities()) &&
+				d.isIdentifiedBy(reservationIdentifiers(r.Reservation)) {
 				last = w
 			}
 		}

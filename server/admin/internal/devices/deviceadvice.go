@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/lastmessage"
@@ -78,6 +79,9 @@ func adviseOn(m *lastmessage.Message, x *adminv1.ExplainResponse, conf *config.C
 		return "If the device keeps asking, the offers probably do not reach it. Check " + path + "."
 	case m.Leases[0].Addr.IsValid() && bound, m.Outcome == outcome.Declined, m.Outcome == outcome.Confirmed:
 		return ""
+	case m.Outcome == outcome.ServedAlone && time.Since(m.Time) < time.Duration(m.Leases[0].Time)*time.Second:
+		return "Nothing. The device has a short lease from a node without a quorum, which the cluster stores at " +
+			"its next renewal."
 	case m.Leases[0].Addr.IsValid():
 		return "The device has not asked again since its lease ended. If the device is running, restart it, and " +
 			"check its switch, VLAN and relay agent."

@@ -22,8 +22,9 @@ import (
 )
 
 // find returns the device for each text: its key, one of its names, or its address. Only whole texts match,
-// because the caller may change the device. field names the texts in errors.
-func (r *roster) find(field string, texts ...string) ([]summary, error) {
+// because the caller may change the device. field names the texts in errors. With reservedFirst, the name
+// of a reservation hides the same name from a client.
+func (r *roster) find(field string, reservedFirst bool, texts ...string) ([]summary, error) {
 	normal := func(words string) string {
 		if hardware, ok := api.ParseHardware(text.Trim(words)); ok {
 			return config.FormatHardware(hardware)
@@ -54,8 +55,8 @@ func (r *roster) find(field string, texts ...string) ([]summary, error) {
 		list := found[normal(words)]
 		if own := slices.DeleteFunc(slices.Clone(list), func(d summary) bool {
 			return !r.reservedAs(&d, words)
-		}); len(own) > 0 {
-			list = own // A client can send any name.
+		}); len(own) > 0 && reservedFirst {
+			list = own
 		}
 		switch _, isHardware := api.ParseHardware(words); len(list) {
 		case 0:
@@ -87,12 +88,13 @@ func (r *roster) reservedAs(d *summary, name string) bool {
 }
 
 // named returns the device with a name, and the roster that has it.
-func (s *Service) named(ctx context.Context, field, name string) (*roster, *summary, error) {
+func (s *Service) named(ctx context.Context, field, name string, reservedFirst bool,
+) (*roster, *summary, error) {
 	r, err := s.roster(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	found, err := r.find(field, name)
+	found, err := r.find(field, reservedFirst, name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -142,7 +144,7 @@ func (s *Service) resolveAddress(ctx context.Context, address *string, reads boo
 	if _, isHardware := api.ParseHardware(*address); !isName(*address) && !isHardware {
 		return nil
 	}
-	r, d, err := s.named(ctx, "address", *address)
+	r, d, err := s.named(ctx, "address", *address, false)
 	if err != nil {
 		return err
 	}
@@ -182,7 +184,7 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string) error {
 	if _, err := reservations.Match(*key); err == nil || !isName(*key) {
 		return nil
 	}
-	r, d, err := s.named(ctx, "key", *key)
+	r, d, err := s.named(ctx, "key", *key, true)
 	if err != nil {
 		return err
 	}
@@ -240,7 +242,7 @@ func (s *Service) ReserveDevices(ctx context.Context, req *adminv1.ReserveDevice
 	if err != nil {
 		return nil, err
 	}
-	found, err := r.find("devices", req.GetDevices()...)
+	found, err := r.find("devices", false, req.GetDevices()...)
 	if err != nil {
 		return nil, err
 	}

@@ -25,6 +25,8 @@ func warningSince(kind string) int {
 		return 4
 	case impairedDisk, impairedDistance, impairedRelay, impairedRoom, impairedLevel, impairedBoot:
 		return 5
+	case impairedWait:
+		return 6
 	}
 	return 0
 }

@@ -20,6 +20,7 @@ type transition struct{ was, now *config.Reservation }
 func (s *Service) foresee(c transition) (warnings []string) {
 	var ended standing.Promise
 	var own, taken lease.Lease
+	var waits lease.Seconds
 	s.Cluster.Read(func(v storage.View) {
 		if c.was != nil {
 			ended, own = v.Config().Standing(c.was.Address), running(v, c.was.Address)
@@ -35,6 +36,11 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		}
 		if l := running(v, c.now.Address); l.Addr.IsValid() && c.displaces(v.Config(), &l) {
 			taken = l
+		}
+		for _, w := range v.Waits().At(c.now.Address) {
+			if w.Bars(c.now.Identities()) {
+				waits = max(waits, w.Lease)
+			}
 		}
 		warnings = c.strayRouters(v.Config())
 	})
@@ -53,6 +59,9 @@ func (s *Service) foresee(c transition) (warnings []string) {
 	if ended.Lease > 0 {
 		warnings = append(warnings, fmt.Sprintf("another device can get %v only %s", c.was.Address,
 			s.WaitWords(ended.Lease)))
+	} else if waits > 0 {
+		warnings = append(warnings, fmt.Sprintf("the former reservation of %v was served without a quorum, so the "+
+			"device gets the address only %s", c.now.Address, s.WaitWords(waits)))
 	}
 	return warnings
 }

@@ -1,0 +1,114 @@
+package admin_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/fieldmaskpb"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
+	"port67/server/findings"
+	"port67/storage"
+)
+
+func wantWords(t *testing.T, got any, err error, words ...string) {
+	t.Helper()
+	for _, w := range words {
+		if err != nil || !strings.Contains(fmt.Sprint(got), w) {
+			t.Errorf("got %v, %v; want %q", got, err, w)
+		}
+	}
+}
+
+// latest returns the sample cluster at the feature level of this release.
+func latest(t *testing.T) *admintest.Cluster {
+	c := sample(t)
+	for i := range 3 * storage.Level {
+		c.Upgrade(fmt.Sprint("n", 1+i%3))
+	}
+	c.Apply(storage.SetLevel{Level: storage.Level})
+	return c
+}
+
+// addRecord creates a reservation, and returns its warnings.
+func addRecord(t *testing.T, api adminv1.ReservationServiceClient, r *adminv1.Reservation) []string {
+	t.Helper()
+	resp, err := api.CreateReservation(deadline(t), &adminv1.CreateReservationRequest{Reservation: r})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resp.GetWarnings()
+}
+
+func TestReservation_WarnsOfWhatClientsNotice(t *testing.T) {
+	api := adminv1.NewReservationServiceClient(serveRemembering(t, latest(t)))
+	own := addRecord(t, api, &adminv1.Reservation{Address: "10.68.0.11", Hardware: []string{"02:67:00:00:00:08"}})
+	if len(own) > 0 {
+		t.Errorf("a device's own address: got %q, want no warning", own)
+	}
+	wantWords(t, addRecord(t, api, &adminv1.Reservation{
+		Address: "10.67.1.5", Hardware: []string{"02:67:00:00:00:77"},
+		Options: []*adminv1.Option{{Name: "routers", Value: "10.99.9.9"}},
+	}), nil, "02:67:00:00:00:05 has 10.67.1.5 now, and will lose it", "10.99.9.9 lies outside 10.67.0.0/16")
+	moved, err := api.UpdateReservation(deadline(t), &adminv1.UpdateReservationRequest{
+		Key: "10.68.0.11", Reservation: &adminv1.Reservation{Address: "10.68.0.99"}, ValidateOnly: true,
+		UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"address"}},
+	})
+	wantWords(t, moved.GetWarnings(), err, "has 10.68.0.11 now, and gets 10.68.0.99")
+}
+
+func TestDeviceName_AClientCannotTakeOrBlockAReservation(t *testing.T) {
+	c := latest(t)
+	conn := serveRemembering(t, c)
+	api := adminv1.NewReservationServiceClient(conn)
+	addRecord(t, api, &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{"02:67:00:00:00:05"}, Name: "Lab: 1"})
+	_, err := api.DeleteReservation(deadline(t), &adminv1.DeleteReservationRequest{Key: "laptop"})
+	wantCode(t, err, codes.NotFound)
+	c.Apply(admintest.Bind(admintest.Client(0x35, "printer"), "10.68.0.0/24", "10.68.0.16"))
+	for name, address := range map[string]string{"printer": "10.67.0.100", "Lab: 1": "10.67.1.5"} {
+		gone, err := api.DeleteReservation(deadline(t), &adminv1.DeleteReservationRequest{Key: name})
+		wantWords(t, gone.GetReservation().GetAddress(), err, address)
+	}
+}
+
+func TestListDevices_EqualPortsOfTwoSwitches(t *testing.T) {
+	conn := serveRemembering(t, latest(t))
+	for i, name := range []string{"cam-a", "cam-b"} {
+		addRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{
+			Address: fmt.Sprint("10.68.0.5", i), Name: name, CircuitId: []string{"text:p2"},
+			RemoteId: []string{"text:" + name},
+		})
+	}
+	if rows := deviceRows(t, adminv1.NewDeviceServiceClient(conn), `search: "10.68.0.5"`); len(rows) != 2 {
+		t.Errorf("got %q, want two devices", rows)
+	}
+}
+
+func TestDiffConfig_StatesThePriceOfWithoutQuorum(t *testing.T) {
+	api := adminv1.NewConfigServiceClient(serveRemembering(t, latest(t)))
+	on := strings.Replace(admintest.Source, "    reservations:", "    without-quorum: {reservations: on}\n    reservations:", 1)
+	diff, err := api.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: on})
+	wantWords(t, diff.GetWarnings(), err, "a changed reservation for as long as any node is down")
+	if _, err := api.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
+		t.Fatal(err)
+	}
+	relayed := admintest.Source + "  - {prefix: 10.71.0.0/24, relays: [10.71.0.1]}\n"
+	diff, err = api.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: relayed})
+	wantWords(t, diff.GetWarnings(), err, "another device can get 10.67.0.100 only 10m and the grace period after",
+		"behind the relay agent 10.71.0.1 get no router")
+}
+
+func TestDoctor_SuggestsWithoutQuorum(t *testing.T) {
+	all := findings.Examine(&findings.Facts{
+		Status: &adminv1.GetStatusResponse{Level: 6, Nodes: []*adminv1.Node{{}, {}, {}}},
+		Subnets: []*adminv1.Subnet{
+			{Prefix: "10.1.0.0/24", ReservationCount: 1},
+			{Prefix: "10.2.0.0/24", ReservationCount: 1, ServedWithoutQuorum: true},
+			{Prefix: "10.3.0.0/24", ReservationCount: 1, Pools: []*adminv1.Pool{{}}},
+		},
+	})
+	wantWords(t, all, nil, "the reserved devices in 10.1.0.0/24 wait for a quorum")
+}
