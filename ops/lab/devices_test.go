@@ -49,7 +49,9 @@ func TestDevices(t *testing.T) {
 	addOption := func(name, value string) {
 		t.Helper()
 		b.do("add "+name, chromedp.SendKeys("dialog [role=combobox]", name), chromedp.WaitVisible("#option-0"),
-			chromedp.KeyEvent(kb.Enter), chromedp.WaitVisible(`dialog [name="options.`+name+`"]`), chromedp.KeyEvent(value+kb.Enter))
+			// KeyEvent sends the character even if the page has handled the key, and would submit the form.
+			chromedp.Evaluate[chromedp.Void](`document.activeElement.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter" })), undefined`),
+			chromedp.WaitVisible(`dialog [name="options.`+name+`"]`), chromedp.KeyEvent(value+kb.Enter))
 	}
 	b.choose(strings.TrimSpace(address), "Change")
 	addOption("domain-name-servers", "192.0.2.99")
