@@ -13,6 +13,7 @@ import (
 func newNames() map[string]string {
 	all := newNamesOfEmergencies()
 	maps.Copy(all, newNamesOfDevices())
+	maps.Copy(all, newNamesWithoutQuorum())
 	maps.Copy(all, map[string]string{
 		"port67/server/admin.Options.Memory":          "package cmd/port67d knows the data folder",
 		"port67/server/admin.Server.Alarms":           "package cmd/port67d passes the alarms to the metrics",
@@ -209,5 +210,33 @@ func newNamesOfDevices() map[string]string {
 		"port67/server/rehearsal/change.Result.Unrouted": "the API writes the warnings",
 		"port67/storage/config.Compiled.Strands":         "the API adds the records to both configurations",
 		"port67/storage/reservation.Record.Options":      "every stored part of a record is a field",
+	}
+}
+
+// newNamesWithoutQuorum is the part of newNames for the reservations that a node serves without a quorum.
+func newNamesWithoutQuorum() map[string]string {
+	return map[string]string{
+		"port67/cluster.Node.Alone":             "package cmd/port67d connects node and server",
+		"port67/server.Options.Alone":           "package cmd/port67d connects node and server",
+		"port67/cluster/leaselog.Log.NoteAlone": "such a lease is in no entry of the log",
+		"port67/server/dhcp4.Self.Alone":        "the server and the simulator share the decision",
+		"port67/server/dhcp4.Answer.Alone":      "the server and the simulator share the decision",
+		"port67/server/outcome.ServedAlone":     "every outcome is a constant of this package",
+
+		"port67/storage/membership.Status.ServedAlone":  "the status leads from the cluster to the API",
+		"port67/cluster.Status.ServedAlone":             "an alias of the previous name",
+		"port67/server/admin.ClusterStatus.ServedAlone": "an alias of the previous name",
+
+		"port67/storage.EndWaits":      "every command of the log is a type of this package",
+		"port67/storage.View.Promises": "only the state knows what a node may still serve",
+		"port67/storage.View.Waits":    "the API lists the addresses that wait",
+		"port67/storage.View.Reserved": "only the state has both kinds of reservation",
+
+		"port67/storage/config.Subnet.WithoutQuorum":         "every key of the configuration is a field",
+		"port67/storage/config.CompiledSubnet.WithoutQuorum": "it embeds the subnet",
+		"port67/storage/config.Config.ServesAlone":           "the feature level depends on it",
+		"port67/storage/config.Compiled.Standing":            "the state compares two configurations",
+		"port67/storage/config.ClientIdentity.Device":        "the state compares a client with a former reservation",
+		"port67/storage/config.Shown.Device":                 "it has the method of the previous name",
 	}
 }
