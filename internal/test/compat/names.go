@@ -236,7 +236,7 @@ func newNamesWithoutQuorum() map[string]string {
 		"port67/storage/config.CompiledSubnet.WithoutQuorum": "it embeds the subnet",
 		"port67/storage/config.Config.ServesAlone":           "the feature level depends on it",
 		"port67/storage/config.Compiled.Standing":            "the state compares two configurations",
-		"port67/storage/config.ClientIdentity.Device":        "the state compares a client with a former reservation",
+		"port67/storage/config.ClientIdentity.Device":        "the state looks for a former reservation",
 		"port67/storage/config.Shown.Device":                 "it has the method of the previous name",
 	}
 }
