@@ -102,7 +102,10 @@ func (s *seat) begin(id string) {
 	s.members.Learn(others)
 	s.fence = &startupCheck{Fence: fence.New()}
 	s.fence.Open()
-	s.taker, _ = takeover.New(takeover.Options{Others: func() []storage.Node { return nil }}, nil)
+	s.taker, _ = takeover.New(takeover.Options{
+		Others: func() []storage.Node { return nil }, Serving: func() bool { return true },
+	}, nil)
+	s.peers, s.data.space = newPeers(s.id, nil, s.members.Addr, s.leader), &spaceMonitor{}
 	s.addParts()
 	s.data.store = disk.NewLog(s.logs, nil)
 	s.data.store.SendAhead(s.raft.leadsOthers)

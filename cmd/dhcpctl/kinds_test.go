@@ -262,6 +262,14 @@ func causesInState() map[string]cause {
 			c.configure("subnets: [{prefix: 10.67.0.0/20}]")
 			c.options.Explainer = c.Explainer()
 		},
+		"addresses_wait": func(c *troubled) {
+			const subnet = "subnets: [{prefix: 10.67.0.0/16, without-quorum: {reservations: on}"
+			c.configure(subnet + `, reservations: [{hardware: "02:67:00:00:00:77", address: 10.67.0.77}]}]`)
+			c.configure(subnet + "}]")
+			c.status = func(st *admin.ClusterStatus) {
+				st.Members[2].Alive, st.Members[2].LastSeen, st.LossesBearable = false, time.Minute, 0
+			}
+		},
 		"reservation_blocked": func(c *troubled) {
 			printer := admintest.Client(1, "")
 			c.must(admintest.Bind(printer, "10.67.0.0/16", "10.67.0.100"), storage.Decline{Addr: netip.MustParseAddr("10.67.0.100"), Key: printer.Key})

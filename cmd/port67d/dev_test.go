@@ -154,6 +154,7 @@ func TestDev_OneNode(t *testing.T) {
 	for _, path := range []string{"nodes/n1/stop", "nodes/n2/start", "lines/n1/n2/cut", "devices?count=x"} {
 		d.call("POST", "/dev/"+path, "", http.StatusBadRequest)
 	}
+	d.control("POST", "faults")
 	d.await("three causes for devices without an address", func(_ devState, s *adminv1.GetStatusResponse) bool {
 		return len(s.GetUnservedClients()) == 3
 	})
