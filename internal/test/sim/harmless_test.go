@@ -10,6 +10,7 @@ var harmless = []struct{ why, names string }{
 	{"it is in no log; the simulated nodes apply with it, and the judge without it", "SetConfig.Ahead"},
 	{"Apply records the origin, and applies the command inside unchanged", "Audited Conclude"},
 	{"the search for old nodes only reports, or stops those nodes", "ForgetOldMembers RemoveNode.Sought"},
+	{"a record's options only go into the reply", "ChangeReservations.Changes.Record.Options"},
 	{"certificates decide who is a node, not what a node does", "ChangeAuthority"},
 	{
 		"names in the DNS follow the leases",

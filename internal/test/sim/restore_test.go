@@ -68,6 +68,7 @@ var played = map[string]string{
 	"cluster/found.go":                  "cluster.prepare",
 	"server/rehearsal/change/change.go": "a copy of the state for a dry run",
 	"cluster/forward.go":                "prepares only a configuration",
+	"cluster/alone.go":                  "the copy of a node without a quorum, as in alone.go",
 	"cluster/replica.go":                "a node's own snapshot, as in node.restore",
 }
 
