@@ -8,6 +8,7 @@ import (
 	"port67/internal/storage/standing"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // Under without-quorum, a reservation is a booking without an end, which any node may repeat. So ending it
@@ -38,10 +39,11 @@ func (s *State) pruneEnded() {
 	}
 }
 
-// promisesAt returns the promises for some addresses, as the waits that they would become.
+// promisesAt returns the promises for some addresses, as the waits that they would become. It omits a promise
+// that still waits for its address: that wait is as old as the promise, so no node has served it.
 func (s *State) promisesAt(addresses []netip.Addr) (out []standing.Wait) {
 	for _, a := range addresses {
-		if p := s.config.Standing(a); p.Lease > 0 {
+		if p := s.config.Standing(a); p.Lease > 0 && !s.ended.Bar(a, p.Device) {
 			out = append(out, standing.Wait{Addr: a, Promise: p, Since: s.clock, Until: lease.Never})
 		}
 	}
@@ -106,7 +108,15 @@ func (c *linkClient) awaited(a netip.Addr) bool {
 		return false
 	}
 	r := c.reservation
-	return r == nil || r.Address != a || c.hasRivals() || c.s.ended.Bar(a, r.Identities())
+	if r == nil || r.Address != a {
+		return true
+	}
+	device := r.Identities()
+	if c.hasRivals() { // Only its own card is then this client.
+		card := reservation.HardwareIdentity(c.chaddr)
+		device = slices.DeleteFunc(device, func(id string) bool { return id != card })
+	}
+	return c.s.ended.Bar(a, device)
 }
 
 // judgeAwaited decides about an address that waits for another device. Its holder keeps the rest of its

@@ -12,6 +12,7 @@ import (
 
 	"port67/internal/storage/standing"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -52,6 +53,8 @@ func Survey(log Log) (committed uint64, used bool) {
 type Copy struct {
 	state    *storage.State
 	promises map[netip.Addr]standing.Promise
+	// earlier holds the reservations before each change that may not be committed.
+	earlier []*config.Compiled
 }
 
 // Build applies log to s, a private copy of the state of node self. A promise counts only if it holds in
@@ -64,8 +67,11 @@ func Build(s *storage.State, self storage.NodeID, committed uint64, log Log) *Co
 		if first {
 			c.narrow(self)
 		}
-		s.Apply(index, e)
 		between := index > committed && slices.ContainsFunc(e.Commands, changesPromises)
+		if between && len(c.promises) > 0 {
+			c.keepReservations()
+		}
+		s.Apply(index, e)
 		if between {
 			c.narrow(self)
 		}
@@ -98,6 +104,34 @@ func (c *Copy) narrow(self storage.NodeID) {
 	maps.DeleteFunc(c.promises, func(a netip.Addr, p standing.Promise) bool { return !now[a].Equal(p) })
 }
 
+// keepReservations adds the present reservations to c.earlier. The state's own follow each change.
+func (c *Copy) keepReservations() {
+	own, problems := config.Compile(c.View().Config().Config)
+	if len(problems) > 0 {
+		clear(c.promises)
+		return
+	}
+	c.earlier = append(c.earlier, own.Beside(c.View().Reservations().Copy()))
+}
+
+// alwaysMatches reports whether address a is the client's in each of c.earlier. Another reservation may have
+// taken precedence there, and have made it another client than the device of a.
+func (c *Copy) alwaysMatches(client *storage.Client, link string, a netip.Addr) bool {
+	var hardware lease.Key
+	if client.CHAddr != "" {
+		hardware = lease.HardwareKey(client.HType, []byte(client.CHAddr))
+	}
+	return !slices.ContainsFunc(c.earlier, func(conf *config.Compiled) bool {
+		on, known := conf.Link(link)
+		if !known {
+			return true
+		}
+		shown := conf.Shown(client.Key, hardware, client.RelayInfo, client.Classes)
+		r, reserved := on.ReservationFor(&shown)
+		return !reserved || r.Address != a
+	})
+}
+
 // View returns the state after the node's last entry, which may not be committed.
 func (c *Copy) View() storage.View { return storage.ViewOf(c.state) }
 
@@ -116,5 +150,5 @@ func (c *Copy) Serves(a netip.Addr) bool { return c.promises[a].Lease > 0 }
 func (c *Copy) Grant(client *storage.Client, link string, asked lease.Seconds) (lease.Lease, bool) {
 	l, ok := c.View().Reserved(client, link, asked)
 	l.Told = min(l.Told, c.promises[l.Addr].Lease)
-	return l, ok && c.Serves(l.Addr)
+	return l, ok && c.Serves(l.Addr) && c.alwaysMatches(client, link, l.Addr)
 }

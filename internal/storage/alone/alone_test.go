@@ -310,3 +310,48 @@ func TestKey_RefusesAShortLease(t *testing.T) {
 		t.Errorf("got %v, want one problem that names the minimum", problems)
 	}
 }
+
+// A guest shares the card of its host, as a BMC does. They are two clients in every committed state.
+func TestGrant_AnUncommittedEntryJoinsNoClients(t *testing.T) {
+	s, guest := newSite(t, on), client(1)
+	guest.Key = lease.ClientIDKey([]byte("vm"))
+	var r reservation.Record
+	r.Subnet, r.Address, r.ClientID = netip.MustParsePrefix(link), address.Next(), [][]byte{[]byte("vm")}
+	s.must(s.Must(s.reserve(1), storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: r}}}, bind(1)))
+	if l, ok := s.copyOf("n1", 0).Grant(guest, link, 0); !ok || l.Addr != r.Address {
+		t.Fatalf("before: the guest gets %v, %v; want %v", l.Addr, ok, r.Address)
+	}
+	r, _ = s.view().Reservations().At(r.Address)
+	c := s.copyOf("n1", 0, storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: r, Delete: true}}})
+	if l, ok := c.Grant(guest, link, 0); ok {
+		t.Errorf("the guest gets %v, want no answer", l.Addr)
+	}
+	if _, ok := c.Grant(client(1), link, 0); !ok {
+		t.Error("the host is not served")
+	}
+}
+
+// A node is down, so nothing is confirmed. No node can have served card 2.
+func TestWait_UndoingAChangeRestoresTheDevice(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1), bind(1)))
+	s.must(s.Must(s.reserve(2)))
+	if n := s.copyOf("n1", 0).Len(); n != 0 {
+		t.Fatalf("%d are served during the wait, want 0", n)
+	}
+	s.must(s.Must(s.reserve(1)))
+	s.Pass(1000 * time.Hour)
+	s.gets(1, true, "after the mistake was undone")
+	if _, ok := s.copyOf("n1", 0).Grant(client(1), link, 0); !ok {
+		t.Error("a lone node does not serve the device")
+	}
+}
+
+func TestWait_AFurtherCardUnderMatchMAC(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.set("identity: {match: mac}", on)))
+	s.must(s.Must(s.reserve(1)))
+	s.must(s.Must(s.reserve(1, 2)))
+	s.gets(2, false, "the new card")
+	s.gets(1, true, "the only card that a node may serve")
+}

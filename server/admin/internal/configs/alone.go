@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/standing"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -46,8 +47,10 @@ func (s *Service) endedPromises(next *config.Config) (ended []netip.Addr, span l
 	var addresses []netip.Addr
 	after, _ := config.Compile(next) // next is valid.
 	var records *reservation.Book
+	var waits standing.Waits
 	s.Cluster.Read(func(v storage.View) {
 		old, addresses, records = v.Config().Config, v.ReservedAddresses(), v.Reservations().Copy()
+		waits = v.Waits()
 	})
 	before, problems := config.Compile(old)
 	if len(problems) > 0 {
@@ -59,7 +62,7 @@ func (s *Service) endedPromises(next *config.Config) (ended []netip.Addr, span l
 	}
 	slices.SortFunc(addresses, netip.Addr.Compare)
 	for _, a := range slices.Compact(addresses) {
-		if p := before.Standing(a); !after.Standing(a).Covers(p) {
+		if p := before.Standing(a); !after.Standing(a).Covers(p) && !waits.Bar(a, p.Device) {
 			ended, span = append(ended, a), max(span, p.Lease)
 		}
 	}

@@ -24,6 +24,9 @@ func (s *Service) foresee(c transition) (warnings []string) {
 	s.Cluster.Read(func(v storage.View) {
 		if c.was != nil {
 			ended, own = v.Config().Standing(c.was.Address), running(v, c.was.Address)
+			if v.Waits().Bar(c.was.Address, ended.Device) { // No node has served it.
+				ended = standing.Promise{}
+			}
 		}
 		if c.now == nil {
 			return
