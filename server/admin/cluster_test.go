@@ -262,6 +262,32 @@ func TestPanic_IsInternalAndTheServerGoesOn(t *testing.T) {
 	}
 }
 
+// leaderless is a cluster whose proposals wait for a leader, as those of a real node do.
+type leaderless struct {
+	*admintest.Cluster
+	waiting chan context.Context
+}
+
+func (c leaderless) Propose(ctx context.Context, _ storage.Command) (storage.Result, error) {
+	c.waiting <- ctx
+	<-ctx.Done()
+	return storage.Result{}, storage.ErrNoLeader
+}
+
+func TestRemoveNode_DoesNotWaitForAQuorumLongerThanItsCaller(t *testing.T) {
+	c := leaderless{sample(t), make(chan context.Context, 9)}
+	client := adminv1.NewClusterServiceClient(serveWith(t, admin.Options{Cluster: c}))
+	ctx, giveUp := context.WithCancel(t.Context())
+	go func() { _, _ = client.RemoveNode(ctx, &adminv1.RemoveNodeRequest{Node: "n3"}) }()
+	proposal := <-c.waiting
+	giveUp()
+	select {
+	case <-proposal.Done():
+	case <-time.After(5 * time.Second):
+		t.Error("the removal still waits for a quorum")
+	}
+}
+
 func TestGetStatus_P16_WhatHoldsTheLevelBack(t *testing.T) {
 	c := sample(t)
 	client := adminv1.NewClusterServiceClient(serve(t, c))

@@ -159,7 +159,5 @@ func (s *Service) changeAuthority(ctx context.Context, subject string, validateO
 		defer cancel()
 		return cmp.Or(change(s.Certificates, ctx, true), s.judge("", silenceRefusal))
 	}
-	ctx, cancel := outlastCaller(ctx)
-	defer cancel()
-	return s.Cluster.Act(ctx, subject, func() error { return change(s.Certificates, ctx, false) })
+	return s.act(ctx, subject, func(ctx context.Context) error { return change(s.Certificates, ctx, false) })
 }

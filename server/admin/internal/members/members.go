@@ -18,10 +18,17 @@ import (
 // of the members, so the leader may still refuse the real change.
 type refusalFunc func(members []api.MemberStatus, id storage.NodeID) string
 
-// outlastCaller returns the context for a change of several steps. The change goes on if the caller
-// disconnects, because its audit record would otherwise call it failed although steps have taken effect.
-func outlastCaller(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), membershipTime)
+// act makes a change of several steps. It begins only while the caller waits, so that a quorum that returns
+// later does not carry out what the caller has given up. It then goes on if the caller disconnects, because
+// its audit record would otherwise call it failed although steps have taken effect.
+func (s *Service) act(ctx context.Context, subject string, f func(context.Context) error) error {
+	begin, cancel := context.WithTimeout(ctx, api.ChangeTime)
+	defer cancel()
+	return s.Cluster.Act(begin, subject, func() error {
+		steps, cancel := context.WithTimeout(context.WithoutCancel(ctx), membershipTime)
+		defer cancel()
+		return f(steps)
+	})
 }
 
 // change finds a node and calls f for it, or with validateOnly makes a dry run. It returns the node as it was
@@ -36,11 +43,8 @@ func (s *Service) change(ctx context.Context, name, what string, validateOnly bo
 	if validateOnly {
 		return n, s.dryRun(ctx, storage.NodeID(n.GetId()), refusal)
 	}
-	ctx, cancel := outlastCaller(ctx)
-	defer cancel()
-	subject := "node " + cmp.Or(n.GetName(), n.GetId())
-	if err := s.Cluster.Act(ctx, subject,
-		func() error { return f(ctx, storage.NodeID(n.GetId())) }); err != nil {
+	if err := s.act(ctx, "node "+cmp.Or(n.GetName(), n.GetId()),
+		func(ctx context.Context) error { return f(ctx, storage.NodeID(n.GetId())) }); err != nil {
 		return nil, err
 	}
 	s.NoteChange(ctx, n.GetName(), what)
@@ -160,10 +164,8 @@ func (s *Service) TransferLeadership(ctx context.Context, req *adminv1.TransferL
 			return nil, err
 		}
 	} else if !req.GetValidateOnly() {
-		ctx, cancel := outlastCaller(ctx)
-		defer cancel()
-		err := s.Cluster.Act(ctx, "node of the cluster's choice",
-			func() error { return s.Members.Transfer(ctx, "") })
+		err := s.act(ctx, "node of the cluster's choice",
+			func(ctx context.Context) error { return s.Members.Transfer(ctx, "") })
 		if err != nil {
 			return nil, err
 		}
