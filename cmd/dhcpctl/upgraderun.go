@@ -32,6 +32,7 @@ type rollout struct {
 	// restarted holds the IDs of the nodes that were restarted. It is nil unless all nodes are to be restarted,
 	// whatever release they run.
 	restarted map[string]bool
+	latest    string // the ID of the last of these nodes
 }
 
 // clusterUpgradeRun returns the command that restarts all nodes with their installed programs.
@@ -175,12 +176,18 @@ func (r *rollout) await(ctx context.Context, more func(*adminv1.GetStatusRespons
 
 // leaderRefusal returns why the leader would not restart the next node now. The leader asks each node, so it
 // can know of an obstacle before the status shows it. The restart itself reports all other errors.
+//
+// The leader refuses while any node is still stopping. So the question also proves a restart that does not
+// change the release, and is asked once more after the last node.
 func (r *rollout) leaderRefusal(st *adminv1.GetStatusResponse) []string {
-	left := r.outdated(st)
-	if r.program == nil || len(left) == 0 {
+	next := r.latest
+	if left := r.outdated(st); len(left) > 0 {
+		next = left[0].GetId()
+	}
+	if r.program == nil || next == "" {
 		return nil
 	}
-	_, err := r.restartNode(r.c, left[0].GetId(), true)
+	_, err := r.restartNode(r.c, next, true)
 	switch status.Code(err) {
 	case codes.FailedPrecondition, codes.Unavailable, codes.DeadlineExceeded:
 		return []string{status.Convert(err).Message()}
@@ -213,7 +220,7 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 		return nil, err
 	}
 	if r.restarted != nil {
-		r.restarted[n.GetId()] = true
+		r.restarted[n.GetId()], r.latest = true, n.GetId()
 	}
 	r.warnOfOutage(st, name)
 	fmt.Fprintf(r.err, "%s: restarting\n", name)

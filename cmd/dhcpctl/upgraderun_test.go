@@ -23,6 +23,7 @@ type upgradable struct {
 	adminv1.UnimplementedClusterServiceServer
 	adminv1.UnimplementedAlarmServiceServer
 	lacksFiles string // the node that refuses its boot files with v2
+	hangs      string // the node that never finishes stopping
 	tolerance  int32
 	losses     []*adminv1.Loss
 
@@ -66,6 +67,9 @@ func (u *upgradable) RestartNode(_ context.Context, req *adminv1.RestartNodeRequ
 		u.refusals--
 		return nil, status.Error(codes.FailedPrecondition, "node n3 is stopping")
 	}
+	if slices.Contains(u.restarted, u.hangs) {
+		return nil, status.Errorf(codes.FailedPrecondition, "node %s is stopping", u.hangs)
+	}
 	if !req.GetValidateOnly() {
 		u.restarted = append(u.restarted, req.GetNode())
 	}
@@ -98,6 +102,7 @@ func TestUpgradeRun(t *testing.T) {
 			"all nodes restart although one runs the release", "node restart --all --steady 0s",
 			&upgradable{tolerance: 1, restarted: []string{"n2"}}, 0, "n2 n2 n3 n1", "all nodes were restarted",
 		},
+		{"the last node never stops", "node restart --all --steady 0s --within 2s", &upgradable{tolerance: 1, hangs: "n1"}, 1, "n2 n3 n1", "n1 is stopping"},
 		{"the quorum still counts", upgrade + brief + allow, &upgradable{losses: alone}, 1, "", "cannot tolerate the loss"},
 		{"so does the only serving node", upgrade + brief + allow, &upgradable{tolerance: 1, losses: only}, 1, "", "no new leases anywhere"},
 	} {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -105,6 +106,27 @@ func TestUpgradeRun_UnderLoad(t *testing.T) {
 		t.Errorf("got %v and %v, want one refusal", first, second)
 	}
 	r.rollsOut(crowd, "v99.0.0") // It waits for the node that is still restarting.
+}
+
+func TestRestartAll_UnderLoad(t *testing.T) {
+	r, crowd := supervised(t, Options{}, "systemd did not start it")
+	daemon := func(n *Node) string {
+		pid, err := n.Exec(t.Context(), "pgrep", "--parent", strconv.Itoa(n.PID()))
+		r.must(err)
+		return pid
+	}
+	var before []string
+	for _, n := range r.Nodes() {
+		before = append(before, daemon(n))
+	}
+	_, err := r.Ctl(t.Context(), 2, "node", "restart", "--all", "--steady", "1s", "--within", "2m")
+	r.must(err)
+	for i, n := range r.Nodes() {
+		if daemon(n) == before[i] {
+			t.Errorf("%s still runs as process %s", n.Name, before[i])
+		}
+	}
+	r.allAnswered("node restart --all", crowd.Report())
 }
 
 // The command also goes back to the last release. At full size, it also goes back to release 0.4.0, whose
