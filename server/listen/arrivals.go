@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"port67/internal/beat"
 	"port67/server"
 )
 
@@ -53,6 +54,11 @@ func (l *Listener) watchArrivals(ctx context.Context, socket *os.File) {
 	defer context.AfterFunc(ctx, func() { _ = socket.SetReadDeadline(time.Unix(1, 0)) })()
 	octets := make([]byte, ip6Len+udpLen+payloadMax)
 	for before := l.reception(); ctx.Err() == nil; {
+		// A node in a storm has no time for arrivals that would not count.
+		if rest := l.untilCalm(); rest > 0 {
+			beat.Sleep(ctx, min(rest, calmFor))
+			continue
+		}
 		var list []server.Datagram
 		waited := false
 		if raw.Read(func(fd uintptr) (got bool) {
@@ -105,7 +111,12 @@ func (l *Listener) keepsUp() bool {
 			return false
 		}
 	}
-	return time.Since(time.Unix(0, l.overflowed.Load())) > calmFor
+	return l.untilCalm() <= 0
+}
+
+// untilCalm returns the time until arrivals count again after the kernel has dropped requests.
+func (l *Listener) untilCalm() time.Duration {
+	return calmFor - time.Since(time.Unix(0, l.overflowed.Load()))
 }
 
 // reception says which requests the sockets receive at one moment.
