@@ -116,7 +116,7 @@ func (c *devCluster) create(ctx context.Context, nodes int) error {
 		name := fmt.Sprintf("n%d", i+1)
 		d := &devNode{site: c.site, index: i, log: slog.With("on", name), lines: map[string]lineEnd{}}
 		if d.settings.Virtual = d; nodes > 1 {
-			d.settings.Room = fmt.Sprintf("room-%c", 'a'+i)
+			d.settings.Room = fmt.Sprintf("dc-%c", 'a'+i)
 		}
 		dir := filepath.Join(c.dir, name)
 		if err := errors.Join(os.Mkdir(dir, 0o700), d.settings.makeTemporary(name, dir)); err != nil {

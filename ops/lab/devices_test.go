@@ -59,6 +59,15 @@ func TestDevices(t *testing.T) {
 	b.do("explain", chromedp.Evaluate[chromedp.Void](`fetch("/v1/devices?search=raspberrypi-1").then((r) => r.text()).then((t) => { window.told = t; })`))
 	b.until(`JSON.stringify(JSON.parse(window.told ?? "{}").devices?.[0].forecasts)?.includes("192.0.2.99")`)
 
+	b.open("Reservations")
+	b.choose(strings.TrimSpace(address), "Change")
+	b.fill("hardware", "02:67:00:00:99:99")
+	b.press("Change")
+	b.until(`text("dialog [role=alert]").includes("now, and will lose it")`)
+	b.picture("reservation-warning")
+	b.press("Change")
+	b.see("02:67:00:00:99:99")
+
 	b.open("Subnets")
 	b.pressByKeyboard("Global options…")
 	b.do("choose IPv4", chromedp.KeyEvent(kb.Enter), chromedp.WaitVisible(`dialog [name="options.domain-name"]`))

@@ -92,6 +92,8 @@ var crowdedPages = []struct{ name, act, text string }{
 	{"doctor", `location.hash = "#/doctor"`, "dhcpctl doctor also checks"},
 	{"configuration", `location.hash = "#/configuration"`, "Revision 1, in force"},
 	{"audit", `location.hash = "#/audit"`, "4000 reservations: 4000 new"},
+	{"nodes", `location.hash = "#/nodes"`, "leader"},
+	{"history", `location.hash = "#/history"`, "One more failure stops new leases"},
 	{"accounts", `location.hash = "#/accounts"`, "administrator"},
 	{"device", `document.querySelector("[name=device]").value = "device-299"; document.querySelector("#find").requestSubmit()`,
 		"Messages on all nodes"},
@@ -143,6 +145,9 @@ func TestPages(t *testing.T) {
 				must(err)
 				if !strings.Contains(text, p.text) {
 					t.Errorf("%s on a %s lacks %q:\n%.2000s", p.name, size.name, p.text, text)
+				}
+				if strings.Contains(text, "via socket") {
+					t.Errorf("%s on a %s says how the author has connected", p.name, size.name)
 				}
 				b.judge("crowded-"+p.name, size)
 				for _, f := range faults.take() {

@@ -2,7 +2,7 @@
 import { follow } from "./api.js";
 import { el, field, fill, many, problem, person, when, word } from "./dom.js";
 import { begin, search } from "./search.js";
-import { table } from "./table.js";
+import { dense, table } from "./table.js";
 
 export async function audit(place, _, parameters, left) {
   const given = (name) => ({ value: parameters.get(name) });
@@ -24,12 +24,12 @@ export async function audit(place, _, parameters, left) {
 const csv = () => Object.fromEntries(["number", "time", "author", "description", "outcome", "method", "subject", "source"].map((name) => [name, (r) => r[name]]));
 
 function recordsOf({ items, rest }) {
-  return table("Audit records, newest first", ["#Number", "Time", "User", "Change", "Outcome", "=Method", "=From"], items, "No matching records.",
+  return dense(table("Audit records, newest first", ["#-Number", "Time", "User", "Change", "Outcome", "=Method", "=From"], items, "No matching records.",
     { rest, csv, noun: "record", filter: false, cellsOf: (r) => [
       r.number, el("span.tight", { "data-sort": r.number }, when(r.time)), el("span.tight", { title: `${r.author}, ${word(r.role, "ROLE_")}` }, person(r.author)?.textContent), el("span.lines", {}, r.description),
       el("span", { class: { granted: "good", begun: "faint" }[r.outcome] ?? "bad" }, r.outcome.replaceAll("_", " ")),
       el("span.faint", {}, r.method), r.source,
-    ] });
+    ] }));
 }
 
 /** exported downloads all records in the format of dhcpctl audit export. */

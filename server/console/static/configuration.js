@@ -182,7 +182,7 @@ function historyOf(revisions, changed, { show, rollBack }, inForce) {
   const meanwhile = Map.groupBy(changed, (c) => times.filter((t) => t > Date.parse(c.time)).length); // keyed by the number of newer revisions
   return table("History", ["#Revision", "Time", "Author", "Changes", "-Comment", ""], [...rows, null].flatMap((row, i) => {
     const list = meanwhile.get(i) ?? [];
-    const lines = list.map((c) => el("div", {}, c.description, list.length > 1 && el("span.faint", {}, ` ${c.author}, ${when(c.time)}`), others(c)));
+    const lines = list.map((c) => el("div", {}, c.description, list.length > 1 && el("span.faint", {}, " ", person(c.author), ", ", when(c.time)), others(c)));
     return [list.length > 0 && ["", ago(list[0].time), [...new Set(list.map((c) => c.author))].map((a, i) => [i ? ", " : "", person(a)]),
       [lines.slice(0, together), list.length > together && el("details", {}, el("summary", {}, `${count(list.length - together)} more`), lines.slice(together))], "", ""],
     row?.cells].filter(Boolean);

@@ -133,7 +133,7 @@ export async function devPanel(place, left) {
     el("div", {},
       el("p.faint", {}, "Measured by the devices themselves"),
       el("dl", {},
-        figure(holding, "with an address", "Devices that hold a lease now"),
+        figure(holding, "online now", "Devices that are here and have an address. A guest that has left keeps its lease for a while"),
         figure(twice, "addresses held twice", "Addresses that two devices have ever held at the same time"),
         figure(wait, "longest wait", "From DISCOVER to ACK, since your last action. It includes the devices that are still waiting."))),
     story));

@@ -8,7 +8,7 @@ import { deviceOf, pageOf, pageOfPool, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
 import { relayValue, reservationOf, reservationTable, reserve } from "./reservations.js";
 import { subnetTable, subnetsWith } from "./subnets.js";
-import { table } from "./table.js";
+import { dense, table } from "./table.js";
 
 const messagesMost = 200; // maximum number of messages shown
 
@@ -53,8 +53,9 @@ export async function device(place, what, _, left) {
 const shared = (devices) => [...new Map(devices.flatMap((d) => d.shared_addresses).map((s) => [s.address, s])).values()].map((s) =>
   el("div.problem", {}, el("p", {}, el("strong", {}, s.text)), el("p", {}, capitalised(s.remedy))));
 
-const choice = (devices) => table("Devices", ["Device", "Name", "Addresses", "-Circuit", "-Last message"], devices.map((d) => [
-  el("a.mono", { href: deviceOf(d.key) }, d.key), d.name, addressesOf(d).join(", "), relayValue(latest(d, "circuit_id")), d.last_messages[0]?.summary]));
+const choice = (devices) => dense(table("Devices", ["Name", "Addresses", "Identifier", "-Circuit", "-Last message"], devices.map((d) => [
+  el(d.name ? "a" : "a.mono", { href: deviceOf(d.key) }, d.name || d.key), el("span.mono", {}, addressesOf(d).join(", ")), d.name && el("span.mono", {}, d.key),
+  relayValue(latest(d, "circuit_id")), d.last_messages[0]?.summary])));
 
 /** latest returns a field from the last messages of a device, or else from its leases. */
 const latest = (d, name) => [...d.last_messages, ...d.leases].find((x) => x[name])?.[name];

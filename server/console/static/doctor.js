@@ -2,7 +2,7 @@
 import { get, may, me } from "./api.js";
 import { el, fill, many, problem, word } from "./dom.js";
 import { pageOfSubnet } from "./links.js";
-import { table } from "./table.js";
+import { dense, table } from "./table.js";
 
 const verdicts = ["PROBLEM", "WARNING", "OK"].map((v) => "VERDICT_" + v); // most severe first
 const order = (f) => (f.alarm ? -1 : verdicts.indexOf(f.verdict)); // The nodes have ranked the alarms.
@@ -40,12 +40,12 @@ export const concerning = async (subnets) => (await findings()).filter((f) => f.
 export const capitalised = (remedy) => remedy.replace(/^(?!dhcpctl|port67d|systemctl|nft|ip |sysctl)[a-z]/, (c) => c.toUpperCase());
 
 /** findingTable lists findings with their remedies. */
-const findingTable = (list, none) => table("Findings", ["Verdict", "Check", "Finding", "Remedy"], list.map((f) => {
+const findingTable = (list, none) => dense(table("Findings", ["Verdict", "Check", "Finding", "Remedy"], list.map((f) => {
   const verdict = f.alarm?.mute ? "muted" : f.alarm?.severity === "ALARM_SEVERITY_NOTICE" ? "notice" : word(f.verdict, "VERDICT_");
   return [el("span", { class: colours[verdict] ?? "faint" }, verdict), el("span.tight", {}, f.check),
     [f.text, f.subnets.map((s) => [" ", el("a.mono", { href: pageOfSubnet(s) }, s)])],
     f.remedy && [el("span.lines", {}, capitalised(f.remedy)), f.suggested_prefix && [" ", el("a", { href: newSubnet(f) }, `Add subnet ${f.suggested_prefix}…`)]]];
-}), none);
+}), none));
 
 /** newSubnet returns the address of the form for the subnet that a finding suggests. DHCPv6 has no option for routers, and a relay agent may name a link by its network address. */
 export function newSubnet({ suggested_prefix: prefix, link_address: address }) {

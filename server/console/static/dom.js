@@ -100,7 +100,7 @@ function markFields(form, complaints) {
 
 /**
  * ask shows a confirmation dialog. If the user confirms, it calls act with the form's data. Errors are shown in the dialog, which keeps the user's
- * input. ask returns whether act succeeded. Without an action, the dialog can only be closed. If top is true, the buttons stay in view above the content.
+ * input. So is an element that act returns. ask returns whether act succeeded. Without an action, the dialog can only be closed. If top is true, the buttons stay in view above the content.
  */
 export function ask(title, content, action, act, grave = false, top = false) {
   const answer = el("div", {});
@@ -115,7 +115,12 @@ export function ask(title, content, action, act, grave = false, top = false) {
     const values = Object.fromEntries(new FormData(form));
     yes.disabled = true;
     try {
-      await act(values);
+      const objection = await act(values);
+      if (objection instanceof Element) {
+        fill(answer, objection);
+        yes.disabled = false;
+        return yes.focus();
+      }
       done = true;
       dialog.close();
     } catch (e) {
@@ -150,6 +155,12 @@ export function revocable(words, undo, again) {
   const line = el("p.done", { id: "done", role: "status", tabindex: -1 }, words, " ", button);
   document.querySelector("main h1")?.after(line);
   line.focus(); // The row that had the focus may be gone.
+}
+
+/** repeat calls look now, and then at an interval in milliseconds until the page is left. It returns the first result, and ignores later errors. */
+export function repeat(every, left, look) {
+  const again = setInterval(() => (left.aborted ? clearInterval(again) : look().catch(() => {})), every);
+  return look();
 }
 
 /** download saves a text as a file. */
@@ -192,7 +203,7 @@ function relative(text) {
 setInterval(() => document.querySelectorAll("time.relative").forEach((t) => write(t, relative(t.dateTime))), 10_000);
 
 /** person returns the author of a change without the way in which the author has connected. */
-export const person = (author) => author && el("span", { title: author }, author.replace(/ via socket$/, ""));
+export const person = (author) => author && el("span", { title: author }, author.replace(/ via (socket|init)( as \S+)?$/, ""));
 
 export const count = (n) => Number(n).toLocaleString("en").replaceAll(",", "\u202f");
 

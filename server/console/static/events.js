@@ -1,8 +1,8 @@
 // The events page: a live stream of events. If this node fails, the stream can be resumed on another node.
 import { follow, get, query } from "./api.js";
-import { el, fill, problem, when, word } from "./dom.js";
+import { el, fill, person, problem, when, word } from "./dom.js";
 import { foldFilters } from "./fold.js";
-import { table } from "./table.js";
+import { dense, table } from "./table.js";
 
 const kinds = [["", "everything"], ["LEASE", "leases"], ["NODE", "nodes"], ["CONFIG", "configuration"], ["ALARM", "alarms"]];
 const columns = ["Time", "Kind", "Event"];
@@ -36,7 +36,7 @@ export async function events(place, _, parameters, left) {
     due = null;
     if (paused) return;
     if (list) list.update(rows);
-    else fill(found, list = table("Events, newest first", columns, rows, "No recent events match. New events appear here as they happen, and earlier problems are under Past alarms.", { noun: "event", filter: false, size: most }));
+    else fill(found, list = dense(table("Events, newest first", columns, rows, "No recent events match. New events appear here as they happen, and earlier problems are under Past alarms.", { noun: "event", filter: false, size: most })));
   };
   const show = (more) => {
     rows = [...more, ...rows].slice(0, most);
@@ -106,8 +106,9 @@ const colours = { alarm: "bad", config: "warn", node: "warn" };
 
 function cellsOf(e) {
   const kind = word(e.kind, "EVENT_KIND_");
-  const address = e.lease?.address;
+  const [address, author] = [e.lease?.address, (e.lease ?? e.config ?? e.reservation)?.author];
+  const text = author ? e.text.replace(", by " + author, () => ", by " + person(author).textContent) : e.text;
   return [el("span.tight", {}, when(e.alarm && !e.alarm.over && e.alarm.start_time || e.time, true)), el("span", { class: e.alarm?.over ? "good" : colours[kind] ?? "faint" }, kind),
-    address ? [el("a.mono", { href: "#/leases/" + address }, address), e.text.slice(address.length)]
-      : e.config ? el("a", { href: "#/configuration" }, e.text) : e.alarm && !e.alarm.over ? el("a", { href: "#/doctor" }, e.text) : e.text];
+    el("span", { title: author }, address ? [el("a.mono", { href: "#/leases/" + address }, address), text.slice(address.length)]
+      : e.config ? el("a", { href: "#/configuration" }, text) : e.alarm && !e.alarm.over ? el("a", { href: "#/doctor" }, text) : text)];
 }

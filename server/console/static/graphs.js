@@ -1,6 +1,6 @@
 // The graphs of the whole cluster's work in the last day, with marks for alarms and changes of the configuration.
 import { get } from "./api.js";
-import { count, el, fill, many, svg, word } from "./dom.js";
+import { count, el, fill, many, person, svg, word } from "./dom.js";
 import { pastAlarms } from "./history.js";
 
 /**
@@ -93,7 +93,7 @@ function panel(g, point) {
       svg("path", { class: "grid", d: `M0,0 H${width} M0,${height / 2} H${width} M0,${height} H${width}` }), svg("path", { class: "area", d: paths[0].area }),
       ...paths.map((p, i) => svg("path", { class: "series s" + i, d: p.line })).reverse(),
       ...marks.map((m) => svg("path", { class: "mark " + m.tone, d: m.tone === "config" ? `M${x(m.from)},0 V${height}`
-        : `M${x(m.from)},${m.tone === "critical" ? -11 : -6} H${x(m.to) + markWidth} v5 H${x(m.from)} z` }, svg("title", {}, m.text))),
+        : `M${x(m.from)},${m.tone === "critical" ? -13 : -9} H${x(m.to) + markWidth} v3 H${x(m.from)} z` }, svg("title", {}, m.text))),
       svg("path", { class: "cursor", d: chosen < 0 ? "" : `M${(chosen + 0.5) * column},0 V${height}` }));
     fill(scale, [top, top / 2].map((v) => el("span", {}, g.format(v))));
     fill(ends, [from, (from + to) / 2, to].map((t) => el("span", {}, clock(t))));
@@ -134,7 +134,7 @@ async function marksOfDay() {
     ...entries.flatMap(({ alarm: a, end_time: end, spans }) => (spans.length ? spans : [{ start_time: a.start_time, end_time: end ?? "" }]).map((s, i, list) => ({
       from: Date.parse(s.start_time), to: !end && i === list.length - 1 ? Infinity : Date.parse(s.end_time), tone: word(a.severity, "ALARM_SEVERITY_"), text: a.title,
     }))),
-    ...revisions.map((r) => ({ from: Date.parse(r.create_time), to: Date.parse(r.create_time), tone: "config", text: `Revision ${r.revision} by ${r.author}` })),
+    ...revisions.map((r) => ({ from: Date.parse(r.create_time), to: Date.parse(r.create_time), tone: "config", text: `Revision ${r.revision} by ${person(r.author)?.textContent}` })),
   ].filter((m) => m.tone !== "notice");
 }
 

@@ -144,7 +144,7 @@ async function enter() {
   Object.assign(me, await get("/v1/whoami"));
   fill(header.querySelector("nav"), tabs.map(([title, [[path]]]) => el("a", { href: "#/" + path }, title)));
   fill(document.querySelector("#who"), me.auth_method === "login"
-    ? menu(`the account ${me.name}`, () => [["Change password", () => ownPassword(login)], ["Log out", logOut]], [el("i", {}, [...me.name][0]), el("span", {}, me.name)])
+    ? menu(`the account ${me.name}`, () => [["Change password", () => ownPassword(login)], ["Log out", logOut]], [el("i", {}, [...me.name][0]), person(me.name)])
     : el("span.faint", {}, person(me.name)));
   header.hidden = false;
   listen();

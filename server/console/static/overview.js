@@ -3,15 +3,14 @@ import { alarmList, criticalOf } from "./alarms.js";
 import { all, get } from "./api.js";
 import { devPanel } from "./dev.js";
 import { states } from "./devices.js";
-import { count, el, fill, many, quorumClass, when } from "./dom.js";
+import { count, el, fill, many, quorumClass, repeat, when } from "./dom.js";
 import { activityGraphs } from "./graphs.js";
 import { devicesOf } from "./links.js";
 import { nodeTable } from "./nodes.js";
 import { allSubnets } from "./search.js";
-import { briefTable } from "./subnets.js";
+import { briefTable, subnetsEvery } from "./subnets.js";
 import { topology } from "./topology.js";
 
-const subnetsEvery = 10_000; // ms
 const devicesEvery = 2000; // ms, at least
 const relaysEvery = 5000; // ms
 const silence = 4000; // ms; a node sends its status every second
@@ -64,11 +63,6 @@ export async function overview(place, _, __, left) {
       `This page shows the state of ${when(at, true)}. Open the console of another node: `,
       status.nodes.filter((n) => !n.self).map((n) => [n.admin_address ? el("a", { href: `https://${n.admin_address}/` }, n.name) : n.name, " "])), silence);
   };
-  const repeat = (every, look) => {
-    const again = setInterval(() => look().catch(() => {}), every);
-    left.addEventListener("abort", () => clearInterval(again));
-    return look();
-  };
   if (left.aborted) return;
   update(status);
   const counted = countDevices().then(() => left.aborted || update(status));
@@ -79,11 +73,11 @@ export async function overview(place, _, __, left) {
     return list;
   });
   await Promise.all([counted, devPanel(dev, left), activityGraphs(graphs, () => status.nodes.length, left),
-    repeat(relaysEvery, async () => {
+    repeat(relaysEvery, left, async () => {
       relays = await all("/v1/relays", "relays");
       draw();
     }),
-    repeat(subnetsEvery, async () => {
+    repeat(subnetsEvery, left, async () => {
       const list = await allSubnets();
       names = new Map(list.map((s) => [s.prefix, s.name]));
       subnets.update(list.toSorted((a, b) => fullness(b) - fullness(a)));

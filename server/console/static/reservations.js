@@ -156,23 +156,43 @@ function suggestion(input, subnet) {
 export const reservationOf = (address, l) => ({ ...(address.includes("/") ? { prefix: address, subnet: l?.subnet } : { address }), hostname: l?.hostname,
   hardware: [l?.hardware_address].filter(Boolean), client_id: l?.duid && !l.hardware_address ? ["duid:" + l.duid] : [] });
 
+/** @param {string[]} warnings */
+const noticed = (warnings) => warnings.length > 0 && el("ul.warn", {}, warnings.map((w) => el("li", {}, w[0].toUpperCase() + w.slice(1) + ".")));
+
+/**
+ * warned returns an action for ask that tries a change first, and stops once to show its warnings.
+ * @param {(values: Record<string, string>, dry: boolean) => Promise<{warnings: string[]}>} send
+ */
+function warned(send) {
+  let read = "";
+  return async (/** @type {Record<string, string>} */ values) => {
+    const { warnings } = await send(values, true);
+    if (!warnings.length || read === JSON.stringify(values)) return send(values, false);
+    read = JSON.stringify(values);
+    return el("div", { role: "alert" }, noticed(warnings), el("p", {}, "Nothing has changed yet. Confirm again to go on."));
+  };
+}
+
 /** reserve shows the dialog for a new reservation. r holds the initial values. If r has no address, the dialog suggests one, from subnet if it is given. */
 export async function reserve(r, again, subnet = "") {
   const fields = fieldsOf(r);
   if (!r.address && !r.prefix) fields.prepend(suggestion(fields.querySelector("[name=address]"), subnet));
-  if (await ask(r.address || r.prefix ? `Reserve ${r.address || r.prefix}` : "New reservation", fields, "Reserve", (values) => post("/v1/reservations", bodyOf(values)))) again();
+  if (await ask(r.address || r.prefix ? `Reserve ${r.address || r.prefix}` : "New reservation", fields, "Reserve",
+    warned((values, dry) => post("/v1/reservations" + query({ validate_only: dry || null }), bodyOf(values))))) again();
 }
 
-const put = async (r, values) => (await patch(keyOf(r) + query({ subnet: r.subnet, expected_revision: await seen(r) }), values)).reservation;
+const put = async (r, values, dry = false) => patch(keyOf(r) + query({ subnet: r.subnet, expected_revision: await seen(r), validate_only: dry || null }), values);
 
 /** change shows the dialog that changes a reservation. */
 export async function change(r, again) {
   let now;
-  const done = await ask(`Change the reservation of ${nameOf(r)}`, fieldsOf(r), "Change", async (values) => {
+  const done = await ask(`Change the reservation of ${nameOf(r)}`, fieldsOf(r), "Change", warned(async (values, dry) => {
     const body = bodyOf({ ...values, subnet: "" });
     if (JSON.stringify(body.options) === JSON.stringify(optionsFrom(optionsIn(r)))) delete body.options; // The file keeps its text.
-    now = await put(r, body);
-  });
+    const answer = await put(r, body, dry);
+    now = answer.reservation;
+    return answer;
+  }));
   if (!done) return;
   again();
   if (r.number !== "0") revocable(`The reservation of ${nameOf(r)} was changed.`, () => put(now, restored(r)), again);
@@ -180,7 +200,8 @@ export async function change(r, again) {
 
 /** end deletes a reservation after a confirmation. */
 export async function end(r, again) {
-  const done = await ask(`Delete the reservation of ${nameOf(r)}?`, [
+  const { warnings = [] } = await remove(keyOf(r), { subnet: r.subnet, validate_only: true }).catch(() => ({})); // The deletion reports the error.
+  const done = await ask(`Delete the reservation of ${nameOf(r)}?`, [noticed(warnings),
     r.address && el("p", {}, "If the address is not in a pool, its client gets another address when it renews."),
   ], "Delete", async () => remove(keyOf(r), { subnet: r.subnet, expected_revision: await seen(r) }), true);
   if (!done) return;

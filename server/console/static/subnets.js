@@ -1,6 +1,6 @@
 // The list of subnets, and the page of one subnet with its usage graphs, settings and reservations.
 import { get, may } from "./api.js";
-import { count, el, facts, fill, many, span, svg, when } from "./dom.js";
+import { count, el, facts, fill, many, repeat, span, svg, when } from "./dom.js";
 import { devicesOf, leasesOf, pageOfSubnet } from "./links.js";
 import { menu } from "./menu.js";
 import { reservationTable, reserve } from "./reservations.js";
@@ -8,22 +8,25 @@ import { allSubnets, begin } from "./search.js";
 import { addSubnet, changeGlobalOptions, changePool, changeSubnet, deletePool, deleteSubnet } from "./subnetforms.js";
 import { dense, table } from "./table.js";
 
+export const subnetsEvery = 10_000; // ms
+
 const mayChange = () => may("ROLE_EDITOR", true);
 
-export const subnets = (place, prefix, parameters) => (prefix ? subnetPage(place, prefix, parameters.get("pool")) : subnetList(place, parameters));
+export const subnets = (place, prefix, parameters, left) => (prefix ? subnetPage(place, prefix, parameters.get("pool")) : subnetList(place, parameters, left));
 
 /** subnetList shows all subnets. The parameters new and router open the form for a new subnet with these values. */
-async function subnetList(place, parameters) {
+async function subnetList(place, parameters, left) {
   const add = (values) => addSubnet(place, (s) => { location.hash = pageOfSubnet(s.prefix.trim()); }, values);
   const found = el("div", {});
-  const show = async () => fill(found, subnetTable(await allSubnets(), undefined, {
+  const show = async () => (found.firstChild ? found.firstChild.update(await allSubnets()) : fill(found, subnetTable(await allSubnets(), undefined, {
     noun: "subnet", summary: totalsOf, filter: "Name, prefix, shared network or note",
     actions: (s) => [["Devices", () => { location.hash = devicesOf({ subnet: s.prefix }); }], ["Leases", () => { location.hash = leasesOf(s.prefix); }], ...mayChange()
       ? [["Change", () => changeSubnet(place, s.prefix, show)], ["New pool", () => changePool(place, s.prefix, null, show)], ["Delete", () => deleteSubnet(place, s, show, show), true]] : []],
-  }));
+  })));
   const global = menu("all subnets", () => [false, true].map((ipv6) => [`Options for all ${ipv6 ? "IPv6" : "IPv4"} subnets`, () => changeGlobalOptions(place, ipv6, show)]), "Global options…");
   place.append(mayChange() ? el("div.row.end", {}, global, el("button.main", { onclick: () => add() }, "New subnet…")) : "", found);
-  await show();
+  // New rows would take the focus from the user.
+  await repeat(subnetsEvery, left, async () => found.querySelector("tbody:focus-within") || show());
   if (!parameters.has("new") || !place.isConnected) return;
   history.replaceState(null, "", "#/subnets");
   if (mayChange()) add({ prefix: parameters.get("new"), routers: parameters.get("router"), asked: true });
@@ -143,7 +146,7 @@ export function subnetTable(list, none = "No subnet is configured yet.", { actio
 export const briefTable = (size) => dense(table("Subnets", ["Name", "Usage", "#In use", "#-Free"], [], "No subnet is configured yet.", { size, cellsOf: (s) => [
   [el(s.name ? "a" : "a.mono", { href: pageOfSubnet(s.prefix) }, s.name || s.prefix), s.name && el("span.mono.faint", {}, " ", s.prefix)], use(s.usage), inUse(s), free(s.usage)] }));
 
-const inUse = (s) => el("a", { href: leasesOf(s.prefix), title: `Leases of ${s.prefix}` }, count(s.usage.used));
+const inUse = (s) => el("a", { href: leasesOf(s.prefix), title: "Pool addresses that no other client can get. The list of leases also has past leases, and reserved addresses outside the pools." }, count(s.usage.used));
 
 const declined = (prefix, usage) => (Number(usage.declined) ? el("a", { href: leasesOf(prefix) + "&statuses=LEASE_STATUS_DECLINED" }, count(usage.declined)) : "0");
 

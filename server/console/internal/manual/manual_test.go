@@ -32,11 +32,13 @@ func TestHandler(t *testing.T) {
 func TestHandler_Search(t *testing.T) {
 	h := Handler{Pages: fstest.MapFS{
 		"a.md":            {Data: []byte("# Keys\nA [relay](x.md) <agent>.\n```\n# Relay agent\n```\n")},
+		"c.md":            {Data: []byte("# Table\n| key | value |\n| --- | ---:|\n| `a|b` | on |\n")},
 		"operations/b.md": {Data: []byte("# Links\n## Relay agents\nEach has an address.\n## Other\nA relay.\n")},
 	}}
 	for query, want := range map[string]string{
 		"RELAY+agent": `<li><a href="/manual/operations/b.md#relay-agents">Links: Relay agents</a><p><b></b>Each has an ` +
 			`address.</p><li><a href="/manual/a.md#keys">Keys</a><p>A <b>relay</b> &lt;agent&gt;. # Relay agent</p></ol>`,
+		"value":         "<p>key · <b>value</b> · a|b · on</p>",
 		"%22%3E%3Cb%FF": `value="&#34;&gt;&lt;b`,
 		"":              "No section contains",
 	} {

@@ -27,7 +27,10 @@ type section struct {
 }
 
 // markup matches the targets of links, comments, and the characters of Markdown's syntax.
-var markup = regexp.MustCompile("\\]\\([^)]*\\)|<!--.*?-->|<br>|[`*\\[]|\\| ---")
+var markup = regexp.MustCompile("\\]\\([^)]*\\)|<!--.*?-->|<br>|[`*\\[]")
+
+// cellBorders matches what stands between the cells of a table, after white space is reduced to blanks.
+var cellBorders = regexp.MustCompile(`(?:^| )\|(?: ?(?::?---:?)? ?\|)*(?: |$)`)
 
 // sectionsOf splits a page at its headings.
 func sectionsOf(name, source string) (all []section) {
@@ -73,6 +76,7 @@ func (s *section) rate(words []string) {
 // excerpt returns the text around the first occurrence of a word, as HTML.
 func (s *section) excerpt(word string) string {
 	text := strings.Join(strings.Fields(markup.ReplaceAllString(s.text, "")), " ")
+	text = strings.Trim(cellBorders.ReplaceAllString(text, " · "), " ·")
 	at := regexp.MustCompile("(?i)" + regexp.QuoteMeta(word)).FindStringIndex(text)
 	if at == nil {
 		at = []int{0, 0}
