@@ -36,16 +36,22 @@ func (n *Node) Alone() *alone.Copy {
 	return l.copy
 }
 
-// keepAlone is the goroutine that prepares what a node serves without a quorum. On the leader, it ends the
-// waits that every member has confirmed.
-func (n *Node) keepAlone(ctx context.Context) error {
-	since, applied := time.Now(), uint64(0)
+// endWaits is the goroutine in which the leader ends the waits that every member has confirmed.
+func (n *Node) endWaits(ctx context.Context) error {
 	for beat.Sleep(ctx, beat.Until(n.timing.ReportInterval)) {
 		if n.Leads() && n.Serving() {
 			limited, cancel := context.WithTimeout(ctx, 5*leaderCallMax)
 			_ = consent.EndWaits(limited, everyMember{n}) // The next round repeats it.
 			cancel()
 		}
+	}
+	return ctx.Err()
+}
+
+// keepAlone is the goroutine that prepares what a node serves without a quorum.
+func (n *Node) keepAlone(ctx context.Context) error {
+	since, applied := time.Now(), uint64(0)
+	for beat.Sleep(ctx, beat.Until(n.timing.ReportInterval)) {
 		if now := n.replica.position().index; n.InTouch() || now != applied {
 			since, applied = time.Now(), now
 			n.lone.Store(nil)

@@ -206,6 +206,8 @@ func (s *diagnosis) countUnserved4(b *buffers4) {
 	}
 	if waits(o, q.Secs) && d.Path.Link != "" && q.CIAddr.IsUnspecified() {
 		s.noteWaiting(d.Key, UnservedCause{Outcome: o})
+	} else if o == outcome.ServedAlone {
+		s.endWaiting(d.Key)
 	}
 	if o = causeOf(o); o == 0 {
 		return

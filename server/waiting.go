@@ -74,6 +74,16 @@ func (s *diagnosis) noteWaiting(key lease.Key, cause UnservedCause) {
 	t.clients.Put(client, since)
 }
 
+// endWaiting records that a client has got a lease which the state does not show.
+func (s *diagnosis) endWaiting(key lease.Key) {
+	t, client := &s.waiting, waitingClient{key: key}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.clients != nil {
+		t.clients.Put(client, waitingSince{})
+	}
+}
+
 // stillWaiting calls f for each recorded client that has got no lease since its attempt. It asks the state,
 // because another node may have served the client.
 func (s *diagnosis) stillWaiting(f func(lease.Key, UnservedCause)) {

@@ -97,8 +97,12 @@ func (t *tool) explainStatus(s *status.Status) int {
 	switch {
 	case reason == "NO_QUORUM":
 		fmt.Fprintf(t.err, "dhcpctl: %s\n", s.Message())
-		fmt.Fprintln(t.err, "dhcpctl cluster status still works, and list commands with --stale show this node's "+
-			"copy of the data. If only this node has lost contact, use another node.")
+		copied := ", and list commands with --stale show this node's copy of the data"
+		if t.stale {
+			copied = ""
+		}
+		fmt.Fprintf(t.err, "dhcpctl cluster status still works%s. If only this node has lost contact, use "+
+			"another node.\n", copied)
 		t.showWayBack()
 		return exitUnreachable
 	case s.Code() == codes.Unavailable && reason == "" && t.link.trustErr.Load() != nil:

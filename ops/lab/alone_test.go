@@ -111,7 +111,12 @@ func TestAlone_PowerCut(t *testing.T) {
 	r.gets(reserved, "10.68.0.20", 15*time.Second)
 	t.Logf("FIGURE a reserved machine has its address %v after the node began to start", time.Since(began))
 	r.says(1, "cluster status", `no quorum: n1 serves 3 reserved devices alone; other new clients get no address`)
+	r.says(1, "reservation list --stale", `10\.68\.0\.20 `)
+	r.says(1, "explain --hardware "+r.cardOf(server)+" --link 10.68.0.0/24", `10\.68\.0\.20`)
+	r.says(1, "device 10.68.0.20", `10\.68\.0\.20`)
+	r.says(1, "device list", `10\.68\.0\.20 .*with address`)
 	r.idle(10 * aloneLease)
+	r.says(1, "alarm list", `The quorum is lost +1 `)
 	if r.kept(reserved, "10.68.0.20"); len(dynamic.Events()) > 0 {
 		t.Errorf("a client without a reservation was served: %+v", dynamic.Events())
 	}

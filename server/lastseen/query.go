@@ -126,7 +126,8 @@ func (s *Store) PageOf(q *Query, position uint32, size int) (found []Message, ne
 			return found, uint32(i)
 		}
 		kept := *m
-		if kept.Payload = nil; !q.Brief || m.Leases[0].Time == 0 || p.hasOtherName(m) {
+		leased := m.Leases[0].Time != 0 && m.Outcome != outcome.ServedAlone
+		if kept.Payload = nil; !q.Brief || !leased || p.hasOtherName(m) {
 			kept.Payload = slices.Clone(m.Payload)
 		}
 		size -= envelopeLen + len(kept.Payload) + len(m.Interface) + len(m.Link)

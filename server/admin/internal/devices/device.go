@@ -44,6 +44,14 @@ type Service struct {
 	Rosters   *Rosters
 }
 
+// served returns s for a call that reads the state from which this node serves.
+func (s *Service) served() *Service {
+	out := *s
+	out.Backend = s.Served()
+	out.Forecasts = &Explanations{Backend: out.Backend, Explainer: s.Forecasts.Explainer}
+	return &out
+}
+
 // FindDevices returns the devices that match a search text.
 func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesRequest,
 ) (*adminv1.FindDevicesResponse, error) {
@@ -51,6 +59,7 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	if err != nil {
 		return nil, err
 	}
+	s = s.served()
 	now, err := configs.Current(ctx, s.Backend, true)
 	if err != nil {
 		return nil, err

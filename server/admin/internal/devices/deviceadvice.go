@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/lastmessage"
@@ -79,7 +78,7 @@ func adviseOn(m *lastmessage.Message, x *adminv1.ExplainResponse, conf *config.C
 		return "If the device keeps asking, the offers probably do not reach it. Check " + path + "."
 	case m.Leases[0].Addr.IsValid() && bound, m.Outcome == outcome.Declined, m.Outcome == outcome.Confirmed:
 		return ""
-	case m.Outcome == outcome.ServedAlone && time.Since(m.Time) < time.Duration(m.Leases[0].Time)*time.Second:
+	case servedAlone(m):
 		return "Nothing. The device has a short lease from a node without a quorum, which the cluster stores at " +
 			"its next renewal."
 	case m.Leases[0].Addr.IsValid():

@@ -32,7 +32,8 @@ type Explanations struct {
 // state without a barrier.
 func (s *Explanations) Explain(ctx context.Context, req *adminv1.ExplainRequest,
 ) (*adminv1.ExplainResponse, error) {
-	return s.explain(ctx, req, nil)
+	served := Explanations{Backend: s.Served(), Explainer: s.Explainer}
+	return served.explain(ctx, req, nil)
 }
 
 // explain implements Explain. If of is not nil, its last messages and leases are not looked up again.

@@ -33,6 +33,7 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 		return nil, api.ErrField("order_by", "%q is not an order: use name, address, subnet, manufacturer, "+
 			"last_time or state, optionally followed by desc", req.GetOrderBy())
 	}
+	s = s.served()
 	filter, err := s.FilterFor(req, adminv1.AddressFamily_ADDRESS_FAMILY_UNSPECIFIED, "")
 	if err != nil {
 		return nil, err

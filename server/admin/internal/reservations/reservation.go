@@ -35,6 +35,9 @@ func (s *Service) ListReservations(ctx context.Context, req *adminv1.ListReserva
 	if err != nil {
 		return nil, err
 	}
+	if req.GetStale() {
+		s = &Service{Backend: s.Served()}
+	}
 	now, err := configs.Current(ctx, s.Backend, req.GetStale())
 	if err != nil {
 		return nil, err
