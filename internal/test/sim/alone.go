@@ -24,6 +24,9 @@ const aloneAfter = 2 * time.Second
 // node.
 const servedAlone = "served alone after a restart"
 
+// inventory is the source that changes the records in half of these worlds.
+const inventory = "inventory"
+
 // loneCopy is what a node serves alone, for as long as it applies nothing.
 type loneCopy struct {
 	copy    *alone.Copy
@@ -97,6 +100,9 @@ func (c *cluster) promiseAlone(out *config.Config) {
 		out.Subnets[0].Reservations = []config.Reservation{
 			{Address: c.sites[0].nth(0), Hardware: [][]byte{hardware(c.w.chance.IntN(c.o.Devices))}},
 		}
+		if c.promises && told%2 == 0 {
+			out.Sources = []config.Source{{Name: inventory}}
+		}
 	}
 	for i := range out.Subnets {
 		if s := &out.Subnets[i]; c.promises && s.Prefix.Addr().Is4() && !c.w.oneIn(5) {
@@ -141,6 +147,11 @@ func (c *cluster) moveRecord(v storage.View, a netip.Addr, d *device) storage.Co
 		if other.Number != r.Number {
 			other.Hardware = former
 			changes = append(changes, storage.ReservationChange{Record: other, Delete: !had})
+		}
+	}
+	for i := range changes {
+		if changes[i].Record.Source = ""; v.Config().Source(inventory) != nil {
+			changes[i].Record.Source = inventory
 		}
 	}
 	return storage.ChangeReservations{Changes: changes}
