@@ -56,6 +56,17 @@ func TestWorlds_PlayEveryCommandAndSetting(t *testing.T) {
 	}
 }
 
+func TestWorlds_ASourceMovesPromises(t *testing.T) {
+	const name = "ChangeReservations.Changes.Record.Source"
+	played := census{}
+	for seed := uint64(1); seed <= 30 && !played[name]; seed++ {
+		play(Options{Seed: seed, Aim: "alone", committed: played.command}, false)
+	}
+	if !played[name] {
+		t.Error("no change by a source was granted")
+	}
+}
+
 // TestCensus_ReportsUnplayed checks that neither a refused command nor a default value counts as played.
 func TestCensus_ReportsUnplayed(t *testing.T) {
 	played := census{}
