@@ -38,6 +38,19 @@ func (m *member) logLen() uint64 {
 	return m.raft.LastIndex() - first + 1
 }
 
+// entriesOf counts the entries of at least size bytes. The number of all entries depends on the speed of the
+// machine, because a leader adds small entries as time passes.
+func (m *member) entriesOf(size int) (n int) {
+	last := m.raft.LastIndex()
+	for index := last + 1 - m.logLen(); index <= last; index++ {
+		var l raft.Log
+		if m.data.store.GetLog(index, &l) == nil && len(l.Data) >= size {
+			n++
+		}
+	}
+	return n
+}
+
 // TestTrim_LargeEntriesDoNotMakeTheLogEndless: the log is trimmed by size long before it has many entries,
 // and keeps more entries again when they are small.
 func TestTrim_LargeEntriesDoNotMakeTheLogEndless(t *testing.T) {
@@ -50,7 +63,7 @@ func TestTrim_LargeEntriesDoNotMakeTheLogEndless(t *testing.T) {
 	}
 	for _, m := range []*member{first, second} {
 		eventually(t, m.info.Name+" has cut its log", func() bool {
-			return m.data.snapshots.NewestIndex() > 0 && m.logLen() < 25
+			return m.data.snapshots.NewestIndex() > 0 && m.entriesOf(20<<10) < 20
 		})
 		// The library counts back from the end of the log, so entries that arrive during the snapshot count, too.
 		if n := m.logLen(); n < limits.KeepLeast {
