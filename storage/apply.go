@@ -117,6 +117,10 @@ func (s *State) dispatch(c Command) Result {
 	if !s.founded() {
 		return refuse(Unfounded, "the first command of a log must create the cluster")
 	}
+	switch c.(type) {
+	case PutNode, ReplaceNode, SetConfig, ChangeReservations:
+		defer s.dropEndedLeases(s.leasedByNodes())
+	}
 	switch c := c.(type) {
 	case Offer:
 		return s.offer(c)

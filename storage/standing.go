@@ -39,11 +39,10 @@ func (s *State) pruneEnded() {
 	}
 }
 
-// promisesAt returns the promises for some addresses, as the waits that they would become. It omits a promise
-// that still waits for its address: that wait is as old as the promise, so no node has served it.
+// promisesAt returns the promises for some addresses, as the waits that they would become.
 func (s *State) promisesAt(addresses []netip.Addr) (out []standing.Wait) {
 	for _, a := range addresses {
-		if p := s.config.Standing(a); p.Lease > 0 && !s.ended.Bar(a, p.Device) {
+		if p := s.config.Standing(a); p.Lease > 0 {
 			out = append(out, standing.Wait{Addr: a, Promise: p, Since: s.clock, Until: lease.Never})
 		}
 	}
@@ -53,7 +52,7 @@ func (s *State) promisesAt(addresses []netip.Addr) (out []standing.Wait) {
 // endPromises begins a wait for each result of promisesAt that the state no longer covers.
 func (s *State) endPromises(before []standing.Wait) {
 	before = slices.DeleteFunc(before, func(w standing.Wait) bool {
-		return s.config.Standing(w.Addr).Covers(w.Promise)
+		return !s.ended.Begin(w.Addr, w.Promise, s.config.Standing(w.Addr))
 	})
 	for i := range before {
 		before[i].Change = s.revision + s.reservations.Revision
@@ -164,6 +163,28 @@ func (s *State) isNodes(a netip.Addr) bool {
 	}
 	_, forHolder := s.promise(&l)
 	return !forHolder
+}
+
+// leasedByNodes returns the addresses of members that a client can get.
+func (s *State) leasedByNodes() (out []netip.Addr) {
+	for i := range s.nodes {
+		for _, a := range s.nodes[i].Addresses {
+			if s.isOwn(a) && !s.isNodes(a) {
+				out = append(out, a)
+			}
+		}
+	}
+	return out
+}
+
+// dropEndedLeases deletes each lease that would newly open the address of a member although it has ended. The
+// member did not get its address from that lease. before is leasedByNodes before the change.
+func (s *State) dropEndedLeases(before []netip.Addr) {
+	for _, a := range s.leasedByNodes() {
+		if l, _ := s.leases.Get(a); l.FreeFrom() <= s.clock && !slices.Contains(before, a) {
+			s.leases.Delete(a)
+		}
+	}
 }
 
 // mayServeAlone reports whether the state shows no other client than the device of p on address a.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"strconv"
 
 	"port67/internal/feature"
 	"port67/internal/storage/standing"
@@ -28,7 +29,9 @@ var aloneLeases = func() form[lease.Seconds] {
 	f := spans.within("between 5m and 1d", "%s: %s", func(d lease.Seconds) bool { return d <= aloneLeaseMax })
 	f.parse = func(s string) (lease.Seconds, error) {
 		d, err := ParseSeconds(s)
-		if err == nil && d < aloneLeaseMin {
+		if _, notNumber := strconv.Atoi(s); notNumber == nil && err != nil {
+			err = errors.New(s + " has no unit: write a time between 5m and 1d, such as 10m")
+		} else if err == nil && d < aloneLeaseMin {
 			err = errors.New(s + ": must be at least 5m, because clients retransmit up to 64s apart")
 		}
 		return d, err

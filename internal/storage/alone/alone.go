@@ -104,7 +104,8 @@ func (c *Copy) narrow(self storage.NodeID) {
 	maps.DeleteFunc(c.promises, func(a netip.Addr, p standing.Promise) bool { return !now[a].Equal(p) })
 }
 
-// keepReservations adds the present reservations to c.earlier. The state's own follow each change.
+// keepReservations adds a copy of the present reservations to c.earlier. It compiles the configuration again,
+// because the compiled one in the state reads the state's records, which later entries change.
 func (c *Copy) keepReservations() {
 	own, problems := config.Compile(c.View().Config().Config)
 	if len(problems) > 0 {

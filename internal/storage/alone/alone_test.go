@@ -255,9 +255,35 @@ func TestPromises_ANodeKeepsTheAddressThatItHasLeased(t *testing.T) {
 		if s.must(s.Must(s.reserve(1))); leased {
 			s.must(s.Must(bind(1)))
 		}
-		s.must(s.Must(storage.PutNode{Node: storagetest.Member("n3", address.String())}))
+		join := storage.PutNode{Node: storagetest.Member("n3", address.String())}
+		s.must(s.Must(join))
 		s.gets(1, leased, "the address of a node")
+		s.Pass(1000 * time.Hour)
+		s.must(s.Must(join, s.set("deny: [unknown]", on)))
+		s.gets(1, leased, "after the node was off for long")
 	}
+}
+
+// The reserved machine has been off for long, and a node is given its address as a static one.
+func TestPromises_AnEndedLeaseDoesNotOpenTheAddressOfANode(t *testing.T) {
+	join := storage.PutNode{Node: storagetest.Member("n3", address.String())}
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1), bind(1)))
+	s.Pass(1000 * time.Hour)
+	s.must(s.Must(join))
+	s.gets(1, false, "the node joins later")
+
+	s = newSite(t, on)
+	s.must(s.Must(s.reserve(1), bind(1)))
+	s.Pass(1000 * time.Hour)
+	s.must(s.Must(storage.ReplaceNode{Old: "n2", Node: storagetest.Member("n4", address.String())}))
+	s.gets(1, false, "the node replaces another")
+
+	s = newSite(t, "")
+	s.must(s.Must(s.reserve(1), bind(1), join))
+	s.Pass(1000 * time.Hour)
+	s.must(s.Must(s.set("", on)))
+	s.gets(1, false, "the setting is turned on later")
 }
 
 // offer returns the boot file in the offer of a lone node to card 1, and false if there is no offer.
@@ -304,10 +330,12 @@ boot-scripts: {plain.ipxe: "echo {{hardware}}", image.ipxe: "echo {{label.instal
 	}
 }
 
-func TestKey_RefusesAShortLease(t *testing.T) {
-	_, problems := configfile.Decode("", []byte("subnets: [{prefix: "+link+", without-quorum: {lease: 4m}}]"))
-	if len(problems) != 1 || !strings.Contains(problems[0].Text, "at least 5m") {
-		t.Errorf("got %v, want one problem that names the minimum", problems)
+func TestKey_RefusesAnUnsuitableLease(t *testing.T) {
+	for value, want := range map[string]string{"4m": "at least 5m", "600": "no unit: write a time between 5m and 1d"} {
+		_, problems := configfile.Decode("", []byte("subnets: [{prefix: "+link+", without-quorum: {lease: "+value+"}}]"))
+		if len(problems) != 1 || !strings.Contains(problems[0].Text, want) {
+			t.Errorf("%s: got %v, want one problem with %q", value, problems, want)
+		}
 	}
 }
 

@@ -124,3 +124,9 @@ func (t Waits) Bar(a netip.Addr, device []string) bool {
 
 // Bars is Waits.Bar for one wait.
 func (w *Wait) Bars(device []string) bool { return !within(w.Device, device) }
+
+// Begin reports whether address a begins to wait if its promise changes from was to now. A promise that
+// still waits for its address begins no wait: that wait is as old as the promise, so no node has served it.
+func (t Waits) Begin(a netip.Addr, was, now Promise) bool {
+	return was.Lease > 0 && !now.Covers(was) && !t.Bar(a, was.Device)
+}
