@@ -3,12 +3,14 @@ package admin_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/findings"
 	"port67/storage"
@@ -99,6 +101,44 @@ func TestDiffConfig_StatesThePriceOfWithoutQuorum(t *testing.T) {
 	diff, err = api.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: relayed})
 	wantWords(t, diff.GetWarnings(), err, "another device can get 10.67.0.100 only 10m and the grace period after",
 		"behind the relay agent 10.71.0.1 get no router")
+}
+
+// thirdDown is a cluster whose third node does not respond if down is set.
+type thirdDown struct {
+	*admintest.Cluster
+	down atomic.Bool
+}
+
+func (c *thirdDown) Status() admin.ClusterStatus {
+	st := c.Cluster.Status()
+	st.Members[2].Alive = !c.down.Load()
+	return st
+}
+
+// A node that lacks the reservation of a guest takes the guest for the host whose card it shares.
+func TestReservation_WarnsOfANodeThatMissesIt(t *testing.T) {
+	c := &thirdDown{Cluster: latest(t)}
+	conn := serve(t, c)
+	configs, api := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
+	const list, words = "    reservations:", "on n3 the device counts as that host"
+	on := strings.Replace(admintest.Source, list, "    without-quorum: {reservations: on}\n"+list, 1)
+	if _, err := configs.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
+		t.Fatal(err)
+	}
+	add := func(address string) []string {
+		return addRecord(t, api, &adminv1.Reservation{Address: address, ClientId: []string{"text:" + address}})
+	}
+	quiet := add("10.67.0.70")
+	c.down.Store(true)
+	quiet = append(quiet, add("10.68.0.71")...)
+	card := &adminv1.Reservation{Address: "10.67.0.72", Hardware: []string{"02:67:00:00:00:72"}}
+	if quiet = append(quiet, addRecord(t, api, card)...); len(quiet) > 0 {
+		t.Errorf("with all nodes, on another link, or for a card: got %q, want no warning", quiet)
+	}
+	wantWords(t, add("10.67.0.73"), nil, words)
+	guest := strings.Replace(on, list+"\n", list+"\n      - {client-id: \"text:d\", address: 10.67.0.74}\n", 1)
+	diff, err := configs.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: guest})
+	wantWords(t, diff.GetWarnings(), err, words)
 }
 
 func TestDoctor_SuggestsWithoutQuorum(t *testing.T) {

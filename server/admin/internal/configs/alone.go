@@ -29,6 +29,7 @@ func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out 
 	if old == nil || !old.Config.ServesAlone() {
 		return out
 	}
+	out = append(out, s.SharedCardWarning(old, reservationsOf(old.Config), reservationsOf(next))...)
 	ended, span := s.endedPromises(next)
 	switch len(ended) {
 	case 0:
@@ -38,6 +39,18 @@ func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out 
 	}
 	return append(out, fmt.Sprintf("other devices can get %v and %d more reserved addresses only %s", ended[0],
 		len(ended)-1, s.WaitWords(span)))
+}
+
+// reservationsOf returns the reservations of the IPv4 subnets of c. Global ones never outrank these.
+func reservationsOf(c *config.Config) (all []*config.Reservation) {
+	for i := range c.Subnets {
+		for j := range c.Subnets[i].Reservations {
+			if c.Subnets[i].Prefix.Addr().Is4() {
+				all = append(all, &c.Subnets[i].Reservations[j])
+			}
+		}
+	}
+	return all
 }
 
 // endedPromises returns the addresses whose promises next ends, and the longest lease of these promises. It
@@ -62,7 +75,7 @@ func (s *Service) endedPromises(next *config.Config) (ended []netip.Addr, span l
 	}
 	slices.SortFunc(addresses, netip.Addr.Compare)
 	for _, a := range slices.Compact(addresses) {
-		if p := before.Standing(a); !after.Standing(a).Covers(p) && !waits.Bar(a, p.Device) {
+		if p := before.Standing(a); waits.Begin(a, p, after.Standing(a)) {
 			ended, span = append(ended, a), max(span, p.Lease)
 		}
 	}

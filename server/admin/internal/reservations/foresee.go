@@ -21,21 +21,20 @@ func (s *Service) foresee(c transition) (warnings []string) {
 	var ended standing.Promise
 	var own, taken lease.Lease
 	var waits lease.Seconds
+	var conf *config.Compiled
 	s.Cluster.Read(func(v storage.View) {
 		if c.was != nil {
 			ended, own = v.Config().Standing(c.was.Address), running(v, c.was.Address)
-			if v.Waits().Bar(c.was.Address, ended.Device) { // No node has served it.
+			var kept standing.Promise
+			if c.now != nil && c.now.Address == c.was.Address {
+				own, kept = lease.Lease{}, standing.Promise{Device: c.now.Identities(), Lease: ended.Lease}
+			}
+			if !v.Waits().Begin(c.was.Address, ended, kept) {
 				ended = standing.Promise{}
 			}
 		}
-		if c.now == nil {
+		if conf = v.Config(); c.now == nil {
 			return
-		}
-		if c.was != nil && c.was.Address == c.now.Address {
-			own = lease.Lease{}
-			if (standing.Promise{Device: c.now.Identities(), Lease: ended.Lease}).Covers(ended) {
-				ended = standing.Promise{}
-			}
 		}
 		if l := running(v, c.now.Address); l.Addr.IsValid() && c.displaces(v.Config(), &l) {
 			taken = l
@@ -66,7 +65,8 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the former reservation of %v was served without a quorum, so the "+
 			"device gets the address only %s", c.now.Address, s.WaitWords(waits)))
 	}
-	return warnings
+	was, now := []*config.Reservation{c.was}, []*config.Reservation{c.now}
+	return append(warnings, s.SharedCardWarning(conf, was, now)...)
 }
 
 // running returns the lease of a if a client uses it, and otherwise the zero Lease.
