@@ -112,6 +112,7 @@ func TestAlone_PowerCut(t *testing.T) {
 	t.Logf("FIGURE a reserved machine has its address %v after the node began to start", time.Since(began))
 	r.says(1, "cluster status", `no quorum: n1 serves 3 reserved devices alone; other new clients get no address`)
 	r.says(1, "reservation list --stale", `10\.68\.0\.20 `)
+	r.says(1, "lease list --stale", `10\.67\.0\.\d+ `)
 	r.says(1, "explain --hardware "+r.cardOf(server)+" --link 10.68.0.0/24", `10\.68\.0\.20`)
 	r.says(1, "device 10.68.0.20", `10\.68\.0\.20`)
 	r.says(1, "device list", `10\.68\.0\.20 .*with address`)
@@ -194,6 +195,34 @@ func TestAlone_MovedReservation(t *testing.T) {
 	r.says(1, "device "+r.cardOf(after), `(?s)former\s+reservation.*only\s+from\s+\d{4}`)
 	r.says(1, "lease delete "+address+" --force --yes", `deleted`)
 	r.gets(r.boots(after), address, time.Minute)
+}
+
+// Two machines swap their addresses, as the preview of that change advises.
+func TestAlone_Swap(t *testing.T) {
+	text := func(first, second string) string {
+		return "subnets: [{prefix: 10.67.0.0/16, without-quorum: {reservations: on}, reservations: [" +
+			"{address: 10.67.0.20, hardware: '" + first + "'}, {address: 10.67.0.21, hardware: '" + second + "'}]}]\n"
+	}
+	r := newBareRig(t, Options{Config: "subnets: [{prefix: 10.67.0.0/16}]\n"})
+	o, a, b := r.at(1), addHost(t, r.Lab, "a", LAN, ""), addHost(t, r.Lab, "b", LAN, "")
+	r.must(os.WriteFile(filepath.Join(o.node.Dir, "before.yaml"), []byte(text(r.cardOf(a), r.cardOf(b))), 0o600))
+	r.must(os.WriteFile(filepath.Join(o.node.Dir, "after.yaml"), []byte(text(r.cardOf(b), r.cardOf(a))), 0o600))
+	o.types("dhcpctl config apply before.yaml")
+	for h, address := range map[*Host]string{a: "10.67.0.20", b: "10.67.0.21"} {
+		c := r.boots(h)
+		r.gets(c, address, time.Minute)
+		c.End()
+		_, err := h.Exec(t.Context(), "ip", "addr", "flush", "dev", "eth0")
+		r.must(err)
+	}
+	advice := o.sees("dhcpctl config diff after.yaml", `apply the change, and then run (dhcpctl .*) for each`)
+	o.types("dhcpctl config apply after.yaml --yes")
+	r.says(1, "device "+r.cardOf(a), `(?s)former\s+reservation.*only\s+from\s+\d{4}`)
+	for _, address := range []string{"10.67.0.20", "10.67.0.21"} {
+		o.types(strings.Replace(advice, "ADDRESS", address, 1))
+	}
+	r.gets(r.boots(a), "10.67.0.21", time.Minute)
+	r.gets(r.boots(b), "10.67.0.20", time.Minute)
 }
 
 // UEFI firmware loads its boot file from the only node that runs.

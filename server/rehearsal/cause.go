@@ -126,6 +126,11 @@ func (s *Stage) entitlementCause(c *Cause, o *Observation, sub *config.CompiledS
 	case moved:
 		c.Keyword, c.Why = CauseReserved, "The client has a reservation for another address."
 		c.Remedy = "If the client must keep its address, correct the reservation."
+	case reserved && s.awaitsReserved(o, sub.Link, a):
+		c.Keyword = CauseReserved
+		c.Why = "The client has a reservation for another address, which is not free yet."
+		c.Remedy = "To swap addresses, move one device at a time through a free address. Or switch both devices " +
+			"off, apply the change, and then run dhcpctl lease delete ADDRESS --force for each."
 	case reserved:
 		c.Keyword = CauseReservedOther
 		c.Why = "The address is reserved, and the reservation does not match the client."
@@ -151,6 +156,20 @@ func (s *Stage) entitlementCause(c *Cause, o *Observation, sub *config.CompiledS
 		c.Keyword, c.Why = CauseOtherValue, "The configuration gives the client another address."
 		c.Remedy = "Check the classes of the shared network, and the periods of the subnet and its pools."
 	}
+}
+
+// awaitsReserved reports whether the DHCPv4 client of o has a reservation on link for another address than a,
+// and that address is booked for another client, or waits for one.
+func (s *Stage) awaitsReserved(o *Observation, link *config.Link, a netip.Addr) bool {
+	q, ok := s.dhcp4Of(o.Message)
+	if !ok {
+		return false
+	}
+	card := lease.HardwareKey(q.HType, wire4.CHAddr(o.Message.Payload))
+	id := s.View().Config().Shown(senderOf(o.Message), card, "", nil)
+	r, ok := link.ReservationFor(&id)
+	return ok && r.Address != a && link.Contains(r.Address) &&
+		(s.heldByOther(o, r.Address) || s.View().Waits().Bar(r.Address, r.Identities()))
 }
 
 // heldByOther reports whether address a is booked for a client other than the sender of the message.

@@ -341,3 +341,27 @@ func processorSeconds() float64 {
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano()).Seconds()
 }
+
+func TestRehearse_SwappedReservations(t *testing.T) {
+	reserve := func(first, second string) string {
+		return `1.4}], reservations: [{address: 10.67.1.1, hardware: "02:67:00:00:00:0` + first +
+			`"}, {address: 10.67.1.2, hardware: "02:67:00:00:00:0` + second + `"}]`
+	}
+	s := newSite(t, "1.4}]", reserve("1", "2"))
+	s.bind(1)
+	s.bind(2)
+	r, err := Rehearse(s.options(reserve("1", "2"), reserve("2", "1")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	groups, _ := r.Groups()
+	for _, g := range groups {
+		if g.Keyword != rehearsal.CauseReserved || !strings.Contains(g.Remedy, "lease delete") {
+			t.Errorf("%s: got %s: %s %s; want the advice for an address that is not free", g.Title(), g.Keyword,
+				g.Why, g.Remedy)
+		}
+	}
+	if len(groups) == 0 {
+		t.Error("no client notices the swap")
+	}
+}

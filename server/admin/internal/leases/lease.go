@@ -28,6 +28,16 @@ type Service struct {
 	Identify func(ctx context.Context, field, words string) (string, error)
 }
 
+// reading returns s for one call. A stale call reads the state from which this node serves.
+func (s *Service) reading(stale bool) *Service {
+	if !stale {
+		return s
+	}
+	out := *s
+	out.Backend = s.Served()
+	return &out
+}
+
 // ListLeases returns a page of leases, sorted by address.
 func (s *Service) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest,
 ) (*adminv1.ListLeasesResponse, error) {
@@ -35,7 +45,7 @@ func (s *Service) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest
 	if err != nil {
 		return nil, err
 	}
-	if req.GetOrderBy() != "" {
+	if s = s.reading(req.GetStale()); req.GetOrderBy() != "" {
 		return s.sortedPage(ctx, req, size)
 	}
 	last, err := api.LastOfPage(req.GetPageToken())
@@ -95,6 +105,7 @@ func (s *Service) GetLease(ctx context.Context, req *adminv1.GetLeaseRequest,
 	if err != nil {
 		return nil, err
 	}
+	s = s.reading(req.GetStale())
 	k, err := s.find(ctx, u, req.GetStale())
 	if err != nil {
 		return nil, err
