@@ -1,10 +1,15 @@
 package listen
 
 import (
+	"context"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // A packet that the kernel drops for its own defects must not count against the firewall.
@@ -29,5 +34,25 @@ func TestDatagramIn(t *testing.T) {
 		if _, _, got := datagramIn(damaged, true); got == nil {
 			t.Errorf("%v: a packet whose checksum is left to the network card is refused", ends)
 		}
+	}
+}
+
+func TestWatchArrivals_ReadsNothingInAStorm(t *testing.T) {
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	socket, sender := os.NewFile(uintptr(pair[0]), "arrivals"), os.NewFile(uintptr(pair[1]), "sender")
+	t.Cleanup(func() { _, _ = socket.Close(), sender.Close() })
+	if _, err := sender.WriteString("request"); err != nil {
+		t.Fatal(err)
+	}
+	l := &Listener{links: new(links)}
+	l.overflowed.Store(time.Now().UnixNano())
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	l.watchArrivals(ctx, socket)
+	if _, _, err := unix.Recvfrom(pair[0], make([]byte, 16), unix.MSG_DONTWAIT); err != nil {
+		t.Errorf("the request was read: %v", err)
 	}
 }

@@ -100,7 +100,8 @@ function markFields(form, complaints) {
 
 /**
  * ask shows a confirmation dialog. If the user confirms, it calls act with the form's data. Errors are shown in the dialog, which keeps the user's
- * input. So is an element that act returns. ask returns whether act succeeded. Without an action, the dialog can only be closed. If top is true, the buttons stay in view above the content.
+ * input. If act returns an element, the dialog shows it and stays open. ask returns whether act succeeded.
+ * Without an action, the dialog can only be closed. If top is true, the buttons stay in view above the content.
  */
 export function ask(title, content, action, act, grave = false, top = false) {
   const answer = el("div", {});

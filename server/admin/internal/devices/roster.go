@@ -261,16 +261,16 @@ func heldBy(v storage.View, r *config.Reservation, place bool) (held []lease.Lea
 }
 
 func (r *roster) addMessage(m *lastmessage.Message) {
+	i, known := r.leaseAt(m.Leases[0].Addr)
 	if m.Client != "" {
 		t := trace{kind: message, name: m.Hostname, seen: m.Time.Unix(), extra: int32(len(r.extras))}
-		i, known := r.leaseAt(m.Leases[0].Addr)
 		if servedAlone(m) && (!known || r.traces[i].kind != boundLease) {
 			t.kind, t.addr = boundLease, m.Leases[0].Addr
 		}
 		r.extras = append(r.extras, extra{message: m})
 		r.addClient(t, m.Hardware, m.Client)
 	}
-	if i, ok := r.leaseAt(m.Leases[0].Addr); ok && m.Leases[0].Time != 0 {
+	if known && m.Leases[0].Time != 0 {
 		r.traces[i].seen = max(r.traces[i].seen, m.Time.Unix())
 	}
 }
