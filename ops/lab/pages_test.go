@@ -107,8 +107,8 @@ var crowdedPages = []struct{ name, act, text string }{
 }
 
 // TestPages opens every page of the console on a phone, a tablet and a desktop, in light and dark mode, with
-// 50,000 leases. Each page must load within a second, be readable and usable, and cause no script or request
-// errors.
+// 50,000 leases. Each page must load within a second, be readable, be usable by keyboard, and cause no script
+// or request errors.
 //
 //lab:heavy
 func TestPages(t *testing.T) {
@@ -129,7 +129,7 @@ func TestPages(t *testing.T) {
 	b.openLink(l.Node(1), link)
 	b.see("Leases per second")
 	faults.take() // Discard the errors of requests made before the login.
-	b.do("measure", chromedp.Evaluate[chromedp.Void](settle),
+	b.do("measure", chromedp.Evaluate[chromedp.Void](settle), chromedp.Evaluate[chromedp.Void](noteClicks),
 		func(ctx context.Context, _ *chromedp.Target) (none chromedp.Void, err error) {
 			_, err = chromedp.Call(ctx, performance.Enable, performance.EnableParams{})
 			return none, err
@@ -150,6 +150,9 @@ func TestPages(t *testing.T) {
 					t.Errorf("%s on a %s says how the author has connected", p.name, size.name)
 				}
 				b.judge("crowded-"+p.name, size)
+				if size.name == "phone-dark" || size.name == "desktop-light" {
+					b.walk(p.name, size)
+				}
 				for _, f := range faults.take() {
 					t.Errorf("%s on a %s: %s", p.name, size.name, f)
 				}
@@ -164,6 +167,12 @@ func TestPages(t *testing.T) {
 			t.Errorf("%s is there after %v; want %v at most, in all cases but one", p.name, all, openMax)
 		}
 	}
+
+	b.open("Subnets")
+	b.see("302 subnets")
+	_, err = l.Ctl(t.Context(), 1, "subnet", "add", "10.99.0.0/24", "--yes")
+	must(err)
+	b.see("303 subnets") // The open page refreshes itself.
 
 	b.open("Leases")
 	b.wear(look{"phone", "light", 390, 844})
