@@ -2,7 +2,7 @@
 import { severityOf } from "./alarms.js";
 import { all } from "./api.js";
 import { el, fill, span, when } from "./dom.js";
-import { table } from "./table.js";
+import { dense, table } from "./table.js";
 
 /** @typedef {{alarm: import("./alarms.js").Alarm & {start_time: string, seen_by: string[]}, end_time?: string | null, count: number, duration: string, spans: {start_time: string, end_time: string}[]}} Entry */
 
@@ -27,8 +27,9 @@ export const pastAlarms = (since) => all("/v1/alarms/history", "entries", { sinc
 export async function alarmHistory(place, _, __, left) {
   let entries = await pastAlarms(0);
   const found = el("div", {});
-  const draw = () => fill(found, table("Alarms and changes of the leader, latest first", ["Began", "Ended", "For", "#Times", "Severity", "Alarm", "#Devices", "Seen by"],
-    entries.map(cellsOf), "The nodes remember no alarm.", { noun: "alarm" }));
+  const draw = () => fill(found, dense(table("Alarms and changes of the leader, latest first",
+    ["Began", "Ended", "-For", "#-Times", "Severity", "Alarm", "#-Devices", "-Seen by"],
+    entries.map(cellsOf), "The nodes remember no alarm.", { noun: "alarm" })));
   place.append(el("p.faint", {}, "The nodes remember alarms for 90 days, including the times without a quorum. An alarm that returned within an hour is one row."), found);
   draw();
   const shape = (/** @type {Entry[]} */ list) => list.map((e) => [e.alarm.title, e.count, Boolean(e.end_time)]).join();
