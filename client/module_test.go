@@ -61,7 +61,9 @@ func TestModule(t *testing.T) {
 	write(t, filepath.Join(folder, "main.go"), program)
 	write(t, config, fmt.Sprintf("[safe]\n\tdirectory = *\n[url %q]\n\tinsteadOf = https://%s/\n", "file://"+dir+"/", host))
 	sh := shell{t, append(os.Environ(), "GIT_CONFIG_GLOBAL="+config, "TOKEN="+token(t, socket), "GOWORK=off", "CGO_ENABLED=0",
-		"GOFLAGS=-trimpath -modcacherw -buildvcs=false", "GOSUMDB=off", // The build has verified the modules.
+		// With the compiler flags of this test, the libraries are in the build cache already.
+		"GOFLAGS="+goEnv(t, "GOFLAGS")+" -tags= -trimpath -modcacherw -buildvcs=false",
+		"GOSUMDB=off", // The build has verified the modules.
 		// Third-party modules come from this build's module cache or proxy. This module goes into a separate cache,
 		// so that the next test run does not find it there.
 		"GOPROXY=file://"+goEnv(t, "GOMODCACHE")+"/cache/download,"+goEnv(t, "GOPROXY"), "GOMODCACHE="+filepath.Join(dir, "modules"))}
