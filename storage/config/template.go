@@ -296,6 +296,9 @@ func (s *Settings) hasTemplate() bool {
 
 // hasNodeAsAddress reports whether a template of c has the placeholder node in the place of an address.
 func (c *Config) hasNodeAsAddress() bool {
+	if !c.anywhere((*Settings).hasTemplate) { // The definitions are costly to build.
+		return false
+	}
 	d := c.Definitions()
 	return c.anywhere(func(s *Settings) bool {
 		return s.hasTemplate() && slices.ContainsFunc(append(s.OptionValues(d), s.OptionValues6()...),
