@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -45,9 +46,23 @@ func (f *file) imports() []string {
 	return out
 }
 
-// load parses every Go file of the repository, regardless of its build tags.
+// load returns the parsed repository. All tests share it, so none may change it.
 func load(t *testing.T) *repo {
 	t.Helper()
+	r, err := parsedRepo()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(r.files) == 0 {
+		t.Fatal("no Go files found")
+	}
+	return r
+}
+
+var parsedRepo = sync.OnceValues(parseRepo)
+
+// parseRepo parses every Go file of the repository, regardless of its build tags.
+func parseRepo() (*repo, error) {
 	r := &repo{root: filepath.Join("..", "..", ".."), fset: token.NewFileSet()}
 	err := filepath.WalkDir(r.root, func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -78,13 +93,7 @@ func load(t *testing.T) *repo {
 		r.files = append(r.files, &file{path: filepath.ToSlash(rel), src: string(src), ast: parsed})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(r.files) == 0 {
-		t.Fatal("no Go files found")
-	}
-	return r
+	return r, err
 }
 
 // packages returns, sorted, the folders that contain Go files other than tests.
