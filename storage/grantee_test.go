@@ -7,6 +7,7 @@ import (
 	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // bothCards reserves a for the cards of clients 1 and 2. If a is empty, the reservation has only a name.
@@ -156,5 +157,19 @@ func TestRestore_P1_AReservationForTwoClientsProvesNothing(t *testing.T) {
 		w := restored(bothCards(aTerms))
 		w.want(HolderWaits, boots(client(1)))
 		w.must(renews(client(2)))
+	}
+}
+
+// A guest has the address of the card that it shares, and then gets its own reservation, which DeviceFor
+// does not find.
+func TestBind_P1_AGuestWithItsOwnReservationIsNotItsHost(t *testing.T) {
+	host, guest := client(1), showing(1, 'v', 'm')
+	record := reservation.Record{Subnet: netip.MustParsePrefix(link), ClientID: texts("vm")}
+	record.Address = addr("10.67.0.77")
+	for level, want := range map[uint32]Refusal{feature.Grantees - 1: Granted, feature.Grantees: InUse} {
+		w := newWorldAt(t, level, office(bothCards(aTerms)))
+		w.must(boots(guest))
+		w.must(ChangeReservations{Changes: []ReservationChange{{Record: record}}})
+		w.want(want, boots(host))
 	}
 }

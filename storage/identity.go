@@ -155,7 +155,16 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	}
 	holder := c.s.config.Shown(l.Client, l.Hardware(), "", nil)
 	theirs, ok := sub.DeviceFor(&holder)
-	return ok && theirs.Is(mine)
+	return ok && theirs.Is(mine) && (c.s.level < feature.Grantees || c.sharesReservation(sub.Link, &holder))
+}
+
+// sharesReservation reports whether the client and holder have one reservation on link, regardless of places
+// and classes. DeviceFor alone overlooks that a record, or a reservation in another subnet of the link, can
+// take precedence for one of them, such as a guest on the card of a reserved host.
+func (c *linkClient) sharesReservation(link *config.Link, holder *config.ClientIdentity) bool {
+	mine, _ := link.ReservationFor(new(c.s.config.Shown(c.key, c.hardware, "", nil)))
+	theirs, _ := link.ReservationFor(holder)
+	return mine.Is(theirs)
 }
 
 // isGrantee reports whether l was granted to the identity that the client presents. Unlike holds, it depends

@@ -101,7 +101,7 @@ const (
 	// it.
 	Rivals = 6
 	// Grantees keeps two cards apart whose reservation has no address, and keeps a certain lease for the
-	// identity that it was granted to.
+	// identity that it was granted to. It also keeps a host apart from a guest with its own reservation.
 	Grantees = 6
 	// RecordOptions are the DHCP options of a reservation outside the configuration.
 	RecordOptions = 6
