@@ -41,6 +41,9 @@ func accepts4(q *dhcp4.Query) bool {
 
 // noteRival records the end of an exchange. accepts is true if the message accepts an offer.
 func (s *diagnosis) noteRival(client uint64, accepts bool, o outcome.Outcome, at time.Time) {
+	if o == outcome.NewIdentity { // This client is turned away for lack of a quorum, too.
+		o = outcome.OutOfTouch
+	}
 	r := &s.rival
 	if o != outcome.OutOfTouch && !r.used.Load() {
 		return

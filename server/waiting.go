@@ -45,7 +45,8 @@ type waitingTable struct {
 // regardless of the client's link.
 func failsInCluster(o outcome.Outcome) bool {
 	switch o {
-	case outcome.OutOfTouch, outcome.NoQuorum, outcome.Uncertain, outcome.Overloaded, outcome.TooOld:
+	case outcome.OutOfTouch, outcome.NoQuorum, outcome.Uncertain, outcome.Overloaded, outcome.TooOld,
+		outcome.NewIdentity:
 		return true
 	}
 	return false

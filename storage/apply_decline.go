@@ -74,6 +74,7 @@ func (s *State) decline(c Decline) Result {
 	if !believed && (s.level < feature.Declines || s.spent(&l, &client)) {
 		return refuse(RateLimited, "too many declines within one hour")
 	}
+	defer s.keepHolder(c.Addr)()
 	s.noteDecline(c.Addr, c.Key)
 	l.Status, l.Last = lease.Declined, s.clock
 	l.Withheld = max(l.Withheld, s.clock.Add(s.quarantine(c.Addr, believed)))
@@ -220,6 +221,7 @@ func (s *State) conflict(c Conflict) Result {
 	case !s.mayConflict(c.Addr):
 		return refuse(RateLimited, "too many conflicts within one hour")
 	}
+	defer s.keepHolder(c.Addr)()
 	s.noteDecline(c.Addr, foundInUse)
 	l = lease.Lease{
 		Addr: c.Addr, Client: foundInUse, Status: lease.Declined, Booked: l.Booked, Reusable: l.Reusable,

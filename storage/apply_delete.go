@@ -42,6 +42,7 @@ func (s *State) deleteLease(c DeleteLease) Result {
 	if c.Force {
 		s.endHold(&l)
 	}
+	defer s.keepHolder(c.Addr)()
 	s.leases.Delete(c.Addr)
 	return Result{Lease: l}
 }

@@ -75,6 +75,7 @@ func (s *State) offer(c Offer) Result {
 	if why, ok := q.withinLimits(a); !ok {
 		return q.refused(leases, e, OverLimit, why)
 	}
+	defer s.keepHolder(a)()
 	q.noteFirmware(a, &c.Client)
 	r := Result{Known: len(leases) > 0, Lease: q.hold(e, a, &c.Client)}
 	r.Told = s.leaseTime(q.effective(e), e, 0)
@@ -304,6 +305,7 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 			next.Reusable = max(l.Reusable, booked)
 		}
 	}
+	defer s.keepHolder(c.Addr)()
 	s.leases.Put(next)
 	return Result{Lease: next, Known: own}
 }

@@ -82,7 +82,7 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 		}
 	}
 	s.reassign(func() []netip.Addr { return s.reassignedBy(c.Changes, records) })
-	defer s.endPromises(s.promisesOf(c.Changes))
+	defer s.endPromises(s.promisesOf(records))
 	for i := range records { // Delete all old records first, because one may take another's address.
 		n := &records[i]
 		before, had := s.reservations.Get(n.Number)

@@ -335,6 +335,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 		l.ReleaseXID = 0
 	}
 	s.noteHolder(&l, k, from)
+	s.noteGrantee(&l, k, from)
 	sameHost := k.own && l.HType == from.HType && l.CHAddr == from.CHAddr
 	// Firmware is set only if no node that is behind can grant the address to a system that boots
 	// (design/clients.md#firmware-handover).

@@ -78,7 +78,9 @@ func everything(t testing.TB) *State {
 	fill(t, reflect.ValueOf(&s.sources[0]).Elem())
 	fill(t, reflect.ValueOf(&s.declines[0]).Elem())
 	s.ended = standing.Of([]standing.Wait{{
-		Addr: addr("10.67.0.16"), Promise: standing.Promise{Device: []string{"ha", "hb"}, Lease: 600}, Change: 4,
+		Addr: addr("10.67.0.16"), Change: 4, Promise: standing.Promise{
+			Device: []string{"ha", "hb"}, Lease: 600, Grantees: []lease.Machine{{Client: "cx", CHAddr: "a"}},
+		},
 		Since: 5, Until: lease.Never,
 	}})
 	s.serials.Begin(1_800_000_000)
@@ -110,7 +112,7 @@ func local() map[string]string {
 		"config":      "compared as text",
 		"leases":      "compared by their sum and by Check",
 		"zonesDigest": "a cache of the digest", "receiversDigest": "the same", "sourcesDigest": "the same",
-		"endedDigest": "the same",
+		"endedDigest": "the same", "regrants": "what this node observed",
 	}
 }
 

@@ -42,7 +42,8 @@ func (s *State) pruneEnded() {
 // promisesAt returns the promises for some addresses, as the waits that they would become.
 func (s *State) promisesAt(addresses []netip.Addr) (out []standing.Wait) {
 	for _, a := range addresses {
-		if p := s.config.Standing(a); p.Lease > 0 {
+		if p := s.promiseAt(a); p.Lease > 0 {
+			p.Grantees = p.Grantees[:min(1, len(p.Grantees))]
 			out = append(out, standing.Wait{Addr: a, Promise: p, Since: s.clock, Until: lease.Never})
 		}
 	}
@@ -52,7 +53,7 @@ func (s *State) promisesAt(addresses []netip.Addr) (out []standing.Wait) {
 // endPromises begins a wait for each result of promisesAt that the state no longer covers.
 func (s *State) endPromises(before []standing.Wait) {
 	before = slices.DeleteFunc(before, func(w standing.Wait) bool {
-		return !s.ended.Begin(w.Addr, w.Promise, s.config.Standing(w.Addr))
+		return !s.ended.Begin(w.Addr, w.Promise, s.promiseAt(w.Addr))
 	})
 	for i := range before {
 		before[i].Change = s.revision + s.reservations.Revision
@@ -62,21 +63,12 @@ func (s *State) endPromises(before []standing.Wait) {
 	}
 }
 
-// promisesAtRisk returns the promises that the configuration next may end. The records are many, so they
-// count only if next changes the rules of a subnet.
+// promisesAtRisk returns the promises that the configuration next may end.
 func (s *State) promisesAtRisk(next *config.Compiled) []standing.Wait {
-	if s.config == nil || !s.config.Config.ServesAlone() {
+	if s.config == nil || !s.config.Config.ServesAlone() || s.config.KeepsPromises(next) {
 		return nil
 	}
-	addresses := slices.Concat(ViewOf(s).ReservedAddresses(), ViewOf(&State{config: next}).ReservedAddresses())
-	if slices.ContainsFunc(s.config.Subnets(), func(old *config.CompiledSubnet) bool {
-		sub, stays := next.Subnet(old.Prefix)
-		return old.WithoutQuorum.Reservations &&
-			(!stays || sub.WithoutQuorum != old.WithoutQuorum || sub.Link.Identity.Match != old.Link.Identity.Match)
-	}) {
-		addresses = s.appendRecorded(addresses)
-	}
-	return s.promisesAt(addresses)
+	return s.promisesAt(s.appendRecorded(ViewOf(s).ReservedAddresses()))
 }
 
 func (s *State) appendRecorded(addresses []netip.Addr) []netip.Addr {
@@ -86,14 +78,14 @@ func (s *State) appendRecorded(addresses []netip.Addr) []netip.Addr {
 	return addresses
 }
 
-// promisesOf returns the promises that changes may end.
-func (s *State) promisesOf(changes []ReservationChange) []standing.Wait {
+// promisesOf returns the promises that may end if these records are stored or deleted.
+func (s *State) promisesOf(records []reservation.Record) []standing.Wait {
 	if !s.config.Config.ServesAlone() {
 		return nil
 	}
-	var addresses []netip.Addr
-	for i := range changes {
-		if r, ok := s.reservations.Get(changes[i].Record.Number); ok {
+	addresses := s.contested(records)
+	for i := range records {
+		if r, ok := s.reservations.Get(records[i].Number); ok {
 			addresses = append(addresses, r.Address)
 		}
 	}
@@ -115,7 +107,7 @@ func (c *linkClient) awaited(a netip.Addr) bool {
 		card := reservation.HardwareIdentity(c.chaddr)
 		device = slices.DeleteFunc(device, func(id string) bool { return id != card })
 	}
-	return c.s.ended.Bar(a, device)
+	return c.s.barred(a, device)
 }
 
 // judgeAwaited decides about an address that waits for another device. Its holder keeps the rest of its
@@ -145,9 +137,10 @@ func (s *State) endHold(l *lease.Lease) {
 	if len(s.ended.At(l.Addr)) == 0 {
 		return
 	}
-	holder := s.config.Holder(l)
+	device := s.config.Ranked(new(s.config.Holder(l)))
 	s.setEnded(s.ended.Without(func(w standing.Wait) bool {
-		return w.Addr == l.Addr && !w.Open() && !w.Bars(holder.Device())
+		return w.Addr == l.Addr && !w.Open() && !w.Bars(device) &&
+			(len(w.Grantees) == 0 || w.Grants(l.Machine(), true))
 	}))
 }
 
@@ -191,7 +184,7 @@ func (s *State) dropEndedLeases(before []netip.Addr) {
 func (s *State) mayServeAlone(a netip.Addr, p standing.Promise) bool {
 	l, has := s.leases.Get(a)
 	booked := has && l.FreeFrom() > s.clock && (l.Status == lease.Declined || s.isPromisedAway(&l))
-	awaited := s.ended.Bar(a, p.Device)
+	awaited := s.barred(a, p.Device)
 	return !booked && !awaited && !s.isNodes(a)
 }
 
@@ -202,7 +195,7 @@ func (v View) Promises() map[netip.Addr]standing.Promise {
 		return out
 	}
 	for _, a := range v.s.appendRecorded(v.ReservedAddresses()) {
-		if p := v.s.config.Standing(a); p.Lease > 0 && v.s.mayServeAlone(a, p) {
+		if p := v.s.promiseAt(a); len(p.Grantees) > 0 && v.s.mayServeAlone(a, p) {
 			out[a] = p
 		}
 	}
@@ -239,6 +232,7 @@ func appendEnded(b []byte, t standing.Waits) []byte {
 		for _, id := range w.Device {
 			b = appendText(b, id)
 		}
+		b = appendText(appendText(b, w.Holder().Client), w.Holder().CHAddr)
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(w.Lease)), w.Change)
 		b = binary.AppendVarint(binary.AppendVarint(b, int64(w.Since)), int64(w.Until))
 	}
@@ -251,6 +245,9 @@ func (p *parser) ended() standing.Waits {
 		w := standing.Wait{Addr: p.addr()}
 		for range p.count() {
 			w.Device = append(w.Device, p.text())
+		}
+		if holder := (lease.Machine{Client: lease.Key(p.text()), CHAddr: p.text()}); holder.Client != "" {
+			w.Grantees = []lease.Machine{holder}
 		}
 		w.Lease, w.Change = lease.Seconds(p.uint32()), p.uvarint()
 		w.Since, w.Until = lease.Instant(p.varint()), lease.Instant(p.varint())

@@ -16,6 +16,7 @@
 //	booking.go quota.go    the length of a booking; limits on the number of leases
 //	terms.go machines.go   firm and revocable leases; proof that two machines use one address
 //	standing.go            reservations that are served without a quorum; the waits after them
+//	grantees.go            the identities that get such a reservation
 //	provisional.go         leases that may still turn out to belong to firmware
 //	shared.go              the addresses that two machines use now
 //	bootp.go ia.go         special rules for BOOTP clients and DHCPv6 clients
@@ -126,6 +127,8 @@ type State struct {
 	// ended holds the addresses whose reservation was served without a quorum (level 6). Call setEnded.
 	ended       standing.Waits
 	endedDigest cache
+	// regrants is the result of View.Regrants. It is in no digest and no snapshot.
+	regrants uint64
 	// trail enters the digest through its last hash, which covers all of its records.
 	trail access.Trail
 

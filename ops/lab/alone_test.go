@@ -39,8 +39,9 @@ func (r *rig) cardOf(h *Host) string {
 	return strings.TrimSpace(card)
 }
 
-// boots starts dhclient on a host that has neither an address nor a memory of one.
-func (r *rig) boots(h *Host) *Client {
+// boots starts dhclient on a host that has neither an address nor a memory of one. settings are
+// further statements for dhclient.conf.
+func (r *rig) boots(h *Host, settings ...string) *Client {
 	r.must(os.RemoveAll(filepath.Join(r.Dir(), h.Name, "leases")))
 	r.must(os.RemoveAll(filepath.Join(r.Dir(), h.Name, "events")))
 	_, err := h.Exec(r.t.Context(), "ip", "addr", "flush", "dev", "eth0")
@@ -50,7 +51,8 @@ func (r *rig) boots(h *Host) *Client {
 	argv, err := c.command(0)
 	r.must(err)
 	// By default dhclient may wait longer between two messages than these leases last.
-	r.must(os.WriteFile(c.file("conf"), []byte("initial-interval 2; backoff-cutoff 3; timeout 300;\n"), 0o644))
+	conf := "initial-interval 2; backoff-cutoff 3; timeout 300;\n" + strings.Join(settings, "\n")
+	r.must(os.WriteFile(c.file("conf"), []byte(conf), 0o644))
 	c.proc, err = c.startConfined(argv...)
 	r.must(err)
 	r.t.Cleanup(c.End)
@@ -195,6 +197,36 @@ func TestAlone_MovedReservation(t *testing.T) {
 	r.says(1, "device "+r.cardOf(after), `(?s)former\s+reservation.*only\s+from\s+\d{4}`)
 	r.says(1, "lease delete "+address+" --force --yes", `deleted`)
 	r.gets(r.boots(after), address, time.Minute)
+}
+
+// A guest on the card of a reserved host gets its own reservation while a node is cut off.
+func TestAlone_GuestOnAReservedCard(t *testing.T) {
+	const asHost, asGuest = `send dhcp-client-identifier "host";`, `send dhcp-client-identifier "guest";`
+	r := newBareRig(t, Options{Config: aloneConfig, Relay: true})
+	ctx, machine := t.Context(), addHost(t, r.Lab, "machine", Far, "")
+	r.reserveFor(machine, "10.68.0.20")
+	host := r.boots(machine, asHost)
+	r.gets(host, "10.68.0.20", time.Minute)
+	host.End()
+	r.idle(2 * time.Second)
+	r.must(r.Partition(ctx, 3, Peers))
+	r.must(r.Node(3).Kill())
+	r.must(r.WaitDead(ctx, 1, 3))
+	r.says(1, "reservation add --address 10.68.0.21 --client-id text:guest", `10\.68\.0\.21`)
+	r.must(r.Cut(ctx, 1, Cut{What: Clients}))
+	r.must(r.Cut(ctx, 2, Cut{What: Clients}))
+	r.must(r.Node(3).Start())
+
+	host = r.boots(machine, asHost)
+	r.gets(host, "10.68.0.20", time.Minute)
+	host.End()
+	guest := r.boots(machine, asGuest)
+	if r.idle(aloneLease); len(guest.Events()) > 0 {
+		t.Fatalf("the guest was served by the node that lacks its reservation: %+v", guest.Events())
+	}
+	r.says(3, "device "+r.cardOf(machine), `new\s+client\s+identifier`)
+	r.must(r.Heal(ctx, 3))
+	r.gets(guest, "10.68.0.21", time.Minute)
 }
 
 // Two machines swap their addresses, as the preview of that change advises.

@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -115,30 +116,28 @@ func (c *thirdDown) Status() admin.ClusterStatus {
 	return st
 }
 
-// A node that lacks the reservation of a guest takes the guest for the host whose card it shares.
-func TestReservation_WarnsOfANodeThatMissesIt(t *testing.T) {
+// A node that lacks the new reservation of a client still gives it its former address.
+func TestReservation_WarnsIfItTakesTheHolderOfAnother(t *testing.T) {
 	c := &thirdDown{Cluster: latest(t)}
 	conn := serve(t, c)
 	configs, api := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
-	const list, words = "    reservations:", "on n3 the device counts as that host"
+	const list, usual = "    reservations:", "01:02:67:00:00:00:72"
 	on := strings.Replace(admintest.Source, list, "    without-quorum: {reservations: on}\n"+list, 1)
 	if _, err := configs.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
 		t.Fatal(err)
 	}
-	add := func(address string) []string {
-		return addRecord(t, api, &adminv1.Reservation{Address: address, ClientId: []string{"text:" + address}})
+	add := func(address, id string) []string {
+		return addRecord(t, api, &adminv1.Reservation{Address: address, ClientId: []string{id}})
 	}
-	quiet := add("10.67.0.70")
 	c.down.Store(true)
-	quiet = append(quiet, add("10.68.0.71")...)
-	card := &adminv1.Reservation{Address: "10.67.0.72", Hardware: []string{"02:67:00:00:00:72"}}
-	if quiet = append(quiet, addRecord(t, api, card)...); len(quiet) > 0 {
-		t.Errorf("with all nodes, on another link, or for a card: got %q, want no warning", quiet)
+	quiet := addRecord(t, api, &adminv1.Reservation{Address: "10.67.0.72", Hardware: []string{usual[3:]}})
+	if quiet = slices.Concat(quiet, add("10.67.0.70", "text:guest"), add("10.68.0.71", usual)); len(quiet) > 0 {
+		t.Errorf("for a card, a new guest, or on another link: got %q, want no warning", quiet)
 	}
-	wantWords(t, add("10.67.0.73"), nil, words)
-	guest := strings.Replace(on, list+"\n", list+"\n      - {client-id: \"text:d\", address: 10.67.0.74}\n", 1)
-	diff, err := configs.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: guest})
-	wantWords(t, diff.GetWarnings(), err, words)
+	moved := strings.Replace(on, list+"\n", list+"\n      - {client-id: '"+usual+"', address: 10.67.0.74}\n", 1)
+	diff, err := configs.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: moved})
+	wantWords(t, diff.GetWarnings(), err, "another device can get 10.67.0.72 only", "waits for n3")
+	wantWords(t, add("10.67.0.73", usual), nil, "matched the reservation of 10.67.0.72", "waits for n3")
 }
 
 func TestDoctor_SuggestsWithoutQuorum(t *testing.T) {

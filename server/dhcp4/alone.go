@@ -14,6 +14,8 @@ func (c *chooser) alone(reply MessageType, minSecs lease.Seconds) Decision {
 	client := c.client()
 	l, ok := c.self.Alone.Grant(&client, c.Path.Link, c.query.asked())
 	switch {
+	case !ok && c.self.Alone.IsNew(&client, c.Path.Link):
+		return noAnswer(outcome.NewIdentity)
 	case !ok, reply == ACK && (l.Addr != c.named || c.choseAnother()), c.needsLabels(l.Addr),
 		reply == OfferMsg && c.premature(minSecs):
 		return noAnswer(outcome.OutOfTouch)

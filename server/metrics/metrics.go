@@ -340,7 +340,8 @@ func withoutAddress(o outcome.Outcome) bool {
 	case outcome.Exhausted, outcome.ExhaustedTold, outcome.AddressesInUse, outcome.UnknownLink,
 		outcome.UnknownRelay, outcome.NoConfig, outcome.NoIdentifier, outcome.OutOfTouch, outcome.NoQuorum,
 		outcome.Uncertain, outcome.Overloaded, outcome.TooOld, outcome.HolderWaits, outcome.SendFailed,
-		outcome.Panicked, outcome.NoOpenPool, outcome.NoOpenPoolTold, outcome.Recovering, outcome.RecoveringTold:
+		outcome.Panicked, outcome.NoOpenPool, outcome.NoOpenPoolTold, outcome.Recovering, outcome.RecoveringTold,
+		outcome.NewIdentity:
 		return true
 	}
 	return false

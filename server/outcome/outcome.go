@@ -104,6 +104,7 @@ const (
 	Recovering
 	RecoveringTold
 	ServedAlone
+	NewIdentity
 )
 
 // String returns the keyword of o, in snake case.
@@ -121,9 +122,11 @@ func All() []Outcome {
 		switch o := Outcome(o + 1); o {
 		case ExhaustedTold:
 			all = append(all, o, NoOpenPool, NoOpenPoolTold, Recovering, RecoveringTold)
+		case OutOfTouch:
+			all = append(all, o, NewIdentity)
 		case RenewedWithoutQuorum:
 			all = append(all, o, ServedAlone)
-		case NoOpenPool, NoOpenPoolTold, Recovering, RecoveringTold, ServedAlone:
+		case NoOpenPool, NoOpenPoolTold, Recovering, RecoveringTold, ServedAlone, NewIdentity:
 		default:
 			all = append(all, o)
 		}
@@ -169,7 +172,7 @@ func (o Outcome) NeedsAttention() bool {
 	switch o {
 	case Exhausted, ExhaustedTold, AddressesInUse, UnknownLink, UnknownRelay, NoConfig, NoIdentifier, OutOfTouch,
 		NoQuorum, RenewedWithoutQuorum, TooManyDeclines, ReservedButHeld, OverLimit, SendFailed, NoOpenPool,
-		NoOpenPoolTold, Recovering, RecoveringTold, ServedAlone:
+		NoOpenPoolTold, Recovering, RecoveringTold, ServedAlone, NewIdentity:
 		return true
 	}
 	return false

@@ -202,6 +202,15 @@ var outcomes = [...]entry{
 			"It does not answer leasequeries.",
 		"Check the network between the nodes: dhcpctl cluster status.",
 	},
+	NewIdentity: {
+		"new_identity",
+		"This node has no quorum. The client matches a reservation under `without-quorum`, but has not had " +
+			"the address with this client identifier and network card. It may be another machine, such as a guest " +
+			"whose own reservation this node lacks.",
+		"Start nodes until a majority is running. After one lease from the cluster, a single node serves the " +
+			"client too. If the client identifier changes at each boot, let the client use its hardware address " +
+			"as the identifier.",
+	},
 	NoQuorum: {
 		"no_quorum",
 		"The client got no answer because the cluster has no leader, is overloaded, or is running out of " +

@@ -169,7 +169,7 @@ func (s *Stage) awaitsReserved(o *Observation, link *config.Link, a netip.Addr) 
 	id := s.View().Config().Shown(senderOf(o.Message), card, "", nil)
 	r, ok := link.ReservationFor(&id)
 	return ok && r.Address != a && link.Contains(r.Address) &&
-		(s.heldByOther(o, r.Address) || s.View().Waits().Bar(r.Address, r.Identities()))
+		(s.heldByOther(o, r.Address) || len(s.View().WaitsOf(r.Reservation)) > 0)
 }
 
 // heldByOther reports whether address a is booked for a client other than the sender of the message.

@@ -68,6 +68,7 @@ func (c *Config) ServesAlone() bool {
 }
 
 // Standing returns what c promises for address a even without a quorum, or the zero Promise. c may be nil.
+// The grantees are those before the first lease.
 //
 // Only a device has such a promise. The clients of a place or a class change, and so may the cards behind
 // several identifiers if identity.match keeps them apart.
@@ -88,11 +89,43 @@ func (c *Compiled) Standing(a netip.Addr) standing.Promise {
 	if apart || len(device) == 0 {
 		return standing.Promise{}
 	}
-	return standing.Promise{Device: device, Lease: cmp.Or(sub.WithoutQuorum.Lease, aloneLease)}
+	return standing.Promise{
+		Device: device, Lease: cmp.Or(sub.WithoutQuorum.Lease, aloneLease),
+		Grantees: standing.First(r.Hardware, r.ClientID),
+	}
 }
 
-// Device returns the identities by which a standing.Promise can name the client.
-func (id *ClientIdentity) Device() []string {
-	return slices.Concat(id.identities(step{by: ByClientID}), id.identities(step{by: ByHardware}),
-		id.identities(step{by: byOtherForm}))
+// Ranked returns the identities by which a standing.Promise can name the client, in their order of
+// precedence.
+func (c *Compiled) Ranked(id *ClientIdentity) (out []string) {
+	for _, s := range c.inOrder([]step{{by: ByClientID}, {by: ByHardware}, {by: byOtherForm}}) {
+		out = append(out, id.identities(s)...)
+	}
+	return out
+}
+
+// KeepsPromises reports whether next certainly keeps the promises of c, so that they need not be compared one
+// by one. That holds if the links with promises have the same rules, subnets and reservations.
+func (c *Compiled) KeepsPromises(next *Compiled) bool {
+	same := func(a, b []Reservation) bool {
+		return slices.EqualFunc(a, b, func(a, b Reservation) bool {
+			return a.Address == b.Address && a.SameClient(&b) && slices.Equal(a.Class, b.Class)
+		})
+	}
+	sameSubnet := func(a, b *CompiledSubnet) bool {
+		return a.Prefix == b.Prefix && a.WithoutQuorum == b.WithoutQuorum && a.counts == b.counts &&
+			same(a.Subnet.Reservations, b.Subnet.Reservations)
+	}
+	for _, l := range c.Links {
+		if !slices.ContainsFunc(l.Subnets, func(s *CompiledSubnet) bool { return s.WithoutQuorum.Reservations }) {
+			continue
+		}
+		n, stays := next.Link(l.Name)
+		if !stays || n.Identity.Match != l.Identity.Match || n.countsGlobal != l.countsGlobal ||
+			!slices.EqualFunc(l.Subnets, n.Subnets, sameSubnet) {
+			return false
+		}
+	}
+	return same(c.Config.Reservations, next.Config.Reservations) &&
+		slices.Equal(c.Config.ReservationIdentifiers, next.Config.ReservationIdentifiers)
 }

@@ -6,7 +6,6 @@ package alone
 
 import (
 	"iter"
-	"maps"
 	"net/netip"
 	"slices"
 
@@ -29,7 +28,7 @@ func Changes(v storage.View) uint64 {
 	if !Used(v) {
 		return 0
 	}
-	return v.Revision() + v.Reservations().Revision + uint64(len(v.Nodes()))
+	return v.Revision() + v.Reservations().Revision + v.Regrants() + uint64(len(v.Nodes()))
 }
 
 // Survey returns the index up to which log proves itself to be committed, and whether a configuration in it
@@ -71,8 +70,9 @@ func Build(s *storage.State, self storage.NodeID, committed uint64, log Log) *Co
 		if between && len(c.promises) > 0 {
 			c.keepReservations()
 		}
+		before := c.View().Reservations().Revision // It also rises if a lease forgets a grantee.
 		s.Apply(index, e)
-		if between {
+		if between || index > committed && c.View().Reservations().Revision != before {
 			c.narrow(self)
 		}
 	}
@@ -101,7 +101,13 @@ func (c *Copy) narrow(self storage.NodeID) {
 	if c.promises == nil {
 		c.promises = now
 	}
-	maps.DeleteFunc(c.promises, func(a netip.Addr, p standing.Promise) bool { return !now[a].Equal(p) })
+	for a, p := range c.promises { //tidy:sorted each promise by itself
+		if both, ok := p.Common(now[a]); ok {
+			c.promises[a] = both
+		} else {
+			delete(c.promises, a)
+		}
+	}
 }
 
 // keepReservations adds a copy of the present reservations to c.earlier. It compiles the configuration again,
@@ -150,6 +156,17 @@ func (c *Copy) Serves(a netip.Addr) bool { return c.promises[a].Lease > 0 }
 // Grant returns the lease for a client on a link, and false if the client is not served.
 func (c *Copy) Grant(client *storage.Client, link string, asked lease.Seconds) (lease.Lease, bool) {
 	l, ok := c.View().Reserved(client, link, asked)
-	l.Told = min(l.Told, c.promises[l.Addr].Lease)
-	return l, ok && c.Serves(l.Addr) && c.alwaysMatches(client, link, l.Addr)
+	p := c.promises[l.Addr]
+	l.Told = min(l.Told, p.Lease)
+	return l, ok && p.Grants(l.Machine(), client.Firmware) && c.alwaysMatches(client, link, l.Addr)
+}
+
+// IsNew reports whether a client is not served only because it has never had its reserved address.
+func (c *Copy) IsNew(client *storage.Client, link string) bool {
+	l, ok := c.View().Reserved(client, link, 0)
+	promise := c.View().Config().Standing(l.Addr)
+	if c.Serves(l.Addr) {
+		return ok && !c.promises[l.Addr].Grants(l.Machine(), client.Firmware)
+	}
+	return ok && promise.Lease > 0 && len(promise.Grantees) == 0
 }

@@ -5,6 +5,7 @@
 package standing
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -17,15 +18,15 @@ type Promise struct {
 	Device []string
 	// Lease is the longest lease time that a node grants alone. It is 0 if there is no promise.
 	Lease lease.Seconds
+	// Grantees are the identities that a node serves, the latest first. A Wait keeps only the latest.
+	Grantees []lease.Machine
 }
 
 // Covers reports whether p promises at least as much as old, so that old need not end.
 func (p Promise) Covers(old Promise) bool {
-	return p.Lease >= old.Lease && within(old.Device, p.Device)
+	return p.Lease >= old.Lease && within(old.Device, p.Device) &&
+		(len(old.Grantees) == 0 || p.Holder() == old.Holder())
 }
-
-// Equal reports whether p and o are the same promise.
-func (p Promise) Equal(o Promise) bool { return p.Lease == o.Lease && slices.Equal(p.Device, o.Device) }
 
 func within(part, all []string) bool {
 	return !slices.ContainsFunc(part, func(id string) bool { return !slices.Contains(all, id) })
@@ -48,19 +49,20 @@ func (w *Wait) Open() bool { return w.Until == lease.Never }
 
 // Waits is a table of waits. Its methods return a changed table, and never change one in place.
 type Waits struct {
-	all  []Wait        // by address, then by device
+	all  []Wait        // by address, device and holder
 	due  lease.Instant // the earliest Until
 	open uint64        // the latest Change that is open, or 0
 }
 
-// Of returns the table of a list, which it keeps. Of two waits for one address and device, the later one
-// stays, with the longer lease.
+// Of returns the table of a list, which it keeps. Of two waits for one address, device and holder, the later
+// one stays, with the longer lease.
 func Of(list []Wait) Waits {
 	order := func(a, b Wait) int {
 		if by := a.Addr.Compare(b.Addr); by != 0 {
 			return by
 		}
-		return slices.Compare(a.Device, b.Device)
+		return cmp.Or(slices.Compare(a.Device, b.Device), cmp.Compare(a.Holder().Client, b.Holder().Client),
+			cmp.Compare(a.Holder().CHAddr, b.Holder().CHAddr))
 	}
 	slices.SortStableFunc(list, order)
 	t := Waits{all: list[:0], due: lease.Never}

@@ -221,22 +221,26 @@ func newNamesWithoutQuorum() map[string]string {
 		"port67/cluster/leaselog.Log.NoteAlone": "such a lease is in no entry of the log",
 		"port67/server/dhcp4.Self.Alone":        "the server and the simulator share the decision",
 		"port67/server/dhcp4.Answer.Alone":      "the server and the simulator share the decision",
+		"port67/server/outcome.NewIdentity":     "every outcome is a constant of this package",
 		"port67/server/outcome.ServedAlone":     "every outcome is a constant of this package",
 
 		"port67/storage/membership.Status.ServedAlone":  "the status leads from the cluster to the API",
 		"port67/cluster.Status.ServedAlone":             "an alias of the previous name",
 		"port67/server/admin.ClusterStatus.ServedAlone": "an alias of the previous name",
 
-		"port67/storage.EndWaits":      "every command of the log is a type of this package",
-		"port67/storage.View.Promises": "only the state knows what a node may still serve",
-		"port67/storage.View.Waits":    "the API lists the addresses that wait",
-		"port67/storage.View.Reserved": "only the state has both kinds of reservation",
+		"port67/storage.EndWaits":       "every command of the log is a type of this package",
+		"port67/storage.View.Promises":  "only the state knows what a node may still serve",
+		"port67/storage.View.Waits":     "the API lists the addresses that wait",
+		"port67/storage.View.WaitsOf":   "the API says why a device does not get its address",
+		"port67/storage.View.Outranked": "a preview names the addresses that would wait",
+		"port67/storage.View.Regrants":  "the leader commits a checkpoint after such a grant",
+		"port67/storage.View.Reserved":  "only the state has both kinds of reservation",
 
 		"port67/storage/config.Subnet.WithoutQuorum":         "every key of the configuration is a field",
 		"port67/storage/config.CompiledSubnet.WithoutQuorum": "it embeds the subnet",
 		"port67/storage/config.Config.ServesAlone":           "the feature level depends on it",
 		"port67/storage/config.Compiled.Standing":            "the state compares two configurations",
-		"port67/storage/config.ClientIdentity.Device":        "the state looks for a former reservation",
-		"port67/storage/config.Shown.Device":                 "it has the method of the previous name",
+		"port67/storage/config.Compiled.KeepsPromises":       "the state compares two configurations",
+		"port67/storage/config.Compiled.Ranked":              "the state looks for a former reservation",
 	}
 }

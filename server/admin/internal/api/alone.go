@@ -1,8 +1,6 @@
 package api
 
 import (
-	"fmt"
-	"slices"
 	"time"
 
 	"port67/internal/prose"
@@ -31,63 +29,6 @@ func (b Backend) WaitWords(span lease.Seconds) string {
 			": start the node, or switch it off and remove it"
 	}
 	return after + "every node has applied the change"
-}
-
-// SharedCardWarning returns a warning if the reservations now, unlike was, may separate a device from the
-// host whose card it shares, and a member cannot learn that (safety.md §3, rule 7). The lists may contain
-// nil.
-func (b Backend) SharedCardWarning(conf *config.Compiled, was, now []*config.Reservation) []string {
-	if !conf.Config.ServesAlone() {
-		return nil
-	}
-	st := b.Cluster.Status()
-	away := Awaited(&st)
-	if len(away) == 0 {
-		return nil
-	}
-	known := map[cardUser]bool{}
-	for _, r := range was {
-		for _, u := range cardUsers(conf, r) {
-			known[u] = true
-		}
-	}
-	for _, r := range now {
-		for _, u := range cardUsers(conf, r) {
-			if !known[u] {
-				return []string{fmt.Sprintf("if a device with %s shares the network card of a host that is "+
-					"reserved by hardware, do not start it until every node has applied the change: without a "+
-					"quorum, on %s the device counts as that host, and gets its address", u.name,
-					prose.List(away, "and"))}
-			}
-		}
-	}
-	return nil
-}
-
-// cardUser is an identifier that tells the clients of one network card apart. link is nil if it is unknown.
-type cardUser struct {
-	link *config.Link
-	name string
-}
-
-// cardUsers returns such identifiers of r, unless its address shows that nothing is served without a quorum
-// on its link.
-func cardUsers(conf *config.Compiled, r *config.Reservation) (all []cardUser) {
-	if r == nil || r.Address.Is6() || r.Prefix.IsValid() {
-		return nil
-	}
-	var link *config.Link
-	if sub, ok := conf.SubnetOf(r.Address); ok {
-		link = sub.Link
-	}
-	servedAlone := func(s *config.CompiledSubnet) bool { return s.WithoutQuorum.Reservations }
-	if link != nil && !slices.ContainsFunc(link.Subnets, servedAlone) {
-		return nil
-	}
-	for _, name := range (&config.Reservation{ClientID: r.ClientID, DUID: r.DUID, Class: r.Class}).Names() {
-		all = append(all, cardUser{link, name})
-	}
-	return all
 }
 
 // Served returns b for a call that reads this node's own copy. If the node serves alone after a restart, the

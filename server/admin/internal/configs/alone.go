@@ -29,7 +29,6 @@ func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out 
 	if old == nil || !old.Config.ServesAlone() {
 		return out
 	}
-	out = append(out, s.SharedCardWarning(old, reservationsOf(old.Config), reservationsOf(next))...)
 	ended, span := s.endedPromises(next)
 	switch len(ended) {
 	case 0:
@@ -41,16 +40,26 @@ func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out 
 		len(ended)-1, s.WaitWords(span)))
 }
 
-// reservationsOf returns the reservations of the IPv4 subnets of c. Global ones never outrank these.
-func reservationsOf(c *config.Config) (all []*config.Reservation) {
-	for i := range c.Subnets {
-		for j := range c.Subnets[i].Reservations {
-			if c.Subnets[i].Prefix.Addr().Is4() {
-				all = append(all, &c.Subnets[i].Reservations[j])
+// DeviceRecord returns the address and the identifiers of the device of r as a record in a subnet.
+func DeviceRecord(subnet netip.Prefix, r *config.Reservation) reservation.Record {
+	record := reservation.Record{Subnet: subnet, Hardware: r.Hardware, ClientID: r.ClientID, DUID: r.DUID}
+	record.Address = r.Address
+	return record
+}
+
+// newDevices returns the reservations in the subnets of next that before does not have. Global reservations
+// are left out, because they never outrank a reservation in a subnet.
+func newDevices(before *config.Compiled, next *config.Config) (out []reservation.Record) {
+	for i := range next.Subnets {
+		sub, existed := before.Subnet(next.Subnets[i].Prefix)
+		for j := 0; existed && j < len(next.Subnets[i].Reservations); j++ {
+			r := &next.Subnets[i].Reservations[j]
+			if was, ok := sub.ReservationAt(r.Address); !ok || !was.SameClient(r) {
+				out = append(out, DeviceRecord(sub.Prefix, r))
 			}
 		}
 	}
-	return all
+	return out
 }
 
 // endedPromises returns the addresses whose promises next ends, and the longest lease of these promises. It
@@ -73,11 +82,18 @@ func (s *Service) endedPromises(next *config.Config) (ended []netip.Addr, span l
 	for r := range records.All(0) {
 		addresses = append(addresses, r.Address)
 	}
-	slices.SortFunc(addresses, netip.Addr.Compare)
-	for _, a := range slices.Compact(addresses) {
-		if p := before.Standing(a); waits.Begin(a, p, after.Standing(a)) {
+	for _, a := range addresses {
+		p := before.Standing(a)
+		if p.Grantees = nil; waits.Begin(a, p, after.Standing(a)) { // Another first grantee keeps nobody waiting.
 			ended, span = append(ended, a), max(span, p.Lease)
 		}
 	}
-	return ended, span
+	added := newDevices(before, next)
+	s.Cluster.Read(func(v storage.View) {
+		for _, w := range v.Outranked(added) {
+			ended, span = append(ended, w.Addr), max(span, w.Lease)
+		}
+	})
+	slices.SortFunc(ended, netip.Addr.Compare)
+	return slices.Compact(ended), span
 }

@@ -64,9 +64,11 @@ func (s *Service) waitAdvice(d *device, a netip.Addr) string {
 			return
 		}
 		r, reserved := sub.ReservationAt(a)
-		for _, w := range v.Waits().At(a) {
-			if reserved && w.Until > last.Until && w.Bars(r.Identities()) &&
-				d.isIdentifiedBy(reservationIdentifiers(r.Reservation)) {
+		if !reserved || !d.isIdentifiedBy(reservationIdentifiers(r.Reservation)) {
+			return
+		}
+		for _, w := range v.WaitsOf(r.Reservation) {
+			if w.Until > last.Until {
 				last = w
 			}
 		}

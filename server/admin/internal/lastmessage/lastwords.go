@@ -200,6 +200,7 @@ var shortOutcomes = map[string]string{
 	"overloaded":         "dropped, because the node was overloaded",
 	"no_quorum":          "no answer, because the cluster could not commit a lease",
 	"out_of_touch":       "no answer, because the node had no contact with the leader",
+	"new_identity":       "no answer, because a new client identifier or network card needs a quorum",
 	"no_config":          "no answer, because the node had no configuration",
 	"informed":           "got only options, and requested no address",
 	"confirmed":          "was told that its addresses belong to this link",

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"port67/internal/storage/standing"
+	"port67/server/admin/internal/configs"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // transition is a reservation before and after a call. Either may be nil.
@@ -21,21 +23,23 @@ func (s *Service) foresee(c transition) (warnings []string) {
 	var ended standing.Promise
 	var own, taken lease.Lease
 	var waits lease.Seconds
-	var conf *config.Compiled
+	var outranked []standing.Wait
 	s.Cluster.Read(func(v storage.View) {
 		if c.was != nil {
 			ended, own = v.Config().Standing(c.was.Address), running(v, c.was.Address)
 			var kept standing.Promise
 			if c.now != nil && c.now.Address == c.was.Address {
-				own, kept = lease.Lease{}, standing.Promise{Device: c.now.Identities(), Lease: ended.Lease}
+				own, kept = lease.Lease{}, ended
+				kept.Device = c.now.Identities()
 			}
 			if !v.Waits().Begin(c.was.Address, ended, kept) {
 				ended = standing.Promise{}
 			}
 		}
-		if conf = v.Config(); c.now == nil {
+		if c.now == nil {
 			return
 		}
+		outranked = c.outranked(v)
 		if l := running(v, c.now.Address); l.Addr.IsValid() && c.displaces(v.Config(), &l) {
 			taken = l
 		}
@@ -65,8 +69,21 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the former reservation of %v was served without a quorum, so the "+
 			"device gets the address only %s", c.now.Address, s.WaitWords(waits)))
 	}
-	was, now := []*config.Reservation{c.was}, []*config.Reservation{c.now}
-	return append(warnings, s.SharedCardWarning(conf, was, now)...)
+	for _, w := range outranked {
+		warnings = append(warnings, fmt.Sprintf("this client has so far matched the reservation of %v, so another "+
+			"device can get that address only %s", w.Addr, s.WaitWords(w.Lease)))
+	}
+	return warnings
+}
+
+// outranked returns the waits that begin because the reservation takes the holder of another reservation.
+func (c transition) outranked(v storage.View) []standing.Wait {
+	sub, ok := v.Config().SubnetOf(c.now.Address)
+	if !ok {
+		return nil
+	}
+	all := v.Outranked([]reservation.Record{configs.DeviceRecord(sub.Prefix, c.now)})
+	return slices.DeleteFunc(all, func(w standing.Wait) bool { return c.was != nil && w.Addr == c.was.Address })
 }
 
 // running returns the lease of a if a client uses it, and otherwise the zero Lease.
@@ -88,7 +105,7 @@ func holderWords(l *lease.Lease) string {
 func (c transition) displaces(conf *config.Compiled, l *lease.Lease) bool {
 	holder := conf.Holder(l)
 	lists := func(r *config.Reservation) bool {
-		return slices.ContainsFunc(holder.Device(), func(id string) bool {
+		return slices.ContainsFunc(conf.Ranked(&holder), func(id string) bool {
 			return slices.Contains(r.Identities(), id)
 		})
 	}

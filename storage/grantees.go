@@ -1,0 +1,177 @@
+package storage
+
+import (
+	"net/netip"
+	"slices"
+
+	"port67/internal/storage/standing"
+	"port67/storage/config"
+	"port67/storage/lease"
+	"port67/storage/reservation"
+)
+
+// Many identities can match one reservation, and a node without a quorum does not learn that a change has
+// made them separate clients. So it serves only the grantees: the identities that have had the booking of the
+// address (design/alone.md#who-is-served).
+
+// promiseAt returns the promise for address a, including its grantees, or the zero Promise.
+func (s *State) promiseAt(a netip.Addr) standing.Promise {
+	p := s.config.Standing(a)
+	if p.Lease == 0 {
+		return p
+	}
+	l, has := s.leases.Get(a)
+	if has && l.Status != lease.Offered && l.Client != foundInUse && s.reservesFor(l.Machine(), a) {
+		p.Grantees = slices.AppendSeq([]lease.Machine{l.Machine()}, l.Earlier.All())
+		if l.Varies {
+			p.Grantees = append(p.Grantees, lease.Machine{Client: l.Hardware(), CHAddr: l.CHAddr})
+		}
+		return p
+	}
+	p.Grantees = slices.DeleteFunc(p.Grantees, func(m lease.Machine) bool { return !s.reservesFor(m, a) })
+	return p
+}
+
+// shownBy returns the identifiers of m without a place or a class, because these never separate the clients
+// of a device's reservation (see holds).
+func (s *State) shownBy(m lease.Machine) config.ClientIdentity {
+	return s.config.Holder(&lease.Lease{Client: m.Client, HType: htypeEthernet, CHAddr: m.CHAddr})
+}
+
+// addressFor returns the address that is reserved for m on the link of address near, or the zero Addr.
+func (s *State) addressFor(m lease.Machine, near netip.Addr) netip.Addr {
+	if sub, ok := s.config.SubnetOf(near); ok {
+		if r, ok := sub.Link.ReservationFor(new(s.shownBy(m))); ok {
+			return r.Address
+		}
+	}
+	return netip.Addr{}
+}
+
+// reservesFor reports whether the reservation of m has address a.
+func (s *State) reservesFor(m lease.Machine, a netip.Addr) bool { return s.addressFor(m, a) == a }
+
+// bars reports whether w keeps its address from the client of a reservation with these identities. Besides
+// losing an identifier, a reservation can lose its holder to another reservation.
+func (s *State) bars(w *standing.Wait, device []string) bool {
+	return w.Bars(device) || len(w.Grantees) > 0 && !s.reservesFor(w.Holder(), w.Addr)
+}
+
+// barred reports whether any wait keeps a from the client of a reservation with these identities.
+func (s *State) barred(a netip.Addr, device []string) bool {
+	return slices.ContainsFunc(s.ended.At(a), func(w standing.Wait) bool { return s.bars(&w, device) })
+}
+
+// WaitsOf returns the waits that keep the client of r from its address.
+func (v View) WaitsOf(r *config.Reservation) []standing.Wait {
+	return slices.DeleteFunc(slices.Clone(v.s.ended.At(r.Address)), func(w standing.Wait) bool {
+		return !v.s.bars(&w, r.Identities())
+	})
+}
+
+// contested returns the addresses whose holders may show an identifier of these records.
+func (s *State) contested(records []reservation.Record) (out []netip.Addr) {
+	duids := map[string]bool{}
+	for i := range records {
+		r := &records[i]
+		if !r.Subnet.Addr().Is4() {
+			continue
+		}
+		for _, k := range (&config.Reservation{Hardware: r.Hardware, ClientID: r.ClientID}).Keys() {
+			out = append(out, s.addressFor(lease.Machine{Client: k, CHAddr: standing.CardIn(k)}, r.Subnet.Addr()))
+			for _, l := range append(s.leases.ByClient(k), s.leases.ByHardware(k, lease.Addresses4)...) {
+				out = append(out, l.Addr)
+			}
+		}
+		for _, duid := range r.DUID {
+			duids[string(duid)] = true
+		}
+	}
+	if len(duids) > 0 {
+		out = append(out, s.leasedTo(duids)...)
+	}
+	slices.SortFunc(out, netip.Addr.Compare)
+	return slices.Compact(out)
+}
+
+// leasedTo returns the addresses under without-quorum whose last client has sent one of these DUIDs. It reads
+// all leases there, because no index has the DUIDs of DHCPv4 clients.
+func (s *State) leasedTo(duids map[string]bool) (out []netip.Addr) {
+	for _, sub := range s.config.Subnets() {
+		if !sub.WithoutQuorum.Reservations {
+			continue
+		}
+		for l := range s.leases.All(sub.Prefix.Addr()) {
+			if !sub.Prefix.Contains(l.Addr) {
+				break
+			}
+			if duids[l.Client.DUID()] {
+				out = append(out, l.Addr)
+			}
+		}
+	}
+	return out
+}
+
+// Outranked returns the waits that would begin because these new reservations take the holder of another
+// reserved address.
+func (v View) Outranked(records []reservation.Record) []standing.Wait {
+	s := v.s
+	if s.config == nil || !s.config.Config.ServesAlone() {
+		return nil
+	}
+	type listing struct {
+		link     *config.Link
+		identity string
+	}
+	listed := map[listing]netip.Addr{}
+	for i := range records {
+		if sub, ok := s.config.Subnet(records[i].Subnet); ok {
+			for _, id := range records[i].Identities() {
+				listed[listing{sub.Link, id}] = records[i].Address
+			}
+		}
+	}
+	return slices.DeleteFunc(s.promisesAt(s.contested(records)), func(w standing.Wait) bool {
+		sub, _ := s.config.SubnetOf(w.Addr)
+		for _, id := range s.config.Ranked(new(s.shownBy(w.Holder()))) {
+			if a, ok := listed[listing{sub.Link, id}]; ok || slices.Contains(w.Device, id) {
+				return !ok || a == w.Addr
+			}
+		}
+		return true
+	})
+}
+
+// keepHolder must be called before a command may drop the client in the lease of a, and its result
+// afterwards. A node may still serve that client, so a wait remembers it.
+func (s *State) keepHolder(a netip.Addr) (done func()) {
+	before := s.promisesAt([]netip.Addr{a})
+	return func() {
+		if len(before) > 0 && before[0].Holder() != s.promiseAt(a).Holder() {
+			s.reservations.Revision++ // An earlier confirmation must not count for this wait.
+			s.endPromises(before)
+		}
+	}
+}
+
+// noteGrantee completes the earlier identities in l, which is about to be granted to c. The booking of a
+// promised address has no end, so they outlast a release and an expiry.
+func (s *State) noteGrantee(l *lease.Lease, k *candidate, c *Client) {
+	was := &k.lease
+	if !k.subnet.WithoutQuorum.Reservations || k.pool != nil || s.config.Standing(k.addr).Lease == 0 {
+		return
+	}
+	granted := k.own && was.Status != lease.Offered && was.Client != foundInUse
+	if granted && isMachine(c, was.Machine(), was.Varies) {
+		l.Earlier = was.Earlier
+		return
+	}
+	if s.regrants++; granted {
+		l.Earlier = was.Earlier.With(was.Machine())
+	}
+}
+
+// Regrants returns a number that changes when a promised address is granted to another identity than before.
+// It is not replicated, so it can be compared only on one node.
+func (v View) Regrants() uint64 { return v.s.regrants }
