@@ -101,6 +101,12 @@ var aims = map[string]aim{
 		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 100},
 		set:     servesAlone, devices: 3,
 	},
+	"alone-cards": {
+		faults:  []string{"node is left alone", "node is left alone", "promise moved", "snapshot"},
+		pool:    1,
+		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 100},
+		set:     func(c *cluster) { servesAlone(c); c.separates, c.trusting = true, false }, devices: 3,
+	},
 	"alone-members": {
 		faults: []string{
 			"node is left alone", "promise moved", "promise moved", "node removed", "node joins", "disk set back",

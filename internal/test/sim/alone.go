@@ -100,6 +100,9 @@ func (c *cluster) promiseAlone(out *config.Config) {
 		out.Subnets[0].Reservations = []config.Reservation{
 			{Address: c.sites[0].nth(0), Hardware: [][]byte{hardware(c.w.chance.IntN(c.o.Devices))}},
 		}
+		if c.separates {
+			out.Subnets[0].Reservations, out.Identity = c.dealCards(), config.Identity{}
+		}
 		if c.promises && told%2 == 0 {
 			out.Sources = []config.Source{{Name: inventory}}
 		}
@@ -126,6 +129,8 @@ func (c *cluster) movePromise(v storage.View) storage.Command {
 		return c.switchPromises(v)
 	case n == 1:
 		s.WithoutQuorum.Lease = lease.Seconds(15 << c.w.chance.IntN(2))
+	case c.separates:
+		return c.separate(v)
 	case n < 5:
 		s.Reservations = []config.Reservation{{Address: a, Hardware: [][]byte{d.hw}}}
 	case n == 5 && s.Reservations != nil:
@@ -267,8 +272,14 @@ func (c *cluster) outOfReach(n *node, payload []byte) bool {
 	if len(c.net.cut) == 0 {
 		c.stranded = nil
 	}
-	return c.stranded != nil && len(payload) > lastOfCard && payload[0] == 1 &&
-		(c.withIt>>(payload[lastOfCard]%32)&1 == 1) != (n == c.stranded)
+	if c.stranded == nil || len(payload) <= lastOfCard || payload[0] != 1 {
+		return false
+	}
+	id := payload[lastOfCard] % 32
+	if c.separates && bytes.Contains(payload, guestIdentifier()) {
+		id = guestID
+	}
+	return (c.withIt>>id&1 == 1) != (n == c.stranded)
 }
 
 // promised reports whether a configuration that node n has stored lets it give a to d without the log. The

@@ -96,7 +96,8 @@ func listed(v storage.View, a netip.Addr, card, other string) bool {
 	}
 	r, ok := sub.ReservationAt(a)
 	lists := func(card string) bool {
-		return slices.ContainsFunc(r.Hardware, func(b []byte) bool { return string(b) == card })
+		return slices.ContainsFunc(r.Hardware, func(b []byte) bool { return string(b) == card }) ||
+			len(r.ClientID) > 0 && slices.Equal(r.ClientID[0], clientID(0)) && card == string(hardware(0))
 	}
 	return ok && lists(card) && lists(other)
 }
@@ -159,6 +160,8 @@ func (j *judge) joined(a netip.Addr, card, other string) bool {
 // "".
 func (j *judge) overlapping(a netip.Addr, d, other *device) string {
 	switch l, _ := j.view().Lease(a); {
+	case j.c.separates:
+		return j.sharedBooking(a, d, other)
 	case oneClient(j.view(), a, d, other):
 		l.Addr = a
 		j.join(&l, d.shown(), other.shown())

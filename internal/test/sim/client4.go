@@ -137,17 +137,14 @@ func (d *device) identity() string {
 	return "h" + string(d.hw)
 }
 
-// firmwareID returns the identifier that the device's firmware sends.
-func (d *device) firmwareID() []byte { return append([]byte{0, 'f'}, d.hw...) }
-
-// isLike reports whether the other device sends the same identifier, as cloned machines do.
-func (d *device) isLike(other *device) bool {
-	return d.cloned && other.cloned && d.cid != nil && string(d.cid) == string(other.cid)
-}
-
 // restart begins an exchange.
 func (d *device) restart(p phase) {
 	if d.absent {
+		return
+	}
+	if p != renewing && p != rebinding && d.staysOff() {
+		d.become(off)
+		d.later(3*time.Second, func() { d.restart(p) })
 		return
 	}
 	if p == rebooting && !d.addr.IsValid() {
@@ -341,7 +338,7 @@ func (c *cluster) addressee(n *node, payload []byte) (*dhcpv4.DHCPv4, *device) {
 	if !ok {
 		c.judge.broken("model: a reply of %s to nobody: %s", n.id, m.ClientHWAddr)
 	}
-	return m, d
+	return m, c.onSharedCard(d, payload)
 }
 
 // hear handles a reply.

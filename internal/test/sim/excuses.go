@@ -36,6 +36,7 @@ var exceptions = []string{
 // excuses is the judge's record of the facts that the exceptions depend on.
 type excuses struct {
 	overlaps map[string]int // the excused overlaps, by exception
+	grantees map[netip.Addr]grantees
 	joint    map[netip.Addr]jointBooking
 	risks    []risk // the bookings of lost clusters
 	// judging is the wall time that the proofs of these bookings assume, or 0 once the log has judged them.
@@ -49,6 +50,7 @@ type excuses struct {
 
 func newExcuses() excuses {
 	return excuses{
+		grantees: map[netip.Addr]grantees{},
 		overlaps: map[string]int{}, joint: map[netip.Addr]jointBooking{}, versions: map[netip.Addr][]version{},
 	}
 }

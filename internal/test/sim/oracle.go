@@ -200,6 +200,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 		})
 		j.allowed(index, c, &r)
 		j.noteBreach(c, &r)
+		j.noteGrantees(c, &r)
 		j.noteChanges(index, c, &r)
 		switch c.(type) {
 		case storage.Bind, storage.Extend, storage.TakeLease, storage.Offer:
@@ -403,6 +404,7 @@ func reserved(v storage.View, l *lease.Lease) bool {
 	circuit, _ := lease.RelayOption(l.RelayInfo, lease.SubOptionCircuitID)
 	is := func(s string) func([]byte) bool { return func(b []byte) bool { return string(b) == s } }
 	return ok && !slices.ContainsFunc(r.Hardware, is(l.CHAddr)) &&
+		!slices.ContainsFunc(r.ClientID, is(string(l.Client.Identifier()))) &&
 		!slices.Contains(r.Class, classOfCard([]byte(l.CHAddr)).Name) &&
 		!slices.ContainsFunc(r.DUID, is(l.Client.DUID())) && !slices.ContainsFunc(r.CircuitID, is(circuit))
 }

@@ -33,6 +33,8 @@ type sharing struct {
 	cards bool
 	// regroups means that the settings that make devices one client often change while a node is cut off.
 	regroups bool
+	// separates means that the clients of a reservation are separated while a node serves it alone.
+	separates bool
 }
 
 // promiseLevel is the feature level from which the log stores whether a lease is firm.
@@ -61,6 +63,20 @@ func (d *device) shown() string {
 		return ""
 	}
 	return string(d.hw)
+}
+
+// firmwareID returns the identifier that the device's firmware sends. Where nodes serve alone, most send the
+// usual one, as real firmware does.
+func (d *device) firmwareID() []byte {
+	if d.c.oneLink && d.id != 1 {
+		return append([]byte{1}, d.hw...)
+	}
+	return append([]byte{0, 'f'}, d.hw...)
+}
+
+// isLike reports whether the other device sends the same identifier, as cloned machines do.
+func (d *device) isLike(other *device) bool {
+	return d.cloned && other.cloned && d.cid != nil && string(d.cid) == string(other.cid)
 }
 
 // blankWith returns the device without a hardware address whose firmware or system sends identifier id.

@@ -406,6 +406,9 @@ func (c *cluster) makeDevice(i int, clone bool) {
 	if c.oneLink {
 		d.site = c.sites[0]
 	}
+	if c.separates {
+		d.shareCard()
+	}
 	if c.swaps {
 		d.site, d.spare = c.sites[1], i%2 == 1
 	}
