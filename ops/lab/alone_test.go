@@ -212,7 +212,7 @@ func TestAlone_GuestOnAReservedCard(t *testing.T) {
 	r.must(r.Partition(ctx, 3, Peers))
 	r.must(r.Node(3).Kill())
 	r.must(r.WaitDead(ctx, 1, 3))
-	r.says(1, "reservation add --address 10.68.0.21 --client-id text:guest", `10\.68\.0\.21`)
+	r.says(1, "reservation add --address 10.68.0.21 --client-id 67:75:65:73:74", `10\.68\.0\.21`)
 	r.must(r.Cut(ctx, 1, Cut{What: Clients}))
 	r.must(r.Cut(ctx, 2, Cut{What: Clients}))
 	r.must(r.Node(3).Start())
