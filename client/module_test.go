@@ -61,7 +61,8 @@ func TestModule(t *testing.T) {
 	write(t, filepath.Join(folder, "main.go"), program)
 	write(t, config, fmt.Sprintf("[safe]\n\tdirectory = *\n[url %q]\n\tinsteadOf = https://%s/\n", "file://"+dir+"/", host))
 	sh := shell{t, append(os.Environ(), "GIT_CONFIG_GLOBAL="+config, "TOKEN="+token(t, socket), "GOWORK=off", "CGO_ENABLED=0",
-		// With the compiler flags of this test, the libraries are in the build cache already.
+		// With the compiler flags of this test, the libraries are in the build cache already. The tags are
+		// cleared, because a user's program is built without them.
 		"GOFLAGS="+goEnv(t, "GOFLAGS")+" -tags= -trimpath -modcacherw -buildvcs=false",
 		"GOSUMDB=off", // The build has verified the modules.
 		// Third-party modules come from this build's module cache or proxy. This module goes into a separate cache,
