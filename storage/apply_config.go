@@ -59,6 +59,9 @@ func (s *State) setConfig(c SetConfig) Result {
 		return r
 	}
 	compiled, text, why := c.compile(s.level)
+	if why == "" && s.config != nil && s.config.Config.ServesAlone() {
+		why = ViewOf(s).WhySplit(s.config.NewDevices(compiled), compiled.Beside(s.reservations))
+	}
 	if why != "" {
 		return refuse(InvalidConfig, why)
 	}

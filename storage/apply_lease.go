@@ -191,6 +191,7 @@ func (s *State) heldBy(l *lease.Lease, c *Client) bool {
 }
 
 func (s *State) giveBack(l lease.Lease) Result {
+	defer s.keepHolder(l.Addr)()
 	switch l.Status {
 	case lease.Released:
 	case lease.Bound:
@@ -291,6 +292,9 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 		next = l // The client has contacted this cluster since.
 	case own:
 		next.Client, next.Start, next.Class = l.Client, min(l.Start, last), l.Class
+		if s.config.Standing(c.Addr).Lease > 0 { // They are grantees.
+			next.Earlier = l.Earlier
+		}
 	}
 	if quarantine {
 		next.Status, next.Withheld = lease.Declined, max(l.Withheld, booked)

@@ -274,7 +274,8 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 		}
 		p.clients[at] = true
 	}
-	return ""
+	why, _ := p.whySplit(r)
+	return why
 }
 
 // addressFree returns the reason why r cannot have its address. Otherwise it marks the address as planned and

@@ -123,7 +123,7 @@ func (c *linkClient) free(sub *config.CompiledSubnet, a netip.Addr, bits uint8) 
 	l, ok := c.at(a, bits)
 	switch {
 	case c.awaited(a):
-		return false
+		return c.runsOut(sub, &l)
 	case !ok || l.FreeFrom() <= c.s.clock:
 		return c.certain(sub, a, bits, &l) && !c.full(sub, a)
 	case l.Restored != lease.NotRestored && !c.certain(sub, a, bits, &l):

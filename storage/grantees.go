@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -14,23 +15,91 @@ import (
 // made them separate clients. So it serves only the grantees: the identities that have had the booking of the
 // address (design/alone.md#who-is-served).
 
-// promiseAt returns the promise for address a, including its grantees, or the zero Promise.
+// promiseAt returns the promise for address a, or the zero Promise. It has no grantees while another
+// reservation takes precedence for its holder.
 func (s *State) promiseAt(a netip.Addr) standing.Promise {
 	p := s.config.Standing(a)
 	if p.Lease == 0 {
 		return p
 	}
-	l, has := s.leases.Get(a)
-	if has && l.Status != lease.Offered && l.Client != foundInUse && s.reservesFor(l.Machine(), a) {
+	if l, _ := s.leases.Get(a); wasGranted(&l) && p.Lists(s.config.Ranked(new(s.shownBy(l.Machine())))) {
+		first := p.Grantees
 		p.Grantees = slices.AppendSeq([]lease.Machine{l.Machine()}, l.Earlier.All())
+		if l.Firmware && len(first) > 0 && first[0].CHAddr == l.CHAddr { // No system has had this lease yet.
+			p.Grantees = append(p.Grantees, first...)
+		}
 		if l.Varies {
 			p.Grantees = append(p.Grantees, lease.Machine{Client: l.Hardware(), CHAddr: l.CHAddr})
 		}
-		return p
 	}
-	p.Grantees = slices.DeleteFunc(p.Grantees, func(m lease.Machine) bool { return !s.reservesFor(m, a) })
+	if !s.reservesFor(p.Holder(), a) {
+		p.Grantees = nil
+	}
 	return p
 }
+
+// spare returns the identities of p, the promise for a, that none of its grantees shows. The grantees before
+// the first lease count too, because a node may have missed that lease.
+func (s *State) spare(a netip.Addr, p standing.Promise) []string {
+	if len(p.Device) == 1 {
+		return nil
+	}
+	var shown []string
+	for _, w := range s.ended.At(a) { // Waits.Begin relies on a new wait whenever a promise becomes barred.
+		shown = append(shown, w.Device...)
+	}
+	for _, m := range slices.Concat(p.Grantees, s.config.Standing(a).Grantees) {
+		shown = append(shown, s.config.Ranked(new(s.shownBy(m)))...)
+	}
+	return slices.DeleteFunc(slices.Clone(p.Device), func(id string) bool { return slices.Contains(shown, id) })
+}
+
+// WouldWait returns the short lease for which address a would wait if its reservation had only these
+// identities, or 0 if no wait would keep a client from it.
+func (v View) WouldWait(a netip.Addr, identities []string) lease.Seconds {
+	for _, w := range v.s.promisesAt([]netip.Addr{a}) {
+		kept := w.Promise
+		if kept.Device = identities; v.s.ended.Begin(a, w.Promise, kept) {
+			return w.Lease
+		}
+	}
+	return 0
+}
+
+// whySplit returns why r cannot have one of its client identifiers, and the promised address that is in the
+// way. The reason is empty if there is none. A node serves a card with and without its usual identifier,
+// because the stages of a network boot use both, so these two must stay one client.
+func (s *State) whySplit(r *reservation.Record) (why string, promised netip.Addr) {
+	for _, id := range r.ClientID {
+		usual := lease.Machine{Client: lease.ClientIDKey(id), CHAddr: standing.CardIn(lease.ClientIDKey(id))}
+		card := reservation.HardwareIdentity(usual.CHAddr)
+		if usual.CHAddr == "" || slices.Contains(r.Identities(), card) {
+			continue
+		}
+		old, _ := s.reservations.Get(r.Number)
+		a := s.addressFor(usual, r.Subnet.Addr())
+		if a != r.Address && a != old.Address && slices.Contains(s.config.Standing(a).Device, card) {
+			return fmt.Sprintf("client-id %x is made from the hardware address in the reservation of %v, and a "+
+				"node without a quorum takes both for one device: change that reservation, or let this device "+
+				"send another identifier", id, a), a
+		}
+	}
+	return "", netip.Addr{}
+}
+
+// WhySplit returns why next cannot replace the configuration because of whySplit, or "". added is the result
+// of NewDevices.
+func (v View) WhySplit(added []reservation.Record, next *config.Compiled) string {
+	for i := range added {
+		if why, a := v.s.whySplit(&added[i]); why != "" && next.Standing(a).Lists(v.s.config.Standing(a).Device) {
+			return why
+		}
+	}
+	return ""
+}
+
+// wasGranted reports whether the client of l has had the address, and not only an offer of it.
+func wasGranted(l *lease.Lease) bool { return l.Told > 0 || l.Status == lease.Bound }
 
 // shownBy returns the identifiers of m without a place or a class, because these never separate the clients
 // of a device's reservation (see holds).
@@ -77,10 +146,12 @@ func (s *State) contested(records []reservation.Record) (out []netip.Addr) {
 		if !r.Subnet.Addr().Is4() {
 			continue
 		}
-		for _, k := range (&config.Reservation{Hardware: r.Hardware, ClientID: r.ClientID}).Keys() {
-			out = append(out, s.addressFor(lease.Machine{Client: k, CHAddr: standing.CardIn(k)}, r.Subnet.Addr()))
-			for _, l := range append(s.leases.ByClient(k), s.leases.ByHardware(k, lease.Addresses4)...) {
-				out = append(out, l.Addr)
+		for _, listed := range (&config.Reservation{Hardware: r.Hardware, ClientID: r.ClientID}).Keys() {
+			for _, k := range s.config.Forms(listed) {
+				out = append(out, s.addressFor(lease.Machine{Client: k, CHAddr: standing.CardIn(k)}, r.Subnet.Addr()))
+				for _, l := range append(s.leases.ByClient(k), s.leases.ByHardware(k, lease.Addresses4)...) {
+					out = append(out, l.Addr)
+				}
 			}
 		}
 		for _, duid := range r.DUID {
@@ -117,14 +188,17 @@ func (s *State) leasedTo(duids map[string]bool) (out []netip.Addr) {
 // reserved address.
 func (v View) Outranked(records []reservation.Record) []standing.Wait {
 	s := v.s
-	if s.config == nil || !s.config.Config.ServesAlone() {
+	if len(records) == 0 || s.config == nil || !s.config.Config.ServesAlone() {
 		return nil
 	}
 	type listing struct {
 		link     *config.Link
 		identity string
 	}
-	listed := map[listing]netip.Addr{}
+	listed, global := map[listing]netip.Addr{}, map[netip.Addr]bool{}
+	for i := range s.config.Config.Reservations { // They rank below all reservations in subnets.
+		global[s.config.Config.Reservations[i].Address] = true
+	}
 	for i := range records {
 		if sub, ok := s.config.Subnet(records[i].Subnet); ok {
 			for _, id := range records[i].Identities() {
@@ -135,7 +209,7 @@ func (v View) Outranked(records []reservation.Record) []standing.Wait {
 	return slices.DeleteFunc(s.promisesAt(s.contested(records)), func(w standing.Wait) bool {
 		sub, _ := s.config.SubnetOf(w.Addr)
 		for _, id := range s.config.Ranked(new(s.shownBy(w.Holder()))) {
-			if a, ok := listed[listing{sub.Link, id}]; ok || slices.Contains(w.Device, id) {
+			if a, ok := listed[listing{sub.Link, id}]; ok || !global[w.Addr] && slices.Contains(w.Device, id) {
 				return !ok || a == w.Addr
 			}
 		}
@@ -162,7 +236,7 @@ func (s *State) noteGrantee(l *lease.Lease, k *candidate, c *Client) {
 	if !k.subnet.WithoutQuorum.Reservations || k.pool != nil || s.config.Standing(k.addr).Lease == 0 {
 		return
 	}
-	granted := k.own && was.Status != lease.Offered && was.Client != foundInUse
+	granted := k.own && wasGranted(was)
 	if granted && isMachine(c, was.Machine(), was.Varies) {
 		l.Earlier = was.Earlier
 		return

@@ -25,6 +25,11 @@ func (s *State) noteWall(wall int64) {
 	}
 }
 
+// Wall returns the approximate Unix time of the last entry by the leader's clock, and false if it is unknown.
+func (v View) Wall() (int64, bool) {
+	return v.s.dated.wall + int64(v.s.clock-v.s.dated.at), v.s.dated.wall != 0
+}
+
 // advance records that an operator has advanced cluster time while wall time passed as usual.
 func (d *clockAnchor) advance(by lease.Seconds) {
 	if d.wall != 0 {

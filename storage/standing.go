@@ -43,7 +43,7 @@ func (s *State) pruneEnded() {
 func (s *State) promisesAt(addresses []netip.Addr) (out []standing.Wait) {
 	for _, a := range addresses {
 		if p := s.promiseAt(a); p.Lease > 0 {
-			p.Grantees = p.Grantees[:min(1, len(p.Grantees))]
+			p.Spare = s.spare(a, p)
 			out = append(out, standing.Wait{Addr: a, Promise: p, Since: s.clock, Until: lease.Never})
 		}
 	}
@@ -56,19 +56,27 @@ func (s *State) endPromises(before []standing.Wait) {
 		return !s.ended.Begin(w.Addr, w.Promise, s.promiseAt(w.Addr))
 	})
 	for i := range before {
-		before[i].Change = s.revision + s.reservations.Revision
+		before[i].Promise, before[i].Change = before[i].Ended(), s.revision+s.reservations.Revision
 	}
 	if len(before) > 0 {
 		s.setEnded(s.ended.With(before))
 	}
 }
 
-// promisesAtRisk returns the promises that the configuration next may end.
+// promisesAtRisk returns the promises that the configuration next may end. The reservations are many, so all
+// of them count only if next changes the rules of a link.
 func (s *State) promisesAtRisk(next *config.Compiled) []standing.Wait {
-	if s.config == nil || !s.config.Config.ServesAlone() || s.config.KeepsPromises(next) {
+	switch {
+	case s.config == nil || !s.config.Config.ServesAlone():
 		return nil
+	case !s.config.KeepsRules(next):
+		return s.promisesAt(s.appendRecorded(ViewOf(s).ReservedAddresses()))
 	}
-	return s.promisesAt(s.appendRecorded(ViewOf(s).ReservedAddresses()))
+	addresses := append(next.Reassigned(s.config), s.contested(s.config.NewDevices(next))...)
+	for i := range next.Config.Reservations { // Any other reservation can outrank a global one.
+		addresses = append(addresses, next.Config.Reservations[i].Address)
+	}
+	return s.promisesAt(addresses)
 }
 
 func (s *State) appendRecorded(addresses []netip.Addr) []netip.Addr {
@@ -122,6 +130,13 @@ func judgeAwaited(k *candidate) judgement {
 	return judgement{refusal: HolderWaits, detail: awaitedWords}
 }
 
+// runsOut reports whether the client gets the rest of the booking of l although its address waits, as in
+// judgeAwaited.
+func (c *linkClient) runsOut(sub *config.CompiledSubnet, l *lease.Lease) bool {
+	return l.Status == lease.Bound && l.Restored == lease.NotRestored && !c.bootp &&
+		c.s.clock.Until(l.Booked) >= PromiseMin && c.isGrantee(l) && c.holds(sub, l)
+}
+
 // awaitedWords is the reason why a client does not get such an address.
 const awaitedWords = "its former reservation was served without a quorum, and a node may still serve it"
 
@@ -140,7 +155,7 @@ func (s *State) endHold(l *lease.Lease) {
 	device := s.config.Ranked(new(s.config.Holder(l)))
 	s.setEnded(s.ended.Without(func(w standing.Wait) bool {
 		return w.Addr == l.Addr && !w.Open() && !w.Bars(device) &&
-			(len(w.Grantees) == 0 || w.Grants(l.Machine(), true))
+			(len(w.Grantees) == 0 || w.Grants(l.Machine(), true, s.config.Forms))
 	}))
 }
 
@@ -214,7 +229,7 @@ func (v View) Reserved(c *Client, link string, asked lease.Seconds) (lease.Lease
 	}
 	q := v.s.clientOn(c, on)
 	a, ok := q.reservedAddress(netip.Addr{})
-	if !ok || q.denied() {
+	if !ok || q.denied() || q.awaited(a) {
 		return lease.Lease{}, false
 	}
 	e := q.entitlementTo(q.reservation.Subnet, a, 0)

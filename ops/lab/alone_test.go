@@ -115,7 +115,7 @@ func TestAlone_PowerCut(t *testing.T) {
 	r.says(1, "cluster status", `no quorum: n1 serves 3 reserved devices alone; other new clients get no address`)
 	r.says(1, "reservation list --stale", `10\.68\.0\.20 `)
 	r.says(1, "lease list --stale", `10\.67\.0\.\d+ `)
-	r.says(1, "explain --hardware "+r.cardOf(server)+" --link 10.68.0.0/24", `10\.68\.0\.20`)
+	r.says(1, "explain --hardware "+r.cardOf(server)+" --link 10.68.0.0/24", `answer +\S*OFFER.*10\.68\.0\.20`)
 	r.says(1, "device 10.68.0.20", `10\.68\.0\.20`)
 	r.says(1, "device list", `10\.68\.0\.20 .*with address`)
 	r.idle(10 * aloneLease)
@@ -225,6 +225,7 @@ func TestAlone_GuestOnAReservedCard(t *testing.T) {
 		t.Fatalf("the guest was served by the node that lacks its reservation: %+v", guest.Events())
 	}
 	r.says(3, "device "+r.cardOf(machine), `new\s+client\s+identifier`)
+	r.says(3, "device list --state without-address", r.cardOf(machine))
 	r.must(r.Heal(ctx, 3))
 	r.gets(guest, "10.68.0.21", time.Minute)
 }

@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"port67/server/admin/admintest"
 	"port67/server/findings"
 	"port67/storage"
+	"port67/storage/lease"
 )
 
 func wantWords(t *testing.T, got any, err error, words ...string) {
@@ -134,10 +136,19 @@ func TestReservation_WarnsIfItTakesTheHolderOfAnother(t *testing.T) {
 	if quiet = slices.Concat(quiet, add("10.67.0.70", "text:guest"), add("10.68.0.71", usual)); len(quiet) > 0 {
 		t.Errorf("for a card, a new guest, or on another link: got %q, want no warning", quiet)
 	}
+	c.Apply(storage.Bind{Addr: netip.MustParseAddr("10.67.0.72"), Mode: storage.Selecting, Client: storage.Client{
+		Key: lease.ClientIDKey([]byte("\x00vm")), HType: 1, CHAddr: "\x02\x67\x00\x00\x00\x72",
+	}})
+	for _, table := range []string{"address,hardware\n10.67.0.72,02:67:00:00:00:99\n", "address,client-id\n10.67.0.75,text:vm\n"} {
+		shown, err := api.ImportReservations(deadline(t), &adminv1.ImportReservationsRequest{Table: []byte(table), ValidateOnly: true})
+		wantWords(t, shown.GetRemarks(), err, "another device can get 10.67.0.72 only", "waits for n3")
+	}
 	moved := strings.Replace(on, list+"\n", list+"\n      - {client-id: '"+usual+"', address: 10.67.0.74}\n", 1)
 	diff, err := configs.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: moved})
+	wantWords(t, diff.GetWarnings(), err, "will refuse this configuration", "the reservation of 10.67.0.72")
+	diff, err = configs.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: strings.Replace(moved, usual, "text:vm", 1)})
 	wantWords(t, diff.GetWarnings(), err, "another device can get 10.67.0.72 only", "waits for n3")
-	wantWords(t, add("10.67.0.73", usual), nil, "matched the reservation of 10.67.0.72", "waits for n3")
+	wantWords(t, add("10.67.0.73", "text:vm"), nil, "matched the reservation of 10.67.0.72", "waits for n3")
 }
 
 func TestDoctor_SuggestsWithoutQuorum(t *testing.T) {

@@ -17,7 +17,7 @@ func (c *chooser) alone(reply MessageType, minSecs lease.Seconds) Decision {
 	case !ok && c.self.Alone.IsNew(&client, c.Path.Link):
 		return noAnswer(outcome.NewIdentity)
 	case !ok, reply == ACK && (l.Addr != c.named || c.choseAnother()), c.needsLabels(l.Addr),
-		reply == OfferMsg && c.premature(minSecs):
+		reply == OfferMsg && c.premature(minSecs) && c.self.Trace == nil: // explain shows the second DISCOVER.
 		return noAnswer(outcome.OutOfTouch)
 	case c.waits(minSecs):
 		return Decision{}

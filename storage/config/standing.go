@@ -10,6 +10,7 @@ import (
 	"port67/internal/feature"
 	"port67/internal/storage/standing"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // withoutQuorum is what a node serves in a subnet while it has no quorum (design/alone.md).
@@ -91,7 +92,7 @@ func (c *Compiled) Standing(a netip.Addr) standing.Promise {
 	}
 	return standing.Promise{
 		Device: device, Lease: cmp.Or(sub.WithoutQuorum.Lease, aloneLease),
-		Grantees: standing.First(r.Hardware, r.ClientID),
+		Grantees: standing.First(r.Hardware, r.ClientID, r.DUID),
 	}
 }
 
@@ -104,28 +105,62 @@ func (c *Compiled) Ranked(id *ClientIdentity) (out []string) {
 	return out
 }
 
-// KeepsPromises reports whether next certainly keeps the promises of c, so that they need not be compared one
-// by one. That holds if the links with promises have the same rules, subnets and reservations.
-func (c *Compiled) KeepsPromises(next *Compiled) bool {
-	same := func(a, b []Reservation) bool {
-		return slices.EqualFunc(a, b, func(a, b Reservation) bool {
-			return a.Address == b.Address && a.SameClient(&b) && slices.Equal(a.Class, b.Class)
-		})
-	}
-	sameSubnet := func(a, b *CompiledSubnet) bool {
-		return a.Prefix == b.Prefix && a.WithoutQuorum == b.WithoutQuorum && a.counts == b.counts &&
-			same(a.Subnet.Reservations, b.Subnet.Reservations)
+// Forms returns k and the client identifiers that mean the same.
+func (c *Compiled) Forms(k lease.Key) []lease.Key {
+	return append(new(c.Shown(k, "", "", nil)).otherForms(), k)
+}
+
+// servesAlone reports whether a subnet of l has reservations that are served without a quorum.
+func (l *Link) servesAlone() bool {
+	return slices.ContainsFunc(l.Subnets, func(s *CompiledSubnet) bool { return s.WithoutQuorum.Reservations })
+}
+
+// KeepsRules reports whether next can end a promise of c only through its reservations, because the links
+// with promises keep their subnets and their rules for matching clients.
+func (c *Compiled) KeepsRules(next *Compiled) bool {
+	same := func(a, b *CompiledSubnet) bool {
+		return a.Prefix == b.Prefix && a.WithoutQuorum == b.WithoutQuorum && a.counts == b.counts
 	}
 	for _, l := range c.Links {
-		if !slices.ContainsFunc(l.Subnets, func(s *CompiledSubnet) bool { return s.WithoutQuorum.Reservations }) {
+		if !l.servesAlone() {
 			continue
 		}
 		n, stays := next.Link(l.Name)
 		if !stays || n.Identity.Match != l.Identity.Match || n.countsGlobal != l.countsGlobal ||
-			!slices.EqualFunc(l.Subnets, n.Subnets, sameSubnet) {
+			!slices.EqualFunc(l.Subnets, n.Subnets, same) {
 			return false
 		}
 	}
-	return same(c.Config.Reservations, next.Config.Reservations) &&
-		slices.Equal(c.Config.ReservationIdentifiers, next.Config.ReservationIdentifiers)
+	return slices.Equal(c.Config.ReservationIdentifiers, next.Config.ReservationIdentifiers)
+}
+
+// NewDevices returns the addresses and identifiers of the reservations that next adds to the subnets of the
+// links with promises.
+func (c *Compiled) NewDevices(next *Compiled) (out []reservation.Record) {
+	for _, sub := range c.Subnets() {
+		if n, stays := next.Subnet(sub.Prefix); stays && sub.Link.servesAlone() {
+			out = append(out, added(sub.Prefix, sub.Reservations, n.Reservations)...)
+		}
+	}
+	return out
+}
+
+// added returns the reservations in now that give an identifier another address than it has in was.
+func added(subnet netip.Prefix, was, now []Reservation) (out []reservation.Record) {
+	known := make(map[lease.Key]netip.Addr, len(was))
+	for i := range was {
+		for _, k := range was[i].DeviceKeys() {
+			known[k] = was[i].Address
+		}
+	}
+	for i := range now {
+		r := &now[i]
+		isNew := func(k lease.Key) bool { a, ok := known[k]; return !ok || a != r.Address }
+		if slices.ContainsFunc(r.DeviceKeys(), isNew) {
+			record := reservation.Record{Subnet: subnet, Hardware: r.Hardware, ClientID: r.ClientID, DUID: r.DUID}
+			record.Address = r.Address
+			out = append(out, record)
+		}
+	}
+	return out
 }

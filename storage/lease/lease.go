@@ -124,7 +124,8 @@ type Lease struct {
 	// Class is the class through which the client had its reservation when it last showed its place. It is empty
 	// if the client matched in another way or had no reservation.
 	Class string
-	// Earlier lists the other identities under which the address was granted during this booking.
+	// Earlier lists the other identities under which the address was granted during this booking. Under
+	// without-quorum, the booking of a reserved device has no end.
 	Earlier Machines
 }
 

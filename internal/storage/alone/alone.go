@@ -70,10 +70,12 @@ func Build(s *storage.State, self storage.NodeID, committed uint64, log Log) *Co
 		if between && len(c.promises) > 0 {
 			c.keepReservations()
 		}
-		before := c.View().Reservations().Revision // It also rises if a lease forgets a grantee.
+		before := c.View().Waits().Open()
 		s.Apply(index, e)
-		if between || index > committed && c.View().Reservations().Revision != before {
+		if between {
 			c.narrow(self)
+		} else if index > committed && c.View().Waits().Open() > before {
+			c.dropWaiting(before)
 		}
 	}
 	if c.narrow(self); !Used(c.View()) {
@@ -102,10 +104,20 @@ func (c *Copy) narrow(self storage.NodeID) {
 		c.promises = now
 	}
 	for a, p := range c.promises { //tidy:sorted each promise by itself
-		if both, ok := p.Common(now[a]); ok {
+		if both, ok := p.Common(now[a], c.View().Config().Forms); ok {
 			c.promises[a] = both
 		} else {
 			delete(c.promises, a)
+		}
+	}
+}
+
+// dropWaiting drops the promises whose addresses have begun to wait after the change with that number,
+// because their leases have forgotten a grantee.
+func (c *Copy) dropWaiting(change uint64) {
+	for _, w := range c.View().Waits().All() {
+		if w.Open() && w.Change > change {
+			delete(c.promises, w.Addr)
 		}
 	}
 }
@@ -156,17 +168,18 @@ func (c *Copy) Serves(a netip.Addr) bool { return c.promises[a].Lease > 0 }
 // Grant returns the lease for a client on a link, and false if the client is not served.
 func (c *Copy) Grant(client *storage.Client, link string, asked lease.Seconds) (lease.Lease, bool) {
 	l, ok := c.View().Reserved(client, link, asked)
-	p := c.promises[l.Addr]
-	l.Told = min(l.Told, p.Lease)
-	return l, ok && p.Grants(l.Machine(), client.Firmware) && c.alwaysMatches(client, link, l.Addr)
+	l.Told = min(l.Told, c.promises[l.Addr].Lease)
+	return l, ok && c.isGrantee(client, l.Addr) && c.alwaysMatches(client, link, l.Addr)
 }
 
-// IsNew reports whether a client is not served only because it has never had its reserved address.
+// isGrantee reports whether the client has had the booking of a in every state that may be committed.
+func (c *Copy) isGrantee(client *storage.Client, a netip.Addr) bool {
+	m := lease.Machine{Client: client.Key, CHAddr: client.CHAddr}
+	return c.promises[a].Grants(m, client.Firmware, c.View().Config().Forms)
+}
+
+// IsNew reports whether a client could get a promised address from the log, but is not known to have had it.
 func (c *Copy) IsNew(client *storage.Client, link string) bool {
 	l, ok := c.View().Reserved(client, link, 0)
-	promise := c.View().Config().Standing(l.Addr)
-	if c.Serves(l.Addr) {
-		return ok && !c.promises[l.Addr].Grants(l.Machine(), client.Firmware)
-	}
-	return ok && promise.Lease > 0 && len(promise.Grantees) == 0
+	return ok && c.View().Config().Standing(l.Addr).Lease > 0 && !c.isGrantee(client, l.Addr)
 }

@@ -1,7 +1,10 @@
 package alone_test
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,7 +51,8 @@ func TestGrant_OnlyToIdentitiesThatHaveHadTheAddress(t *testing.T) {
 	type clients = []*storage.Client
 	host, initrd := sending("host"), sending("initrd")
 	for name, tt := range map[string]struct{ leased, served, refused clients }{
-		"no lease": {nil, clients{client(1), usual()}, clients{guest(), client(2)}},
+		"no lease":      {nil, clients{client(1), usual()}, clients{guest(), client(2)}},
+		"only firmware": {clients{firmware(client(1))}, clients{client(1), usual()}, clients{guest()}},
 		"one lease": {
 			clients{host},
 			clients{host, firmware(client(1)), firmware(usual())},
@@ -136,9 +140,162 @@ func TestWait_NotForAGuestThatNeverHadTheAddress(t *testing.T) {
 
 func TestWait_BarsNobodyOnceTheHolderIsBack(t *testing.T) {
 	s := newSite(t, on)
-	s.must(s.Must(s.reserve(1), byID(usual())))
-	s.gets(1, false, "a node may serve the usual identifier")
+	s.must(s.Must(s.reserve(1), boots(guest()), byID(guest())))
+	s.Pass(1000 * time.Hour)
+	s.gets(1, false, "a node may serve the guest")
 	r, _ := s.view().Reservations().At(address.Next())
 	s.must(s.Must(storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: r, Delete: true}}}))
 	s.gets(1, true, "the change was undone")
+}
+
+func (s site) serves(c *storage.Client, want bool, who string) {
+	s.t.Helper()
+	if _, ok := s.copyOf("n1", 0).Grant(c, link, 0); ok != want {
+		s.t.Errorf("%s: got served: %v, want %v", who, ok, want)
+	}
+}
+
+func TestGrant_OtherFormsOfAnIdentifier(t *testing.T) {
+	const guid = "\x01\x02\x03\x04\x05\x06\x07\x08"
+	reserved := func(id string) site {
+		return newSite(t, on+", reservations: [{address: 10.67.1.1, client-id: "+id+"}]")
+	}
+	infiniBand := func(id string) *storage.Client { return &storage.Client{Key: sending(id).Key, HType: 32} }
+	reserved("'text:sw1'").serves(sending("sw1"), true, "a name without a type")
+	s, system := reserved("'20:01:02:03:04:05:06:07:08'"), infiniBand("\xffiaid\x00\x03\x00\x20"+guid)
+	s.serves(system, true, "a system on InfiniBand")
+	s.must(s.Must(boots(system)))
+	s.serves(firmware(infiniBand("\x20"+guid)), true, "its firmware")
+}
+
+func TestGrant_ADeclinedOfferMakesNoGrantee(t *testing.T) {
+	s, g := newSite(t, on), guest()
+	s.must(s.Must(s.reserve(1), storage.Offer{Client: *g, Link: link},
+		storage.Decline{Addr: address, Key: g.Key, HType: 1, CHAddr: g.CHAddr}))
+	s.Pass(1000 * time.Hour)
+	s.must(s.Must(storage.Tick{}))
+	s.serves(client(1), true, "the host")
+	s.must(s.Must(bind(1)))
+	s.serves(g, false, "the guest")
+}
+
+func TestGrant_AnImportKeepsEarlierIdentities(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1), boots(sending("initrd")), bind(1)))
+	s.Pass(1000 * time.Hour)
+	s.must(s.Must(storage.TakeLease{Client: *client(1), Addr: address, Left: 600}))
+	s.serves(sending("initrd"), true, "an earlier stage of the boot")
+}
+
+// The node may have confirmed the deletion, and the next grant may never be committed.
+func TestGrant_NotAfterAnUnprovenDeletion(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1), boots(guest())))
+	if s.copyOf("n1", 0, storage.DeleteLease{Addr: address, Force: true}, boots(guest())).Serves(address) {
+		t.Error("the address is served")
+	}
+}
+
+func TestPromises_ADUIDNeedsALease(t *testing.T) {
+	s := newSite(t, on+", reservations: [{address: 10.67.1.1, duid: '00026775657374'}]")
+	if n := s.copyOf("n1", 0).Len(); n != 0 {
+		t.Errorf("%d reservations count as served, want 0", n)
+	}
+	s.must(s.Must(boots(guest())))
+	s.serves(guest(), true, "after its first lease")
+}
+
+func TestReservation_CannotSplitACardFromItsUsualIdentifier(t *testing.T) {
+	const inFile = "reservations: [{address: 10.67.1.2, client-id: '01:02:67:00:00:00:01'}], "
+	for _, setting := range []string{on, ""} {
+		for i := range 2 {
+			s := newSite(t, setting)
+			s.must(s.Must(s.reserve(1)))
+			r := s.Apply([]storage.Command{byID(usual()), s.set("", inFile+setting)}[i])
+			if refused := strings.Contains(r.Detail, "reservation of 10.67.1.1"); refused != (setting == on) {
+				t.Errorf("%q, command %d: got %v %s, want a refusal only with the setting", setting, i, r.Refusal, r.Detail)
+			}
+		}
+	}
+}
+
+func TestWait_OnlyForACardThatANodeMayServe(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1, 2, 3), bind(2)))
+	if s.must(s.Must(s.reserve(1, 2))); len(s.view().Waits().All()) > 0 {
+		t.Errorf("without a spare card: got %v, want no wait", s.view().Waits().All())
+	}
+	s.must(s.Must(s.reserve(2)))
+	s.gets(2, true, "without the first card, during the booking")
+	s.Pass(1000 * time.Hour)
+	s.gets(2, false, "without the first card, after the booking")
+}
+
+// randomChange returns a command that gives an identifier of the clients on card 1 to another reservation, or
+// takes it back. The card is reserved for address, in its subnet or globally.
+func (s site) randomChange(chance *rand.Rand) storage.Command {
+	r, _ := s.view().Reservations().At(address.Next())
+	r.ClientID, r.DUID = nil, [][]byte{[]byte(guestDUID)}
+	rival := fmt.Sprintf("duid: '%x'", guestDUID)
+	if all := cardClients()[1:]; chance.IntN(4) > 0 {
+		r.ClientID, r.DUID = [][]byte{all[chance.IntN(len(all))].Key.Identifier()}, nil
+		rival = fmt.Sprintf("client-id: '%x'", r.ClientID[0])
+	}
+	if chance.IntN(2) == 0 {
+		change := elsewhere(r)
+		change.Changes[0].Delete = r.Number != 0 && chance.IntN(3) == 0
+		return change
+	}
+	var lists [3]string // global, in the subnet, and nowhere
+	lists[chance.IntN(2)] += "{address: 10.67.1.1, hardware: 02:67:00:00:00:01}, "
+	lists[chance.IntN(3)] += "{" + rival + []string{", address: 10.67.1.3}", ", hostname: vm}"}[chance.IntN(2)]
+	order := []string{"", "", "reservation-identifiers: [hardware, client-id]\n"}[chance.IntN(3)]
+	return s.set(order+"reservations: ["+lists[0]+"]", on+", reservations: ["+lists[1]+"]")
+}
+
+func cardClients() []*storage.Client {
+	return []*storage.Client{client(1), usual(), guest(), sending("vm"), sending("\x00vm")}
+}
+
+// The log looks only at the addresses that a change can concern. Whatever separates the holder that a lone
+// node serves, no other client gets the address.
+func TestWait_AfterAnyChangeThatSeparatesTheHolder(t *testing.T) {
+	separated := 0
+	for seed := range uint64(500) {
+		s, chance := newSite(t, on), rand.New(rand.NewPCG(seed, 67))
+		for range 3 {
+			s.Apply(s.randomChange(chance))
+		}
+		s.Apply(boots(cardClients()[chance.IntN(len(cardClients()))]))
+		s.Apply(s.randomChange(chance))
+		s.must(s.Must(storage.EndWaits{Through: s.view().Waits().Open()}))
+		s.Pass(1000 * time.Hour)
+		s.must(s.Must(storage.Tick{}))
+		served, promised := s.view().Promises()[address]
+		for i := 0; promised && i < 4; i++ {
+			s.Apply(s.randomChange(chance))
+			conf := s.view().Config()
+			on, _ := conf.Link(link)
+			if r, _ := on.ReservationFor(new(conf.Shown(served.Holder().Client, client(1).Key, "", nil))); r.Address != address {
+				separated++
+				s.gets(1, false, fmt.Sprint("seed ", seed))
+			}
+		}
+	}
+	if separated < 100 {
+		t.Errorf("got %d separations, want at least 100", separated)
+	}
+}
+
+// A barred promise begins no wait, so an older wait must never bar a promise that a node has served.
+func TestWait_ACardInAnOlderWaitIsNotSpare(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1, 2)))
+	s.must(s.Must(s.reserve(2, 1)))
+	s.must(s.Must(storage.EndWaits{Through: s.view().Waits().Open()}))
+	s.serves(client(2), true, "the first card")
+	s.must(s.Must(s.reserve(2)))
+	s.must(s.Must(s.reserve(3)))
+	s.Pass(1000 * time.Hour)
+	s.gets(3, false, "a node may still serve card 2")
 }

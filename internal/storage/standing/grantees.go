@@ -10,19 +10,16 @@ import (
 // addresses (RFC 2132 §9.14).
 const ethernet, cardLen = 1, 6
 
-// First returns the grantees of a reservation whose device has no lease yet: its first client identifier on
-// its first card or, if it lists no client identifier, that card itself.
-func First(hardware, clientIDs [][]byte) []lease.Machine {
-	var card []byte
-	if len(hardware) > 0 {
-		card = hardware[0]
-	}
+// First returns the grantees of a reservation whose device has no lease yet: its first card, or the client
+// identifier that is its only identifier.
+func First(hardware, clientIDs, duids [][]byte) []lease.Machine {
 	switch {
-	case len(clientIDs) > 0:
-		return []lease.Machine{{Client: lease.ClientIDKey(clientIDs[0]), CHAddr: string(card)}}
-	case card == nil:
+	case len(clientIDs) == 1 && len(hardware)+len(duids) == 0:
+		return []lease.Machine{{Client: lease.ClientIDKey(clientIDs[0])}}
+	case len(hardware) == 0:
 		return nil
 	}
+	card := hardware[0]
 	return []lease.Machine{
 		{Client: lease.ClientIDKey(append([]byte{ethernet}, card...)), CHAddr: string(card)},
 		{Client: lease.HardwareKey(ethernet, card), CHAddr: string(card)},
@@ -46,19 +43,28 @@ func (p Promise) Holder() lease.Machine {
 	return p.Grantees[0]
 }
 
+// Lists reports whether the reservation of p has any of these identities.
+func (p Promise) Lists(identities []string) bool { return overlap(p.Device, identities) }
+
+func overlap[T comparable](a, b []T) bool {
+	return slices.ContainsFunc(a, func(one T) bool { return slices.Contains(b, one) })
+}
+
 // Grants reports whether m is a grantee of p, or is boot firmware that identifies itself only by the card of
-// a grantee. A grantee whose card is unknown may use any card.
-func (p Promise) Grants(m lease.Machine, firmware bool) bool {
+// a grantee. A grantee whose card is unknown may use any card. forms returns a key and its equivalents.
+func (p Promise) Grants(m lease.Machine, firmware bool, forms func(lease.Key) []lease.Key) bool {
 	boots := firmware && m.CHAddr != "" && CardIn(m.Client) == m.CHAddr
 	return slices.ContainsFunc(p.Grantees, func(g lease.Machine) bool {
-		return g.Client == m.Client && g.CHAddr == "" || g.CHAddr == m.CHAddr && (g.Client == m.Client || boots)
+		sameCard := g.CHAddr == m.CHAddr
+		return g == m || sameCard && boots ||
+			(sameCard || g.CHAddr == "") && overlap(forms(g.Client), forms(m.Client))
 	})
 }
 
 // Common returns what both p and a later state's promise allow, and false if that is nothing.
-func (p Promise) Common(later Promise) (Promise, bool) {
+func (p Promise) Common(later Promise, forms func(lease.Key) []lease.Key) (Promise, bool) {
 	later.Grantees = slices.DeleteFunc(slices.Clone(later.Grantees), func(m lease.Machine) bool {
-		return !p.Grants(m, false)
+		return !p.Grants(m, false, forms)
 	})
 	return later, p.Lease == later.Lease && slices.Equal(p.Device, later.Device) && len(later.Grantees) > 0
 }

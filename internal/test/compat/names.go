@@ -233,6 +233,9 @@ func newNamesWithoutQuorum() map[string]string {
 		"port67/storage.View.Waits":     "the API lists the addresses that wait",
 		"port67/storage.View.WaitsOf":   "the API says why a device does not get its address",
 		"port67/storage.View.Outranked": "a preview names the addresses that would wait",
+		"port67/storage.View.WouldWait": "a preview names the addresses that would wait",
+		"port67/storage.View.WhySplit":  "a preview says that the log would refuse the change",
+		"port67/storage.View.Wall":      "a restarted node has no other date for its leases",
 		"port67/storage.View.Regrants":  "the leader commits a checkpoint after such a grant",
 		"port67/storage.View.Reserved":  "only the state has both kinds of reservation",
 
@@ -240,7 +243,9 @@ func newNamesWithoutQuorum() map[string]string {
 		"port67/storage/config.CompiledSubnet.WithoutQuorum": "it embeds the subnet",
 		"port67/storage/config.Config.ServesAlone":           "the feature level depends on it",
 		"port67/storage/config.Compiled.Standing":            "the state compares two configurations",
-		"port67/storage/config.Compiled.KeepsPromises":       "the state compares two configurations",
+		"port67/storage/config.Compiled.Forms":               "the state compares client identifiers",
+		"port67/storage/config.Compiled.NewDevices":          "the state compares two configurations",
+		"port67/storage/config.Compiled.KeepsRules":          "the state compares two configurations",
 		"port67/storage/config.Compiled.Ranked":              "the state looks for a former reservation",
 	}
 }

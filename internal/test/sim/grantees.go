@@ -131,7 +131,7 @@ func (j *judge) noteGrantees(c storage.Command, r *storage.Result) {
 // isNamedFirst reports whether d or its firmware shows nothing but the first identifiers of r.
 func (d *device) isNamedFirst(r *config.Reservation) bool {
 	plain := d.cid == nil || d.firmware || d.flickers
-	return len(r.ClientID) > 0 && bytes.Equal(r.ClientID[0], d.cid) ||
+	return len(r.Hardware) == 0 && len(r.ClientID) == 1 && bytes.Equal(r.ClientID[0], d.cid) ||
 		len(r.Hardware) > 0 && bytes.Equal(r.Hardware[0], d.hw) && plain
 }
 

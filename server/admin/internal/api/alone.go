@@ -1,6 +1,9 @@
 package api
 
 import (
+	"fmt"
+	"net/netip"
+	"slices"
 	"time"
 
 	"port67/internal/prose"
@@ -31,6 +34,33 @@ func (b Backend) WaitWords(span lease.Seconds) string {
 	return after + "every node has applied the change"
 }
 
+// Waiting collects the addresses that a change makes wait (safety.md §3, rule 7).
+type Waiting struct {
+	addresses []netip.Addr
+	span      lease.Seconds // the longest of their short leases
+}
+
+// Add adds an address that waits for a lease of that span, unless span is 0.
+func (w *Waiting) Add(a netip.Addr, span lease.Seconds) {
+	if span > 0 {
+		w.addresses, w.span = append(w.addresses, a), max(w.span, span)
+	}
+}
+
+// WaitWarnings returns the warning about the addresses in w, if there are any.
+func (b Backend) WaitWarnings(w Waiting) []string {
+	slices.SortFunc(w.addresses, netip.Addr.Compare)
+	switch all := slices.Compact(w.addresses); len(all) {
+	case 0:
+		return nil
+	case 1:
+		return []string{fmt.Sprintf("another device can get %v only %s", all[0], b.WaitWords(w.span))}
+	default:
+		return []string{fmt.Sprintf("other devices can get %v and %d more reserved addresses only %s", all[0],
+			len(all)-1, b.WaitWords(w.span))}
+	}
+}
+
 // Served returns b for a call that reads this node's own copy. If the node serves alone after a restart, the
 // result reads the state from which it serves, because the state that it has applied is old or empty.
 func (b Backend) Served() Backend {
@@ -53,10 +83,14 @@ type fixedState struct {
 // Read is part of Cluster.
 func (c fixedState) Read(f func(storage.View)) { f(c.view) }
 
-// Wall is part of Cluster. Cluster time has stood still since the last entry, as far as this node knows.
+// Wall is part of Cluster. It counts from the last entry, because this node does not know the cluster time.
 func (c fixedState) Wall(i lease.Instant) time.Time {
 	if i == 0 || i == lease.Never {
 		return time.Time{}
 	}
-	return time.Now().Add(time.Duration(i-c.view.Clock()) * time.Second).Round(time.Second)
+	last := time.Now()
+	if wall, known := c.view.Wall(); known && wall < last.Unix() {
+		last = time.Unix(wall, 0)
+	}
+	return last.Add(time.Duration(i-c.view.Clock()) * time.Second).Round(time.Second)
 }

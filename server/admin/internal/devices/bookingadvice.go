@@ -78,6 +78,8 @@ func (s *Service) waitAdvice(d *device, a netip.Addr) string {
 	switch {
 	case last.Until == 0:
 		return ""
+	case s.Cluster.Status().Leader == "": // Cluster time stands still.
+		return text + "only after a wait, which cannot end without a quorum. Start more nodes."
 	case last.Open():
 		return text + "only " + s.WaitWords(last.Lease) + "."
 	}

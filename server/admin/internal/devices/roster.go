@@ -269,6 +269,10 @@ func (r *roster) addMessage(m *lastmessage.Message) {
 		}
 		r.extras = append(r.extras, extra{message: m})
 		r.addClient(t, m.Hardware, m.Client)
+		// No lease connects such a client to its reservation by client-id.
+		if own, ok := r.index[maphash.String(r.seed, string(m.Client))+uint64(byClient)]; ok && servedAlone(m) {
+			r.join(own, int32(len(r.traces)-1))
+		}
 	}
 	if known && m.Leases[0].Time != 0 {
 		r.traces[i].seen = max(r.traces[i].seen, m.Time.Unix())

@@ -34,7 +34,7 @@ func (s *Service) ListLeaseHistory(ctx context.Context, req *adminv1.ListLeaseHi
 		return nil, err
 	}
 	resp := &adminv1.ListLeaseHistoryResponse{
-		BeginTime: api.TimeOf(page.Begin), NodeId: string(s.Cluster.Self()), NodeName: s.SelfName(),
+		BeginTime: api.TimeOf(page.Begin), NodeId: string(s.Cluster.Self()), NodeName: s.Served().SelfName(),
 	}
 	for _, g := range page.Gaps {
 		resp.Gaps = append(resp.Gaps, &adminv1.HistoryGap{

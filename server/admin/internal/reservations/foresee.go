@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"port67/internal/storage/standing"
-	"port67/server/admin/internal/configs"
+	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -20,21 +20,12 @@ type transition struct{ was, now *config.Reservation }
 // foresee returns what clients notice of a change of one reservation, and its plausible mistakes. It is
 // called before the change. A rehearsal of the whole site would take too long for each reservation.
 func (s *Service) foresee(c transition) (warnings []string) {
-	var ended standing.Promise
 	var own, taken lease.Lease
-	var waits lease.Seconds
+	var ended, waits lease.Seconds
 	var outranked []standing.Wait
 	s.Cluster.Read(func(v storage.View) {
 		if c.was != nil {
-			ended, own = v.Config().Standing(c.was.Address), running(v, c.was.Address)
-			var kept standing.Promise
-			if c.now != nil && c.now.Address == c.was.Address {
-				own, kept = lease.Lease{}, ended
-				kept.Device = c.now.Identities()
-			}
-			if !v.Waits().Begin(c.was.Address, ended, kept) {
-				ended = standing.Promise{}
-			}
+			ended, own = c.wouldWait(v), running(v, c.was.Address)
 		}
 		if c.now == nil {
 			return
@@ -50,7 +41,7 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		}
 		warnings = c.strayRouters(v.Config())
 	})
-	if own.Addr.IsValid() && c.now != nil && c.now.Address.IsValid() {
+	if own.Addr.IsValid() && c.now != nil && c.now.Address.IsValid() && c.now.Address != own.Addr {
 		warnings = append(warnings, fmt.Sprintf("%s has %v now, and gets %v at its next renewal", holderWords(&own),
 			own.Addr, c.now.Address))
 	}
@@ -62,9 +53,13 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("%s has %v now, and will lose it; its lease keeps the address "+
 			"from the reserved device until %s", holderWords(&taken), taken.Addr, until))
 	}
-	if ended.Lease > 0 {
+	if ended > 0 {
 		warnings = append(warnings, fmt.Sprintf("another device can get %v only %s", c.was.Address,
-			s.WaitWords(ended.Lease)))
+			s.WaitWords(ended)))
+		if own.Addr.IsValid() && !taken.Addr.IsValid() && c.now != nil && c.now.Address == own.Addr {
+			warnings = append(warnings, fmt.Sprintf("until then, %s gets only the rest of its booking, because a "+
+				"node may still serve the identifier that you remove", holderWords(&own)))
+		}
 	} else if waits > 0 {
 		warnings = append(warnings, fmt.Sprintf("the former reservation of %v was served without a quorum, so the "+
 			"device gets the address only %s", c.now.Address, s.WaitWords(waits)))
@@ -76,13 +71,50 @@ func (s *Service) foresee(c transition) (warnings []string) {
 	return warnings
 }
 
+// wouldWait returns the short lease for which the former address would wait, or 0. c.was must not be nil.
+func (c transition) wouldWait(v storage.View) lease.Seconds {
+	if c.now != nil && c.now.Address == c.was.Address {
+		return v.WouldWait(c.was.Address, c.now.Identities())
+	}
+	return v.WouldWait(c.was.Address, nil)
+}
+
+// waitWarnings names the addresses that wait if the changes of a table are applied.
+func (p *sheetPlan) waitWarnings() []string {
+	if p.conf == nil || !p.conf.Config.ServesAlone() {
+		return nil
+	}
+	var waiting api.Waiting
+	for rows := range slices.Chunk(p.rows, api.ScanLen) {
+		p.backend.Cluster.Read(func(v storage.View) {
+			var made []reservation.Record
+			for _, r := range rows {
+				if r.waits || r.result == refused || r.result == unchanged {
+					continue
+				}
+				c := transition{was: config.FromRecord(p.oldOf(r))}
+				if !r.removes() {
+					c.now, made = config.FromRecord(r.planned()), append(made, *r.planned())
+				}
+				waiting.Add(c.was.Address, c.wouldWait(v))
+			}
+			for _, w := range v.Outranked(made) {
+				waiting.Add(w.Addr, w.Lease)
+			}
+		})
+	}
+	return p.backend.WaitWarnings(waiting)
+}
+
 // outranked returns the waits that begin because the reservation takes the holder of another reservation.
 func (c transition) outranked(v storage.View) []standing.Wait {
 	sub, ok := v.Config().SubnetOf(c.now.Address)
 	if !ok {
 		return nil
 	}
-	all := v.Outranked([]reservation.Record{configs.DeviceRecord(sub.Prefix, c.now)})
+	r := reservation.Record{Hardware: c.now.Hardware, ClientID: c.now.ClientID, DUID: c.now.DUID}
+	r.Subnet, r.Address = sub.Prefix, c.now.Address
+	all := v.Outranked([]reservation.Record{r})
 	return slices.DeleteFunc(all, func(w standing.Wait) bool { return c.was != nil && w.Addr == c.was.Address })
 }
 
