@@ -143,6 +143,7 @@ type ReservationPlan struct {
 type reservationPlan struct {
 	*State
 	going     map[uint64]bool // records to change or delete, which conflict with nothing
+	deleted   map[uint64]bool // true for those of them that are deleted
 	addresses map[netip.Addr]bool
 	clients   map[linkIdentity]bool
 	next      map[*config.CompiledPool]netip.Addr // where the search for a free address continues
@@ -156,7 +157,7 @@ func PlanReservations(changes []ReservationChange, most int) *ReservationPlan {
 		Records: make([]reservation.Record, len(changes)), changes: changes, most: most,
 		as: reservationPlan{
 			going: make(map[uint64]bool), addresses: make(map[netip.Addr]bool), clients: make(map[linkIdentity]bool),
-			next: make(map[*config.CompiledPool]netip.Addr),
+			next: make(map[*config.CompiledPool]netip.Addr), deleted: make(map[uint64]bool),
 		},
 	}
 	for i := range changes {
@@ -165,7 +166,9 @@ func PlanReservations(changes []ReservationChange, most int) *ReservationPlan {
 				p.stop(ReservationProblem{Index: i, Why: fmt.Sprintf("reservation %d is changed twice", n)})
 				return p
 			}
-			p.as.going[n] = true
+			if p.as.going[n] = true; changes[i].Delete {
+				p.as.deleted[n] = true
+			}
 		}
 	}
 	return p
@@ -274,8 +277,7 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 		}
 		p.clients[at] = true
 	}
-	why, _ := p.whySplit(r)
-	return why
+	return p.whySplit(r)
 }
 
 // addressFree returns the reason why r cannot have its address. Otherwise it marks the address as planned and

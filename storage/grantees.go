@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -38,66 +37,6 @@ func (s *State) promiseAt(a netip.Addr) standing.Promise {
 	return p
 }
 
-// spare returns the identities of p, the promise for a, that none of its grantees shows. The grantees before
-// the first lease count too, because a node may have missed that lease.
-func (s *State) spare(a netip.Addr, p standing.Promise) []string {
-	if len(p.Device) == 1 {
-		return nil
-	}
-	var shown []string
-	for _, w := range s.ended.At(a) { // Waits.Begin relies on a new wait whenever a promise becomes barred.
-		shown = append(shown, w.Device...)
-	}
-	for _, m := range slices.Concat(p.Grantees, s.config.Standing(a).Grantees) {
-		shown = append(shown, s.config.Ranked(new(s.shownBy(m)))...)
-	}
-	return slices.DeleteFunc(slices.Clone(p.Device), func(id string) bool { return slices.Contains(shown, id) })
-}
-
-// WouldWait returns the short lease for which address a would wait if its reservation had only these
-// identities, or 0 if no wait would keep a client from it.
-func (v View) WouldWait(a netip.Addr, identities []string) lease.Seconds {
-	for _, w := range v.s.promisesAt([]netip.Addr{a}) {
-		kept := w.Promise
-		if kept.Device = identities; v.s.ended.Begin(a, w.Promise, kept) {
-			return w.Lease
-		}
-	}
-	return 0
-}
-
-// whySplit returns why r cannot have one of its client identifiers, and the promised address that is in the
-// way. The reason is empty if there is none. A node serves a card with and without its usual identifier,
-// because the stages of a network boot use both, so these two must stay one client.
-func (s *State) whySplit(r *reservation.Record) (why string, promised netip.Addr) {
-	for _, id := range r.ClientID {
-		usual := lease.Machine{Client: lease.ClientIDKey(id), CHAddr: standing.CardIn(lease.ClientIDKey(id))}
-		card := reservation.HardwareIdentity(usual.CHAddr)
-		if usual.CHAddr == "" || slices.Contains(r.Identities(), card) {
-			continue
-		}
-		old, _ := s.reservations.Get(r.Number)
-		a := s.addressFor(usual, r.Subnet.Addr())
-		if a != r.Address && a != old.Address && slices.Contains(s.config.Standing(a).Device, card) {
-			return fmt.Sprintf("client-id %x is made from the hardware address in the reservation of %v, and a "+
-				"node without a quorum takes both for one device: change that reservation, or let this device "+
-				"send another identifier", id, a), a
-		}
-	}
-	return "", netip.Addr{}
-}
-
-// WhySplit returns why next cannot replace the configuration because of whySplit, or "". added is the result
-// of NewDevices.
-func (v View) WhySplit(added []reservation.Record, next *config.Compiled) string {
-	for i := range added {
-		if why, a := v.s.whySplit(&added[i]); why != "" && next.Standing(a).Lists(v.s.config.Standing(a).Device) {
-			return why
-		}
-	}
-	return ""
-}
-
 // wasGranted reports whether the client of l has had the address, and not only an offer of it.
 func wasGranted(l *lease.Lease) bool { return l.Told > 0 || l.Status == lease.Bound }
 
@@ -121,9 +60,11 @@ func (s *State) addressFor(m lease.Machine, near netip.Addr) netip.Addr {
 func (s *State) reservesFor(m lease.Machine, a netip.Addr) bool { return s.addressFor(m, a) == a }
 
 // bars reports whether w keeps its address from the client of a reservation with these identities. Besides
-// losing an identifier, a reservation can lose its holder to another reservation.
+// losing an identifier, a reservation can lose its holder, or the firmware of its holder, to another
+// reservation.
 func (s *State) bars(w *standing.Wait, device []string) bool {
-	return w.Bars(device) || len(w.Grantees) > 0 && !s.reservesFor(w.Holder(), w.Addr)
+	lostHolder := len(w.Grantees) > 0 && !s.reservesFor(w.Holder(), w.Addr)
+	return w.Bars(device) || lostHolder || promisedCard{w.Holder().CHAddr, w.Addr}.isSplit(s)
 }
 
 // barred reports whether any wait keeps a from the client of a reservation with these identities.
@@ -236,14 +177,20 @@ func (s *State) noteGrantee(l *lease.Lease, k *candidate, c *Client) {
 	if !k.subnet.WithoutQuorum.Reservations || k.pool != nil || s.config.Standing(k.addr).Lease == 0 {
 		return
 	}
-	granted := k.own && wasGranted(was)
-	if granted && isMachine(c, was.Machine(), was.Varies) {
-		l.Earlier = was.Earlier
-		return
+	if k.own {
+		l.Earlier = earlierFor(was, c)
 	}
-	if s.regrants++; granted {
-		l.Earlier = was.Earlier.With(was.Machine())
+	if !wasGranted(was) || !isMachine(c, was.Machine(), was.Varies) {
+		s.regrants++
 	}
+}
+
+// earlierFor returns the earlier identities of l, a lease of the same client, once it is granted to c.
+func earlierFor(l *lease.Lease, c *Client) lease.Machines {
+	if !wasGranted(l) || isMachine(c, l.Machine(), l.Varies) {
+		return l.Earlier
+	}
+	return l.Earlier.With(l.Machine())
 }
 
 // Regrants returns a number that changes when a promised address is granted to another identity than before.

@@ -103,7 +103,7 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 		w.section(zonesSection, appendZones(nil, &f.zones.Matters))
 		writeBatches(&w, namesSection, f.zones.Records(), appendRecord)
 	}
-	if f.reservations.Last > 0 {
+	if f.reservations.Last > 0 || f.reservations.Revision > 0 {
 		w.section(reservedSection, f.reservations.AppendGiven(nil))
 		writeBatches(&w, recordsSection, f.reservations.Records(), appendText)
 	}

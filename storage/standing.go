@@ -43,7 +43,7 @@ func (s *State) pruneEnded() {
 func (s *State) promisesAt(addresses []netip.Addr) (out []standing.Wait) {
 	for _, a := range addresses {
 		if p := s.promiseAt(a); p.Lease > 0 {
-			p.Spare = s.spare(a, p)
+			p.Grantees = p.Grantees[:min(1, len(p.Grantees))]
 			out = append(out, standing.Wait{Addr: a, Promise: p, Since: s.clock, Until: lease.Never})
 		}
 	}
@@ -56,7 +56,7 @@ func (s *State) endPromises(before []standing.Wait) {
 		return !s.ended.Begin(w.Addr, w.Promise, s.promiseAt(w.Addr))
 	})
 	for i := range before {
-		before[i].Promise, before[i].Change = before[i].Ended(), s.revision+s.reservations.Revision
+		before[i].Change = s.revision + s.reservations.Revision
 	}
 	if len(before) > 0 {
 		s.setEnded(s.ended.With(before))

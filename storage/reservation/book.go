@@ -34,7 +34,7 @@ type Book struct {
 // Counters holds the counters from which records get their numbers and revisions.
 type Counters struct {
 	Last     uint64 // the highest number assigned
-	Revision uint64 // the number of changes to the records
+	Revision uint64 // the number of changes to the records, and to the holders of promised addresses
 }
 
 // Given is another name of Counters. Structs embed it under this name, so that their field keeps its name.
@@ -100,8 +100,9 @@ func (b *Book) Len() int { return tree.Of(b.records).Len() }
 // Any reports whether there are records.
 func (b *Book) Any() bool { return b.size.Load() > 0 }
 
-// Empty reports whether the book has never had a record. Such a book is omitted from digests and snapshots.
-func (b *Book) Empty() bool { return b.Last == 0 }
+// Empty reports whether the book has never counted a change. Such a book is omitted from digests and
+// snapshots.
+func (b *Book) Empty() bool { return b.Last == 0 && b.Revision == 0 }
 
 // SetGiven sets the counters to those of the book that is being restored.
 func (b *Book) SetGiven(last, revision uint64) { b.Given = Counters{last, revision} }

@@ -219,16 +219,13 @@ func TestReservation_CannotSplitACardFromItsUsualIdentifier(t *testing.T) {
 	}
 }
 
-func TestWait_OnlyForACardThatANodeMayServe(t *testing.T) {
+func TestWait_TheHolderBootsWithTheRestOfItsBooking(t *testing.T) {
 	s := newSite(t, on)
-	s.must(s.Must(s.reserve(1, 2, 3), bind(2)))
-	if s.must(s.Must(s.reserve(1, 2))); len(s.view().Waits().All()) > 0 {
-		t.Errorf("without a spare card: got %v, want no wait", s.view().Waits().All())
-	}
-	s.must(s.Must(s.reserve(2)))
-	s.gets(2, true, "without the first card, during the booking")
+	s.must(s.Must(s.reserve(1, 2), bind(1)))
+	s.must(s.Must(s.reserve(1)))
+	s.gets(1, true, "during the booking")
 	s.Pass(1000 * time.Hour)
-	s.gets(2, false, "without the first card, after the booking")
+	s.gets(1, false, "after the booking")
 }
 
 // randomChange returns a command that gives an identifier of the clients on card 1 to another reservation, or
@@ -287,15 +284,38 @@ func TestWait_AfterAnyChangeThatSeparatesTheHolder(t *testing.T) {
 	}
 }
 
-// A barred promise begins no wait, so an older wait must never bar a promise that a node has served.
-func TestWait_ACardInAnOlderWaitIsNotSpare(t *testing.T) {
+// The number of a wait counts the changes of the records, even if there has never been a record.
+func TestWait_P14_ItsNumberSurvivesASnapshot(t *testing.T) {
+	s := newSite(t, on+", reservations: [{address: 10.67.1.1, hardware: 02:67:00:00:00:01}]")
+	s.must(s.Must(boots(guest()), storage.DeleteLease{Addr: address, Force: true}))
+	if got := s.copyOf("n1", 0).View().Reservations().Revision; got != 1 {
+		t.Errorf("got %d changes, want 1", got)
+	}
+}
+
+func TestGrant_AnImportStoresItsOwnIdentity(t *testing.T) {
 	s := newSite(t, on)
-	s.must(s.Must(s.reserve(1, 2)))
-	s.must(s.Must(s.reserve(2, 1)))
-	s.must(s.Must(storage.EndWaits{Through: s.view().Waits().Open()}))
-	s.serves(client(2), true, "the first card")
-	s.must(s.Must(s.reserve(2)))
-	s.must(s.Must(s.reserve(3)))
+	s.must(s.Must(s.reserve(1, 2), storage.Offer{Client: *guest(), Link: link}))
+	s.must(s.Must(storage.TakeLease{Client: *client(2), Addr: address, Left: 600}))
+	s.serves(client(2), true, "the imported client")
+	s.serves(guest(), false, "the client of an offer")
+}
+
+func TestReservation_NoDetourSplitsACard(t *testing.T) {
+	const host = "reservations: [{address: 10.67.1.1, hardware: 02:67:00:00:00:01}"
+	s := newSite(t, on)
+	s.must(s.Must(s.set(host+"]", on)))
+	if s.Must(s.set(host+", {hostname: vm, client-id: '01:02:67:00:00:00:01'}]", on)) == nil {
+		t.Error("a global reservation splits the card")
+	}
+	if s.must(s.Must(s.set(host+"]", ""))); s.Must(byID(usual())) == nil {
+		t.Error("a record splits the card before all nodes know that the setting is off")
+	}
+
+	s = newSite(t, on)
+	s.must(s.Must(s.reserve(1), bind(1)))
+	s.must(s.Must(storage.ChangeReservations{Changes: append(byID(usual()).Changes, s.reserve().Changes...)}))
+	s.must(s.Must(s.reserve(1)))
 	s.Pass(1000 * time.Hour)
-	s.gets(3, false, "a node may still serve card 2")
+	s.gets(1, false, "the card was removed and put back")
 }

@@ -19,11 +19,14 @@ func First(hardware, clientIDs, duids [][]byte) []lease.Machine {
 	case len(hardware) == 0:
 		return nil
 	}
-	card := hardware[0]
-	return []lease.Machine{
-		{Client: lease.ClientIDKey(append([]byte{ethernet}, card...)), CHAddr: string(card)},
-		{Client: lease.HardwareKey(ethernet, card), CHAddr: string(card)},
-	}
+	usual, bare := OfCard(string(hardware[0]))
+	return []lease.Machine{usual, bare}
+}
+
+// OfCard returns the identities of an Ethernet card with the usual client identifier, and without any.
+func OfCard(card string) (usual, bare lease.Machine) {
+	return lease.Machine{Client: lease.ClientIDKey(append([]byte{ethernet}, card...)), CHAddr: card},
+		lease.Machine{Client: lease.HardwareKey(ethernet, []byte(card)), CHAddr: card}
 }
 
 // CardIn returns the Ethernet address in k if k consists of nothing else, and otherwise "". Such a client has

@@ -16,29 +16,16 @@ import (
 type Promise struct {
 	// Device has the identities of the reservation, sorted. All of them are one client.
 	Device []string
-	// Spare has the identities in Device that no grantee shows, so that the reservation can lose them.
-	Spare []string
 	// Lease is the longest lease time that a node grants alone. It is 0 if there is no promise.
 	Lease lease.Seconds
-	// Grantees are the identities that a node serves, the latest first.
+	// Grantees are the identities that a node serves, the latest first. A Wait keeps only the latest.
 	Grantees []lease.Machine
 }
 
 // Covers reports whether p promises at least as much as old, so that old need not end.
 func (p Promise) Covers(old Promise) bool {
-	return p.Lease >= old.Lease && within(old.used(), p.Device) &&
+	return p.Lease >= old.Lease && within(old.Device, p.Device) &&
 		(len(old.Grantees) == 0 || p.Holder() == old.Holder())
-}
-
-// used returns the identities under which a node may serve the device.
-func (p Promise) used() []string {
-	isSpare := func(id string) bool { return slices.Contains(p.Spare, id) }
-	return slices.DeleteFunc(slices.Clone(p.Device), isSpare)
-}
-
-// Ended returns the part of p that a Wait keeps: the identities in use, and the holder.
-func (p Promise) Ended() Promise {
-	return Promise{Device: p.used(), Lease: p.Lease, Grantees: p.Grantees[:min(1, len(p.Grantees))]}
 }
 
 func within(part, all []string) bool {

@@ -233,7 +233,6 @@ func newNamesWithoutQuorum() map[string]string {
 		"port67/storage.View.Waits":     "the API lists the addresses that wait",
 		"port67/storage.View.WaitsOf":   "the API says why a device does not get its address",
 		"port67/storage.View.Outranked": "a preview names the addresses that would wait",
-		"port67/storage.View.WouldWait": "a preview names the addresses that would wait",
 		"port67/storage.View.WhySplit":  "a preview says that the log would refuse the change",
 		"port67/storage.View.Wall":      "a restarted node has no other date for its leases",
 		"port67/storage.View.Regrants":  "the leader commits a checkpoint after such a grant",

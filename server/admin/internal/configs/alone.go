@@ -54,12 +54,9 @@ func (s *Service) promiseWarnings(next *config.Config) []string {
 		addresses = append(addresses, r.Address)
 	}
 	for _, a := range addresses {
-		switch was, now := before.Standing(a), after.Standing(a); {
-		case !waits.Begin(a, was, now):
-		case now.Lease < was.Lease:
+		was := before.Standing(a)
+		if was.Grantees = nil; waits.Begin(a, was, after.Standing(a)) { // Another first card bars no client.
 			ended.Add(a, was.Lease)
-		default: // Only the lease shows which identifiers are in use.
-			s.Cluster.Read(func(v storage.View) { ended.Add(a, v.WouldWait(a, now.Device)) })
 		}
 	}
 	added := before.NewDevices(after)

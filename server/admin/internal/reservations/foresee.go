@@ -73,10 +73,15 @@ func (s *Service) foresee(c transition) (warnings []string) {
 
 // wouldWait returns the short lease for which the former address would wait, or 0. c.was must not be nil.
 func (c transition) wouldWait(v storage.View) lease.Seconds {
+	was, kept := v.Config().Standing(c.was.Address), standing.Promise{}
 	if c.now != nil && c.now.Address == c.was.Address {
-		return v.WouldWait(c.was.Address, c.now.Identities())
+		kept = was
+		kept.Device = c.now.Identities()
 	}
-	return v.WouldWait(c.was.Address, nil)
+	if !v.Waits().Begin(c.was.Address, was, kept) {
+		return 0
+	}
+	return was.Lease
 }
 
 // waitWarnings names the addresses that wait if the changes of a table are applied.

@@ -1,0 +1,74 @@
+package storage
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"port67/internal/storage/standing"
+	"port67/storage/config"
+	"port67/storage/lease"
+	"port67/storage/reservation"
+)
+
+// A node without a quorum serves a network card with and without its usual client identifier, because the
+// stages of a network boot use both. So the two must stay one client (design/alone.md#who-is-served).
+
+// promisedCard is a network card to which a node may give an address without a quorum.
+type promisedCard struct {
+	card string
+	addr netip.Addr
+}
+
+// refusal says why the usual identifier of the card cannot have another reservation.
+func (c promisedCard) refusal() string {
+	return fmt.Sprintf("client-id 01%x is made from the hardware address in the reservation of %v, and a node "+
+		"without a quorum takes both for one device: change that reservation first, or let this device send "+
+		"another identifier", c.card, c.addr)
+}
+
+// isSplit reports whether the card has its address in s, but not with its usual identifier.
+func (c promisedCard) isSplit(s *State) bool {
+	usual, bare := standing.OfCard(c.card)
+	return s.reservesFor(bare, c.addr) && !s.reservesFor(usual, c.addr)
+}
+
+// cardsAtRisk returns the promised cards whose usual identifiers r lists for another address.
+func (s *State) cardsAtRisk(r *reservation.Record) (out []promisedCard) {
+	for _, id := range r.ClientID {
+		card := standing.CardIn(lease.ClientIDKey(id))
+		if card == "" || slices.Contains(r.Identities(), reservation.HardwareIdentity(card)) {
+			continue
+		}
+		usual, _ := standing.OfCard(card)
+		a, identity := s.addressFor(usual, r.Subnet.Addr()), []string{reservation.HardwareIdentity(card)}
+		waits := slices.ContainsFunc(s.ended.At(a), func(w standing.Wait) bool { return w.Lists(identity) })
+		if a != r.Address && (waits || s.config.Standing(a).Lists(identity)) {
+			out = append(out, promisedCard{card, a})
+		}
+	}
+	return out
+}
+
+// whySplit returns a refusal if r would split a promised card, and otherwise "".
+func (p *reservationPlan) whySplit(r *reservation.Record) string {
+	for _, c := range p.cardsAtRisk(r) {
+		if own, ok := p.reservations.At(c.addr); !ok || own.Number != r.Number && !p.deleted[own.Number] {
+			return c.refusal()
+		}
+	}
+	return ""
+}
+
+// WhySplit returns a refusal if the configuration next would split a promised card, and otherwise "". added
+// is the result of NewDevices.
+func (v View) WhySplit(added []reservation.Record, next *config.Compiled) string {
+	for i := range added {
+		for _, c := range v.s.cardsAtRisk(&added[i]) {
+			if c.isSplit(&State{config: next}) {
+				return c.refusal()
+			}
+		}
+	}
+	return ""
+}
