@@ -9,6 +9,7 @@ import (
 	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // Limits of the configuration history, which includes the current revision: the number of revisions, and the
@@ -59,8 +60,10 @@ func (s *State) setConfig(c SetConfig) Result {
 		return r
 	}
 	compiled, text, why := c.compile(s.level)
+	var added []reservation.Record
 	if why == "" && s.config != nil && s.config.Config.ServesAlone() {
-		why = ViewOf(s).WhySplit(s.config.NewDevices(compiled), compiled.Beside(s.reservations))
+		added = s.config.NewDevices(compiled)
+		why = ViewOf(s).WhySplit(added, compiled.Beside(s.reservations))
 	}
 	if why != "" {
 		return refuse(InvalidConfig, why)
@@ -72,7 +75,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.revision++
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })
 	s.awaitLonger(compiled)
-	promises := s.promisesAtRisk(compiled)
+	promises := s.promisesAtRisk(compiled, added)
 	s.config, s.text = compiled.Beside(s.reservations), text
 	s.endPromises(promises)
 	s.history = append(slices.Clone(s.history), Revision{

@@ -166,10 +166,23 @@ func TestBind_P1_AGuestWithItsOwnReservationIsNotItsHost(t *testing.T) {
 	host, guest := client(1), showing(1, 'v', 'm')
 	record := reservation.Record{Subnet: netip.MustParsePrefix(link), ClientID: texts("vm")}
 	record.Address = addr("10.67.0.77")
+	secondSubnet := func(c *config.Config) {
+		second := config.Subnet{Prefix: netip.MustParsePrefix("10.99.0.0/24")}
+		second.Reservations = []config.Reservation{{ClientID: texts("vm"), Address: addr("10.99.0.77")}}
+		c.Subnets = append(c.Subnets, second)
+		c.SharedNetworks = []config.SharedNetwork{{Name: "floor", Subnets: []netip.Prefix{record.Subnet, second.Prefix}}}
+	}
 	for level, want := range map[uint32]Refusal{feature.Grantees - 1: Granted, feature.Grantees: InUse} {
 		w := newWorldAt(t, level, office(bothCards(aTerms)))
 		w.must(boots(guest))
 		w.must(ChangeReservations{Changes: []ReservationChange{{Record: record}}})
 		w.want(want, boots(host))
+
+		w = newWorldAt(t, level, office(bothCards(aTerms)))
+		w.must(boots(guest))
+		w.must(SetConfig{Expected: w.view().Revision(), Config: office(bothCards(aTerms), secondSubnet)})
+		onFloor := boots(host)
+		onFloor.Link = "floor"
+		w.want(want, onFloor)
 	}
 }

@@ -37,6 +37,9 @@ func (s *State) promiseAt(a netip.Addr) standing.Promise {
 	return p
 }
 
+// PromiseAt returns the promise for address a, even if a booking or a wait keeps nodes from serving it.
+func (v View) PromiseAt(a netip.Addr) standing.Promise { return v.s.promiseAt(a) }
+
 // wasGranted reports whether the client of l has had the address, and not only an offer of it.
 func wasGranted(l *lease.Lease) bool { return l.Told > 0 || l.Status == lease.Bound }
 
@@ -87,12 +90,10 @@ func (s *State) contested(records []reservation.Record) (out []netip.Addr) {
 		if !r.Subnet.Addr().Is4() {
 			continue
 		}
-		for _, listed := range (&config.Reservation{Hardware: r.Hardware, ClientID: r.ClientID}).Keys() {
-			for _, k := range s.config.Forms(listed) {
-				out = append(out, s.addressFor(lease.Machine{Client: k, CHAddr: standing.CardIn(k)}, r.Subnet.Addr()))
-				for _, l := range append(s.leases.ByClient(k), s.leases.ByHardware(k, lease.Addresses4)...) {
-					out = append(out, l.Addr)
-				}
+		for _, k := range s.formsOf(r) {
+			out = append(out, s.addressFor(lease.Machine{Client: k, CHAddr: standing.CardIn(k)}, r.Subnet.Addr()))
+			for _, l := range append(s.leases.ByClient(k), s.leases.ByHardware(k, lease.Addresses4)...) {
+				out = append(out, l.Addr)
 			}
 		}
 		for _, duid := range r.DUID {
@@ -100,15 +101,23 @@ func (s *State) contested(records []reservation.Record) (out []netip.Addr) {
 		}
 	}
 	if len(duids) > 0 {
-		out = append(out, s.leasedTo(duids)...)
+		out = append(out, s.leasedAlone(func(l lease.Lease) bool { return duids[l.Client.DUID()] })...)
 	}
 	slices.SortFunc(out, netip.Addr.Compare)
 	return slices.Compact(out)
 }
 
-// leasedTo returns the addresses under without-quorum whose last client has sent one of these DUIDs. It reads
-// all leases there, because no index has the DUIDs of DHCPv4 clients.
-func (s *State) leasedTo(duids map[string]bool) (out []netip.Addr) {
+// formsOf returns the keys of the cards and the client identifiers of r, in all their forms.
+func (s *State) formsOf(r *reservation.Record) (out []lease.Key) {
+	for _, listed := range (&config.Reservation{Hardware: r.Hardware, ClientID: r.ClientID}).Keys() {
+		out = append(out, s.config.Forms(listed)...)
+	}
+	return out
+}
+
+// leasedAlone returns the addresses under without-quorum whose last lease matches. It reads all leases there,
+// because no index has the DUIDs of DHCPv4 clients, or the earlier identities of a lease.
+func (s *State) leasedAlone(matches func(lease.Lease) bool) (out []netip.Addr) {
 	for _, sub := range s.config.Subnets() {
 		if !sub.WithoutQuorum.Reservations {
 			continue
@@ -117,45 +126,12 @@ func (s *State) leasedTo(duids map[string]bool) (out []netip.Addr) {
 			if !sub.Prefix.Contains(l.Addr) {
 				break
 			}
-			if duids[l.Client.DUID()] {
+			if matches(l) {
 				out = append(out, l.Addr)
 			}
 		}
 	}
 	return out
-}
-
-// Outranked returns the waits that would begin because these new reservations take the holder of another
-// reserved address.
-func (v View) Outranked(records []reservation.Record) []standing.Wait {
-	s := v.s
-	if len(records) == 0 || s.config == nil || !s.config.Config.ServesAlone() {
-		return nil
-	}
-	type listing struct {
-		link     *config.Link
-		identity string
-	}
-	listed, global := map[listing]netip.Addr{}, map[netip.Addr]bool{}
-	for i := range s.config.Config.Reservations { // They rank below all reservations in subnets.
-		global[s.config.Config.Reservations[i].Address] = true
-	}
-	for i := range records {
-		if sub, ok := s.config.Subnet(records[i].Subnet); ok {
-			for _, id := range records[i].Identities() {
-				listed[listing{sub.Link, id}] = records[i].Address
-			}
-		}
-	}
-	return slices.DeleteFunc(s.promisesAt(s.contested(records)), func(w standing.Wait) bool {
-		sub, _ := s.config.SubnetOf(w.Addr)
-		for _, id := range s.config.Ranked(new(s.shownBy(w.Holder()))) {
-			if a, ok := listed[listing{sub.Link, id}]; ok || !global[w.Addr] && slices.Contains(w.Device, id) {
-				return !ok || a == w.Addr
-			}
-		}
-		return true
-	})
 }
 
 // keepHolder must be called before a command may drop the client in the lease of a, and its result

@@ -64,15 +64,15 @@ func (s *State) endPromises(before []standing.Wait) {
 }
 
 // promisesAtRisk returns the promises that the configuration next may end. The reservations are many, so all
-// of them count only if next changes the rules of a link.
-func (s *State) promisesAtRisk(next *config.Compiled) []standing.Wait {
+// of them count only if next changes the rules of a link. added is the result of NewDevices.
+func (s *State) promisesAtRisk(next *config.Compiled, added []reservation.Record) []standing.Wait {
 	switch {
 	case s.config == nil || !s.config.Config.ServesAlone():
 		return nil
 	case !s.config.KeepsRules(next):
 		return s.promisesAt(s.appendRecorded(ViewOf(s).ReservedAddresses()))
 	}
-	addresses := append(next.Reassigned(s.config), s.contested(s.config.NewDevices(next))...)
+	addresses := append(next.Reassigned(s.config), s.contested(added)...)
 	for i := range next.Config.Reservations { // Any other reservation can outrank a global one.
 		addresses = append(addresses, next.Config.Reservations[i].Address)
 	}

@@ -151,6 +151,59 @@ func TestReservation_WarnsIfItTakesTheHolderOfAnother(t *testing.T) {
 	wantWords(t, add("10.67.0.73", "text:vm"), nil, "matched the reservation of 10.67.0.72", "waits for n3")
 }
 
+// The host has the address again, so no wait begins, but a node that lacks the change also serves the guest.
+func TestReservation_WarnsIfANodeMissesASeparation(t *testing.T) {
+	c := &thirdDown{Cluster: latest(t)}
+	conn := serve(t, c)
+	configs, api := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
+	const list, warning = "    reservations:\n", "separates clients that have shared 10.67.0.72, but n3"
+	on := strings.Replace(admintest.Source, list, "    without-quorum: {reservations: on}\n"+list, 1)
+	if _, err := configs.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: on}); err != nil {
+		t.Fatal(err)
+	}
+	addRecord(t, api, &adminv1.Reservation{Address: "10.67.0.72", Hardware: []string{"02:67:00:00:00:72"}})
+	for _, id := range []string{"\x00vm", "\xffiaid\x00\x02vm", "\x00host"} {
+		c.Apply(storage.Bind{Addr: netip.MustParseAddr("10.67.0.72"), Mode: storage.Selecting, Client: storage.Client{
+			Key: lease.ClientIDKey([]byte(id)), HType: 1, CHAddr: "\x02\x67\x00\x00\x00\x72",
+		}})
+	}
+	for _, down := range []bool{false, true} {
+		c.down.Store(down)
+		for table, separates := range map[string]bool{
+			"address,client-id\n10.67.0.75,text:vm\n":          true,
+			"address,duid\n10.67.0.75,00:02:76:6d\n":           true,
+			"address,client-id\n10.67.0.75,text:host\n":        true,
+			"address,client-id\n10.67.0.75,text:new\n":         false,
+			"address,client-id\n10.68.0.75,text:vm\n":          false,
+			"address,hardware\n10.67.0.75,02:67:00:00:00:72\n": false,
+		} {
+			shown, err := api.ImportReservations(deadline(t), &adminv1.ImportReservationsRequest{Table: []byte(table), ValidateOnly: true})
+			if got := fmt.Sprint(shown.GetRemarks()); err != nil || strings.Contains(got, warning) != (down && separates) {
+				t.Errorf("%q, n3 down: %v: got %s, %v; want the warning: %v", table, down, got, err, down && separates)
+			}
+		}
+	}
+	moved := strings.Replace(on, list, list+"      - {client-id: 'text:vm', address: 10.67.0.74}\n", 1)
+	diff, err := configs.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: moved})
+	wantWords(t, diff.GetWarnings(), err, warning)
+	wantWords(t, addRecord(t, api, &adminv1.Reservation{Address: "10.67.0.73", ClientId: []string{"text:vm"}}), nil, warning)
+	wantWords(t, addRecord(t, api, &adminv1.Reservation{Subnet: "10.67.0.0/16", ClientId: []string{"duid:00:02:76:6d"}, Hostname: "vm"}), nil, warning)
+}
+
+func TestDevice_SaysThatAForcedDeletionNeedsEveryNode(t *testing.T) {
+	const card, words = "02:67:00:00:00:77", "it is refused without n3"
+	c := &thirdDown{Cluster: latest(t)}
+	conn := serveWith(t, admin.Options{Cluster: c, Explainer: c.Explainer(), LastMessages: c.LastMessages})
+	addRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{card}})
+	for _, down := range []bool{false, true} {
+		c.down.Store(down)
+		found, err := adminv1.NewDeviceServiceClient(conn).FindDevices(deadline(t), &adminv1.FindDevicesRequest{Search: card})
+		if wantWords(t, found, err, "lease delete 10.67.1.5 --force"); strings.Contains(found.String(), words) != down {
+			t.Errorf("n3 down: %v: got %v, want %q only while it is down", down, found, words)
+		}
+	}
+}
+
 func TestDoctor_SuggestsWithoutQuorum(t *testing.T) {
 	all := findings.Examine(&findings.Facts{
 		Status: &adminv1.GetStatusResponse{Level: 6, Nodes: []*adminv1.Node{{}, {}, {}}},
@@ -160,5 +213,6 @@ func TestDoctor_SuggestsWithoutQuorum(t *testing.T) {
 			{Prefix: "10.3.0.0/24", ReservationCount: 1, Pools: []*adminv1.Pool{{}}},
 		},
 	})
-	wantWords(t, all, nil, "the reserved devices in 10.1.0.0/24 wait for a quorum")
+	wantWords(t, all, nil, "the reserved devices in 10.1.0.0/24 wait for a quorum",
+		"serves the reserved devices in 10.2.0.0/24; a new machine")
 }

@@ -169,17 +169,22 @@ func (c *Copy) Serves(a netip.Addr) bool { return c.promises[a].Lease > 0 }
 func (c *Copy) Grant(client *storage.Client, link string, asked lease.Seconds) (lease.Lease, bool) {
 	l, ok := c.View().Reserved(client, link, asked)
 	l.Told = min(l.Told, c.promises[l.Addr].Lease)
-	return l, ok && c.isGrantee(client, l.Addr) && c.alwaysMatches(client, link, l.Addr)
+	return l, ok && c.grants(c.promises[l.Addr], client) && c.alwaysMatches(client, link, l.Addr)
 }
 
-// isGrantee reports whether the client has had the booking of a in every state that may be committed.
-func (c *Copy) isGrantee(client *storage.Client, a netip.Addr) bool {
-	m := lease.Machine{Client: client.Key, CHAddr: client.CHAddr}
-	return c.promises[a].Grants(m, client.Firmware, c.View().Config().Forms)
+// grants reports whether the client is a grantee of p, or the boot firmware of one.
+func (c *Copy) grants(p standing.Promise, client *storage.Client) bool {
+	return p.Grants(lease.Machine{Client: client.Key, CHAddr: client.CHAddr}, client.Firmware,
+		c.View().Config().Forms)
 }
 
 // IsNew reports whether a client could get a promised address from the log, but is not known to have had it.
+// If the address is served to nobody, the last state decides, because the cause may be an unproven change.
 func (c *Copy) IsNew(client *storage.Client, link string) bool {
 	l, ok := c.View().Reserved(client, link, 0)
-	return ok && c.View().Config().Standing(l.Addr).Lease > 0 && !c.isGrantee(client, l.Addr)
+	p, served := c.promises[l.Addr]
+	if !served {
+		p = c.View().PromiseAt(l.Addr)
+	}
+	return ok && p.Lease > 0 && !c.grants(p, client)
 }

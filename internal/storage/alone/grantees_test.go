@@ -191,8 +191,12 @@ func TestGrant_AnImportKeepsEarlierIdentities(t *testing.T) {
 func TestGrant_NotAfterAnUnprovenDeletion(t *testing.T) {
 	s := newSite(t, on)
 	s.must(s.Must(s.reserve(1), boots(guest())))
-	if s.copyOf("n1", 0, storage.DeleteLease{Addr: address, Force: true}, boots(guest())).Serves(address) {
+	lone := s.copyOf("n1", 0, storage.DeleteLease{Addr: address, Force: true}, boots(guest()))
+	if lone.Serves(address) {
 		t.Error("the address is served")
+	}
+	if lone.IsNew(guest(), link) {
+		t.Error("the holder is reported as a new identity")
 	}
 }
 
@@ -200,6 +204,9 @@ func TestPromises_ADUIDNeedsALease(t *testing.T) {
 	s := newSite(t, on+", reservations: [{address: 10.67.1.1, duid: '00026775657374'}]")
 	if n := s.copyOf("n1", 0).Len(); n != 0 {
 		t.Errorf("%d reservations count as served, want 0", n)
+	}
+	if !s.copyOf("n1", 0).IsNew(guest(), link) {
+		t.Error("the device is not reported as a new identity")
 	}
 	s.must(s.Must(boots(guest())))
 	s.serves(guest(), true, "after its first lease")

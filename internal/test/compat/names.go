@@ -230,9 +230,11 @@ func newNamesWithoutQuorum() map[string]string {
 
 		"port67/storage.EndWaits":       "every command of the log is a type of this package",
 		"port67/storage.View.Promises":  "only the state knows what a node may still serve",
+		"port67/storage.View.PromiseAt": "a node says why it does not serve a reserved device",
 		"port67/storage.View.Waits":     "the API lists the addresses that wait",
 		"port67/storage.View.WaitsOf":   "the API says why a device does not get its address",
 		"port67/storage.View.Outranked": "a preview names the addresses that would wait",
+		"port67/storage.View.Separated": "a preview names the addresses that two devices could get",
 		"port67/storage.View.WhySplit":  "a preview says that the log would refuse the change",
 		"port67/storage.View.Wall":      "a restarted node has no other date for its leases",
 		"port67/storage.View.Regrants":  "the leader commits a checkpoint after such a grant",

@@ -158,8 +158,8 @@ func (j *judge) regrouped(a netip.Addr, d *device) map[*device]int {
 	return group
 }
 
-// sharedBooking is overlapping for these worlds. To match one reservation is not enough: both devices must
-// have had its booking.
+// sharedBooking is overlapping for these worlds. Two devices are one client while they match the reservation
+// of a. After a change has separated them, they remain one only if both have had its booking.
 func (j *judge) sharedBooking(a netip.Addr, d, other *device) string {
 	switch group := j.grantees[a].group; {
 	case reservedFor(j.view(), d) == a && reservedFor(j.view(), other) == a:

@@ -11,6 +11,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // Awaited returns the names of the members that cannot confirm a change now.
@@ -56,9 +57,36 @@ func (b Backend) WaitWarnings(w Waiting) []string {
 	case 1:
 		return []string{fmt.Sprintf("another device can get %v only %s", all[0], b.WaitWords(w.span))}
 	default:
-		return []string{fmt.Sprintf("other devices can get %v and %d more reserved addresses only %s", all[0],
-			len(all)-1, b.WaitWords(w.span))}
+		return []string{fmt.Sprintf("other devices can get %s only %s", addressWords(all), b.WaitWords(w.span))}
 	}
+}
+
+// SeparationWarnings warns if these new reservations separate clients that have had one address, and a member
+// cannot learn that (safety.md §3, rule 6).
+func (b Backend) SeparationWarnings(records []reservation.Record) []string {
+	var used bool
+	if b.Cluster.Read(func(v storage.View) { used = alone.Used(v) }); !used {
+		return nil
+	}
+	away := Awaited(new(b.Cluster.Status()))
+	if len(away) == 0 {
+		return nil
+	}
+	var shared []netip.Addr
+	if b.Cluster.Read(func(v storage.View) { shared = v.Separated(records) }); len(shared) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("this change separates clients that have shared %s, but %s may still give them "+
+		"one address: do not run them at the same time until every node has applied the change",
+		addressWords(shared), prose.List(away, "and"))}
+}
+
+// addressWords names the first of some reserved addresses, and counts the others.
+func addressWords(all []netip.Addr) string {
+	if len(all) <= 2 {
+		return prose.List(prose.Each(all, netip.Addr.String), "and")
+	}
+	return fmt.Sprintf("%v and %d more reserved addresses", all[0], len(all)-1)
 }
 
 // Served returns b for a call that reads this node's own copy. If the node serves alone after a restart, the

@@ -31,8 +31,8 @@ func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out 
 	return append(out, s.promiseWarnings(next)...)
 }
 
-// promiseWarnings names the addresses whose promises next ends. It reads copies, so that the log does not
-// wait.
+// promiseWarnings names the addresses whose promises next ends, or whose clients it separates. It compares
+// the reservations in copies, so that the log waits only while the leases are read.
 func (s *Service) promiseWarnings(next *config.Config) []string {
 	var ended api.Waiting
 	var refusal string
@@ -69,5 +69,5 @@ func (s *Service) promiseWarnings(next *config.Config) []string {
 	if refusal != "" {
 		return []string{"the cluster will refuse this configuration, because " + refusal}
 	}
-	return s.WaitWarnings(ended)
+	return append(s.WaitWarnings(ended), s.SeparationWarnings(added)...)
 }

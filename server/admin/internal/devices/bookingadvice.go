@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"port67/internal/prose"
 	"port67/internal/storage/standing"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
@@ -180,7 +181,16 @@ func (s *Service) reservedAdvice(d *device, a netip.Addr, x *adminv1.ExplainResp
 		holder += ". If "
 	}
 	return fmt.Sprintf("%s, because the address is booked for %s%s, run dhcpctl lease delete %v --force, and "+
-		"restart this device.", text, holder, stopped, a)
+		"restart this device.%s", text, holder, stopped, a, s.awaitedAdvice())
+}
+
+// awaitedAdvice names the nodes without which a forced deletion is refused, or returns "".
+func (s *Service) awaitedAdvice() string {
+	away := api.Awaited(new(s.Cluster.Status()))
+	if len(away) == 0 {
+		return ""
+	}
+	return " That command needs every node, so it is refused without " + prose.List(away, "and") + "."
 }
 
 // otherIdentity describes the holder of l to a device with the same card.

@@ -14,8 +14,11 @@ import (
 	"port67/storage/reservation"
 )
 
-// transition is a reservation before and after a call. Either may be nil.
-type transition struct{ was, now *config.Reservation }
+// transition is a reservation before and after a call.
+type transition struct {
+	was, now *config.Reservation // either may be nil
+	subnet   netip.Prefix        // the subnet of now; invalid for a global reservation
+}
 
 // foresee returns what clients notice of a change of one reservation, and its plausible mistakes. It is
 // called before the change. A rehearsal of the whole site would take too long for each reservation.
@@ -23,6 +26,7 @@ func (s *Service) foresee(c transition) (warnings []string) {
 	var own, taken lease.Lease
 	var ended, waits lease.Seconds
 	var outranked []standing.Wait
+	var planned []reservation.Record
 	s.Cluster.Read(func(v storage.View) {
 		if c.was != nil {
 			ended, own = c.wouldWait(v), running(v, c.was.Address)
@@ -30,7 +34,10 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		if c.now == nil {
 			return
 		}
-		outranked = c.outranked(v)
+		planned = c.planned(v.Config())
+		outranked = slices.DeleteFunc(v.Outranked(planned), func(w standing.Wait) bool {
+			return c.was != nil && w.Addr == c.was.Address
+		})
 		if l := running(v, c.now.Address); l.Addr.IsValid() && c.displaces(v.Config(), &l) {
 			taken = l
 		}
@@ -54,8 +61,9 @@ func (s *Service) foresee(c transition) (warnings []string) {
 			"from the reserved device until %s", holderWords(&taken), taken.Addr, until))
 	}
 	if ended > 0 {
-		warnings = append(warnings, fmt.Sprintf("another device can get %v only %s", c.was.Address,
-			s.WaitWords(ended)))
+		var waiting api.Waiting
+		waiting.Add(c.was.Address, ended)
+		warnings = append(warnings, s.WaitWarnings(waiting)...)
 		if own.Addr.IsValid() && !taken.Addr.IsValid() && c.now != nil && c.now.Address == own.Addr {
 			warnings = append(warnings, fmt.Sprintf("until then, %s gets only the rest of its booking, because a "+
 				"node may still serve the identifier that you remove", holderWords(&own)))
@@ -68,7 +76,7 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("this client has so far matched the reservation of %v, so another "+
 			"device can get that address only %s", w.Addr, s.WaitWords(w.Lease)))
 	}
-	return warnings
+	return append(warnings, s.SeparationWarnings(planned)...)
 }
 
 // wouldWait returns the short lease for which the former address would wait, or 0. c.was must not be nil.
@@ -84,12 +92,13 @@ func (c transition) wouldWait(v storage.View) lease.Seconds {
 	return was.Lease
 }
 
-// waitWarnings names the addresses that wait if the changes of a table are applied.
+// waitWarnings names the addresses that wait, or whose clients are separated, if a table is applied.
 func (p *sheetPlan) waitWarnings() []string {
 	if p.conf == nil || !p.conf.Config.ServesAlone() {
 		return nil
 	}
 	var waiting api.Waiting
+	var all []reservation.Record
 	for rows := range slices.Chunk(p.rows, api.ScanLen) {
 		p.backend.Cluster.Read(func(v storage.View) {
 			var made []reservation.Record
@@ -106,21 +115,20 @@ func (p *sheetPlan) waitWarnings() []string {
 			for _, w := range v.Outranked(made) {
 				waiting.Add(w.Addr, w.Lease)
 			}
+			all = append(all, made...)
 		})
 	}
-	return p.backend.WaitWarnings(waiting)
+	return append(p.backend.WaitWarnings(waiting), p.backend.SeparationWarnings(all)...)
 }
 
-// outranked returns the waits that begin because the reservation takes the holder of another reservation.
-func (c transition) outranked(v storage.View) []standing.Wait {
-	sub, ok := v.Config().SubnetOf(c.now.Address)
-	if !ok {
-		return nil
-	}
+// planned returns the identifiers and the address of the new reservation as a record.
+func (c transition) planned(conf *config.Compiled) []reservation.Record {
 	r := reservation.Record{Hardware: c.now.Hardware, ClientID: c.now.ClientID, DUID: c.now.DUID}
-	r.Subnet, r.Address = sub.Prefix, c.now.Address
-	all := v.Outranked([]reservation.Record{r})
-	return slices.DeleteFunc(all, func(w standing.Wait) bool { return c.was != nil && w.Addr == c.was.Address })
+	r.Subnet, r.Address = c.subnet, c.now.Address
+	if sub, ok := conf.SubnetOf(r.Address); ok {
+		r.Subnet = sub.Prefix
+	}
+	return []reservation.Record{r}
 }
 
 // running returns the lease of a if a client uses it, and otherwise the zero Lease.

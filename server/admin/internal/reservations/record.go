@@ -401,7 +401,7 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 		change.Record.Options = [][]byte{} // See keepOptions.
 	}
 	resp := &adminv1.UpdateReservationResponse{
-		Warnings: s.foresee(transition{config.FromRecord(&old), &e.Reservation}),
+		Warnings: s.foresee(transition{config.FromRecord(&old), &e.Reservation, old.Subnet}),
 	}
 	resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &old, change,
 		recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})

@@ -141,7 +141,7 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 	made := entry.Reservation
 	var level uint32
 	s.Cluster.Read(func(v storage.View) { level = v.Level() })
-	why, warnings := reservationapi.WhyInFile(req, level), s.foresee(transition{now: &made})
+	why, warnings := reservationapi.WhyInFile(req, level), s.foresee(transition{now: &made, subnet: at.Prefix})
 	switch {
 	case why == "":
 		resp, err := s.createRecord(ctx, req, &entry, at, &now)
@@ -200,7 +200,7 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 			if err := s.freeOfRecords(in.Scope.Prefix, r, &changed.Reservation); err != nil {
 				return err
 			}
-			resp.Warnings = s.foresee(transition{r, &changed.Reservation})
+			resp.Warnings = s.foresee(transition{r, &changed.Reservation, in.Scope.Prefix})
 			*r = changed.Reservation
 			resp.Reservation = Describe(c, in.Scope, r)
 			return nil
