@@ -9,7 +9,6 @@ import (
 	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // Limits of the configuration history, which includes the current revision: the number of revisions, and the
@@ -60,13 +59,14 @@ func (s *State) setConfig(c SetConfig) Result {
 		return r
 	}
 	compiled, text, why := c.compile(s.level)
-	var added []reservation.Record
-	if why == "" && s.config != nil && s.config.Config.ServesAlone() {
-		added = s.config.NewDevices(compiled)
-		why = ViewOf(s).WhySplit(added, compiled.Beside(s.reservations))
-	}
 	if why != "" {
 		return refuse(InvalidConfig, why)
+	}
+	promises := s.promisesAtRisk(compiled)
+	if served := slices.Concat(promises, s.ended.All()); len(served) > 0 {
+		if why := s.whySplitBy(compiled.Beside(s.reservations), served); why != "" {
+			return refuse(InvalidConfig, why)
+		}
 	}
 	s.retireService(compiled)
 	s.followReceivers(compiled.Config)
@@ -75,7 +75,6 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.revision++
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })
 	s.awaitLonger(compiled)
-	promises := s.promisesAtRisk(compiled, added)
 	s.config, s.text = compiled.Beside(s.reservations), text
 	s.endPromises(promises)
 	s.history = append(slices.Clone(s.history), Revision{

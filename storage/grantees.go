@@ -14,14 +14,20 @@ import (
 // made them separate clients. So it serves only the grantees: the identities that have had the booking of the
 // address (design/alone.md#who-is-served).
 
-// promiseAt returns the promise for address a, or the zero Promise. It has no grantees while another
-// reservation takes precedence for its holder.
+// promiseAt returns the promise for address a, or the zero Promise. It leaves out the holder and the
+// identifiers for which another reservation takes precedence.
 func (s *State) promiseAt(a netip.Addr) standing.Promise {
 	p := s.config.Standing(a)
 	if p.Lease == 0 {
 		return p
 	}
-	if l, _ := s.leases.Get(a); wasGranted(&l) && p.Lists(s.config.Ranked(new(s.shownBy(l.Machine())))) {
+	if len(p.Device) > 1 { // The only identifier cannot be outranked without the holder.
+		p.Device = slices.DeleteFunc(p.Device, func(id string) bool {
+			m, ok := standing.Showing(id)
+			return ok && !s.reservesFor(m, a)
+		})
+	}
+	if l, _ := s.leases.Get(a); wasGranted(&l) && s.reservesFor(l.Machine(), a) {
 		first := p.Grantees
 		p.Grantees = slices.AppendSeq([]lease.Machine{l.Machine()}, l.Earlier.All())
 		if l.Firmware && len(first) > 0 && first[0].CHAddr == l.CHAddr { // No system has had this lease yet.
@@ -30,8 +36,7 @@ func (s *State) promiseAt(a netip.Addr) standing.Promise {
 		if l.Varies {
 			p.Grantees = append(p.Grantees, lease.Machine{Client: l.Hardware(), CHAddr: l.CHAddr})
 		}
-	}
-	if !s.reservesFor(p.Holder(), a) {
+	} else if !s.reservesFor(p.Holder(), a) {
 		p.Grantees = nil
 	}
 	return p
@@ -63,11 +68,11 @@ func (s *State) addressFor(m lease.Machine, near netip.Addr) netip.Addr {
 func (s *State) reservesFor(m lease.Machine, a netip.Addr) bool { return s.addressFor(m, a) == a }
 
 // bars reports whether w keeps its address from the client of a reservation with these identities. Besides
-// losing an identifier, a reservation can lose its holder, or the firmware of its holder, to another
-// reservation.
+// losing an identifier, a reservation can lose a client, or its firmware, to another reservation.
 func (s *State) bars(w *standing.Wait, device []string) bool {
-	lostHolder := len(w.Grantees) > 0 && !s.reservesFor(w.Holder(), w.Addr)
-	return w.Bars(device) || lostHolder || promisedCard{w.Holder().CHAddr, w.Addr}.isSplit(s)
+	return w.Bars(device) || slices.ContainsFunc(w.Anchors(), func(m lease.Machine) bool {
+		return !s.reservesFor(m, w.Addr) || promisedCard{m.CHAddr, w.Addr}.isSplit(s)
+	})
 }
 
 // barred reports whether any wait keeps a from the client of a reservation with these identities.
@@ -139,7 +144,11 @@ func (s *State) leasedAlone(matches func(lease.Lease) bool) (out []netip.Addr) {
 func (s *State) keepHolder(a netip.Addr) (done func()) {
 	before := s.promisesAt([]netip.Addr{a})
 	return func() {
-		if len(before) > 0 && before[0].Holder() != s.promiseAt(a).Holder() {
+		switch {
+		case len(before) == 0 || before[0].Holder() == s.promiseAt(a).Holder():
+		case before[0].Holder() == s.config.Standing(a).Holder(): // The reservation remembers its first grantee.
+			s.regrants++
+		default:
 			s.reservations.Revision++ // An earlier confirmation must not count for this wait.
 			s.endPromises(before)
 		}

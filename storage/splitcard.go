@@ -30,7 +30,7 @@ func (c promisedCard) refusal() string {
 // isSplit reports whether the card has its address in s, but not with its usual identifier.
 func (c promisedCard) isSplit(s *State) bool {
 	usual, bare := standing.OfCard(c.card)
-	return s.reservesFor(bare, c.addr) && !s.reservesFor(usual, c.addr)
+	return c.card != "" && !s.reservesFor(usual, c.addr) && s.reservesFor(bare, c.addr)
 }
 
 // cardsAtRisk returns the promised cards whose usual identifiers r lists for another address.
@@ -60,12 +60,14 @@ func (p *reservationPlan) whySplit(r *reservation.Record) string {
 	return ""
 }
 
-// WhySplit returns a refusal if the configuration next would split a promised card, and otherwise "". added
-// is the result of NewDevices.
-func (v View) WhySplit(added []reservation.Record, next *config.Compiled) string {
-	for i := range added {
-		for _, c := range v.s.cardsAtRisk(&added[i]) {
-			if c.isSplit(&State{config: next}) {
+// whySplitBy returns a refusal if the configuration next would split a card of these promises, and otherwise
+// "".
+func (s *State) whySplitBy(next *config.Compiled, promises []standing.Wait) string {
+	after := State{config: next}
+	for i := range promises {
+		for _, id := range promises[i].Device {
+			m, _ := standing.Showing(id)
+			if c := (promisedCard{m.CHAddr, promises[i].Addr}); c.isSplit(&after) && !c.isSplit(s) {
 				return c.refusal()
 			}
 		}

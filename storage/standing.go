@@ -64,15 +64,15 @@ func (s *State) endPromises(before []standing.Wait) {
 }
 
 // promisesAtRisk returns the promises that the configuration next may end. The reservations are many, so all
-// of them count only if next changes the rules of a link. added is the result of NewDevices.
-func (s *State) promisesAtRisk(next *config.Compiled, added []reservation.Record) []standing.Wait {
+// of them count only if next changes the rules of a link.
+func (s *State) promisesAtRisk(next *config.Compiled) []standing.Wait {
 	switch {
 	case s.config == nil || !s.config.Config.ServesAlone():
 		return nil
 	case !s.config.KeepsRules(next):
 		return s.promisesAt(s.appendRecorded(ViewOf(s).ReservedAddresses()))
 	}
-	addresses := append(next.Reassigned(s.config), s.contested(added)...)
+	addresses := append(next.Reassigned(s.config), s.contested(s.config.NewDevices(next))...)
 	for i := range next.Config.Reservations { // Any other reservation can outrank a global one.
 		addresses = append(addresses, next.Config.Reservations[i].Address)
 	}
@@ -155,7 +155,7 @@ func (s *State) endHold(l *lease.Lease) {
 	device := s.config.Ranked(new(s.config.Holder(l)))
 	s.setEnded(s.ended.Without(func(w standing.Wait) bool {
 		return w.Addr == l.Addr && !w.Open() && !w.Bars(device) &&
-			(len(w.Grantees) == 0 || w.Grants(l.Machine(), true, s.config.Forms))
+			(len(w.Grantees) == 0 || w.Grants(l.Machine(), true))
 	}))
 }
 

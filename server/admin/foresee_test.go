@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
@@ -167,8 +168,8 @@ func TestReservation_WarnsIfANodeMissesASeparation(t *testing.T) {
 			Key: lease.ClientIDKey([]byte(id)), HType: 1, CHAddr: "\x02\x67\x00\x00\x00\x72",
 		}})
 	}
-	for _, down := range []bool{false, true} {
-		c.down.Store(down)
+	for i, words := range []string{"have shared 10.67.0.72, but a node that is cut off", warning} {
+		c.down.Store(i == 1)
 		for table, separates := range map[string]bool{
 			"address,client-id\n10.67.0.75,text:vm\n":          true,
 			"address,duid\n10.67.0.75,00:02:76:6d\n":           true,
@@ -178,8 +179,8 @@ func TestReservation_WarnsIfANodeMissesASeparation(t *testing.T) {
 			"address,hardware\n10.67.0.75,02:67:00:00:00:72\n": false,
 		} {
 			shown, err := api.ImportReservations(deadline(t), &adminv1.ImportReservationsRequest{Table: []byte(table), ValidateOnly: true})
-			if got := fmt.Sprint(shown.GetRemarks()); err != nil || strings.Contains(got, warning) != (down && separates) {
-				t.Errorf("%q, n3 down: %v: got %s, %v; want the warning: %v", table, down, got, err, down && separates)
+			if got := fmt.Sprint(shown.GetRemarks()); err != nil || strings.Contains(got, words) != separates {
+				t.Errorf("%q: got %s, %v; want %q: %v", table, got, err, words, separates)
 			}
 		}
 	}
@@ -188,6 +189,47 @@ func TestReservation_WarnsIfANodeMissesASeparation(t *testing.T) {
 	wantWords(t, diff.GetWarnings(), err, warning)
 	wantWords(t, addRecord(t, api, &adminv1.Reservation{Address: "10.67.0.73", ClientId: []string{"text:vm"}}), nil, warning)
 	wantWords(t, addRecord(t, api, &adminv1.Reservation{Subnet: "10.67.0.0/16", ClientId: []string{"duid:00:02:76:6d"}, Hostname: "vm"}), nil, warning)
+}
+
+func TestDiffConfig_WarnsOfEveryKindOfSeparation(t *testing.T) {
+	const (
+		host   = "{address: 10.67.0.72, hardware: [02:67:00:00:00:72, 02:67:00:00:00:73]}"
+		both   = host + ", {address: 10.67.0.74, client-id: 'text:vm'}"
+		floor  = "shared-networks: [{name: floor, subnets: [10.67.0.0/16, 10.99.0.0/24]}]"
+		second = ", {prefix: 10.99.0.0/24, reservations: [{address: 10.99.0.7, client-id: 'text:vm'}]}"
+	)
+	file := func(top, reserved, more string) string {
+		return top + "\nsubnets: [{prefix: 10.67.0.0/16, without-quorum: {reservations: on}, reservations: [" +
+			reserved + "]}" + more + "]\n"
+	}
+	for name, tt := range map[string]struct{ before, after string }{
+		"global":         {file("reservations: ["+host+"]", "", ""), file("reservations: ["+both+"]", "", "")},
+		"order":          {file("reservation-identifiers: [hardware, client-id]", both, ""), file("", both, "")},
+		"shared network": {file("", host, ""), file(floor, host, second)},
+		"removed card":   {file("", host, ""), file("", "{address: 10.67.0.72, hardware: 02:67:00:00:00:72}", "")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := &thirdDown{Cluster: latest(t)}
+			conn := serve(t, c)
+			api := adminv1.NewConfigServiceClient(conn)
+			if _, err := api.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: tt.before}); err != nil {
+				t.Fatal(err)
+			}
+			for i, id := range []string{"\x00host", "\x00vm"} {
+				client := admintest.Client(byte(0x72+i), "")
+				client.Key = lease.ClientIDKey([]byte(id))
+				c.Apply(admintest.Bind(client, "10.67.0.0/16", "10.67.0.72"))
+			}
+			c.down.Store(true)
+			diff, err := api.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: tt.after})
+			wantWords(t, diff.GetWarnings(), err, "can get 10.67.0.72 only", "clients that have shared 10.67.0.72")
+			update, err := adminv1.NewReservationServiceClient(conn).UpdateReservation(deadline(t), &adminv1.UpdateReservationRequest{
+				Key: "10.67.0.72", Reservation: &adminv1.Reservation{Hardware: []string{"02:67:00:00:00:72"}},
+				UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"hardware"}}, ValidateOnly: true,
+			})
+			wantWords(t, update.GetWarnings(), err, "clients that have shared 10.67.0.72")
+		})
+	}
 }
 
 func TestDevice_SaysThatAForcedDeletionNeedsEveryNode(t *testing.T) {
@@ -201,6 +243,26 @@ func TestDevice_SaysThatAForcedDeletionNeedsEveryNode(t *testing.T) {
 		if wantWords(t, found, err, "lease delete 10.67.1.5 --force"); strings.Contains(found.String(), words) != down {
 			t.Errorf("n3 down: %v: got %v, want %q only while it is down", down, found, words)
 		}
+	}
+}
+
+func TestDevice_NoAdviceForAGuestWithItsOwnAddress(t *testing.T) {
+	c := latest(t)
+	conn := serveRemembering(t, c)
+	api := adminv1.NewReservationServiceClient(conn)
+	addRecord(t, api, &adminv1.Reservation{Address: "10.68.0.72", Hardware: []string{"02:67:00:00:00:72"}})
+	addRecord(t, api, &adminv1.Reservation{Address: "10.68.0.73", ClientId: []string{"text:vm"}})
+	host, guest := admintest.Client(0x72, ""), admintest.Client(0x72, "")
+	guest.Key = lease.ClientIDKey([]byte("\x00vm"))
+	c.Apply(admintest.Bind(guest, "10.68.0.0/24", "10.68.0.73"))
+	c.Apply(admintest.Bind(host, "10.68.0.0/24", "10.68.0.72"))
+	c.Receive("n1", time.Now(), "10.68.0.1", admintest.Relayed(0x72, "10.68.0.1", "\x35\x03", "\x32\x0a\x44\x00\x48"))
+	found, err := adminv1.NewDeviceServiceClient(conn).FindDevices(deadline(t), &adminv1.FindDevicesRequest{Search: "10.68.0.72"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if advice := found.GetDevices()[0].GetAdvice(); len(advice) > 0 {
+		t.Errorf("got %q, want no advice", advice)
 	}
 }
 

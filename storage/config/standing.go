@@ -135,35 +135,14 @@ func (c *Compiled) KeepsRules(next *Compiled) bool {
 }
 
 // NewDevices returns the addresses and identifiers of the reservations that next adds to the subnets of the
-// links with promises. A new global reservation counts if it lists the usual identifier of a card that has a
-// global reservation, and is returned with the subnet of that card.
+// links with promises.
 func (c *Compiled) NewDevices(next *Compiled) (out []reservation.Record) {
 	for _, sub := range c.Subnets() {
 		if n, stays := next.Subnet(sub.Prefix); stays && sub.Link.servesAlone() {
 			out = append(out, added(sub.Prefix, sub.Reservations, n.Reservations)...)
 		}
 	}
-	for _, r := range added(netip.Prefix{}, c.Config.Reservations, next.Config.Reservations) {
-		for _, id := range r.ClientID {
-			if sub := c.globalHome(standing.CardIn(lease.ClientIDKey(id))); sub != nil {
-				r.Subnet = sub.Prefix
-				out = append(out, r)
-			}
-		}
-	}
 	return out
-}
-
-// globalHome returns the subnet of the address that a global reservation gives to a card, or nil.
-func (c *Compiled) globalHome(card string) *CompiledSubnet {
-	i := slices.IndexFunc(c.Links, func(l *Link) bool { return l.global != nil }) // All share one index.
-	if i < 0 {
-		return nil
-	}
-	if r := c.Links[i].global.byKey[lease.HardwareKey(htypeEthernet, []byte(card))]; r != nil {
-		return r.Subnet
-	}
-	return nil
 }
 
 // added returns the reservations in now that give an identifier another address than it has in was.

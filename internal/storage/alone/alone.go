@@ -104,7 +104,7 @@ func (c *Copy) narrow(self storage.NodeID) {
 		c.promises = now
 	}
 	for a, p := range c.promises { //tidy:sorted each promise by itself
-		if both, ok := p.Common(now[a], c.View().Config().Forms); ok {
+		if both, ok := p.Common(now[a]); ok {
 			c.promises[a] = both
 		} else {
 			delete(c.promises, a)
@@ -169,13 +169,12 @@ func (c *Copy) Serves(a netip.Addr) bool { return c.promises[a].Lease > 0 }
 func (c *Copy) Grant(client *storage.Client, link string, asked lease.Seconds) (lease.Lease, bool) {
 	l, ok := c.View().Reserved(client, link, asked)
 	l.Told = min(l.Told, c.promises[l.Addr].Lease)
-	return l, ok && c.grants(c.promises[l.Addr], client) && c.alwaysMatches(client, link, l.Addr)
+	return l, ok && grants(c.promises[l.Addr], client) && c.alwaysMatches(client, link, l.Addr)
 }
 
 // grants reports whether the client is a grantee of p, or the boot firmware of one.
-func (c *Copy) grants(p standing.Promise, client *storage.Client) bool {
-	return p.Grants(lease.Machine{Client: client.Key, CHAddr: client.CHAddr}, client.Firmware,
-		c.View().Config().Forms)
+func grants(p standing.Promise, client *storage.Client) bool {
+	return p.Grants(lease.Machine{Client: client.Key, CHAddr: client.CHAddr}, client.Firmware)
 }
 
 // IsNew reports whether a client could get a promised address from the log, but is not known to have had it.
@@ -186,5 +185,5 @@ func (c *Copy) IsNew(client *storage.Client, link string) bool {
 	if !served {
 		p = c.View().PromiseAt(l.Addr)
 	}
-	return ok && p.Lease > 0 && !c.grants(p, client)
+	return ok && p.Lease > 0 && !grants(p, client)
 }

@@ -155,16 +155,19 @@ func (s site) serves(c *storage.Client, want bool, who string) {
 	}
 }
 
+// Each form can get its own reservation, and so can each interface of an InfiniBand port.
 func TestGrant_OtherFormsOfAnIdentifier(t *testing.T) {
 	const guid = "\x01\x02\x03\x04\x05\x06\x07\x08"
 	reserved := func(id string) site {
 		return newSite(t, on+", reservations: [{address: 10.67.1.1, client-id: "+id+"}]")
 	}
 	infiniBand := func(id string) *storage.Client { return &storage.Client{Key: sending(id).Key, HType: 32} }
-	reserved("'text:sw1'").serves(sending("sw1"), true, "a name without a type")
+	reserved("'text:sw1'").serves(sending("sw1"), false, "a name without a type")
+	reserved("'text:sw1'").serves(sending("\x00sw1"), true, "the name as it is reserved")
 	s, system := reserved("'20:01:02:03:04:05:06:07:08'"), infiniBand("\xffiaid\x00\x03\x00\x20"+guid)
+	s.must(s.Must(boots(firmware(infiniBand("\x20"+guid))), boots(system)))
 	s.serves(system, true, "a system on InfiniBand")
-	s.must(s.Must(boots(system)))
+	s.serves(infiniBand("\xffib_1\x00\x03\x00\x20"+guid), false, "another interface of its port")
 	s.serves(firmware(infiniBand("\x20"+guid)), true, "its firmware")
 }
 

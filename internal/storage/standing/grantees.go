@@ -2,8 +2,10 @@ package standing
 
 import (
 	"slices"
+	"strings"
 
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // The hardware type of Ethernet, which also begins the usual client identifier, and the length of its
@@ -46,28 +48,48 @@ func (p Promise) Holder() lease.Machine {
 	return p.Grantees[0]
 }
 
-// Lists reports whether the reservation of p has any of these identities.
-func (p Promise) Lists(identities []string) bool { return overlap(p.Device, identities) }
+// Showing returns the client that shows only one identity of a reservation. It returns false for a DUID,
+// because a client adds an IAID to that.
+func Showing(identity string) (lease.Machine, bool) {
+	if card, ok := strings.CutPrefix(identity, reservation.HardwareIdentity("")); ok {
+		_, bare := OfCard(card)
+		return bare, true
+	}
+	id, ok := strings.CutPrefix(identity, reservation.ClientIDIdentity(""))
+	return lease.Machine{Client: lease.ClientIDKey([]byte(id))}, ok
+}
 
-func overlap[T comparable](a, b []T) bool {
-	return slices.ContainsFunc(a, func(one T) bool { return slices.Contains(b, one) })
+// Anchors returns the clients whose loss to another reservation ends p: its holder, and each card and client
+// identifier of its reservation. A node may serve any of the latter as a first grantee or as boot firmware.
+func (p Promise) Anchors() []lease.Machine {
+	out := slices.Clone(p.Grantees[:min(1, len(p.Grantees))])
+	for _, id := range p.Device {
+		if m, ok := Showing(id); ok {
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+// Lists reports whether the reservation of p has any of these identities.
+func (p Promise) Lists(identities []string) bool {
+	return slices.ContainsFunc(p.Device, func(id string) bool { return slices.Contains(identities, id) })
 }
 
 // Grants reports whether m is a grantee of p, or is boot firmware that identifies itself only by the card of
-// a grantee. A grantee whose card is unknown may use any card. forms returns a key and its equivalents.
-func (p Promise) Grants(m lease.Machine, firmware bool, forms func(lease.Key) []lease.Key) bool {
+// a grantee. A grantee whose card is unknown may use any card.
+func (p Promise) Grants(m lease.Machine, firmware bool) bool {
 	boots := firmware && m.CHAddr != "" && CardIn(m.Client) == m.CHAddr
 	return slices.ContainsFunc(p.Grantees, func(g lease.Machine) bool {
 		sameCard := g.CHAddr == m.CHAddr
-		return g == m || sameCard && boots ||
-			(sameCard || g.CHAddr == "") && overlap(forms(g.Client), forms(m.Client))
+		return sameCard && boots || g.Client == m.Client && (sameCard || g.CHAddr == "")
 	})
 }
 
 // Common returns what both p and a later state's promise allow, and false if that is nothing.
-func (p Promise) Common(later Promise, forms func(lease.Key) []lease.Key) (Promise, bool) {
+func (p Promise) Common(later Promise) (Promise, bool) {
 	later.Grantees = slices.DeleteFunc(slices.Clone(later.Grantees), func(m lease.Machine) bool {
-		return !p.Grants(m, false, forms)
+		return !p.Grants(m, false)
 	})
 	return later, p.Lease == later.Lease && slices.Equal(p.Device, later.Device) && len(later.Grantees) > 0
 }

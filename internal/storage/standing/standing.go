@@ -132,3 +132,13 @@ func (w *Wait) Bars(device []string) bool { return !within(w.Device, device) }
 func (t Waits) Begin(a netip.Addr, was, now Promise) bool {
 	return was.Lease > 0 && !now.Covers(was) && !t.Bar(a, was.Device)
 }
+
+// Effect is what a planned change does to the promise of an address.
+type Effect struct {
+	// Wait is the short lease for which the address would wait, or 0.
+	Wait lease.Seconds
+	// Separates is set if clients that a node may serve as one would get different reservations.
+	Separates bool
+	// Refusal says why the log would refuse the change, if it would.
+	Refusal string
+}

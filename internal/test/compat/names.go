@@ -235,7 +235,7 @@ func newNamesWithoutQuorum() map[string]string {
 		"port67/storage.View.WaitsOf":   "the API says why a device does not get its address",
 		"port67/storage.View.Outranked": "a preview names the addresses that would wait",
 		"port67/storage.View.Separated": "a preview names the addresses that two devices could get",
-		"port67/storage.View.WhySplit":  "a preview says that the log would refuse the change",
+		"port67/storage.View.EffectOf":  "a preview says what a configuration does to a promise",
 		"port67/storage.View.Wall":      "a restarted node has no other date for its leases",
 		"port67/storage.View.Regrants":  "the leader commits a checkpoint after such a grant",
 		"port67/storage.View.Reserved":  "only the state has both kinds of reservation",

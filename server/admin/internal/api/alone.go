@@ -11,7 +11,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // Awaited returns the names of the members that cannot confirm a change now.
@@ -61,24 +60,20 @@ func (b Backend) WaitWarnings(w Waiting) []string {
 	}
 }
 
-// SeparationWarnings warns if these new reservations separate clients that have had one address, and a member
-// cannot learn that (safety.md §3, rule 6).
-func (b Backend) SeparationWarnings(records []reservation.Record) []string {
-	var used bool
-	if b.Cluster.Read(func(v storage.View) { used = alone.Used(v) }); !used {
+// SeparationWarnings warns that a change separates the clients of these addresses (safety.md §3, rule 6). It
+// does so even if all members seem well, because a node that was just cut off is not missed yet.
+func (b Backend) SeparationWarnings(shared []netip.Addr) []string {
+	if len(shared) == 0 {
 		return nil
 	}
-	away := Awaited(new(b.Cluster.Status()))
-	if len(away) == 0 {
-		return nil
-	}
-	var shared []netip.Addr
-	if b.Cluster.Read(func(v storage.View) { shared = v.Separated(records) }); len(shared) == 0 {
-		return nil
+	slices.SortFunc(shared, netip.Addr.Compare)
+	nodes := "a node that is cut off"
+	if away := Awaited(new(b.Cluster.Status())); len(away) > 0 {
+		nodes = prose.List(away, "and")
 	}
 	return []string{fmt.Sprintf("this change separates clients that have shared %s, but %s may still give them "+
 		"one address: do not run them at the same time until every node has applied the change",
-		addressWords(shared), prose.List(away, "and"))}
+		addressWords(slices.Compact(shared)), nodes)}
 }
 
 // addressWords names the first of some reserved addresses, and counts the others.

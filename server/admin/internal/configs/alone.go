@@ -1,10 +1,11 @@
 package configs
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 
-	"port67/internal/storage/standing"
 	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/config"
@@ -25,49 +26,47 @@ func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out 
 				"a changed reservation for as long as any node is down", sub.Prefix))
 		}
 	}
-	if old == nil || !old.Config.ServesAlone() {
+	var waits bool
+	s.Cluster.Read(func(v storage.View) { waits = len(v.Waits().All()) > 0 })
+	if old == nil || !old.Config.ServesAlone() && !waits {
 		return out
 	}
 	return append(out, s.promiseWarnings(next)...)
 }
 
-// promiseWarnings names the addresses whose promises next ends, or whose clients it separates. It compares
-// the reservations in copies, so that the log waits only while the leases are read.
+// promiseWarnings names the addresses whose promises next ends, or whose clients it separates. It reads a few
+// addresses at a time, so that the log does not wait.
 func (s *Service) promiseWarnings(next *config.Config) []string {
-	var ended api.Waiting
-	var refusal string
-	var old *config.Config
-	var addresses []netip.Addr
-	after, _ := config.Compile(next) // next is valid.
+	const batch = 100
+	var addresses, separated []netip.Addr
 	var records *reservation.Book
-	var waits standing.Waits
 	s.Cluster.Read(func(v storage.View) {
-		old, addresses, records = v.Config().Config, v.ReservedAddresses(), v.Reservations().Copy()
-		waits = v.Waits()
+		addresses, records = v.ReservedAddresses(), v.Reservations().Copy()
+		for _, w := range v.Waits().All() {
+			addresses = append(addresses, w.Addr)
+		}
 	})
-	before, problems := config.Compile(old)
-	if len(problems) > 0 {
-		return nil
-	}
-	before, after = before.Beside(records), after.Beside(records)
 	for r := range records.All(0) {
 		addresses = append(addresses, r.Address)
 	}
-	for _, a := range addresses {
-		was := before.Standing(a)
-		if was.Grantees = nil; waits.Begin(a, was, after.Standing(a)) { // Another first card bars no client.
-			ended.Add(a, was.Lease)
-		}
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	after, _ := config.Compile(next) // next is valid.
+	after.Beside(records)
+	var ended api.Waiting
+	var refusal string
+	for some := range slices.Chunk(slices.Compact(addresses), batch) {
+		s.Cluster.Read(func(v storage.View) {
+			for _, a := range some {
+				e := v.EffectOf(after, a)
+				refusal = cmp.Or(refusal, e.Refusal)
+				if ended.Add(a, e.Wait); e.Separates {
+					separated = append(separated, a)
+				}
+			}
+		})
 	}
-	added := before.NewDevices(after)
-	s.Cluster.Read(func(v storage.View) {
-		refusal = v.WhySplit(added, after)
-		for _, w := range v.Outranked(added) {
-			ended.Add(w.Addr, w.Lease)
-		}
-	})
 	if refusal != "" {
 		return []string{"the cluster will refuse this configuration, because " + refusal}
 	}
-	return append(s.WaitWarnings(ended), s.SeparationWarnings(added)...)
+	return append(s.WaitWarnings(ended), s.SeparationWarnings(separated)...)
 }

@@ -236,6 +236,9 @@ func handoverCure(c *config.Compiled, sub *config.CompiledSubnet, l, asker *leas
 	sameCard, place := asker.CHAddr != "" && asker.CHAddr == l.CHAddr, len(r.Keys)+len(r.DUID) == 0
 	var steps []string
 	if !matches(asker) { // Guests and containers of a reserved host are meant to get pool addresses.
+		if own, ok := link.ReservationFor(new(c.Holder(asker))); ok && own.Address.IsValid() {
+			return "", false // A host and its guest each have a reserved address.
+		}
 		if place || !sameCard || !matches(l) || asker.Addr.IsValid() && !asker.Firmware {
 			return "", false
 		}

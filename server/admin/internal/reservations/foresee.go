@@ -26,7 +26,7 @@ func (s *Service) foresee(c transition) (warnings []string) {
 	var own, taken lease.Lease
 	var ended, waits lease.Seconds
 	var outranked []standing.Wait
-	var planned []reservation.Record
+	var separated []netip.Addr
 	s.Cluster.Read(func(v storage.View) {
 		if c.was != nil {
 			ended, own = c.wouldWait(v), running(v, c.was.Address)
@@ -34,7 +34,8 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		if c.now == nil {
 			return
 		}
-		planned = c.planned(v.Config())
+		planned := c.planned(v.Config())
+		separated = v.Separated(planned)
 		outranked = slices.DeleteFunc(v.Outranked(planned), func(w standing.Wait) bool {
 			return c.was != nil && w.Addr == c.was.Address
 		})
@@ -76,7 +77,7 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("this client has so far matched the reservation of %v, so another "+
 			"device can get that address only %s", w.Addr, s.WaitWords(w.Lease)))
 	}
-	return append(warnings, s.SeparationWarnings(planned)...)
+	return append(warnings, s.SeparationWarnings(separated)...)
 }
 
 // wouldWait returns the short lease for which the former address would wait, or 0. c.was must not be nil.
@@ -98,7 +99,7 @@ func (p *sheetPlan) waitWarnings() []string {
 		return nil
 	}
 	var waiting api.Waiting
-	var all []reservation.Record
+	var separated []netip.Addr
 	for rows := range slices.Chunk(p.rows, api.ScanLen) {
 		p.backend.Cluster.Read(func(v storage.View) {
 			var made []reservation.Record
@@ -115,10 +116,10 @@ func (p *sheetPlan) waitWarnings() []string {
 			for _, w := range v.Outranked(made) {
 				waiting.Add(w.Addr, w.Lease)
 			}
-			all = append(all, made...)
+			separated = append(separated, v.Separated(made)...)
 		})
 	}
-	return append(p.backend.WaitWarnings(waiting), p.backend.SeparationWarnings(all)...)
+	return append(p.backend.WaitWarnings(waiting), p.backend.SeparationWarnings(separated)...)
 }
 
 // planned returns the identifiers and the address of the new reservation as a record.

@@ -1,0 +1,108 @@
+package alone_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"port67/internal/storage/alone"
+	"port67/storage"
+	"port67/storage/lease"
+	"port67/storage/reservation"
+)
+
+// randomCards returns a command that reserves address for one card or two, or gives one of their identifiers
+// to another reservation.
+func (s site) randomCards(chance *rand.Rand) storage.Command {
+	pick := func(of ...string) string { return of[chance.IntN(len(of))] }
+	const one, two = "02:67:00:00:00:01", "02:67:00:00:00:02"
+	switch chance.IntN(4) {
+	case 0:
+		return s.randomChange(chance)
+	case 1:
+		r, _ := s.view().Reservations().At(address.Next())
+		return elsewhere(reservation.Record{Number: r.Number, Hardware: [][]byte{card(byte(1 + chance.IntN(2)))}})
+	}
+	var lists [2]string // global, and in the subnet
+	lists[chance.IntN(2)] += "{address: 10.67.1.1, hardware: [" + pick(one, one+", "+two, two+", "+one) + "]}, "
+	lists[chance.IntN(2)] += pick("", "{address: 10.67.1.3, client-id: '01:"+pick(one, two)+"'}")
+	order := pick("", "reservation-identifiers: [hardware, client-id]\n")
+	return s.set(order+"reservations: ["+lists[0]+"]", on+", reservations: ["+lists[1]+"]")
+}
+
+// A lone node also serves some identities that the log has never granted the address to. If a change
+// separates one of them, the log must give the address to nobody.
+func TestWait_P1_NoChangeSeparatesAClientThatNeverHadTheAddress(t *testing.T) {
+	second := firmware(client(2))
+	second.Key = lease.ClientIDKey(append([]byte{1}, card(2)...))
+	clients, separated := append(cardClients(), client(2), second, firmware(client(1)), firmware(usual())), 0
+	for seed := range uint64(800) {
+		s, chance, had := newSite(t, on), rand.New(rand.NewPCG(seed, 67)), map[lease.Key]bool{}
+		step := func() {
+			if c := clients[chance.IntN(len(clients))]; chance.IntN(2) == 0 && s.Must(boots(c)) == nil {
+				had[c.Key] = true
+			}
+			s.Apply(s.randomCards(chance))
+			s.Pass(1000 * time.Hour)
+			s.must(s.Must(storage.Tick{}))
+		}
+		for range 3 {
+			step()
+			s.must(s.Must(storage.EndWaits{Through: s.view().Waits().Open()}))
+		}
+		step()
+		lone := s.copyOf("n1", 0)
+		for i := 0; lone.Serves(address) && i < 4; i++ {
+			step()
+			for _, c := range clients {
+				if l, ok := lone.Grant(c, link, 0); ok && l.Addr == address && !had[c.Key] && !s.matches(c) {
+					separated++
+					s.nobodyGets(clients, fmt.Sprintf("seed %d, n1 serves %v", seed, c.Key))
+				}
+			}
+		}
+	}
+	if separated < 100 {
+		t.Errorf("got %d separations, want at least 100", separated)
+	}
+}
+
+// matches reports whether address is reserved for c.
+func (s site) matches(c *storage.Client) bool {
+	conf := s.view().Config()
+	on, _ := conf.Link(link)
+	r, ok := on.ReservationFor(new(conf.Shown(c.Key, lease.HardwareKey(1, []byte(c.CHAddr)), "", nil)))
+	return ok && r.Address == address
+}
+
+func (s site) nobodyGets(clients []*storage.Client, when string) {
+	s.t.Helper()
+	gets := func(c *storage.Client) bool { return s.view().Outlook(boots(c)).Refusal == storage.Granted }
+	if i := slices.IndexFunc(clients, gets); i >= 0 {
+		s.t.Errorf("%s: the log gives the address to %v", when, clients[i].Key)
+	}
+}
+
+func TestGrant_TheFirstCardAfterTheHolderHasLeft(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1), bind(1), boots(guest()), byID(guest())))
+	s.must(s.Must(storage.EndWaits{Through: s.view().Waits().Open()}))
+	s.Pass(1000 * time.Hour)
+	s.gets(1, true, "after the wait")
+	s.serves(client(1), true, "the host")
+}
+
+func TestWait_NotForTheImportOfAFirstLease(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1)))
+	before := alone.Changes(s.view())
+	s.must(s.Must(storage.TakeLease{Client: *guest(), Addr: address, Left: 600}))
+	if waits := s.view().Waits().All(); len(waits) > 0 {
+		t.Errorf("got %v, want no wait", waits)
+	}
+	if alone.Changes(s.view()) == before {
+		t.Error("no checkpoint would prove the imported identity to a restarted node")
+	}
+}
