@@ -21,12 +21,6 @@ func (s *State) promiseAt(a netip.Addr) standing.Promise {
 	if p.Lease == 0 {
 		return p
 	}
-	if len(p.Device) > 1 { // The only identifier cannot be outranked without the holder.
-		p.Device = slices.DeleteFunc(p.Device, func(id string) bool {
-			m, ok := standing.Showing(id)
-			return ok && !s.reservesFor(m, a)
-		})
-	}
 	if l, _ := s.leases.Get(a); wasGranted(&l) && s.reservesFor(l.Machine(), a) {
 		first := p.Grantees
 		p.Grantees = slices.AppendSeq([]lease.Machine{l.Machine()}, l.Earlier.All())
@@ -38,6 +32,12 @@ func (s *State) promiseAt(a netip.Addr) standing.Promise {
 		}
 	} else if !s.reservesFor(p.Holder(), a) {
 		p.Grantees = nil
+	}
+	if len(p.Device) > 1 || p.Grantees == nil { // The only identifier cannot be outranked without the holder.
+		p.Device = slices.DeleteFunc(p.Device, func(id string) bool {
+			m, ok := standing.Showing(id)
+			return ok && !s.reservesFor(m, a)
+		})
 	}
 	return p
 }
@@ -70,9 +70,32 @@ func (s *State) reservesFor(m lease.Machine, a netip.Addr) bool { return s.addre
 // bars reports whether w keeps its address from the client of a reservation with these identities. Besides
 // losing an identifier, a reservation can lose a client, or its firmware, to another reservation.
 func (s *State) bars(w *standing.Wait, device []string) bool {
+	// A holder whose card is unknown may have another reservation through that card.
+	unknownCard := len(w.Grantees) > 0 && w.Holder().CHAddr == "" && len(device) > len(w.Device)
+	if unknownCard && (s.cardsRankFirst() || slices.Contains(s.globalByID(), w.Addr)) {
+		return true
+	}
 	return w.Bars(device) || slices.ContainsFunc(w.Anchors(), func(m lease.Machine) bool {
 		return !s.reservesFor(m, w.Addr) || promisedCard{m.CHAddr, w.Addr}.isSplit(s)
 	})
+}
+
+// cardsRankFirst reports whether reservation-identifiers ranks a card above a client identifier.
+func (s *State) cardsRankFirst() bool {
+	order := s.config.Config.ReservationIdentifiers
+	card := slices.Index(order, config.ByHardware)
+	return card >= 0 && !slices.Contains(order[:card], config.ByClientID)
+}
+
+// globalByID returns the addresses of the global reservations with a client identifier or a DUID. A
+// reservation in a subnet can take their clients by any other identifier that these show.
+func (s *State) globalByID() (out []netip.Addr) {
+	for i := range s.config.Config.Reservations {
+		if r := &s.config.Config.Reservations[i]; r.Address.Is4() && len(r.ClientID)+len(r.DUID) > 0 {
+			out = append(out, r.Address)
+		}
+	}
+	return out
 }
 
 // barred reports whether any wait keeps a from the client of a reservation with these identities.
@@ -87,7 +110,7 @@ func (v View) WaitsOf(r *config.Reservation) []standing.Wait {
 	})
 }
 
-// contested returns the addresses whose holders may show an identifier of these records.
+// contested returns the addresses whose anchors may show an identifier of these records.
 func (s *State) contested(records []reservation.Record) (out []netip.Addr) {
 	duids := map[string]bool{}
 	for i := range records {
@@ -106,6 +129,7 @@ func (s *State) contested(records []reservation.Record) (out []netip.Addr) {
 		}
 	}
 	if len(duids) > 0 {
+		out = append(out, s.globalByID()...)
 		out = append(out, s.leasedAlone(func(l lease.Lease) bool { return duids[l.Client.DUID()] })...)
 	}
 	slices.SortFunc(out, netip.Addr.Compare)

@@ -94,24 +94,29 @@ func (v View) Separated(records []reservation.Record) []netip.Addr {
 	})
 }
 
-// leasedEarlier returns the addresses whose earlier identities may show a client identifier or a DUID of
-// these records.
+// leasedEarlier returns the addresses whose earlier identities may show an identifier of these records. It
+// looks for cards only if a card can outrank a client identifier, because contested finds the other cases.
 func (s *State) leasedEarlier(records []reservation.Record) []netip.Addr {
-	keys, duids := map[lease.Key]bool{}, map[string]bool{}
+	keys, duids, cards := map[lease.Key]bool{}, map[string]bool{}, map[string]bool{}
+	byCard := s.cardsRankFirst() || len(s.globalByID()) > 0
 	for i := range records {
-		for _, k := range s.formsOf(&reservation.Record{ClientID: records[i].ClientID}) {
-			keys[k] = true
+		for _, k := range s.formsOf(&records[i]) {
+			if !k.IsHardware() {
+				keys[k] = true
+			} else if byCard {
+				cards[standing.CardIn(k)] = true
+			}
 		}
 		for _, duid := range records[i].DUID {
 			duids[string(duid)] = true
 		}
 	}
-	if len(keys)+len(duids) == 0 {
+	if len(keys)+len(duids)+len(cards) == 0 {
 		return nil
 	}
 	return s.leasedAlone(func(l lease.Lease) bool {
 		for m := range l.Earlier.All() {
-			if keys[m.Client] || duids[m.Client.DUID()] {
+			if keys[m.Client] || duids[m.Client.DUID()] || cards[m.CHAddr] {
 				return true
 			}
 		}
@@ -148,13 +153,13 @@ func (s *State) losesAnchor(w *standing.Wait, next func(lease.Machine) netip.Add
 }
 
 // separates reports whether a change gives different addresses to the grantees of a and their boot firmware.
-// next is as in losesAnchor.
+// Firmware that merely loses its reservation is no second machine. next is as in losesAnchor.
 func (s *State) separates(a netip.Addr, next func(lease.Machine) netip.Addr) bool {
 	targets := map[netip.Addr]bool{}
 	for _, grantee := range s.promiseAt(a).Grantees {
 		_, firmware := standing.OfCard(grantee.CHAddr)
 		for _, m := range []lease.Machine{grantee, firmware} {
-			if to := next(m); !targets[to] && s.reservesFor(m, a) {
+			if to := next(m); !targets[to] && (to.IsValid() || m == grantee) && s.reservesFor(m, a) {
 				targets[to] = true
 			}
 		}

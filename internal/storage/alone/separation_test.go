@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -104,5 +105,71 @@ func TestWait_NotForTheImportOfAFirstLease(t *testing.T) {
 	}
 	if alone.Changes(s.view()) == before {
 		t.Error("no checkpoint would prove the imported identity to a restarted node")
+	}
+}
+
+// global returns the command for a configuration in which address has a global reservation.
+func (s site) global(identifiers string) storage.SetConfig {
+	return s.set("reservations: [{address: 10.67.1.1, "+identifiers+"}]", on)
+}
+
+func byFirstCard() storage.ChangeReservations {
+	return elsewhere(reservation.Record{Hardware: [][]byte{card(1)}})
+}
+
+const secondCard = "hardware: 02:67:00:00:00:02"
+
+// The log cannot know that the client with the identifier is on card 1.
+func TestWait_P1_AHolderWithAnUnknownCardMayBeOutranked(t *testing.T) {
+	for name, tt := range map[string]struct {
+		top, subnet string
+		gets        bool
+	}{
+		"global":          {"reservations: [LIST]", "", false},
+		"cards first":     {"reservation-identifiers: [hardware, client-id]", "LIST", false},
+		"the usual order": {"", "LIST", true},
+	} {
+		s := newSite(t, on)
+		set := func(more string) storage.SetConfig {
+			fill := strings.NewReplacer("LIST", "{address: 10.67.1.1, client-id: 'text:a'"+more+"}").Replace
+			return s.set(fill(tt.top), on+", reservations: ["+fill(tt.subnet)+"]")
+		}
+		s.must(s.Must(set(""), byFirstCard()))
+		s.must(s.Must(set(", " + secondCard)))
+		s.gets(2, tt.gets, name)
+	}
+}
+
+func TestWait_P1_ADUIDOutranksAListedIdentifier(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.global(fmt.Sprintf("client-id: '%x', %s", guest().Key.Identifier(), secondCard))))
+	s.must(s.Must(boots(guest()), bind(2), elsewhere(reservation.Record{DUID: [][]byte{[]byte(guestDUID)}})))
+	s.Pass(1000 * time.Hour)
+	s.gets(2, false, "a node may serve the guest")
+}
+
+func TestWait_NotForACardThatWasAlwaysOutranked(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(byFirstCard(), s.global("hardware: 02:67:00:00:00:01")))
+	s.must(s.Must(s.global("hardware: [02:67:00:00:00:02, 02:67:00:00:00:01]")))
+	s.gets(2, true, "a card was added")
+}
+
+func TestSeparated_ByTheCardOfAnEarlierGrantee(t *testing.T) {
+	s, second := newSite(t, on), sending("\x00b")
+	second.CHAddr = string(card(2))
+	s.must(s.Must(s.global("client-id: ['text:a', 'text:b']"), boots(sending("\x00a")), boots(second)))
+	if got := s.view().Separated([]reservation.Record{byFirstCard().Changes[0].Record}); !slices.Contains(got, address) {
+		t.Errorf("got %v, want %v", got, address)
+	}
+}
+
+func TestSeparated_NotIfTheOnlyHolderKeepsItsReservation(t *testing.T) {
+	s := newSite(t, on)
+	s.must(s.Must(s.reserve(1), boots(usual())))
+	r, _ := s.view().Reservations().At(address)
+	r.Hardware, r.ClientID = nil, [][]byte{usual().Key.Identifier()}
+	if got := s.view().Separated([]reservation.Record{r}); len(got) > 0 {
+		t.Errorf("got %v, want nothing", got)
 	}
 }
