@@ -81,16 +81,16 @@ func (t *tool) lastMessageLine(m *adminv1.LastMessage) {
 
 // deviceChoice lists the devices that match a search.
 func (t *tool) deviceChoice(resp *adminv1.FindDevicesResponse) error {
-	table := columns{names: []string{"DEVICE", "HOSTNAME", "ADDRESSES", "LAST-MESSAGE"}}
+	table := columns{names: []string{"DEVICE", "HOSTNAME", "ADDRESSES", "LAST-MESSAGE", "+NAME"}}
 	for _, d := range resp.GetDevices() {
 		var addresses []string
 		for _, l := range boundLeases(d) {
 			addresses = append(addresses, l.GetAddress())
 		}
-		table.add(d.GetKey(), orNone(cmp.Or(d.GetName(), d.GetSentName(), d.GetHostname())),
-			orNone(strings.Join(addresses, ",")), orNone(firstMessage(d).GetSummary()))
+		table.add(d.GetKey(), orNone(cmp.Or(d.GetSentName(), d.GetHostname())),
+			orNone(strings.Join(addresses, ",")), orNone(firstMessage(d).GetSummary()), orNone(d.GetName()))
 	}
-	err := table.print(t.out, false)
+	err := table.print(t.out, t.format == "wide")
 	if resp.GetMore() {
 		fmt.Fprintln(t.err, "more devices match: give a longer part of the name")
 	}

@@ -180,7 +180,7 @@ func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 	}
 	table := columns{names: []string{
 		"ADDRESS", "STATUS", "HARDWARE", "HOSTNAME", "BOOKED-UNTIL", "+CLIENT", "+SINCE", "+LAST", "+LEASE",
-		"REUSABLE", "+CIRCUIT", "+REMOTE", "+RESERVED", "LEASE-ENDS",
+		"REUSABLE", "+CIRCUIT", "+REMOTE", "+RESERVED", "LEASE-ENDS", "+NAME",
 	}}
 	for _, l := range all.GetLeases() {
 		status := enumWord(l.GetStatus(), "LEASE_STATUS_")
@@ -188,10 +188,10 @@ func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 			status += "*"
 		}
 		table.add(l.GetAddress(), status, hardwareOf(l),
-			orNone(oneWord(deviceName(l))), leaseUntil(l), l.GetClient(), orNone(clock(l.GetStartTime())),
+			orNone(l.GetHostname()), leaseUntil(l), l.GetClient(), orNone(clock(l.GetStartTime())),
 			orNone(clock(l.GetLastTime())), spanOrInfinite(l.GetLeaseTime()), orNone(clock(l.GetReusableTime())),
 			orNone(relayValue(l.GetCircuitId())), orNone(relayValue(l.GetRemoteId())), yesNo(l.GetReserved()),
-			leaseEnd(l))
+			leaseEnd(l), orNone(deviceName(l)))
 	}
 	if err := table.print(t.out, wide); err != nil {
 		return err
@@ -205,9 +205,6 @@ func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 
 // deviceName returns the name of a lease's device. A node of an earlier release knows only the host name.
 func deviceName(l *adminv1.Lease) string { return cmp.Or(l.GetDeviceName(), l.GetHostname()) }
-
-// oneWord replaces spaces by no-break spaces, so that awk and cut still find the following columns.
-func oneWord(name string) string { return strings.ReplaceAll(name, " ", "\u00a0") }
 
 // hardwareOf returns a client's hardware address for display, or the identifier of a DHCPv6 client that has
 // none.
