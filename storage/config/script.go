@@ -10,10 +10,12 @@ import (
 	"port67/internal/storage/placeholder"
 )
 
-// For returns the script as m gets it, or the reason why m does not get it.
+// For returns the script as m gets it, or the reason why m does not get it. A missing value is named
+// before a refused value, because it usually means that the script is not meant for m.
 func (s *BootScript) For(m *Machine) (string, error) {
-	added, unread, script := 0, s.Text, placeholder.NewScript(s.Text)
-	return expand(s.Text, func(name, word, rest string) (string, error) {
+	added, unread, script := 0, s.Text, placeholder.NewScript(s.Name, s.Text)
+	var refusal error
+	text, err := expand(s.Text, func(name, word, rest string) (string, error) {
 		if r := m.Reservation; r != nil && r.overruled && strings.HasPrefix(name, labelPrefix) {
 			return "", errors.New("its row in the inventory is refused, because the configuration file reserves " +
 				"that address")
@@ -24,10 +26,17 @@ func (s *BootScript) For(m *Machine) (string, error) {
 		}
 		script.Write(unread[:strings.LastIndex(unread[:len(unread)-len(rest)], "{{")])
 		if own, what := m.reserved(name); own != "" && !slices.Contains(addressPlaceholders, name) {
-			err = cmp.Or(script.Check(what, cmp.Or(v, own), rest), err) // v is empty after a control character.
+			if why := script.Check(what, cmp.Or(v, own), rest); why != nil { // v is empty after a control character.
+				refusal = cmp.Or(refusal, why)
+				err = nil
+			}
 		}
-		script.Write(v)
+		script.WriteValue(v)
 		unread = rest
 		return v, err
 	})
+	if err := cmp.Or(err, refusal); err != nil {
+		return "", err
+	}
+	return text, nil
 }

@@ -4,106 +4,114 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
-	"unicode"
 )
 
 // ErrNoText is the cause if a script would not read a value as text.
 var ErrNoText = errors.New("would not stay text")
 
-// syntax lists the characters that can end a command or a quotation, or begin a substitution or a comment, in
-// iPXE, GRUB or a shell. Quotes in the script do not make them safe, because a quoted text is often a command
-// for another shell.
-const syntax = "|&;#\\'\"`$(){}<>\u2028\u2029"
-
-// lineMax is the maximum number of bytes before a value that are examined.
+// lineMax is the maximum number of bytes before and after a value that are examined.
 const lineMax = 1024
 
 var (
-	// passwordHash matches a hash in the form of crypt(5). Its dollar signs can end no command or quotation.
-	passwordHash = regexp.MustCompile(`^\$(?:[1567]|2[abxy]|g?y)(?:\$[\w./=,+]+){2,}$`)
 	// hereDocument matches the beginning of a here-document, with the word that ends it.
 	hereDocument = regexp.MustCompile(`<<-?[ \t]*["'\\]?([\w.-]+)`)
+	// runsVariables matches the commands with which a shell runs the content of a variable.
+	runsVariables = regexp.MustCompile(`\beval\b|(?:sh|\bsu)\b.* -\w*c .*\$|\$.*\|\s*(?:ba)?sh\b|\bssh .*\$`)
 )
 
 // Script follows a script while it is filled in, and checks that each value stays text.
 type Script struct {
-	ipxe, shell bool     // the script is for iPXE; it is for a shell, or has a part for one
-	ends        []string // the lines that end its here-documents
-	line        string   // the current line, joined with the lines that it continues
+	text      string
+	shellPart bool     // the script is for a shell, or has a part for one
+	evaluates bool     // the script runs the content of variables
+	ends      []string // the lines that end its here-documents
+
+	language language
+	quoting  quoting
+	carried  bool   // the current line has begun inside a quotation
+	until    string // the line that ends the current here-document
+	line     string // the current line, joined with the lines that it continues
+	own      string // line with an x in the place of each value
 }
 
-// NewScript returns the Script for a text.
-func NewScript(text string) Script {
-	s := Script{ipxe: strings.HasPrefix(text, "#!ipxe")}
-	s.shell = !s.ipxe && strings.Contains(text, "#!/") ||
-		strings.Contains("\n"+text, "\n%pre") || strings.Contains("\n"+text, "\n%post") // as in a kickstart file
+// NewScript returns the Script for a text with a file name.
+func NewScript(name, text string) Script {
+	s := Script{text: text, language: languageOf(name, text)}
+	if s.language == ipxe {
+		return s
+	}
+	s.shellPart = strings.Contains(text, "#!/") || strings.Contains("\n"+text, "\n%pre") ||
+		strings.Contains("\n"+text, "\n%post")
+	s.evaluates = (s.shellPart || s.language == shell || s.language == grub) && runsVariables.MatchString(text)
 	for _, m := range hereDocument.FindAllStringSubmatch(text, -1) {
 		s.ends = append(s.ends, m[1])
 	}
 	return s
 }
 
-// Write adds the next part of the filled-in script.
+// Write adds the next part of the script's own text.
 func (s *Script) Write(part string) {
 	for line := range strings.Lines(part) {
-		s.line += line
-		s.line = s.line[max(0, len(s.line)-lineMax):]
+		s.add(line, line)
 		if strings.HasSuffix(line, "\n") {
-			whole, continued := strings.CutSuffix(strings.TrimRight(s.line, "\r\n"), `\`)
-			if s.line = ""; continued {
-				s.line = whole
-			}
+			s.endLine()
 		}
 	}
+}
+
+// WriteValue adds the value of a placeholder.
+func (s *Script) WriteValue(value string) { s.add(value, "x") }
+
+// add continues the current line.
+func (s *Script) add(filled, own string) {
+	previous := lastByte(s.own)
+	for i := 0; i < len(own) && s.until == ""; i++ {
+		s.quoting = s.quoting.after(previous, own[i])
+		previous = own[i]
+	}
+	if next := s.language.after(s.own + own); next != s.language {
+		s.language = next
+		s.quoting = ""
+	}
+	s.line = tail(s.line + filled)
+	s.own = tail(s.own + own)
+}
+
+// endLine begins the next line, unless a backslash continues the current line.
+func (s *Script) endLine() {
+	own, continued := strings.CutSuffix(strings.TrimRight(s.own, "\r\n"), `\`)
+	if continued {
+		s.own = own
+		s.line = strings.TrimSuffix(strings.TrimRight(s.line, "\r\n"), `\`)
+		return
+	}
+	if m := hereDocument.FindStringSubmatch(own); m != nil && s.until == "" {
+		s.until = m[1]
+	} else if strings.TrimSpace(own) == s.until {
+		s.until = ""
+	}
+	s.carried = s.quoting != ""
+	s.line = ""
+	s.own = ""
 }
 
 // Check returns an ErrNoText if value, as the next part, would be more than text. rest is the script after
 // the value, and what names the value.
 func (s *Script) Check(what, value, rest string) error {
-	refuse := func(why string, args ...any) error {
-		return fmt.Errorf("the %s %w, because %s", what, ErrNoText, fmt.Sprintf(why, args...))
-	}
-	// A shell replaces $IFS by a line ending, which would end a command of a second shell.
-	hash := strings.HasPrefix(value, "$") && passwordHash.MatchString(value) && !strings.Contains(value, "$IFS")
-	for i, c := range value {
-		// iPXE knows its operators and comments only at the beginning of a word, so ds=nocloud;s=… is text.
-		inWord := s.ipxe && strings.ContainsRune("&;#", c) && i > 0 && !strings.ContainsAny(value[i-1:i], " &")
-		if strings.ContainsRune(syntax, c) && !inWord && !hash || unicode.IsControl(c) {
-			return refuse("it contains %#q: remove that character from the value, or move it into the script",
-				string(c))
-		}
-	}
 	rest, _, _ = strings.Cut(rest[:min(len(rest), lineMax)], "\n")
-	joined := s.line[max(0, len(s.line)-1):] + value + rest[:min(1, len(rest))]
-	switch {
-	case strings.Contains(joined, "[[") || strings.Contains(joined, "]]"):
-		return refuse("GRUB and shells know `[[` and `]]` as keywords: remove one of these brackets")
-	case s.ipxe && strings.HasPrefix(value, " ") && strings.TrimRight(s.line, ";&|") != s.line,
-		strings.HasSuffix(value, " ") && strings.IndexAny(rest, "#;&|") == 0:
-		return refuse("a space at its beginning or end would split a word of the script: remove that space")
-	case s.ends != nil && slices.Contains(s.ends, strings.TrimSpace(s.line+value+rest)):
-		return refuse("it would end a here-document: change the value, or that word in the script")
-	case s.shell && strings.Contains(value, " ") && splitsWord(s.line):
-		return refuse("a shell could run the word after its space: put quotes directly around the placeholder")
+	if why := s.refusal(value, strings.TrimSuffix(rest, "\r")); why != "" {
+		return fmt.Errorf("the %s %w, because %s", what, ErrNoText, why)
 	}
 	return nil
 }
 
-// splitsWord reports whether a space after line would split a word of a shell, or an assignment in a
-// quotation. After an assignment, the second part is a command.
-func splitsWord(line string) bool {
-	var quote rune
-	for _, c := range line {
-		if c == quote {
-			quote = 0
-		} else if quote == 0 && (c == '"' || c == '\'') {
-			quote = c
-		}
+// lastByte returns the last byte of a line, or the preceding line ending if the line is empty.
+func lastByte(line string) byte {
+	if line == "" {
+		return '\n'
 	}
-	if quote == 0 {
-		return line != "" && line == strings.TrimRight(line, " \t")
-	}
-	return strings.Contains(line[strings.LastIndexAny(line, " \t\"'")+1:], "=")
+	return line[len(line)-1]
 }
+
+func tail(line string) string { return line[max(0, len(line)-lineMax):] }

@@ -2,6 +2,7 @@ package placeholder_test
 
 import (
 	"errors"
+	"math/rand/v2"
 	"os/exec"
 	"strings"
 	"testing"
@@ -25,8 +26,17 @@ func TestScript_ValuesStayText(t *testing.T) {
 		arguments      = "console=ttyS0,115200n8 ip=dhcp url=http://a/b?x=1 ip=[fd00::1]:: a=50% b=~*+!ä"
 		seed           = "ds=nocloud;s=http://a/b?x=1&y=2#z"
 	)
-	for _, text := range []string{ipxe, grub, sh + "echo '@'", sh + `echo "@"`, "network --hostname=@"} {
-		for _, c := range "|&;#\\'\"`$(){}<>\n\r\t\x1a\u0085\u2028\u2029" {
+	for text, syntax := range map[string]string{
+		ipxe: ";", grub: `|&;'"${}<>`, sh + "echo '@'": "'", sh + `echo "@"`: "\"`$", "network --hostname=@": `\`,
+		sh + "echo @": "|&;'\"`$(){}<>", sh + `sh -c "echo '@'"`: "|&;\\'\"`${}<>", "bootargs=@": "|&;\\`${}<>",
+		`{"name": "@"}`: `"\`, "#!/usr/bin/python3\nprint('a', @)": "#|&;\\'`$(){}<>",
+	} {
+		for c := '!'; c <= '~'; c++ {
+			if _, err := fill(text, "a "+string(c)+" b"); err != nil && !strings.ContainsRune(syntax, c) {
+				t.Errorf("%q in %q: got %v, want the script", c, text, err)
+			}
+		}
+		for _, c := range syntax + "\n\r\t\x1a\u0085\u2028\u2029" {
 			_, err := fill(text, "a "+string(c)+" b")
 			if !errors.Is(err, placeholder.ErrNoText) || !strings.Contains(err.Error(), `label "v"`) {
 				t.Errorf("%q in %q: got %v, want a refusal that names the label", c, text, err)
@@ -40,18 +50,19 @@ func TestScript_ValuesStayText(t *testing.T) {
 		{ipxe, seed, ""},
 		{ipxe, "quiet ", ""},
 		{"rootpw --iscrypted @", "$6$rounds=5000$salt$a./B", ""},
-		{"rootpw --iscrypted @", "$6$salt$(reboot)", "contains `$`"},
+		{"%post\nusermod -p @", "$6$salt$a./B", ""},
+		{"%post\nusermod -p @", "$6$salt$(reboot)", "contains `$`"},
 		{grub, "a ]] b", "keywords"},
 		{"echo @@", "[", "keywords"},
 		{grub, seed, "contains `;`"},
 		{"linux /linux 'ds=nocloud;s=@'", "http://a/b", ""},
 		{ipxe, "; shell", "contains `;`"},
-		{ipxe, "a && shell", "contains `&`"},
-		{"#!ipxe\necho @@ shell", "&", "contains `&`"},
+		{ipxe, "a && shell", "contains `&&`"},
+		{"#!ipxe\necho @@ shell", "&", "contains `&&`"},
 		{"#!ipxe\necho @; shell", "a ", "that space"},
 		{"#!ipxe\necho ;@", " shell", "that space"},
 		{"#!ipxe\nchain http://a/@", "a || b", ""},
-		{"#!ipxe\nchain ${scheme}a/@", "a || b", "contains `|`"},
+		{"#!ipxe\nchain ${scheme}a/@", "a || b", "contains `||`"},
 		{"#!ipxe\r\nkernel a \\\r\n  @\r\n", "a b", ""},
 		{sh + "A=@", "a", ""},
 		{sh + "A=@", "a reboot", "put quotes"},
@@ -98,6 +109,77 @@ func TestScript_RealShell(t *testing.T) {
 		got, err := exec.CommandContext(t.Context(), "sh", "-c", script).CombinedOutput()
 		if want := value + "\n" + value + "\n" + value + " \n" + value + "\n"; string(got) != want || err != nil {
 			t.Errorf("%q: the shell prints %q, %v; want %q", value, got, err, want)
+		}
+	}
+}
+
+func TestScript_OrdinaryNamesAreText(t *testing.T) {
+	for _, text := range []string{
+		"#!ipxe\necho Starting @ now\n", "#!gpxe\r\nmenu @\r\n", "menuentry \"Install @\" {\n}\n",
+		"#!/bin/bash\n# Don't edit: @\nN=\"$(uname -n)\"\necho \"name=@ (@)\" >/etc/motd\n",
+		"LABEL a\n  MENU LABEL @\n  LINUX vmlinuz\n", `{"ztp": {"description": "@, @"}}`,
+		"#cloud-config\nfinal_message: \"@\"\nruncmd: [reboot]\n", "d-i passwd/user-fullname string @\n",
+		"# @\nrootpw --lock\n%post\ncat <<E\nit's\nE\nlogger \"@\"\n%end\n",
+	} {
+		for _, name := range []string{"gpu7 (row B)", "Ann's PC", "R&D | lab <2>", "Till #3; old", "{spare} [[a]]"} {
+			if got, err := fill(text, name); got != strings.ReplaceAll(text, "@", name) {
+				t.Errorf("%q in %q: got %q, %v", name, text, got, err)
+			}
+		}
+	}
+}
+
+func TestScript_ThePlaceDecides(t *testing.T) {
+	const sh, command = "#!/bin/sh\n", "a; reboot"
+	for _, test := range []struct{ text, accepted, refused string }{
+		{"#!ipxe\nkernel a @\nboot", `BOOTIF=${net0/mac} osi="a b" c\d`, `a \`},
+		{"#!ipxe\nchain a @ || exit", "a#b", "a #b"},
+		{"#!ipxe\necho @\\\n shell", "a;", "a ;"},
+		{"linux /a @\n", `ds=nocloud\;s=a "b;c" mac=${net_default_mac} (d)`, `"b;c`},
+		{"menuentry @ {\n}", "a#b", "a #b"},
+		{sh + "echo \"$(echo @)\"", "a b", command},
+		{sh + "echo \"`echo '@'`\"", "a", "a`reboot`"},
+		{sh + "echo \\\" @ \\\"", "a b", command},
+		{sh + "echo \"$@\"", "a", "(reboot)"},
+		{sh + "# it's\necho @", "a b", command},
+		{sh + "A='@'\neval \"$A\"", "a (b)", command},
+		{sh + "echo 'echo @' | bash", "a b", command},
+		{sh + "chroot /target /bin/sh -c '\necho @\n'", "a b", command},
+		{sh + "cat <<E\n'@'\nE\n", "a (b)", "$(reboot)"},
+		{"#cloud-config\nruncmd:\n  - \"echo @\"\n", "a b", command},
+		{"d-i preseed/late_command string \\\n echo @\n", "a b", command},
+		{"rootpw --lock\n%post --interpreter=/usr/bin/python3\nprint(@)\n", "1", "exit()"},
+		{"hostname a\nsnmp-server location @\n", "Ann's rack (12)", command},
+	} {
+		if _, err := fill(test.text, test.accepted); err != nil {
+			t.Errorf("%q in %q: got %v, want the script", test.accepted, test.text, err)
+		}
+		if _, err := fill(test.text, test.refused); !errors.Is(err, placeholder.ErrNoText) {
+			t.Errorf("%q in %q: got %v, want a refusal", test.refused, test.text, err)
+		}
+	}
+}
+
+// No accepted value makes a real shell run a command, or skip the commands after the value.
+func TestScript_RealShellRunsNoValue(t *testing.T) {
+	parts := strings.Split(`added,added, , ,;,|,&,#,',",\,$,(,),{,},$(,`+"`", ",")
+	random := rand.New(rand.NewPCG(6, 7))
+	for _, place := range []string{`: @`, `: '@'`, `: "@"`, `A=@`, `A="x@@"`, `: "$(: '@')"`} {
+		script := "added() { echo added >&2; }\n"
+		want := ""
+		for range 500 {
+			value := ""
+			for range 1 + random.IntN(5) {
+				value += parts[random.IntN(len(parts))]
+			}
+			if line, err := fill("#!/bin/sh\n"+place+"; printf .\n", value); err == nil {
+				script += line
+				want += "."
+			}
+		}
+		got, err := exec.CommandContext(t.Context(), "sh", "-c", script).CombinedOutput()
+		if string(got) != want || want == "" || err != nil {
+			t.Errorf("%s: the shell prints %q, %v; want %d dots", place, got, err, len(want))
 		}
 	}
 }

@@ -31,6 +31,7 @@ var pureMore = []struct{ dir, path, why string }{
 	{"storage/reservation", "sync", "replies are made from a configuration while the log may go on; nothing that is found depends on it"},
 	{"storage/reservation", "sync/atomic", "the same"},
 	{"internal/server/boot", "path", "it works on texts, and touches no file"},
+	{"internal/storage/placeholder", "path", "it works on texts, and touches no file"},
 	{"internal/storage/placeholder", "regexp", "a match depends on its input alone, and Apply matches nothing"},
 	{"storage/membership", "time", "times that a node has measured, to be shown; no clock"},
 	{"internal/cluster/leading", "time", "times that a node has measured; no clock"},
