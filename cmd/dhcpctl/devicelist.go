@@ -160,6 +160,7 @@ NAME is the whole name, the address or the hardware address of a device.`,
 			if err != nil {
 				return err
 			}
+			t.warn(resp.GetWarnings())
 			lines := count(uint64(len(resp.GetReservations())), "reservation") + " added or changed"
 			for _, r := range resp.GetReservations() {
 				lines += "\n  " + strings.TrimSpace(reservationName(r)+" "+escaped(r.GetName()))

@@ -26,6 +26,7 @@ import (
 	"port67/storage/lease"
 	"port67/storage/membership"
 	"port67/storage/receiver"
+	"port67/storage/reservation"
 	"port67/storage/shortage"
 )
 
@@ -249,7 +250,13 @@ func causesInState() map[string]cause {
 		"address_shared":   func(c *troubled) { c.clones(1) },
 		"addresses_shared": func(c *troubled) { c.clones(4) },
 		"backup_missing":   func(c *troubled) { c.Advance(25 * time.Hour) },
-		"subnet_full":      configured("subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.5]}]"),
+		"script_refused": func(c *troubled) {
+			c.configure("subnets: [{prefix: 10.67.0.0/16}]\nnext-server: node\nboot-scripts: {a.sh: 'echo {{name}}'}")
+			r := reservation.Record{Hardware: [][]byte{{2, 0, 0, 0, 0, 1}}, Name: "a; b"}
+			r.Subnet, r.Address = netip.MustParsePrefix("10.67.0.0/16"), netip.MustParseAddr("10.67.9.9")
+			c.must(storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: r}}})
+		},
+		"subnet_full": configured("subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.5]}]"),
 		"pool_full": configured("classes: [{name: a, test: 'true'}, {name: b, test: 'false'}]\nsubnets: [{prefix: 10.67.0.0/16, " +
 			"pools: [{range: 10.67.1.5-10.67.1.7, classes: [a]}, {range: 10.67.2.0/24, classes: [b]}]}]"),
 		"service_address_taken": func(c *troubled) {

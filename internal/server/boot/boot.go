@@ -10,11 +10,9 @@ import (
 	"path"
 	"strings"
 
-	"port67/internal/storage/placeholder"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // Request is a request for a boot file.
@@ -143,18 +141,4 @@ func fill(c *config.Compiled, s *config.BootScript, m *config.Machine) (string, 
 		}
 	}
 	return text, err
-}
-
-// RefusedValues names the scripts that the machine of r cannot get because of a value in r, with the reasons.
-func RefusedValues(c *config.Compiled, r *reservation.Record) (reasons []string) {
-	m := config.Machine{
-		Node: netip.IPv4Unspecified(), Address: netip.IPv4Unspecified(), Hardware: "\x00",
-		Reservation: &config.CompiledReservation{Reservation: config.FromRecord(r), Name: r.Name, Labels: r.Labels},
-	}
-	for _, s := range c.Config.BootScripts {
-		if _, err := s.For(&m); errors.Is(err, placeholder.ErrNoText) {
-			reasons = append(reasons, "the boot script "+s.Name+": "+err.Error())
-		}
-	}
-	return reasons
 }

@@ -920,7 +920,9 @@ func (x *ReserveDevicesRequest) GetValidateOnly() bool {
 type ReserveDevicesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// reservations are the reservations that were created or changed.
-	Reservations  []*Reservation `protobuf:"bytes,1,rep,name=reservations,proto3" json:"reservations,omitempty"`
+	Reservations []*Reservation `protobuf:"bytes,1,rep,name=reservations,proto3" json:"reservations,omitempty"`
+	// warnings name the values that a boot script refuses.
+	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -958,6 +960,13 @@ func (*ReserveDevicesResponse) Descriptor() ([]byte, []int) {
 func (x *ReserveDevicesResponse) GetReservations() []*Reservation {
 	if x != nil {
 		return x.Reservations
+	}
+	return nil
+}
+
+func (x *ReserveDevicesResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -1378,9 +1387,10 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\rvalidate_only\x18\x03 \x01(\bR\fvalidateOnly\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"Z\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"v\n" +
 	"\x16ReserveDevicesResponse\x12@\n" +
-	"\freservations\x18\x01 \x03(\v2\x1c.port67.admin.v1.ReservationR\freservations\"\xa6\x02\n" +
+	"\freservations\x18\x01 \x03(\v2\x1c.port67.admin.v1.ReservationR\freservations\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\xa6\x02\n" +
 	"\x0eDeviceForecast\x126\n" +
 	"\x06family\x18\x01 \x01(\x0e2\x1e.port67.admin.v1.AddressFamilyR\x06family\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x12\x18\n" +

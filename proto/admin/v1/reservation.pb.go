@@ -916,7 +916,9 @@ type ChangeReservationsResponse struct {
 	Reservations []*Reservation `protobuf:"bytes,1,rep,name=reservations,proto3" json:"reservations,omitempty"`
 	// problems lists the problems if validate_only is set. The list may stop after 1,000 problems. Without
 	// validate_only, the call returns the first problem as its error.
-	Problems      []*ReservationProblem `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"`
+	Problems []*ReservationProblem `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"`
+	// warnings name the values that a boot script refuses.
+	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -961,6 +963,13 @@ func (x *ChangeReservationsResponse) GetReservations() []*Reservation {
 func (x *ChangeReservationsResponse) GetProblems() []*ReservationProblem {
 	if x != nil {
 		return x.Problems
+	}
+	return nil
+}
+
+func (x *ChangeReservationsResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -1809,10 +1818,11 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\x11ReservationChange\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x16\n" +
 	"\x06delete\x18\x02 \x01(\bR\x06delete\x12%\n" +
-	"\x0echoose_address\x18\x03 \x01(\bR\rchooseAddress\"\x9f\x01\n" +
+	"\x0echoose_address\x18\x03 \x01(\bR\rchooseAddress\"\xbb\x01\n" +
 	"\x1aChangeReservationsResponse\x12@\n" +
 	"\freservations\x18\x01 \x03(\v2\x1c.port67.admin.v1.ReservationR\freservations\x12?\n" +
-	"\bproblems\x18\x02 \x03(\v2#.port67.admin.v1.ReservationProblemR\bproblems\"T\n" +
+	"\bproblems\x18\x02 \x03(\v2#.port67.admin.v1.ReservationProblemR\bproblems\x12\x1a\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"T\n" +
 	"\x12ReservationProblem\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x05R\x05index\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x14\n" +

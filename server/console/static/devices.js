@@ -2,7 +2,7 @@
 import { all, get, may, post, query } from "./api.js";
 import { ago, ask, count, el, field, fill, many, problem, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
-import { labeled } from "./reservations.js";
+import { labeled, warned } from "./reservations.js";
 import { allSubnets, remember, search, subnetChoice } from "./search.js";
 import { dense, remoteTable } from "./table.js";
 
@@ -152,7 +152,7 @@ function selection() {
     const effect = added ? `${many(added, "device")} will get a reservation. Each keeps its address, or else gets a free address of its subnet.` : "All these devices already have a reservation.";
     const refusal = await post("/v1/devices:reserve", { devices: [...chosen.keys()], validate_only: true }).then(() => null, problem);
     if (!await ask(`${action} ${many(chosen.size, "device")}`, refusal ?? [el("p", {}, effect), content], refusal ? "" : action,
-      (/** @type {Values} */ values) => post("/v1/devices:reserve", { devices: [...chosen.keys()], labels: labeled(values.labels ?? "") }))) return;
+      warned((values, dry) => post("/v1/devices:reserve", { devices: [...chosen.keys()], labels: labeled(values.labels ?? ""), validate_only: dry })))) return;
     chosen.clear();
     mark();
     every.focus();

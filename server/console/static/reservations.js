@@ -163,7 +163,7 @@ const noticed = (warnings) => warnings.length > 0 && el("ul.warn", {}, warnings.
  * warned returns an action for ask that tries a change first, and stops once to show its warnings.
  * @param {(values: Record<string, string>, dry: boolean) => Promise<{warnings: string[]}>} send
  */
-function warned(send) {
+export function warned(send) {
   let read = "";
   return async (/** @type {Record<string, string>} */ values) => {
     const { warnings } = await send(values, true);

@@ -36,7 +36,7 @@ func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRe
 	}) {
 		out = append(out, p.String())
 	}
-	out = slices.Concat(out, endedRARP(old, next), s.redefinedOptions(old, next))
+	out = slices.Concat(out, endedRARP(old, next), s.redefinedOptions(old, next), s.refusedValues(old, next))
 	found := next.WarningsExcept(withheld)
 	if old != nil && len(found) > 0 {
 		before := make(map[string]bool) // by text, because paths change when a list does
@@ -57,6 +57,17 @@ func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRe
 		}
 	}
 	return out[:min(len(out), warningsMax)]
+}
+
+// refusedValues names the stored values that a boot script of next refuses, if next changes the scripts.
+func (s *Service) refusedValues(old, next *config.Config) []string {
+	if old == nil || len(next.BootScripts) == 0 || slices.Equal(old.BootScripts, next.BootScripts) {
+		return nil
+	}
+	compiled, _ := config.Compile(next) // The caller has validated next.
+	var book *reservation.Book
+	s.Cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
+	return s.ScriptWarnings(compiled, book.From(reservation.Cursor{}))
 }
 
 // redefinedOptions warns of a record whose options next would read differently, because a record stores

@@ -279,7 +279,9 @@ func (s *Service) ReserveDevices(ctx context.Context, req *adminv1.ReserveDevice
 	if changes.ValidateOnly = false; err == nil && len(names) > 0 && !req.GetValidateOnly() {
 		resp, err = s.Records.ChangeReservations(ctx, changes)
 	}
-	return &adminv1.ReserveDevicesResponse{Reservations: resp.GetReservations()}, err
+	return &adminv1.ReserveDevicesResponse{
+		Reservations: resp.GetReservations(), Warnings: resp.GetWarnings(),
+	}, err
 }
 
 // changesFor returns the changes after which a device has a reservation with these labels, or why not.

@@ -56,7 +56,8 @@ type Finder struct {
 	Recovery func() (words string, end *timestamppb.Timestamp, closedPools *uint32)
 	Memory   *memory.Store // must not be nil
 
-	alarms alarms
+	alarms  alarms
+	scripts scriptRefusals
 }
 
 // Report returns the report of this node. It calls no other node.

@@ -86,6 +86,7 @@ const (
 	zoneFailing
 	sourceStale
 	bootFilesMissing
+	scriptRefused
 	portClosed
 	backupOverdue
 	unknownLink
@@ -210,6 +211,8 @@ var alarmKinds = [...]struct {
 		"operations/inventory.md", "dhcpctl source show NAME"},
 	bootFilesMissing: {"boot_files_missing", weakens, "boot files", "Node NAME lacks boot files",
 		"operations/netboot.md#files-that-a-node-refuses", "copy the files to boot.folder"},
+	scriptRefused: {"script_refused", weakens, "reservations", "Some machines cannot get a boot script",
+		"operations/netboot.md#values-that-a-script-refuses", "correct these reservations, or the script"},
 	portClosed: {"port_closed", weakens, "cluster", "The port for NAME cannot be opened",
 		"operations/install.md#the-node-file", ports.Remedy + "; the node keeps trying"},
 	backupOverdue: {"backup_overdue", weakens, "backups", "Backups have stopped",

@@ -1,7 +1,8 @@
 package problems
 
 import (
-	"cmp"
+	"strings"
+	"sync"
 
 	"port67/internal/server/boot"
 	adminv1 "port67/proto/admin/v1"
@@ -10,57 +11,52 @@ import (
 	"port67/storage/reservation"
 )
 
-// refusedValuesMax is the number of examples after which RefusedValues stops.
-const refusedValuesMax = 5
-
-// RefusedValues describes reservations with a value that a boot script refuses. Of the reservations whose
-// values differ only in letters and digits, it checks the first, because filling in all scripts could take
-// seconds.
-func (fi *Finder) RefusedValues() (out []*adminv1.Impairment) {
-	var conf *config.Compiled
-	var book *reservation.Book
-	fi.Cluster.Read(func(v storage.View) {
-		if conf = v.Config(); conf != nil && len(conf.Config.BootScripts) > 0 {
-			book = v.Reservations().Copy()
-		}
-	})
-	if book == nil {
-		return nil
-	}
-	seen := map[string]bool{}
-	for r := range book.From(reservation.Cursor{}) {
-		key := shape(r.Hostname) + "\x00" + shape(r.Name)
-		for _, l := range r.Labels {
-			key += "\x00" + l.Key + "=" + shape(l.Value)
-		}
-		if seen[key] {
-			continue
-		}
-		seen[key] = true
-		for _, why := range boot.RefusedValues(conf, &r) {
-			device := cmp.Or(r.Hostname, r.Address.String())
-			out = append(out, &adminv1.Impairment{
-				Kind: impairedBoot, Subject: device, Text: "cannot get " + why,
-				Remedy: "correct the reservation, and others with such a value; dhcpctl device " + device + " shows it",
-			})
-			if len(out) == refusedValuesMax {
-				return out
-			}
-		}
-	}
-	return out
+// scriptRefusals caches the last search for values that a boot script refuses.
+type scriptRefusals struct {
+	mu       sync.Mutex
+	conf     *config.Compiled
+	revision uint64 // of the records
+	found    boot.Refusals
 }
 
-// shape returns text with an x in the place of each run of ASCII letters and digits.
-func shape(text string) string {
-	var out []byte
-	for _, c := range []byte(text) {
-		if c|' ' >= 'a' && c|' ' <= 'z' || c >= '0' && c <= '9' {
-			c = 'x'
+// refusals returns the stored values that a boot script refuses.
+func (fi *Finder) refusals() boot.Refusals {
+	cache := &fi.scripts
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	var book *reservation.Book
+	var nodes []storage.Node
+	fi.Cluster.Read(func(v storage.View) {
+		if v.Config() == cache.conf && v.Reservations().Revision == cache.revision {
+			return
 		}
-		if c != 'x' || len(out) == 0 || out[len(out)-1] != 'x' {
-			out = append(out, c)
-		}
+		cache.conf = v.Config()
+		cache.revision = v.Reservations().Revision
+		book = v.Reservations().Copy()
+		nodes = v.Nodes()
+	})
+	if book != nil {
+		cache.found = boot.FindRefusals(cache.conf, nodes, book.From(reservation.Cursor{}))
 	}
-	return string(out)
+	return cache.found
+}
+
+// addRefusedScripts adds the alarm about stored values that a boot script refuses.
+func (fi *Finder) addRefusedScripts(alarms raised) {
+	if found := fi.refusals(); found.Machines > 0 {
+		alarms.add(scriptRefused.of("", &Alarm{
+			Subject: "boot scripts", Text: strings.Join(found.Sentences(), "; "), DeviceCount: counted(found.Machines),
+		}))
+	}
+}
+
+// RefusedValues describes the first reservations with a value that a boot script refuses.
+func (fi *Finder) RefusedValues() (out []*adminv1.Impairment) {
+	for _, e := range fi.refusals().Examples {
+		out = append(out, &adminv1.Impairment{
+			Kind: impairedBoot, Subject: e.Device, Text: "cannot get " + e.Why,
+			Remedy: "correct the reservation, and others with such a value; dhcpctl device " + e.Device + " shows it",
+		})
+	}
+	return out
 }

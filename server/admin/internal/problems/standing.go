@@ -182,6 +182,7 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 		addShortage(s.alarms, short, nil, nil)
 	}
 	fi.addQuarantines(s.alarms)
+	fi.addRefusedScripts(s.alarms)
 	fi.addBackups(s.alarms, &st)
 	s.scan = time.Since(began)
 	// Another node may have seen a new alarm earlier, or the configuration may have removed a cause.

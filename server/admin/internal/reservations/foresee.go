@@ -8,6 +8,7 @@ import (
 
 	"port67/internal/storage/standing"
 	"port67/server/admin/internal/api"
+	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -120,6 +121,24 @@ func (p *sheetPlan) waitWarnings() []string {
 		})
 	}
 	return append(p.backend.WaitWarnings(waiting), p.backend.SeparationWarnings(separated)...)
+}
+
+// scriptWarnings names a value of e that a boot script refuses.
+func (s *Service) scriptWarnings(conf *config.Compiled, e *reservationapi.Entry, in netip.Prefix) []string {
+	r := reservation.Record{Subnet: in}
+	e.Store(&r)
+	return s.ScriptWarnings(conf, slices.Values([]reservation.Record{r}))
+}
+
+// scriptWarnings names the values that a table writes, and that a boot script refuses.
+func (p *sheetPlan) scriptWarnings() []string {
+	return p.backend.ScriptWarnings(p.conf, func(yield func(reservation.Record) bool) {
+		for _, r := range p.rows {
+			if (r.result == added || r.result == changed) && !r.removes() && !yield(*r.planned()) {
+				return
+			}
+		}
+	})
 }
 
 // planned returns the identifiers and the address of the new reservation as a record.

@@ -309,6 +309,13 @@ func (s *Service) ChangeReservations(ctx context.Context, req *adminv1.ChangeRes
 		})
 	}
 	resp.Reservations = made
+	resp.Warnings = s.ScriptWarnings(now.Compiled, func(yield func(reservation.Record) bool) {
+		for i := range changes {
+			if !changes[i].Delete && !yield(changes[i].Record) {
+				return
+			}
+		}
+	})
 	return resp, nil
 }
 
@@ -403,6 +410,7 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 	resp := &adminv1.UpdateReservationResponse{
 		Warnings: s.foresee(transition{config.FromRecord(&old), &e.Reservation, old.Subnet}),
 	}
+	resp.Warnings = append(resp.Warnings, s.scriptWarnings(now.Compiled, &e, old.Subnet)...)
 	resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &old, change,
 		recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})
 	return resp, err

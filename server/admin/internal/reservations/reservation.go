@@ -146,7 +146,7 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 	case why == "":
 		resp, err := s.createRecord(ctx, req, &entry, at, &now)
 		if err == nil {
-			resp.Warnings = warnings
+			resp.Warnings = append(warnings, s.scriptWarnings(now.Compiled, &entry, at.Prefix)...)
 		}
 		return resp, err
 	case req.GetChooseAddress() && !made.Address.IsValid():

@@ -21,7 +21,8 @@ import (
 // result changes. The hash does not cover addresses that the cluster chooses.
 func (p *sheetPlan) response() *adminv1.ImportReservationsResponse {
 	resp := &adminv1.ImportReservationsResponse{
-		Remarks: slices.Concat(p.table.Remarks, p.scriptless, p.waitWarnings()), Skipped: int32(p.table.Skipped),
+		Remarks: slices.Concat(p.table.Remarks, p.scriptless, p.waitWarnings(), p.scriptWarnings()),
+		Skipped: int32(p.table.Skipped),
 	}
 	for _, c := range p.table.Columns {
 		resp.Columns = append(resp.Columns, sheet.Describe(c))

@@ -1,0 +1,144 @@
+package boot
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"port67/internal/storage/placeholder"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/reservation"
+)
+
+// examplesMax is the maximum length of Refusals.Examples.
+const examplesMax = 5
+
+// Refusal is a script that a machine cannot get because of a value in its reservation.
+type Refusal struct {
+	Device string // finds the reservation in dhcpctl
+	Name   string // of the reservation; it may be empty
+	Why    string // a result of RefusedValues
+}
+
+// Refusals describes the machines that cannot get a script because of a value in their reservations.
+type Refusals struct {
+	Examples []Refusal // the first refusal of each of the first machines
+	Machines int
+}
+
+// Sentences returns one sentence for each example, and one for the other machines.
+func (r Refusals) Sentences() (out []string) {
+	for _, e := range r.Examples {
+		device := e.Device
+		if e.Name != "" {
+			device += fmt.Sprintf(" (%q)", e.Name)
+		}
+		out = append(out, device+" cannot get "+e.Why)
+	}
+	if r.Machines > len(r.Examples) {
+		out = append(out, fmt.Sprintf("in all, %d reservations have a value that a script refuses", r.Machines))
+	}
+	return out
+}
+
+// FindRefusals checks the records to which the nodes serve boot files. Records whose values differ only in
+// letters and digits share one check, because filling in all scripts for each could take seconds.
+func FindRefusals(c *config.Compiled, nodes []storage.Node, records iter.Seq[reservation.Record]) Refusals {
+	var found Refusals
+	if c == nil || len(c.Config.BootScripts) == 0 {
+		return found
+	}
+	used := usedLabels{c.Config.BootScripts, map[string]bool{}}
+	byShape := map[string][]string{}
+	for r := range records {
+		key := used.shapeOf(&r)
+		reasons, seen := byShape[key]
+		if !seen {
+			reasons = RefusedValues(c, &r)
+			byShape[key] = reasons
+		}
+		if len(reasons) == 0 || !admitsRecord(c, &r, nodes) {
+			continue
+		}
+		found.Machines++
+		if len(found.Examples) < examplesMax {
+			found.Examples = append(found.Examples, Refusal{Device: deviceOf(&r), Name: r.Name, Why: reasons[0]})
+		}
+	}
+	return found
+}
+
+// RefusedValues names the scripts that the machine of r cannot get because of a value in r, with the reasons.
+func RefusedValues(c *config.Compiled, r *reservation.Record) (reasons []string) {
+	m := config.Machine{
+		Node: netip.IPv4Unspecified(), Address: netip.IPv4Unspecified(), Hardware: "\x00",
+		Reservation: &config.CompiledReservation{Reservation: config.FromRecord(r), Name: r.Name, Labels: r.Labels},
+	}
+	for _, s := range c.Config.BootScripts {
+		if _, err := s.For(&m); errors.Is(err, placeholder.ErrNoText) {
+			reasons = append(reasons, "the boot script "+s.Name+": "+err.Error())
+		}
+	}
+	return reasons
+}
+
+// admitsRecord reports whether the nodes serve boot files to the machine of r, which may not be stored yet.
+func admitsRecord(c *config.Compiled, r *reservation.Record, nodes []storage.Node) bool {
+	m := config.Machine{
+		Address:     cmp.Or(r.Address, r.Subnet.Addr()),
+		Reservation: &config.CompiledReservation{Reservation: config.FromRecord(r), Record: max(r.Number, 1)},
+	}
+	return admit(c, &m, nodes) == nil
+}
+
+func deviceOf(r *reservation.Record) string {
+	switch {
+	case r.Hostname != "":
+		return r.Hostname
+	case r.Address.IsValid():
+		return r.Address.String()
+	case len(r.Hardware) > 0:
+		return config.FormatHardware(r.Hardware[0])
+	}
+	return strings.Join(config.FromRecord(r).Names(), ", ")
+}
+
+// usedLabels remembers which labels the scripts mention.
+type usedLabels struct {
+	scripts []config.BootScript
+	known   map[string]bool
+}
+
+// shapeOf returns the shapes of the values of r that the scripts may use.
+func (u usedLabels) shapeOf(r *reservation.Record) string {
+	key := shape(r.Hostname) + "\x00" + shape(r.Name)
+	for _, l := range r.Labels {
+		if _, known := u.known[l.Key]; !known {
+			mentions := func(s config.BootScript) bool { return strings.Contains(s.Text, "label."+l.Key) }
+			u.known[l.Key] = slices.ContainsFunc(u.scripts, mentions)
+		}
+		if u.known[l.Key] {
+			key += "\x00" + l.Key + "=" + shape(l.Value)
+		}
+	}
+	return key
+}
+
+// shape returns text with an x in the place of each run of ASCII letters and digits.
+func shape(text string) string {
+	var out []byte
+	for _, c := range []byte(text) {
+		if c|' ' >= 'a' && c|' ' <= 'z' || c >= '0' && c <= '9' {
+			c = 'x'
+		}
+		if c != 'x' || len(out) == 0 || out[len(out)-1] != 'x' {
+			out = append(out, c)
+		}
+	}
+	return string(out)
+}
