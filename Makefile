@@ -1,8 +1,9 @@
 # make            list the targets
+# make demo       build the programs, and start three nodes with a simulated site
 # make run        start a three-node cluster in network namespaces, and a client that gets a lease from it (root)
 # make check      run the quick checks: formatting, linter, unit tests without the race detector
-# make test       run all unit tests, a sample of the simulator, and a real cluster that loses its leader (root)
-# make ci         run the other checks for every change: linters, compatibility, race detector, a dozen tests of the lab (root)
+# make test       run the unit tests, with a sample of the bulk tests; as root, also a real cluster that loses its leader
+# make ci         run the other checks for every change: linters, compatibility, bulk tests, race detector, a dozen tests of the lab (root)
 # make verify     run everything: the checks above, the whole lab, chaos, planted bugs, fuzz inputs, Terraform, manifests (root)
 # make build      build bin/port67d, bin/dhcpctl, and the manual pages in build/man
 # make install    install the programs, the systemd unit and the documentation under PREFIX, by default /usr/local (root)
@@ -50,22 +51,31 @@ LAB   ?= .
 TIME  ?= 1m
 FUZZ  ?= .
 
-.PHONY: help run check test ci verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
+# All targets compile with the flags of a release (ops/deploy/build), so that they share one copy of each library in the
+# build cache. Debug information would take a tenth of the compiler's time. Without cgo, the programs need no shared
+# libraries, and run on any distribution. Only the race detector needs cgo and a second copy.
+export GOFLAGS := $(shell PATH='$(PATH)' $(GO) env GOFLAGS 2>/dev/null) -trimpath -tags=grpcnotrace -gcflags=all=-dwarf=false
+export GOWORK = off
+export CGO_ENABLED = 0
+
+.PHONY: help demo run check test ci verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
 	stages conformance firmware recordings mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
 	vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-ci packages-verify
 
 help:
 	@sed -n 's/^# make /make /p' Makefile
 
-# Without cgo, the programs need no shared libraries, and run on any distribution.
 build:
-	CGO_ENABLED=0 $(GO) build -o bin/ ./cmd/...
+	$(GO) build -v -o bin/ ./cmd/...
 	bin/dhcpctl man build/man/man1
 	bin/port67d man build/man/man8
 
 PREFIX ?= /usr/local
 install: build
 	DESTDIR='$(DESTDIR)' ops/deploy/install '$(PREFIX)' bin build/man
+
+demo: build
+	@exec bin/port67d dev
 
 run: packages-run build
 	$(GO) build -o build/demo ./ops/lab/demo
@@ -78,14 +88,10 @@ formatted:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not formatted, run make format:'; \
 		gofmt -l $$(git ls-files '*.go'); exit 1; }
 
-# internal/test/suite runs the parts of these targets. They compile everything with the flags of a release (ops/deploy/build),
-# so that they share one copy of each library in the build cache. Only the race detector needs cgo and a second copy.
-# Debug information would take a tenth of the compiler's time, and is never linked.
-# They do not ask git for the version, because git refuses root in a clone that belongs to another user.
+# internal/test/suite runs the parts of these targets. They do not ask git for the version, because git refuses root in a
+# clone that belongs to another user.
 SUITES := test ci verify lab race
-$(SUITES): export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath -tags=grpcnotrace -buildvcs=false -gcflags=all=-dwarf=false
-$(SUITES): export GOWORK = off
-$(SUITES): export CGO_ENABLED = 0
+$(SUITES): GOFLAGS += -buildvcs=false
 $(SUITES): export PATH := $(PATH):$(CURDIR)/build/bin
 $(SUITES):
 	@[ "$$(id -u)" != 0 ] || [ -e /etc/ssl/certs/ca-certificates.crt ] || ! command -v apt-get >/dev/null || .ci/packages ca-certificates
@@ -186,7 +192,7 @@ dist-check:
 # The programs are discarded, so they need no optimization.
 laptops: QUICK := -gcflags='all=-N -l'
 laptops:
-	for platform in darwin/arm64 windows/amd64; do export GOOS=$${platform%/*} GOARCH=$${platform#*/} CGO_ENABLED=0; \
+	for platform in darwin/arm64 windows/amd64; do export GOOS=$${platform%/*} GOARCH=$${platform#*/}; \
 		$(GO) build $(QUICK) -o /dev/null ./cmd/dhcpctl && $(GO) vet $(QUICK) ./cmd/dhcpctl || exit; done
 
 packages:
@@ -204,7 +210,7 @@ tofu:
 
 PLUGINS ?= $(HOME)/.terraform.d/plugins
 terraform:
-	CGO_ENABLED=0 $(GO) build -C ops/terraform -trimpath -o "$(abspath $(PLUGINS))/terraform.local/port67/port67/$(or \
+	$(GO) build -C ops/terraform -o "$(abspath $(PLUGINS))/terraform.local/port67/port67/$(or \
 		$(RELEASE),$(shell ops/deploy/release))/$$($(GO) env GOOS)_$$($(GO) env GOARCH)/terraform-provider-port67" .
 
 manifests:

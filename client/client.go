@@ -26,6 +26,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"port67/client/internal/dial"
 	"port67/internal/certs"
 )
 
@@ -142,3 +143,10 @@ func verifyNode(state tls.ConnectionState, roots *x509.CertPool) error {
 
 // isNodeURI reports whether a URI in a certificate identifies a node: port67://CLUSTER/node/UUID.
 func isNodeURI(u *url.URL) bool { return u.Scheme == "port67" && strings.HasPrefix(u.Path, "/node/") }
+
+// DialFirst connects to the first of several addresses that answers. The kernel of a hung node still accepts
+// connections. So until the first byte arrives, the connection can move to the next address, where it sends
+// the written bytes again. This is safe for TLS, whose first message changes nothing on a server.
+func DialFirst(ctx context.Context, servers []string) (net.Conn, error) {
+	return dial.First(ctx, servers)
+}

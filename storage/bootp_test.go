@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -214,7 +215,7 @@ func TestSuitableBOOTP_Booked(t *testing.T) {
 // TestPromise_P1_BOOTP runs the promise model with BOOTP clients that boot occasionally, and then use their
 // address for the granted time: permanently, or for a day.
 func TestPromise_P1_BOOTP(t *testing.T) {
-	for seed := range int64(20) {
+	for seed := range bulk.Size[int64](20, 2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			p := newPromise(t, seed)
 			spans := []lease.Seconds{86400, lease.Infinite}

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -154,7 +155,7 @@ func TestPromise_P1_P3_P5_P6_Identity(t *testing.T) {
 	} {
 		t.Run(policy.name, func(t *testing.T) {
 			handed := 0
-			for seed := range int64(10) {
+			for seed := range bulk.Size[int64](10, 1) {
 				f := &family{promise: newPromise(t, seed), policy: policy}
 				f.machines = true
 				f.propose(SetConfig{Expected: f.s.revision, Config: f.config()})
@@ -164,7 +165,7 @@ func TestPromise_P1_P3_P5_P6_Identity(t *testing.T) {
 				}
 				handed += f.handed
 			}
-			if handed < 20 {
+			if handed < bulk.Size(20, 1) {
 				t.Errorf("%d addresses went over to another identity of their machine: the test is too tame", handed)
 			}
 		})

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -493,7 +494,7 @@ func TestPromise_V6_P1_P3_P6(t *testing.T) {
 		}
 		gone += p.gone
 	})
-	if gone < 100 {
+	if gone < bulk.Size(100, 1) {
 		t.Errorf("%d leases have made room for others: the test is too tame", gone)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -247,6 +248,9 @@ func TestLevel_P16_RefusedNextToEveryLowerFeature(t *testing.T) {
 	check := func(c Command, u use, with string) {
 		t.Helper()
 		combinations++
+		if combinations%bulk.Size(1, 53) != 0 {
+			return
+		}
 		if err := gated(c, u.level); err != nil {
 			t.Fatalf("%s, with %s: %v", u.name, with, err)
 		}

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"port67/internal/test/book"
+	"port67/internal/test/bulk"
 )
 
 // Every dhcpctl command in the operator's pages is valid.
 func TestBook_AreUnderstood(t *testing.T) {
+	bulk.Postpone(t)
 	all, err := book.Commands("../..", "dhcpctl")
 	if err != nil || len(all) == 0 {
 		t.Fatalf("%d commands, %v", len(all), err)

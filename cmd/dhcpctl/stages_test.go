@@ -7,12 +7,15 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"port67/internal/test/bulk"
 	"port67/server/admin/admintest"
 )
 
@@ -95,6 +98,7 @@ func TestDevice_NamesTheSettingForEachStage(t *testing.T) {
 				prefix, address, pool = "2001:db8:72::/64", "2001:db8:72::21", "2001:db8:72::1000/116"
 			}
 			t.Run(fmt.Sprint(address, test.by, test.more, pooled), func(t *testing.T) {
+				bulk.OneIn(t, 9)
 				m := newBooter(t, test.six, address)
 				if m.subnet = `prefix: "` + prefix + `", ` + test.more; pooled {
 					m.subnet += `pools: ["` + pool + `"], `
@@ -224,13 +228,41 @@ func TestDevice_NamesItsOwnLeaseInAFullPool(t *testing.T) {
 func TestDevice_NamesAValueThatAScriptRefuses(t *testing.T) {
 	c, ctl := deviceCluster(t)
 	configure(t, c, deviceSite+"next-server: node\nboot-scripts: {go.sh: \"echo '{{name}}'\"}")
-	ctl(0, "reservation", "add", "--address", "10.71.0.5", "--hardware", "02:67:00:00:00:21", "--name", "Ann's")
+	added := ctl(0, "reservation", "add", "--address", "10.71.0.5", "--hardware", "02:67:00:00:00:21", "--name", "Ann's")
 	const want = `go.sh: the name would not stay text, because it contains .'.: remove`
 	wantMatch(t, "device", ctl(0, "device", "10.71.0.5"), want)
-	wantMatch(t, "doctor", ctl(1, "doctor"), `10.71.0.5 cannot get the boot script `+want)
+	const named = `10.71.0.5 \("Ann's"\) cannot get the boot script ` + want
+	wantMatch(t, "add", added, named)
+	wantMatch(t, "update", ctl(0, "reservation", "update", "10.71.0.5", "--note", "spare"), named)
+	wantMatch(t, "reserve", ctl(0, "device", "reserve", "10.71.0.5", "--label", "a=b"), named)
+	wantMatch(t, "doctor", ctl(1, "doctor"), named)
+	wantMatch(t, "alarms", ctl(0, "alarm", "list"), named)
+	file := filepath.Join(t.TempDir(), "input")
+	os.WriteFile(file, []byte("address,mac,name\n10.71.0.6,02:67:00:00:00:22,Bo's\n"), 0o600)
+	wantMatch(t, "import", ctl(0, "import", "csv", file), `10.71.0.6 .* cannot get the boot script `+want)
+	os.WriteFile(file, []byte(deviceSite+"next-server: node\nboot-scripts: {go.sh: \"logger '{{name}}'\"}"), 0o600)
+	wantMatch(t, "diff", ctl(0, "config", "diff", file), named)
 	wantMatch(t, "explain", ctl(1, "explain", "--hardware", "02:67:00:00:00:21", "--file", "go.sh"), want)
 	ctl(0, "reservation", "update", "10.71.0.5", "--name", "Ann 1")
 	wantMatch(t, "another name", ctl(0, "explain", "--hardware", "02:67:00:00:00:21", "--file", "go.sh"), "echo 'Ann 1'")
+	if got := ctl(0, "alarm", "list"); strings.Contains(got, "boot script") {
+		t.Errorf("after the correction: got\n%s\nwant no alarm about scripts", got)
+	}
+}
+
+func TestAlarms_SpareValuesThatReachNoScript(t *testing.T) {
+	for why, more := range map[string]string{
+		"no subnet boots":      "boot-scripts: {go.sh: 'echo {{name}}'}",
+		"the label is missing": "next-server: node\nboot-scripts: {go.sh: 'echo {{name}} {{label.image}}'}",
+	} {
+		c, ctl := deviceCluster(t)
+		configure(t, c, deviceSite+more)
+		got := ctl(0, "reservation", "add", "--address", "10.71.0.5", "--hardware", "02:67:00:00:00:21", "--name", "R&D")
+		got += ctl(0, "alarm", "list")
+		if strings.Contains(got, "boot script") {
+			t.Errorf("%s: got\n%s\nwant nothing about scripts", why, got)
+		}
+	}
 }
 
 // Without the card's address, only the DUIDs show that two stages belong to one reservation.

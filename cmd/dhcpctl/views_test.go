@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -147,6 +148,7 @@ func TestViews_AgreeOnEveryKind(t *testing.T) {
 	}
 	for kind, cause := range causes() {
 		t.Run(kind, func(t *testing.T) {
+			bulk.OneIn(t, 10)
 			t.Parallel()
 			c := newTroubled(t)
 			cause(c)

@@ -149,7 +149,7 @@ interface, configuration changes, or effects without a reply. [protocol.md](prot
 the rules on those subjects.
 
 To repeat the tests, run "make conformance" as root on Debian 12. That command also writes this page.
-"make test" runs the same tables against the protocol code, and "make lab" runs them against port67d.
+"make ci" runs the same tables against the protocol code, and "make lab" runs them against port67d.
 
 ## Differences from forge
 

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
+	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/spreadsheet"
 	"port67/storage"
@@ -136,6 +137,7 @@ func TestImportReservations_Refused(t *testing.T) {
 
 // A table that is too large for one command is imported in batches, within the test's deadline.
 func TestImportReservations_InSteps(t *testing.T) {
+	bulk.Postpone(t)
 	cluster := sample(t)
 	raise(cluster)
 	client := adminv1.NewReservationServiceClient(serve(t, cluster))

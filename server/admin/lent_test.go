@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/internal/test/bubble"
+	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -151,7 +152,10 @@ func sheet(known, unknown int) []byte {
 // Calls that read many objects release the lock in between, so that the log can continue. The count includes
 // all allocations of the process, so the server must do no periodic work. Virtual time ensures that, because
 // it stands still while the server waits on a real socket.
-func TestLent_InParts(t *testing.T) { bubble.Test(t, lentInParts) }
+func TestLent_InParts(t *testing.T) {
+	bulk.Postpone(t)
+	bubble.Test(t, lentInParts)
+}
 
 func lentInParts(t *testing.T) {
 	const atMost = 40_000

@@ -15,6 +15,7 @@ import (
 
 	"filippo.io/age"
 
+	"port67/internal/test/bulk"
 	"port67/storage"
 	"port67/storage/storagetest"
 )
@@ -119,6 +120,7 @@ func TestWrite_KeepsSecrets(t *testing.T) {
 }
 
 func TestRestore_ByPassphrase(t *testing.T) {
+	bulk.Postpone(t)
 	recipient, sealed, err := Seal("\ufeffcorrect horse") // as earlier releases read a file from Notepad
 	if err != nil {
 		t.Fatal(err)

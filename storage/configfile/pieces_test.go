@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"port67/internal/test/bulk"
 )
 
 // styles returns valid texts in several styles of YAML.
@@ -34,7 +36,7 @@ func TestDecode_PiecesAreTheWhole(t *testing.T) {
 	texts, random, results := styles(), rand.New(rand.NewPCG(67, 68)), map[bool]int{}
 	// The library places broken syntax, and a value that swallows the next line, by what follows.
 	vague := regexp.MustCompile(`not valid YAML|"[^"]+ - [^"]+"`)
-	for round := range 400 {
+	for round := range bulk.Size(400, 60) {
 		lines := strings.SplitAfter(texts[round%len(texts)], "\n")
 		switch at, change := random.IntN(len(lines)), random.IntN(4); {
 		case round < len(texts):
@@ -61,8 +63,8 @@ func TestDecode_PiecesAreTheWhole(t *testing.T) {
 		}
 		results[want != nil]++
 	}
-	if results[true] < 50 || results[false] < 50 {
-		t.Errorf("%d valid and %d invalid texts, want at least 50 of each", results[true], results[false])
+	if least := bulk.Size(50, 5); results[true] < least || results[false] < least {
+		t.Errorf("%d valid and %d invalid texts, want at least %d of each", results[true], results[false], least)
 	}
 }
 

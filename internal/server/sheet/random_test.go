@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"port67/internal/test/bulk"
 )
 
 // No table makes the reader panic, and following the proposals of an ambiguous table ends with a reading.
@@ -14,7 +16,7 @@ func TestRead_RandomTables(t *testing.T) {
 	headings := strings.Split("ip,ip,mac,mac,ipv6,bmc_ip,bmc_mac,host_ip,host_mac,server_ip,ip_old,mac1,hostname,"+
 		"fqdn,name,subnet,pwd,Label:x,other,,#,column B,header-hostaddress,parent,duid,enabled", ",")
 	cells := strings.Split(`A1,A2,S1,M1,M2,M1,A1,,,x,# y,"a,hostaddress,no`, ",")
-	for range 2000 {
+	for range bulk.Size(2000, 200) {
 		var file string
 		separator, width := pick([]string{",", ",", "\t", " "}), 1+random.IntN(6)
 		for row := range 1 + random.IntN(3) {

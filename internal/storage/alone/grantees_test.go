@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"port67/internal/storage/alone"
+	"port67/internal/test/bulk"
 	"port67/storage"
 	"port67/storage/lease"
 	"port67/storage/reservation"
@@ -268,7 +269,7 @@ func cardClients() []*storage.Client {
 // node serves, no other client gets the address.
 func TestWait_AfterAnyChangeThatSeparatesTheHolder(t *testing.T) {
 	separated := 0
-	for seed := range uint64(500) {
+	for seed := range bulk.Size[uint64](500, 25) {
 		s, chance := newSite(t, on), rand.New(rand.NewPCG(seed, 67))
 		for range 3 {
 			s.Apply(s.randomChange(chance))
@@ -289,8 +290,8 @@ func TestWait_AfterAnyChangeThatSeparatesTheHolder(t *testing.T) {
 			}
 		}
 	}
-	if separated < 100 {
-		t.Errorf("got %d separations, want at least 100", separated)
+	if least := bulk.Size(100, 1); separated < least {
+		t.Errorf("got %d separations, want at least %d", separated, least)
 	}
 }
 

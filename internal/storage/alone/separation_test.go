@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"port67/internal/storage/alone"
+	"port67/internal/test/bulk"
 	"port67/storage"
 	"port67/storage/lease"
 	"port67/storage/reservation"
@@ -39,7 +40,7 @@ func TestWait_P1_NoChangeSeparatesAClientThatNeverHadTheAddress(t *testing.T) {
 	second := firmware(client(2))
 	second.Key = lease.ClientIDKey(append([]byte{1}, card(2)...))
 	clients, separated := append(cardClients(), client(2), second, firmware(client(1)), firmware(usual())), 0
-	for seed := range uint64(800) {
+	for seed := range bulk.Size[uint64](800, 40) {
 		s, chance, had := newSite(t, on), rand.New(rand.NewPCG(seed, 67)), map[lease.Key]bool{}
 		step := func() {
 			if c := clients[chance.IntN(len(clients))]; chance.IntN(2) == 0 && s.Must(boots(c)) == nil {
@@ -65,8 +66,8 @@ func TestWait_P1_NoChangeSeparatesAClientThatNeverHadTheAddress(t *testing.T) {
 			}
 		}
 	}
-	if separated < 100 {
-		t.Errorf("got %d separations, want at least 100", separated)
+	if least := bulk.Size(100, 1); separated < least {
+		t.Errorf("got %d separations, want at least %d", separated, least)
 	}
 }
 

@@ -1,9 +1,14 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"port67/internal/test/bulk"
+)
 
 // TestForks_P1 runs worlds in which survivors lack committed entries. Each reason for a recovery must occur.
 func TestForks_P1(t *testing.T) {
+	bulk.Postpone(t)
 	t.Parallel()
 	var tally Tally
 	missing := func() (out []string) {

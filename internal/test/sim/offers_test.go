@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/bulk"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -15,6 +16,7 @@ import (
 // offered. It compares nodes of release 0.1.0, which do not notify each other of their offers, with later
 // nodes (design/answering.md#offers).
 func TestOffers_ToldToTheOtherNodes(t *testing.T) {
+	bulk.Postpone(t)
 	const worlds, clients = 20, 200
 	for _, test := range []struct {
 		name  string

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/bulk"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -23,6 +24,7 @@ const playedWorlds = 1500
 // key of the configuration is granted in some world with a value other than its default, unless harmless
 // gives the reason why it cannot affect who holds an address.
 func TestWorlds_PlayEveryCommandAndSetting(t *testing.T) {
+	bulk.Postpone(t)
 	played := census{}
 	for _, kind := range commandKinds(t) {
 		played.note(kind, false)

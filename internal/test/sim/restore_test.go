@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/bulk"
 	"port67/storage/backup"
 )
 
@@ -24,7 +25,7 @@ var (
 // TestRestores_P1 runs worlds in which every third fault is a restore. Each kind of restore must occur.
 func TestRestores_P1(t *testing.T) {
 	var tally Tally
-	for seed := *restoreFrom; seed < *restoreFrom+*restoreSeeds && (*restoreAll || !t.Failed()); seed++ {
+	for seed := *restoreFrom; seed < *restoreFrom+bulk.Size(*restoreSeeds, 4) && (*restoreAll || !t.Failed()); seed++ {
 		o := Options{Seed: seed, Restores: true, Devices: 4 + int(seed%8), Nodes: 1 + int(seed%2)*2}
 		o.Pool, o.Lasts = 2+int(seed%3), 6*time.Minute
 		if *verbose {

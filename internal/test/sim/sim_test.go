@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"port67/internal/test/bulk"
 )
 
 var (
@@ -36,7 +38,7 @@ func TestSeeds(t *testing.T) {
 		for part := range 4 {
 			t.Run(fmt.Sprint(part), func(t *testing.T) {
 				t.Parallel()
-				for seed := part + 1; seed <= *seeds; seed += 4 {
+				for seed := part + 1; seed <= bulk.Size(*seeds, 8); seed += 4 {
 					v := Run(Options{Seed: uint64(seed)})
 					mu.Lock()
 					report(t, &v)
@@ -63,7 +65,7 @@ func TestAims(t *testing.T) {
 		t.Run(aim, func(t *testing.T) {
 			t.Parallel()
 			acks := 0
-			for seed := range uint64(8) {
+			for seed := range bulk.Size[uint64](8, 1) {
 				v := Run(Options{Seed: seed + 1, Aim: aim})
 				report(t, &v)
 				acks += v.ACKs
@@ -85,7 +87,7 @@ func report(t *testing.T, v *Verdict) {
 
 // TestRun_OneSeedIsOneWorld checks that two runs of a seed are identical.
 func TestRun_OneSeedIsOneWorld(t *testing.T) {
-	for seed := uint64(1); seed <= 20; seed++ {
+	for seed := uint64(1); seed <= bulk.Size[uint64](20, 1); seed++ {
 		a, b := Run(Options{Seed: seed}), Run(Options{Seed: seed})
 		if a.Trace != b.Trace {
 			t.Errorf("seed %d: traces %x and %x", seed, a.Trace, b.Trace)

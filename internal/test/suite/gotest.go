@@ -19,6 +19,7 @@ type goTest struct {
 	filter   []string // -run and -skip
 	packages []string
 	prefix   string // the prefix of the command that repeats a test, such as "sudo "
+	short    bool   // bulk tests play a sample
 	cached   bool   // Go may repeat the result of a package that has not changed
 }
 
@@ -28,8 +29,10 @@ func (g goTest) part(name string) part { return part{name, g.run} }
 // run calls go test and returns one result for each top-level test.
 func (g goTest) run(ctx context.Context, log io.Writer) []result {
 	// No compiler runs next to tests with real clocks. A package that does not compile fails again below.
-	_ = g.command(ctx, computing(slices.Concat([]string{"go", "list", "-export", "-deps", "-test"}, g.flags,
-		g.packages)...)).Run()
+	compile := g.command(ctx, computing(slices.Concat([]string{"go", "list", "-v", "-export", "-deps", "-test"},
+		g.flags, g.packages)...))
+	compile.Stderr = log
+	_ = compile.Run()
 	// Many tests wait for clocks and disks, so four run at a time. The linter includes go vet.
 	argv := slices.Concat([]string{"go", "test", "-json", "-vet=off", "-p=4", "-parallel=4", "-timeout=15m"},
 		g.flags, g.filter, g.packages)
@@ -39,6 +42,9 @@ func (g goTest) run(ctx context.Context, log io.Writer) []result {
 	}
 	if !g.cached {
 		argv = slices.Insert(argv, 2, "-count=1")
+	}
+	if g.short {
+		argv = slices.Insert(argv, 2, "-short")
 	}
 	cmd := g.command(ctx, argv)
 	events := &eventReader{call: g, log: log, running: map[testID]*strings.Builder{}}
@@ -61,6 +67,9 @@ func (g goTest) repeat(pkg, test string) string {
 	words := []string{g.prefix + "go", "test"}
 	if g.dir != "" {
 		words = append(words, "-C", g.dir)
+	}
+	if g.short {
+		words = append(words, "-short")
 	}
 	words = slices.Concat(words, []string{"-count=1"}, g.flags, []string{pkg})
 	if test != "" {
@@ -113,7 +122,8 @@ func (r *eventReader) read(e event) {
 	if r.running[id] == nil {
 		r.running[id] = &strings.Builder{}
 	}
-	if !strings.HasPrefix(e.Output, "=== ") && !strings.HasPrefix(strings.TrimSpace(e.Output), "--- PASS") {
+	passedSubtest := sub && strings.HasPrefix(strings.TrimSpace(e.Output), "--- PASS")
+	if !strings.HasPrefix(e.Output, "=== ") && !passedSubtest {
 		r.running[id].WriteString(e.Output)
 	}
 	status, ended := map[string]status{"pass": passed, "fail": failed, "skip": skipped}[e.Action]

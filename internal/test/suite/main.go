@@ -5,6 +5,8 @@
 //	main.go     the command line
 //	plan.go     which parts there are, and which of them run at the same time
 //	part.go     runs one part, and the commands in it
+//	progress.go shows how far a part has got
+//	unit.go     divides the unit tests between make test and make ci
 //	gotest.go   reads the results of go test
 //	labtests.go finds the tests of the lab, and what each needs
 //	lab.go      runs the tests of the lab, several at a time

@@ -83,7 +83,10 @@ func (s *suite) logged(ctx context.Context, p part) []result {
 		return []result{{name: p.name, status: failed, output: err.Error(), repeat: "sudo make clean"}}
 	}
 	defer log.Close()
-	results := p.run(ctx, log)
+	var last lastLine
+	stop := s.showProgress(p.name, &last)
+	results := p.run(ctx, io.MultiWriter(log, &last))
+	stop()
 	for i := range results {
 		results[i].log = file
 	}

@@ -13,13 +13,13 @@ import (
 	"port67/internal/test/privilege"
 )
 
-// test runs make test: all unit tests, which include a sample of the simulator, and one real cluster.
+// test runs make test: the unit tests of the product, and one real cluster, which mostly waits.
 func (s *suite) test(ctx context.Context) {
 	if os.Geteuid() == 0 && !s.play(ctx, install("packages-test")) {
 		return
 	}
 	if !privilege.Held() {
-		s.play(ctx, s.unit(), skip("failover", privilege.Missing))
+		s.play(ctx, s.quickUnit(), skip("failover", privilege.Missing))
 		return
 	}
 	host := unchanged(watched(), "sudo make test")
@@ -27,12 +27,8 @@ func (s *suite) test(ctx context.Context) {
 		flags: []string{"-tags=failover,grpcnotrace"}, filter: []string{"-run=^TestFailover"},
 		packages: []string{"./ops/lab"}, prefix: "sudo ",
 	}.part("failover")
-	s.play(ctx, s.unit(), failover, host)
-}
-
-// unit runs the unit tests.
-func (s *suite) unit() part {
-	return goTest{packages: []string{"./..."}, cached: s.cached}.part("unit")
+	together(func() { s.play(ctx, s.quickUnit()) }, func() { s.play(ctx, failover) })
+	s.play(ctx, host)
 }
 
 // ci runs make ci, which checks every change together with make test. Nothing computes next to the tests that
@@ -44,7 +40,7 @@ func (s *suite) ci(ctx context.Context) {
 	host := unchanged(watched(), "sudo make ci")
 	together(func() { s.play(ctx, staticChecks()...) }, func() { s.play(ctx, target("race-build")) })
 	lab := &labRun{pattern: ".", jobs: s.jobs, quick: true, echo: io.Discard}
-	s.play(ctx, race(true), part{"lab", lab.run}, host)
+	s.play(ctx, bulkUnit(), race(true), part{"lab", lab.run}, host)
 }
 
 // staticChecks returns the linters, the type checks and the compatibility check.
@@ -59,7 +55,7 @@ func (s *suite) verify(ctx context.Context) {
 		return
 	}
 	host := unchanged(watched(), "sudo make verify")
-	s.play(ctx, s.unit())
+	s.play(ctx, goTest{packages: []string{"./..."}}.part("unit"))
 	s.play(ctx, part{"lab", (&labRun{pattern: ".", jobs: s.jobs, echo: io.Discard, meanwhile: func() {
 		s.play(ctx, staticChecks()...)
 		s.play(ctx, target("race-build"), target("tofu"), target("alerts"), target("manifests"), target("laptops"),

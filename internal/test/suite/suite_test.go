@@ -53,7 +53,11 @@ func TestGoTest_NamesEveryFailure(t *testing.T) {
 		"m/broken":          {status: failed, output: "undefined: missing"},
 		"m/exit":            {status: failed, output: "no setup"},
 	}
-	got := goTest{dir: root, packages: []string{"./..."}}.run(t.Context(), io.Discard)
+	var log strings.Builder
+	got := goTest{dir: root, packages: []string{"./..."}}.run(t.Context(), &log)
+	if !regexp.MustCompile(`--- PASS: TestGood \([\d.]+s\)`).MatchString(log.String()) {
+		t.Errorf("got the log\n%s\nwant the time of each test", &log)
+	}
 	if len(got) != len(want) {
 		t.Errorf("%d results, want %d: %+v", len(got), len(want), got)
 	}
@@ -251,5 +255,29 @@ func TestConcurrentPackages(t *testing.T) {
 	}))
 	if err != nil || !slices.Equal(got, []string{"./shell"}) {
 		t.Errorf("got %q, %v, want only ./shell", got, err)
+	}
+}
+
+func TestSuite_ShowsProgress(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		s := &suite{out: &out, logs: t.TempDir()}
+		s.play(t.Context(), part{"slow", func(_ context.Context, log io.Writer) []result {
+			io.WriteString(log, "first\nsecond\n")
+			<-time.After(15 * time.Second)
+			return []result{{}}
+		}})
+		if want := `^start  slow\n\.\.\. +slow +10s  second\nok `; !regexp.MustCompile(want).MatchString(out.String()) {
+			t.Errorf("got\n%s\nwant\n%s", &out, want)
+		}
+	})
+}
+
+func TestDividePackages_EveryTestRunsWhole(t *testing.T) {
+	got := dividePackages("port67/a [testing][]\nport67/b [][port67/internal/test/bulk]\n" +
+		"port67/c [pgregory.net/rapid][]\nport67/ops/lab [testing][]\n")
+	if !slices.Equal(got.quick, []string{"port67/a", "port67/b", "port67/c"}) ||
+		!slices.Equal(got.bulk, []string{"port67/b", "port67/c", "port67/ops/lab"}) {
+		t.Errorf("got %+v, want a to c in make test, and all but a in make ci", got)
 	}
 }

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
+	"port67/internal/test/bulk"
 	"port67/internal/test/privilege"
 )
 
@@ -56,24 +58,26 @@ func summarize(w io.Writer, results []result, took time.Duration) bool {
 }
 
 // withoutRepeatedSkips returns the skipped results and then the failed results. One result stands for all
-// tests that were skipped for lack of privileges.
+// tests that were skipped for lack of privileges, and one for all postponed bulk tests.
 func withoutRepeatedSkips(results []result) (shown []result) {
 	var failures []result
-	unprivileged := 0
+	common := []string{privilege.Missing, bulk.Postponed}
+	counts := make([]int, len(common))
 	for _, r := range results {
+		reason := slices.IndexFunc(common, func(why string) bool { return strings.Contains(r.output, why) })
 		switch {
 		case r.status == failed:
 			failures = append(failures, r)
-		case r.status == skipped && strings.Contains(r.output, privilege.Missing):
-			unprivileged++
+		case r.status == skipped && reason >= 0:
+			counts[reason]++
 		case r.status == skipped:
 			shown = append(shown, r)
 		}
 	}
-	if unprivileged > 0 {
-		shown = append(shown, result{
-			name: fmt.Sprintf("%d of the tests", unprivileged), status: skipped, output: privilege.Missing,
-		})
+	for i, n := range counts {
+		if n > 0 {
+			shown = append(shown, result{name: fmt.Sprintf("%d of the tests", n), status: skipped, output: common[i]})
+		}
 	}
 	return append(shown, failures...)
 }

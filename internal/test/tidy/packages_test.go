@@ -241,7 +241,7 @@ var table = []row{
 	{"server/admin/internal/accounts", shell, []string{"server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/gate", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/reservations", "server/admin/signin", "storage", "storage/access", "storage/history", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/memory", shell, []string{"internal/beat", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/protobuf/..."}, "the notes are messages"},
 	{"server/admin/internal/activity", shell, []string{"server/admin/internal/memory", "internal/beat", "proto/admin/v1", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/api", shell, []string{"internal/storage/alone", "server/internal/search", "client", "internal/certs", "internal/storage/consent", "proto/admin/v1", "server", "server/answering", "server/explanation", "server/lastseen", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/membership", "storage/reservation", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/api", shell, []string{"internal/server/boot", "storage/reservation", "internal/storage/alone", "server/internal/search", "client", "internal/certs", "internal/storage/consent", "proto/admin/v1", "server", "server/answering", "server/explanation", "server/lastseen", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/membership", "storage/reservation", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/backups", shell, []string{"server/admin/internal/memory", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/problems", "storage", "storage/backup", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/configs", shell, []string{"storage/reservation", "internal/memlimit", "storage/option", "storage/option6", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/classify", "server/lastseen", "server/rehearsal", "server/rehearsal/change", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/lease", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/devices", shell, []string{"internal/storage/standing", "server/internal/search", "internal/server/boot", "proto/peer/v1", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/lastmessage", "server/admin/internal/leases", "server/admin/internal/problems", "server/admin/internal/reservations", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/hostname", "server/internal/ask", "server/lastseen", "server/outcome", "server/reservationapi", "server/tap", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/option", "storage/reservation", "storage/text"}, []string{"github.com/gopacket/gopacket/macs", "google.golang.org/..."}, "gRPC; the manufacturers of network cards"},
@@ -292,7 +292,8 @@ var table = []row{
 		[]string{"go.opentelemetry.io/...", "google.golang.org/grpc/..."}, "wraps ports of the spine",
 	},
 
-	{"client", shell, []string{"internal/certs"}, []string{"google.golang.org/..."}, "for third-party Go programs"},
+	{"client/internal/dial", shell, nil, nil, ""},
+	{"client", shell, []string{"client/internal/dial", "internal/certs"}, []string{"google.golang.org/..."}, "for third-party Go programs"},
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{"cmd/port67d/internal/front", shell, []string{"server/admin"}, nil, ""},
 	{"cmd/port67d/internal/lines", shell, nil, nil, ""},
@@ -481,7 +482,8 @@ var table = []row{
 	{"internal/test/tftpclient", machinery, nil, []string{"golang.org/x/sys/unix"}, "delays of exactly a round trip"},
 	{"internal/test/inputs", machinery, nil, nil, ""},
 	{"internal/test/privilege", machinery, nil, []string{"golang.org/x/sys/unix"}, "reads the capabilities of the process"},
-	{"internal/test/suite", machinery, []string{"internal/test/privilege"}, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
+	{"internal/test/suite", machinery, []string{"internal/test/bulk", "internal/test/privilege"}, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
+	{"internal/test/bulk", machinery, nil, nil, ""},
 	{"internal/test/bubble", machinery, nil, nil, ""},
 	{"internal/test/tidy", machinery, nil, nil, ""},
 }

@@ -14,6 +14,7 @@ import (
 
 	"port67/cluster/feed"
 	"port67/internal/test/bubble"
+	"port67/internal/test/bulk"
 	"port67/server/dnsupdate"
 	"port67/server/dnsupdate/client"
 	"port67/server/dnsupdate/zonetest"
@@ -290,7 +291,7 @@ func (w *world) judge(byHand []string, marked bool) {
 // Whatever happens to the clients, the DNS server and the leaders, the zones end up with exactly the names of
 // the current leases, and manually written records are never touched.
 func TestWriter_ModelOfClientsServersAndLeaders(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range bulk.Size[uint64](12, 1) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) { play(t, seed) })
 		})

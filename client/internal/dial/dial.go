@@ -1,4 +1,5 @@
-package client
+// Package dial connects to the first of several nodes that answers. This package is a shell.
+package dial
 
 import (
 	"context"
@@ -13,10 +14,8 @@ import (
 // for four times as long.
 const dialTime = 3 * time.Second
 
-// DialFirst connects to the first of several addresses that answers. The kernel of a hung node still accepts
-// connections. So until the first byte arrives, the connection can move to the next address, where it sends
-// the written bytes again. This is safe for TLS, whose first message changes nothing on a server.
-func DialFirst(ctx context.Context, servers []string) (net.Conn, error) {
+// First implements client.DialFirst.
+func First(ctx context.Context, servers []string) (net.Conn, error) {
 	return dialFirst(ctx, servers, dialTime)
 }
 
