@@ -29,8 +29,14 @@ type sourceRig struct {
 
 func newSourceRig(t *testing.T, sources string) *sourceRig {
 	t.Helper()
-	r := &sourceRig{Cluster: sample(t), t: t}
-	raiseToNewest(t, r.Cluster)
+	c := sample(t)
+	raiseToNewest(t, c)
+	return sourceRigOf(t, c, sources)
+}
+
+func sourceRigOf(t *testing.T, c *admintest.Cluster, sources string) *sourceRig {
+	t.Helper()
+	r := &sourceRig{Cluster: c, t: t}
 	r.conn = serve(t, r.Cluster)
 	r.records, r.sources = adminv1.NewReservationServiceClient(r.conn), adminv1.NewSourceServiceClient(r.conn)
 	r.configure(sources)

@@ -101,12 +101,13 @@ type chooser struct {
 	*Reader
 	columns []Column // by index, followed by the further meanings of named columns
 	content []content
+	windows bool // the headings are those of a Windows DHCP server
 }
 
 // choose returns the columns with their meanings. It returns an *Ambiguous rather than guess.
 func (r *Reader) choose(columns []Column) ([]Column, error) {
 	c := chooser{Reader: r, columns: columns}
-	windows := isWindows(prose.Each(columns, func(c Column) string { return c.Name }))
+	c.windows = isWindows(prose.Each(columns, func(c Column) string { return c.Name }))
 	c.examine()
 	if err := c.name(); err != nil {
 		return nil, err
@@ -114,20 +115,21 @@ func (r *Reader) choose(columns []Column) ([]Column, error) {
 		return nil, err
 	}
 	for _, kind := range []string{fieldAddress, fieldHardware, fieldHostname} {
+		c.recall(kind)
 		if err := c.settle(kind); err != nil {
 			return nil, err
 		}
 	}
-	if names := prefer(c.fitting(fieldName), isExact); len(names) > 0 && !c.isNamed(fieldName) {
-		*names[0] = names[0].as(fieldName) // No client gets the name, and the other columns stay as labels.
-	}
+	c.recall(fieldName)
+	c.settleName()
+	c.recall(fieldNote)
 	for i := range c.columns {
 		one := &c.columns[i]
-		if !one.named && one.fits != "" && one.fits != fieldName && !isContested(one.fits) &&
+		if !one.named && !one.ruledOut && one.fits != "" && one.fits != fieldName && !isContested(one.fits) &&
 			!c.isNamed(one.fits) && (several(one.fits) || len(c.chosen(one.fits)) == 0) {
 			*one = one.as(one.fits) // A second note column stays a label.
 		}
-		if one.kind == fieldName && windows && !one.named {
+		if one.kind == fieldName && c.windows && !one.named {
 			*one = one.as(fieldWindowsName)
 		}
 		if one.kind == fieldLabels {
@@ -233,14 +235,19 @@ func find(columns []Column, heading string, headed bool) (at []int) {
 	return at
 }
 
-// chosen returns the columns of that kind in the first reservation of a row.
-func (c *chooser) chosen(kind string) (out []*Column) {
+// where returns the columns that satisfy f.
+func (c *chooser) where(f func(*Column) bool) (out []*Column) {
 	for i := range c.columns {
-		if one := &c.columns[i]; one.kind == kind && one.part == "" {
+		if one := &c.columns[i]; f(one) {
 			out = append(out, one)
 		}
 	}
 	return out
+}
+
+// chosen returns the columns of that kind in the first reservation of a row.
+func (c *chooser) chosen(kind string) []*Column {
+	return c.where(func(one *Column) bool { return one.kind == kind && one.part == "" })
 }
 
 func (c *chooser) isNamed(kind string) bool {
@@ -248,13 +255,8 @@ func (c *chooser) isNamed(kind string) bool {
 }
 
 // fitting returns the columns that are not named, and whose headings fit a kind.
-func (c *chooser) fitting(kind string) (out []*Column) {
-	for i := range c.columns {
-		if one := &c.columns[i]; one.fits == kind && !one.named {
-			out = append(out, one)
-		}
-	}
-	return out
+func (c *chooser) fitting(kind string) []*Column {
+	return c.where(func(one *Column) bool { return one.fits == kind && !one.named })
 }
 
 // prefer returns the columns that satisfy f, or all if none does.
@@ -265,7 +267,8 @@ func prefer(all []*Column, f func(*Column) bool) []*Column {
 	return all
 }
 
-func isExact(c *Column) bool { return c.exact }
+func isExact(c *Column) bool    { return c.exact }
+func isRuledOut(c *Column) bool { return c.ruledOut }
 
 // holding returns a test for the columns that have a value of that kind.
 func (c *chooser) holding(kind string) func(*Column) bool {
@@ -303,7 +306,7 @@ func (c *chooser) ofTheDevice(kind string, all []*Column) []*Column {
 
 // settle chooses the column for a kind, unless one is named.
 func (c *chooser) settle(kind string) error {
-	all := prefer(c.plausible(kind), isExact)
+	all := prefer(slices.DeleteFunc(c.plausible(kind), isRuledOut), isExact)
 	if len(all) == 0 || c.isNamed(kind) {
 		return nil
 	}
@@ -331,7 +334,7 @@ func (c *chooser) settle(kind string) error {
 		}
 		all = all[:1]
 	}
-	if one := all[0]; !one.exact && c.head.number > 0 && !endsAs(kind, plainHeading(one.Name)) {
+	if one := all[0]; !one.exact && !one.kept && c.head.number > 0 && !endsAs(kind, plainHeading(one.Name)) {
 		if c.hasSubstitute(kind) {
 			return nil
 		} else if one.byCells || !endsWithKind(one.Name) {
@@ -344,13 +347,25 @@ func (c *chooser) settle(kind string) error {
 	return nil
 }
 
+// settleName chooses the column for the name, unless one is named. Several columns are no reason to refuse
+// the table, because no client gets the name, and the other columns stay as labels.
+func (c *chooser) settleName() {
+	all := slices.DeleteFunc(c.fitting(fieldName), isRuledOut)
+	if len(all) == 0 || c.isNamed(fieldName) {
+		return
+	}
+	if !c.windows || !all[0].kept { // Otherwise one column may have given the host name, and another the name.
+		all = prefer(all, isExact)[:1]
+	}
+	for _, one := range all {
+		*one = one.as(fieldName)
+	}
+}
+
 // hasSubstitute reports whether the table is complete without a column of that kind.
 func (c *chooser) hasSubstitute(kind string) bool {
 	return slices.ContainsFunc(c.columns, func(o Column) bool {
-		is := o.fits
-		if o.named {
-			is = o.kind
-		}
+		is := o.likely()
 		return kind == fieldAddress && is == fieldSubnet || kind == fieldHardware && is != kind && isClient(is)
 	})
 }
@@ -368,7 +383,7 @@ func (c *chooser) checkPair() error {
 		})
 	}
 	if a.owner == card.owner || mayBelong(a, card) &&
-		!hasOther(a, fieldHardware) && !hasOther(card, fieldAddress) {
+		!hasOther(a, fieldHardware) && !hasOther(card, fieldAddress) || c.wasPaired(a, card) {
 		return nil
 	}
 	why := fmt.Sprintf("it is unclear whether the address in %q belongs to the card in %q", a.Name, card.Name)
@@ -391,6 +406,10 @@ func (c *chooser) label(one *Column) {
 	if _, marked := cutMark(one.Name, labelMark); marked && !strings.HasPrefix(one.Name, labelMark) &&
 		isStored(one.Name) {
 		one.Label = one.Name
+	}
+	if key, marked := strings.CutPrefix(one.Name, labelMark+" "); marked && isStored(" "+key) &&
+		one.Label == strings.TrimSpace(key) {
+		one.Label = " " + key
 	}
 	differs := func(key string) bool { return !strings.EqualFold(key, one.Label) }
 	if fit := slices.DeleteFunc(slices.Clone(c.opt.Used), differs); len(fit) == 1 &&

@@ -107,6 +107,16 @@ type Column struct {
 	secret  bool   // the column is left out because of its heading
 	owner   string // the result of ownerOf, if the column fits an address or a card
 	byCells bool   // the column fits an address only because of its cells
+	// kept and ruledOut are true if a source's reservations speak for or against reading the column as fits.
+	kept, ruledOut bool
+}
+
+// likely returns the kind that the operator has named, or else the kind that the heading suggests.
+func (c *Column) likely() string {
+	if c.named {
+		return c.kind
+	}
+	return c.fits
 }
 
 // Describe returns a column in the form of the API.

@@ -44,6 +44,7 @@ const (
 	thingWords = "user username login account group site rack room location os image file filename domain " +
 		"vlan interface nic port model vendor manufacturer role first last owner network subnet scope pool zone " +
 		"cluster profile tenant platform"
+	formerWords = "old previous prev former legacy original orig"
 	switchWords = "enabled enable active disabled disable"
 	secretWords = "pass pw pwd psk pin secret secrets token tokens credential credentials creds community priv"
 	keyWords    = "api private secret access auth wpa wifi encryption ipmi bmc snmp license licence " +

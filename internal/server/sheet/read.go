@@ -6,6 +6,7 @@
 //	column.go    a heading → the kind of its column
 //	heading.go   the words of a heading that is not known as a whole
 //	choose.go    the columns that fit and those that are named → the meaning of each column
+//	recall.go    the reservations of a source → the columns that gave their fields
 //	advice.go    proposes names for columns that are ambiguous
 //	layout.go    the columns → the reservations of a row
 //	cell.go      a cell → its value
@@ -74,6 +75,8 @@ type Options struct {
 	Used []string
 	// Stored reports whether a record that the table may change has a label. It may be nil.
 	Stored func(key string) bool
+	// Earlier is nil unless the table is that of a source. It requires Stored.
+	Earlier Earlier
 }
 
 // Reader reads a table row by row, so its Table has no Rows. Remarks and Ended are complete after Each.

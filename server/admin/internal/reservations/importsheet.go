@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 
@@ -88,16 +87,11 @@ func optionsFor(source string, columns []string, c *config.Compiled, book *reser
 		}
 		o.Named = append(o.Named, named)
 	}
-	stored := sync.OnceValue(func() map[string]bool {
-		keys := make(map[string]bool)
-		for r := range book.All(0) {
-			for _, l := range r.Labels {
-				keys[l.Key] = keys[l.Key] || storage.OwnerOf(c, &r) == source
-			}
-		}
-		return keys
-	})
-	o.Used, o.Stored = UsedLabels(c), func(key string) bool { return stored()[key] }
+	stored := &storedRecords{source: source, conf: c, book: book}
+	o.Used, o.Stored = UsedLabels(c), stored.hasLabel
+	if source != "" {
+		o.Earlier = stored
+	}
 	return o, nil
 }
 
