@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/feature"
 	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 )
@@ -21,6 +22,17 @@ import (
 const restartLoop = `the node runs a release before 0.5.0, which cannot restart nodes. Use this loop instead:
   for node in %s; do
     dhcpctl cluster upgrade wait && ssh "$node" 'port67d check && systemctl restart port67' || break
+  done`
+
+// pairLevel is the feature level of 0.6.0, the first release in which one of two nodes can serve while the
+// other restarts.
+const pairLevel = feature.Rivals
+
+// pairAdvice is the refusal to restart two nodes with a release below pairLevel.
+const pairAdvice = `no node was restarted: with release %s, two nodes cannot tolerate the loss of one, so
+this command could not finish. Use this loop at a quiet time, because it interrupts service for new clients:
+  for node in %s; do
+    ssh "$node" 'port67d check && systemctl restart port67' && sleep 30 || break
   done`
 
 // rollout is one run of a rolling upgrade.
@@ -104,6 +116,9 @@ func (r *rollout) run(ctx context.Context) error {
 	switch {
 	case len(left) == 0:
 		return r.report(st, "all nodes already run the installed release %s", version)
+	case len(st.GetNodes()) == 2 && r.program.GetLevel() < pairLevel:
+		// The waits would find this out only after the first restart, because they ask the running release.
+		return fmt.Errorf(pairAdvice, version, strings.Join(prose.Each(left, (*adminv1.Node).GetName), " "))
 	case r.dryRun:
 		why := obstaclesIn(st, r.allowOutage)
 		if len(why) == 0 {

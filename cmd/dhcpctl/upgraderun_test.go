@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"path/filepath"
@@ -24,6 +25,8 @@ type upgradable struct {
 	adminv1.UnimplementedAlarmServiceServer
 	lacksFiles string // the node that refuses its boot files with v2
 	hangs      string // the node that never finishes stopping
+	pair       bool   // n3 does not exist
+	level      uint32 // of v2; 0 stands for 5
 	tolerance  int32
 	losses     []*adminv1.Loss
 
@@ -43,6 +46,9 @@ func (u *upgradable) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adm
 		}
 		st.Nodes = append(st.Nodes, n)
 	}
+	if u.pair {
+		st.Nodes, st.CleanStops = st.Nodes[:2], []*adminv1.Loss{{Node: "n1"}, {Node: "n2"}}
+	}
 	return st, nil
 }
 
@@ -56,8 +62,8 @@ func (u *upgradable) ListAlarms(context.Context, *adminv1.ListAlarmsRequest) (*a
 	return resp, nil
 }
 
-func (*upgradable) ListPrograms(context.Context, *adminv1.ListProgramsRequest) (*adminv1.ListProgramsResponse, error) {
-	return &adminv1.ListProgramsResponse{Programs: []*adminv1.Program{{Version: "v2", Level: 5}}}, nil
+func (u *upgradable) ListPrograms(context.Context, *adminv1.ListProgramsRequest) (*adminv1.ListProgramsResponse, error) {
+	return &adminv1.ListProgramsResponse{Programs: []*adminv1.Program{{Version: "v2", Level: cmp.Or(u.level, 5)}}}, nil
 }
 
 func (u *upgradable) RestartNode(_ context.Context, req *adminv1.RestartNodeRequest) (*adminv1.RestartNodeResponse, error) {
@@ -103,6 +109,11 @@ func TestUpgradeRun(t *testing.T) {
 			&upgradable{tolerance: 1, restarted: []string{"n2"}}, 0, "n2 n2 n3 n1", "all nodes were restarted",
 		},
 		{"the last node never stops", "node restart --all --steady 0s --within 2s", &upgradable{tolerance: 1, hangs: "n1"}, 1, "n2 n3 n1", "n1 is stopping"},
+		{"a pair cannot go back to 0.5.0", upgrade, &upgradable{pair: true}, 1, "", "no node was restarted|for node in n2 n1;"},
+		{"its dry run says so", upgrade + " --dry-run", &upgradable{pair: true}, 1, "", "for node in n2 n1;"},
+		{"so does restart --all", "node restart --all --steady 0s", &upgradable{pair: true}, 1, "", "for node in n2 n1;"},
+		{"a pair is halfway back", upgrade, &upgradable{pair: true, restarted: []string{"n2"}}, 1, "n2", "for node in n1;"},
+		{"a pair goes back to 0.6.0", upgrade, &upgradable{pair: true, level: 6}, 0, "n2 n1", ""},
 		{"the quorum still counts", upgrade + brief + allow, &upgradable{losses: alone}, 1, "", "cannot tolerate the loss"},
 		{"so does the only serving node", upgrade + brief + allow, &upgradable{tolerance: 1, losses: only}, 1, "", "no new leases anywhere"},
 	} {
