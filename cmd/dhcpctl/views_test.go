@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -18,6 +19,7 @@ import (
 
 	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/metrics"
@@ -98,8 +100,11 @@ func (v *views) agree() {
 	check, checkCode := v.run("check", "cluster")
 	_, poolsCode := v.run("check", "pools", "--warning", "100", "--critical", "100")
 	events, _ := v.run("events", "--kind", "alarm", "--count", fmt.Sprint(len(all)), "-o", "json")
+	foreign := func() []server.ForeignServer { // as in overheard
+		return []server.ForeignServer{{Addr: netip.MustParseAddr("192.168.1.1"), Interface: "eth0"}}
+	}
 	scraped := httptest.NewRecorder()
-	metrics.New(metrics.Options{Problems: v.node.Alarms}).Handler().ServeHTTP(scraped,
+	metrics.New(metrics.Options{Node: "n1", Problems: v.node.Alarms, Foreign: foreign}).Handler().ServeHTTP(scraped,
 		httptest.NewRequestWithContext(v.t.Context(), http.MethodGet, "/metrics", http.NoBody))
 	if !strings.HasPrefix(status, verdict+": ") || !strings.HasPrefix(check, "DHCP "+verdict) || checkCode != worst ||
 		doctorCode != worst/2 {
@@ -122,6 +127,11 @@ func (v *views) agree() {
 			if !regexp.MustCompile(view[2]).MatchString(view[1]) {
 				v.t.Errorf("%s lacks %s:\n%s", view[0], view[2], view[1])
 			}
+		}
+		// The metrics find the interface through the subject of the alarm.
+		name := regexp.MustCompile(`^node n1 (?:does not serve clients|sees replies from .*) on (\w+):`).FindStringSubmatch(a.Details)
+		if name != nil && a.Severity != "muted" && !strings.Contains(scraped.Body.String(), `details{interface="`+name[1]+`"`) {
+			v.t.Errorf("the metrics lack the interface %s of %s:\n%s", name[1], a.Kind, scraped.Body)
 		}
 		told := v.node.Teller().Alarm(a.Subject)
 		if severityWord(told) != a.Severity || told.GetKind() != a.Kind {

@@ -84,7 +84,7 @@ func (n *node) open() (err error) {
 	n.readiness = readiness{file: s.ReadyFile, why: n.unready, log: log}
 	n.counts = metrics.New(metrics.Options{
 		Version: version(), Reader: n, Stats: n.stats, Alive: n.alive, Ready: n.readiness.check, Profiles: s.Profiles,
-		Losses: n.losses, Problems: func() []*adminv1.Alarm { return n.admin.Alarms() },
+		Losses: n.losses, Node: s.Name, Problems: func() []*adminv1.Alarm { return n.admin.Alarms() },
 		Probes:   func() server.ProbeStats { return n.server.ProbeStats() },
 		Foreign:  func() []server.ForeignServer { return n.server.ForeignServers() },
 		Unserved: func() map[string]string { return n.listener.Unserved() }, Impairments: n.impairments,

@@ -16,6 +16,14 @@ groups:
           max by (job, kind, severity) (port67_problems{muted="false"} unless on (job, instance)
           (port67_raft_failure_tolerance < 0 and on (job) max by (job) (port67_raft_failure_tolerance) >= 0))
 
+      # The same problems with the labels of their target and object. The nodes learn of the end of an alarm at
+      # different times, so the last labels stay for a moment. Nodes before release 0.7.0 export no details.
+      - record: instance:port67_problems:details
+        expr: >-
+          (port67_problem_details or on (job, kind, severity) last_over_time(port67_problem_details[2m]))
+          and on (job, kind, severity) job:port67_problems:max
+          or on (job, kind, severity) job:port67_problems:max
+
       - alert: Port67QuorumLost
         expr: job:port67_problems:max{kind=~"quorum_lost|no_leader|log_unapplied"}
         for: 30s
@@ -34,31 +42,43 @@ groups:
         annotations: {summary: A node of the old cluster is running, description: *status}
 
       - alert: Port67NoConfig
-        expr: job:port67_problems:max{kind="no_configuration"}
+        expr: instance:port67_problems:details{kind="no_configuration"}
         for: 5m
         annotations: {summary: The cluster has no configuration, description: Apply a configuration with dhcpctl config apply FILE.}
 
       - alert: Port67DiskFull
-        expr: job:port67_problems:max{kind="disks_full"}
+        expr: instance:port67_problems:details{kind=~"disk_full|disks_full"}
         for: 1m
-        annotations: {summary: Full disks stop new leases, description: *status}
+        labels: {severity: critical}
+        annotations: {summary: A disk is too full for new leases, description: *status}
 
       - alert: Port67SubnetDeserted
         expr: job:port67_problems:max{kind="link_deserted"}
         for: 2m
         annotations: {summary: No node serves the link of a subnet, description: *status}
 
+      # reason is the outcome of the clients' recent messages, or exhausted if no client has asked.
       - alert: Port67PoolExhausted
-        expr: job:port67_problems:max{kind=~"subnet_full|pool_full"}
+        expr: >-
+          job:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job) group_left (reason)
+          group by (job, reason) (increase(port67_allocation_failures_total{reason="exhausted"}[5m]) > 0)
+          or job:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job) group_left (reason)
+          group by (job, reason) (increase(port67_allocation_failures_total{reason="exhausted_told"}[5m]) > 0)
+          or on (job, kind)
+          label_replace(job:port67_problems:max{kind=~"subnet_full|pool_full"}, "reason", "exhausted", "", "")
         annotations: {summary: A pool is full, description: *status}
 
       - alert: Port67ClientsUnserved
-        expr: job:port67_problems:max{kind=~"offers_lost|link_unserved|unknown_link|relay_refused"}
+        expr: >-
+          max by (job, kind, severity, outcome)
+          (instance:port67_problems:details{kind=~"offers_lost|link_unserved|unknown_link|relay_refused"})
+          or job:port67_problems:max{kind="foreign_server"} * on (job) group_left (outcome)
+          group by (job, outcome) (port67_unserved_links{outcome="other_server"} > 0)
         for: 2m
         annotations: {summary: Clients of a link get no address, description: *status}
 
       - alert: Port67ForeignServer
-        expr: job:port67_problems:max{kind="foreign_server"}
+        expr: max by (job, kind, severity, interface) (instance:port67_problems:details{kind="foreign_server"})
         annotations: {summary: Another DHCP server answers, description: *status}
 
       - alert: Port67SharedAddress
@@ -81,7 +101,7 @@ groups:
         annotations: {summary: Some nodes cannot call a running node, description: *status}
 
       - alert: Port67OffersUntaken
-        expr: job:port67_problems:max{kind="offers_untaken"}
+        expr: instance:port67_problems:details{kind="offers_untaken"}
         for: 10m
         annotations: {summary: The replies of a node do not reach clients, description: *status}
 
@@ -96,12 +116,12 @@ groups:
         annotations: {summary: The loss of one room stops new leases, description: *status}
 
       - alert: Port67InterfaceUnserved
-        expr: job:port67_problems:max{kind="interface_unserved"}
+        expr: instance:port67_problems:details{kind="interface_unserved"}
         for: 5m
         annotations: {summary: A node does not serve an interface, description: *status}
 
       - alert: Port67BootFilesMissing
-        expr: job:port67_problems:max{kind="boot_files_missing"}
+        expr: instance:port67_problems:details{kind="boot_files_missing"}
         for: 1m
         annotations: {summary: A node lacks boot files, description: *status}
 
@@ -111,20 +131,20 @@ groups:
         annotations: {summary: Reservations do not follow their inventory, description: *status}
 
       - alert: Port67NamesNotWritten
-        expr: job:port67_problems:max{kind="zone_failing"}
+        expr: max by (job, kind, severity, zone) (instance:port67_problems:details{kind="zone_failing"})
         annotations: {summary: Client names are not written to a zone, description: *status}
 
       - alert: Port67DiskFillsUp
-        expr: job:port67_problems:max{kind=~"disk_low|disk_full"}
+        expr: instance:port67_problems:details{kind=~"disk_low|disk_full"}
         for: 5m
         annotations: {summary: The disk of a node is filling up, description: *status}
 
       - alert: Port67EventsNotSent
-        expr: job:port67_problems:max{kind="receiver_failing"}
+        expr: max by (job, kind, severity, receiver) (instance:port67_problems:details{kind="receiver_failing"})
         annotations: {summary: A receiver is not getting events, description: *status}
 
       - alert: Port67CertificateEnds
-        expr: job:port67_problems:max{kind="certificate_expires"}
+        expr: instance:port67_problems:details{kind="certificate_expires"}
         for: 1h
         annotations: {summary: The certificate of a node expires soon, description: *status}
 

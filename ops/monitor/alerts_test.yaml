@@ -157,3 +157,145 @@ tests:
       - {eval_time: 18m, expr: 'count(ALERTS{alertname="Port67Anomaly", alertstate="firing"})', exp_samples: [{value: 1}]}
       - {eval_time: 18m, expr: 'count(ALERTS{alertname="Port67Panicked", alertstate="firing"})', exp_samples: [{value: 1}]}
       - {eval_time: 18m, expr: 'count(ALERTS{alertname="Port67LeaseLogNotWritten", alertstate="firing"})', exp_samples: [{value: 1}]}
+  - name: of two low disks, the disk of n1 is muted
+    interval: 1m
+    input_series:
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="disk_low", severity="warning", muted="true"}', values: 1x20}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="disk_low", severity="warning", muted="false"}', values: 1x20}
+      - {series: 'port67_problem_details{job="port67", instance="n2", site="west", kind="disk_low", severity="warning"}', values: 1x20}
+    promql_expr_test:
+      - eval_time: 9m
+        expr: count without (alertstate) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="Port67DiskFillsUp", job="port67", instance="n2", site="west", kind="disk_low", severity="warning"}', value: 1}
+  - name: an alert keeps its labels until the last node knows that the alarm is over
+    interval: 1m
+    input_series:
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="foreign_server", severity="critical", interface="eth0"}', values: 1x4 stale}
+      - {series: 'port67_problems{job="port67", instance="n2", site="west", kind="foreign_server", severity="critical", muted="false"}', values: 1x5 stale}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count without (alertstate) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="Port67ForeignServer", job="port67", kind="foreign_server", severity="critical", interface="eth0"}', value: 1}
+      - eval_time: 6m
+        expr: count without (alertstate) (ALERTS{alertstate="firing"})
+        exp_samples: []
+  - name: a subnet is full before clients ask
+    interval: 1m
+    input_series:
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="subnet_full", severity="critical", muted="false"}', values: 1x20}
+      - {series: 'port67_allocation_failures_total{job="port67", instance="n1", site="east", reason="exhausted_told"}', values: 0x5 1+1x9}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count without (alertstate) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="Port67PoolExhausted", job="port67", kind="subnet_full", severity="critical", reason="exhausted"}', value: 1}
+      - eval_time: 9m
+        expr: count without (alertstate) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="Port67PoolExhausted", job="port67", kind="subnet_full", severity="critical", reason="exhausted_told"}', value: 1}
+  # Sites route and silence alerts by these labels, so a label may be added here, but never removed. site stands for
+  # the labels of a target. internal/test/tidy checks that no alert is missing.
+  - name: every alert keeps its labels
+    interval: 1m
+    input_series:
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="no_leader", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="commits_stalled", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="old_cluster", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="no_configuration", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="no_configuration", severity="critical"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="disk_full", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="disk_full", severity="warning"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="link_deserted", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="pool_full", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="relay_refused", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="relay_refused", severity="warning", outcome="unknown_relay"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="foreign_server", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="foreign_server", severity="critical", interface="eth0"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="address_shared", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="recovery_running", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="no_margin", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="calls_fail", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="offers_untaken", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="offers_untaken", severity="warning"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="link_at_risk", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="room_at_risk", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="interface_unserved", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="interface_unserved", severity="warning", interface="eth2"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="boot_files_missing", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="boot_files_missing", severity="warning"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="source_stale", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="zone_failing", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="zone_failing", severity="warning", zone="example.org"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="receiver_failing", severity="notice", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="receiver_failing", severity="notice", receiver="siem"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="certificate_expires", severity="notice", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="certificate_expires", severity="notice"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="port_closed", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_allocation_failures_total{job="port67", instance="n1", site="east", reason="exhausted"}', values: 0+1x70}
+      - {series: 'port67_allocation_failures_total{job="port67", instance="n1", site="east", reason="exhausted_told"}', values: 0+1x70}
+      - {series: 'port67_unserved_links{job="port67", instance="n1", site="east", outcome="other_server"}', values: 1x70}
+      - {series: 'up{job="port67", instance="n1", site="east"}', values: 0x70}
+      - {series: 'port67_raft_failure_tolerance{job="port67", instance="n1", site="east"}', values: 0x70}
+      - {series: 'port67_state_diverged{job="port67", instance="n1", site="east"}', values: 1x70}
+      - {series: 'port67_pool_used_addresses{job="port67", instance="n1", site="east", subnet="10.67.0.0/16", pool="a"}', values: 95x70}
+      - {series: 'port67_pool_addresses{job="port67", instance="n1", site="east", subnet="10.67.0.0/16", pool="a"}', values: 100x70}
+      - {series: 'port67_receiver_events_total{job="port67", instance="n1", site="east", receiver="siem", result="lost"}', values: 0+1x70}
+      - {series: 'port67_packets_total{job="port67", instance="n1", site="east", outcome="overloaded"}', values: 0+600x70}
+      - {series: 'port67_packets_total{job="port67", instance="n1", site="east", outcome="send_failed"}', values: 0+60x70}
+      - {series: 'port67_packets_total{job="port67", instance="n1", site="east", outcome="panicked"}', values: 0+1x70}
+      - {series: 'port67_exchange_seconds_bucket{job="port67", instance="n1", site="east", type="request", le="2.5"}', values: 0+1x70}
+      - {series: 'port67_exchange_seconds_bucket{job="port67", instance="n1", site="east", type="request", le="+Inf"}', values: 0+9x70}
+      - {series: 'port67_raft_fsync_seconds_bucket{job="port67", instance="n1", site="east", le="0.5"}', values: 0+1x70}
+      - {series: 'port67_raft_fsync_seconds_bucket{job="port67", instance="n1", site="east", le="+Inf"}', values: 0+9x70}
+      - {series: 'port67_raft_leader_changes_total{job="port67", instance="n1", site="east"}', values: 0+1x70}
+      - {series: 'port67_raft_lag_entries{job="port67", instance="n1", site="east"}', values: 9000x70}
+      - {series: 'port67_anomalies_total{job="port67", instance="n1", site="east"}', values: 0+1x70}
+      - {series: 'port67_lease_log_behind_seconds{job="port67", instance="n1", site="east"}', values: 90x70}
+      - {series: 'port67_raft_failure_tolerance{job="port67", instance="n2", site="west"}', values: -1x70}
+    promql_expr_test:
+      - eval_time: 65m
+        expr: count without (alertstate) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="Port67QuorumLost", job="port67", kind="no_leader", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67CommitsNothing", job="port67", kind="commits_stalled", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67OldCluster", job="port67", kind="old_cluster", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67NoConfig", job="port67", kind="no_configuration", severity="critical", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67DiskFillsUp", job="port67", kind="disk_full", severity="warning", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67SubnetDeserted", job="port67", kind="link_deserted", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67PoolExhausted", job="port67", kind="pool_full", severity="critical", reason="exhausted"}', value: 1}
+          - {labels: '{alertname="Port67ClientsUnserved", job="port67", kind="relay_refused", severity="warning", outcome="unknown_relay"}', value: 1}
+          - {labels: '{alertname="Port67ForeignServer", job="port67", kind="foreign_server", severity="critical", interface="eth0"}', value: 1}
+          - {labels: '{alertname="Port67SharedAddress", job="port67", kind="address_shared", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67Recovers", job="port67", kind="recovery_running", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67NoMargin", job="port67", kind="no_margin", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67CallsFail", job="port67", kind="calls_fail", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67OffersUntaken", job="port67", kind="offers_untaken", severity="warning", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67SubnetDependsOnOneNode", job="port67", kind="link_at_risk", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67RoomHasTooManyVotes", job="port67", kind="room_at_risk", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67InterfaceUnserved", job="port67", kind="interface_unserved", severity="warning", instance="n1", site="east", interface="eth2"}', value: 1}
+          - {labels: '{alertname="Port67BootFilesMissing", job="port67", kind="boot_files_missing", severity="warning", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67SourceStale", job="port67", kind="source_stale", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67NamesNotWritten", job="port67", kind="zone_failing", severity="warning", zone="example.org"}', value: 1}
+          - {labels: '{alertname="Port67EventsNotSent", job="port67", kind="receiver_failing", severity="notice", receiver="siem"}', value: 1}
+          - {labels: '{alertname="Port67CertificateEnds", job="port67", kind="certificate_expires", severity="notice", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67Problem", job="port67", kind="port_closed", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67DiskFull", job="port67", kind="disk_full", severity="critical", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67PoolExhausted", job="port67", kind="pool_full", severity="critical", reason="exhausted_told"}', value: 1}
+          - {labels: '{alertname="Port67ClientsUnserved", job="port67", kind="foreign_server", severity="critical", outcome="other_server"}', value: 1}
+          - {labels: '{alertname="Port67NodeDown", job="port67", instance="n1", site="east", kind="node_not_responding", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67AllDown", job="port67", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67CutOff", job="port67", instance="n2", site="west", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67PoolNearlyFull", job="port67", severity="warning", subnet="10.67.0.0/16", pool="a"}', value: 1}
+          - {labels: '{alertname="Port67EventsLost", job="port67", severity="warning", receiver="siem"}', value: 1}
+          - {labels: '{alertname="Port67LeaseLogNotWritten", job="port67", instance="n1", site="east", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Diverged", job="port67", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67LeaderUnsteady", job="port67", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Behind", job="port67", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Anomaly", job="port67", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Overloaded", instance="n1", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67NotSent", instance="n1", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67SlowAnswers", instance="n1", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67SlowDisk", instance="n1", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Panicked", instance="n1", severity="warning"}', value: 1}

@@ -1,12 +1,8 @@
 package metrics
 
 import (
-	"strconv"
-	"strings"
-
 	"github.com/prometheus/client_golang/prometheus"
 
-	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 )
 
@@ -33,36 +29,6 @@ func (c counts[T]) Collect(to chan<- prometheus.Metric) {
 // newCounts returns a collector whose source counts by label itself.
 func newCounts(g gauge, source func() map[string]int) prometheus.Collector {
 	return counts[map[string]int]{g, source, func(count map[string]int) map[string]int { return count }}
-}
-
-// problems collects the active alarms, from a source that may be nil.
-type problems struct {
-	gauge
-	source func() []*adminv1.Alarm
-}
-
-func newProblems(source func() []*adminv1.Alarm) prometheus.Collector {
-	const help = "Active alarms of the whole cluster as this node knows them, as in dhcpctl alarm list. " +
-		"Only the kinds that occur have a series. muted is true or false."
-	return problems{newGauge("problems", help, "kind", "severity", "muted"), source}
-}
-
-// Describe implements prometheus.Collector.
-func (c problems) Describe(to chan<- *prometheus.Desc) { to <- c.desc }
-
-// Collect implements prometheus.Collector.
-func (c problems) Collect(to chan<- prometheus.Metric) {
-	if c.source == nil {
-		return
-	}
-	count := map[[3]string]float64{}
-	for _, a := range c.source() {
-		severity := strings.ToLower(strings.TrimPrefix(a.GetSeverity().String(), "ALARM_SEVERITY_"))
-		count[[3]string{a.GetKind(), severity, strconv.FormatBool(a.GetMute() != nil)}]++
-	}
-	for labels, n := range count {
-		c.send(to, n, labels[:]...)
-	}
 }
 
 // newImpairments collects the problems that affect clients even though every node may report that it is

@@ -50,6 +50,8 @@ type Options struct {
 	// Impairments counts, by kind, the problems that affect clients even though every node may report that it is
 	// healthy.
 	Impairments func() map[string]int
+	// Node is the name of this node, as alarms name it.
+	Node string
 	// Problems returns the active alarms.
 	Problems func() []*adminv1.Alarm
 	// SharedAddresses counts, by kind, the addresses that several machines use at the same time.
@@ -146,7 +148,7 @@ func New(o Options) *Metrics {
 	m.newRaft()
 	m.initCounters()
 	m.registry.MustRegister(newCollector(&o), newConflicts(o.Probes, o.Foreign),
-		newInterfaces(o.Unserved), newSharedAddresses(o.SharedAddresses), newProblems(o.Problems),
+		newInterfaces(o.Unserved), newSharedAddresses(o.SharedAddresses), newProblems(&o),
 		newImpairments(o.Impairments), newUnservedLinks(o.UnservedClients), buildInfo(o.Version),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m

@@ -48,7 +48,8 @@ func TestMonitor_UsesExistingMetrics(t *testing.T) {
 				t.Errorf("%s: there is no metric %s", file, use)
 			}
 			for _, m := range label.FindAllStringSubmatch(matchers, -1) {
-				if !slices.Contains(labels[name], m[1]) {
+				ofTarget := file == "alerts_test.yaml" && m[1] == "site"
+				if !ofTarget && !slices.Contains(labels[name], m[1]) {
 					t.Errorf("%s: %s has no label %s", file, name, m[1])
 				}
 			}

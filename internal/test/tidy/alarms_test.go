@@ -40,9 +40,12 @@ func TestAlarms_Document(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(handwritten + heading + "\n[diagnosis.md](operations/diagnosis.md#alerts-and-dashboards) explains how to " +
 		"set up these alerts. This section is generated from\n`ops/monitor/alerts.yaml` by `make docs`.\n\nThese alerts read the metric `port67_problems`, " +
-		"and have the kind and the severity of their alarm as labels. A muted alarm fires no alert.\n\n" +
+		"and have the kind and the severity of their alarm as labels. A muted alarm fires no alert.\n" +
+		"An alert about a node also has the labels of that node's target, such as `instance`. The labels `interface`, " +
+		"`outcome`, `reason`, `receiver` and `zone` name the object or the cause.\nThese labels need nodes of release 0.7.0 or later. " +
+		"`Port67DiskFull` is critical even for one disk, and `Port67ClientsUnserved` also fires if clients choose a foreign server.\n\n" +
 		"| alert | kinds | after |\n| --- | --- | --- |\n")
-	kinds := regexp.MustCompile(`^job:port67_problems:max\{(?:kind=~?"([^"]+)")?`)
+	kinds := regexp.MustCompile(`:port67_problems:\w+\{(?:kind=~?"([^"]+)")?`)
 	// A template variable is shown as its name in capitals.
 	place := regexp.MustCompile(`{{ \$(?:labels\.)?(\w+)[^}]*}}`)
 	named := func(s string) string { return strings.ToUpper(place.FindStringSubmatch(s)[1]) }
@@ -76,5 +79,25 @@ func TestAlarms_Document(t *testing.T) {
 		}
 	} else if string(page) != b.String() {
 		t.Error("docs/alarms.md does not match alerts.yaml: run make docs")
+	}
+}
+
+// make alerts compares all labels of the alerts in one test, so that test must have every alert.
+func TestAlerts_LabelsArePinned(t *testing.T) {
+	rules, err := os.ReadFile("../../../ops/monitor/alerts.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests, err := os.ReadFile("../../../ops/monitor/alerts_test.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const name = "every alert keeps its labels"
+	_, pinned, _ := strings.Cut(string(tests), "- name: "+name)
+	pinned, _, _ = strings.Cut(pinned, "- name: ")
+	for _, m := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(string(rules), -1) {
+		if !strings.Contains(pinned, `alertname="`+m[1]+`"`) {
+			t.Errorf("alerts_test.yaml: %s does not fire in the test %q: add its series and labels", m[1], name)
+		}
 	}
 }
