@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"port67/internal/feature"
+	"port67/internal/storage/standing"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -43,31 +44,48 @@ type Revision struct {
 	At       lease.Instant // cluster time at which it took effect
 }
 
-// setConfig replaces the configuration unless it was changed meanwhile. Leases that are no longer in a pool
-// are kept until their address is reusable.
-func (s *State) setConfig(c SetConfig) Result {
+// checkedConfig is a configuration that may replace the current one, with the promises that it may end.
+type checkedConfig struct {
+	compiled *config.Compiled
+	text     []byte
+	promises []standing.Wait
+}
+
+// checkConfig returns the configuration of c, or nil and the refusal of c. It does not change s.
+func (s *State) checkConfig(c SetConfig) (*checkedConfig, Result) {
 	switch {
 	case c.Expected != s.revision:
-		return refuse(WrongRevision, "the configuration has been changed in the meantime")
+		return nil, refuse(WrongRevision, "the configuration has been changed in the meantime")
 	case c.Config == nil:
-		return refuse(InvalidConfig, "no configuration given")
+		return nil, refuse(InvalidConfig, "no configuration given")
 	}
 	if r, hopeless := c.Hopeless(); hopeless {
-		return r
+		return nil, r
 	}
 	if r, beyond := c.Beyond(s.level); beyond && !c.passedLevel4(s.level) {
-		return r
+		return nil, r
 	}
 	compiled, text, why := c.compile(s.level)
 	if why != "" {
-		return refuse(InvalidConfig, why)
+		return nil, refuse(InvalidConfig, why)
 	}
 	promises := s.promisesAtRisk(compiled)
 	if served := slices.Concat(promises, s.ended.All()); len(served) > 0 {
 		if why := s.whySplitBy(compiled.Beside(s.reservations), served); why != "" {
-			return refuse(InvalidConfig, why)
+			return nil, refuse(InvalidConfig, why)
 		}
 	}
+	return &checkedConfig{compiled, text, promises}, Result{}
+}
+
+// setConfig replaces the configuration unless it was changed meanwhile. Leases that are no longer in a pool
+// are kept until their address is reusable.
+func (s *State) setConfig(c SetConfig) Result {
+	next, refusal := s.checkConfig(c)
+	if next == nil {
+		return refusal
+	}
+	compiled := next.compiled
 	s.retireService(compiled)
 	s.followReceivers(compiled.Config)
 	s.followSources(compiled.Config)
@@ -75,8 +93,8 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.revision++
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })
 	s.awaitLonger(compiled)
-	s.config, s.text = compiled.Beside(s.reservations), text
-	s.endPromises(promises)
+	s.config, s.text = compiled.Beside(s.reservations), next.text
+	s.endPromises(next.promises)
 	s.history = append(slices.Clone(s.history), Revision{
 		Revision: s.revision, Source: c.Source, Author: c.Author, Comment: c.Comment, Wall: c.Wall, At: s.clock,
 	})

@@ -303,9 +303,11 @@ func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d
 		}
 	}
 	var why []string
-	unasked := !t.interactive && !t.yes && !t.dryRun
+	unasked := !t.interactive && !t.yes
 	if others := d.GetOverwritten(); len(others) > 0 && unasked && !protects(c, asked) {
-		fmt.Fprintf(t.err, "warning: undoing %s; to fail instead, add --protect\n", byOthers(others))
+		if !t.dryRun {
+			fmt.Fprintf(t.err, "warning: undoing %s; to fail instead, add --protect\n", byOthers(others))
+		}
 	} else if len(others) > 0 {
 		if unasked {
 			remedy := "merge the changes into the file (see dhcpctl config show), or add --yes"

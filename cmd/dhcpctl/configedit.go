@@ -165,7 +165,7 @@ func (j *editJob) preview(c *cobra.Command, source string) (*adminv1.DiffConfigR
 	if err != nil {
 		return nil, err
 	}
-	if err := j.diffForPeople(j.err, d); err != nil || j.dryRun {
+	if err := j.diffForPeople(j.err, d); err != nil {
 		return d, err
 	}
 	question := "Apply?"
@@ -176,7 +176,7 @@ func (j *editJob) preview(c *cobra.Command, source string) (*adminv1.DiffConfigR
 		}
 		question = "The configuration has " + moved + ", and your file replaces all of it. Apply anyway?"
 	}
-	if j.yes {
+	if j.yes || j.dryRun {
 		return d, nil
 	}
 	switch answer, _ := j.ask(question + " [y/N, or e to edit again]"); answer {

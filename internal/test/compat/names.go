@@ -10,7 +10,10 @@ import (
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
-	return map[string]string{}
+	return map[string]string{
+		"port67/server/metrics.Options.Node": "package cmd/port67d knows the name of the node",
+		"port67/storage.View.DryRun":         "only the state can run the checks of Apply",
+	}
 }
 
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }

@@ -240,11 +240,11 @@ func (s *Service) ListAccounts(ctx context.Context, req *adminv1.ListAccountsReq
 
 // put stores an account, unless validateOnly is set, and returns the resulting account.
 func (s *Service) put(ctx context.Context, a access.Account, validateOnly bool) (*adminv1.Account, error) {
+	_, err := s.Submit(ctx, "account "+a.Name, storage.PutAccount{Expected: a.Version, Account: a}, validateOnly)
+	if err != nil {
+		return nil, err
+	}
 	if !validateOnly {
-		_, err := s.Propose(ctx, "account "+a.Name, storage.PutAccount{Expected: a.Version, Account: a})
-		if err != nil {
-			return nil, err
-		}
 		a.Version++
 	}
 	return accountOf(&a), nil

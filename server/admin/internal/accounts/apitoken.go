@@ -62,6 +62,9 @@ func (s *Service) CreateAPIToken(ctx context.Context, req *adminv1.CreateAPIToke
 	if req.GetValidateOnly() {
 		t.Created = s.Clock()
 		t.Expires = t.Created + lease.Instant(valid/time.Second)
+		if _, err := s.Submit(ctx, "token of "+t.Account, storage.AddAPIToken{Token: t}, true); err != nil {
+			return nil, err
+		}
 		out := s.tokenOf(&t)
 		out.Id = ""
 		return &adminv1.CreateAPITokenResponse{ApiToken: out}, nil

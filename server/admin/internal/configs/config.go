@@ -65,7 +65,7 @@ type Next struct {
 // modify its argument.
 //
 // expected, if not nil, must be the current revision. If it is nil, an edit that loses a race is repeated on
-// the new configuration. validateOnly stops before proposing and returns the current revision. If both the
+// the new configuration. validateOnly only checks the change, and returns the current revision. If both the
 // configuration and its text are the same as the current ones, nothing is proposed and unchanged is true.
 func Set(ctx context.Context, b api.Backend, expected *uint64, comment string, validateOnly bool,
 	f func(*State) (Next, error),
@@ -90,14 +90,18 @@ func Set(ctx context.Context, b api.Backend, expected *uint64, comment string, v
 		}
 		now.pinDefaults(next.Config)
 		if next.Source == now.Source || validateOnly {
-			if same, err := equalConfig(now.Config, next.Config); same || err != nil || validateOnly {
-				return now.Revision, same, err
+			unchanged, err = equalConfig(now.Config, next.Config)
+			if err != nil || unchanged && next.Source == now.Source {
+				return now.Revision, unchanged, err
 			}
 		}
-		r, err := b.Propose(ctx, api.SubjectConfig, storage.SetConfig{
+		r, err := b.Submit(ctx, api.SubjectConfig, storage.SetConfig{
 			Expected: now.Revision, Config: next.Config, Source: next.Source,
 			Author: api.AuthorOf(ctx), Comment: comment, Wall: time.Now().Unix(),
-		})
+		}, validateOnly)
+		if err == nil && validateOnly {
+			return now.Revision, unchanged, nil
+		}
 		if err == nil {
 			return r.Revision, false, nil
 		}

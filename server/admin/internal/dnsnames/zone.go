@@ -127,10 +127,7 @@ func (s *Service) PutZoneKey(ctx context.Context, req *adminv1.PutZoneKeyRequest
 	if err := s.Read(ctx, false, func(v storage.View) { resp.Key = keyOf(v, &k) }); err != nil {
 		return nil, err
 	}
-	if req.GetValidateOnly() {
-		return resp, nil
-	}
-	_, err := s.Propose(ctx, "zone key "+k.Name, storage.PutZoneKey{Key: k})
+	_, err := s.Submit(ctx, "zone key "+k.Name, storage.PutZoneKey{Key: k}, req.GetValidateOnly())
 	return resp, err
 }
 

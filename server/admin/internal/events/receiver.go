@@ -136,10 +136,7 @@ func (s *Service) ResumeReceiver(ctx context.Context, req *adminv1.ResumeReceive
 	if r == nil {
 		return nil, errNoReceiver(name)
 	}
-	if req.GetValidateOnly() {
-		return resp, nil
-	}
-	_, err := s.Propose(ctx, "receiver "+name, storage.ResumeReceiver{Receiver: name})
+	_, err := s.Submit(ctx, "receiver "+name, storage.ResumeReceiver{Receiver: name}, req.GetValidateOnly())
 	return resp, err
 }
 
@@ -159,10 +156,7 @@ func (s *Service) PutReceiverKey(ctx context.Context, req *adminv1.PutReceiverKe
 		return nil, api.ErrField("authority", "%v", err)
 	}
 	resp := &adminv1.PutReceiverKeyResponse{}
-	if req.GetValidateOnly() {
-		return resp, nil
-	}
-	_, err := s.Propose(ctx, "receiver key "+k.Receiver, storage.PutReceiverKey{Key: k})
+	_, err := s.Submit(ctx, "receiver key "+k.Receiver, storage.PutReceiverKey{Key: k}, req.GetValidateOnly())
 	return resp, err
 }
 
@@ -178,9 +172,7 @@ func (s *Service) DeleteReceiverKey(ctx context.Context, req *adminv1.DeleteRece
 		return nil, api.ErrNotFound("receiver key", name, "not found: dhcpctl receiver list shows which receivers "+
 			"have a key")
 	}
-	if req.GetValidateOnly() {
-		return resp, nil
-	}
-	_, err := s.Propose(ctx, "receiver key "+name, storage.DeleteReceiverKey{Receiver: name})
+	_, err := s.Submit(ctx, "receiver key "+name, storage.DeleteReceiverKey{Receiver: name},
+		req.GetValidateOnly())
 	return resp, err
 }

@@ -338,7 +338,7 @@ func (s *Service) CreateToken(ctx context.Context, req *adminv1.CreateTokenReque
 		}
 	}
 	if req.GetValidateOnly() {
-		return resp, nil
+		return resp, s.Barrier(ctx) // A token needs a quorum.
 	}
 	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
 	defer cancel()

@@ -85,12 +85,9 @@ func (s *Service) EndRecovery(ctx context.Context, req *adminv1.EndRecoveryReque
 	if words, _, _ := s.Recovery(); words == "" {
 		return nil, api.ErrState("STATE", "recovery", "recovery: the cluster is not recovering")
 	}
-	if req.GetValidateOnly() {
-		return &adminv1.EndRecoveryResponse{}, nil
-	}
-	_, err := s.Propose(ctx, "recovery", storage.EndRecovery{
+	_, err := s.Submit(ctx, "recovery", storage.EndRecovery{
 		Author: api.AuthorOf(ctx), Probe: req.GetProbe(),
-	})
+	}, req.GetValidateOnly())
 	if err != nil {
 		return nil, err
 	}
@@ -120,10 +117,10 @@ func (s *Service) ForgetOldNodes(ctx context.Context, req *adminv1.ForgetOldNode
 		return nil, api.ErrState("STATE", "old nodes", old+"; "+problems.PredecessorRemedy)
 	}
 	resp := &adminv1.ForgetOldNodesResponse{OldNodes: s.oldNodes()}
-	if req.GetValidateOnly() || len(resp.GetOldNodes()) == 0 {
+	if len(resp.GetOldNodes()) == 0 {
 		return resp, nil
 	}
-	if _, err := s.Propose(ctx, "old nodes", storage.ForgetOldMembers{}); err != nil {
+	if _, err := s.Submit(ctx, "old nodes", storage.ForgetOldMembers{}, req.GetValidateOnly()); err != nil {
 		return nil, err
 	}
 	return resp, nil

@@ -130,6 +130,10 @@ func (s *Service) changeRecords(ctx context.Context, changes []storage.Reservati
 		if planned, problems = planChanges(s.Backend, changes, problemsMax); len(problems) > 0 {
 			return nil, problems, nil
 		}
+		subject := withComment(recordsSubject(book, changes), comment)
+		if _, err := s.Submit(ctx, subject, storage.ChangeReservations{Changes: changes}, true); err != nil {
+			return nil, nil, err
+		}
 	}
 	for i := range changes {
 		if c := &changes[i]; c.Delete {

@@ -278,9 +278,6 @@ func (s *Service) edit(ctx context.Context, expected *uint64, comment string, va
 			if problems := c.Validate(); len(problems) > 0 {
 				return configs.Next{}, api.ErrInvalid(problems)
 			}
-			if validateOnly {
-				return configs.Next{Config: c, Source: now.Source}, nil
-			}
 			source, err := change.Rewrite(now.Source, now.Config, c)
 			return configs.Next{Config: c, Source: source}, err
 		})

@@ -1,0 +1,22 @@
+package storage
+
+import "port67/storage/zone"
+
+// DryRun returns the refusal that an operator's command would get as the next entry, or else Granted. It
+// changes nothing, and sets only Refusal and Detail. It checks the feature level of every command, and runs
+// the checks of Apply for configurations, accounts, API tokens and keys. PlanReservations checks records.
+func (v View) DryRun(c Command) Result {
+	if r, beyond := Beyond(c, v.s.level); beyond {
+		return r
+	}
+	switch c := c.(type) {
+	case SetConfig:
+		_, r := v.s.checkConfig(c)
+		return r
+	case PutAccount, AddAPIToken, PutZoneKey, PutReceiverKey:
+		s := *v.s // These commands change no slice in place.
+		s.zones = &zone.Table{Matters: s.zones.Matters}
+		return s.dispatch(c)
+	}
+	return Result{}
+}
