@@ -163,10 +163,12 @@ systemctl() { kill "$(pgrep --parent "$script")"; }
 `
 
 // Two nodes cannot go back to release 0.5.0 without an interruption, so the command restarts nothing, and
-// prints a loop. The test runs only at full size, because the loop takes a minute.
+// prints a loop.
+//
+//lab:long
 func TestUpgradeRun_TwoMachinesGoBack(t *testing.T) {
 	for _, to := range releases(t) {
-		if to.level != 5 || !full() {
+		if to.level != 5 {
 			continue
 		}
 		before := to.build(t)
