@@ -62,6 +62,7 @@ type member struct {
 	info    NodeInfo
 	options Options
 	listen  net.Listener
+	opened  func() // called between Open and Run; may be nil
 
 	*Node
 	stop context.CancelFunc
@@ -140,6 +141,9 @@ func (m *member) start() {
 	node, err := Open(o)
 	if err != nil {
 		m.t.Fatal(err)
+	}
+	if m.opened != nil {
+		m.opened()
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.Node, m.stop, m.done = node, cancel, make(chan error, 1)

@@ -87,6 +87,7 @@ func (n *Node) lead(ctx context.Context) {
 		return
 	}
 	n.logger.Info("leading", "term", n.raft.CurrentTerm())
+	n.reporter.offerIndex.Store(0) // After a take-over, the log can be shorter than that of the last leader.
 	n.leader.setReady(n.id, true)
 	now := time.Now()
 	l := &leaderLoop{n: n, began: now, listening: now, lastRound: now, checked: now}

@@ -481,7 +481,7 @@ func (n *Node) Upper() (lease.Instant, bool) {
 func (n *Node) Leader() storage.NodeID { return n.leader.current().id }
 
 // InTouch reports whether this node may make offers: it has had contact with the leader within the last 3 s,
-// gets its commands committed, and has applied nearly all entries that the leader had applied. A node that
+// gets its commands committed, and has caught up with the leader's log (reporter.follow). A node that
 // has just started is in contact long before it has applied its log. Its outdated state shows used addresses
 // as free, and other nodes' buckets as its own.
 func (n *Node) InTouch() bool {

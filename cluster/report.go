@@ -48,8 +48,7 @@ type reporter struct {
 	peers        *peers
 	leadership   *leadership
 	verifier     *verifier
-	// offerIndex is the log index that this node must have applied before it makes offers. It is slightly below
-	// the applied index in the leader's last reply.
+	// offerIndex is the log index that this node must have applied before it makes offers. See follow.
 	offerIndex atomic.Uint64
 	confirmed  atomic.Bool   // a follower's report has confirmed the leadership since the last round
 	window     health.Window // of answeredTotal
@@ -141,7 +140,7 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 		r.members.NoteChange()
 	}
 	if reply.GetLeading() {
-		r.offerIndex.Store(reply.GetApplied() - min(reply.GetApplied(), policy.CaughtUp))
+		r.follow(reply.GetApplied())
 		r.learnFromLeader(id, reply)
 		if id == r.leader.current().id && !r.health.Peer(r.id).Deaf {
 			r.gauge.Reached(time.Now())
@@ -157,6 +156,17 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 		r.clusterClock.ObserveBound(ctime.Millis(reply.GetTimeBoundMillis()))
 	}
 	return reply, nil
+}
+
+// follow sets offerIndex from the index that the leader has applied. A node may lag slightly while it stays
+// in contact. After a start or a loss of contact it must apply every entry that it has missed, because one of
+// them may have given its buckets and service addresses to another node.
+func (r *reporter) follow(applied uint64) {
+	required := applied
+	if r.clusterClock.InTouch() && !r.gauge.Fails() {
+		required = max(r.offerIndex.Load(), applied-min(applied, policy.CaughtUp))
+	}
+	r.offerIndex.Store(required)
 }
 
 func (r *reporter) healthReport() *peerv1.HealthReportRequest {
