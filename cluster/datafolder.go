@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"port67/cluster/policy"
@@ -123,8 +124,10 @@ type spaceMonitor struct {
 	perMinute *slog.Logger // for warnings that can repeat
 	// reserve creates a placeholder file of the given size, or deletes it if the size is 0. Deleting it lets
 	// Raft still store its votes when other programs have filled the disk.
-	reserve func(size int64) error
-	encode  func(storage.Command) ([]byte, error)
+	reserve       func(size int64) error
+	encode        func(storage.Command) ([]byte, error)
+	limits        LogLimits
+	snapshotBytes atomic.Uint64 // the size of the newest snapshot
 
 	mu    sync.Mutex
 	known bool       // the free space has been read at least once
@@ -181,6 +184,8 @@ func (s *spaceMonitor) tell(got disk.Space) {
 		remedy = "delete unneeded files on this file system; df -i shows its inodes"
 	case s.isLow():
 		say = "disk nearly full: as leader, this node only renews leases"
+	case diskspace.Low(s.last.Free, s.last.Total):
+		say = "disk nearly full, but it still has space for new leases"
 	case diskspace.Tight(s.last.Free, s.last.Total):
 		say = "disk filling up"
 	}
@@ -201,7 +206,12 @@ func (s *spaceMonitor) seen() disk.Space {
 	return s.last
 }
 
-func (s *spaceMonitor) isLow() bool { return s.known && diskspace.Low(s.last.Free, s.last.Total) }
+// isLow is like low, for a caller that holds mu.
+func (s *spaceMonitor) isLow() bool {
+	limits := s.limits.withDefaults()
+	needed := diskspace.Needed(limits.Octets+limits.KeepOctets, s.snapshotBytes.Load())
+	return s.known && diskspace.Exhausted(s.last.Free, s.last.Total, needed)
+}
 
 // refusesBindings reports whether admit refuses new bindings. It matters only on the leader.
 func (s *spaceMonitor) refusesBindings() bool {

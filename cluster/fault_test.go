@@ -266,7 +266,9 @@ func TestSpace_Marks(t *testing.T) {
 		refused     bool
 	}{
 		{"plenty on a huge disk that is nearly full", 20 << 30, 1 << 40, false},
-		{"a tenth of a huge disk, and not plenty", 10 << 30, 1 << 40, true},
+		{"a tenth of a huge disk, and not plenty", 10 << 30, 1 << 40, false},
+		{"a huge disk with space for the log", 208 << 20, 1 << 40, false},
+		{"a huge disk without space for the log", 207 << 20, 1 << 40, true},
 		{"a small file system", 9 << 20, 64 << 20, false},
 		{"a small file system, nearly full", 6 << 20, 64 << 20, true},
 		{"a tiny file system, half full", 7 << 20, 14 << 20, true},
@@ -282,6 +284,9 @@ func TestSpace_Marks(t *testing.T) {
 				if err := s.admit(storage.Bind{Mode: mode}); (err != nil) != c.refused {
 					t.Errorf("mode %d: admit = %v", mode, err)
 				}
+			}
+			if stopped := s.room() == disk.RoomNone; stopped != c.refused {
+				t.Errorf("the history has stopped: %t, want %t", stopped, c.refused)
 			}
 		})
 	}

@@ -145,8 +145,8 @@ func Open(o Options) (n *Node, err error) {
 	}
 	n.setLogger(n.logger.With("node", n.info.Name))
 	n.data.space = &spaceMonitor{
-		encode: n.replica.codec.EncodeCommand,
-		ask:    o.Space, logger: n.logger.With("folder", n.data.folder.Dir()),
+		encode: n.replica.codec.EncodeCommand, limits: o.LogLimits,
+		ask: o.Space, logger: n.logger.With("folder", n.data.folder.Dir()),
 		perMinute: n.perMinute.With("folder", n.data.folder.Dir()), reserve: n.data.folder.Reserve,
 	}
 	if n.data.space.ask == nil {

@@ -155,10 +155,15 @@ type snapshotter struct {
 // would fill the disk before a snapshot was due.
 func (s *snapshotter) run(ctx context.Context) error {
 	wait, crowded := trimEvery, false
+	var measured uint64 // index of the snapshot whose size s.space knows
 	for beat.Sleep(ctx, wait-trimEvery+beat.Until(trimEvery)) {
 		wait = trimEvery
 		octets := s.replica.unsaved()
 		applied, newest := s.raft.AppliedIndex(), s.snapshots.NewestIndex()
+		if newest != measured {
+			s.space.snapshotBytes.Store(s.newestSize())
+			measured = newest
+		}
 		place, nodes := s.place()
 		limits := policy.SnapshotLimits{Entries: s.limits.Entries, Octets: s.limits.Octets}
 		if !policy.SnapshotDue(applied, newest, octets, place, nodes, limits) {
@@ -210,12 +215,20 @@ func (s *snapshotter) place() (place, nodes int) {
 // fits into the free space. A snapshot that does not fit would fill the disk, and then the log could not be
 // written (safety.md G4).
 func (s *snapshotter) roomForSnapshot() (size uint64, fits bool) {
-	list, err := s.snapshots.List()
-	if err != nil || len(list) == 0 {
+	size = s.newestSize() * 5 / 4
+	if size == 0 {
 		return 0, true // The size is unknown, but the first snapshot is small.
 	}
-	size = uint64(list[0].Size) * 5 / 4
 	return size, s.space.has(size + configFloor)
+}
+
+// newestSize returns the size of the newest snapshot in bytes, or 0 if it is unknown.
+func (s *snapshotter) newestSize() uint64 {
+	list, err := s.snapshots.List()
+	if err != nil || len(list) == 0 {
+		return 0
+	}
+	return uint64(list[0].Size)
 }
 
 // snapshot takes a snapshot. If ctx is done first, the snapshot continues in the background.

@@ -132,6 +132,30 @@ func TestTrim_NoSnapshotThatDoesNotFit_G4(t *testing.T) {
 	}
 }
 
+// The space that new leases must leave free grows with the snapshots.
+func TestSpace_FollowsTheSnapshots_G4(t *testing.T) {
+	t.Parallel()
+	const log = 208 << 20
+	var room atomic.Uint64
+	room.Store(log + 1<<20)
+	m := foundWith(t, Options{Space: func() (disk.Space, error) {
+		return disk.Space{Free: room.Load(), Total: 100 << 30}, nil
+	}})
+	m.mustPropose(bind(1))
+	if err := m.raft.Snapshot().Error(); err != nil {
+		t.Fatal(err)
+	}
+	list, err := m.data.snapshots.List()
+	if err != nil {
+		t.Fatal(err)
+	}
+	needed := log + 4*uint64(list[0].Size)
+	room.Store(needed - 1)
+	eventually(t, "new leases are refused", func() bool { return m.Status().DisksFull })
+	room.Store(needed)
+	eventually(t, "new leases are accepted", func() bool { return !m.Status().DisksFull })
+}
+
 func TestPropose_ATextThatIsTooLongIsNotWrittenDown(t *testing.T) {
 	t.Parallel()
 	m := found(t)

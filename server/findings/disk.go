@@ -17,7 +17,7 @@ func checkDisk(f *Facts, r *Report) {
 			verdict = Problem
 		}
 		if verdict == Problem || diskspace.Tight(free, total) {
-			r.Add(verdict, "free some space: with less than 10 % free, new clients get no address",
+			r.Add(verdict, "free some space: new clients get no address when most nodes run out of space",
 				"%s of node %s has %d MiB free, %d %%", n.GetDataFolder(), n.GetNodeName(), free>>20, free*100/total)
 		}
 		if took := n.GetSyncTime().AsDuration(); took > syncSlow {

@@ -1,5 +1,5 @@
-// Package diskspace has the thresholds for the free space of a data folder (safety.md G4). The node that
-// refuses leases and the alarm that warns of it use the same thresholds.
+// Package diskspace has the thresholds for the free space of a data folder (safety.md G4). Tight and Low
+// are the thresholds of the warnings, and only Exhausted stops new leases.
 //
 // This package is pure.
 package diskspace
@@ -16,9 +16,23 @@ const (
 // Tight reports whether a disk will soon be low. The sizes are bytes, and total is 0 if they are unknown.
 func Tight(free, total uint64) bool { return below(free, total, tightPercent) }
 
-// Low reports whether a disk has too little free space for new leases.
+// Low reports whether a disk is nearly full.
 func Low(free, total uint64) bool {
 	return total > 0 && (below(free, total, lowPercent) || free < Floor)
+}
+
+// Exhausted reports whether a disk has too little free space for new leases: it is low, and has less than the
+// node needs. A small disk may never have that much, and still serves a small site.
+func Exhausted(free, total, needed uint64) bool { return Low(free, total) && free < needed }
+
+// Needed returns the free space in which a node could write its log and its snapshots once more. entries is
+// the maximum size of the entries in the log, and snapshot is the size of the newest snapshot.
+func Needed(entries, snapshot uint64) uint64 {
+	const (
+		segment   = 16 << 20 // the log is deleted in files of this size
+		snapshots = 4        // three are kept while a fourth is written
+	)
+	return entries + segment + snapshots*snapshot
 }
 
 func below(free, total, percent uint64) bool { return free < plenty && free < total/100*percent }

@@ -178,7 +178,7 @@ var alarmKinds = [...]struct {
 	serviceAddressTaken: {"service_address_taken", weakens, "cluster",
 		"The cluster cannot move the service address NAME", "operations/service-address.md",
 		"when all nodes run this release, remove the address there; or choose another service-address"},
-	diskFull: {"disk_full", weakens, "disk", "The disk of node NAME is too full for new leases",
+	diskFull: {"disk_full", weakens, "disk", "The disk of node NAME is nearly full",
 		"operations/capacity.md#disk", freeRemedy},
 	diskLow: {"disk_low", weakens, "disk", "The disk of node NAME is filling up", "operations/capacity.md#disk",
 		freeRemedy},

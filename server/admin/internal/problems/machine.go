@@ -85,9 +85,12 @@ func (fi *Finder) addForeign(alarms raised, self string) {
 func (fi *Finder) addDisk(alarms raised, st *api.ClusterStatus, self string) {
 	d := st.Disk
 	if low := diskspace.Low(d.Free, d.Total); low || diskspace.Tight(d.Free, d.Total) {
-		kind, text := diskLow, "filling up: new clients get no address when most nodes have less than 10 % free"
+		kind, text := diskLow, "filling up: new clients get no address when most nodes run out of space"
 		if low {
-			kind = diskFull
+			kind, text = diskFull, "nearly full: new clients get no address when most nodes run out of space"
+		}
+		stopped := func(m api.MemberStatus) bool { return m.Node.ID == st.Self && m.DiskLow }
+		if slices.ContainsFunc(st.Members, stopped) {
 			text = "too full for new leases: new clients get an address only while most nodes have space"
 		}
 		details := fmt.Sprintf("the disk with %s of node %s has %d MiB free, %d %%, and is %s",
