@@ -396,7 +396,8 @@ func (v View) ServiceHolder(a netip.Addr) (NodeID, bool) {
 	first := max(0, slices.Index(serving, v.s.buckets[lease.AddrBucket(a)]))
 	for i := range serving {
 		id := serving[(first+i)%len(serving)]
-		if n, known := v.s.node(id); known && slices.ContainsFunc(n.Addresses, subnet.Prefix.Contains) {
+		at, known := v.s.findNode(id)
+		if known && slices.ContainsFunc(v.s.nodes[at].Addresses, subnet.Prefix.Contains) {
 			return id, true
 		}
 	}

@@ -49,6 +49,10 @@ type table struct {
 	byIndex map[int]*link
 	sorted  []*link // by index
 	local   map[netip.Addr]bool
+	lent    map[netip.Addr]*link // the service addresses among local
+	// subnets has the first served Ethernet interface for the prefix of each permanent IPv4 address.
+	subnets map[netip.Prefix]*link
+	lengths []int // the distinct prefix lengths in subnets
 	hasVRF  bool
 	// portRules is true if a policy rule selects by protocol or port.
 	portRules bool
@@ -228,7 +232,10 @@ func (ls *links) refresh() (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	t := &table{byIndex: map[int]*link{}, local: map[netip.Addr]bool{}}
+	t := &table{
+		byIndex: map[int]*link{}, local: map[netip.Addr]bool{}, lent: map[netip.Addr]*link{},
+		subnets: map[netip.Prefix]*link{},
+	}
 	rules, _ := ls.handle.RuleList(netlink.FAMILY_ALL) // Some kernels have no policy routing.
 	t.portRules = slices.ContainsFunc(rules, func(r netlink.Rule) bool {
 		return r.IPProto != 0 || r.Sport != nil || r.Dport != nil
@@ -255,6 +262,9 @@ func (ls *links) refresh() (changed bool, err error) {
 			l.vrf, t.hasVRF = l.index, true
 		}
 		l.served6 = l.speaks6 && (named || len(ls.wanted) == 0 && !l.loopback) && t.whyUnserved(l) == ""
+		if l.served && l.ethernet {
+			t.addSubnets(l)
+		}
 	}
 	for _, l := range t.sorted {
 		if !l.local.IsValid() {
@@ -304,10 +314,24 @@ func (t *table) add(a netlink.Addr) {
 	t.local[addr] = true
 	if isServiceAddress(&a, bits) {
 		l.lent = append(l.lent, addr)
+		t.lent[addr] = l
 		return
 	}
 	if a.Flags&unix.IFA_F_SECONDARY == 0 && !l.local.IsValid() {
 		l.local = addr
+	}
+}
+
+// addSubnets records the prefixes of an interface for table.linkOf.
+func (t *table) addSubnets(l *link) {
+	for _, p := range l.prefixes {
+		if t.lent[p.Addr()] == l || t.subnets[p.Masked()] != nil {
+			continue
+		}
+		t.subnets[p.Masked()] = l
+		if !slices.Contains(t.lengths, p.Bits()) {
+			t.lengths = append(t.lengths, p.Bits())
+		}
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/vishvananda/netlink"
@@ -27,6 +26,8 @@ const (
 	echoReply   = 0
 	echoLen     = 16
 	icmpFilter  = 1 // ICMP_FILTER of linux/icmp.h
+
+	lateMax = 10_000 // about the number of packets in a full receive buffer
 )
 
 // Probe checks whether the targets are in use, with ARP and ICMP echo as each target specifies. It waits for
@@ -111,19 +112,15 @@ func (l *Listener) linkOf(t *table, a netip.Addr) *link {
 	return nil
 }
 
-// linkOf returns the served interface that has an address in the prefix of a, or nil.
-func (t *table) linkOf(a netip.Addr) *link {
-	for _, l := range t.sorted {
-		if !l.served || !l.ethernet {
-			continue
-		}
-		for _, prefix := range l.prefixes {
-			if prefix.Contains(a) && !slices.Contains(l.lent, prefix.Addr()) {
-				return l
-			}
+// linkOf returns the first served interface that has an address in the prefix of a, or nil.
+func (t *table) linkOf(a netip.Addr) (first *link) {
+	for _, bits := range t.lengths {
+		on := t.subnets[netip.PrefixFrom(a, bits).Masked()]
+		if on != nil && (first == nil || on.index < first.index) {
+			first = on
 		}
 	}
-	return nil
+	return first
 }
 
 // sendARP sends an ARP request, with our own address as the sender if we have one on the link. A client that
@@ -133,6 +130,7 @@ func (p *prober) sendARP(on *link, a netip.Addr) (err error) {
 		if p.arp, err = openPacket(etherTypeARP); err != nil {
 			return wrapError("socket for ARP probes", err)
 		}
+		_ = setOptions(p.arp, nil) // The default buffer works too, but only for about 250 answers.
 	}
 	sender := netip.IPv4Unspecified()
 	for _, prefix := range on.prefixes {
@@ -220,20 +218,23 @@ func openICMP() (int, error) {
 	return fd, nil
 }
 
-// hear collects answers until all targets have answered, the deadline has passed or ctx has ended.
+// hear collects answers until all targets have answered, the deadline has passed or ctx has ended. On a busy
+// machine, answers can still be waiting at the deadline, so hear reads up to lateMax more packets.
 func (p *prober) hear(ctx context.Context, deadline time.Time) {
 	var octets [512]byte
-	for p.open > 0 && ctx.Err() == nil {
-		left := time.Until(deadline)
-		if left <= 0 {
-			return
+	for late := 0; p.open > 0 && ctx.Err() == nil && late < lateMax; {
+		millis := 0
+		if left := time.Until(deadline); left > 0 {
+			millis = int(left/time.Millisecond) + 1
+		} else {
+			late++
 		}
 		fds := []unix.PollFd{{Fd: int32(p.arp), Events: unix.POLLIN}, {Fd: int32(p.icmp), Events: unix.POLLIN}}
-		n, err := unix.Poll(fds, int(left/time.Millisecond)+1)
-		if err != nil && !errors.Is(err, unix.EINTR) {
+		n, err := unix.Poll(fds, millis)
+		if n == 0 || err != nil && !errors.Is(err, unix.EINTR) {
 			return
 		}
-		if n <= 0 {
+		if n < 0 {
 			continue
 		}
 		if fds[0].Revents != 0 {

@@ -15,6 +15,7 @@ import (
 
 	"port67/internal/storage/survival"
 	"port67/server/dhcp4"
+	"port67/server/listen/quiet"
 )
 
 const (
@@ -102,8 +103,9 @@ func (l *Listener) setAlone(alone bool) {
 // hold assigns exactly the wanted service addresses to this machine.
 func (l *Listener) hold(wanted []netip.Addr) error {
 	var errs []error
+	isWanted := setOf(wanted)
 	for _, a := range slices.SortedFunc(maps.Keys(l.holdings), netip.Addr.Compare) {
-		if !slices.Contains(wanted, a) {
+		if !isWanted[a] {
 			errs = append(errs, l.drop(a))
 		}
 	}
@@ -111,6 +113,14 @@ func (l *Listener) hold(wanted []netip.Addr) error {
 		errs = append(errs, l.keep(a))
 	}
 	return errors.Join(errs...)
+}
+
+func setOf(addrs []netip.Addr) map[netip.Addr]bool {
+	set := make(map[netip.Addr]bool, len(addrs))
+	for _, a := range addrs {
+		set[a] = true
+	}
+	return set
 }
 
 // Unheard returns the reason why clients could not reach service address a on this node, or "" if they could,
@@ -139,7 +149,8 @@ func (l *Listener) Contested() map[netip.Addr]string {
 // uncontested asks for the wanted addresses that are due, and returns those that no other host has
 // (design/answering.md#service-addresses).
 func (l *Listener) uncontested(wanted []netip.Addr, members [][]netip.Addr) (free []netip.Addr) {
-	maps.DeleteFunc(l.claims, func(a netip.Addr, _ claim) bool { return !slices.Contains(wanted, a) })
+	isWanted := setOf(wanted)
+	maps.DeleteFunc(l.claims, func(a netip.Addr, _ claim) bool { return !isWanted[a] })
 	t, now := l.links.now(), time.Now()
 	var due []netip.Addr
 	for _, a := range wanted {
@@ -184,19 +195,25 @@ func (l *Listener) uncontested(wanted []netip.Addr, members [][]netip.Addr) (fre
 // kernel is about to remove the address.
 func (l *Listener) rivals(addrs []netip.Addr, members [][]netip.Addr) []string {
 	found, t := l.askARP(addrs), l.links.now()
-	var asked []netip.Addr // the addresses of members on the links with an answer
+	answered := map[*link][]int{} // indexes of addrs
 	for i, a := range addrs {
-		for _, m := range slices.Concat(members...) {
-			if found[i] != "" && m != a && t.linkOf(m) == t.linkOf(a) && !slices.Contains(asked, m) {
+		if on := t.linkOf(a); on != nil && found[i] != "" {
+			answered[on] = append(answered[on], i)
+		}
+	}
+	var asked []netip.Addr // the addresses of members on the links with an answer
+	memberAt := map[netip.Addr][]netip.Addr{}
+	for _, own := range members {
+		for _, m := range own {
+			if answered[t.linkOf(m)] != nil && memberAt[m] == nil {
 				asked = append(asked, m)
+				memberAt[m] = own
 			}
 		}
 	}
 	for k, hardware := range l.askARP(asked) {
-		for i, a := range addrs {
-			if found[i] == hardware && slices.ContainsFunc(members, func(own []netip.Addr) bool {
-				return slices.Contains(own, asked[k]) && !slices.Contains(own, a)
-			}) {
+		for _, i := range answered[t.linkOf(asked[k])] {
+			if found[i] == hardware && !slices.Contains(memberAt[asked[k]], addrs[i]) {
 				found[i] = ""
 			}
 		}
@@ -251,7 +268,7 @@ func (l *Listener) keep(a netip.Addr) error {
 		return nil
 	}
 	h.announced, h.told = min(h.announced+1, announcements), h.renewed
-	return announce(on, a)
+	return l.announce(on, a)
 }
 
 // drop removes a service address.
@@ -279,9 +296,7 @@ func lent(a netip.Addr) *netlink.Addr {
 }
 
 // own reports whether a is one of this machine's own addresses, on any interface.
-func (t *table) own(a netip.Addr) bool {
-	return t.local[a] && !slices.ContainsFunc(t.sorted, func(l *link) bool { return slices.Contains(l.lent, a) })
-}
+func (t *table) own(a netip.Addr) bool { return t.local[a] && t.lent[a] == nil }
 
 // isServiceAddress reports whether an address is a service address rather than a permanent one. No other
 // address has such a short lifetime.
@@ -289,15 +304,11 @@ func isServiceAddress(a *netlink.Addr, bits int) bool {
 	return bits == 32 && a.ValidLft > 0 && a.ValidLft <= serviceLifetime
 }
 
-// announce sends an ARP announcement for a (RFC 5227 §3).
-func announce(on *link, a netip.Addr) error {
-	if !on.ethernet {
-		return nil
+// announce sends an ARP announcement for a (RFC 5227 §3). It uses the socket for replies, because closing a
+// packet socket takes many milliseconds, in which other addresses would expire.
+func (l *Listener) announce(on *link, a netip.Addr) error {
+	if l.rawOut == nil {
+		return errors.New("no socket for ARP announcements: " + rawRemedy)
 	}
-	fd, err := openPacket(etherTypeARP)
-	if err != nil {
-		return wrapError("socket for ARP announcements", err)
-	}
-	defer unix.Close(fd)
-	return sendARP(fd, on, a, a)
+	return quiet.Control(l.rawOut.conn, func(fd int) error { return sendARP(fd, on, a, a) })
 }

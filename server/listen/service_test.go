@@ -49,3 +49,39 @@ func TestHold_AsksFirst(t *testing.T) {
 	age(yieldTime)
 	hold("the other host has given it up", true)
 }
+
+// held returns the number of service addresses that the kernel has.
+func (w *world) held() (count int) {
+	w.t.Helper()
+	all, err := netlink.AddrList(nil, netlink.FAMILY_V4)
+	w.must(err)
+	for _, a := range all {
+		if bits, _ := a.Mask.Size(); isServiceAddress(&a, bits) {
+			count++
+		}
+	}
+	return count
+}
+
+// A node hears the holder of each of 1,000 addresses, and takes over the last one before the first expires.
+func TestHold_ThousandAddresses(t *testing.T) {
+	w := newWorld(t)
+	var wanted, member []netip.Addr
+	theirs := []string{"172.20.255.2/16"}
+	for i := range 1000 {
+		a := netip.AddrFrom4([4]byte{172, 20, byte(i / 32), byte(i%32*8 + 1)})
+		wanted, member = append(wanted, a), append(member, a.Next())
+		theirs = append(theirs, a.String()+"/32", a.Next().String()+"/32")
+	}
+	w.address("srv0", "172.20.255.1/16")
+	w.inClient(func() { w.address("cli0", theirs...) })
+	l, _ := w.listener(Options{})
+	w.must(l.HoldAlone(wanted, 0))
+	if got := w.held(); got != 0 {
+		t.Errorf("without a leader, the node took %d addresses from their holder", got)
+	}
+	w.must(l.HoldAmong(wanted, [][]netip.Addr{member}))
+	if got := w.held(); got != len(wanted) {
+		t.Errorf("the node has %d addresses, want %d", got, len(wanted))
+	}
+}
