@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"time"
 
@@ -35,10 +36,16 @@ const (
 // sockets, so ARP and ICMP traffic costs nothing between probes. ARP reaches only the links of served
 // interfaces.
 func (l *Listener) Probe(ctx context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
+	return l.probe(ctx, targets, nil)
+}
+
+// probe is like Probe, but sends the ARP request for an address in hosts only to that hardware address.
+func (l *Listener) probe(ctx context.Context, targets []dhcp4.Probe, hosts map[netip.Addr]net.HardwareAddr,
+) ([]server.ProbeAnswer, error) {
 	p := prober{
 		listener: l, links: l.links.now(), on: make([]*link, len(targets)),
-		answers: make([]server.ProbeAnswer, len(targets)),
-		byAddr:  make(map[netip.Addr]int, len(targets)), arp: -1, icmp: -1, id: rand.Uint32(), token: rand.Uint64(),
+		answers: make([]server.ProbeAnswer, len(targets)), hosts: hosts,
+		byAddr: make(map[netip.Addr]int, len(targets)), arp: -1, icmp: -1, id: rand.Uint32(), token: rand.Uint64(),
 	}
 	defer p.close()
 	var millis uint32
@@ -64,7 +71,8 @@ type prober struct {
 	answers   []server.ProbeAnswer
 	on        []*link // the link on which each target was probed with ARP, or nil
 	byAddr    map[netip.Addr]int
-	open      int // number of probed targets that have not answered
+	hosts     map[netip.Addr]net.HardwareAddr // see probe
+	open      int                             // number of probed targets that have not answered
 }
 
 func (p *prober) close() {
@@ -133,21 +141,26 @@ func (p *prober) sendARP(on *link, a netip.Addr) (err error) {
 		_ = setOptions(p.arp, nil) // The default buffer works too, but only for about 250 answers.
 	}
 	sender := netip.IPv4Unspecified()
+	if host := p.hosts[a]; host != nil {
+		// Older Linux bridges answer even a unicast from their table, unless it has no sender address.
+		return sendARP(p.arp, on, host, sender, a)
+	}
 	for _, prefix := range on.prefixes {
 		if prefix.Contains(a) {
 			sender = prefix.Addr()
 			break
 		}
 	}
-	return sendARP(p.arp, on, sender, a)
+	return sendARP(p.arp, on, nil, sender, a)
 }
 
-// sendARP sends an ARP request for target on a packet socket. If sender equals target, the request is an
-// announcement.
-func sendARP(socket int, on *link, sender, target netip.Addr) error {
+// sendARP sends an ARP request for target on a packet socket, to host, or as a broadcast if host is nil. If
+// sender equals target, the request is an announcement.
+func sendARP(socket int, on *link, host net.HardwareAddr, sender, target netip.Addr) error {
 	from, to := sender.As4(), target.As4()
 	b := make([]byte, 0, etherLen+arpLen)
 	b = append(append(b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff), on.mac[:]...)
+	copy(b, host)
 	b = binary.BigEndian.AppendUint16(b, etherTypeARP)
 	b = append(b, 0, 1, 8, 0, 6, 4, 0, arpRequest) // Ethernet, IPv4, address lengths
 	b = append(append(b, on.mac[:]...), from[:]...)

@@ -77,11 +77,13 @@ func (l *Listener) HoldAlone(wanted []netip.Addr, patience time.Duration) error 
 	due := slices.DeleteFunc(slices.Clone(wanted), func(a netip.Addr) bool {
 		return now.Sub(l.claims[a].asked) < renewEvery
 	})
-	for i, hardware := range l.askARP(due) {
+	found := l.askARP(due, nil)
+	for i, hardware := range l.confirmed(due, found) {
 		c, known := l.claims[due[i]]
-		if hardware != "" {
+		first := !known && l.holdings[due[i]] == nil
+		if hardware != "" || first && found[i] != "" { // One lost confirmation must not move the address.
 			c.free = now.Add(aloneTime + patience)
-		} else if !known && l.holdings[due[i]] == nil {
+		} else if first {
 			c.free = now.Add(patience)
 		}
 		c.asked = now
@@ -194,7 +196,7 @@ func (l *Listener) uncontested(wanted []netip.Addr, members [][]netip.Addr) (fre
 // member that does not have the address permanently is ignored: that member was the previous holder, and its
 // kernel is about to remove the address.
 func (l *Listener) rivals(addrs []netip.Addr, members [][]netip.Addr) []string {
-	found, t := l.askARP(addrs), l.links.now()
+	found, t := l.askARP(addrs, nil), l.links.now()
 	answered := map[*link][]int{} // indexes of addrs
 	for i, a := range addrs {
 		if on := t.linkOf(a); on != nil && found[i] != "" {
@@ -211,27 +213,41 @@ func (l *Listener) rivals(addrs []netip.Addr, members [][]netip.Addr) []string {
 			}
 		}
 	}
-	for k, hardware := range l.askARP(asked) {
+	for k, hardware := range l.askARP(asked, nil) {
 		for _, i := range answered[t.linkOf(asked[k])] {
 			if found[i] == hardware && !slices.Contains(memberAt[asked[k]], addrs[i]) {
 				found[i] = ""
 			}
 		}
 	}
-	return found
+	return l.confirmed(addrs, found)
 }
 
-// askARP returns the hardware address that answers for each address, or "" if no host answers.
-func (l *Listener) askARP(addrs []netip.Addr) []string {
+// confirmed returns found, a result of askARP for addrs, without the hosts that do not answer when they are
+// asked directly. A switch with ARP suppression answers broadcasts for a host long after the host has failed.
+func (l *Listener) confirmed(addrs []netip.Addr, found []string) []string {
+	hosts := map[netip.Addr]net.HardwareAddr{}
+	for i, a := range addrs {
+		if host, err := net.ParseMAC(found[i]); err == nil {
+			hosts[a] = host
+		}
+	}
+	return l.askARP(addrs, hosts)
+}
+
+// askARP returns the hardware address that answers for each address, or "" if no host answers. Unless hosts
+// is nil, it asks only for the addresses in hosts, each at the given hardware address.
+func (l *Listener) askARP(addrs []netip.Addr, hosts map[netip.Addr]net.HardwareAddr) []string {
 	out := make([]string, len(addrs))
 	if len(addrs) == 0 {
 		return out
 	}
 	targets := make([]dhcp4.Probe, len(addrs))
 	for i, a := range addrs {
-		targets[i] = dhcp4.Probe{Addr: a, ARP: true, Millis: askMillis}
+		targets[i] = dhcp4.Probe{Addr: a, ARP: hosts == nil || hosts[a] != nil, Millis: askMillis}
 	}
-	answers, _ := l.Probe(context.Background(), targets) // If ARP cannot be sent, announce reports the error.
+	// If ARP cannot be sent, announce reports the error.
+	answers, _ := l.probe(context.Background(), targets, hosts)
 	for i := range answers {
 		out[i] = net.HardwareAddr(answers[i].Hardware).String()
 	}
@@ -310,5 +326,5 @@ func (l *Listener) announce(on *link, a netip.Addr) error {
 	if l.rawOut == nil {
 		return errors.New("no socket for ARP announcements: " + rawRemedy)
 	}
-	return quiet.Control(l.rawOut.conn, func(fd int) error { return sendARP(fd, on, a, a) })
+	return quiet.Control(l.rawOut.conn, func(fd int) error { return sendARP(fd, on, nil, a, a) })
 }

@@ -3,10 +3,13 @@ package listen
 import (
 	"net"
 	"net/netip"
+	"os"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
 )
 
 // A node leaves a service address to any host that has the address, except to the previous holder.
@@ -83,5 +86,61 @@ func TestHold_ThousandAddresses(t *testing.T) {
 	w.must(l.HoldAmong(wanted, [][]netip.Addr{member}))
 	if got := w.held(); got != len(wanted) {
 		t.Errorf("the node has %d addresses, want %d", got, len(wanted))
+	}
+}
+
+// suppressARP plays a switch whose table says that the client has address a. It leaves only unicasts without a
+// sender address to the client.
+func (w *world) suppressARP(a netip.Addr) {
+	var f *os.File
+	w.inClient(func() {
+		fd, err := openPacket(etherTypeARP)
+		w.must(err)
+		w.must(unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: networkOrder(etherTypeARP), Ifindex: w.cli0}))
+		f = os.NewFile(uintptr(fd), "arp")
+	})
+	w.t.Cleanup(func() { f.Close() })
+	go func() {
+		b := make([]byte, 256)
+		for {
+			if _, err := f.Read(b); err != nil {
+				return // The test is over.
+			}
+			passes := [6]byte(b) == w.cliMAC && [4]byte(b[28:]) == [4]byte{}
+			if !passes && [4]byte(b[38:]) == a.As4() && [4]byte(b[28:]) != a.As4() {
+				f.Write(slices.Concat(b[6:12], w.cliMAC[:], b[12:21], []byte{2}, w.cliMAC[:], b[38:42], b[22:32]))
+			}
+		}
+	}()
+}
+
+// A node leaves an address to a host that has it, but not to a host that only the switch remembers.
+func TestHold_ARPSuppression(t *testing.T) {
+	a := netip.MustParseAddr("10.67.0.53")
+	for name, hold := range map[string]func(*Listener) error{
+		"with a leader":    func(l *Listener) error { return l.Hold([]netip.Addr{a}) },
+		"without a leader": func(l *Listener) error { return l.HoldAlone([]netip.Addr{a}, 0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			l, _ := w.listener(Options{})
+			w.suppressARP(a)
+			later := func(what string, want int) {
+				t.Helper()
+				l.claims[a] = claim{rival: l.claims[a].rival} // All waits are over.
+				w.must(hold(l))
+				if got := w.held(); got != want {
+					t.Errorf("%s: the node has %d addresses, want %d", what, got, want)
+				}
+			}
+			w.inClient(func() { w.address("cli0", "10.67.0.53/32") })
+			w.must(hold(l))
+			later("the holder runs", 0)
+			w.inClient(func() { w.must(netlink.AddrDel((&link{index: w.cli0}).device(), lent(a))) })
+			later("the holder has failed", 1)
+			later("the switch still remembers the holder", 1)
+			w.inClient(func() { w.address("cli0", "10.67.0.53/32") })
+			later("the holder is back", 0)
+		})
 	}
 }
