@@ -7,9 +7,11 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
 	"port67/server/answering"
@@ -196,7 +198,8 @@ func (t *table) same(o *table) bool {
 type links struct {
 	wanted  []string // interface names; empty means all
 	handle  *netlink.Handle
-	mu      sync.Mutex // one refresh at a time
+	lender  *netlink.Handle // changes service addresses, which must not wait for a refresh
+	mu      sync.Mutex      // one refresh at a time
 	current atomic.Pointer[table]
 }
 
@@ -206,16 +209,29 @@ func openLinks(wanted []string) (*links, error) {
 	if err != nil {
 		return nil, wrapError("netlink socket", err)
 	}
-	ls := &links{wanted: wanted, handle: handle}
+	lender, err := netlink.NewHandle(unix.NETLINK_ROUTE)
+	if err != nil {
+		handle.Close()
+		return nil, wrapError("netlink socket", err)
+	}
+	ls := &links{wanted: wanted, handle: handle, lender: lender}
 	ls.current.Store(&table{})
-	if _, err := ls.refresh(); err != nil {
+	for range 10 { // The service addresses of the previous process may be expiring just now.
+		if _, err = ls.refresh(); !errors.Is(err, netlink.ErrDumpInterrupted) {
+			break
+		}
+	}
+	if err != nil {
 		ls.close()
 		return nil, wrapError("list of interfaces", err)
 	}
 	return ls, nil
 }
 
-func (ls *links) close() { ls.handle.Close() }
+func (ls *links) close() {
+	ls.handle.Close()
+	ls.lender.Close()
+}
 
 // now returns the most recent table.
 func (ls *links) now() *table { return ls.current.Load() }
@@ -351,6 +367,7 @@ func openEvents() (*os.File, error) {
 		_ = unix.Close(fd)
 		return nil, wrapError("netlink socket", err)
 	}
+	_ = setOptions(fd, nil) // With the default buffer, a burst of events only causes a refresh.
 	return os.NewFile(uintptr(fd), "netlink"), nil
 }
 
@@ -363,15 +380,35 @@ const (
 )
 
 // awaitEvent waits for an event, but no longer than most. It reports whether an event arrived and whether the
-// socket is still open. Events are not parsed, because the tables are reread in full, so missed events
-// (ENOBUFS) do no harm.
-func awaitEvent(events *os.File, octets []byte, most time.Duration) (changed, open bool) {
+// socket is still open. It skips the renewals of service addresses. After any other event the tables are
+// reread in full, so missed events (ENOBUFS) do no harm.
+func (t *table) awaitEvent(events *os.File, octets []byte, most time.Duration) (changed, open bool) {
 	_ = events.SetReadDeadline(time.Now().Add(most))
-	_, err := events.Read(octets)
+	size, err := events.Read(octets)
+	for err == nil && t.isRenewal(octets[:size]) {
+		size, err = events.Read(octets)
+	}
 	changed = !errors.Is(err, os.ErrDeadlineExceeded)
 	for n := 0; n < settleEvents && err == nil; n++ {
 		_ = events.SetReadDeadline(time.Now().Add(settleFor))
 		_, err = events.Read(octets)
 	}
 	return changed, err == nil || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, unix.ENOBUFS)
+}
+
+// isRenewal reports whether an event only extends the lifetime of a service address that t already has.
+func (t *table) isRenewal(event []byte) bool {
+	messages, err := syscall.ParseNetlinkMessage(event)
+	if err != nil || len(messages) != 1 || messages[0].Header.Type != unix.RTM_NEWADDR {
+		return false
+	}
+	header := nl.DeserializeIfAddrmsg(messages[0].Data)
+	if header.Prefixlen != 32 || header.Flags&unix.IFA_F_PERMANENT != 0 {
+		return false
+	}
+	attributes, _ := syscall.ParseNetlinkRouteAttr(&messages[0]) // After an error there are none.
+	return slices.ContainsFunc(attributes, func(attribute syscall.NetlinkRouteAttr) bool {
+		a, _ := netip.AddrFromSlice(attribute.Value)
+		return attribute.Attr.Type == unix.IFA_LOCAL && t.lent[a] != nil && t.lent[a].index == int(header.Index)
+	})
 }

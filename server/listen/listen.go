@@ -3,6 +3,7 @@ package listen
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -12,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"port67/internal/beat"
@@ -327,6 +329,9 @@ func (l *Listener) watchLinks(ctx context.Context) {
 			return
 		}
 		changed, err := l.links.refresh()
+		if errors.Is(err, netlink.ErrDumpInterrupted) {
+			continue // The change that interrupted the list has caused another event.
+		}
 		if err != nil {
 			l.perMinute.Warn("cannot read the list of interfaces; port67d keeps using the previous list",
 				"error", err, "remedy", "restart port67d if interfaces or addresses have changed")
@@ -349,10 +354,11 @@ func (l *Listener) watchLinks(ctx context.Context) {
 // longer than refreshEvery. It returns false when the listener closes.
 func (l *Listener) awaitChange(octets []byte) bool {
 	for until := time.Now().Add(refreshEvery); time.Now().Before(until) && !l.pollWanted6(); {
-		if l.unlisted.poll(l.links.now()) {
+		t := l.links.now()
+		if l.unlisted.poll(t) {
 			break
 		}
-		if changed, open := awaitEvent(l.events, octets, beat.Until(wantedEvery)); changed || !open {
+		if changed, open := t.awaitEvent(l.events, octets, beat.Until(wantedEvery)); changed || !open {
 			return open
 		}
 	}

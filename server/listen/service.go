@@ -269,7 +269,7 @@ func (l *Listener) keep(a netip.Addr) error {
 	if h != nil && h.on.index == on.index && time.Since(h.renewed) < renewEvery {
 		return nil
 	}
-	if err := l.links.handle.AddrReplace(on.device(), lent(a)); err != nil {
+	if err := l.links.lender.AddrReplace(on.device(), lent(a)); err != nil {
 		return wrapError(fmt.Sprintf("service address %v on %s", a, on.name), err)
 	}
 	if h == nil || h.on.index != on.index {
@@ -292,7 +292,7 @@ func (l *Listener) drop(a netip.Addr) error {
 	on := l.holdings[a].on
 	delete(l.holdings, a)
 	l.opt.Log.Info("service address given up", "address", a, "interface", on.name)
-	err := l.links.handle.AddrDel(on.device(), lent(a))
+	err := l.links.lender.AddrDel(on.device(), lent(a))
 	if err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) { // The address may already have expired.
 		return wrapError(fmt.Sprintf("service address %v on %s", a, on.name), err)
 	}

@@ -4,12 +4,15 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"port67/internal/test/privilege"
 )
 
 // A node leaves a service address to any host that has the address, except to the previous holder.
@@ -51,6 +54,41 @@ func TestHold_AsksFirst(t *testing.T) {
 	hold("the other host may be in a failover", false)
 	age(yieldTime)
 	hold("the other host has given it up", true)
+}
+
+// The renewal of a service address does not make the node reread all interfaces. Every other change does.
+func TestAwaitEvent_SkipsRenewals(t *testing.T) {
+	privilege.Need(t)
+	runtime.LockOSThread()
+	w := &world{t: t} // It has only a loopback interface, which causes no events of its own.
+	w.server = w.unshare()
+	defer w.server.Close()
+	ls, err := openLinks(nil)
+	w.must(err)
+	defer ls.close()
+	events, err := openEvents()
+	w.must(err)
+	defer events.Close()
+	a := lent(netip.MustParseAddr("10.67.0.53"))
+	for _, step := range []struct {
+		name   string
+		change func(netlink.Link, *netlink.Addr) error
+		addr   *netlink.Addr
+		want   bool
+	}{
+		{"taken", netlink.AddrReplace, a, true},
+		{"renewed", netlink.AddrReplace, a, false},
+		{"removed", netlink.AddrDel, a, true},
+		{"taken again", netlink.AddrReplace, a, true},
+		{"made permanent", netlink.AddrReplace, &netlink.Addr{IPNet: a.IPNet}, true},
+	} {
+		w.must(step.change(ls.now().named("lo").device(), step.addr))
+		if got, _ := ls.now().awaitEvent(events, make([]byte, 4096), 300*time.Millisecond); got != step.want {
+			t.Errorf("%s: reread: %t, want %t", step.name, got, step.want)
+		}
+		_, err = ls.refresh()
+		w.must(err)
+	}
 }
 
 // held returns the number of service addresses that the kernel has.

@@ -223,7 +223,7 @@ var table = []row{
 	{
 		"server/listen", shell,
 		[]string{"internal/beat", "internal/recent", "internal/server/hearing/routes", "internal/storage/survival", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/listen/internal/door", "server/listen/quiet", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
-		[]string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix", "github.com/mdlayher/packet", "golang.org/x/net/..."},
+		[]string{"github.com/vishvananda/netlink/...", "golang.org/x/sys/unix", "github.com/mdlayher/packet", "golang.org/x/net/..."},
 		"sockets and interfaces",
 	},
 	{
