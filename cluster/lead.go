@@ -146,7 +146,7 @@ func (l *leaderLoop) round(ctx context.Context) {
 		l.listening = now
 	}
 	defer func() { l.lastRound = time.Now() }() // The duration of a round is not a pause of the process.
-	if n.trouble() != "" {                      // A leader whose state is wrong must not decide anything.
+	if !n.Serving() {                           // A leader whose state is wrong must not decide anything.
 		return
 	}
 	l.shareBuckets(ctx)
@@ -179,39 +179,24 @@ func (l *leaderLoop) shareBuckets(ctx context.Context) {
 	var owners [lease.Buckets]storage.NodeID
 	var epoch uint64
 	l.n.replica.read(func(v storage.View) { owners, epoch = v.Buckets() })
-	next := l.n.memberChanges.clusterView(l.listening).ShareBuckets(owners)
+	cluster := l.n.memberChanges.clusterView(l.listening)
+	next := cluster.ShareBuckets(owners)
+	l.n.replica.read(func(v storage.View) {
+		if next != owners {
+			keepServiceAddresses(v, &next)
+		} else {
+			tryOtherHolders(v, cluster.Members, &next)
+		}
+	})
 	if next == owners {
 		return
 	}
-	l.n.replica.read(func(v storage.View) { keepServiceAddresses(v, &next) })
 	if l.propose(ctx, storage.SetBuckets{Epoch: epoch + 1, Owners: next}) {
 		nodes := map[storage.NodeID]bool{}
 		for _, id := range next {
 			nodes[id] = true
 		}
 		l.n.logger.Info("buckets assigned", "epoch", epoch+1, "nodes", len(nodes))
-	}
-}
-
-// keepServiceAddresses exchanges buckets in a new table so that no service address leaves a node that still
-// serves. A node that returns has not proven that it can serve the clients of that address.
-func keepServiceAddresses(v storage.View, next *[lease.Buckets]storage.NodeID) {
-	if v.Config() == nil || !v.Config().HasServiceAddresses() {
-		return
-	}
-	var kept lease.BucketSet
-	for _, s := range v.Config().Subnets() {
-		holder, ok := v.ServiceHolder(s.ServiceAddress)
-		if !ok {
-			continue
-		}
-		b := lease.AddrBucket(s.ServiceAddress)
-		for other := 0; other < len(next) && next[b] != holder && !kept.Has(b); other++ {
-			if next[other] == holder && !kept.Has(uint8(other)) {
-				next[b], next[other] = holder, next[b]
-			}
-		}
-		kept.Add(b)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/trust"
 	"port67/internal/cluster/gauge"
+	"port67/internal/condition"
 	"port67/internal/warnings"
 	"port67/storage"
 	"port67/storage/disk"
@@ -24,26 +25,18 @@ type localNode struct {
 	cluster string // ID of the cluster
 	process string // new at each start, so that other nodes can detect a restart or a clone of this node
 
-	timing        Timing
-	machineClock  ctime.Clock
-	answeredTotal func() uint64 // Options.Answered
-	unfit         func() string // Options.Unfit
-	observer      Observer
-	logger        *slog.Logger
-	perMinute     *slog.Logger // for warnings that can repeat: once per minute for each cause
+	timing          Timing
+	machineClock    ctime.Clock
+	answeredTotal   func() uint64           // Options.Answered
+	clientCondition func() condition.Member // Options.Condition
+	observer        Observer
+	logger          *slog.Logger
+	perMinute       *slog.Logger // for warnings that can repeat: once per minute for each cause
 	*lifecycle
 	gauge gauge.Gauge // measures the commit path
 
 	infoMu sync.Mutex // protects info.Addresses
 	info   NodeInfo   // this node's description of itself
-}
-
-// reportedTrouble returns the reason why this node should have no buckets, or "".
-func (l *localNode) reportedTrouble() string {
-	if why := l.trouble(); why != "" || l.unfit == nil {
-		return why
-	}
-	return l.unfit()
 }
 
 // setLogger sets this node's logger.
@@ -185,7 +178,11 @@ func (l *lifecycle) trouble() string {
 }
 
 // Serving reports whether this node may answer clients at all.
-func (l *lifecycle) Serving() bool { return l.trouble() == "" }
+func (l *lifecycle) Serving() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.reason == nil
+}
 
 // Stopped returns a channel that is closed when this node must stop answering clients. Status has the reason.
 func (l *lifecycle) Stopped() <-chan struct{} { return l.halted }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -286,19 +285,23 @@ func (c *memberChanges) clusterView(listening time.Time) *policy.Cluster {
 			}
 		}
 		if m.Self {
-			m.Trouble, m.DiskLow, m.Applied = c.reportedTrouble(), c.space.low(), c.replica.position().index
+			m.DiskLow, m.Applied = c.space.low(), c.replica.position().index
 		} else {
 			c.health.Describe(&m, listening, now)
-			ack := c.raft.transport.LastAck(raft.ServerID(m.ID))
-			m.Deaf = now.Sub(ack.Began) > aliveMax || ack.Index+policy.CaughtUp < c.raft.LastIndex()
-			m.Deaf = m.Deaf || c.abstains(m.ID)
-			if m.Voter && c.leadership.deaf(m.ID) {
-				m.Trouble = cmp.Or(m.Trouble, deafTrouble)
-			}
+			m.Deaf = !c.isCaughtUp(m.ID, now) || c.abstains(m.ID)
 		}
+		found := c.leadership.conditionOf(m.ID)
+		m.Findings, m.Trouble = found.Findings(), found.Trouble()
 		view.Members = append(view.Members, m)
 	}
 	return view
+}
+
+// isCaughtUp reports whether a member has just acknowledged nearly all of the log. A vote needs this proof,
+// because a member that cannot be called counts as deaf only after some seconds.
+func (c *memberChanges) isCaughtUp(id storage.NodeID, now time.Time) bool {
+	ack := c.raft.transport.LastAck(raft.ServerID(id))
+	return now.Sub(ack.Began) <= aliveMax && ack.Index+policy.CaughtUp >= c.raft.LastIndex()
 }
 
 // checkRemoval returns an error if a member must not lose its vote now.

@@ -99,7 +99,8 @@ func newNode(o Options) *Node {
 	n := &Node{
 		localNode: &localNode{
 			process: uuid.NewString(), info: o.Node, timing: timing, machineClock: o.Clock, observer: o.observer(),
-			answeredTotal: o.Answered, unfit: o.Unfit, lifecycle: newLifecycle(),
+			answeredTotal: o.Answered, lifecycle: newLifecycle(),
+			clientCondition: clientConditionOf(o.Condition, o.Unfit),
 		},
 		raft:    &raftNode{leaderCh: make(chan bool, 16)},
 		replica: newReplica(),

@@ -12,6 +12,7 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
+	"port67/internal/condition"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -114,6 +115,8 @@ type Options struct {
 	// Unfit returns the reason why the other nodes should get this node's buckets, or "". The node keeps
 	// answering clients. Unfit may be nil, and must not block.
 	Unfit func() string
+	// Condition takes the place of Unfit. It returns the findings about this node's way to its clients.
+	Condition func() condition.Member
 	// ServedElsewhere reports whether clients have evidently got new leases from another member since this node
 	// lost its quorum; nil: never.
 	ServedElsewhere func() bool

@@ -18,6 +18,7 @@ import (
 	"port67/cluster/members"
 	"port67/cluster/policy"
 	"port67/internal/beat"
+	"port67/internal/condition"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -136,6 +137,9 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 		r.health.SetDiskLow(storage.NodeID(h.GetId()), h.GetDiskLow())
 	}
 	r.health.SetDiskLow(id, reply.GetDiskLow())
+	if reply.Findings != nil {
+		r.health.SetCondition(id, condition.Of(condition.Findings(reply.GetFindings()), reply.GetTrouble()))
+	}
 	if at := r.replica.position().index; reply.GetMembersIndex() > at && r.members.Learn(reply.GetMembers()) {
 		r.members.NoteChange()
 	}
@@ -170,11 +174,13 @@ func (r *reporter) follow(applied uint64) {
 }
 
 func (r *reporter) healthReport() *peerv1.HealthReportRequest {
+	own := r.ownCondition()
 	return &peerv1.HealthReportRequest{
 		Self:            members.ToProto(r.describe()),
 		Applied:         r.replica.position().index,
 		LastIndex:       r.raft.LastIndex(),
-		Trouble:         r.reportedTrouble(),
+		Trouble:         own.Trouble(),
+		Findings:        uint32(own.Findings()),
 		Split:           r.isSplit(),
 		DiskLow:         r.data.space.low(),
 		ProcessId:       r.process,
@@ -189,6 +195,7 @@ func seenByLeader(all []*peerv1.MemberHealth) []health.MemberHealth {
 		out[i] = health.MemberHealth{
 			ID: storage.NodeID(h.GetId()), Ago: time.Duration(h.GetLastContactMillis()) * time.Millisecond,
 			Applied: h.GetApplied(), Trouble: h.GetTrouble(), Split: h.GetSplit(), Deaf: h.GetDeaf(),
+			Findings: condition.Findings(h.GetFindings()),
 		}
 	}
 	return out
@@ -342,13 +349,14 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 	if in.GetSelf().GetId() != string(caller) {
 		return nil, status.Error(codes.InvalidArgument, "a node may report only its own health")
 	}
+	theirs, own := condition.Of(condition.Findings(in.GetFindings()), in.GetTrouble()), n.ownCondition()
 	n.health.Report(health.Report{
-		ID: caller, Process: in.GetProcessId(), Applied: in.GetApplied(), Trouble: in.GetTrouble(),
-		Split: in.GetSplit(), DiskLow: in.GetDiskLow(),
+		ID: caller, Process: in.GetProcessId(), Applied: in.GetApplied(), Trouble: theirs.Trouble(),
+		Findings: theirs.Findings(), Split: in.GetSplit(), DiskLow: in.GetDiskLow(),
 	}, time.Now())
 	n.health.SetAnswered(caller, in.Answered)
 	n.mesh.Reported(caller)
-	if in.GetTrouble() == "" {
+	if theirs.Answers() {
 		n.members.Report(members.FromProto(in.GetSelf()))
 	}
 	if in.GetTimeBoundMillis() > 0 {
@@ -362,6 +370,8 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 		Commit:   n.raft.CommitIndex(),
 		Answered: n.reporter.answered(),
 		DiskLow:  n.data.space.low(),
+		Trouble:  own.Trouble(),
+		Findings: new(uint32(own.Findings())),
 	}
 	if position.index > in.GetApplied() {
 		reply.MembersIndex = position.index
@@ -382,11 +392,11 @@ func (r *reporter) healthOfOthers() []*peerv1.MemberHealth {
 	voters := r.members.Voters()
 	var out []*peerv1.MemberHealth
 	for _, m := range r.members.Others() {
-		p := r.health.Peer(m.ID)
+		p, c := r.health.Peer(m.ID), r.health.Condition(m.ID)
 		h := &peerv1.MemberHealth{
-			Id: string(m.ID), Applied: p.Applied, Trouble: p.Trouble, Voter: voters[m.ID], LastContactMillis: -1,
+			Id: string(m.ID), Applied: p.Applied, Trouble: c.Trouble(), Voter: voters[m.ID], LastContactMillis: -1,
 			Mark: fence.ToProto(m.ID, r.fence.marks.Get(m.ID)), Answered: p.Answered, Deaf: r.leadership.deaf(m.ID),
-			Split: p.Split, DiskLow: p.DiskLow,
+			Split: p.Split, DiskLow: p.DiskLow, Findings: uint32(c.Findings()),
 		}
 		if !p.LastContact.IsZero() {
 			h.LastContactMillis = time.Since(p.LastContact).Milliseconds()

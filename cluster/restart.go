@@ -168,7 +168,7 @@ func (n *Node) restartRefusal(ctx context.Context, id storage.NodeID) string {
 			return name + ": " + err.Error()
 		case reply.GetStopping():
 			return name + " is stopping; wait until it is back"
-		case m.Node.ID != id && (m.Trouble != "" || !m.Alive || m.Buckets == 0 && !m.Node.Drained):
+		case m.Node.ID != id && (!m.Condition().Sound() || m.Buckets == 0 && !m.Node.Drained):
 			return name + " does not serve clients yet; wait until it does"
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/feed"
 	"port67/cluster/journal"
+	"port67/internal/condition"
 	"port67/internal/feature"
 	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
@@ -67,11 +68,8 @@ func (n *Node) Status() Status {
 	for _, node := range nodes {
 		m := n.memberStatus(node, leader, top)
 		m.Voter, m.Buckets = voters[node.ID], count[node.ID]
-		m.Deaf, m.Apart = !m.Alive || n.leadership.deaf(node.ID) || n.mesh.Astray(node.ID), apart[node.ID]
-		n.addContact(&m)
-		if m.Halted = n.isHalted(node.ID); m.Halted { // A node with a quorum of its own sends no reports.
-			m.Trouble = cmp.Or(m.Trouble, "it has stopped itself: dhcpctl status on that node says why")
-		}
+		m.Apart, m.Halted = apart[node.ID], n.isHalted(node.ID)
+		n.addCondition(&m)
 		if _, earlier, _ := n.mesh.Standing(node.ID); node.ID != n.id &&
 			(m.Voter && earlier || !m.Voter && !m.Alive && !node.Removed) {
 			s.Yields = false
@@ -112,7 +110,7 @@ func (n *Node) LogEnd() (term, index uint64) {
 func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) MemberStatus {
 	m := MemberStatus{Node: node, Leader: node.ID == leader.id}
 	if node.ID == n.id {
-		m.Alive, m.Trouble, m.Split, m.Answered = true, n.trouble(), n.isSplit(), n.reporter.answered()
+		m.Alive, m.Split, m.Answered = true, n.isSplit(), n.reporter.answered()
 		m.Lag, m.DiskLow = top-min(top, n.replica.position().index), n.data.space.low()
 		return m
 	}
@@ -125,26 +123,22 @@ func (n *Node) memberStatus(node storage.Node, leader leaderInfo, top uint64) Me
 	if m.Alive {
 		m.Answered = p.Answered
 	}
-	m.Trouble, m.Lagging = n.health.Diagnose(node.ID)
 	m.Split, m.DiskLow = p.Split, p.DiskLow
 	return m
 }
 
-// addContact completes the status of a member that runs, but is cut off from the leader in one direction. A
-// member that has just started is not described as deaf, because the leader is still dialling it.
-func (n *Node) addContact(m *MemberStatus) {
+// addCondition completes the status of a member. A member whose reports do not arrive is still alive if this
+// node has other contact with it.
+func (n *Node) addCondition(m *MemberStatus) {
 	id := m.Node.ID
 	mute := id == n.id && n.Leader() != "" && n.gauge.Fails()
 	if heard := time.Since(n.mesh.Heard(id)); !m.Alive && heard < aliveMax {
 		m.Alive, m.LastSeen, mute = true, heard, n.InTouch()
 	}
-	switch {
-	case !m.Alive || !m.Voter || m.Trouble != "" || !n.mesh.Settled(id):
-	case n.leadership.deaf(id), n.mesh.Astray(id):
-		m.Trouble = deafTrouble
-	case mute && !m.Leader:
-		m.Trouble = "gets no answers from the leader, so it only renews leases"
-	}
+	c := n.shownCondition(m, mute)
+	m.Findings, m.Trouble = c.Findings(), c.Trouble()
+	m.Deaf = c.Has(condition.Absent | condition.Deaf | condition.Joining)
+	m.Lagging = c.Has(condition.Lagging) && !c.Has(condition.Halted|condition.Stranded)
 }
 
 // Leads reports whether this node is the leader and has applied all earlier commits.

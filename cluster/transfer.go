@@ -179,32 +179,14 @@ func (l *leadership) transferTargets() (all []policy.Successor) {
 	}
 	last := l.raft.LastIndex()
 	for id := range voters {
-		h, ack := l.health.Peer(id), l.raft.transport.LastAck(raft.ServerID(id))
+		c, ack := l.conditionOf(id), l.raft.transport.LastAck(raft.ServerID(id))
 		all = append(all, policy.Successor{
 			ID: id, Name: l.members.Name(id), Answers: ack.Began.After(asked), Silence: l.silence(id),
-			Behind: last - min(last, ack.Index), Trouble: h.Trouble,
+			Behind: last - min(last, ack.Index), Trouble: c.Trouble(), Findings: c.Findings(),
 		})
 	}
 	slices.SortFunc(all, func(a, b policy.Successor) int { return cmp.Compare(a.ID, b.ID) })
 	return all
-}
-
-// deafTrouble describes a voter for which deaf is true.
-const deafTrouble = "does not acknowledge log entries, so it does not count towards the quorum"
-
-// deaf reports whether a member does not acknowledge the leader's entries. A leader knows that from its own
-// calls, of which one carries the end of the log at least every two seconds. Other nodes are told.
-func (l *leadership) deaf(id storage.NodeID) bool {
-	leader := l.leader.current()
-	if leader.id != l.id {
-		return l.health.Peer(id).Deaf
-	}
-	t, to := l.raft.transport, raft.ServerID(id)
-	late := func(last time.Time, limit time.Duration) bool {
-		return min(time.Since(last), time.Since(leader.since)) > limit
-	}
-	sending := t.LongestTransfer(map[storage.NodeID]bool{id: true})
-	return id != l.id && (late(t.Contact(to), aliveMax) || late(t.LastAck(to).Began, 2*aliveMax+sending))
 }
 
 // newMesh returns the part of a node that judges the leader by its results.
@@ -244,11 +226,11 @@ func (n *Node) facts() mesh.Local {
 	for _, id := range slices.Sorted(maps.Keys(records)) {
 		h := n.health.Peer(id)
 		if id == n.id {
-			h.Trouble, h.DiskLow = n.trouble(), n.data.space.low()
+			h.DiskLow = n.data.space.low()
 		}
 		l.Members = append(l.Members, leading.Member{
 			ID: id, Voter: voters[id], Witness: records[id].Witness, Drained: records[id].Drained,
-			Troubled: h.Trouble != "", DiskLow: h.DiskLow, Applied: h.Applied,
+			Troubled: !n.leadership.reportedCondition(id).MayLead(), DiskLow: h.DiskLow, Applied: h.Applied,
 		})
 	}
 	if l.Leader == n.id {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"port67/cluster/policy"
+	"port67/internal/condition"
 	"port67/storage"
 )
 
@@ -25,6 +26,8 @@ type Report struct {
 	Trouble string // why it does not serve clients; empty if it does
 	Split   bool   // the trouble is that both sides have taken over
 	DiskLow bool   // too little free space for new bindings
+	// Findings are the facts and guesses about it. If Trouble is set without them, it does not serve clients.
+	Findings condition.Findings
 }
 
 // Peer holds the known health of one member.
@@ -46,6 +49,8 @@ type Peer struct {
 	// Answered is the number of leases that the member has granted or renewed within a Window, or nil if
 	// unknown.
 	Answered *uint64
+	// Findings belong to Trouble.
+	Findings condition.Findings
 
 	// process identifies the sender of the last report that was used.
 	process string
@@ -92,7 +97,7 @@ func (t *Table) Report(r Report, now time.Time) {
 	restarted := p.process != r.Process
 	if p.process != "" && restarted {
 		p.otherProcess = p.LastContact
-		if r.Trouble != "" && now.Sub(p.LastContact) < t.contactTimeout {
+		if !condition.Of(r.Findings, r.Trouble).Answers() && now.Sub(p.LastContact) < t.contactTimeout {
 			// Two processes run as one member, because a copy of its data folder was started. The copy
 			// reports a problem, which must not hide that the original is healthy.
 			p.otherProcess = now
@@ -105,6 +110,7 @@ func (t *Table) Report(r Report, now time.Time) {
 	}
 	p.LastContact, p.process = now, r.Process
 	p.Applied, p.Trouble, p.Split, p.DiskLow = r.Applied, r.Trouble, r.Split, r.DiskLow
+	p.Findings = r.Findings
 	t.peers[r.ID] = p
 }
 
@@ -112,6 +118,7 @@ func (t *Table) Report(r Report, now time.Time) {
 func (t *Table) Describe(m *policy.Member, listening, now time.Time) {
 	p := t.Peer(m.ID)
 	m.Trouble, m.DiskLow, m.Applied, m.Silent = p.Trouble, p.DiskLow, p.Applied, policy.Never
+	m.Findings = p.Findings
 	if !p.LastContact.IsZero() {
 		m.Silent, m.Steady = now.Sub(p.LastContact).Milliseconds(), now.Sub(p.StableSince).Milliseconds()
 		m.Heard = !p.LastContact.Before(listening)
@@ -126,6 +133,8 @@ type MemberHealth struct {
 	Trouble string
 	Split   bool
 	Deaf    bool
+	// Findings belong to Trouble.
+	Findings condition.Findings
 }
 
 // Seen is another name of MemberHealth.
@@ -144,6 +153,7 @@ func (t *Table) Answer(from storage.NodeID, applied uint64, others []MemberHealt
 			p.LastContact = now.Add(-o.Ago)
 		}
 		p.Applied, p.Trouble, p.Split, p.Deaf = o.Applied, o.Trouble, o.Split, o.Deaf
+		p.Findings = o.Findings
 		t.peers[o.ID] = p
 	}
 	p := t.peers[from]
@@ -213,23 +223,27 @@ func (t *Table) StuckSnapshot(id storage.NodeID) uint64 {
 	return t.stuckSnapshots[id]
 }
 
-// Problem returns a member's problem as a text for operators, or "" if none is known. The member's own report
-// takes precedence over this node's findings.
-func (t *Table) Problem(id storage.NodeID) string {
-	text, _ := t.Diagnose(id)
-	return text
-}
-
-// Diagnose is Problem, and also reports whether the problem is that the member does not keep up with the log.
-func (t *Table) Diagnose(id storage.NodeID) (text string, lagging bool) {
+// SetCondition records what a member says about itself in its answer to a report.
+func (t *Table) SetCondition(id storage.NodeID, c condition.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if trouble := t.peers[id].Trouble; trouble != "" {
-		return trouble, false
-	}
+	p := t.peers[id]
+	p.Findings = c.Findings()
+	p.Trouble = c.Trouble()
+	t.peers[id] = p
+}
+
+// Condition returns the findings of a member about itself, and those of this node as its leader.
+func (t *Table) Condition(id storage.NodeID) condition.Member {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c := condition.Of(t.peers[id].Findings, t.peers[id].Trouble)
 	if index := t.stuckSnapshots[id]; index > 0 {
-		return fmt.Sprintf("cannot install the snapshot of log index %d; if it does not rejoin automatically, "+
-			"remove it, empty its data folder and join again", index), false
+		c = c.With(condition.Stranded, fmt.Sprintf("cannot install the snapshot of log index %d; if it does not "+
+			"rejoin automatically, remove it, empty its data folder and join again", index))
 	}
-	return t.lagging[id], t.lagging[id] != ""
+	if text, lags := t.lagging[id]; lags {
+		c = c.With(condition.Lagging, text)
+	}
+	return c
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"port67/internal/condition"
 	"port67/storage"
 	"port67/storage/lease"
 	"port67/storage/membership"
@@ -21,7 +22,7 @@ type Member struct {
 	// Node is the replicated record. A member that is only in Raft's configuration has just an ID and an
 	// address.
 	storage.Node
-	Self    bool // it is the leader; only Trouble, DiskLow and Applied apply below
+	Self    bool // it is the leader; only Trouble, Findings, DiskLow and Applied apply below
 	HasLog  bool // it is in Raft's configuration, with a vote or without
 	Voter   bool // it has a vote
 	Applied uint64
@@ -37,7 +38,11 @@ type Member struct {
 	Heard bool
 	// Steady is the duration of uninterrupted contact, in milliseconds.
 	Steady int64
+	// Findings are the facts and guesses about it. If Trouble is set without them, it does not serve clients.
+	Findings condition.Findings
 }
+
+func (m *Member) condition() condition.Member { return condition.Of(m.Findings, m.Trouble) }
 
 // Never is an infinite duration in milliseconds.
 const Never = math.MaxInt64
@@ -51,12 +56,13 @@ type Cluster struct {
 	Listening int64
 }
 
-// Available reports whether a member is in contact and serves clients. A new leader assumes that members
-// without a contact are available until the contact timeout has passed.
-func (c *Cluster) Available(m *Member) bool {
+// Available reports whether a member is in contact and serves clients.
+func (c *Cluster) Available(m *Member) bool { return c.inContact(m) && m.condition().MayOwn() }
+
+// inContact reports whether a member sends its reports. A new leader assumes that members without a contact
+// do so until the contact timeout has passed.
+func (c *Cluster) inContact(m *Member) bool {
 	switch {
-	case m.Trouble != "":
-		return false
 	case m.Self:
 		return true
 	case !m.Heard:
@@ -90,7 +96,7 @@ func (c *Cluster) MostDisksLow() bool {
 		}
 		voters++
 		switch {
-		case !m.Self && !c.Available(m):
+		case !c.inContact(m), !m.Self && !m.condition().Stores():
 		case m.DiskLow:
 			low = true
 		default:

@@ -66,8 +66,8 @@ func (p *Promotions) Observe(c *Cluster, index uint64, now int64) (promote []sto
 	since := map[storage.NodeID]int64{}
 	for i := range c.Members {
 		m := &c.Members[i]
-		if !m.HasLog || m.Voter || m.Removed || m.Silent > c.Timing.Contact || m.Trouble != "" || m.Deaf ||
-			m.Applied+CaughtUp < index {
+		if !m.HasLog || m.Voter || m.Removed || m.Silent > c.Timing.Contact || !m.condition().MayVote() ||
+			m.Deaf || m.Applied+CaughtUp < index {
 			continue
 		}
 		since[m.ID] = now

@@ -207,7 +207,7 @@ func causes() map[string]cause {
 		},
 		"offers_untaken": measured(func(s *hearing.Source, member int) {
 			if s.Results.Finished = s.Last - 1000; member == 0 {
-				s.To, s.Results.Stuck = netip.MustParseAddr("10.67.0.67"), results.Stuck{Since: s.Last - 2000, Until: s.Last + 1000}
+				s.To, s.Results.Stuck = netip.MustParseAddr("10.67.0.67"), results.Stuck{Since: s.Last - 2000, Ends: s.Last + 1000}
 			}
 		}),
 		"devices_stuck": measured(func(s *hearing.Source, _ int) {

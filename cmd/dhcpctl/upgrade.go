@@ -259,7 +259,7 @@ func obstaclesIn(st *adminv1.GetStatusResponse, allowOutage bool) []string {
 		switch {
 		case !n.GetAlive():
 			out = append(out, "node "+name+": not responding; start it, or remove it if it does not come back")
-		case n.GetTrouble() != "":
+		case findings.TroubleKind(n) != adminv1.TroubleKind_TROUBLE_KIND_UNSPECIFIED:
 			out = append(out, "node "+name+": "+n.GetTrouble())
 		case n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER:
 			out = append(out, "node "+name+": has no vote yet")

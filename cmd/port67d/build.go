@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -18,6 +17,7 @@ import (
 	"port67/cluster"
 	"port67/cluster/leaselog"
 	"port67/internal/beat"
+	"port67/internal/condition"
 	"port67/internal/server/bootserver"
 	"port67/internal/server/hearing"
 	"port67/internal/server/ports"
@@ -61,8 +61,8 @@ type node struct {
 	// built is server, for the replay of the log, which begins during build.
 	built atomic.Pointer[server.Server]
 
-	logDropped     func() uint64 // counts the lines that log has lost
-	serviceTrouble atomic.Value  // of string: why clients could not reach a service address on this node
+	logDropped func() uint64 // counts the lines that log has lost
+	holding    atomic.Value  // of condition.Member: whether this node should have service addresses
 }
 
 // build creates the components of a node from the bottom up. The client sockets come first, because a port in
@@ -104,8 +104,9 @@ func (n *node) open() (err error) {
 		Listen: listenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
 		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
 		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard, LastMessages: n.seen.answer,
-		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms, Unfit: n.unfit,
-		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip, PromoteAfter: promoteAfter},
+		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms,
+		Condition: n.holdingCondition,
+		Sources:   n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip, PromoteAfter: promoteAfter},
 		OnConfig: n.prepareConfig, Program: installedProgram(), Report: n.report,
 		ServedElsewhere: func() bool { return n.server.ServedElsewhere() },
 	})))
@@ -293,22 +294,18 @@ func (n *node) unready() error {
 	if err := n.stuck(); err != nil { // This comes first, because the cause may also block the other checks.
 		return err
 	}
-	now := readinessInput{
-		trouble: n.cluster.trouble(), inTouch: n.cluster.InTouch(), drained: n.cluster.Drained(),
-		shares: n.cluster.Shares(), name: n.settings.Name, witness: n.settings.Witness, alone: n.Alone().Len() > 0,
-		unheard: whyUnheard(n.settings.Interfaces, n.listener.Unserved4()),
+	c := withInterfaces(n.cluster.condition(), n.settings.Interfaces, n.listener.Unserved4())
+	routing := n.sources.Comparison().Routing
+	c = c.With(routing.Findings(), routing.Text())
+	if why := n.sources.Table.Useless(n.host(), time.Now()); why != "" {
+		c = c.With(condition.Unreached, "this node cannot reply to any of its recent clients: "+why)
 	}
-	if now.unheard == "" && !now.shares {
-		now.unheard = n.unfit()
+	now := condition.Local{
+		Member: c, Name: n.settings.Name, InTouch: n.cluster.InTouch(), Drained: n.cluster.Drained(),
+		Shares: n.cluster.Shares(), Witness: n.settings.Witness, Alone: n.Alone().Len() > 0,
 	}
-	now.unheard = cmp.Or(now.unheard, n.sources.Fitness().Ready)
-	if now.unheard == "" {
-		if why := n.sources.Table.Useless(n.host(), time.Now()); why != "" {
-			now.unheard = "this node cannot reply to any of its recent clients: " + why
-		}
-	}
-	n.cluster.Read(func(v storage.View) { now.configured = v.Revision() > 0 })
-	if err := now.unready(); err != nil {
+	n.cluster.Read(func(v storage.View) { now.Configured = v.Revision() > 0 })
+	if err := now.Unready(); err != nil {
 		return err
 	}
 	for _, i := range admin.Impairments(n.cluster, admin.Exchanges{}) {
@@ -438,13 +435,21 @@ func (a clusterAdapter) identity() (tls.Certificate, *x509.CertPool, error) {
 	return *cert, a.CAPool(), nil
 }
 
-// trouble returns the reason why this node must not serve clients, or "" if it may.
-func (a clusterAdapter) trouble() string {
+// condition returns the condition of this node, as the status shows it.
+func (a clusterAdapter) condition() condition.Member {
 	s := a.Status()
 	for _, m := range s.Members {
 		if m.Node.ID == s.Self {
-			return m.Trouble
+			return m.Condition()
 		}
+	}
+	return condition.Member{}
+}
+
+// trouble returns the reason why this node must not serve clients, or "" if it may.
+func (a clusterAdapter) trouble() string {
+	if c := a.condition(); !c.Answers() {
+		return c.Trouble()
 	}
 	return ""
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"port67/internal/beat"
+	"port67/internal/condition"
 	"port67/server"
 	"port67/server/answering"
 	"port67/server/listen"
@@ -82,7 +82,7 @@ func (n *node) holdAddresses(ctx context.Context) error {
 		var mine, all []netip.Addr
 		var others [][]netip.Addr
 		var patience time.Duration
-		var outdone string
+		var compared condition.Member
 		every, inTouch := lookEvery, n.cluster.InTouch()
 		n.readServed(func(v storage.View) {
 			if v.Config() == nil || !v.Config().HasServiceAddresses() {
@@ -93,8 +93,8 @@ func (n *node) holdAddresses(ctx context.Context) error {
 			} else {
 				patience = patienceOf(v, n.cluster.Self())
 			}
-			if why := n.sources.Fitness().Service; why != "" && !isLastHolder(v, n.cluster.Self()) {
-				outdone = why
+			if c := n.sources.Comparison().Holding; c.MayOwn() || !isLastHolder(v, n.cluster.Self()) {
+				compared = c
 			}
 			for _, subnet := range v.Config().Subnets() {
 				if subnet.ServiceAddress.IsValid() {
@@ -102,9 +102,9 @@ func (n *node) holdAddresses(ctx context.Context) error {
 				}
 			}
 		})
-		n.checkServiceLinks(all, outdone)
+		n.holding.Store(n.withServiceLinks(compared, all))
 		hold := func() error { return n.listener.HoldAmong(mine, others) }
-		if l, ok := n.listener.(*listen.Listener); ok && !inTouch && n.cluster.Serving() && outdone == "" {
+		if l, ok := n.listener.(*listen.Listener); ok && !inTouch && n.cluster.Serving() && compared.MayOwn() {
 			hold = func() error { return l.HoldAlone(all, patience) }
 		}
 		trouble := ""
@@ -147,24 +147,22 @@ func patienceOf(v storage.View, self storage.NodeID) (d time.Duration) {
 	return d
 }
 
-// checkServiceLinks records whether clients could reach all service addresses on this node. outdone is
-// the reason why other nodes serve their clients better, or "".
-func (n *node) checkServiceLinks(all []netip.Addr, outdone string) {
-	why := ""
+// withServiceLinks adds a finding to c if clients could not reach one of the service addresses on this node.
+func (n *node) withServiceLinks(c condition.Member, all []netip.Addr) condition.Member {
 	if l, ok := n.listener.(interface{ Unheard(netip.Addr) string }); ok {
 		for _, a := range all {
-			if why = l.Unheard(a); why != "" {
-				break
+			if why := l.Unheard(a); why != "" {
+				return condition.Of(c.Findings()|condition.Blocked, why)
 			}
 		}
 	}
-	n.serviceTrouble.Store(cmp.Or(why, outdone))
+	return c
 }
 
-// unfit implements cluster.Options.Unfit.
-func (n *node) unfit() string {
-	why, _ := n.serviceTrouble.Load().(string)
-	return why
+// holdingCondition implements cluster.Options.Condition.
+func (n *node) holdingCondition() condition.Member {
+	c, _ := n.holding.Load().(condition.Member)
+	return c
 }
 
 // serviceAddresses returns the service addresses that are assigned to the node self. If there are any, it

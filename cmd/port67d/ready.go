@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"port67/internal/beat"
+	"port67/internal/condition"
 )
 
 const (
@@ -34,58 +35,14 @@ type readiness struct {
 	showing  sync.Mutex
 }
 
-// readinessInput holds the facts about a node that determine its readiness.
-type readinessInput struct {
-	name       string // the node's name
-	trouble    string // why the node does not serve; empty if it does
-	unheard    string // why the node receives no messages from clients; empty if it may receive some
-	configured bool   // the node has a configuration
-	inTouch    bool   // the node is in contact with the leader
-	alone      bool   // the node serves reserved devices without a quorum
-	drained    bool   // the node should have no clients
-	shares     bool   // the node has a share of the addresses
-	witness    bool   // the node only has to follow a leader
-}
-
-// unready returns the reason why the node does not serve all clients, or nil. A node without contact with the
-// leader renews leases but cannot serve new clients, so clients should be sent to another node.
-func (s readinessInput) unready() error {
-	switch {
-	case s.trouble != "":
-		return errors.New(s.trouble)
-	case s.witness && s.inTouch:
-		return nil
-	case s.witness:
-		return errors.New("no contact with the leader: this witness does not count towards the quorum")
-	case s.unheard != "":
-		return errors.New(s.unheard)
-	case s.alone:
-		return errors.New("no contact with the leader: reserved devices are served, but other new clients are not")
-	case !s.configured && !s.inTouch:
-		return errors.New("no contact with the leader: this node has not applied the log yet, and " +
-			"serves no clients")
-	case !s.configured:
-		return errors.New("no configuration: apply one with dhcpctl config apply FILE")
-	case !s.inTouch:
-		return errors.New("no contact with the leader: leases are renewed, but new clients get no address here")
-	case s.drained:
-		return errors.New("drained: the other nodes serve this node's clients; dhcpctl node undrain " + s.name +
-			" gives it clients again")
-	case !s.shares:
-		return errors.New("no share of the addresses yet: the leader assigns one as soon as this node is a voter " +
-			"and has caught up with the log")
-	}
-	return nil
-}
-
-// whyUnheard returns the reason why none of the named interfaces is served, or "" if one is served or none is
-// named. A node that lacks only some interfaces stays ready, because a link that is missing on all nodes must
-// not take the whole cluster out of service.
-func whyUnheard(named []string, unserved map[string]string) string {
+// withInterfaces adds a finding to c if interfaces are named, and none of them is served. A node that lacks
+// only some interfaces stays ready, because a link that is missing on all nodes must not take the whole
+// cluster out of service.
+func withInterfaces(c condition.Member, named []string, unserved map[string]string) condition.Member {
 	if len(named) == 0 || slices.ContainsFunc(named, func(name string) bool { return unserved[name] == "" }) {
-		return ""
+		return c
 	}
-	return "no interface is served: " + named[0] + ": " + unserved[named[0]]
+	return c.With(condition.Unreached, "no interface is served: "+named[0]+": "+unserved[named[0]])
 }
 
 // check returns the reason why no clients should be sent to this node, or nil if it is ready.

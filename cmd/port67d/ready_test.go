@@ -9,33 +9,35 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"port67/internal/condition"
 )
 
 // A node is ready only when it serves all clients, which requires its share of the addresses.
-func TestReadinessInput_Unready(t *testing.T) {
+func TestLocal_Unready(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		spoil func(*readinessInput)
+		spoil func(*condition.Local)
 		want  string // part of the reason; empty if the node is ready
 	}{
-		{"all is well", func(*readinessInput) {}, ""},
-		{"it serves nobody", func(s *readinessInput) { s.trouble = "removed" }, "removed"},
-		{"new, and without a configuration", func(s *readinessInput) { *s = readinessInput{inTouch: true} }, "no configuration"},
-		{"restarted without a quorum", func(s *readinessInput) { *s = readinessInput{} }, "has not applied the log"},
-		{"its only interface is missing", func(s *readinessInput) {
-			s.unheard = whyUnheard([]string{"eth0"}, map[string]string{"eth0": "it is gone"})
+		{"all is well", func(*condition.Local) {}, ""},
+		{"it serves nobody", func(s *condition.Local) { s.Member = s.With(condition.Halted, "removed") }, "removed"},
+		{"new, and without a configuration", func(s *condition.Local) { *s = condition.Local{InTouch: true} }, "no configuration"},
+		{"restarted without a quorum", func(s *condition.Local) { *s = condition.Local{} }, "has not applied the log"},
+		{"its only interface is missing", func(s *condition.Local) {
+			s.Member = withInterfaces(s.Member, []string{"eth0"}, map[string]string{"eth0": "it is gone"})
 		}, "no interface is served: eth0: it is gone"},
-		{"one of two interfaces is missing", func(s *readinessInput) {
-			s.unheard = whyUnheard([]string{"eth0", "eth1"}, map[string]string{"eth0": "it is gone"})
+		{"one of two interfaces is missing", func(s *condition.Local) {
+			s.Member = withInterfaces(s.Member, []string{"eth0", "eth1"}, map[string]string{"eth0": "it is gone"})
 		}, ""},
-		{"no leader", func(s *readinessInput) { s.inTouch = false }, "no contact with the leader"},
-		{"drained", func(s *readinessInput) { s.drained, s.shares = true, false }, "drained"},
-		{"joined a moment ago", func(s *readinessInput) { s.shares = false }, "no share of the addresses yet"},
+		{"no leader", func(s *condition.Local) { s.InTouch = false }, "no contact with the leader"},
+		{"drained", func(s *condition.Local) { s.Drained, s.Shares = true, false }, "drained"},
+		{"joined a moment ago", func(s *condition.Local) { s.Shares = false }, "no share of the addresses yet"},
 	} {
-		s := readinessInput{configured: true, inTouch: true, shares: true}
+		s := condition.Local{Configured: true, InTouch: true, Shares: true}
 		c.spoil(&s)
 		said := ""
-		if err := s.unready(); err != nil {
+		if err := s.Unready(); err != nil {
 			said = err.Error()
 		}
 		if (said == "") != (c.want == "") || !strings.Contains(said, c.want) {

@@ -87,8 +87,11 @@ type resultRig struct {
 	first   int // the agent with the index 0 in the load generator
 }
 
-func newResultRig(t *testing.T, sites []sickSite) *resultRig {
-	o := Options{IPv6: true, DataSize: "128m", Config: "subnets:\n"}
+func newResultRig(t *testing.T, sites []sickSite) *resultRig { return newResultRigOf(t, "", sites) }
+
+// newResultRigOf is newResultRig with another port67d, as in Options.Daemon.
+func newResultRigOf(t *testing.T, daemon string, sites []sickSite) *resultRig {
+	o := Options{Daemon: daemon, IPv6: true, DataSize: "128m", Config: "subnets:\n"}
 	o.Config += "  - {prefix: 10.67.0.0/16, service-address: " + serviceAddress + "}\n"
 	lo := load.Options{NoUnicast: true}
 	for _, s := range sites {
@@ -366,6 +369,7 @@ func TestResults_ServiceAddressLeavesAFirewall(t *testing.T) {
 	if !r.ask(s, 1)(10 * time.Second) {
 		t.Fatalf("a client has no address after 10 s: %+v", r.verdict(1))
 	}
+	r.says(sick, "node list", "trouble: it cannot hold") // The client's lease has shown that its agent is real.
 	r.says(sick%3+1, "status -o wide", "WARNING(?s:.*)its firewall or rp_filter drops the messages from 10.70.0.1 to UDP port 67")
 	for _, n := range r.Nodes() {
 		if err := n.Ready(t.Context()); (err != nil) != (n.Index == sick) {

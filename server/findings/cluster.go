@@ -96,7 +96,7 @@ func IsPair(s *adminv1.GetStatusResponse) bool {
 func Spare(s *adminv1.GetStatusResponse, n *adminv1.Node) bool {
 	serving := 0
 	for _, other := range s.GetNodes() {
-		if !other.GetDrained() && other.GetAlive() && other.GetTrouble() == "" {
+		if !other.GetDrained() && isSound(other) {
 			serving++
 		}
 	}
@@ -148,7 +148,7 @@ func checkMembers(s *adminv1.GetStatusResponse, r *Report) {
 		case kind == adminv1.TroubleKind_TROUBLE_KIND_AWAITS_QUORUM: // The lost quorum is reported above.
 		case kind == adminv1.TroubleKind_TROUBLE_KIND_LAGGING:
 			r.Add(Problem, remedy, "node %s answers clients from old data: it is %s", n.GetName(), n.GetTrouble())
-		case n.GetTrouble() != "":
+		case !isSound(n):
 			if !n.GetSplit() && slices.ContainsFunc(s.GetImpairments(), isPartial) {
 				remedy = "repair the calls or disks that are named below; if that does not help, " + remedy
 			}
@@ -168,12 +168,17 @@ func checkMembers(s *adminv1.GetStatusResponse, r *Report) {
 func isGrowing(s *adminv1.GetStatusResponse) bool {
 	running, learners := 0, false
 	for _, n := range s.GetNodes() {
-		if n.GetAlive() && n.GetTrouble() == "" {
+		if isSound(n) {
 			running++
 			learners = learners || n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER
 		}
 	}
 	return learners && running >= 3
+}
+
+// isSound is condition.Member.Sound for a node in the API.
+func isSound(n *adminv1.Node) bool {
+	return n.GetAlive() && TroubleKind(n) == adminv1.TroubleKind_TROUBLE_KIND_UNSPECIFIED
 }
 
 // TroubleKind returns the kind of a node's trouble. If the kind is missing, as in the answers of earlier

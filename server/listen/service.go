@@ -13,7 +13,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/storage/survival"
+	"port67/internal/condition"
 	"port67/server/dhcp4"
 	"port67/server/listen/quiet"
 )
@@ -134,7 +134,7 @@ func (l *Listener) Unheard(a netip.Addr) string {
 		return ""
 	}
 	if why := t.whyUnserved(on); why != "" {
-		return survival.CannotHold + a.String() + " on " + on.name + ": " + why
+		return condition.CannotHold + a.String() + " on " + on.name + ": " + why
 	}
 	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"port67/internal/condition"
 	"port67/storage"
 )
 
@@ -56,6 +57,8 @@ type Successor struct {
 	Applied uint64 // index of the last entry in its state
 	DiskLow bool   // too little free space for new bindings
 	Drained bool   // an operator has drained it
+	// Findings are the facts and guesses about it. If Trouble is set without them, it does not serve clients.
+	Findings condition.Findings
 }
 
 // behindMax is the maximum number of entries that a successor may be behind. During a transfer nothing is
@@ -67,7 +70,7 @@ func (s Successor) Unfit() string {
 	switch {
 	case !s.Answers:
 		return "is not responding" + s.Silence
-	case s.Trouble != "":
+	case !condition.Of(s.Findings, s.Trouble).MayLead():
 		return "does not serve: " + s.Trouble
 	case s.Behind > behindMax:
 		return fmt.Sprintf("is %d log entries behind; wait until it has caught up", s.Behind)

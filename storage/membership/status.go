@@ -10,6 +10,7 @@ package membership
 import (
 	"time"
 
+	"port67/internal/condition"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -98,4 +99,19 @@ type Member struct {
 	DiskLow bool
 	// Apart are the running members that it cannot call, or that cannot call it.
 	Apart []storage.NodeID
+	// Findings are the facts and guesses about it. If Trouble is set without them, it does not serve clients.
+	Findings condition.Findings
+}
+
+// Condition returns what the member can do. Programs that were written for earlier releases set only the
+// other fields, so these count too.
+func (m *Member) Condition() condition.Member {
+	findings := m.Findings
+	if !m.Alive {
+		findings |= condition.Absent
+	}
+	if m.Lagging {
+		findings |= condition.Lagging
+	}
+	return condition.Of(findings, m.Trouble)
 }

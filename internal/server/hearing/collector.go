@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,7 +48,8 @@ type Collector struct {
 	wake   chan struct{} // capacity 1; signals that another node has fetched the reports
 	failed bool          // the last attempt to write the file has failed
 
-	fitness atomic.Pointer[Fitness]
+	comparison atomic.Pointer[Comparison]
+	unheeded   atomic.Bool // clients of a shared address ask again after this node's replies
 
 	mu      sync.Mutex
 	reports map[storage.NodeID]*Report // replaced, never modified
@@ -120,16 +122,19 @@ func (c *Collector) collect(st *membership.Status, forget netip.Addr) {
 	if site, now := survival.SiteOf(st.Members), c.Table.config(); now != nil && site.Index(st.Self) >= 0 {
 		segments, self := Segments(site, now, next), site.Index(st.Self)
 		c.Table.learn(segments, self)
-		c.fitness.Store(new(fitnessOf(site, segments, self, c.asked)))
+		c.comparison.Store(new(compare(site, segments, self, c.asked)))
+		c.unheeded.Store(slices.ContainsFunc(segments, func(g *Segment) bool {
+			return g.Shared.IsValid() && g.Unheeded.Has(self)
+		}))
 	}
 }
 
-// Fitness returns the result of the last comparison with the other members. It never blocks.
-func (c *Collector) Fitness() Fitness {
-	if f := c.fitness.Load(); f != nil {
+// Comparison returns the result of the last comparison with the other members. It never blocks.
+func (c *Collector) Comparison() Comparison {
+	if f := c.comparison.Load(); f != nil {
 		return *f
 	}
-	return Fitness{}
+	return Comparison{}
 }
 
 func (c *Collector) ask(ctx context.Context, id storage.NodeID, forget netip.Addr) *Report {
@@ -139,6 +144,7 @@ func (c *Collector) ask(ctx context.Context, id storage.NodeID, forget netip.Add
 	if err != nil || json.Unmarshal(b, r) != nil {
 		return nil
 	}
+	r.readTexts()
 	r.shift(asked, arrived)
 	return r
 }
@@ -165,7 +171,7 @@ func (c *Collector) Run(ctx context.Context) error {
 	var due time.Time
 	for last := false; !last; {
 		maxAge, every := askSoon, askEvery
-		if c.Fitness() != (Fitness{}) {
+		if c.Comparison() != (Comparison{}) || c.unheeded.Load() {
 			every = askSoon // The node should return soon after a repair, or when the others fail too.
 		}
 		select {

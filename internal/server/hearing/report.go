@@ -34,8 +34,11 @@ type Source struct {
 	// through a shared address, and Fault says whether it has a route.
 	Back    netip.Addr      `json:",omitzero"`
 	Results results.Summary `json:",omitzero"`
-	// Measured is true if Fault comes from the results. Suspect stays true when such a fault expires.
-	Measured, Suspect bool `json:",omitzero"`
+	// Measured is true if Fault comes from the results, and Moved if Fault is that the node no longer has the
+	// address to which the agent has sent.
+	Measured, Moved bool `json:",omitzero"`
+	// Bypassed is true if clients ask again after the node's replies, and then accept those of other nodes.
+	Bypassed bool `json:",omitzero"`
 }
 
 // tried is like entry.tried.
@@ -99,8 +102,13 @@ func (e *entry) back(c *config.Compiled) netip.Addr {
 	return to
 }
 
-// lostAddress begins the fault of a node to whose former address a relay agent has sent.
-const lostAddress = "it no longer has the address "
+// moved reports whether the relay agent of e has sent to an address that this node no longer has.
+func (e *entry) moved(h *Host) bool {
+	_, lent := h.Config.ServiceAddress(e.To)
+	attached := func(in answering.Ingress) bool { return in.Interface == e.Interface }
+	return e.Relay.IsValid() && e.Own && !lent && !slices.Contains(h.Addresses, e.To) &&
+		slices.ContainsFunc(h.Attached, attached)
+}
 
 // examine returns the links of e, and the reason why this node cannot serve its clients now, if there is one.
 func (e *entry) examine(h *Host) (links []string, fault string) {
@@ -118,7 +126,7 @@ func (e *entry) examine(h *Host) (links []string, fault string) {
 	from, to := netip.Addr{}, e.back(h.Config)
 	if slices.Contains(h.Addresses, e.To) {
 		from = e.To
-	} else if _, lent := h.Config.ServiceAddress(e.To); e.Own && !lent {
+	} else if e.moved(h) {
 		return links, lostAddress + e.To.String()
 	}
 	if !to.IsValid() {
@@ -145,7 +153,10 @@ func (t *Table) Report(h *Host, now time.Time) *Report {
 		var links []string
 		if links, s.Fault = e.examine(h); s.Fault == "" {
 			s.Fault = e.measured(now)
-			s.Measured, s.Suspect = s.Fault != "", e.Results.Fault(e.Urgent, 0) != results.None
+			s.Measured = s.Fault != ""
+			s.Bypassed = e.Results.Fault(e.Urgent, r.At) == results.Bypassed
+		} else {
+			s.Moved = e.moved(h)
 		}
 		for _, s.Link = range links {
 			r.Sources = append(r.Sources, s)

@@ -7,15 +7,7 @@ import (
 	"time"
 
 	"port67/internal/server/results"
-	"port67/internal/storage/survival"
 	"port67/server/answering"
-	"port67/storage/membership"
-)
-
-// The faults that clients prove by asking again.
-const (
-	bypassedFault = "clients ask again after its replies, and then accept those of other nodes"
-	stuckFault    = "clients keep asking after its replies"
 )
 
 const (
@@ -65,7 +57,15 @@ func (t *Table) Answered(in answering.Ingress, g answering.PacketSummary, a resu
 	a.Client = clientOf(&g)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if e := t.entries[k]; ok && e != nil && e.Results.Answered(&t.all, &a, at.UnixMilli()) {
+	e := t.entries[k]
+	if !ok || e == nil {
+		return
+	}
+	establishes := e.NoLease && a.Kind == results.Ack
+	if establishes {
+		e.NoLease = false
+	}
+	if e.Results.Answered(&t.all, &a, at.UnixMilli()) || establishes {
 		t.tell(e)
 	}
 }
@@ -90,7 +90,7 @@ func (t *Table) Stuck(now time.Time) (clients uint64, since time.Duration) {
 	return clients, since
 }
 
-// measured returns the fault that the results of e show, or "".
+// measured returns the fault that this machine has shown with the messages of e, or "".
 func (e *entry) measured(now time.Time) string {
 	port, source := "67", "on "+e.Interface
 	if e.IPv6 {
@@ -104,9 +104,7 @@ func (e *entry) measured(now time.Time) string {
 		return "its firewall or rp_filter drops the messages " + source + " to UDP port " + port
 	case results.Refused:
 		return "its firewall drops its replies from UDP port " + port
-	case results.Bypassed:
-		return bypassedFault
-	case results.None:
+	case results.None, results.Bypassed:
 	}
 	return ""
 }
@@ -153,93 +151,25 @@ func (g *Segment) proves(s witnessed) bool {
 	return s.Results.Confirmed > max(s.Results.Doubted, g.Confirmed-proofMax) && !g.blames(s)
 }
 
-// measuredFault returns the latest fault that the results of the member i show. It is empty if another source
-// of the same clients has worked at that time. It also updates Suspect.
-func (g *Segment) measuredFault(i int, r *Report) (fault string) {
-	var failed, worked int64
+// lastFailure returns the latest source on which the member i has failed. It returns nil if another source of
+// the same clients has worked at that time.
+func (g *Segment) lastFailure(i int, fails func(witnessed) bool) (last *Source) {
+	var worked int64
 	for _, s := range g.sources {
-		if s.member != i || s.Missed {
-			continue
-		}
-		if s.Suspect || g.blames(s) {
-			g.Suspect |= survival.Only(i)
-		}
-		until := s.Results.Stuck.Ends
-		if g.Shared.IsValid() {
-			until = s.Results.Stuck.Until
-		}
-		switch stuck := g.blames(s) && r.At < until; {
-		case s.Measured && s.tried() > failed:
-			fault, failed = s.Fault, s.tried()
-		case s.Fault == "" && stuck && s.tried() > failed:
-			fault, failed = stuckFault, s.tried()
-		case s.Fault == "" && !stuck:
+		switch {
+		case s.member != i || s.Missed:
+		case fails(s):
+			if last == nil || s.tried() > last.tried() {
+				last = s.Source
+			}
+		case s.Fault == "":
 			worked = max(worked, s.Last)
 		}
 	}
-	if worked+burstMillis >= failed {
-		return ""
+	if last == nil || worked+burstMillis >= last.tried() {
+		return nil
 	}
-	return fault
-}
-
-// Fitness says why other nodes serve some clients better than this one. Its texts are empty if none does.
-type Fitness struct {
-	// Service is set if another node should have the service addresses, and Ready if routers and load balancers
-	// should prefer other nodes.
-	Service, Ready string
-}
-
-// fitnessOf compares the member self with the others. The best member is always fit, so neither a fault of
-// all nodes nor clients that ignore all answers can make all nodes unready.
-func fitnessOf(site *survival.Site, segments []*Segment, self int, now time.Time) (f Fitness) {
-	others := site.Answering &^ site.Where(func(m *membership.Member) bool { return m.Node.Drained })
-	where := func(is func(*Segment) bool) []*Segment {
-		return slices.DeleteFunc(slices.Clone(segments), func(g *Segment) bool {
-			return now.Sub(time.UnixMilli(g.Last)) > recently || !is(g)
-		})
-	}
-	if g := outdone(where(func(g *Segment) bool { return g.Service.IsValid() }), self, others); g != nil {
-		f.Service = survival.CannotHold + g.Service.String() + ": " + g.Faults[self]
-	}
-	g := outdone(where(func(g *Segment) bool { return g.Shared.IsValid() }), self, others)
-	if len(where(func(g *Segment) bool { return g.Hear.Has(self) })) == 0 {
-		g = cmp.Or(g, outdone(where(func(*Segment) bool { return true }), self, others))
-	}
-	if g != nil {
-		f.Ready = "other nodes serve the clients of " + g.Link.Name + ", but this node cannot: " + g.Faults[self]
-	}
-	return f
-}
-
-// outdone returns a segment on which the member self has a fault, and for which one of others is the better
-// choice. It returns nil if there is none.
-//
-// A member is the better choice if it has fewer faults on all segments together, and can serve the segment.
-// A fault that a member detects itself counts for more than all its Unheeded faults together, because those
-// may be faults of the clients. So if self has detected its fault on the segment, a member whose fault there
-// is Unheeded also counts as able to serve.
-func outdone(segments []*Segment, self int, others survival.Set) *Segment {
-	faults := map[int]int{}
-	for _, g := range segments {
-		for member := range g.Faults {
-			if faults[member]++; !g.Unheeded.Has(member) {
-				faults[member] += len(segments)
-			}
-		}
-	}
-	for _, g := range segments {
-		better := g.Hear & others
-		if !g.Unheeded.Has(self) {
-			better |= g.Unheeded & others
-		}
-		for i := 0; g.Faults[self] != "" && better>>i != 0; i++ {
-			if better.Has(i) && faults[i] < faults[self] {
-				return g
-			}
-		}
-	}
-	return nil
+	return last
 }
 
 // obstacleTo returns why this node could not reply to a relay agent that sends to another node now, or "".

@@ -21,8 +21,9 @@ const agent, service = "10.70.0.1", "10.67.0.67"
 // message is answered by one node, and its repeats by all that receive them.
 type street struct {
 	*scene
-	first             int  // the node that answers first
-	shared            bool // the agent sends to the service address, which first has
+	first             int    // the node that answers first
+	shared            bool   // the agent sends to the service address, which first has
+	address           string // the shared address
 	noReplies, noAcks []int
 	closed            []int // the nodes whose firewall drops the messages
 	answered          map[answering.Exchange][]int
@@ -43,7 +44,7 @@ type client struct {
 }
 
 func newStreet(t *testing.T) *street {
-	s := &street{scene: newScene(t), first: 1, answered: map[answering.Exchange][]int{}}
+	s := &street{scene: newScene(t), first: 1, address: service, answered: map[answering.Exchange][]int{}}
 	for i, table := range s.tables {
 		table.CompareWith(func(x answering.Exchange) bool {
 			return slices.ContainsFunc(s.answered[x], func(node int) bool { return node != i })
@@ -88,7 +89,7 @@ func (s *street) ask(c *client) bool {
 	for i := 1; i <= 3; i++ {
 		in := s.hosts[i].Attached[0]
 		if in.Dst, in.Src = s.hosts[i].Addresses[0], netip.AddrPortFrom(addr(agent), 67); s.shared {
-			in.Dst = addr(service)
+			in.Dst = addr(s.address)
 		}
 		if s.shared && i != s.first {
 			continue
@@ -119,14 +120,21 @@ func (s *street) String() string {
 	site, segments := s.segments()
 	site.Answering = 7
 	g := segments[0]
-	var faulty, unfit survival.Set
+	var faulty, unfit, blocked survival.Set
 	for i := range 3 {
-		if g.Faults[i] != "" {
+		if g.Faults[i] != "" || g.Unheeded.Has(i) {
 			faulty |= survival.Only(i)
 		}
-		if fitnessOf(site, segments, i, s.now).Service != "" {
+		c := compare(site, segments, i, s.now).Holding
+		if !c.MayHold() {
 			unfit |= survival.Only(i)
 		}
+		if !c.MayOwn() {
+			blocked |= survival.Only(i)
+		}
+	}
+	if unfit == 7 { // The leader moves an address on a guess only if some node is not doubted.
+		unfit = blocked
 	}
 	return fmt.Sprintf("proven %v, faulty %v, stuck %d, unfit %v", site.Names(g.Hear&g.Proven), site.Names(faulty), g.Stuck,
 		site.Names(unfit))
@@ -243,6 +251,7 @@ func TestResults(t *testing.T) {
 		}, outage},
 		"a firewall outweighs deaf devices": {func(s *street) {
 			s.shared = true
+			s.arrive("x", agent, service, 1)
 			s.come(3, client{deaf: true}, 0)
 			for _, s.first = range all {
 				s.come(0, client{}, 20)

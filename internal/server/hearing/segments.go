@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strings"
+	"time"
 
 	"port67/internal/storage/survival"
 	"port67/storage"
@@ -16,6 +16,8 @@ const (
 	missesMin = 2
 	// slackMillis allows for the time that a message is on its way.
 	slackMillis = 500
+	// sightingsMax limits the comparisons for a client that appears behind very many agents.
+	sightingsMax = 64
 )
 
 // Segment is a group of clients whose broadcasts take the same ways: through one relay agent, or through
@@ -25,30 +27,34 @@ type Segment struct {
 	Relays []netip.Addr // sorted
 	Direct bool         // some node is attached to the link
 	Last   int64        // the time of the last message; 0: none
+	// Established is false if no client has completed a lease through its relay agents, which may then be
+	// scanners or monitoring checks.
+	Established bool
 
 	// Hear are the members that receive its messages, or would receive them through a shared address. Unproven
 	// are those without evidence. The other members do not, or are witnesses.
 	Hear, Unproven survival.Set
 	// Faults holds by member why it cannot serve the segment, although it has received messages.
 	Faults map[int]string
-	// Measured are the members whose fault was found with the messages of clients. Unheeded is the part of them
-	// whose replies leave the machine, but do not reach the clients.
-	Measured, Unheeded survival.Set
-	// Proven are the members whose replies have reached a client, and have not failed since. Suspect are those
-	// whose measured fault may have expired, but was never disproved.
-	Proven, Suspect survival.Set
+	// Measured are the members whose fault was found with the messages of clients.
+	Measured survival.Set
+	// Unheeded are the members after whose replies clients ask again. That is a guess, and not a fault.
+	Unheeded survival.Set
+	// Proven are the members whose replies have reached a client, and have not failed since.
+	Proven survival.Set
 	// Confirmed is the last time at which a new client got an address, or 0. Stuck is the number of clients that
 	// have kept asking since then although they are answered, if they are enough to prove a fault.
 	Confirmed int64
 	Stuck     int
 	Few       int // like Stuck, if they are too few
 
-	// Shared is the service or anycast address to which the messages go, if they do.
+	// Shared is the service address, anycast address or load balancer to which the messages go, if they do.
 	Shared netip.Addr
 	// Service is the service address to which the messages go, or at which clients on the nodes' link renew.
 	Service netip.Addr
 
-	sources []witnessed
+	sources  []witnessed
+	balanced bool // Shared is the server-identifier, which leads to any node
 }
 
 // witnessed is a Source in the report of a member.
@@ -110,6 +116,7 @@ func group(link *config.Link, sources []witnessed) (out []*Segment) {
 			}
 		}
 	}
+	joinSimultaneous(sources, join)
 	segments := map[int]*Segment{}
 	for i, s := range sources {
 		g := segments[root(i)]
@@ -118,6 +125,7 @@ func group(link *config.Link, sources []witnessed) (out []*Segment) {
 			segments[i], out = g, append(out, g)
 		}
 		g.sources, g.Last = append(g.sources, s), max(g.Last, s.tried())
+		g.Established = g.Established || !s.NoLease
 		if !s.Relay.IsValid() {
 			g.Direct = g.Direct || !s.Missed
 		} else if !slices.Contains(g.Relays, s.Relay) {
@@ -125,6 +133,39 @@ func group(link *config.Link, sources []witnessed) (out []*Segment) {
 		}
 	}
 	return out
+}
+
+// joinSimultaneous joins the sources that have recently forwarded a client at the same time. So a new router
+// belongs to its partner, although it has never seen most of the partner's clients.
+func joinSimultaneous(sources []witnessed, join func(a, b int)) {
+	type sighting struct {
+		source int
+		at     int64
+	}
+	seen := map[uint32][]sighting{}
+	for i, s := range sources {
+		for _, b := range s.Bursts {
+			if b.Client == 0 {
+				continue
+			}
+			for _, other := range seen[b.Client] {
+				if max(other.at-b.At, b.At-other.at) <= burstMillis+slackMillis {
+					join(other.source, i)
+				}
+			}
+			if len(seen[b.Client]) < sightingsMax {
+				seen[b.Client] = append(seen[b.Client], sighting{i, b.At})
+			}
+		}
+	}
+}
+
+// Plausible reports whether g deserves a warning: it is established, or it has forwarded several clients and
+// has sent a message recently, as a new relay agent does.
+func (g *Segment) Plausible(now time.Time) bool {
+	const clientsMin = 3
+	several := func(s witnessed) bool { return s.Clients[clientsMin-1] != 0 }
+	return g.Established || now.Sub(time.UnixMilli(g.Last)) <= recently && slices.ContainsFunc(g.sources, several)
 }
 
 // findShared sets Shared and Service. owners holds the members that have each address.
@@ -135,6 +176,12 @@ func (g *Segment) findShared(c *config.Compiled, owners map[netip.Addr]survival.
 			if g.Shared = s.To; service {
 				g.Service = s.To
 			}
+		}
+	}
+	for _, s := range g.Link.Subnets {
+		if len(g.Relays) > 0 && !g.Shared.IsValid() && s.ServerID.IsValid() && owners[s.ServerID] == 0 {
+			g.Shared = s.ServerID
+			g.balanced = true
 		}
 	}
 	for i := 0; i < len(g.Link.Subnets) && g.Direct; i++ {
@@ -149,21 +196,25 @@ func (g *Segment) judge(i int, n *storage.Node, c *config.Compiled, r *Report) {
 		return
 	}
 	var last, known int64 // the last message that the member has received, and is known to have missed
-	if fault := g.measuredFault(i, r); fault != "" {
-		g.Faults[i], g.Measured = fault, g.Measured|survival.Only(i)
-		if fault == bypassedFault || fault == stuckFault {
-			g.Unheeded |= survival.Only(i)
-		}
+	if s := g.lastFailure(i, func(s witnessed) bool { return s.Measured }); s != nil {
+		g.Faults[i] = s.Fault
+		g.Measured |= survival.Only(i)
 		return
 	}
-	usable, shared, proven, fault := false, false, false, ""
+	unheeded := func(s witnessed) bool {
+		return s.Bypassed || s.Fault == "" && g.blames(s) && r.At < s.Results.Stuck.Ends
+	}
+	if g.lastFailure(i, unheeded) != nil {
+		g.Unheeded |= survival.Only(i)
+	}
+	var faulty *Source
+	usable, shared, proven := false, false, false
 	for _, s := range g.sources {
 		switch {
 		case s.member != i:
-			shared = shared || !strings.HasPrefix(s.Fault, lostAddress) && s.tried()+burstMillis >= g.Last &&
-				g.shares(i, n, c, r, s.To)
+			shared = shared || !s.Moved && s.tried()+burstMillis >= g.Last && g.shares(i, n, c, r, s.To)
 		case s.Fault != "":
-			fault = cmp.Or(fault, s.Fault)
+			faulty = cmp.Or(faulty, s.Source)
 		case s.Missed && s.Back.IsValid():
 		case s.Missed:
 			known = max(known, s.Last)
@@ -171,14 +222,14 @@ func (g *Segment) judge(i int, n *storage.Node, c *config.Compiled, r *Report) {
 			usable, last, proven = true, max(last, s.Last), proven || g.proves(s)
 		}
 	}
-	if proven {
-		g.Proven, g.Suspect = g.Proven|survival.Only(i), g.Suspect&^survival.Only(i)
+	if proven && !g.Unheeded.Has(i) {
+		g.Proven |= survival.Only(i)
 	}
 	switch {
-	case shared && (fault == "" || strings.HasPrefix(fault, lostAddress)):
+	case shared && (faulty == nil || faulty.Moved), g.balanced && faulty == nil:
 		g.Hear |= survival.Only(i)
-	case !usable && fault != "":
-		g.Faults[i] = fault
+	case !usable && faulty != nil:
+		g.Faults[i] = faulty.Fault
 	case known > last+slackMillis, g.missed(i, max(last, r.Started)+r.unsure, r.At) >= missesMin:
 	case !usable && len(g.Relays) == 0 && g.Last != 0: // The member is not attached.
 	case !usable || g.missed(i, last+r.unsure, r.At) >= missesMin: // It may have been down at the time.
@@ -196,7 +247,7 @@ func (g *Segment) shares(i int, n *storage.Node, c *config.Compiled, r *Report, 
 		return slices.ContainsFunc(n.Addresses, subnet.Prefix.Contains)
 	}
 	return slices.Contains(r.Addresses, to) || slices.ContainsFunc(g.sources, func(s witnessed) bool {
-		return s.member == i && s.To == to && strings.HasPrefix(s.Fault, lostAddress)
+		return s.member == i && s.To == to && s.Moved
 	})
 }
 

@@ -22,6 +22,8 @@ const siteConfig = `subnets:
   - {prefix: 10.67.0.0/24, service-address: 10.67.0.67}
   - {prefix: 10.70.0.0/24, pools: [10.70.0.10-10.70.0.99]}
   - {prefix: 10.71.0.0/24, pools: [10.71.0.10-10.71.0.99]}
+  - {prefix: 10.72.0.0/24, server-identifier: 192.0.2.72}
+  - {prefix: 10.73.0.0/24, server-identifier: 10.67.0.2}
 `
 
 var addr = netip.MustParseAddr

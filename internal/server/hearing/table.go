@@ -5,7 +5,8 @@
 //	report.go     the same for other nodes, with the links and the faults of this moment
 //	collector.go  the file of the table, and the reports of the other nodes
 //	segments.go   the comparison of the reports
-//	results.go    what the clients show about each node, and which nodes should have shared addresses
+//	results.go    what the clients show about each node
+//	condition.go  whether this node should have shared addresses
 //
 // This package is a shell.
 package hearing
@@ -41,7 +42,10 @@ type key struct {
 }
 
 // burst counts the messages that arrived within burstMillis from At. Times are Unix time in milliseconds.
-type burst struct{ At, Count int64 }
+type burst struct {
+	At, Count int64
+	Client    uint32 `json:",omitzero"` // the smallest hash of their clients
+}
 
 // Evidence summarizes the messages that a node has received from one source.
 type Evidence struct {
@@ -51,14 +55,17 @@ type Evidence struct {
 	// Clients holds the smallest hashes of all clients, ascending and padded with 0. Two sources that forward
 	// the same clients have the same hashes, however many clients there are.
 	Clients [4]uint32
+	// NoLease is true until a client of the relay agent has completed a lease.
+	NoLease bool `json:",omitzero"`
 }
 
 func (e *Evidence) note(client uint32, at int64) {
 	if since := at - e.Bursts[0].At; since < 0 || since >= burstMillis {
 		copy(e.Bursts[1:], e.Bursts[:])
-		e.Bursts[0] = burst{At: at}
+		e.Bursts[0] = burst{At: at, Client: client}
 	}
 	e.Bursts[0].Count++
+	e.Bursts[0].Client = min(e.Bursts[0].Client, client)
 	e.Last = at
 	i := slices.IndexFunc(e.Clients[:], func(h uint32) bool { return h == 0 || h >= client })
 	if i >= 0 && e.Clients[i] != client {
@@ -153,9 +160,15 @@ func clientOf(g *answering.PacketSummary) uint32 {
 	return hash.Sum32() | 1
 }
 
-// Note is Asked for a caller that knows only the summary.
+// Note is Asked for a caller that knows only the summary. Such a caller reports no answers, so its relay
+// agents count without a lease.
 func (t *Table) Note(in answering.Ingress, g answering.PacketSummary, at time.Time) {
 	t.Asked(in, g, results.Question{Request: g.Purpose == answering.Request}, at)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if k, _ := keyOf(&in, &g); t.entries[k] != nil {
+		t.entries[k].NoLease = false
+	}
 }
 
 // Asked records a message that has reached this node.
@@ -187,7 +200,7 @@ func (t *Table) enter(k key, in *answering.Ingress, at time.Time) *entry {
 		if c == nil { // The node has not applied its log yet, so it must not seem to miss this message.
 			t.started = at
 		}
-		e = &entry{key: k, From: in.Src.Addr()}
+		e = &entry{key: k, From: in.Src.Addr(), Evidence: Evidence{NoLease: k.Relay.IsValid()}}
 		if e.Links = e.links(c, in); len(e.Links) == 0 || len(t.entries) >= sourcesMax {
 			return nil
 		}
@@ -278,7 +291,7 @@ func (t *Table) learn(segments []*Segment, self int) {
 				s.tried() > t.missed[p].Last && len(t.missed) < sourcesMax
 			copied := Source{Link: s.Link, Relay: s.Relay, Evidence: s.Evidence, Missed: true}
 			switch copied.Last = s.tried(); {
-			case newer && !misses && s.To == g.Shared && s.Back.IsValid():
+			case newer && !misses && (s.To == g.Shared || g.balanced) && s.Back.IsValid():
 				copied.Back = s.Back
 				t.missed[p] = copied
 			case g.Hear.Has(self) && (!t.missed[p].Back.IsValid() || !g.Shared.IsValid()):
@@ -287,6 +300,25 @@ func (t *Table) learn(segments []*Segment, self int) {
 				t.missed[p] = copied
 			}
 		}
+	}
+	t.learnLeases(segments)
+}
+
+// learnLeases records the relay agents through which other nodes have completed a lease, so that the finding
+// outlasts these nodes. t.mu is held.
+func (t *Table) learnLeases(segments []*Segment) {
+	established := map[netip.Addr]bool{}
+	for _, g := range segments {
+		for _, relay := range g.Relays {
+			established[relay] = established[relay] || g.Established
+		}
+	}
+	for _, e := range t.entries {
+		e.NoLease = e.NoLease && !established[e.Relay]
+	}
+	for p, s := range t.missed {
+		s.NoLease = s.NoLease && !established[p.relay]
+		t.missed[p] = s
 	}
 }
 

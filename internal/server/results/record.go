@@ -23,8 +23,6 @@ const (
 	// Memory is the time after its last message for which a client counts as waiting. Clients without an address
 	// retry at least every five minutes.
 	Memory = 10 * minute
-	// relapsesMax limits how often the duration of a fault doubles.
-	relapsesMax = 3
 	// witnessesMin is the number of clients that prove a fault, because one or two may be broken themselves.
 	witnessesMin = 3
 	deafMax      = 16 // limits Summary.Deaf
@@ -69,17 +67,16 @@ type Stuck struct {
 	// Since is the time after which enough of them have begun to ask. If a client has got an address after that,
 	// the path works, and the stuck clients ignore their answers.
 	Since int64
-	// Last is the time of their last message. If no other message follows, they count as waiting until Ends, and
-	// a node that has given a shared address away counts as faulty until Until.
-	Last, Ends, Until int64
-	Witnesses         [witnessesMin]uint32 // the hashes of the newest
+	// Last is the time of their last message. If no other message follows, they count as waiting until Ends.
+	Last, Ends int64
+	Witnesses  [witnessesMin]uint32 // the hashes of the newest
 }
 
 // Shift moves all times to another clock.
 func (s *Summary) Shift(by int64) {
 	a, b := &s.Stuck, &s.Few
 	for _, t := range []*int64{
-		&s.Confirmed, &s.Finished, &s.Doubted, &a.Since, &a.Last, &a.Ends, &a.Until, &b.Since, &b.Last, &b.Ends,
+		&s.Confirmed, &s.Finished, &s.Doubted, &a.Since, &a.Last, &a.Ends, &b.Since, &b.Last, &b.Ends,
 	} {
 		if *t != 0 {
 			*t += by
@@ -106,8 +103,6 @@ type Record struct {
 
 	dropped, refused strikes
 	bypassed         [witnessesMin]witness // the latest, each with another client
-	failed           int64                 // the last evidence of any fault since Confirmed
-	relapses         int
 }
 
 // strikes counts the failures since the last success.
@@ -177,24 +172,11 @@ func (r *Record) hasRoom(all *Shared, a *Answer) bool {
 }
 
 func (r *Record) strike(s *strikes, at int64) {
-	if at-s.last >= r.duration() {
+	if at-s.last >= Memory {
 		s.count = 0
 	}
 	s.count, s.last, r.Doubted = s.count+1, at, max(r.Doubted, at)
-	r.fail(at)
 }
-
-// fail notes evidence of a fault. A node that has given a shared address away gets no more messages, so only
-// time ends its fault. If the fault then returns, it lasts twice as long.
-func (r *Record) fail(at int64) {
-	if r.failed != 0 && at-r.failed >= r.duration() {
-		r.relapses = min(r.relapses+1, relapsesMax)
-	}
-	r.failed = max(r.failed, at)
-}
-
-// duration returns the time for which a fault lasts after its last evidence.
-func (r *Record) duration() int64 { return Memory << r.relapses }
 
 // Sweep draws the conclusions from the clients that have stopped asking, and from those that have not.
 func (r *Record) Sweep(all *Shared, now int64) {
@@ -228,10 +210,8 @@ func (r *Record) conclude(client uint32, w *watch, v verdict) {
 	if v.finished {
 		r.Finished = max(r.Finished, w.last)
 	}
-	if v.confirms && w.last > r.Confirmed {
-		if r.Confirmed = w.last; r.failed < w.last {
-			r.failed, r.relapses = 0, 0
-		}
+	if v.confirms {
+		r.Confirmed = max(r.Confirmed, w.last)
 	}
 	if v.bypassed {
 		i := slices.IndexFunc(r.bypassed[:], func(b witness) bool { return b.client == client })
@@ -239,7 +219,6 @@ func (r *Record) conclude(client uint32, w *watch, v verdict) {
 			i = slices.Index(r.bypassed[:], slices.MinFunc(r.bypassed[:], byTime))
 		}
 		r.bypassed[i], r.Doubted = witness{client, w.last}, max(r.Doubted, w.last)
-		r.fail(w.last)
 	}
 }
 
@@ -271,23 +250,21 @@ func (r *Record) countStuck(stuck []*watch) {
 		r.Few = found
 		return
 	}
-	r.fail(found.Last)
-	found.Until = found.Last + r.duration()
 	r.Stuck = found
 }
 
 // Fault returns the fault that this node can judge alone. One lost message is enough for an urgent path, on
 // which no other node receives the client's messages.
-// With the time 0, no fault counts as expired.
+// A node that has given a shared address away gets no more messages, so a fault also ends after Memory.
 func (r *Record) Fault(urgent bool, now int64) Fault {
-	proven := func(s strikes) bool { return (s.count > 1 || urgent && s.count > 0) && now-s.last < r.duration() }
+	proven := func(s strikes) bool { return (s.count > 1 || urgent && s.count > 0) && now-s.last < Memory }
 	switch {
 	case proven(r.dropped):
 		return Dropped
 	case proven(r.refused):
 		return Refused
 	case slices.MinFunc(r.bypassed[:], byTime).at > r.Confirmed &&
-		now-slices.MaxFunc(r.bypassed[:], byTime).at < r.duration():
+		now-slices.MaxFunc(r.bypassed[:], byTime).at < Memory:
 		return Bypassed
 	}
 	return None

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/condition"
 	"port67/storage"
 	"port67/storage/membership"
 )
@@ -24,10 +25,6 @@ func (s Set) Has(i int) bool { return s&Only(i) != 0 }
 
 // Len returns the number of members in s.
 func (s Set) Len() int { return bits.OnesCount64(uint64(s)) }
-
-// CannotHold begins the trouble of a member that gives up its buckets only so that another member gets a
-// service address. Such a member still answers clients.
-const CannotHold = "it cannot hold the service address "
 
 // Site holds the members of a cluster, and the calls that work between them.
 type Site struct {
@@ -58,7 +55,7 @@ func SiteOf(all []membership.Member) *Site {
 	})
 	s.regular = s.Where(func(m *membership.Member) bool { return !m.Node.Witness })
 	s.Answering = s.up & s.regular & s.Where(func(m *membership.Member) bool {
-		return m.Trouble == "" || strings.HasPrefix(m.Trouble, CannotHold)
+		return m.Condition().Answers() && !m.Condition().Has(condition.Lagging)
 	})
 	for i := range s.Members {
 		apart := s.Members[i].Apart
@@ -126,7 +123,7 @@ func (s *Site) HasQuorum(lost Set) bool {
 // FullDisks returns the voters whose nearly full disks stop new leases after the members in lost have failed.
 // It is empty if a majority has room, and follows policy.Cluster.MostDisksLow.
 func (s *Site) FullDisks(lost Set) Set {
-	left := s.up & s.voters &^ lost & s.Where(func(m *membership.Member) bool { return m.Trouble == "" })
+	left := s.up & s.voters &^ lost & s.Where(func(m *membership.Member) bool { return m.Condition().Stores() })
 	full := left & s.Where(func(m *membership.Member) bool { return m.DiskLow })
 	if (left &^ full).Len() > s.voters.Len()/2 {
 		return 0
@@ -166,7 +163,7 @@ func (s *Site) Serving(lost Set) (sets []Set) {
 	for i := range s.Members {
 		rests := s.leads(i, left)
 		for k := range s.Members {
-			fit := s.Members[k].Trouble == "" && s.leads(k, left)
+			fit := s.Members[k].Condition().MayLead() && s.leads(k, left)
 			rests = rests && (!s.reach[i].Has(k) || !fit || reached(k) <= reached(i))
 		}
 		if set := s.reach[i] & left & s.Answering; rests && !slices.Contains(sets, set) {

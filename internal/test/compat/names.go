@@ -10,9 +10,27 @@ import (
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
+	const typed = "it carries the condition of a member, next to the text of earlier releases"
 	return map[string]string{
 		"port67/server/metrics.Options.Node": "package cmd/port67d knows the name of the node",
 		"port67/storage.View.DryRun":         "only the state can run the checks of Apply",
+
+		"port67/cluster.MemberStatus.Condition":        typed,
+		"port67/cluster.MemberStatus.Findings":         typed,
+		"port67/cluster.Options.Condition":             typed,
+		"port67/cluster/health.MemberHealth.Findings":  typed,
+		"port67/cluster/health.Peer.Findings":          typed,
+		"port67/cluster/health.Report.Findings":        typed,
+		"port67/cluster/health.Seen.Findings":          typed,
+		"port67/cluster/health.Table.Condition":        typed,
+		"port67/cluster/health.Table.SetCondition":     typed,
+		"port67/cluster/policy.Member.Findings":        typed,
+		"port67/cluster/policy.Successor.Findings":     typed,
+		"port67/server/admin.MemberStatus.Condition":   typed,
+		"port67/server/admin.MemberStatus.Findings":    typed,
+		"port67/storage/membership.Member.Condition":   typed,
+		"port67/storage/membership.Member.Findings":    typed,
+		"port67/storage/membership.Successor.Findings": typed,
 	}
 }
 

@@ -41,7 +41,7 @@ func TestImports_ArchitectureNamesFiles(t *testing.T) {
 }
 
 // forAll lists the packages that every package may import. They are pure, and import none of our packages.
-var forAll = []string{"internal/feature", "internal/prose"}
+var forAll = []string{"internal/condition", "internal/feature", "internal/prose"}
 
 func TestImports_OnlyWhatTheTableAllows(t *testing.T) {
 	r := load(t)

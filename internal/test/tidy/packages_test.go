@@ -470,6 +470,7 @@ var table = []row{
 	{"internal/shellword", shell, nil, nil, "quoting for printed commands"},
 	{"internal/feature", pure, nil, nil, ""},
 	{"internal/thousands", pure, nil, nil, ""},
+	{"internal/condition", pure, nil, nil, ""},
 	{"internal/prose", pure, nil, nil, ""},
 	{"internal/recent", pure, nil, nil, ""},
 	{"internal/warnings", spine, []string{"internal/recent"}, nil, "the time of each last warning, under a mutex"},

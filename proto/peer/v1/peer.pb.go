@@ -562,7 +562,8 @@ type HealthReportRequest struct {
 	ProcessId       string                 `protobuf:"bytes,7,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`                      // generated each time the sender starts
 	// ACKs and REPLYs with a lease in the last ten minutes; unset in earlier releases.
 	Answered      *uint64 `protobuf:"varint,8,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
-	Split         bool    `protobuf:"varint,9,opt,name=split,proto3" json:"split,omitempty"` // the trouble is that both sides have taken over
+	Split         bool    `protobuf:"varint,9,opt,name=split,proto3" json:"split,omitempty"`        // the trouble is that both sides have taken over
+	Findings      uint32  `protobuf:"varint,10,opt,name=findings,proto3" json:"findings,omitempty"` // as in package internal/condition; 0 before release 0.7.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -660,6 +661,13 @@ func (x *HealthReportRequest) GetSplit() bool {
 	return false
 }
 
+func (x *HealthReportRequest) GetFindings() uint32 {
+	if x != nil {
+		return x.Findings
+	}
+	return 0
+}
+
 type HealthReportReply struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Leading         bool                   `protobuf:"varint,1,opt,name=leading,proto3" json:"leading,omitempty"` // a majority has confirmed the leadership, so the (leader) fields are valid
@@ -676,6 +684,8 @@ type HealthReportReply struct {
 	UnusableSnapshot uint64  `protobuf:"varint,12,opt,name=unusable_snapshot,json=unusableSnapshot,proto3" json:"unusable_snapshot,omitempty"`
 	Answered         *uint64 `protobuf:"varint,13,opt,name=answered,proto3,oneof" json:"answered,omitempty"`        // the answering node's count, as in HealthReportRequest
 	DiskLow          bool    `protobuf:"varint,14,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"` // about the answering node, as in HealthReportRequest
+	Trouble          string  `protobuf:"bytes,15,opt,name=trouble,proto3" json:"trouble,omitempty"`                 // about the answering node, as in HealthReportRequest
+	Findings         *uint32 `protobuf:"varint,16,opt,name=findings,proto3,oneof" json:"findings,omitempty"`        // likewise; unset before release 0.7.0
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -799,6 +809,20 @@ func (x *HealthReportReply) GetDiskLow() bool {
 		return x.DiskLow
 	}
 	return false
+}
+
+func (x *HealthReportReply) GetTrouble() string {
+	if x != nil {
+		return x.Trouble
+	}
+	return ""
+}
+
+func (x *HealthReportReply) GetFindings() uint32 {
+	if x != nil && x.Findings != nil {
+		return *x.Findings
+	}
+	return 0
 }
 
 // HighWaterMark is the highest log position that a node has seen a member reach.
@@ -1146,6 +1170,7 @@ type MemberHealth struct {
 	Deaf              bool                   `protobuf:"varint,8,opt,name=deaf,proto3" json:"deaf,omitempty"`                       // it does not acknowledge the leader's entries
 	Split             bool                   `protobuf:"varint,9,opt,name=split,proto3" json:"split,omitempty"`                     // as in HealthReportRequest
 	DiskLow           bool                   `protobuf:"varint,10,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"` // as in HealthReportRequest
+	Findings          uint32                 `protobuf:"varint,11,opt,name=findings,proto3" json:"findings,omitempty"`              // its own and the leader's, apart from deaf
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1248,6 +1273,13 @@ func (x *MemberHealth) GetDiskLow() bool {
 		return x.DiskLow
 	}
 	return false
+}
+
+func (x *MemberHealth) GetFindings() uint32 {
+	if x != nil {
+		return x.Findings
+	}
+	return 0
 }
 
 // Vitals are a node's measurements of itself and of its calls to the other members.
@@ -4398,7 +4430,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\aremoved\x18\t \x01(\bR\aremoved\x12\x12\n" +
 	"\x04room\x18\n" +
 	" \x01(\tR\x04room\x12\x18\n" +
-	"\awitness\x18\v \x01(\bR\awitness\"\xbe\x02\n" +
+	"\awitness\x18\v \x01(\bR\awitness\"\xda\x02\n" +
 	"\x13HealthReportRequest\x12*\n" +
 	"\x04self\x18\x01 \x01(\v2\x16.port67.peer.v1.MemberR\x04self\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x1d\n" +
@@ -4410,8 +4442,10 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"process_id\x18\a \x01(\tR\tprocessId\x12\x1f\n" +
 	"\banswered\x18\b \x01(\x04H\x00R\banswered\x88\x01\x01\x12\x14\n" +
-	"\x05split\x18\t \x01(\bR\x05splitB\v\n" +
-	"\t_answered\"\xe1\x03\n" +
+	"\x05split\x18\t \x01(\bR\x05split\x12\x1a\n" +
+	"\bfindings\x18\n" +
+	" \x01(\rR\bfindingsB\v\n" +
+	"\t_answered\"\xa9\x04\n" +
 	"\x11HealthReportReply\x12\x18\n" +
 	"\aleading\x18\x01 \x01(\bR\aleading\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x12\n" +
@@ -4427,8 +4461,11 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	" \x03(\v2\x1c.port67.peer.v1.MemberHealthR\x06health\x12+\n" +
 	"\x11unusable_snapshot\x18\f \x01(\x04R\x10unusableSnapshot\x12\x1f\n" +
 	"\banswered\x18\r \x01(\x04H\x00R\banswered\x88\x01\x01\x12\x19\n" +
-	"\bdisk_low\x18\x0e \x01(\bR\adiskLowB\v\n" +
-	"\t_answeredJ\x04\b\v\x10\f\"_\n" +
+	"\bdisk_low\x18\x0e \x01(\bR\adiskLow\x12\x18\n" +
+	"\atrouble\x18\x0f \x01(\tR\atrouble\x12\x1f\n" +
+	"\bfindings\x18\x10 \x01(\rH\x01R\bfindings\x88\x01\x01B\v\n" +
+	"\t_answeredB\v\n" +
+	"\t_findingsJ\x04\b\v\x10\f\"_\n" +
 	"\rHighWaterMark\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x14\n" +
@@ -4449,7 +4486,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x04node\x18\x02 \x01(\v2\x16.port67.peer.v1.MemberR\x04node\"b\n" +
 	"\fReplaceReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x120\n" +
-	"\amembers\x18\x02 \x03(\v2\x16.port67.peer.v1.MemberR\amembers\"\xbe\x02\n" +
+	"\amembers\x18\x02 \x03(\v2\x16.port67.peer.v1.MemberR\amembers\"\xda\x02\n" +
 	"\fMemberHealth\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12.\n" +
@@ -4461,7 +4498,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x04deaf\x18\b \x01(\bR\x04deaf\x12\x14\n" +
 	"\x05split\x18\t \x01(\bR\x05split\x12\x19\n" +
 	"\bdisk_low\x18\n" +
-	" \x01(\bR\adiskLowB\v\n" +
+	" \x01(\bR\adiskLow\x12\x1a\n" +
+	"\bfindings\x18\v \x01(\rR\bfindingsB\v\n" +
 	"\t_answered\"\xf0\x04\n" +
 	"\x06Vitals\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x16\n" +

@@ -59,7 +59,7 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 			"entries, so none was created", problems.UnappliedText, st.Unapplied))
 	}
 	for _, m := range st.Members {
-		if m.Node.ID == s.Cluster.Self() && m.Trouble != "" {
+		if m.Node.ID == s.Cluster.Self() && !m.Condition().Answers() {
 			return api.ErrState("STATE", m.Node.Name, "node "+m.Node.Name+": its state may be wrong: "+m.Trouble+
 				": create the backup on another node")
 		}

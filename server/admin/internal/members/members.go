@@ -96,7 +96,7 @@ func transferRefusal(members []api.MemberStatus, id storage.NodeID) string {
 			return cannot + "node " + m.Node.Name + " is not a voter, so it cannot lead"
 		case m.Voter && !m.Leader:
 			others = append(others, membership.Successor{
-				ID: m.Node.ID, Name: m.Node.Name, Answers: m.Alive, Trouble: m.Trouble,
+				ID: m.Node.ID, Name: m.Node.Name, Answers: m.Alive, Trouble: m.Trouble, Findings: m.Findings,
 			})
 		}
 	}

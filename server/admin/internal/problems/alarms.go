@@ -6,7 +6,6 @@ import (
 	"math"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -99,7 +98,7 @@ func (fi *Finder) addCluster(alarms raised, st *api.ClusterStatus, outlook *Outl
 	}
 	for _, n := range s.GetNodes() {
 		s.LevelCommon = min(s.GetLevelCommon(), n.GetLevel())
-		if name := n.GetName(); n.GetDrained() && n.GetAlive() && n.GetTrouble() == "" && !findings.Spare(s, n) {
+		if name := n.GetName(); n.GetDrained() && n.GetAlive() && !hasTrouble(n) && !findings.Spare(s, n) {
 			alarms.add(nodeDrained.of(name, &Alarm{
 				Subject: "drain of " + name, Text: "node " + name + " is drained and serves no clients", Node: name,
 			}))
@@ -178,7 +177,7 @@ func isThirdVoter(st *api.ClusterStatus, m *api.MemberStatus) bool {
 func addMembers(alarms raised, st *api.ClusterStatus) {
 	for i := range st.Members {
 		m := &st.Members[i]
-		if m.Node.Removed || m.Alive && m.Trouble == "" {
+		if m.Node.Removed || m.Condition().Sound() {
 			continue
 		}
 		n, kind := nodeOf(m, st.Self), nodeTrouble
@@ -200,9 +199,9 @@ func addMembers(alarms raised, st *api.ClusterStatus) {
 			}
 		case m.Split:
 			kind = bothTookOver
-		case strings.HasPrefix(m.Trouble, survival.CannotHold):
+		case m.Condition().MayLead(): // Only its way to the clients is blocked.
 			a.Details = a.GetSubject() + " leaves its clients to the other nodes: " + m.Trouble
-			a.Remedy = "repair that, and restart the node; or wait until it tries again, after ten minutes or more"
+			a.Remedy = "repair that, and restart the node; or wait until it tries again, after ten minutes"
 		case m.Lagging:
 			a.Details = a.GetSubject() + " answers clients from old data: it is " + m.Trouble
 		}

@@ -216,7 +216,7 @@ func unservedSubnets(subnets []*config.CompiledSubnet, members []api.MemberStatu
 				if m.Node.Removed || !s.Prefix.Contains(a) {
 					continue
 				}
-				if m.Alive && (m.Trouble == "" || m.Lagging) {
+				if m.Condition().Answers() {
 					served[s.Link] = true
 				} else {
 					absent[s.Link] = append(absent[s.Link], m.Node.Name)

@@ -22,7 +22,7 @@ func NodesOf(st api.ClusterStatus) []*adminv1.Node {
 			continue
 		}
 		n := nodeOf(&st.Members[i], st.Self)
-		if n.GetSelf() && n.GetTrouble() == "" && st.LossesBearable < 0 && st.Unapplied > 0 {
+		if n.GetSelf() && !hasTrouble(n) && st.LossesBearable < 0 && st.Unapplied > 0 {
 			if n.Trouble = "serves no client until there is a quorum"; st.ServedAlone > 0 {
 				n.Trouble = "serves only reserved devices until there is a quorum"
 			}
@@ -34,6 +34,10 @@ func NodesOf(st api.ClusterStatus) []*adminv1.Node {
 		return cmp.Or(strings.Compare(a.GetName(), b.GetName()), strings.Compare(a.GetId(), b.GetId()))
 	})
 	return nodes
+}
+
+func hasTrouble(n *adminv1.Node) bool {
+	return n.GetTroubleKind() != adminv1.TroubleKind_TROUBLE_KIND_UNSPECIFIED
 }
 
 // nodeOf converts a member for the API.
@@ -48,7 +52,7 @@ func nodeOf(m *api.MemberStatus, self storage.NodeID) *adminv1.Node {
 	}
 	if m.Lagging {
 		n.TroubleKind = adminv1.TroubleKind_TROUBLE_KIND_LAGGING
-	} else if m.Trouble != "" {
+	} else if m.Condition().Troubled() {
 		n.TroubleKind = adminv1.TroubleKind_TROUBLE_KIND_NOT_SERVING
 	}
 	n.Addresses = prose.Each(m.Node.Addresses, netip.Addr.String)

@@ -110,15 +110,20 @@ func SubnetsOn(l *config.Link) (names []string) {
 // address.
 func (o *Outlook) Loss(lost survival.Set) (l *adminv1.Loss, harmless bool) {
 	l, serving := &adminv1.Loss{QuorumLost: !o.HasQuorum(lost)}, o.Serving(lost)
-	var unheard []string // the part of the unproven subnets for which more than the replies is unproven
+	// These are parts of the unproven subnets: no other node is known to receive their messages, or the replies
+	// of the other nodes seem to be lost.
+	var unheard, unheeded []string
 	for _, g := range o.Segments {
-		switch heard := survival.Served(serving, g.Hear&^g.Suspect); {
-		case !survival.Served(o.now, g.Hear|g.Unproven):
-		case survival.Served(serving, g.Hear) && (g.Last == 0 || g.Hear&lost == 0):
+		switch heard := survival.Served(serving, g.Hear); {
+		case !g.Established, !survival.Served(o.now, g.Hear|g.Unproven):
+		case heard && (g.Last == 0 || g.Hear&lost == 0):
 		case survival.Served(serving, g.Hear&g.Proven):
-		case survival.Served(serving, (g.Hear|g.Unproven)&^g.Suspect):
-			if l.UnprovenSubnets = append(l.UnprovenSubnets, SubnetsOn(g.Link)...); !heard {
+		case survival.Served(serving, g.Hear|g.Unproven):
+			l.UnprovenSubnets = append(l.UnprovenSubnets, SubnetsOn(g.Link)...)
+			if !heard {
 				unheard = append(unheard, SubnetsOn(g.Link)...)
+			} else if !survival.Served(serving, g.Hear&^g.Unheeded) {
+				unheeded = append(unheeded, SubnetsOn(g.Link)...)
 			}
 		default:
 			l.Subnets = append(l.Subnets, SubnetsOn(g.Link)...)
@@ -135,6 +140,9 @@ func (o *Outlook) Loss(lost survival.Set) (l *adminv1.Loss, harmless bool) {
 		l.Remedy = "free some space on " + prose.List(full, "or")
 	case len(l.GetSubnets()) > 0:
 		l.Text = GetNoAnswer(l.GetSubnets())
+	case len(unheeded) > 0:
+		l.Text = "clients may get no answer, because the replies of the other nodes seem to be lost in " +
+			some(sortedOnce(unheeded))
 	case len(unheard) > 0:
 		l.Text = "not proven yet that another node receives the broadcasts of " + some(sortedOnce(unheard))
 	case len(l.GetUnprovenSubnets()) > 0:
@@ -268,7 +276,7 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	}
 	if !survival.Served(o.now, maybe) {
 		detached := maybe == 0 && len(g.Relays) == 0 && (len(g.Faults) > 0 || !g.Direct)
-		if !o.Quorate || o.Answering == 0 || g.Last == 0 ||
+		if !o.Quorate || o.Answering == 0 || g.Last == 0 || !g.Plausible(time.Now()) && len(g.Faults) == 0 ||
 			detached && time.Since(time.UnixMilli(g.Last)) > desertedFor {
 			return Impairment{}
 		}
@@ -313,7 +321,7 @@ func (o *Outlook) riskOf(g *hearing.Segment, i *Alarm) Impairment {
 			name = "room " + room
 		}
 	}
-	if name != "" {
+	if name != "" && g.Plausible(time.Now()) {
 		i.Text = "depends on " + name + ": if " + name + " fails, " + GetNoAnswer(subnets)
 	} else if len(g.Relays) > 0 && len(g.Faults) > 0 || g.Measured != 0 {
 		var mute survival.Set

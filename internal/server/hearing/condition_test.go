@@ -1,0 +1,145 @@
+package hearing
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"port67/internal/condition"
+	"port67/internal/server/results"
+	"port67/server/answering"
+)
+
+// findings returns what the nodes 1 to 3 conclude about themselves.
+func (s *scene) findings() (all [3]condition.Findings) {
+	site, segments := s.segments()
+	site.Answering = 7
+	for i := range all {
+		c := compare(site, segments, i, s.now)
+		all[i] = c.Holding.Findings() | c.Routing.Findings()
+	}
+	return all
+}
+
+// exchange lets a node answer one message of a client behind a relay agent.
+func (s *scene) exchange(node int, client, relay string, kind results.Kind) {
+	in, g := s.hosts[node].Attached[0], answering.PacketSummary{Client: []byte(client), Relay: addr(relay)}
+	in.Dst = s.hosts[node].Addresses[0]
+	a := results.Answer{Kind: kind, Question: results.Question{Request: kind == results.Ack}}
+	s.tables[node].Asked(in, g, a.Question, s.now)
+	s.tables[node].Answered(in, g, a, s.now)
+}
+
+func TestCompare(t *testing.T) {
+	type findings = [3]condition.Findings
+	anycast := func(s *street) {
+		s.address = "192.0.2.67"
+		for _, h := range s.hosts {
+			h.Addresses = append(h.Addresses, addr(s.address))
+		}
+	}
+	for name, test := range map[string]struct {
+		play func(*street)
+		want findings
+	}{
+		"nobody is served": {func(s *street) { s.come(3, client{deaf: true}, 20) }, findings{condition.Doubted}},
+		"another path is served": {func(s *street) {
+			s.come(3, client{deaf: true}, 4)
+			s.exchange(1, "x", "10.71.0.1", results.Ack)
+			s.come(0, client{}, 60)
+		}, findings{}},
+		"a firewall stops a stranger": {func(s *street) {
+			s.closed = []int{1}
+			s.come(1, client{}, 12)
+		}, findings{condition.Doubted}},
+		"a firewall stops a relay agent": {func(s *street) {
+			s.come(1, client{}, 12)
+			s.closed = []int{1}
+			s.come(1, client{}, 12)
+		}, findings{condition.Blocked | condition.Unreached}},
+		"anycast": {func(s *street) {
+			anycast(s)
+			s.come(3, client{deaf: true}, 20)
+		}, findings{condition.Withdrawn}},
+		"anycast, a minute later": {func(s *street) {
+			anycast(s)
+			s.come(3, client{deaf: true}, 20)
+			s.now = s.now.Add(time.Minute)
+		}, findings{}},
+		"anycast, and the last node": {func(s *street) {
+			anycast(s)
+			s.come(3, client{deaf: true}, 0)
+			for _, s.first = range []int{1, 2, 3} {
+				s.come(0, client{}, 20)
+			}
+		}, findings{}},
+	} {
+		s := newStreet(t)
+		s.shared = true
+		test.play(s)
+		if got := s.findings(); got != test.want {
+			t.Errorf("%s: got %#x, want %#x", name, got, test.want)
+		}
+	}
+}
+
+func TestSegments_EstablishedByALease(t *testing.T) {
+	s := newScene(t)
+	check := func(when string, want bool) {
+		t.Helper()
+		s.collect()
+		if _, segments := s.segments(); segments[0].Established != want {
+			t.Errorf("%s: got %t, want %t", when, !want, want)
+		}
+	}
+	s.exchange(1, "x", agent, results.Offer)
+	s.exchange(2, "x", agent, results.Offer)
+	check("after offers", false)
+	s.exchange(1, "x", agent, results.Ack)
+	check("after a lease", true)
+	s.replace(1)
+	s.restart(t, 2)
+	check("without the node that has granted it", true)
+}
+
+func TestSegments_ANewRouterJoinsItsPartner(t *testing.T) {
+	s := newScene(t)
+	for i := range 5000 {
+		s.exchange(2, fmt.Sprint("gone ", i), "10.70.0.2", results.Ack)
+	}
+	for _, step := range []struct {
+		apart time.Duration
+		want  int
+	}{{time.Minute, 2}, {0, 1}} { // A laptop that moves to another switch joins nothing.
+		s.now = s.now.Add(time.Hour)
+		s.exchange(1, "laptop", "10.70.0.3", results.Ack)
+		s.now = s.now.Add(step.apart)
+		s.exchange(2, "laptop", "10.70.0.2", results.Ack)
+		if _, segments := s.segments(); len(segments) != step.want {
+			t.Errorf("%v apart: got %d segments, want %d", step.apart, len(segments), step.want)
+		}
+	}
+}
+
+func TestSegments_ServerIdentifierIsBelieved(t *testing.T) {
+	s := newScene(t)
+	s.arrive("x", "10.72.0.1", "", 2)
+	s.arrive("y", "10.73.0.1", "", 2)
+	s.hosts[3].Obstacle = noRouteTo(addr("10.72.0.1"))
+	s.collect()
+	if want := "[10.72.0.1] [1 2] []; [10.73.0.1] [2] []"; s.String() != want {
+		t.Errorf("got %q, want %q", s.String(), want)
+	}
+}
+
+func TestSegment_Plausible(t *testing.T) {
+	s := newScene(t)
+	for i, client := range []string{"check", "check", "check", "second", "third"} {
+		s.exchange(1, client, agent, results.Offer)
+		_, segments := s.segments()
+		now, later := segments[0].Plausible(s.now), segments[0].Plausible(s.now.Add(time.Hour))
+		if now != (client == "third") || later {
+			t.Errorf("message %d: got %t, and %t an hour later; want true only just after the third client", i, now, later)
+		}
+	}
+}
