@@ -50,7 +50,7 @@ groups:
         expr: instance:port67_problems:details{kind=~"disk_full|disks_full"}
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: A disk is too full for new leases, description: *status}
+        annotations: {summary: A disk is nearly full, description: *status}
 
       - alert: Port67SubnetDeserted
         expr: job:port67_problems:max{kind="link_deserted"}

@@ -165,7 +165,8 @@ func joinSimultaneous(sources []witnessed, join func(a, b int)) {
 func (g *Segment) Plausible(now time.Time) bool {
 	const clientsMin = 3
 	several := func(s witnessed) bool { return s.Clients[clientsMin-1] != 0 }
-	return g.Established || now.Sub(time.UnixMilli(g.Last)) <= recently && slices.ContainsFunc(g.sources, several)
+	recent := now.Sub(time.UnixMilli(g.Last)) <= recently
+	return g.Established || recent && slices.ContainsFunc(g.sources, several)
 }
 
 // findShared sets Shared and Service. owners holds the members that have each address.

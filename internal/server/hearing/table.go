@@ -7,6 +7,7 @@
 //	segments.go   the comparison of the reports
 //	results.go    what the clients show about each node
 //	condition.go  whether this node should have shared addresses
+//	compat.go     the reports of earlier releases
 //
 // This package is a shell.
 package hearing

@@ -222,7 +222,7 @@ var table = []row{
 	{"server/listen/holder", shell, nil, []string{"github.com/vishvananda/netlink", "golang.org/x/sys/unix"}, "reads process and socket data from the kernel"},
 	{
 		"server/listen", shell,
-		[]string{"internal/beat", "internal/recent", "internal/server/hearing/routes", "internal/storage/survival", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/listen/internal/door", "server/listen/quiet", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
+		[]string{"internal/beat", "internal/recent", "internal/server/hearing/routes", "internal/warnings", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/listen/holder", "server/listen/internal/door", "server/listen/quiet", "server/outcome", "server/rarp", "server/tap", "server/wire4", "server/wire6"},
 		[]string{"github.com/vishvananda/netlink/...", "golang.org/x/sys/unix", "github.com/mdlayher/packet", "golang.org/x/net/..."},
 		"sockets and interfaces",
 	},
