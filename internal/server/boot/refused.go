@@ -129,9 +129,13 @@ func (u usedLabels) shapeOf(r *reservation.Record) string {
 	return key
 }
 
-// shape returns text with an x in the place of each run of ASCII letters and digits.
+// shape returns text with an x in the place of each run of ASCII letters and digits. It keeps the
+// beginning of a password hash, because only some kinds of hash are allowed.
 func shape(text string) string {
 	var out []byte
+	if strings.HasPrefix(text, "$") {
+		out = []byte(text[:min(len(text), len("$6$"))])
+	}
 	for _, c := range []byte(text) {
 		if c|' ' >= 'a' && c|' ' <= 'z' || c >= '0' && c <= '9' {
 			c = 'x'

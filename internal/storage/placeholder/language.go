@@ -11,22 +11,27 @@ import (
 type language uint8
 
 const (
-	unknown language = iota // the text may become a command of a shell
+	unknown language = iota // such as the configuration of a switch
 	ipxe
 	grub
 	shell
-	program // another programming language, in which parentheses call functions
-	data    // settings without commands, such as JSON or the answers for an installer
+	program  // another programming language, in which parentheses call functions
+	plain    // a menu of PXELINUX, or a kickstart file outside its sections; neither has commands
+	data     // settings, such as JSON or the answers for an installer
+	commands // a setting in data that holds commands or a file
 )
 
 var (
-	shellMagic  = regexp.MustCompile(`^#!.*\b(?:a|ba|da|k|z)?sh\b`)
-	dataMagic   = regexp.MustCompile(`^\s*(?:#cloud-config|\{\s*")`)
-	dataLine    = regexp.MustCompile(`^(?:d-i |%packages|rootpw |bootloader --|network --|(?i:label|append) )`)
-	grubLine    = regexp.MustCompile(`^(?:menuentry|insmod|linux|linux16|linuxefi|chainloader|configfile)\s`)
-	sectionLine = regexp.MustCompile(`^%(?:pre|post|onerror|traceback)\b`) // of a kickstart file
-	// commandKey matches the keys after which a file of settings can have commands.
-	commandKey = regexp.MustCompile(`(?i)cmd|command|exec|content|shell|\bscript|#!/`)
+	shellMagic   = regexp.MustCompile(`^#!.*\b(?:(?:a|ba|da|k|z)?sh|busybox)\b`)
+	programMagic = regexp.MustCompile(`^#! ?/`)
+	dataMagic    = regexp.MustCompile(`^\s*(?:#cloud-config|\{\s*")`)
+	preseedLine  = regexp.MustCompile(`^d-i\s`)
+	plainLine    = regexp.MustCompile(`^(?:%packages|rootpw |bootloader --|network --|(?i:label|append) )`)
+	grubLine     = regexp.MustCompile(`^(?:menuentry|insmod|linux|linux16|linuxefi|chainloader|configfile)\s`)
+	sectionLine  = regexp.MustCompile(`^\s*%(?:pre|post|onerror|traceback|firstboot)\b`) // of a kickstart file
+	// commandKey matches the beginning of commands in data, and topKey the beginning of the next setting.
+	commandKey = regexp.MustCompile(`(?i)cmd|command|exec|contents?"?\s*:|\bscript|#!/`)
+	topKey     = regexp.MustCompile(`^(?:\w+:|d-i\s)`)
 )
 
 // languageOf returns the language in which a script begins. Its first line counts most, then its name, and
@@ -39,14 +44,16 @@ func languageOf(name, text string) language {
 		return ipxe
 	case shellMagic.MatchString(text):
 		return shell
-	case strings.HasPrefix(text, "#!"), slices.Contains([]string{".py", ".ps1", ".tcl"}, extension):
+	case programMagic.MatchString(text), slices.Contains([]string{".py", ".ps1", ".tcl"}, extension):
 		return program
 	case extension == ".sh":
 		return shell
 	case strings.HasPrefix(path.Base(name), "grub.cfg"):
 		return grub
-	case dataMagic.MatchString(text), path.Base(name) == "meta-data", hasLine(text, dataLine):
+	case dataMagic.MatchString(text), path.Base(name) == "meta-data", hasLine(text, preseedLine):
 		return data
+	case hasLine(text, plainLine):
+		return plain
 	case hasLine(text, grubLine):
 		return grub
 	}
@@ -72,8 +79,13 @@ func (l language) after(line string) language {
 		return program
 	case sectionLine.MatchString(line):
 		return shell
-	case strings.HasPrefix(line, "%end"), l == data && !isComment(line) && commandKey.MatchString(line):
-		return unknown
+	case strings.HasPrefix(line, "%end"):
+		return plain
+	case l != data && l != commands, isComment(line):
+	case commandKey.MatchString(line):
+		return commands
+	case topKey.MatchString(line):
+		return data
 	}
 	return l
 }

@@ -36,6 +36,14 @@ func (q quoting) after(previous, c byte) quoting {
 	return q
 }
 
+// quotingOf returns the quoting at the end of a line that begins outside quotes.
+func quotingOf(line string) (q quoting) {
+	for i := range len(line) {
+		q = q.after(lastByte(line[:i]), line[i])
+	}
+	return q
+}
+
 func isOneOf(c byte, set string) bool { return strings.IndexByte(set, c) >= 0 }
 
 // splitsWord reports whether a space after line would split a word of a shell, or an assignment in a

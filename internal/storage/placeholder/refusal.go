@@ -27,17 +27,22 @@ var (
 
 var (
 	// passwordHash matches a hash in the form of crypt(5). Its dollar signs can end no command or quotation.
-	passwordHash = regexp.MustCompile(`^\$(?:[1567]|2[abxy]|g?y)(?:\$[\w./=,+]+){2,}$`)
-	// secondShell matches a line whose quoted text is a command for another interpreter.
+	passwordHash = regexp.MustCompile(`^\$(?:[156789]|2[abxy]|g?y|apr1|argon2i?d?)(?:\$[\w./=,+]+){2,}$`)
+	// secondShell matches a line whose quoted text is a command for another interpreter, or an assignment in
+	// a file that a shell may read.
 	secondShell = regexp.MustCompile(`(?:^|[\s|;&(/])(?:(?:a|ba|da|k|z|s|vty)?sh|su|trap|alias|sed|awk|perl|` +
-		`crontab|-c|--command)(?:$|[\s=;)])|rc\.local|/cron|\.sh\b`)
+		`crontab|-c|--command)(?:$|[\s=;)])|rc\.local|/cron|\.sh\b|["'](?:export )?[A-Z_]+=.*[>|]|^\s*- ["']`)
+	// assignment matches a line that ends in the value of a shell variable.
+	assignment = regexp.MustCompile(`^\s*\w+=\S*$`)
+	// display matches a line that only shows its words.
+	display = regexp.MustCompile(`^\s*(?:echo|prompt|menu|item)\s`)
 	// moreCommands matches the rest of a line that a comment must not hide.
 	moreCommands = regexp.MustCompile(`[;|&<>)\\]|\s[{}](?:\s|$)`)
 	// grubKeyword matches the words that GRUB refuses as arguments, and that end a test of a shell.
 	grubKeyword = regexp.MustCompile(`(?:^|\s)(?:\[\[|\]\])(?:$|[\s;])`)
 )
 
-const hidesCommands = "its `#` would hide the commands after it: remove that character from the value"
+const hidesRest = "its `#` would hide the rest of its line: remove that character from the value"
 
 // refusal returns the reason why a value would be more than text, with a remedy, or else an empty text. rest
 // is the remainder of the line.
@@ -58,10 +63,10 @@ func (s *Script) refusal(value, rest string) string {
 		return ""
 	}
 	known := s.knowsQuoting(rest)
-	if n := s.textLen(value, known); n < len(value) {
+	if n := s.textLen(value, rest, known); n < len(value) {
 		return contains(value[n : n+1])
 	}
-	if s.language == data || known && isOneOf(s.quoting.innermost(), `'"#`) {
+	if s.language == data || s.language == plain || known && isOneOf(s.quoting.innermost(), `'"#`) {
 		return ""
 	}
 	return s.wordRefusal(value, rest)
@@ -88,9 +93,9 @@ func ipxeRefusal(line, value, rest string) string {
 			return "a space at its beginning or end would split a word of the script: remove that space"
 		}
 	}
-	hidden := slices.ContainsFunc(strings.Fields(rest), isOperator) || strings.HasSuffix(rest, `\`)
-	if hidden && beginsComment(line, value, rest) {
-		return hidesCommands
+	more := slices.ContainsFunc(strings.Fields(rest), isOperator) || strings.HasSuffix(rest, `\`)
+	if hides(line, value, rest) && (more || !display.MatchString(line)) {
+		return hidesRest
 	}
 	return ""
 }
@@ -103,10 +108,13 @@ func wholeWords(line, value, rest string) string {
 	return line[strings.LastIndexAny(line, " \t")+1:] + value + rest[:strings.IndexAny(rest+" ", " \t")]
 }
 
-// beginsComment reports whether a value makes a word begin with #.
-func beginsComment(line, value, rest string) bool {
+// hides reports whether a value makes a word begin with #, so that the rest of the line is a comment.
+func hides(line, value, rest string) bool {
+	if strings.TrimSpace(rest) == "" {
+		return false
+	}
 	return strings.HasPrefix(value, "#") && isOneOf(lastByte(line), " \t\n") ||
-		strings.Contains(value+rest[:min(1, len(rest))], " #")
+		strings.Contains(value+rest[:1], " #")
 }
 
 // knowsQuoting reports whether only GRUB or one shell reads the current place, so that its quotes protect a
@@ -116,15 +124,14 @@ func (s *Script) knowsQuoting(rest string) bool {
 		lastByte(s.line) == '$' {
 		return false
 	}
-	return s.language == grub ||
-		s.language == shell && !secondShell.MatchString(s.own+"x"+rest) && !strings.HasSuffix(rest, `\`)
+	return s.language == grub || s.language == shell && !secondShell.MatchString(s.own+"x"+rest)
 }
 
 // textLen returns the length of the beginning of a value that is text at the current place. known is the
 // result of knowsQuoting.
-func (s *Script) textLen(value string, known bool) int {
+func (s *Script) textLen(value, rest string, known bool) int {
 	if !known {
-		syntax := s.possibleSyntax()
+		syntax := s.possibleSyntax(rest)
 		return strings.IndexAny(value+syntax, syntax)
 	}
 	text := inShell
@@ -143,26 +150,40 @@ func (s *Script) textLen(value string, known bool) int {
 	return len(text.FindString(value))
 }
 
-// possibleSyntax returns the characters that can add a command at a place whose quoting is not known.
-// A quotation mark can do so only by ending or inverting a quotation of the script.
-func (s *Script) possibleSyntax() string {
-	syntax := `\`
-	quoted := s.text
-	if s.language == data {
-		quoted = s.own
-	} else {
-		syntax += "|&;<>{}$`"
+// possibleSyntax returns the characters that may be more than text at a place whose quoting is not known.
+func (s *Script) possibleSyntax(rest string) string {
+	const operators = "\\|&;<>{}$`"
+	open := quotingOf(s.own).innermost()
+	isFile := s.stored || s.language == unknown && !s.hasCommands
+	switch {
+	case s.language == plain && open == 0 && strings.Contains(s.own, " --"):
+		return `\'"` // A command of a kickstart file has the quotes of a shell.
+	case s.language == plain, s.language == data:
+		return `\` + marksIn(s.own)
+	case lastByte(s.line) == '$', open == '(', open == '`':
+	case isFile && s.isQuoted(rest) && !s.evaluates:
+		return "\\$`" + marksIn(s.own)
+	case isFile, s.isQuoted(rest):
+		return operators + marksIn(s.own)
 	}
+	return operators + `()'"`
+}
+
+// isQuoted reports whether the current line has quotes around the place, and does not pass them to another
+// interpreter.
+func (s *Script) isQuoted(rest string) bool {
+	return isOneOf(quotingOf(s.own).innermost(), `'"#`) && !(s.carried && s.language == shell) &&
+		!secondShell.MatchString(s.own+"x"+rest)
+}
+
+// marksIn returns the quotation marks in a line, because a value could end their quotation.
+func marksIn(line string) (marks string) {
 	for _, mark := range []string{`'`, `"`} {
-		if strings.Contains(quoted, mark) {
-			syntax += mark
+		if strings.Contains(line, mark) {
+			marks += mark
 		}
 	}
-	code := s.language == program && !isOneOf(s.quoting.innermost(), `'"#`)
-	if code || isOneOf(lastByte(s.line), "$<>") || strings.Contains(s.own, "$(") {
-		syntax += "()"
-	}
-	return syntax
+	return marks
 }
 
 // wordRefusal is the part of refusal for places at which GRUB or a shell may split a value into words.
@@ -170,9 +191,11 @@ func (s *Script) wordRefusal(value, rest string) string {
 	switch {
 	case strings.ContainsAny(value, "[]") && grubKeyword.MatchString(wholeWords(s.line, value, rest)):
 		return "GRUB and shells know `[[` and `]]` as keywords: remove one of these brackets"
-	case beginsComment(s.line, value, rest) && moreCommands.MatchString(rest):
-		return hidesCommands
-	case s.shellPart && strings.Contains(value, " ") && splitsWord(s.own):
+	case hides(s.line, value, rest) && !s.isQuoted(rest) &&
+		(moreCommands.MatchString(rest) || !display.MatchString(s.own)):
+		return hidesRest
+	case strings.Contains(value, " ") && splitsWord(s.own) &&
+		(s.shellPart || s.language == shell && assignment.MatchString(s.own)):
 		return "a shell could run the word after its space: put quotes directly around the placeholder"
 	}
 	return ""

@@ -16,34 +16,39 @@ const lineMax = 1024
 var (
 	// hereDocument matches the beginning of a here-document, with the word that ends it.
 	hereDocument = regexp.MustCompile(`<<-?[ \t]*["'\\]?([\w.-]+)`)
-	// runsVariables matches the commands with which a shell runs the content of a variable.
-	runsVariables = regexp.MustCompile(`\beval\b|(?:sh|\bsu)\b.* -\w*c .*\$|\$.*\|\s*(?:ba)?sh\b|\bssh .*\$`)
+	// runsText matches the commands with which a shell runs a variable, its output, or a file that it may have
+	// written.
+	runsText = regexp.MustCompile(`(?m)\beval\b|\$\(\(|(?:sh|\bsu)\b.*(?: -\w*c\s|<<)|\|\s*(?:ba)?sh\b|` +
+		`(?:^|[\s;(])(?:ssh|sed|awk|perl|python3?) .*\$\{?\w|^\s*(?:\.|source) [^/]|>\s*\S+\.sh\b`)
+	// writesFile matches a line that only stores or prints its here-document.
+	writesFile = regexp.MustCompile(`^\s*(?:cat|tee)\b[^|]*$`)
 )
 
 // Script follows a script while it is filled in, and checks that each value stays text.
 type Script struct {
-	text      string
-	shellPart bool     // the script is for a shell, or has a part for one
-	evaluates bool     // the script runs the content of variables
-	ends      []string // the lines that end its here-documents
+	hasCommands bool     // the language is unknown, but the script seems to hold commands
+	shellPart   bool     // the script is for a shell, or has a part for one
+	evaluates   bool     // the script may run text that it has quoted
+	ends        []string // the lines that end its here-documents
 
 	language language
 	quoting  quoting
 	carried  bool   // the current line has begun inside a quotation
 	until    string // the line that ends the current here-document
+	stored   bool   // the current here-document is a file, and no script
 	line     string // the current line, joined with the lines that it continues
 	own      string // line with an x in the place of each value
 }
 
 // NewScript returns the Script for a text with a file name.
 func NewScript(name, text string) Script {
-	s := Script{text: text, language: languageOf(name, text)}
+	s := Script{language: languageOf(name, text)}
 	if s.language == ipxe {
 		return s
 	}
-	s.shellPart = strings.Contains(text, "#!/") || strings.Contains("\n"+text, "\n%pre") ||
-		strings.Contains("\n"+text, "\n%post")
-	s.evaluates = (s.shellPart || s.language == shell || s.language == grub) && runsVariables.MatchString(text)
+	s.shellPart = strings.Contains(text, "#!/") || hasLine(text, sectionLine)
+	s.hasCommands = s.language == unknown && commandKey.MatchString(text)
+	s.evaluates = runsText.MatchString(text)
 	for _, m := range hereDocument.FindAllStringSubmatch(text, -1) {
 		s.ends = append(s.ends, m[1])
 	}
@@ -88,9 +93,11 @@ func (s *Script) endLine() {
 	}
 	if m := hereDocument.FindStringSubmatch(own); m != nil && s.until == "" {
 		s.until = m[1]
+		s.stored = writesFile.MatchString(own) && !secondShell.MatchString(own)
 	} else if strings.TrimSpace(own) == s.until {
 		s.until = ""
 	}
+	s.stored = s.stored && s.until != "" && !strings.HasPrefix(own, "#!")
 	s.carried = s.quoting != ""
 	s.line = ""
 	s.own = ""

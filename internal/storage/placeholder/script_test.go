@@ -27,9 +27,9 @@ func TestScript_ValuesStayText(t *testing.T) {
 		seed           = "ds=nocloud;s=http://a/b?x=1&y=2#z"
 	)
 	for text, syntax := range map[string]string{
-		ipxe: ";", grub: `|&;'"${}<>`, sh + "echo '@'": "'", sh + `echo "@"`: "\"`$", "network --hostname=@": `\`,
-		sh + "echo @": "|&;'\"`$(){}<>", sh + `sh -c "echo '@'"`: "|&;\\'\"`${}<>", "bootargs=@": "|&;\\`${}<>",
-		`{"name": "@"}`: `"\`, "#!/usr/bin/python3\nprint('a', @)": "#|&;\\'`$(){}<>",
+		ipxe: ";", grub: `|&;'"${}<>`, sh + "echo '@'": "'", sh + `echo "@"`: "\"`$", "network --hostname=@": `\'"`,
+		sh + "echo @": "|&;'\"`$(){}<>", sh + `sh -c "echo '@'"`: "#|&;\\'\"`$(){}<>", "bootargs=@": "|&;\\`${}<>",
+		`{"name": "@"}`: `"\`, "#!/usr/bin/python3\nprint('a', @)": "#|&;\\'\"`$(){}<>",
 	} {
 		for c := '!'; c <= '~'; c++ {
 			if _, err := fill(text, "a "+string(c)+" b"); err != nil && !strings.ContainsRune(syntax, c) {
@@ -117,7 +117,10 @@ func TestScript_OrdinaryNamesAreText(t *testing.T) {
 	for _, text := range []string{
 		"#!ipxe\necho Starting @ now\n", "#!gpxe\r\nmenu @\r\n", "menuentry \"Install @\" {\n}\n",
 		"#!/bin/bash\n# Don't edit: @\nN=\"$(uname -n)\"\necho \"name=@ (@)\" >/etc/motd\n",
-		"LABEL a\n  MENU LABEL @\n  LINUX vmlinuz\n", `{"ztp": {"description": "@, @"}}`,
+		"#!/bin/sh\nmkdir /root/.ssh && echo $K\ncurl -d \"name=@\" \\\n  example.org\n", "%post\n%end\n# @\n",
+		"#cloud-config\nruncmd: [reboot]\nusers:\n- shell: /bin/sh\n  gecos: \"@\"\n",
+		"snmp {\n  location \"@\";\n}\n",
+		"LABEL shell\n  MENU LABEL @\n  LINUX vmlinuz\n", `{"ztp": {"description": "@, @"}}`,
 		"#cloud-config\nfinal_message: \"@\"\nruncmd: [reboot]\n", "d-i passwd/user-fullname string @\n",
 		"# @\nrootpw --lock\n%post\ncat <<E\nit's\nE\nlogger \"@\"\n%end\n",
 	} {
@@ -149,6 +152,24 @@ func TestScript_ThePlaceDecides(t *testing.T) {
 		{"#cloud-config\nruncmd:\n  - \"echo @\"\n", "a b", command},
 		{"d-i preseed/late_command string \\\n echo @\n", "a b", command},
 		{"rootpw --lock\n%post --interpreter=/usr/bin/python3\nprint(@)\n", "1", "exit()"},
+		{"#!ipxe\nkernel a name=@ root=b", "a#3", "Till #3"},
+		{sh + "chroot /target sh <<E\necho @\nE\n", "a b", "a (b)"},
+		{sh + "chroot /target sh <<E\necho \"@\"\nE\n", "Ann's (b) #3", command},
+		{sh + "cat >/etc/motd <<'E'\n$(date) @\nE\n", "Ann's (b)", command},
+		{sh + "cat >first <<E\n#!/bin/sh\necho @\nE\n", "a b", "Ann's"},
+		{sh + `echo "ROLE=@" >/etc/sysconfig/site`, "a", "a reboot"},
+		{sh + "N=\"@\"\nbash -c \\\n \"echo $N\"", "a", command},
+		{sh + "N=\"@\"\nsh <<E\necho $N\nE", "a", command},
+		{sh + "N=\"@\"\nsed \"s/x/$N/\" a", "a", "a/e;s/b/c"},
+		{sh + "echo \"echo @\" |\n bash", "a", command},
+		{sh + "python3 - <<E\nprint(@)\nE", "1", "exit()"},
+		{"#!/usr/bin/python3\n'''A site's script.'''\nv = @", "1", "exit()"},
+		{"rootpw --lock\n  %post\necho @", "a", command},
+		{"#cloud-config\nruncmd:\n- echo @\n", "a b", "a (b)"},
+		{"rootpw a\n%firstboot --interpreter=busybox\necho @", "a b", command},
+		{"#!version:1.0.0.1\naccount.1.label=@", "Ann's (b)", "$(reboot)"},
+		{"password: @", "$argon2id$v=19$m=64,t=3$ab$cd", "$x$ab$cd"},
+		{"<name>@</name>", "Ann's (b)", "<a>"},
 		{"hostname a\nsnmp-server location @\n", "Ann's rack (12)", command},
 	} {
 		if _, err := fill(test.text, test.accepted); err != nil {
