@@ -46,9 +46,16 @@ func (c *chooser) recall(kind string) {
 	if len(open) == 1 && isPlain(open[0]) {
 		return
 	}
-	open = prefer(slices.DeleteFunc(open, c.wasLabel), isCurrent)
+	open = slices.DeleteFunc(open, c.wasLabel)
+	if kind != fieldName || !c.windows { // Every release prefers the field's own heading.
+		open = prefer(open, isPlain)
+	}
+	replaces := func(one *Column) bool { return isCurrent(one) && c.content[one.index].filled > 0 }
+	if slices.ContainsFunc(open, replaces) {
+		open = prefer(open, isCurrent)
+	}
 	kept := c.witnessed(open, func(one *Column, row []string, had *adminv1.Reservation) bool {
-		return c.gives(one, kind, row, had) || isPlain(one) && c.isRenamed(one, row, had)
+		return c.gives(one, kind, row, had)
 	})
 	switch {
 	case len(open) == 0 && (!c.hasSubstitute(kind) || slices.ContainsFunc(c.fitting(kind), isLikely)):
@@ -83,20 +90,9 @@ func (c *chooser) wasName(one *Column) bool {
 	hasName := func(_ *Column, row []string, had *adminv1.Reservation) bool {
 		return c.gives(one, fieldName, row, had)
 	}
-	return mayHaveGiven(fieldName, one) && !slices.ContainsFunc(c.fitting(fieldName), isExact) &&
+	isSecond := c.fitting(one.fits)[0] != one // The first column has set the field.
+	return isSecond && mayHaveGiven(fieldName, one) && !slices.ContainsFunc(c.fitting(fieldName), isExact) &&
 		len(c.witnessed([]*Column{one}, hasName)) > 0
-}
-
-// isRenamed reports whether a cell is the value of a label whose heading has gone. An operator corrects a
-// reading in this way, for example by changing host_ip to ip.
-func (c *chooser) isRenamed(one *Column, row []string, had *adminv1.Reservation) bool {
-	for key, value := range had.GetLabels() {
-		hasKey := func(o Column) bool { return strings.EqualFold(o.Label, key) }
-		if value == c.cell(one, row) && !slices.ContainsFunc(c.columns, hasKey) {
-			return true
-		}
-	}
-	return false
 }
 
 // wasPaired reports whether the source has reserved the address in one column for the card in the other.
