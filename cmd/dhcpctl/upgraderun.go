@@ -29,8 +29,8 @@ const restartLoop = `the node runs a release before 0.5.0, which cannot restart 
 const pairLevel = feature.Rivals
 
 // pairAdvice is the refusal to restart two nodes with a release below pairLevel.
-const pairAdvice = `no node was restarted: with release %s, two nodes cannot tolerate the loss of one, so
-this command could not finish. Use this loop at a quiet time, because it interrupts service for new clients:
+const pairAdvice = `no node was restarted: before release 0.6.0, two nodes cannot tolerate the loss of one.
+Use this loop at a quiet time, because it interrupts service for new clients:
   for node in %s; do
     ssh "$node" 'port67d check && systemctl restart port67' && sleep 30 || break
   done`
@@ -116,9 +116,9 @@ func (r *rollout) run(ctx context.Context) error {
 	switch {
 	case len(left) == 0:
 		return r.report(st, "all nodes already run the installed release %s", version)
-	case len(st.GetNodes()) == 2 && r.program.GetLevel() < pairLevel:
-		// The waits would find this out only after the first restart, because they ask the running release.
-		return fmt.Errorf(pairAdvice, version, strings.Join(prose.Each(left, (*adminv1.Node).GetName), " "))
+	case len(st.GetNodes()) == 2 && min(r.program.GetLevel(), st.GetLevelCommon()) < pairLevel:
+		// On the way back, the waits would find this out only after the first restart.
+		return fmt.Errorf(pairAdvice, strings.Join(prose.Each(left, (*adminv1.Node).GetName), " "))
 	case r.dryRun:
 		why := obstaclesIn(st, r.allowOutage)
 		if len(why) == 0 {

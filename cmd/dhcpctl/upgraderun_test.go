@@ -26,6 +26,7 @@ type upgradable struct {
 	lacksFiles string // the node that refuses its boot files with v2
 	hangs      string // the node that never finishes stopping
 	pair       bool   // n3 does not exist
+	running    uint32 // the level of a pair's running release; 0 stands for 7
 	level      uint32 // of v2; 0 stands for 5
 	tolerance  int32
 	losses     []*adminv1.Loss
@@ -47,6 +48,7 @@ func (u *upgradable) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adm
 		st.Nodes = append(st.Nodes, n)
 	}
 	if u.pair {
+		st.LevelCommon = cmp.Or(u.running, 7)
 		st.Nodes, st.CleanStops = st.Nodes[:2], []*adminv1.Loss{{Node: "n1"}, {Node: "n2"}}
 	}
 	return st, nil
@@ -113,6 +115,7 @@ func TestUpgradeRun(t *testing.T) {
 		{"its dry run says so", upgrade + " --dry-run", &upgradable{pair: true}, 1, "", "for node in n2 n1;"},
 		{"so does restart --all", "node restart --all --steady 0s", &upgradable{pair: true}, 1, "", "for node in n2 n1;"},
 		{"a pair is halfway back", upgrade, &upgradable{pair: true, restarted: []string{"n2"}}, 1, "n2", "for node in n1;"},
+		{"a pair comes from 0.5.0", upgrade, &upgradable{pair: true, running: 5, level: 7}, 1, "", "for node in n2 n1;"},
 		{"a pair goes back to 0.6.0", upgrade, &upgradable{pair: true, level: 6}, 0, "n2 n1", ""},
 		{"the quorum still counts", upgrade + brief + allow, &upgradable{losses: alone}, 1, "", "cannot tolerate the loss"},
 		{"so does the only serving node", upgrade + brief + allow, &upgradable{tolerance: 1, losses: only}, 1, "", "no new leases anywhere"},
