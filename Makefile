@@ -257,7 +257,7 @@ packages-test:
 
 packages-ci:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client tshark \
-		nftables iproute2 systemd chromium procps
+		nftables iproute2 systemd chromium procps prometheus
 
 packages-verify:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client bird2 \

@@ -50,7 +50,7 @@ groups:
         expr: instance:port67_problems:details{kind=~"disk_full|disks_full"}
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: A disk is nearly full, description: *status}
+        annotations: {summary: "A disk is nearly full{{ with $labels.instance }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67SubnetDeserted
         expr: job:port67_problems:max{kind="link_deserted"}
@@ -75,11 +75,11 @@ groups:
           or job:port67_problems:max{kind="foreign_server"} * on (job) group_left (outcome)
           group by (job, outcome) (port67_unserved_links{outcome="other_server"} > 0)
         for: 2m
-        annotations: {summary: Clients of a link get no address, description: *status}
+        annotations: {summary: "Clients of a link get no address{{ with $labels.outcome }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67ForeignServer
         expr: max by (job, kind, severity, interface) (instance:port67_problems:details{kind="foreign_server"})
-        annotations: {summary: Another DHCP server answers, description: *status}
+        annotations: {summary: "Another DHCP server answers{{ with $labels.interface }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67SharedAddress
         expr: job:port67_problems:max{kind=~"address_shared|addresses_shared"}
@@ -103,7 +103,7 @@ groups:
       - alert: Port67OffersUntaken
         expr: instance:port67_problems:details{kind="offers_untaken"}
         for: 10m
-        annotations: {summary: The replies of a node do not reach clients, description: *status}
+        annotations: {summary: "The replies of a node do not reach clients{{ with $labels.instance }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67SubnetDependsOnOneNode
         expr: job:port67_problems:max{kind="link_at_risk"}
@@ -118,12 +118,12 @@ groups:
       - alert: Port67InterfaceUnserved
         expr: instance:port67_problems:details{kind="interface_unserved"}
         for: 5m
-        annotations: {summary: A node does not serve an interface, description: *status}
+        annotations: {summary: "A node does not serve an interface{{ with $labels.instance }}: {{ . }}{{ end }}{{ with $labels.interface }}, {{ . }}{{ end }}", description: *status}
 
       - alert: Port67BootFilesMissing
         expr: instance:port67_problems:details{kind="boot_files_missing"}
         for: 1m
-        annotations: {summary: A node lacks boot files, description: *status}
+        annotations: {summary: "A node lacks boot files{{ with $labels.instance }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67SourceStale
         expr: job:port67_problems:max{kind="source_stale"}
@@ -132,21 +132,21 @@ groups:
 
       - alert: Port67NamesNotWritten
         expr: max by (job, kind, severity, zone) (instance:port67_problems:details{kind="zone_failing"})
-        annotations: {summary: Client names are not written to a zone, description: *status}
+        annotations: {summary: "Client names are not written to a zone{{ with $labels.zone }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67DiskFillsUp
         expr: instance:port67_problems:details{kind=~"disk_low|disk_full"}
         for: 5m
-        annotations: {summary: The disk of a node is filling up, description: *status}
+        annotations: {summary: "The disk of a node is filling up{{ with $labels.instance }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67EventsNotSent
         expr: max by (job, kind, severity, receiver) (instance:port67_problems:details{kind="receiver_failing"})
-        annotations: {summary: A receiver is not getting events, description: *status}
+        annotations: {summary: "A receiver is not getting events{{ with $labels.receiver }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67CertificateEnds
         expr: instance:port67_problems:details{kind="certificate_expires"}
         for: 1h
-        annotations: {summary: The certificate of a node expires soon, description: *status}
+        annotations: {summary: "The certificate of a node expires soon{{ with $labels.instance }}: {{ . }}{{ end }}", description: *status}
 
       # Every other kind, including those of later releases.
       - alert: Port67Problem

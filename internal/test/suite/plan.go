@@ -43,9 +43,9 @@ func (s *suite) ci(ctx context.Context) {
 	s.play(ctx, bulkUnit(), race(true), part{"lab", lab.run}, host)
 }
 
-// staticChecks returns the linters, the type checks and the compatibility check.
+// staticChecks returns the linters, the type checks, the compatibility check and the tests of the alerts.
 func staticChecks() []part {
-	return []part{target("formatted"), target("lint"), target("scripts"), target("compat")}
+	return []part{target("formatted"), target("lint"), target("scripts"), target("compat"), target("alerts")}
 }
 
 // verify runs make verify, which has everything. Most lab tests wait for much of their time, and the parts
@@ -58,7 +58,7 @@ func (s *suite) verify(ctx context.Context) {
 	s.play(ctx, goTest{packages: []string{"./..."}}.part("unit"))
 	s.play(ctx, part{"lab", (&labRun{pattern: ".", jobs: s.jobs, echo: io.Discard, meanwhile: func() {
 		s.play(ctx, staticChecks()...)
-		s.play(ctx, target("race-build"), target("tofu"), target("alerts"), target("manifests"), target("laptops"),
+		s.play(ctx, target("race-build"), target("tofu"), target("manifests"), target("laptops"),
 			someMutants(), terraform(), vulnerabilities())
 	}}).run})
 	together(func() { s.play(ctx, chaos("67")) }, func() { s.play(ctx, chaos("68")) })
