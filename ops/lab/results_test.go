@@ -264,7 +264,7 @@ func (r *resultRig) play(s *sickSite, tally *resultTally) {
 		repairs = append(repairs, r.afflict(s, i))
 	}
 	if s.defect == fullDisk {
-		r.says(1, "status", "too full for new leases")
+		r.says(1, "status", "The disk of node n. is nearly full")
 		r.pass(2 * time.Second) // The leader looks at the disks once a second.
 	}
 	began, served := time.Now(), r.ask(s, 4)
