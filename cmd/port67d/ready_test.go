@@ -30,6 +30,10 @@ func TestLocal_Unready(t *testing.T) {
 		{"one of two interfaces is missing", func(s *condition.Local) {
 			s.Member = withInterfaces(s.Member, []string{"eth0", "eth1"}, map[string]string{"eth0": "it is gone"})
 		}, ""},
+		{"a VLAN is down on all nodes", func(s *condition.Local) { s.Member = s.With(condition.Blocked, "down") }, ""},
+		{"a VLAN is down on this node", func(s *condition.Local) {
+			s.Member, s.Shares = s.With(condition.Blocked, "down"), false
+		}, "down"},
 		{"no leader", func(s *condition.Local) { s.InTouch = false }, "no contact with the leader"},
 		{"drained", func(s *condition.Local) { s.Drained, s.Shares = true, false }, "drained"},
 		{"joined a moment ago", func(s *condition.Local) { s.Shares = false }, "no share of the addresses yet"},

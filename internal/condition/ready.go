@@ -17,6 +17,9 @@ type Local struct {
 // Unready returns the reason why the node does not serve all clients, or nil. A node without contact with the
 // leader renews leases but cannot serve new clients, so clients should be sent to another node.
 func (l Local) Unready() error {
+	if l.Shares { // The leader has found no better node, as when a VLAN is down on all of them.
+		l.findings &^= Blocked
+	}
 	switch {
 	case !l.Sound():
 		return errors.New(l.Text())

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// withdrawalMillis is the time after the last message in vain for which routers should try other nodes.
-	withdrawalMillis = 60_000
+	// doubtMillis is the time after the last message in vain for which other nodes should be tried.
+	doubtMillis = 60_000
 	// servedMillis is the time for which a served client speaks for a node. It allows for the time in which the
 	// results of later clients are not known yet.
 	servedMillis = 20_000
@@ -81,53 +81,69 @@ func (c *comparison) outdone(counts func(*Segment) bool) *Segment {
 }
 
 // addGuesses adds the only consequence of a guess: a shared address at which clients ask in vain is tried on
-// a member that has given no reason for doubt (safety.md L1).
+// another member (safety.md L1). These clients must not have tried that member yet, so devices that ignore
+// all answers visit each member only once. Nobody must be asking that member in vain, so one member remains.
 func (c *comparison) addGuesses(found *Comparison) {
-	shared := c.where(func(g *Segment) bool { return g.Shared.IsValid() })
-	blameless := c.others
-	for _, g := range shared {
-		blameless &^= g.Unheeded | g.Measured
-	}
+	var doubts []*Segment
+	var doubted survival.Set
 	served := c.lastServed()
-	for _, g := range shared {
-		last := c.askedInVain(g, served)
+	for _, g := range c.where(func(g *Segment) bool { return g.Shared.IsValid() && c.untried(g) != 0 }) {
+		members := c.askedInVain(g, served)
+		doubted |= members
+		if members.Has(c.self) {
+			doubts = append(doubts, g)
+		}
+	}
+	for _, g := range doubts {
 		switch {
-		case last == 0:
-		case g.Shared == g.Service: // The leader knows whether there is a better holder.
+		case c.untried(g)&^doubted == 0:
+		case g.Shared == g.Service:
 			found.Holding = found.Holding.With(condition.Doubted, "")
-		case g.Hear&blameless&^survival.Only(c.self) != 0 && c.now-last < withdrawalMillis:
+		default:
 			why := "the clients of " + g.Link.Name + " ask this node in vain, so other nodes are tried for a minute"
 			found.Routing = found.Routing.With(condition.Withdrawn, why)
 		}
 	}
 }
 
-// lastServed returns the last time at which self is known to have served a client on any path.
-func (c *comparison) lastServed() (at int64) {
-	for _, g := range c.segments {
-		for _, s := range g.sources {
-			if s.member == c.self {
-				at = max(at, s.Results.Confirmed)
-			}
-		}
-	}
-	return at
+// untried returns the members that could serve g, and whose replies its clients have not ignored.
+func (c *comparison) untried(g *Segment) survival.Set { return g.Hear & c.others &^ g.Unheeded }
+
+// server is a member, for one version of IP.
+type server struct {
+	member int
+	six    bool
 }
 
-// askedInVain returns the time at which the clients of g have last asked self in vain, or 0. Stuck clients
-// count only if self has served nobody meanwhile. A fault towards a sender that has never completed a lease
-// counts here and not as a fact, because the sender may be a scanner.
-func (c *comparison) askedInVain(g *Segment, served int64) (last int64) {
-	_, faulty := g.Faults[c.self]
-	for _, s := range g.sources {
-		stuck := s.Results.Stuck
-		switch {
-		case s.member != c.self:
-		case faulty && !g.Established && (!s.Missed || g.Shared == g.Service):
-			last = max(last, s.tried())
-		case g.Unheeded.Has(c.self) && g.blames(s) && served < min(stuck.Since, c.now-servedMillis):
-			last = max(last, stuck.Last)
+// lastServed returns the last time at which each member is known to have served a client on any path.
+func (c *comparison) lastServed() map[server]int64 {
+	served := map[server]int64{}
+	for _, g := range c.segments {
+		for _, s := range g.sources {
+			by := server{s.member, s.To.Is6()}
+			served[by] = max(served[by], s.Results.Confirmed)
 		}
 	}
-	return last
+	return served
+}
+
+// askedInVain returns the members that the clients of g have just asked in vain. Stuck clients count only if
+// the member has served nobody meanwhile. A fault towards a sender that has never completed a lease counts
+// here and not as a fact, because the sender may be a scanner.
+func (c *comparison) askedInVain(g *Segment, served map[server]int64) (members survival.Set) {
+	for _, s := range g.sources {
+		var last int64
+		stuck := s.Results.Stuck
+		_, faulty := g.Faults[s.member]
+		idle := served[server{s.member, s.To.Is6()}] < min(stuck.Since, c.now-servedMillis)
+		if faulty && !g.Established {
+			last = s.tried()
+		} else if g.Unheeded.Has(s.member) && g.blames(s) && idle {
+			last = stuck.Last
+		}
+		if c.now-last < doubtMillis {
+			members |= survival.Only(s.member)
+		}
+	}
+	return members
 }

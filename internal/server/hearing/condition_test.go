@@ -57,6 +57,21 @@ func TestCompare(t *testing.T) {
 			s.closed = []int{1}
 			s.come(1, client{}, 12)
 		}, findings{condition.Blocked | condition.Unreached}},
+		"deaf devices have visited all nodes, and then the holder fails": {func(s *street) {
+			s.come(3, client{deaf: true}, 0)
+			for _, s.first = range []int{1, 2, 3} {
+				s.come(0, client{}, 20)
+			}
+			s.agent, s.clients, s.noReplies = "10.71.0.1", nil, []int{3}
+			s.come(3, client{}, 20)
+		}, findings{2: condition.Doubted}},
+		"no node has a route to a stranger": {func(s *street) {
+			for _, h := range s.hosts {
+				h.Obstacle = noRouteTo(addr(agent))
+			}
+			s.come(1, client{deaf: true}, 4)
+			s.collect()
+		}, findings{}},
 		"anycast": {func(s *street) {
 			anycast(s)
 			s.come(3, client{deaf: true}, 20)

@@ -24,6 +24,7 @@ type street struct {
 	first             int    // the node that answers first
 	shared            bool   // the agent sends to the service address, which first has
 	address           string // the shared address
+	agent             string
 	noReplies, noAcks []int
 	closed            []int // the nodes whose firewall drops the messages
 	answered          map[answering.Exchange][]int
@@ -44,7 +45,7 @@ type client struct {
 }
 
 func newStreet(t *testing.T) *street {
-	s := &street{scene: newScene(t), first: 1, address: service, answered: map[answering.Exchange][]int{}}
+	s := &street{scene: newScene(t), first: 1, address: service, agent: agent, answered: map[answering.Exchange][]int{}}
 	for i, table := range s.tables {
 		table.CompareWith(func(x answering.Exchange) bool {
 			return slices.ContainsFunc(s.answered[x], func(node int) bool { return node != i })
@@ -75,7 +76,7 @@ func (s *street) ask(c *client) bool {
 		c.requesting, c.xid = false, c.xid+1
 	}
 	s.now = s.now.Add(time.Millisecond)
-	g, hash := &answering.PacketSummary{Client: []byte(c.name), Relay: addr(agent)}, fnv.New64()
+	g, hash := &answering.PacketSummary{Client: []byte(c.name), Relay: addr(s.agent)}, fnv.New64()
 	hash.Write(fmt.Append(nil, c.name, c.requesting))
 	a := results.Answer{Exchange: answering.Exchange{Client: hash.Sum64(), XID: c.xid}, Firmware: c.firmware, Known: c.known}
 	if a.Request, a.XID = c.requesting, c.xid; c.requesting {
@@ -88,7 +89,7 @@ func (s *street) ask(c *client) bool {
 	s.answered[a.Exchange] = nil
 	for i := 1; i <= 3; i++ {
 		in := s.hosts[i].Attached[0]
-		if in.Dst, in.Src = s.hosts[i].Addresses[0], netip.AddrPortFrom(addr(agent), 67); s.shared {
+		if in.Dst, in.Src = s.hosts[i].Addresses[0], netip.AddrPortFrom(addr(s.agent), 67); s.shared {
 			in.Dst = addr(s.address)
 		}
 		if s.shared && i != s.first {
@@ -120,21 +121,14 @@ func (s *street) String() string {
 	site, segments := s.segments()
 	site.Answering = 7
 	g := segments[0]
-	var faulty, unfit, blocked survival.Set
+	var faulty, unfit survival.Set
 	for i := range 3 {
 		if g.Faults[i] != "" || g.Unheeded.Has(i) {
 			faulty |= survival.Only(i)
 		}
-		c := compare(site, segments, i, s.now).Holding
-		if !c.MayHold() {
+		if !compare(site, segments, i, s.now).Holding.MayHold() {
 			unfit |= survival.Only(i)
 		}
-		if !c.MayOwn() {
-			blocked |= survival.Only(i)
-		}
-	}
-	if unfit == 7 { // The leader moves an address on a guess only if some node is not doubted.
-		unfit = blocked
 	}
 	return fmt.Sprintf("proven %v, faulty %v, stuck %d, unfit %v", site.Names(g.Hear&g.Proven), site.Names(faulty), g.Stuck,
 		site.Names(unfit))
