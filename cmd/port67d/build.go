@@ -297,9 +297,6 @@ func (n *node) unready() error {
 	c := withInterfaces(n.cluster.condition(), n.settings.Interfaces, n.listener.Unserved4())
 	routing := n.sources.Comparison().Routing
 	c = c.With(routing.Findings(), routing.Text())
-	if why := n.sources.Table.Useless(n.host(), time.Now()); why != "" {
-		c = c.With(condition.Unreached, "this node cannot reply to any of its recent clients: "+why)
-	}
 	now := condition.Local{
 		Member: c, Name: n.settings.Name, InTouch: n.cluster.InTouch(), Drained: n.cluster.Drained(),
 		Shares: n.cluster.Shares(), Witness: n.settings.Witness, Alone: n.Alone().Len() > 0,

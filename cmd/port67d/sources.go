@@ -45,7 +45,7 @@ func (n *node) host() *hearing.Host {
 		Addresses: slices.Concat(n.listener.Reached(), n.listener.Addresses6()), Attached: n.attached(),
 	}
 	if n.settings.Virtual != nil { // The routes of this machine do not apply.
-		h.Obstacle = func(_, _ netip.Addr, _ int) string { return "" }
+		h.Obstacle = func(_, _ netip.Addr, _ int) (string, bool) { return "", false }
 	}
 	return h
 }

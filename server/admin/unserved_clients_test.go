@@ -104,7 +104,7 @@ func (s *relaySite) Reports(*admin.ClusterStatus, time.Duration) map[storage.Nod
 	}
 	h := &hearing.Host{Config: s.config(), Attached: new(admintest.Explainer).Served()}
 	h.Addresses = []netip.Addr{h.Attached[0].Local}
-	h.Obstacle = func(_, _ netip.Addr, _ int) string { return "" }
+	h.Obstacle = func(_, _ netip.Addr, _ int) (string, bool) { return "", false }
 	return map[storage.NodeID]*hearing.Report{admintest.Self: s.table.Report(h, s.Now())}
 }
 

@@ -298,7 +298,10 @@ func TestObstacles_EndWhenTheGatewayReturns(t *testing.T) {
 		w.onlyDHCPLeaves()
 		w.route(prefix, gateway, 0)
 		w.must(netlink.NeighSet(&netlink.Neigh{LinkIndex: w.srv0, IP: net.ParseIP(gateway), State: unix.NUD_FAILED}))
-		obstacle := func() string { return routes.Obstacles()(netip.Addr{}, netip.MustParsePrefix(prefix).Addr(), 0) }
+		obstacle := func() string {
+			why, _ := routes.Obstacles()(netip.Addr{}, netip.MustParsePrefix(prefix).Addr(), 0)
+			return why
+		}
 		if got := obstacle(); !strings.Contains(got, gateway+", does not answer") {
 			t.Errorf("obstacle %q, want the gateway %s", got, gateway)
 		}

@@ -58,10 +58,16 @@ func (c *comparison) where(is func(*Segment) bool) []*Segment {
 	return slices.DeleteFunc(slices.Clone(c.segments), func(g *Segment) bool { return !is(g) })
 }
 
+// isFact reports whether a fault of a member on g would be a fact about that member. Otherwise the sender may
+// be a scanner, or the member may only be the first to notice a dead router.
+func (g *Segment) isFact(member int) bool {
+	return g.Established && !(g.Shared.IsValid() && g.DeadGateway.Has(member))
+}
+
 // outdone returns a segment on which self has a fault, and which another member can serve. That member must
 // have fewer faults on all segments that count. The result is nil if there is no such segment.
 func (c *comparison) outdone(counts func(*Segment) bool) *Segment {
-	segments := c.where(func(g *Segment) bool { return g.Established && counts(g) })
+	segments := c.where(func(g *Segment) bool { return g.isFact(c.self) && counts(g) })
 	faults := map[int]int{}
 	for _, g := range segments {
 		for member := range g.Faults {
@@ -70,7 +76,7 @@ func (c *comparison) outdone(counts func(*Segment) bool) *Segment {
 	}
 	for _, g := range segments {
 		_, faulty := g.Faults[c.self]
-		better := g.Hear & c.others
+		better := g.reachable() & c.others
 		for i := 0; faulty && better>>i != 0; i++ {
 			if better.Has(i) && faults[i] < faults[c.self] {
 				return g
@@ -107,7 +113,7 @@ func (c *comparison) addGuesses(found *Comparison) {
 }
 
 // untried returns the members that could serve g, and whose replies its clients have not ignored.
-func (c *comparison) untried(g *Segment) survival.Set { return g.Hear & c.others &^ g.Unheeded }
+func (c *comparison) untried(g *Segment) survival.Set { return g.reachable() & c.others &^ g.Unheeded }
 
 // server is a member, for one version of IP.
 type server struct {
@@ -115,30 +121,32 @@ type server struct {
 	six    bool
 }
 
-// lastServed returns the last time at which each member is known to have served a client on any path.
+// lastServed returns the last time at which each member is known to have served a client behind a relay agent.
+// Clients on its own links say nothing about its way through the routers.
 func (c *comparison) lastServed() map[server]int64 {
 	served := map[server]int64{}
 	for _, g := range c.segments {
 		for _, s := range g.sources {
-			by := server{s.member, s.To.Is6()}
-			served[by] = max(served[by], s.Results.Confirmed)
+			if by := (server{s.member, s.To.Is6()}); s.Relay.IsValid() {
+				served[by] = max(served[by], s.Results.Confirmed)
+			}
 		}
 	}
 	return served
 }
 
-// askedInVain returns the members that the clients of g have just asked in vain. Stuck clients count only if
-// the member has served nobody meanwhile. A fault towards a sender that has never completed a lease counts
-// here and not as a fact, because the sender may be a scanner.
+// askedInVain returns the members that the clients of g have just asked in vain. Stuck clients, and strangers
+// at a firewall, count only if the member has served nobody meanwhile.
 func (c *comparison) askedInVain(g *Segment, served map[server]int64) (members survival.Set) {
 	for _, s := range g.sources {
 		var last int64
-		stuck := s.Results.Stuck
 		_, faulty := g.Faults[s.member]
-		idle := served[server{s.member, s.To.Is6()}] < min(stuck.Since, c.now-servedMillis)
-		if faulty && !g.Established {
+		lastServed := served[server{s.member, s.To.Is6()}]
+		idle := c.now-lastServed > servedMillis
+		switch stuck := s.Results.Stuck; {
+		case faulty && !g.isFact(s.member) && (idle || !s.Measured):
 			last = s.tried()
-		} else if g.Unheeded.Has(s.member) && g.blames(s) && idle {
+		case g.Unheeded.Has(s.member) && g.blames(s) && idle && lastServed < stuck.Since:
 			last = stuck.Last
 		}
 		if c.now-last < doubtMillis {

@@ -2,6 +2,7 @@ package hearing
 
 import (
 	"fmt"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -71,6 +72,15 @@ func TestCompare(t *testing.T) {
 			}
 			s.come(1, client{deaf: true}, 4)
 			s.collect()
+		}, findings{}},
+		"a router is dead": {func(s *street) {
+			s.come(1, client{}, 12)
+			s.hosts[1].Obstacle = func(_, _ netip.Addr, _ int) (string, bool) { return "no next hop", true }
+		}, findings{condition.Doubted}},
+		"a firewall stops a stranger next to served clients": {func(s *street) {
+			s.come(1, client{}, 4)
+			s.agent, s.closed = "10.71.0.1", []int{1}
+			s.come(1, client{}, 8)
 		}, findings{}},
 		"anycast": {func(s *street) {
 			anycast(s)
@@ -142,7 +152,7 @@ func TestSegments_ServerIdentifierIsBelieved(t *testing.T) {
 	s.arrive("y", "10.73.0.1", "", 2)
 	s.hosts[3].Obstacle = noRouteTo(addr("10.72.0.1"))
 	s.collect()
-	if want := "[10.72.0.1] [1 2] []; [10.73.0.1] [2] []"; s.String() != want {
+	if want := "[10.72.0.1] [2] [1]; [10.73.0.1] [2] []"; s.String() != want {
 		t.Errorf("got %q, want %q", s.String(), want)
 	}
 }

@@ -37,6 +37,8 @@ type Source struct {
 	// Measured is true if Fault comes from the results, and Moved if Fault is that the node no longer has the
 	// address to which the agent has sent.
 	Measured, Moved bool `json:",omitzero"`
+	// Gateway is true if Fault is that the next hop does not answer.
+	Gateway bool `json:",omitzero"`
 	// Bypassed is true if clients ask again after the node's replies, and then accept those of other nodes.
 	Bypassed bool `json:",omitzero"`
 }
@@ -102,37 +104,33 @@ func (e *entry) back(c *config.Compiled) netip.Addr {
 	return to
 }
 
-// moved reports whether the relay agent of e has sent to an address that this node no longer has.
-func (e *entry) moved(h *Host) bool {
-	_, lent := h.Config.ServiceAddress(e.To)
-	attached := func(in answering.Ingress) bool { return in.Interface == e.Interface }
-	return e.Relay.IsValid() && e.Own && !lent && !slices.Contains(h.Addresses, e.To) &&
-		slices.ContainsFunc(h.Attached, attached)
-}
-
-// examine returns the links of e, and the reason why this node cannot serve its clients now, if there is one.
-func (e *entry) examine(h *Host) (links []string, fault string) {
+// examine returns the links of e. If this node cannot serve its clients now, it sets the fault of s.
+func (e *entry) examine(h *Host, s *Source) (links []string) {
 	i := slices.IndexFunc(h.Attached, func(in answering.Ingress) bool { return in.Interface == e.Interface })
 	if i < 0 || h.Attached[i].UnicastOnly && !e.Relay.IsValid() {
-		return e.Links, "its interface " + e.Interface + " is not served, or is down"
+		s.Fault = "its interface " + e.Interface + " is not served, or is down"
+		return e.Links
 	}
 	links = e.links(h.Config, &h.Attached[i])
 	if !e.Relay.IsValid() {
 		if len(links) == 0 {
-			return e.Links, "its interface " + e.Interface + " has no address in the subnet"
+			s.Fault = "its interface " + e.Interface + " has no address in the subnet"
+			return e.Links
 		}
-		return links, ""
+		return links
 	}
-	from, to := netip.Addr{}, e.back(h.Config)
+	var from netip.Addr
 	if slices.Contains(h.Addresses, e.To) {
 		from = e.To
-	} else if e.moved(h) {
-		return links, lostAddress + e.To.String()
+	} else if _, lent := h.Config.ServiceAddress(e.To); e.Own && !lent {
+		s.Fault = lostAddress + e.To.String()
+		s.Moved = true
+		return links
 	}
-	if !to.IsValid() {
-		return links, ""
+	if s.Back.IsValid() {
+		s.Fault, s.Gateway = h.Obstacle(from, s.Back, h.Attached[i].VRF)
 	}
-	return links, h.Obstacle(from, to, h.Attached[i].VRF)
+	return links
 }
 
 // Report returns this node's Report. A link with addresses to give is a source of its interface even without
@@ -145,18 +143,16 @@ func (t *Table) Report(h *Host, now time.Time) *Report {
 	r.Sources = t.misses(now)
 	for i := range r.Sources {
 		if s := &r.Sources[i]; s.Back.IsValid() {
-			s.Fault = h.obstacleTo(s)
+			s.Fault, s.Gateway = h.obstacleTo(s)
 		}
 	}
 	for _, e := range t.list(time.Time{}, now) {
 		s := Source{Relay: e.Relay, Evidence: e.Evidence, Back: e.back(h.Config), Results: e.Results.Summary}
-		var links []string
-		if links, s.Fault = e.examine(h); s.Fault == "" {
+		links := e.examine(h, &s)
+		if s.Fault == "" {
 			s.Fault = e.measured(now)
 			s.Measured = s.Fault != ""
 			s.Bypassed = e.Results.Fault(e.Urgent, r.At) == results.Bypassed
-		} else {
-			s.Moved = e.moved(h)
 		}
 		for _, s.Link = range links {
 			r.Sources = append(r.Sources, s)
@@ -191,28 +187,8 @@ func HasAddresses(l *config.Link) bool {
 	})
 }
 
-// recently is the age up to which a source counts for Useless.
+// recently is the age up to which a source counts for the condition of a node.
 const recently = 10 * time.Minute
-
-// Useless returns the reason why this node can serve none of the clients that have recently asked it, or "".
-// Older sources do not count, so that a node that was moved to another network becomes ready.
-func (t *Table) Useless(h *Host, now time.Time) (why string) {
-	if h.Config == nil {
-		return ""
-	}
-	after := now.Add(-recently)
-	if started := t.since(); started.After(after) {
-		after = started
-	}
-	for _, e := range t.list(after, now) {
-		links, fault := e.examine(h)
-		if len(links) > 0 && fault == "" {
-			return ""
-		}
-		why = max(why, fault)
-	}
-	return why
-}
 
 // shift moves all times to the clock of this node. The report was made at an unknown moment between asked and
 // arrived, so the times become the earliest possible ones.

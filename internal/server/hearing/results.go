@@ -173,17 +173,19 @@ func (g *Segment) lastFailure(i int, fails func(witnessed) bool) (last *Source) 
 }
 
 // obstacleTo returns why this node could not reply to a relay agent that sends to another node now, or "".
-func (h *Host) obstacleTo(s *Source) (why string) {
+func (h *Host) obstacleTo(s *Source) (why string, gateway bool) {
 	from, tried := netip.Addr{}, map[int]bool{}
 	if slices.Contains(h.Addresses, s.To) {
 		from = s.To
 	}
 	for i := range h.Attached { // The messages could arrive in any VRF.
 		if vrf := h.Attached[i].VRF; !tried[vrf] {
-			if tried[vrf], why = true, h.Obstacle(from, s.Back, vrf); why == "" {
+			tried[vrf] = true
+			why, gateway = h.Obstacle(from, s.Back, vrf)
+			if why == "" {
 				break
 			}
 		}
 	}
-	return why
+	return why, gateway
 }

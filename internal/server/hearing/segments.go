@@ -38,6 +38,9 @@ type Segment struct {
 	Faults map[int]string
 	// Measured are the members whose fault was found with the messages of clients.
 	Measured survival.Set
+	// DeadGateway are the members whose fault is that their next hop does not answer. The router may be dead for
+	// all members, which notice that only when they send through it.
+	DeadGateway survival.Set
 	// Unheeded are the members after whose replies clients ask again. That is a guess, and not a fault.
 	Unheeded survival.Set
 	// Proven are the members whose replies have reached a client, and have not failed since.
@@ -169,6 +172,14 @@ func (g *Segment) Plausible(now time.Time) bool {
 	return g.Established || recent && slices.ContainsFunc(g.sources, several)
 }
 
+// reachable returns the members that would receive the messages of g in the place of another member.
+func (g *Segment) reachable() survival.Set {
+	if g.balanced {
+		return g.Hear | g.Unproven
+	}
+	return g.Hear
+}
+
 // findShared sets Shared and Service. owners holds the members that have each address.
 func (g *Segment) findShared(c *config.Compiled, owners map[netip.Addr]survival.Set) {
 	for _, s := range g.sources {
@@ -227,10 +238,15 @@ func (g *Segment) judge(i int, n *storage.Node, c *config.Compiled, r *Report) {
 		g.Proven |= survival.Only(i)
 	}
 	switch {
-	case shared && (faulty == nil || faulty.Moved), g.balanced && faulty == nil:
+	case shared && (faulty == nil || faulty.Moved), g.balanced && faulty == nil && usable:
 		g.Hear |= survival.Only(i)
+	case g.balanced && faulty == nil:
+		g.Unproven |= survival.Only(i)
 	case !usable && faulty != nil:
 		g.Faults[i] = faulty.Fault
+		if faulty.Gateway {
+			g.DeadGateway |= survival.Only(i)
+		}
 	case known > last+slackMillis, g.missed(i, max(last, r.Started)+r.unsure, r.At) >= missesMin:
 	case !usable && len(g.Relays) == 0 && g.Last != 0: // The member is not attached.
 	case !usable || g.missed(i, last+r.unsure, r.At) >= missesMin: // It may have been down at the time.

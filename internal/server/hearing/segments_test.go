@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/condition"
 	"port67/internal/storage/survival"
 	"port67/server/answering"
 	"port67/storage"
@@ -193,7 +194,7 @@ func TestSegments(t *testing.T) {
 		"a service address": {func(s *scene) { s.arrive("x", a, "10.67.0.67", 1) }, "[10.70.0.1] [1 2 3] []"},
 		"no route": {func(s *scene) {
 			s.arrive("x", a, "", 1, 2, 3)
-			s.hosts[2].Obstacle = func(_, to netip.Addr, _ int) string { return noRouteTo(to)(to, to, 0) }
+			s.hosts[2].Obstacle = func(_, to netip.Addr, _ int) (string, bool) { return noRouteTo(to)(to, to, 0) }
 		}, "[10.70.0.1] [1 3] []"},
 		"another address": {
 			func(s *scene) { s.arrive("x", a, "", 1, 2, 3); s.hosts[2].Addresses[0] = addr("10.67.0.9") },
@@ -255,30 +256,32 @@ func TestSegments_SlowReport(t *testing.T) {
 	}
 }
 
-func TestUseless(t *testing.T) {
+// A node that can reply to none of its recent clients is not ready, if another node can.
+func TestCompare_NoRouteAtAll(t *testing.T) {
 	s := newScene(t)
-	s.arrive("x", "10.70.0.1", "", 1)
-	s.arrive("y", "10.71.0.1", "", 1)
+	s.arrive("x", "10.70.0.1", "", 1, 2)
+	s.arrive("y", "10.71.0.1", "", 1, 2)
 	var lost []netip.Addr
-	s.hosts[1].Obstacle = func(from, to netip.Addr, _ int) string { return noRouteTo(lost...)(from, to, 0) }
+	s.hosts[1].Obstacle = func(from, to netip.Addr, _ int) (string, bool) { return noRouteTo(lost...)(from, to, 0) }
 	for _, step := range []struct {
 		lose  string
 		after time.Duration
-		want  string
-	}{{"10.70.0.1", 0, ""}, {"10.71.0.1", 0, "it has no route to 10.71.0.1"}, {"10.71.0.1", time.Hour, ""}} {
+		want  condition.Findings
+	}{{"10.70.0.1", 0, 0}, {"10.71.0.1", 0, condition.Unreached}, {"10.71.0.1", time.Hour, 0}} {
 		lost = append(lost, addr(step.lose))
-		if got := s.tables[1].Useless(s.hosts[1], s.now.Add(step.after)); got != step.want {
-			t.Errorf("without %v, after %v: got %q, want %q", lost, step.after, got, step.want)
+		s.now = s.now.Add(step.after)
+		if got := s.findings()[0]; got != step.want {
+			t.Errorf("without %v, after %v: got %#x, want %#x", lost, step.after, got, step.want)
 		}
 	}
 }
 
-func noRouteTo(lost ...netip.Addr) func(_, to netip.Addr, _ int) string {
-	return func(_, to netip.Addr, _ int) string {
+func noRouteTo(lost ...netip.Addr) func(_, to netip.Addr, _ int) (string, bool) {
+	return func(_, to netip.Addr, _ int) (string, bool) {
 		if slices.Contains(lost, to) {
-			return "it has no route to " + to.String()
+			return "it has no route to " + to.String(), false
 		}
-		return ""
+		return "", false
 	}
 }
 

@@ -99,7 +99,8 @@ type Host struct {
 	// Addresses are those on which the node receives requests, shared addresses included.
 	Addresses []netip.Addr
 	// Obstacle returns why the node cannot send to an address in a VRF, or "". from may be invalid.
-	Obstacle func(from, to netip.Addr, vrf int) string
+	// gateway is true if the next hop does not answer.
+	Obstacle func(from, to netip.Addr, vrf int) (why string, gateway bool)
 }
 
 // Table holds the sources from which this node has received broadcasts. It is safe for concurrent use.

@@ -17,12 +17,12 @@ const port4, port6 = 67, 547
 
 // Obstacles returns a hearing.Host.Obstacle. It reads the neighbours once. The kernel only finds
 // a dead gateway when the node sends through it.
-func Obstacles() func(from, to netip.Addr, vrf int) string {
+func Obstacles() func(from, to netip.Addr, vrf int) (why string, gateway bool) {
 	dead := sync.OnceValue(unresolved)
-	return func(from, to netip.Addr, vrf int) string {
+	return func(from, to netip.Addr, vrf int) (why string, gateway bool) {
 		kernel, err := Open()
 		if err != nil { // A lack of descriptors says nothing about routes.
-			return ""
+			return "", false
 		}
 		defer kernel.Close()
 		way := Way{From: from, To: to, Via: vrf, FromPort: port4, ToPort: port4}
@@ -31,16 +31,16 @@ func Obstacles() func(from, to netip.Addr, vrf int) string {
 		}
 		hop, err := kernel.NextHop(way)
 		if IsUnreachable(err) {
-			return "it has no route to " + to.String()
+			return "it has no route to " + to.String(), false
 		}
 		if err != nil || !dead()[hop] {
-			return ""
+			return "", false
 		}
 		// The next call sees the result. Without CAP_NET_ADMIN, the next reply through hop has the same effect.
 		if kernel.State(hop) == Failed {
 			_ = kernel.Resolve(hop)
 		}
-		return "its next hop to " + to.String() + ", " + hop.Addr.String() + ", does not answer"
+		return "its next hop to " + to.String() + ", " + hop.Addr.String() + ", does not answer", true
 	}
 }
 

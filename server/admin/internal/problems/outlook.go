@@ -116,6 +116,7 @@ func (o *Outlook) Loss(lost survival.Set) (l *adminv1.Loss, harmless bool) {
 	for _, g := range o.Segments {
 		switch heard := survival.Served(serving, g.Hear); {
 		case !g.Established, !survival.Served(o.now, g.Hear|g.Unproven):
+		case g.DeadGateway != 0 && g.Hear&g.Proven == 0: // Probably no node can serve these clients.
 		case heard && (g.Last == 0 || g.Hear&lost == 0):
 		case survival.Served(serving, g.Hear&g.Proven):
 		case survival.Served(serving, g.Hear|g.Unproven):
@@ -276,7 +277,7 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	}
 	if !survival.Served(o.now, maybe) {
 		detached := maybe == 0 && len(g.Relays) == 0 && (len(g.Faults) > 0 || !g.Direct)
-		if !o.Quorate || o.Answering == 0 || g.Last == 0 || !g.Plausible(time.Now()) && len(g.Faults) == 0 ||
+		if !o.Quorate || o.Answering == 0 || g.Last == 0 || !g.Established && len(g.Faults) == 0 ||
 			detached && time.Since(time.UnixMilli(g.Last)) > desertedFor {
 			return Impairment{}
 		}
