@@ -17,6 +17,7 @@ import (
 func TestPrograms(t *testing.T) {
 	last := releases(t)[0]
 	programs := map[string]string{nextRelease(t): "99.0.0", last.build(t): last.version}
+	programs[last.program(t, "dhcpctl")] = last.version
 	for _, flags := range [][]string{nil, {"-ldflags=-w"}, {"-tags", "faults,grpcnotrace"}} {
 		l := &Lab{opts: Options{Build: flags, Log: t.Output()}}
 		if err := l.build(t.Context()); err != nil {

@@ -245,23 +245,26 @@ func git(t *testing.T, args ...string) (string, error) {
 	return run(ctx, "git", append([]string{"-c", "safe.directory=*", "-C", "../.."}, args...)...)
 }
 
-// build builds port67d of the release, once for all tests. If the clone has no history and cannot fetch the
-// commit, the test is skipped.
-func (r release) build(t *testing.T) (daemon string) {
+// build builds port67d of the release.
+func (r release) build(t *testing.T) (daemon string) { return r.program(t, "port67d") }
+
+// program builds a program of the release, once for all tests. If the clone has no history and cannot fetch
+// the commit, the test is skipped.
+func (r release) program(t *testing.T, name string) (path string) {
 	t.Helper()
-	daemon = filepath.Join(os.Getenv(programsVariable), "port67d-"+r.version)
-	if err := createOnce(daemon, func() error {
+	path = filepath.Join(os.Getenv(programsVariable), name+"-"+r.version)
+	if err := createOnce(path, func() error {
 		_, err := run(t.Context(), "env", lessCollection, "go", "build", "-C", r.source(t), "-trimpath",
 			"-buildvcs=false", "-tags=grpcnotrace", "-ldflags=-w -X main.release="+r.version,
-			"-o", daemon+".new", "./cmd/port67d")
+			"-o", path+".new", "./cmd/"+name)
 		if err != nil {
 			return err
 		}
-		return os.Rename(daemon+".new", daemon)
+		return os.Rename(path+".new", path)
 	}); err != nil {
 		t.Fatal(err)
 	}
-	return daemon
+	return path
 }
 
 // source returns a folder with the source of the release.

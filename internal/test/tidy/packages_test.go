@@ -481,6 +481,7 @@ var table = []row{
 		"compares the types and the protocol of two commits",
 	},
 	{"internal/test/tftpclient", machinery, nil, []string{"golang.org/x/sys/unix"}, "delays of exactly a round trip"},
+	{"internal/test/answers", machinery, nil, nil, ""},
 	{"internal/test/inputs", machinery, nil, nil, ""},
 	{"internal/test/privilege", machinery, nil, []string{"golang.org/x/sys/unix"}, "reads the capabilities of the process"},
 	{"internal/test/suite", machinery, []string{"internal/test/bulk", "internal/test/privilege"}, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
