@@ -61,6 +61,9 @@ func (c *comparison) where(is func(*Segment) bool) []*Segment {
 // isFact reports whether a fault of a member on g would be a fact about that member. Otherwise the sender may
 // be a scanner, or the member may only be the first to notice a dead router.
 func (g *Segment) isFact(member int) bool {
+	if len(g.Relays) == 0 {
+		return g.Confirmed != 0
+	}
 	return g.Established && !(g.Shared.IsValid() && g.DeadGateway.Has(member))
 }
 

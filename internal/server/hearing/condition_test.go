@@ -168,3 +168,18 @@ func TestSegment_Plausible(t *testing.T) {
 		}
 	}
 }
+
+// The nodes' own network often has no clients, and a firewall that drops broadcasts there.
+func TestCompare_AStrayBroadcastIsNoFact(t *testing.T) {
+	s := newScene(t)
+	g := answering.PacketSummary{Client: []byte("stray")}
+	in := s.hosts[1].Attached[0]
+	in.Dst = addr("255.255.255.255")
+	for range 2 {
+		s.send(g, in.Dst.String(), 2, 3)
+		s.tables[1].Arrived(in, g, results.Question{Trying: results.Retrying}, s.now)
+	}
+	if _, segments := s.segments(); !segments[0].Measured.Has(0) || s.findings()[0] != 0 {
+		t.Errorf("got the faults %v and the findings %#x, want a fault without a finding", segments[0].Faults, s.findings())
+	}
+}
