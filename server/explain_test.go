@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/bulk"
 	"port67/server/answering"
 	"port67/server/exchange"
 	"port67/server/explanation"
@@ -110,6 +111,7 @@ subnets:
 // matches the actual result. scene.explain compares outcome, bytes and destination, and this test compares
 // the text for address, lease time and options.
 func TestExplain4_AgreesWithServe4(t *testing.T) {
+	bulk.Postpone(t)
 	seen := map[outcome.Outcome]int{}
 	for seed := range int64(6) {
 		r := rand.New(rand.NewSource(seed))

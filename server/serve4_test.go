@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/bulk"
 	"port67/server/answering"
 	"port67/server/dhcp4"
 	"port67/server/outcome"
@@ -311,6 +312,7 @@ func TestServe4_V4_111_W_053_RapidCommitBeyondTheLimit(t *testing.T) {
 // TestServe4_V4_108_FloodIsNoFloodOfProbes: the number of probes is limited, however many clients ask.
 // Further addresses are offered without a probe.
 func TestServe4_V4_108_FloodIsNoFloodOfProbes(t *testing.T) {
+	bulk.Postpone(t)
 	s := newScene(t, "flood", []byte("probe: {icmp: on}\nsubnets:\n  - prefix: 10.67.0.0/16\n"+
 		"    pools: [10.67.1.0-10.67.9.255]\n"))
 	probed, offered := 0, 0

@@ -313,7 +313,7 @@ func TestCodec_P16_NewerReleaseIsTold(t *testing.T) {
 	}{
 		{"kind", "command of kind 99", 1, envelope('e', 1, 0, 1, entry99)},
 		{"field of entry", "entry with field 9", 1, envelope('e', 1, 0, 1, field9)},
-		{"level", "feature level 7 or higher", 7, envelope('e', 1, 0, 7, nil)},
+		{"level", "feature level 99 or higher", 99, envelope('e', 1, 0, 99, nil)},
 		{"version", "envelope of version 2", 3, envelope('e', 2, 0, 3, nil)},
 		{"flags", "envelope with flags 0x80", 1, envelope('e', 1, 0x80, 1, nil)},
 		{"content of a newer version", "envelope of version 2", 1, envelope('z', 2, 0, 1, nil)},

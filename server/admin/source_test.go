@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -251,6 +252,7 @@ func machines(n int, at func(int) int) string {
 
 // By default a table may lose 10 %. Swaps succeed although the changes need several commands.
 func TestSource_LargeTable(t *testing.T) {
+	bulk.Postpone(t)
 	r, n := newSourceRig(t, "{name: a}"), 2400
 	same := func(i int) int { return i }
 	for _, c := range []struct {
@@ -288,6 +290,7 @@ func TestSource_LossesKeepWaiting(t *testing.T) {
 // Random tables and manual changes: a table without refusals is the result, manual records change only by
 // hand, and no record is lost whose address and device are still in the table.
 func TestSource_Model(t *testing.T) {
+	bulk.Postpone(t)
 	r, random := newSourceRig(t, "{name: a, max-removals: 1000}"), rand.New(rand.NewPCG(6, 7))
 	row := func() string { return fmt.Sprintf("%d=%x", 1+random.IntN(9), 1+random.IntN(12)) }
 	for range 100 {

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/server/admin/internal/problems"
@@ -162,6 +163,7 @@ func TestSource_UnfinishedTable(t *testing.T) {
 
 // A chain of moves whose end is blocked is refused in a few rounds, and not in one round per row.
 func TestSource_BlockedChain(t *testing.T) {
+	bulk.Postpone(t)
 	const n = 3000
 	r := newSourceRig(t, "{name: a, max-removals: 100000}")
 	table := func(shift int) string {

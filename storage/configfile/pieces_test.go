@@ -71,6 +71,7 @@ func TestDecode_PiecesAreTheWhole(t *testing.T) {
 // A malformed text of 4 MiB is refused with short problems, and with a fraction of the gigabyte that the
 // library would allocate for it.
 func TestDecode_RefusesLargeNonsenseCheaply(t *testing.T) {
+	bulk.Postpone(t)
 	ones := strings.Repeat("1,", 2<<20)
 	for name, text := range map[string]string{
 		"flow list":      "subnets: [" + ones + "1]",

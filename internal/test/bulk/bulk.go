@@ -28,7 +28,7 @@ func Postpone(t testing.TB) {
 	}
 }
 
-// OneIn lets a short run play about one in n of the subtests that call it. Their names decide which.
+// OneIn lets a short run play about one in n of the tests that call it. Their names decide which.
 func OneIn(t testing.TB, n uint32) {
 	t.Helper()
 	if crc32.ChecksumIEEE([]byte(t.Name()))%n != 0 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"port67/cluster/logcodec"
+	"port67/internal/test/bulk"
 	"port67/storage"
 )
 
@@ -43,6 +44,7 @@ type nodeState struct {
 
 // TestContract runs worlds until every behaviour has occurred.
 func TestContract(t *testing.T) {
+	bulk.Postpone(t)
 	seen := map[string]int{}
 	missing := func() []string {
 		return slices.DeleteFunc(contract(), func(item string) bool { return seen[item] > 0 })

@@ -111,6 +111,7 @@ func (c *cluster) crashInTurn(round int) {
 // The same rush with DHCPv6 hosts. Nodes need not notify each other of these offers: if a host's address has
 // gone to another host, the REPLY contains a new address. A DHCPv4 client would get a NAK and start again.
 func TestOffers_OfDHCPv6(t *testing.T) {
+	bulk.Postpone(t)
 	const worlds, clients, spare = 2, 200, 5
 	for _, test := range []struct {
 		name  string

@@ -63,6 +63,7 @@ func TestSeeds(t *testing.T) {
 func TestAims(t *testing.T) {
 	for _, aim := range Aims() {
 		t.Run(aim, func(t *testing.T) {
+			bulk.OneIn(t, 2)
 			t.Parallel()
 			acks := 0
 			for seed := range bulk.Size[uint64](8, 1) {

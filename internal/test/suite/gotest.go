@@ -58,6 +58,8 @@ func (g goTest) command(ctx context.Context, argv []string) *exec.Cmd {
 	cmd.Dir = g.dir
 	if slices.Contains(g.flags, "-race") {
 		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
+	} else {
+		cmd.Env = append(cmd.Env, lessCollection)
 	}
 	return cmd
 }

@@ -125,10 +125,13 @@ func command(ctx context.Context, argv ...string) *exec.Cmd {
 	return cmd
 }
 
+// lessCollection is the environment in which Go's tools and the tests need more memory and less time.
+const lessCollection = "GOGC=400"
+
 // computing prefixes a CPU-bound command. Its low priority leaves the processors to tests that run against
-// the real clock. With less garbage collection, Go's tools need more memory and less time.
+// the real clock.
 func computing(argv ...string) []string {
-	return append([]string{"nice", "-n", "10", "env", "GOGC=400"}, argv...)
+	return append([]string{"nice", "-n", "10", "env", lessCollection}, argv...)
 }
 
 // makeArgs returns the command line that calls make with these targets and variables.

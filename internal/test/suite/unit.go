@@ -10,8 +10,12 @@ import (
 
 // tooling matches the packages that check the repository, drive other tests, or hold the tables with which
 // the lab compares DHCP servers. No program contains them, and they need libraries of their own.
-var tooling = regexp.MustCompile(`^port67/(internal/test/(book|compat|inputs|mutants|sites|suite|tidy)|` +
-	`ops/(bench|chaos|conformance|lab|takeover))(/|$)`)
+var tooling = regexp.MustCompile(`^port67/(internal/test/(answers|book|compat|inputs|mutants|sites|suite|` +
+	`tidy)|ops/(bench|chaos|conformance|lab|takeover))(/|$)`)
+
+// migrating matches the packages that read the files and captures of other DHCP servers. The scripts of
+// cmd/dhcpctl play a sample of each.
+var migrating = regexp.MustCompile(`^port67/(storage/importer|server/expectation|ops/(capture|migration))\b`)
 
 // sampling matches the imports with which tests do less under go test -short.
 var sampling = regexp.MustCompile(`port67/internal/test/bulk|pgregory\.net/rapid`)
@@ -26,7 +30,7 @@ type unitPackages struct {
 func dividePackages(list string) (u unitPackages) {
 	for line := range strings.Lines(list) {
 		name, imports, _ := strings.Cut(line, " ")
-		isTool := tooling.MatchString(name)
+		isTool := tooling.MatchString(name) || migrating.MatchString(name)
 		if !isTool {
 			u.quick = append(u.quick, name)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"port67/internal/test/bubble"
+	"port67/internal/test/bulk"
 	"port67/server/dnsupdate"
 	"port67/server/dnsupdate/zonetest"
 	"port67/storage"
@@ -30,6 +31,7 @@ func (w *world) everything() []string {
 
 // When a building is powered on after an outage, names are batched in the updates and in the log.
 func TestWriter_ManyNamesAtOnce(t *testing.T) {
+	bulk.Postpone(t)
 	bubble.Test(t, func(t *testing.T) {
 		const clients = 2000
 		w := newWorld(t, 1, long)
@@ -49,6 +51,7 @@ func TestWriter_ManyNamesAtOnce(t *testing.T) {
 // Phones use their model as their name. All addresses get the name, and the name resolves to the newest
 // client.
 func TestWriter_ManyClientsOfOneName(t *testing.T) {
+	bulk.Postpone(t)
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, long)
 		for n := range 500 {
