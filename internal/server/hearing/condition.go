@@ -124,8 +124,8 @@ type server struct {
 	six    bool
 }
 
-// lastServed returns the last time at which each member is known to have served a client behind a relay agent.
-// Clients on its own links say nothing about its way through the routers.
+// lastServed returns the last time at which each member is known to have served a client behind a relay
+// agent. Clients on its own links say nothing about its way through the routers.
 func (c *comparison) lastServed() map[server]int64 {
 	served := map[server]int64{}
 	for _, g := range c.segments {
