@@ -171,8 +171,8 @@ func (n *Node) updateTrustOf(ctx context.Context, id storage.NodeID, renew bool)
 // updateTrust brings this node's authorities and certificate up to date. A node that has halted refuses,
 // because it may be about to get a certificate for a new membership.
 func (n *Node) updateTrust(ctx context.Context, renew bool) (*peerv1.UpdateTrustReply, error) {
-	if why := n.trouble(); why != "" {
-		return nil, errors.New(why)
+	if !n.Serving() {
+		return nil, errors.New(n.trouble())
 	}
 	if err := n.certificates.update(ctx, renew); err != nil {
 		return nil, err

@@ -169,8 +169,8 @@ func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error
 			return nil, errors.New("this node has just started: repeat the command in a few seconds")
 		}
 	}
-	if why := n.trouble(); why != "" {
-		return nil, errors.New("node " + n.info.Name + " does not serve: " + why)
+	if !n.Serving() {
+		return nil, errors.New("node " + n.info.Name + " does not serve: " + n.trouble())
 	}
 	voters := n.fence.voters()
 	for _, node := range n.members.All() {
