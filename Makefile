@@ -2,7 +2,7 @@
 # make demo       build the programs, and start three nodes with a simulated site
 # make run        start a three-node cluster in network namespaces, and a client that gets a lease from it (root)
 # make check      run the quick checks: formatting, linter, unit tests without the race detector
-# make test       run the unit tests, with a sample of the bulk tests; as root, also a real cluster that loses its leader
+# make test       run the unit tests, with a sample of the bulk tests
 # make ci         run the other checks for every change: linters, compatibility, bulk tests, race detector, a dozen tests of the lab (root)
 # make verify     run everything: the checks above, the whole lab, chaos, planted bugs, fuzz inputs, Terraform, manifests (root)
 # make build      build bin/port67d, bin/dhcpctl, and the manual pages in build/man
@@ -253,7 +253,7 @@ packages-run:
 
 # On other distributions, it is enough that these programs are installed.
 packages-test:
-	@type git ip nft udhcpc >/dev/null 2>&1 || .ci/packages git iproute2 nftables udhcpc
+	@type git ip nft >/dev/null 2>&1 || .ci/packages git iproute2 nftables
 
 packages-ci:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client tshark \

@@ -1,4 +1,4 @@
-//go:build lab || failover
+//go:build lab
 
 package lab
 
@@ -11,8 +11,6 @@ import (
 
 // TestFailover_P1 kills the leader of three nodes while clients renew. Every client keeps its address, new
 // clients get addresses from the two other nodes, and the killed node knows all leases after its restart.
-//
-// make test runs this test, so it needs no programs but ip and udhcpc.
 //
 //lab:quick
 func TestFailover_P1(t *testing.T) {

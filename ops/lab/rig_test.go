@@ -1,4 +1,4 @@
-//go:build lab || failover
+//go:build lab
 
 package lab
 

@@ -57,7 +57,8 @@ func (g goTest) command(ctx context.Context, argv []string) *exec.Cmd {
 	cmd := command(ctx, argv...)
 	cmd.Dir = g.dir
 	if slices.Contains(g.flags, "-race") {
-		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
+		// By default, each test program sleeps for a second before it exits.
+		cmd.Env = append(cmd.Env, "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=50")
 	} else {
 		cmd.Env = append(cmd.Env, lessCollection)
 	}

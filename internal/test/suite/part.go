@@ -157,13 +157,6 @@ func step(name, repeat string, argv []string) part {
 // target is a step that runs one CPU-bound target of the Makefile.
 func target(name string) part { return step(name, "make "+name, computing(makeArgs(name)...)) }
 
-// skip is a part that cannot run here.
-func skip(name, why string) part {
-	return part{name, func(context.Context, io.Writer) []result {
-		return []result{{name: name, status: skipped, output: why}}
-	}}
-}
-
 // advisory turns a failure of p into a skipped test, with the output as the reason.
 func advisory(p part) part {
 	return part{p.name, func(ctx context.Context, log io.Writer) []result {

@@ -13,22 +13,17 @@ import (
 	"port67/internal/test/privilege"
 )
 
-// test runs make test: the unit tests of the product, and one real cluster, which mostly waits.
+// test runs make test: the unit tests of the product. Some of them create network namespaces, if they may.
 func (s *suite) test(ctx context.Context) {
 	if os.Geteuid() == 0 && !s.play(ctx, install("packages-test")) {
 		return
 	}
 	if !privilege.Held() {
-		s.play(ctx, s.quickUnit(), skip("failover", privilege.Missing))
+		s.play(ctx, s.quickUnit())
 		return
 	}
 	host := unchanged(watched(), "sudo make test")
-	failover := goTest{
-		flags: []string{"-tags=failover,grpcnotrace"}, filter: []string{"-run=^TestFailover"},
-		packages: []string{"./ops/lab"}, prefix: "sudo ",
-	}.part("failover")
-	together(func() { s.play(ctx, s.quickUnit()) }, func() { s.play(ctx, failover) })
-	s.play(ctx, host)
+	s.play(ctx, s.quickUnit(), host)
 }
 
 // ci runs make ci, which checks every change together with make test. Nothing computes next to the tests that

@@ -20,6 +20,9 @@ var migrating = regexp.MustCompile(`^port67/(storage/importer|server/expectation
 // sampling matches the imports with which tests do less under go test -short.
 var sampling = regexp.MustCompile(`port67/internal/test/bulk|pgregory\.net/rapid`)
 
+// raced matches the packages with bulk tests that make ci already plays whole under the race detector.
+var raced = regexp.MustCompile(`^port67/(client|cluster)$`)
+
 // unitPackages divides the packages that have tests between make test and make ci.
 type unitPackages struct {
 	quick []string // make test runs these with -short
@@ -34,7 +37,7 @@ func dividePackages(list string) (u unitPackages) {
 		if !isTool {
 			u.quick = append(u.quick, name)
 		}
-		if isTool || sampling.MatchString(imports) {
+		if isTool || sampling.MatchString(imports) && !raced.MatchString(name) {
 			u.bulk = append(u.bulk, name)
 		}
 	}
