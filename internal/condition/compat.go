@@ -6,9 +6,10 @@ import "strings"
 const (
 	// CannotHold begins the text of Blocked.
 	CannotHold = "it cannot hold the service address "
-	// BypassedText and StuckText end the texts of guesses.
+	// BypassedText, StuckText and GatewayText end the texts of guesses.
 	BypassedText = "clients ask again after its replies, and then accept those of other nodes"
 	StuckText    = "clients keep asking after its replies"
+	GatewayText  = ", does not answer"
 )
 
 // Of returns the Member with these results of Findings and Trouble. A trouble without a finding comes from
@@ -20,7 +21,8 @@ func Of(f Findings, trouble string) Member {
 		return m.With(f&troubles, trouble)
 	case !strings.HasPrefix(trouble, CannotHold):
 		return m.With(Halted, trouble)
-	case strings.HasSuffix(trouble, BypassedText), strings.HasSuffix(trouble, StuckText):
+	case strings.HasSuffix(trouble, BypassedText), strings.HasSuffix(trouble, StuckText),
+		strings.HasSuffix(trouble, GatewayText):
 		return m.With(Doubted, "")
 	}
 	return m.With(Blocked, trouble)

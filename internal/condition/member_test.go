@@ -58,6 +58,7 @@ func TestOf_TextsOfEarlierReleases(t *testing.T) {
 		"its state differs":             Halted,
 		cannot + " on eth0: it is down": Blocked,
 		cannot + ": its firewall drops its replies from UDP port 67":                           Blocked,
+		cannot + ": its next hop to 10.1.0.1, 10.0.0.1, does not answer":                       Doubted,
 		cannot + ": clients keep asking after its replies":                                     Doubted,
 		cannot + ": clients ask again after its replies, and then accept those of other nodes": Doubted,
 	} {

@@ -14,6 +14,7 @@ func (r *Report) readTexts() {
 	for i := range r.Sources {
 		s := &r.Sources[i]
 		s.Moved = s.Moved || strings.HasPrefix(s.Fault, lostAddress)
+		s.Gateway = s.Gateway || strings.HasSuffix(s.Fault, condition.GatewayText)
 		if s.Fault == condition.BypassedText {
 			s.Bypassed = true
 			s.Measured = false

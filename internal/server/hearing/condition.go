@@ -18,12 +18,13 @@ const (
 	servedMillis = 20_000
 )
 
-// comparison compares the member self with the others. The best member never has a finding, so neither a
-// fault of all nodes nor clients that ignore all answers can make all nodes unready.
-type comparison struct {
+// contest compares the members. Each rule leaves its best member in service, and the next rule compares only
+// with the members that are left. So neither a fault of all nodes nor clients that ignore all answers can
+// make all nodes unready.
+type contest struct {
 	segments []*Segment // those with recent messages
 	self     int
-	others   survival.Set // the members that could serve in the place of self
+	others   survival.Set // the members that are left, and so could serve in the place of another
 	now      int64
 }
 
@@ -35,17 +36,20 @@ type Comparison struct {
 
 // compare returns the findings about the way from the member self to the clients.
 func compare(site *survival.Site, segments []*Segment, self int, now time.Time) (found Comparison) {
-	c := comparison{segments: segments, self: self, now: now.UnixMilli()}
+	c := contest{segments: segments, self: self, now: now.UnixMilli()}
 	c.others = site.Answering &^ site.Where(func(m *membership.Member) bool { return m.Node.Drained })
 	c.segments = c.where(func(g *Segment) bool { return now.Sub(time.UnixMilli(g.Last)) <= recently })
-	if g := c.outdone(func(g *Segment) bool { return g.Service.IsValid() }); g != nil {
+	const anybody = ^survival.Set(0)
+	if g := c.dismiss(anybody, c.where(func(g *Segment) bool { return g.Service.IsValid() })); g != nil {
 		why := condition.CannotHold + g.Service.String() + ": " + g.Faults[self]
 		found.Holding = found.Holding.With(condition.Blocked, why)
 	}
-	g := c.outdone(func(g *Segment) bool { return g.Shared.IsValid() })
-	if len(c.where(func(g *Segment) bool { return g.Hear.Has(self) })) == 0 {
-		g = cmp.Or(g, c.outdone(func(*Segment) bool { return true }))
+	useless := anybody
+	for _, g := range c.segments {
+		useless &^= g.Hear
 	}
+	g := c.dismiss(anybody, c.where(func(g *Segment) bool { return g.Shared.IsValid() }))
+	g = cmp.Or(g, c.dismiss(useless, c.segments))
 	if g != nil {
 		why := "other nodes serve the clients of " + g.Link.Name + ", but this node cannot: " + g.Faults[self]
 		found.Routing = found.Routing.With(condition.Unreached, why)
@@ -54,7 +58,7 @@ func compare(site *survival.Site, segments []*Segment, self int, now time.Time) 
 	return found
 }
 
-func (c *comparison) where(is func(*Segment) bool) []*Segment {
+func (c *contest) where(is func(*Segment) bool) []*Segment {
 	return slices.DeleteFunc(slices.Clone(c.segments), func(g *Segment) bool { return !is(g) })
 }
 
@@ -64,35 +68,42 @@ func (g *Segment) isFact(member int) bool {
 	if len(g.Relays) == 0 {
 		return g.Confirmed != 0
 	}
-	return g.Established && !(g.Shared.IsValid() && g.DeadGateway.Has(member))
+	return g.Established && !g.DeadGateway.Has(member)
 }
 
-// outdone returns a segment on which self has a fault, and which another member can serve. That member must
-// have fewer faults on all segments that count. The result is nil if there is no such segment.
-func (c *comparison) outdone(counts func(*Segment) bool) *Segment {
-	segments := c.where(func(g *Segment) bool { return g.isFact(c.self) && counts(g) })
+// dismiss removes those of the suspects from others that have a fault on one of the segments, if a member
+// with fewer faults can serve that segment. It returns such a segment of self, or nil.
+func (c *contest) dismiss(suspects survival.Set, segments []*Segment) (own *Segment) {
 	faults := map[int]int{}
 	for _, g := range segments {
 		for member := range g.Faults {
-			faults[member]++
-		}
-	}
-	for _, g := range segments {
-		_, faulty := g.Faults[c.self]
-		better := g.reachable() & c.others
-		for i := 0; faulty && better>>i != 0; i++ {
-			if better.Has(i) && faults[i] < faults[c.self] {
-				return g
+			if g.isFact(member) {
+				faults[member]++
 			}
 		}
 	}
-	return nil
+	var dismissed survival.Set
+	for _, g := range segments {
+		better := g.reachable() & c.others
+		for member := range g.Faults {
+			for i := 0; suspects.Has(member) && g.isFact(member) && better>>i != 0; i++ {
+				if better.Has(i) && faults[i] < faults[member] {
+					dismissed |= survival.Only(member)
+				}
+			}
+		}
+		if own == nil && dismissed.Has(c.self) {
+			own = g
+		}
+	}
+	c.others &^= dismissed
+	return own
 }
 
 // addGuesses adds the only consequence of a guess: a shared address at which clients ask in vain is tried on
 // another member (safety.md L1). These clients must not have tried that member yet, so devices that ignore
 // all answers visit each member only once. Nobody must be asking that member in vain, so one member remains.
-func (c *comparison) addGuesses(found *Comparison) {
+func (c *contest) addGuesses(found *Comparison) {
 	var doubts []*Segment
 	var doubted survival.Set
 	served := c.lastServed()
@@ -116,7 +127,7 @@ func (c *comparison) addGuesses(found *Comparison) {
 }
 
 // untried returns the members that could serve g, and whose replies its clients have not ignored.
-func (c *comparison) untried(g *Segment) survival.Set { return g.reachable() & c.others &^ g.Unheeded }
+func (c *contest) untried(g *Segment) survival.Set { return g.reachable() & c.others &^ g.Unheeded }
 
 // server is a member, for one version of IP.
 type server struct {
@@ -126,7 +137,7 @@ type server struct {
 
 // lastServed returns the last time at which each member is known to have served a client behind a relay
 // agent. Clients on its own links say nothing about its way through the routers.
-func (c *comparison) lastServed() map[server]int64 {
+func (c *contest) lastServed() map[server]int64 {
 	served := map[server]int64{}
 	for _, g := range c.segments {
 		for _, s := range g.sources {
@@ -140,7 +151,7 @@ func (c *comparison) lastServed() map[server]int64 {
 
 // askedInVain returns the members that the clients of g have just asked in vain. Stuck clients, and strangers
 // at a firewall, count only if the member has served nobody meanwhile.
-func (c *comparison) askedInVain(g *Segment, served map[server]int64) (members survival.Set) {
+func (c *contest) askedInVain(g *Segment, served map[server]int64) (members survival.Set) {
 	for _, s := range g.sources {
 		var last int64
 		_, faulty := g.Faults[s.member]

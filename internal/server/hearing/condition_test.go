@@ -2,13 +2,16 @@ package hearing
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"testing"
 	"time"
 
 	"port67/internal/condition"
 	"port67/internal/server/results"
+	"port67/internal/storage/survival"
 	"port67/server/answering"
+	"port67/storage/config"
 )
 
 // findings returns what the nodes 1 to 3 conclude about themselves.
@@ -181,5 +184,74 @@ func TestCompare_AStrayBroadcastIsNoFact(t *testing.T) {
 	}
 	if _, segments := s.segments(); !segments[0].Measured.Has(0) || s.findings()[0] != 0 {
 		t.Errorf("got the faults %v and the findings %#x, want a fault without a finding", segments[0].Faults, s.findings())
+	}
+}
+
+// randomSegment returns a segment on which each of three members is sound, has no route, or has a dead
+// gateway.
+func randomSegment(r *rand.Rand, now time.Time) *Segment {
+	g := &Segment{
+		Link: &config.Link{}, Relays: []netip.Addr{addr(agent)}, Last: now.UnixMilli(), Established: true,
+		Faults: map[int]string{},
+	}
+	switch r.IntN(3) {
+	case 0:
+		g.Shared = addr("192.0.2.67")
+	case 1:
+		g.Shared, g.Service = addr(service), addr(service)
+	}
+	for i := range 3 {
+		g.sources = append(g.sources, witnessed{&Source{Evidence: Evidence{Last: g.Last}}, i})
+		switch r.IntN(3) {
+		case 0:
+			g.Hear |= survival.Only(i)
+		case 1:
+			g.Faults[i] = "no route"
+		default:
+			g.Faults[i] = "no next hop"
+			g.DeadGateway |= survival.Only(i)
+		}
+	}
+	return g
+}
+
+func TestCompare_OneMemberRemains(t *testing.T) {
+	s := newScene(t)
+	site, _ := s.segments()
+	site.Answering = 7
+	for seed := range uint64(20_000) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		var segments []*Segment
+		for range 1 + r.IntN(4) {
+			segments = append(segments, randomSegment(r, s.now))
+		}
+		ready, holds := false, false
+		for i := range 3 {
+			c := compare(site, segments, i, s.now)
+			ready = ready || c.Routing.Ready() && c.Holding.Ready()
+			holds = holds || c.Holding.MayHold()
+		}
+		if !ready || !holds {
+			t.Fatalf("seed %d: a member is ready: %t; a member may hold addresses: %t; want both", seed, ready, holds)
+		}
+	}
+}
+
+func TestCompare_ADeadRouterMakesNobodyUnready(t *testing.T) {
+	s := newStreet(t)
+	s.come(1, client{}, 12)
+	s.hosts[1].Obstacle = func(_, _ netip.Addr, _ int) (string, bool) { return "no next hop", true }
+	if got := s.findings(); got[0] != 0 {
+		t.Errorf("got the findings %#x, want none", got)
+	}
+}
+
+func TestReadTexts_DeadGateway(t *testing.T) {
+	r := Report{Sources: []Source{
+		{Fault: "its next hop to 10.1.0.1, 10.0.0.1, does not answer"}, {Fault: "it has no route to 10.1.0.1"},
+	}}
+	r.readTexts()
+	if !r.Sources[0].Gateway || r.Sources[1].Gateway {
+		t.Errorf("got %+v, want Gateway only in the first source", r.Sources)
 	}
 }
