@@ -5,11 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
-	"port67/internal/server/results"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/internal/lastmessage"
 )
 
 // explains reports whether a problem of kind k accounts for a problem of the kind other.
@@ -98,34 +95,4 @@ func (r raised) ranked() (out []*Alarm) {
 		place(a)
 	}
 	return out
-}
-
-// verdictOf returns the highest severity of the alarms that are not muted, and its meaning.
-func verdictOf(list []*Alarm) (worst adminv1.AlarmSeverity, verdict string) {
-	for _, a := range list {
-		worst = max(worst, weight(a))
-	}
-	switch {
-	case worst >= adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL:
-		return worst, "devices get no address, or a wrong one"
-	case worst == adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING:
-		return worst, "the service is at risk, or incomplete"
-	case slices.ContainsFunc(list, func(a *Alarm) bool { return a.GetMute() != nil }):
-		return worst, "nothing needs attention, apart from muted problems"
-	case len(list) > 0:
-		return worst, "nothing is urgent"
-	}
-	return worst, "no problem is known"
-}
-
-// confirmation says how recent the evidence is that clients get addresses. at is zero if there is none.
-func confirmation(at time.Time) string {
-	age := max(0, time.Since(at))
-	switch {
-	case at.IsZero():
-		return "not confirmed: no new client has got an address yet"
-	case age > results.Memory*time.Millisecond:
-		return "not confirmed for " + lastmessage.AgeWords(age)
-	}
-	return "confirmed by a new client " + lastmessage.AgeWords(age) + " ago"
 }

@@ -1,7 +1,6 @@
 package problems
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -193,37 +192,6 @@ func (o *Outlook) Losses() (out []*adminv1.Loss) {
 		}
 	}
 	return out
-}
-
-// MarginWith completes the description of the quorum with the failures that clients would notice.
-func MarginWith(st *api.ClusterStatus, losses []*adminv1.Loss) string {
-	margin := quorumMargin(*st)
-	if st.LossesBearable < 1 || st.Leader == "" {
-		return margin
-	}
-	var noticed, unproven []string
-	rooms, allRooms := 0, true
-	for _, l := range losses {
-		name := cmp.Or(l.GetNode(), "room "+l.GetRoom())
-		if l.GetRoom() != "" {
-			rooms++
-		}
-		if l.GetQuorumLost() || len(l.GetSubnets()) > 0 {
-			noticed, allRooms = append(noticed, name), allRooms && l.GetRoom() == ""
-		} else if len(l.GetUnprovenSubnets()) > 0 {
-			unproven = append(unproven, name)
-		}
-	}
-	switch {
-	case len(noticed) > 0:
-		return margin + ", but clients would notice the loss of " + prose.List(noticed, "or")
-	case rooms > 1 && allRooms:
-		margin += ", or any one room"
-	}
-	if len(unproven) > 0 {
-		margin += "; for " + prose.List(unproven, "and") + ", that is not proven for all subnets yet"
-	}
-	return margin
 }
 
 // Impairments returns the segments that get no answer or depend on one node, and the rooms that have too many

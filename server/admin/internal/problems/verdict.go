@@ -1,0 +1,74 @@
+package problems
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"port67/internal/prose"
+	"port67/internal/server/results"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/lastmessage"
+)
+
+// verdictOf returns the highest severity of the alarms that are not muted, and its meaning.
+func verdictOf(list []*Alarm) (worst adminv1.AlarmSeverity, verdict string) {
+	for _, a := range list {
+		worst = max(worst, weight(a))
+	}
+	switch {
+	case worst >= adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL:
+		return worst, "devices get no address, or a wrong one"
+	case worst == adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING:
+		return worst, "the service is at risk, or incomplete"
+	case slices.ContainsFunc(list, func(a *Alarm) bool { return a.GetMute() != nil }):
+		return worst, "nothing needs attention, apart from muted problems"
+	case len(list) > 0:
+		return worst, "nothing is urgent"
+	}
+	return worst, "no problem is known"
+}
+
+// confirmation says how recent the evidence is that clients get addresses. at is zero if there is none.
+func confirmation(at time.Time) string {
+	age := max(0, time.Since(at))
+	switch {
+	case at.IsZero():
+		return "not confirmed: no new client has got an address yet"
+	case age > results.Memory*time.Millisecond:
+		return "not confirmed for " + lastmessage.AgeWords(age)
+	}
+	return "confirmed by a new client " + lastmessage.AgeWords(age) + " ago"
+}
+
+// MarginWith completes the description of the quorum with the failures that clients would notice.
+func MarginWith(st *api.ClusterStatus, losses []*adminv1.Loss) string {
+	margin := quorumMargin(*st)
+	if st.LossesBearable < 1 || st.Leader == "" {
+		return margin
+	}
+	var noticed, unproven []string
+	rooms, allRooms := 0, true
+	for _, l := range losses {
+		name := cmp.Or(l.GetNode(), "room "+l.GetRoom())
+		if l.GetRoom() != "" {
+			rooms++
+		}
+		if l.GetQuorumLost() || len(l.GetSubnets()) > 0 {
+			noticed, allRooms = append(noticed, name), allRooms && l.GetRoom() == ""
+		} else if len(l.GetUnprovenSubnets()) > 0 {
+			unproven = append(unproven, name)
+		}
+	}
+	switch {
+	case len(noticed) > 0:
+		return margin + ", but clients would notice the loss of " + prose.List(noticed, "or")
+	case rooms > 1 && allRooms:
+		margin += ", or any one room"
+	}
+	if len(unproven) > 0 {
+		margin += "; for " + prose.List(unproven, "and") + ", that is not proven for all subnets yet"
+	}
+	return margin
+}
