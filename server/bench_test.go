@@ -103,7 +103,9 @@ func BenchmarkResults(b *testing.B) {
 			for i, o := range outcomes {
 				admit(&parsed[i].in, s.xid)
 				parsed[i].outcome = o
-				s.server.noteResult4(&parsed[i])
+				binary.BigEndian.PutUint32(parsed[i].query.CHAddr[2:], s.xid)
+				r := s.server.notePath(&parsed[i].record)
+				s.server.waiting.Read4(&r, &parsed[i].query, &parsed[i].decision)
 			}
 		}},
 		{"exchange", func() {

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"time"
 
+	"port67/internal/server/results"
 	"port67/internal/server/turn"
+	"port67/internal/server/waiting"
 	"port67/server/answering"
 	"port67/server/dhcp6"
 	"port67/server/exchange"
@@ -40,8 +42,7 @@ type diagnosis struct {
 	foreign    foreignTable
 	rival      rivalSigns
 	omissions  omissionTable
-	unserved   unservedTable
-	waiting    waitingTable
+	waiting    waiting.Table
 }
 
 // observe4 hands the record of a parsed DHCPv4 message to the observers.
@@ -53,9 +54,9 @@ func (s *diagnosis) observe4(b *buffers4) {
 	}
 	s.watchGrant(&b.result, d.Path.Link, &b.in)
 	s.remember4(b)
-	s.noteResult4(b)
+	r := s.notePath(&b.record)
+	s.waiting.Read4(&r, q, d)
 	s.noteRival(b.exchange.Client, accepts4(q), b.outcome, b.in.Heard)
-	s.countUnserved4(b)
 	s.noteOmitted(b)
 	s.overhearNamed(b)
 }
@@ -66,9 +67,24 @@ func (s *diagnosis) observe6(b *buffers6) {
 	s.countFlaws(d.Key, q.Broken, d.ClassErrors)
 	s.watchGrant(&b.result, d.Path.Link, &b.in)
 	s.remember6(b)
-	s.noteResult6(b)
+	r := s.notePath(&b.record)
+	s.waiting.Read6(&r, q, d, b.noPrefix)
 	s.noteRival(b.exchange.Client, q.Type == dhcp6.Request, b.outcome, b.in.Heard)
-	s.countUnserved6(b)
+}
+
+// notePath records the reply for its path, and returns the record for the table of waiting devices.
+func (s *diagnosis) notePath(r *record) waiting.Record {
+	g := glance(&r.in) // The paths are known by the summary, which a full parse may not match.
+	seeking := seeks(&r.in, &g)
+	origin, toAll := results.OriginOf(&r.in.Ingress, &g)
+	out := waiting.Record{
+		Ingress: &r.in.Ingress, Origin: origin, Exchange: r.exchange, Turn: r.turn.Why, Outcome: r.outcome,
+		Err: r.err,
+	}
+	if seeking && toAll && s.results != nil {
+		s.noteReply(&out, r.began)
+	}
+	return out
 }
 
 // countFlaws counts the broken options of a client's message, and the class tests that have failed for it.

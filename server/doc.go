@@ -31,10 +31,9 @@
 //	rival.go                  signs that other members serve while this node has no quorum
 //	override.go               the server identifiers that relay agents have chosen for the cluster
 //	omitted.go                options that did not fit into replies
-//	unserved.go               counters of the links whose clients get no address
-//	waiting.go                the clients that are still without an address
+//	waiting.go                views of the devices without an address (internal/server/waiting)
 //	recovery.go               the outcome for pools that are closed after a restore
-//	results.go                the evidence of whether clients get addresses from this node's answers
+//	broadcasts.go             the relay agents and links from which this node receives broadcasts
 //	report.go                 reporting of outcomes to the observer and the log
 //	remember.go               recording of each client's last message (package lastseen)
 //	explain.go explain6.go    dry runs of a message (package explanation has the wording)

@@ -59,6 +59,9 @@ type ForeignServer struct {
 // Present reports whether the server was noticed within foreignPresent.
 func (f *ForeignServer) Present(now time.Time) bool { return now.Sub(f.Last) < foreignPresent }
 
+// messagesMin is the number of messages that a stray packet and its duplicates do not reach.
+const messagesMin = 3
+
 // IsStray reports whether a server has replied, but too rarely to raise an alarm. heard and named are the
 // counts of a ForeignServer. One client that takes an address from the server is enough for an alarm, because
 // the node then sees the OFFER, the REQUEST and the ACK.

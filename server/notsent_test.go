@@ -3,10 +3,10 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
@@ -47,17 +47,16 @@ func TestServe_RepliesGetTheVRFAndTheNeighbour(t *testing.T) {
 	check(six.to)
 }
 
+// acceptMax is the time that other nodes get to serve a client to which a node cannot reply.
+const acceptMax = 5 * time.Second
+
 // The clients have leases, but do not know it.
 func TestUnservedClients_LostACKsAreReported(t *testing.T) {
-	s, server := newSite(t)
+	s := newScene(t, "lost", []byte(foreignConfig))
 	failure := &outcome.SendError{Fault: outcome.NoBuffer, Err: errors.New("no buffer space")}
-	server.sender = &failingSender{err: failure}
-	for i := range messagesMin {
-		line := fmt.Sprintf("REQUEST sid=10.67.0.2 ip=10.67.1.%d xid=%d cid=%04x", i+1, i+1, i+1)
-		payload, in := parseScript(t, strings.Fields(line))
-		server.Serve4(t.Context(), Datagram{Payload: payload, Ingress: in, Heard: s.Now()})
-	}
-	got := server.UnservedClients()
+	s.hearFromThree("REQUEST sid=10.67.0.2 ip=10.67.0.10#", failure)
+	s.pass(acceptMax)
+	got := s.server.UnservedClients()
 	if len(got) != 1 || got[0].Outcome != outcome.SendFailed || got[0].Confirming.Failure != failure {
 		t.Errorf("UnservedClients = %+v, want send_failed with its reason", got)
 	}
@@ -89,18 +88,15 @@ func TestUnservedClients_ClientsThatAnotherNodeServes(t *testing.T) {
 		}
 	}
 	s.hearFromThree("DISCOVER", lost)
+	want("while another node may still serve the clients", 0)
+	s.pass(acceptMax)
 	want("after lost offers", 1)
 	s.hearFromThree(request, nil)
 	want("with leases from the same second", 0)
-	s.hear(strings.Fields("DISCOVER client=4"))
-	s.server.sender = &failingSender{err: lost}
-	s.hear(strings.Fields("DISCOVER client=5"))
-	want("while another node may still serve the last client", 0)
-	s.pass(acceptMax)
-	want("after no node has served the last client", 1)
 
 	s = newScene(t, "lost", []byte(foreignConfig))
 	heard := s.hearFromThree(request, lost)
+	s.pass(acceptMax)
 	want("after lost ACKs", 1)
 	for _, x := range heard {
 		s.server.HandledBy("n2", x, netip.Addr{})
@@ -111,11 +107,13 @@ func TestUnservedClients_ClientsThatAnotherNodeServes(t *testing.T) {
 func TestUnservedClients_NewFaultReplacesTheOld(t *testing.T) {
 	s := newScene(t, "lost", []byte(foreignConfig))
 	s.hearFromThree("DISCOVER", sendFault(outcome.NoRoute))
+	s.pass(acceptMax)
+	s.server.UnservedClients()                                                      // A node looks every second.
 	for _, want := range []outcome.SendFault{outcome.NoRoute, outcome.Firewalled} { // Faults may alternate.
 		s.hearFromThree("DISCOVER", sendFault(outcome.Firewalled))
 		if got := s.server.UnservedClients(); len(got) != 1 || got[0].Confirming.Failure.Fault != want {
 			t.Errorf("UnservedClients = %+v, want a cause confirmed by %v", got, want)
 		}
-		s.pass(persistenceMin)
+		s.pass(10 * time.Second)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"port67/internal/recent"
 	"port67/internal/server/results"
+	"port67/internal/server/waiting"
 	"port67/internal/warnings"
 	"port67/server/answering"
 	"port67/server/dhcp4"
@@ -247,6 +248,7 @@ func New(o Options) *Server {
 		common: c,
 		diagnosis: diagnosis{
 			common: c, seen: o.LastMessages, broadcasts: o.Broadcasts, clones: exchange.NewClones(watched),
+			waiting: waiting.Table{Node: waitingPorts{c}, Log: o.Logger},
 		},
 		buffers:    sync.Pool{New: func() any { return &buffers4{} }},
 		buffers6:   sync.Pool{New: func() any { return &buffers6{} }},
@@ -263,7 +265,8 @@ func New(o Options) *Server {
 	}
 	s.lone, s.loneClasses = o.Alone, &classes{log: o.Logger, clock: o.Clock}
 	if s.results, _ = o.Broadcasts.(resultTable); s.results != nil {
-		s.results.CompareWith(s.peers.ReportedSince)
+		s.waiting.Shown = s.results.Shown
+		s.results.SweepWith(s.waiting.Sweep)
 	}
 	return s
 }

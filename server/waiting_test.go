@@ -5,12 +5,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"port67/internal/server/waiting"
 )
 
 // later is a clock on which all attempts are forgotten.
 type later struct{ cutOff }
 
-func (l later) Now() time.Time { return l.cutOff.Now().Add(unservedMemory) }
+func (l later) Now() time.Time { return l.cutOff.Now().Add(waiting.Memory) }
 
 // A client counts once, however often it asks, and only until any node has served it.
 func TestWaitingClients(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"port67/internal/server/hearing"
 	"port67/internal/server/ports"
 	"port67/internal/server/results"
+	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -151,6 +152,27 @@ func (f oneRelay) Reports(st *admin.ClusterStatus, _ time.Duration) map[storage.
 	return all
 }
 
+// stuck makes three devices on the link of 10.68.0.0/24 ask again after their offers.
+func stuck(w waiting.Weight) cause {
+	return func(c *troubled) {
+		measured(func(*hearing.Source, int) {})(c)
+		c.options.WaitingDevices = func() (all []waiting.Device) {
+			for n := range uint8(3) {
+				why := waiting.Cause{Outcome: outcome.Offered, Link: "10.68.0.0/24"}
+				all = append(all, waiting.Device{Cause: why, Hardware: admintest.Client(20+n, "").CHAddr, Weight: w})
+			}
+			return all
+		}
+	}
+}
+
+func nearlyFull(c *troubled) {
+	c.configure("subnets: [{prefix: 10.67.0.0/16, pools: [10.67.2.0-10.67.2.19]}]")
+	for n := range uint8(19) {
+		c.Apply(admintest.Bind(admintest.Client(20+n, ""), "10.67.0.0/16", fmt.Sprint("10.67.2.", n)))
+	}
+}
+
 type noBootFiles struct{}
 
 func (noBootFiles) Trouble() (trouble, remedy string)     { return "ipxe.efi is missing", "copy it" }
@@ -183,9 +205,7 @@ func causes() map[string]cause {
 		"calls_fail":         partial(membership.Cause{}),
 		"disk_slow":          partial(membership.Cause{Disk: true}),
 		"node_far":           partial(membership.Cause{Far: true}),
-		"offers_lost": measured(func(s *hearing.Source, _ int) {
-			s.Results.Stuck = results.Stuck{Clients: 3, Since: s.Last, Ends: s.Last + 1000}
-		}),
+		"offers_lost":        stuck(waiting.Resident),
 		"link_unserved":      refused(outcome.NoIdentifier, 1, false),
 		"unknown_link":       refused(outcome.UnknownLink, 0, false),
 		"relay_refused":      refused(outcome.UnknownRelay, 1, false),
@@ -210,9 +230,7 @@ func causes() map[string]cause {
 				s.To, s.Results.Stuck = netip.MustParseAddr("10.67.0.67"), results.Stuck{Since: s.Last - 2000, Ends: s.Last + 1000}
 			}
 		}),
-		"devices_stuck": measured(func(s *hearing.Source, _ int) {
-			s.Results.Few = results.Stuck{Clients: 1, Since: s.Last, Ends: s.Last + 1000}
-		}),
+		"devices_stuck": stuck(waiting.Stranger),
 		"port_closed": func(c *troubled) {
 			c.options.ClosedPorts = ports.New(slog.New(slog.DiscardHandler), nil)
 			c.options.ClosedPorts.Note("kea.listen", errors.New("in use"))
@@ -256,6 +274,7 @@ func causesInState() map[string]cause {
 			r.Subnet, r.Address = netip.MustParsePrefix("10.67.0.0/16"), netip.MustParseAddr("10.67.9.9")
 			c.must(storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: r}}})
 		},
+		"pool_low":    nearlyFull,
 		"subnet_full": configured("subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.5]}]"),
 		"pool_full": configured("classes: [{name: a, test: 'true'}, {name: b, test: 'false'}]\nsubnets: [{prefix: 10.67.0.0/16, " +
 			"pools: [{range: 10.67.1.5-10.67.1.7, classes: [a]}, {range: 10.67.2.0/24, classes: [b]}]}]"),

@@ -156,7 +156,7 @@ func (n *node) openForOperators(messages *tap.Tap) (err error) {
 		Foreign: func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
 		AskNode: n.askAlarms, SeenShared: n.server.SeenShared, Sources: n.sources, Continue: n.cluster.Continue,
 		AskReport: n.cluster.AskReport, Work: n.work, Omissions: n.server.Omissions, Boot: n.boot,
-		Memory: filepath.Join(s.Data, memoryFile),
+		Memory: filepath.Join(s.Data, memoryFile), WaitingDevices: n.server.WaitingDevices,
 	})
 	if err == nil && s.MetricsListen != "" {
 		n.pages = gate.Bound(n.closed.Listen("metrics.listen", s.MetricsListen))

@@ -48,6 +48,7 @@ func (n *node) testReceiver(ctx context.Context, r *config.Receiver, key *receiv
 func (n *node) ownAlarms() *peerv1.AlarmsReply {
 	report := n.admin.NodeReport()
 	reply := &peerv1.AlarmsReply{Alarms: report.Alarms, SiteCertificate: report.Site}
+	reply.Waiting = encodeWaiting(report.Waiting)
 	for _, u := range report.UnservedClients {
 		if b, err := proto.Marshal(u); err == nil {
 			reply.UnservedClients = append(reply.UnservedClients, b)
@@ -76,7 +77,7 @@ func (n *node) ownAlarms() *peerv1.AlarmsReply {
 // askAlarms returns the problems that only another node can see.
 func (n *node) askAlarms(ctx context.Context, id storage.NodeID) (admin.NodeReport, error) {
 	reply, err := n.cluster.AskAlarms(ctx, id)
-	report := admin.NodeReport{Alarms: reply.GetAlarms()}
+	report := admin.NodeReport{Alarms: reply.GetAlarms(), Waiting: decodeWaiting(reply.GetWaiting())}
 	if reply != nil {
 		report.Site = reply.SiteCertificate
 	}

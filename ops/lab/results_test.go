@@ -267,7 +267,7 @@ func (r *resultRig) play(s *sickSite, tally *resultTally) {
 		r.says(1, "status", "The disk of node n. is nearly full")
 		r.pass(2 * time.Second) // The leader looks at the disks once a second.
 	}
-	began, served := time.Now(), r.ask(s, 4)
+	began, served := time.Now(), r.ask(s, 10)
 	switch {
 	case s.outage():
 		if err := r.awaitSeverity("CRITICAL", time.Minute); err != nil || served(time.Millisecond) {

@@ -92,8 +92,8 @@ func TestListAlarms_Ranked(t *testing.T) {
 	s.Lose(storage.ErrNoLeader)
 	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow()},
 		"CRITICAL The quorum is lost", "CRITICAL Subnet cameras is full (2)",
-		"WARNING No subnet for the devices behind 10.71.0.1 (5)", "WARNING Node n2 is not responding",
-		"WARNING Node n3 is not responding")
+		"WARNING Node n2 is not responding", "WARNING Node n3 is not responding",
+		"NOTICE No subnet for the devices behind 10.71.0.1 (5)")
 }
 
 // Several nodes count the same devices, and a node of release 0.4.0 counts none.

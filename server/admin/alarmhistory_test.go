@@ -14,6 +14,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/server/waiting"
 	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
@@ -82,6 +83,18 @@ func (n *night) start(i int) {
 				return nil, errors.New("no answer")
 			}
 			return other.Report(ctx, req)
+		},
+		WaitingDevices: func() (list []waiting.Device) {
+			why := waiting.Cause{Outcome: outcome.UnknownLink, Addr: netip.MustParseAddr("10.71.0.1")}
+			n.change(func() {
+				for k := range n.strays {
+					list = append(list, waiting.Device{Cause: why, Hardware: fmt.Sprint(k)})
+					if k >= 2 && k < 5 { // So five strays or more are a warning.
+						list[k].Weight = waiting.Stranger
+					}
+				}
+			})
+			return list
 		},
 		UnservedClients: func() (list []server.UnservedClients) {
 			n.change(func() {

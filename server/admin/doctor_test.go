@@ -49,9 +49,9 @@ func TestListFindings_State(t *testing.T) {
 		if (f != nil) != full {
 			t.Errorf("the pool is full: %t, found %v", full, f)
 		}
-		if full && (f.GetVerdict() != adminv1.Verdict_VERDICT_PROBLEM || f.GetRemedy() == "" ||
+		if full && (f.GetVerdict() != adminv1.Verdict_VERDICT_WARNING || f.GetRemedy() == "" ||
 			!slices.Equal(f.GetSubnets(), []string{"10.67.0.0/16"})) {
-			t.Errorf("got %v, want a problem of 10.67.0.0/16 with its remedy", f)
+			t.Errorf("got %v, want a warning about 10.67.0.0/16 with its remedy", f)
 		}
 	}
 }

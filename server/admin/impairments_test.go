@@ -25,7 +25,8 @@ func (s statusOverride) Status() admin.ClusterStatus {
 }
 
 func TestImpairments(t *testing.T) {
-	conf, err := admintest.Parse("subnets: [{prefix: 10.1.0.0/24}, {prefix: 10.3.0.0/24, relays: [10.3.0.1]}]")
+	conf, err := admintest.Parse("subnets: [{prefix: 10.1.0.0/24, pools: [10.1.0.99]},\n" +
+		"  {prefix: 10.3.0.0/24, pools: [10.3.0.99], relays: [10.3.0.1]}]")
 	if err != nil {
 		t.Fatal(err)
 	}

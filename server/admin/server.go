@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"port67/internal/server/ports"
+	"port67/internal/server/waiting"
 	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
@@ -97,6 +98,8 @@ type Options struct {
 	Unserved func() map[string]string
 	// UnservedClients returns the links whose clients get no address from this node. It may be nil.
 	UnservedClients func() []server.UnservedClients
+	// WaitingDevices returns the devices that ask this node in vain. It may be nil.
+	WaitingDevices func() []waiting.Device
 	// AskNode returns the problems that only another node can see. It may be nil.
 	AskNode AskNode
 	// AskReport returns the result of Server.Report on another node. It may be nil.
@@ -207,7 +210,7 @@ func NewServer(opt Options) (*Server, error) {
 		Backend: s.backend, Sources: opt.Sources, AskNode: opt.AskNode, Foreign: opt.Foreign,
 		Identity: opt.Identity, Exchanges: opt.Exchanges, SeenShared: opt.SeenShared, Unserved: opt.Unserved,
 		UnservedClients: opt.UnservedClients, Omissions: opt.Omissions, Boot: opt.Boot,
-		Serves: opt.Explainer != nil, ClosedPorts: opt.ClosedPorts,
+		Serves: opt.Explainer != nil, ClosedPorts: opt.ClosedPorts, WaitingDevices: opt.WaitingDevices,
 	}
 	if opt.Listen != "" {
 		s.finder.Site = opt.Site

@@ -28,7 +28,6 @@ func option6(code uint16, data string) string {
 var (
 	iaNA, iaPD = option6(3, strings.Repeat("\x00", 12)), option6(25, strings.Repeat("\x00", 12))
 	iaTA       = option6(4, "\x00\x00\x00\x00")
-	retrying   = option6(8, "\x10\x00") // 41 s
 )
 
 // relayed6 returns a DHCPv6 message of client 02:67:00:00:00:N from a relay agent.
@@ -70,21 +69,13 @@ func TestUnserved6_AdvertisesThatDoNotArrive(t *testing.T) {
 	s := newRelaySite(t)
 	s.configure(campus6)
 	s.record()
-	ask := func(options string) {
-		for range 3 {
-			s.ago -= 6 * time.Second
-			for n := range byte(3) {
-				s.send6(n, "2001:db8:70::1", solicit, options, outcome.Offered)
-			}
+	for _, s.ago = range []time.Duration{60 * time.Second, 48 * time.Second, 32 * time.Second} {
+		for n := range byte(10) {
+			s.send6(n, "2001:db8:70::1", solicit, iaNA, outcome.Offered)
 		}
-		s.ago -= time.Second
 	}
-	s.ago = time.Minute
-	ask(iaNA)
-	s.wantQuiet("clients that say that they have just started")
-	ask(iaNA + retrying)
 	s.wantLost("relay agent 2001:db8:70::1 for homes")
-	for n := range byte(3) {
+	for n := range byte(10) {
 		s.send6(n, "2001:db8:70::1", request6, iaNA+serverID6(s.Cluster), outcome.Acknowledged)
 	}
 	s.ago -= 10 * time.Second

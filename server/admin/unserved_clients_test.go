@@ -44,7 +44,6 @@ type relaySite struct {
 	ago             time.Duration
 	xid             byte
 	table           *hearing.Table // nil unless record was called
-	longer          byte           // seconds that are added to the field secs
 }
 
 func (s *relaySite) Now() time.Time                                     { return time.Now().Add(-s.ago) }
@@ -145,7 +144,7 @@ func (s *relaySite) send(n byte, relay string, want outcome.Outcome, options ...
 	}
 	s.xid++
 	agent, b := netip.MustParseAddr(relay), make([]byte, 236)
-	copy(b, []byte{1, 1, 6, 1, 0, 0, 0, s.xid, 0, 9 + s.longer})
+	copy(b, []byte{1, 1, 6, 1, 0, 0, 0, s.xid, 0, 9})
 	copy(b[24:], append(agent.AsSlice(), 2, 0x67, 0, 0, 0, n))
 	in := new(admintest.Explainer).Served()[0]
 	in.Src, in.Dst = netip.AddrPortFrom(agent, 67), in.Local
@@ -160,7 +159,7 @@ func (s *relaySite) send(n byte, relay string, want outcome.Outcome, options ...
 // look returns the findings about clients, and the alarms.
 func (s *relaySite) look() (found []*adminv1.Finding, alarms map[string]string) {
 	s.t.Helper()
-	opt := admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow(), Sources: s}
+	opt := admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow(), Sources: s}
 	resp, err := adminv1.NewDoctorServiceClient(serveWith(s.t, opt)).ListFindings(deadline(s.t), &adminv1.ListFindingsRequest{})
 	if err != nil {
 		s.t.Fatal(err)
@@ -181,33 +180,17 @@ func (s *relaySite) wantQuiet(when string) {
 func TestUnserved_OffersThatDoNotArrive(t *testing.T) {
 	s := newRelaySite(t)
 	s.record()
-	ask := func(clients ...byte) {
-		for range 3 {
-			s.ago -= 6 * time.Second
-			for _, n := range clients {
-				s.send(n, "10.67.0.1", outcome.Offered)
-			}
+	for _, s.ago = range []time.Duration{60 * time.Second, 48 * time.Second, 32 * time.Second} {
+		for n := range byte(10) {
+			s.send(n, "10.67.0.1", outcome.Offered)
 		}
-		s.ago -= time.Second
 	}
-	s.ago = 3 * time.Minute
-	ask(4, 5, 6)
-	s.wantQuiet("clients that say that they have just started")
-	s.longer = 20
-	ask(1)
-	if found, _ := s.look(); len(found) != 1 || found[0].GetVerdict() != adminv1.Verdict_VERDICT_WARNING {
-		t.Errorf("one client ignores offers: got %v, want a warning", found)
-	}
-	ask(2, 3)
-	s.send(8, "10.73.0.1", outcome.Acknowledged, 53, 1, 3, 50, 4, 10, 73, 0, 10, 54, 4, 10, 67, 0, 2)
+	s.send(18, "10.73.0.1", outcome.Acknowledged, 53, 1, 3, 50, 4, 10, 73, 0, 10, 54, 4, 10, 67, 0, 2)
 	s.ago -= 10 * time.Second
 	s.wantLost("relay agent 10.67.0.1 for 10.67.0.0/16")
-	if clients, since := s.server.UntakenOffers(); clients != 3 || since < 30*time.Second {
-		t.Errorf("%d clients have been stuck for %v, want 3 for more than 30 s", clients, since)
+	if clients, since := s.server.UntakenOffers(); clients != 10 || since < 30*time.Second {
+		t.Errorf("%d clients have been stuck for %v, want 10 for more than 30 s", clients, since)
 	}
-	s.send(3, "10.67.0.1", outcome.Acknowledged, 53, 1, 3, 50, 4, 10, 67, 1, 3, 54, 4, 10, 67, 0, 2)
-	s.ago -= 10 * time.Second
-	s.wantQuiet("the last client has accepted an offer")
 }
 
 // elsewhere is a REQUEST that accepts 192.168.1.50 from the server 192.168.1.1.

@@ -29,9 +29,8 @@ func (s *scene) findings() (all [3]condition.Findings) {
 func (s *scene) exchange(node int, client, relay string, kind results.Kind) {
 	in, g := s.hosts[node].Attached[0], answering.PacketSummary{Client: []byte(client), Relay: addr(relay)}
 	in.Dst = s.hosts[node].Addresses[0]
-	a := results.Answer{Kind: kind, Question: results.Question{Request: kind == results.Ack}}
-	s.tables[node].Asked(in, g, a.Question, s.now)
-	s.tables[node].Answered(in, g, a, s.now)
+	s.tables[node].Asked(in, g, s.now)
+	s.tables[node].Answered(results.Origin{Relay: g.Relay}, kind, s.now)
 }
 
 func TestCompare(t *testing.T) {
@@ -49,7 +48,10 @@ func TestCompare(t *testing.T) {
 		"nobody is served": {func(s *street) { s.come(3, client{deaf: true}, 20) }, findings{condition.Doubted}},
 		"another path is served": {func(s *street) {
 			s.come(3, client{deaf: true}, 4)
-			s.exchange(1, "x", "10.71.0.1", results.Ack)
+			s.agent = "10.71.0.1"
+			s.clients = append(s.clients, &client{name: "x", requesting: true})
+			s.ask(s.clients[3])
+			s.agent = agent
 			s.come(0, client{}, 60)
 		}, findings{}},
 		"a firewall stops a stranger": {func(s *street) {
@@ -180,7 +182,7 @@ func TestCompare_AStrayBroadcastIsNoFact(t *testing.T) {
 	in.Dst = addr("255.255.255.255")
 	for range 2 {
 		s.send(g, in.Dst.String(), 2, 3)
-		s.tables[1].Arrived(in, g, results.Question{Trying: results.Retrying}, s.now)
+		s.tables[1].Arrived(in, g, true, s.now)
 	}
 	if _, segments := s.segments(); !segments[0].Measured.Has(0) || s.findings()[0] != 0 {
 		t.Errorf("got the faults %v and the findings %#x, want a fault without a finding", segments[0].Faults, s.findings())

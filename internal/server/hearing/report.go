@@ -37,8 +37,8 @@ type Source struct {
 	// Measured is true if Fault comes from the results, and Moved if Fault is that the node no longer has the
 	// address to which the agent has sent.
 	Measured, Moved bool `json:",omitzero"`
-	// Gateway is true if Fault is that the next hop does not answer.
-	Gateway bool `json:",omitzero"`
+	// Unrouted is true if Fault is about the way back, and Gateway if the next hop there does not answer.
+	Unrouted, Gateway bool `json:",omitzero"`
 	// Bypassed is true if clients ask again after the node's replies, and then accept those of other nodes.
 	Bypassed bool `json:",omitzero"`
 }
@@ -129,6 +129,7 @@ func (e *entry) examine(h *Host, s *Source) (links []string) {
 	}
 	if s.Back.IsValid() {
 		s.Fault, s.Gateway = h.Obstacle(from, s.Back, h.Attached[i].VRF)
+		s.Unrouted = s.Fault != ""
 	}
 	return links
 }

@@ -1,7 +1,6 @@
 package hearing
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -17,14 +16,25 @@ const (
 	proofMax = 24 * 3600 * 1000
 )
 
-// CompareWith sets the function that says whether another node has answered a message too. It is called
-// before the first message.
-func (t *Table) CompareWith(elsewhere func(answering.Exchange) bool) { t.all.Elsewhere = elsewhere }
+// SweepWith sets the function that brings the evidence of clients up to date. It is called before the first
+// message.
+func (t *Table) SweepWith(sweep func()) { t.sweep = sweep }
+
+// Shown records the evidence of clients.
+func (t *Table) Shown(evidence map[results.Origin]*results.Evidence) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for origin, shown := range evidence {
+		if e := t.entries[origin]; e != nil && e.Results.Add(shown) {
+			t.tell(e)
+		}
+	}
+}
 
 // Arrived records a message that was seen in front of the machine's firewall. If Asked has not had a message
 // from its source since then, the firewall drops them.
-func (t *Table) Arrived(in answering.Ingress, g answering.PacketSummary, q results.Question, at time.Time) {
-	k, ok := keyOf(&in, &g)
+func (t *Table) Arrived(in answering.Ingress, g answering.PacketSummary, retransmits bool, at time.Time) {
+	k, ok := results.OriginOf(&in, &g)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	early, e := at.UnixMilli()-arrivalSlack, t.entries[k]
@@ -34,9 +44,10 @@ func (t *Table) Arrived(in answering.Ingress, g answering.PacketSummary, q resul
 	switch {
 	case !ok, e == nil && early <= max(t.ignored, t.forgotten[k.Relay]), known && e.Last >= early:
 	case known && k.Relay.IsValid() && e.From != in.Src.Addr():
-	case !known && q.Trying < results.Retrying && (t.received || !t.urgent(&in)):
+	case !known && !retransmits && (t.received || !t.urgent(&in)):
 	default:
 		if e = t.enter(k, &in, at); e != nil {
+			e.noteClient(clientOf(&g))
 			e.Results.Dropped(at.UnixMilli())
 			t.tell(e)
 		}
@@ -52,20 +63,19 @@ func (t *Table) urgent(in *answering.Ingress) (is bool) {
 }
 
 // Answered records this node's answer to a message that Asked has had.
-func (t *Table) Answered(in answering.Ingress, g answering.PacketSummary, a results.Answer, at time.Time) {
-	k, ok := keyOf(&in, &g)
-	a.Client = clientOf(&g)
+func (t *Table) Answered(from results.Origin, k results.Kind, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	e := t.entries[k]
-	if !ok || e == nil {
+	e := t.entries[from]
+	if e == nil {
 		return
 	}
-	establishes := e.NoLease && a.Kind == results.Ack
+	e.Results.Answered(k, at.UnixMilli())
+	establishes := e.NoLease && k == results.Ack
 	if establishes {
 		e.NoLease = false
 	}
-	if e.Results.Answered(&t.all, &a, at.UnixMilli()) || establishes {
+	if establishes || k == results.NotSent || k == results.Unroutable {
 		t.tell(e)
 	}
 }
@@ -107,24 +117,6 @@ func (e *entry) measured(now time.Time) string {
 	case results.None, results.Bypassed:
 	}
 	return ""
-}
-
-// addResults sets the fields of g that sum up the results of all members. now is the time of the newest
-// report.
-func (g *Segment) addResults(now int64) {
-	for _, s := range g.sources {
-		g.Confirmed = max(g.Confirmed, s.Results.Finished)
-	}
-	// A node that has not seen the last success also counts clients that ignore all answers.
-	least := func(count *int, stuck results.Stuck) {
-		if stuck.Since > g.Confirmed && now < stuck.Ends && !g.excused(stuck) {
-			*count = min(cmp.Or(*count, stuck.Clients), stuck.Clients)
-		}
-	}
-	for _, s := range g.sources {
-		least(&g.Stuck, s.Results.Stuck)
-		least(&g.Few, s.Results.Few)
-	}
 }
 
 // excused reports whether a witness is known to ignore the answers of a node that serves other clients.

@@ -1,6 +1,7 @@
 package hearing
 
 import (
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"net/netip"
@@ -10,9 +11,15 @@ import (
 	"time"
 
 	"port67/internal/server/results"
+	"port67/internal/server/turn"
+	"port67/internal/server/waiting"
 	"port67/internal/storage/survival"
 	"port67/server/answering"
+	"port67/server/dhcp4"
+	"port67/server/outcome"
 	"port67/storage"
+	"port67/storage/lease"
+	"port67/storage/storagetest"
 )
 
 const agent, service = "10.70.0.1", "10.67.0.67"
@@ -29,12 +36,14 @@ type street struct {
 	closed            []int // the nodes whose firewall drops the messages
 	answered          map[answering.Exchange][]int
 	clients           []*client
+	state             *storagetest.Alone
+	waiting           [4]*waiting.Table
 }
 
 type client struct {
 	name             string
-	deaf, firmware   bool // it accepts no offer
-	restarts, known  bool // it begins anew instead of repeating its request; it has had a lease
+	deaf             bool // it accepts no offer
+	restarts         bool // it begins anew instead of repeating its request
 	noSecs           bool
 	patient          bool // it doubles its interval, up to 64 s
 	due              time.Time
@@ -44,14 +53,60 @@ type client struct {
 	xid              uint32
 }
 
+// streetNode implements waiting.Node for one node of a street.
+type streetNode struct {
+	*street
+	node int
+}
+
+func (n streetNode) Now() time.Time               { return n.now }
+func (n streetNode) Read(f func(storage.View))    { n.state.Read(f) }
+func (n streetNode) Upper() (lease.Instant, bool) { return n.state.At, true }
+func (streetNode) InTouch() bool                  { return true }
+
+func (n streetNode) Elsewhere(x answering.Exchange) bool {
+	return slices.ContainsFunc(n.answered[x], func(node int) bool { return node != n.node })
+}
+
 func newStreet(t *testing.T) *street {
 	s := &street{scene: newScene(t), first: 1, address: service, agent: agent, answered: map[answering.Exchange][]int{}}
+	s.state = storagetest.New()
+	err := errors.Join(s.state.Found("test", storagetest.Member("1", "10.67.0.1")),
+		s.state.Must(storage.SetLevel{Level: storage.Level}, storage.SetConfig{Config: s.config.Config}))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for i, table := range s.tables {
-		table.CompareWith(func(x answering.Exchange) bool {
-			return slices.ContainsFunc(s.answered[x], func(node int) bool { return node != i })
-		})
+		s.waiting[i] = &waiting.Table{Node: streetNode{s, i}, Shown: table.Shown}
+		table.SweepWith(s.waiting[i].Sweep)
 	}
 	return s
+}
+
+// answer lets a node answer the message x of a client.
+func (s *street) answer(node int, c *client, in *answering.Ingress, x answering.Exchange) {
+	r := waiting.Record{
+		Ingress: in, Origin: results.Origin{Relay: addr(s.agent)}, Exchange: x, Turn: turn.Repeated, Outcome: outcome.Offered,
+	}
+	if node == s.first {
+		r.Turn = turn.IsFirst
+	}
+	q := dhcp4.Query{Type: dhcp4.Discover, CIAddr: netip.IPv4Unspecified(), GIAddr: addr(s.agent)}
+	subnet, _ := s.config.SubnetOf(q.GIAddr)
+	var d dhcp4.Decision
+	d.Key, d.Path.Link = lease.ClientIDKey([]byte(c.name)), subnet.Link.Name
+	kind := results.Offer
+	if c.requesting {
+		q.Type, r.Outcome, kind = dhcp4.Request, outcome.Acknowledged, results.Ack
+		a := q.GIAddr.As4()
+		a[3] = byte(10 + slices.Index(s.clients, c))
+		s.state.Apply(storage.Bind{
+			Client: storage.Client{Key: d.Key}, Link: d.Path.Link, Addr: netip.AddrFrom4(a), Mode: storage.Selecting,
+		})
+	}
+	s.tables[node].Answered(r.Origin, kind, s.now)
+	s.waiting[node].Read4(&r, &q, &d)
+	s.answered[x] = append(s.answered[x], node)
 }
 
 // come adds n clients like c, and lets all clients ask for some seconds.
@@ -66,6 +121,7 @@ func (s *street) come(n int, c client, seconds int) {
 			}
 		}
 		s.now = s.now.Add(4 * time.Second)
+		s.state.Pass(4 * time.Second)
 		s.segments() // Nodes look at their records every second.
 	}
 }
@@ -78,15 +134,10 @@ func (s *street) ask(c *client) bool {
 	s.now = s.now.Add(time.Millisecond)
 	g, hash := &answering.PacketSummary{Client: []byte(c.name), Relay: addr(s.agent)}, fnv.New64()
 	hash.Write(fmt.Append(nil, c.name, c.requesting))
-	a := results.Answer{Exchange: answering.Exchange{Client: hash.Sum64(), XID: c.xid}, Firmware: c.firmware, Known: c.known}
-	if a.Request, a.XID = c.requesting, c.xid; c.requesting {
-		a.Kind = results.Ack
-	}
-	if !c.noSecs {
-		a.Trying = s.now.Sub(c.began).Milliseconds()
-	}
+	x := answering.Exchange{Client: hash.Sum64(), XID: c.xid}
+	retransmits := !c.noSecs && s.now.Sub(c.began) >= 3*time.Second
 	got := false
-	s.answered[a.Exchange] = nil
+	s.answered[x] = nil
 	for i := 1; i <= 3; i++ {
 		in := s.hosts[i].Attached[0]
 		if in.Dst, in.Src = s.hosts[i].Addresses[0], netip.AddrPortFrom(addr(s.agent), 67); s.shared {
@@ -96,14 +147,13 @@ func (s *street) ask(c *client) bool {
 			continue
 		}
 		if !slices.Contains(s.closed, i) {
-			s.tables[i].Asked(in, *g, a.Question, s.now)
-			if i == s.first || c.tries > 0 || a.Trying >= results.Retrying {
-				s.tables[i].Answered(in, *g, a, s.now)
-				s.answered[a.Exchange] = append(s.answered[a.Exchange], i)
+			s.tables[i].Asked(in, *g, s.now)
+			if i == s.first || c.tries > 0 || retransmits {
+				s.answer(i, c, &in, x)
 				got = got || !slices.Contains(s.noReplies, i) && (!c.requesting || !slices.Contains(s.noAcks, i))
 			}
 		}
-		s.tables[i].Arrived(in, *g, a.Question, s.now)
+		s.tables[i].Arrived(in, *g, retransmits, s.now)
 	}
 	if c.tries++; !got || c.deaf {
 		if c.patient {
@@ -122,7 +172,9 @@ func (s *street) String() string {
 	site.Answering = 7
 	g := segments[0]
 	var faulty, unfit survival.Set
+	var stuck []waiting.Device
 	for i := range 3 {
+		stuck = append(stuck, s.waiting[i+1].Devices()...)
 		if g.Faults[i] != "" || g.Unheeded.Has(i) {
 			faulty |= survival.Only(i)
 		}
@@ -130,8 +182,8 @@ func (s *street) String() string {
 			unfit |= survival.Only(i)
 		}
 	}
-	return fmt.Sprintf("proven %v, faulty %v, stuck %d, unfit %v", site.Names(g.Hear&g.Proven), site.Names(faulty), g.Stuck,
-		site.Names(unfit))
+	return fmt.Sprintf("proven %v, faulty %v, stuck %d, unfit %v", site.Names(g.Hear&g.Proven), site.Names(faulty),
+		len(waiting.Distinct(stuck)), site.Names(unfit))
 }
 
 func TestResults(t *testing.T) {
@@ -173,10 +225,8 @@ func TestResults(t *testing.T) {
 			s.noReplies = []int{1}
 			s.come(3, client{}, 20)
 			s.restart(t, 1)
+			s.waiting[1] = &waiting.Table{Node: streetNode{s, 1}}
 		}, quiet},
-		"two known clients are stuck": {
-			func(s *street) { s.noReplies = all; s.come(2, client{known: true}, 20) }, "proven [], faulty [1 2 3], stuck 2, unfit []",
-		},
 		"the replies are repaired": {
 			func(s *street) {
 				s.noReplies = all
@@ -198,7 +248,7 @@ func TestResults(t *testing.T) {
 		"the replies of the leader are lost": {
 			func(s *street) { s.come(1, client{}, 12); s.noReplies = []int{1}; s.come(3, client{}, 16) }, "proven [], faulty [1], stuck 0, unfit []",
 		},
-		"so are its ACKs": {func(s *street) { s.noAcks = []int{1}; s.come(3, client{}, 28) }, "proven [], faulty [1], stuck 0, unfit []"},
+		"so are its ACKs": {func(s *street) { s.noAcks = []int{1}; s.come(3, client{}, 40) }, "proven [], faulty [1], stuck 0, unfit []"},
 		"a follower fails in its turn": {func(s *street) {
 			s.first = 2
 			s.come(1, client{}, 12)
@@ -208,18 +258,17 @@ func TestResults(t *testing.T) {
 		"all firewalls are closed": {func(s *street) { s.closed = all; s.come(1, client{}, 12) }, "proven [], faulty [1 2 3], stuck 0, unfit []"},
 		"one firewall is opened":   {func(s *street) { s.closed = all; s.come(1, client{}, 12); s.closed = all[1:]; s.come(0, client{}, 12) }, "proven [1], faulty [2 3], stuck 0, unfit []"},
 
-		"two broken devices":          {func(s *street) { s.come(2, client{deaf: true}, 600) }, quiet},
-		"firmware waits for a proxy":  {func(s *street) { s.come(50, client{deaf: true, firmware: true}, 60) }, quiet},
-		"a scanner counts no seconds": {func(s *street) { s.come(50, client{deaf: true, noSecs: true}, 60) }, quiet},
+		"two broken devices":            {func(s *street) { s.come(2, client{deaf: true}, 600) }, "proven [], faulty [], stuck 2, unfit []"},
+		"small stacks count no seconds": {func(s *street) { s.come(3, client{deaf: true, noSecs: true}, 60) }, outage},
 		"deaf devices beside a served one": {
-			func(s *street) { s.come(50, client{deaf: true}, 4); s.come(1, client{}, 3600) }, onlyLeader,
+			func(s *street) { s.come(50, client{deaf: true}, 4); s.come(1, client{}, 3600) }, "proven [1], faulty [], stuck 50, unfit []",
 		},
 		"an outage beside deaf devices": {func(s *street) {
 			s.come(50, client{deaf: true}, 4)
 			s.come(1, client{}, 60)
 			s.noReplies = all
 			s.come(3, client{}, 20)
-		}, "proven [], faulty [1 2 3], stuck 3, unfit []"},
+		}, "proven [], faulty [1 2 3], stuck 53, unfit []"},
 
 		"the holder has a firewall": {
 			func(s *street) { s.shared, s.closed = true, []int{1}; s.come(1, client{}, 4) }, "proven [], faulty [1], stuck 0, unfit [1]",
@@ -259,7 +308,7 @@ func TestResults(t *testing.T) {
 			s.first = 2
 			s.come(0, client{}, 4)
 			s.come(1, client{}, 16)
-		}, "proven [2], faulty [], stuck 0, unfit []"},
+		}, "proven [2], faulty [], stuck 3, unfit []"},
 		"a client repeats its request at the next holder": {func(s *street) {
 			s.shared, s.noAcks = true, []int{1}
 			s.come(1, client{}, 4)
@@ -292,7 +341,7 @@ func TestResults_FirewallDropsAScanner(t *testing.T) {
 	}
 }
 
-// A flood through one agent watches a bounded number of clients, and a client that is served still counts.
+// A client that is served counts even during a flood through its agent.
 func TestResults_Flood(t *testing.T) {
 	s := newStreet(t)
 	for range 3 {
@@ -302,7 +351,7 @@ func TestResults_Flood(t *testing.T) {
 	s.clients = make([]*client, 0)
 	s.come(1, client{}, 0)
 	s.clients[0].name = "real"
-	if s.come(0, client{}, 12); !strings.HasPrefix(s.String(), "proven [1], faulty [], stuck 0") {
+	if s.come(0, client{}, 12); !strings.HasPrefix(s.String(), "proven [1], faulty []") {
 		t.Errorf("got %q, want the leader proven", s.String())
 	}
 }

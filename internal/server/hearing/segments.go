@@ -45,11 +45,8 @@ type Segment struct {
 	Unheeded survival.Set
 	// Proven are the members whose replies have reached a client, and have not failed since.
 	Proven survival.Set
-	// Confirmed is the last time at which a new client got an address, or 0. Stuck is the number of clients that
-	// have kept asking since then although they are answered, if they are enough to prove a fault.
+	// Confirmed is the last time at which a new client got an address, or 0.
 	Confirmed int64
-	Stuck     int
-	Few       int // like Stuck, if they are too few
 
 	// Shared is the service address, anycast address or load balancer to which the messages go, if they do.
 	Shared netip.Addr
@@ -68,10 +65,9 @@ type witnessed struct {
 
 // Segments compares the reports of the members, and returns the segments by link and relay agent.
 func Segments(site *survival.Site, c *config.Compiled, reports map[storage.NodeID]*Report) (out []*Segment) {
-	byLink, owners, now := map[string][]witnessed{}, map[netip.Addr]survival.Set{}, int64(0)
+	byLink, owners := map[string][]witnessed{}, map[netip.Addr]survival.Set{}
 	for i := range site.Members {
 		if r := reports[site.Members[i].Node.ID]; r != nil {
-			now = max(now, r.At)
 			for _, a := range r.Addresses {
 				owners[a] |= survival.Only(i)
 			}
@@ -83,7 +79,6 @@ func Segments(site *survival.Site, c *config.Compiled, reports map[storage.NodeI
 	for _, link := range c.Links {
 		for _, g := range group(link, byLink[link.Name]) {
 			g.findShared(c, owners)
-			g.addResults(now)
 			for i := range site.Members {
 				if n := &site.Members[i].Node; !n.Witness {
 					g.judge(i, n, c, reports[n.ID])
@@ -128,6 +123,7 @@ func group(link *config.Link, sources []witnessed) (out []*Segment) {
 			segments[i], out = g, append(out, g)
 		}
 		g.sources, g.Last = append(g.sources, s), max(g.Last, s.tried())
+		g.Confirmed = max(g.Confirmed, s.Results.Finished)
 		g.Established = g.Established || !s.NoLease
 		if !s.Relay.IsValid() {
 			g.Direct = g.Direct || !s.Missed
@@ -170,6 +166,16 @@ func (g *Segment) Plausible(now time.Time) bool {
 	several := func(s witnessed) bool { return s.Clients[clientsMin-1] != 0 }
 	recent := now.Sub(time.UnixMilli(g.Last)) <= recently
 	return g.Established || recent && slices.ContainsFunc(g.sources, several)
+}
+
+// Audible reports whether a member would notice the clients of g although it cannot serve them, because it
+// only lacks a route for its replies.
+func (g *Segment) Audible(now time.Time) bool {
+	return slices.ContainsFunc(g.sources, func(s witnessed) bool {
+		// Without a route, rp_filter drops the requests.
+		dropped := s.Results.Doubted > s.Last && now.Sub(time.UnixMilli(s.Results.Doubted)) <= recently
+		return s.Unrouted && !dropped
+	})
 }
 
 // reachable returns the members that would receive the messages of g in the place of another member.

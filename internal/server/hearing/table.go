@@ -34,14 +34,6 @@ const (
 	burstMillis = 1000
 )
 
-// key identifies a source without a look at the configuration.
-type key struct {
-	Relay     netip.Addr `json:",omitzero"` // invalid for clients on an interface of this node
-	Selection netip.Addr `json:",omitzero"` // the address by which the message selects a link
-	On        string     `json:",omitzero"` // the interface, if there is no relay agent
-	IPv6      bool       `json:",omitzero"`
-}
-
 // burst counts the messages that arrived within burstMillis from At. Times are Unix time in milliseconds.
 type burst struct {
 	At, Count int64
@@ -68,6 +60,10 @@ func (e *Evidence) note(client uint32, at int64) {
 	e.Bursts[0].Count++
 	e.Bursts[0].Client = min(e.Bursts[0].Client, client)
 	e.Last = at
+	e.noteClient(client)
+}
+
+func (e *Evidence) noteClient(client uint32) {
 	i := slices.IndexFunc(e.Clients[:], func(h uint32) bool { return h == 0 || h >= client })
 	if i >= 0 && e.Clients[i] != client {
 		copy(e.Clients[i+1:], e.Clients[i:])
@@ -77,7 +73,7 @@ func (e *Evidence) note(client uint32, at int64) {
 
 // entry is one source in the table.
 type entry struct {
-	key
+	results.Origin
 	Evidence
 	From      netip.Addr `json:",omitzero"` // the source address of the last message
 	Interface string     // on which it arrived
@@ -106,11 +102,12 @@ type Host struct {
 // Table holds the sources from which this node has received broadcasts. It is safe for concurrent use.
 type Table struct {
 	config func() *config.Compiled
+	sweep  func()        // makes the server call Shown
 	news   chan struct{} // capacity 1; signals evidence of a fault on an urgent path
 
 	mu      sync.Mutex
 	started time.Time // since when the table can record new sources
-	entries map[key]*entry
+	entries map[results.Origin]*entry
 	// missed holds the sources of other nodes that this node has been found to miss. So the finding outlasts a
 	// restart of this node, and the removal of the other. It also holds the sources that send to a shared
 	// address.
@@ -120,7 +117,6 @@ type Table struct {
 	forgotten map[netip.Addr]int64
 	ignored   int64 // the time of the last message whose source got no entry
 	received  bool  // any source has reached this node
-	all       results.Shared
 }
 
 // path identifies a Source.
@@ -139,20 +135,10 @@ type saved struct {
 // NewTable returns an empty Table. current returns the active configuration, or nil.
 func NewTable(current func() *config.Compiled, now time.Time) *Table {
 	return &Table{
-		config: current, news: make(chan struct{}, 1), started: now, entries: map[key]*entry{},
+		config: current, news: make(chan struct{}, 1), started: now, entries: map[results.Origin]*entry{},
 		missed: map[path]Source{}, forgotten: map[netip.Addr]int64{},
-		all: results.Shared{Elsewhere: func(answering.Exchange) bool { return false }},
+		sweep: func() {},
 	}
-}
-
-// keyOf returns the source of a message that all servers should receive. A unicast from a client proves
-// nothing, and has no source.
-func keyOf(in *answering.Ingress, g *answering.PacketSummary) (k key, ok bool) {
-	if g.Relay.IsValid() && !g.Relay.IsUnspecified() && !g.Relay.IsLinkLocalUnicast() {
-		return key{Relay: g.Relay, Selection: g.Selection, IPv6: in.Dst.Is6()}, true
-	}
-	return key{On: in.Interface, IPv6: in.Dst.Is6()},
-		in.Dst.IsMulticast() || in.Dst == netip.AddrFrom4([4]byte{255, 255, 255, 255})
 }
 
 // clientOf returns the hash of a message's client, which is never 0.
@@ -165,21 +151,21 @@ func clientOf(g *answering.PacketSummary) uint32 {
 // Note is Asked for a caller that knows only the summary. Such a caller reports no answers, so its relay
 // agents count without a lease.
 func (t *Table) Note(in answering.Ingress, g answering.PacketSummary, at time.Time) {
-	t.Asked(in, g, results.Question{Request: g.Purpose == answering.Request}, at)
+	t.Asked(in, g, at)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if k, _ := keyOf(&in, &g); t.entries[k] != nil {
+	if k, _ := results.OriginOf(&in, &g); t.entries[k] != nil {
 		t.entries[k].NoLease = false
 	}
 }
 
 // Asked records a message that has reached this node.
-func (t *Table) Asked(in answering.Ingress, g answering.PacketSummary, q results.Question, at time.Time) {
-	k, ok := keyOf(&in, &g)
+func (t *Table) Asked(in answering.Ingress, g answering.PacketSummary, at time.Time) {
+	k, ok := results.OriginOf(&in, &g)
 	if !ok {
 		return
 	}
-	q.Client = clientOf(&g)
+	client := clientOf(&g)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.enter(k, &in, at)
@@ -188,21 +174,20 @@ func (t *Table) Asked(in answering.Ingress, g answering.PacketSummary, q results
 		return
 	}
 	t.received = true
-	if e.note(q.Client, at.UnixMilli()); e.Results.Asked(q, at.UnixMilli()) {
-		t.tell(e)
-	}
+	e.note(client, at.UnixMilli())
+	e.Results.Asked()
 }
 
 // enter returns the entry of k, with the addresses of a message. It returns nil for a relay agent without a
 // subnet, because forged agents would fill the table. t.mu is held.
-func (t *Table) enter(k key, in *answering.Ingress, at time.Time) *entry {
+func (t *Table) enter(k results.Origin, in *answering.Ingress, at time.Time) *entry {
 	e := t.entries[k]
 	if e == nil {
 		c := t.config()
 		if c == nil { // The node has not applied its log yet, so it must not seem to miss this message.
 			t.started = at
 		}
-		e = &entry{key: k, From: in.Src.Addr(), Evidence: Evidence{NoLease: k.Relay.IsValid()}}
+		e = &entry{Origin: k, From: in.Src.Addr(), Evidence: Evidence{NoLease: k.Relay.IsValid()}}
 		if e.Links = e.links(c, in); len(e.Links) == 0 || len(t.entries) >= sourcesMax {
 			return nil
 		}
@@ -239,11 +224,13 @@ func has(own []netip.Prefix, a netip.Addr) bool {
 
 // list forgets the expired entries, and returns copies of those with a message after a time.
 func (t *Table) list(after, now time.Time) (out []entry) {
+	t.sweep()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.remove(func(e *entry) bool { return now.Sub(time.UnixMilli(e.tried())) > keepFor })
 	for _, e := range t.entries {
-		if e.Results.Sweep(&t.all, now.UnixMilli()); e.tried() >= after.UnixMilli() {
+		e.Results.FollowClock(now.UnixMilli())
+		if e.tried() >= after.UnixMilli() {
 			out = append(out, *e)
 		}
 	}
@@ -252,12 +239,7 @@ func (t *Table) list(after, now time.Time) (out []entry) {
 
 // remove removes entries. t.mu is held.
 func (t *Table) remove(doomed func(*entry) bool) {
-	for k, e := range t.entries {
-		if doomed(e) {
-			e.Results.Close(&t.all)
-			delete(t.entries, k)
-		}
-	}
+	maps.DeleteFunc(t.entries, func(_ results.Origin, e *entry) bool { return doomed(e) })
 }
 
 // forget removes what is known about a relay agent up to a time, if its address is valid.
@@ -339,7 +321,7 @@ func (t *Table) restore(old *saved) {
 	for i := range old.Entries {
 		old.Entries[i].Results.Restore()
 		t.received = t.received || old.Entries[i].Last != 0
-		t.entries[old.Entries[i].key] = &old.Entries[i]
+		t.entries[old.Entries[i].Origin] = &old.Entries[i]
 	}
 	maps.Copy(t.forgotten, old.Forgotten)
 	for _, s := range old.Missed {

@@ -3982,8 +3982,10 @@ type AlarmsReply struct {
 	// The names and the fingerprint of the site's certificate, separated by a newline. It is empty if the node has
 	// no such certificate, and unset if it has no admin port or runs a release before 0.6.0.
 	SiteCertificate *string `protobuf:"bytes,71,opt,name=site_certificate,json=siteCertificate,proto3,oneof" json:"site_certificate,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// It is unset if the node runs a release before 0.7.0.
+	Waiting       *WaitingDevices `protobuf:"bytes,72,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AlarmsReply) Reset() {
@@ -4051,6 +4053,58 @@ func (x *AlarmsReply) GetSiteCertificate() string {
 	return ""
 }
 
+func (x *AlarmsReply) GetWaiting() *WaitingDevices {
+	if x != nil {
+		return x.Waiting
+	}
+	return nil
+}
+
+// WaitingDevices holds the devices that ask a node in vain. The fields are those of waiting.Device.
+type WaitingDevices struct {
+	state         protoimpl.MessageState   `protogen:"open.v1"`
+	Devices       []*WaitingDevices_Device `protobuf:"bytes,1,rep,name=devices,proto3" json:"devices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WaitingDevices) Reset() {
+	*x = WaitingDevices{}
+	mi := &file_peer_v1_peer_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WaitingDevices) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WaitingDevices) ProtoMessage() {}
+
+func (x *WaitingDevices) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WaitingDevices.ProtoReflect.Descriptor instead.
+func (*WaitingDevices) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *WaitingDevices) GetDevices() []*WaitingDevices_Device {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
 // SeenShared is a storage.SharedAddress for which only the answering node has evidence.
 type SeenShared struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4065,7 +4119,7 @@ type SeenShared struct {
 
 func (x *SeenShared) Reset() {
 	*x = SeenShared{}
-	mi := &file_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_peer_v1_peer_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4077,7 +4131,7 @@ func (x *SeenShared) String() string {
 func (*SeenShared) ProtoMessage() {}
 
 func (x *SeenShared) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_peer_v1_peer_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4090,7 +4144,7 @@ func (x *SeenShared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared.ProtoReflect.Descriptor instead.
 func (*SeenShared) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SeenShared) GetAddr() []byte {
@@ -4138,7 +4192,7 @@ type ProgramRequest struct {
 
 func (x *ProgramRequest) Reset() {
 	*x = ProgramRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_peer_v1_peer_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4150,7 +4204,7 @@ func (x *ProgramRequest) String() string {
 func (*ProgramRequest) ProtoMessage() {}
 
 func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_peer_v1_peer_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4163,7 +4217,7 @@ func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramRequest.ProtoReflect.Descriptor instead.
 func (*ProgramRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ProgramRequest) GetCheck() bool {
@@ -4192,7 +4246,7 @@ type ProgramReply struct {
 
 func (x *ProgramReply) Reset() {
 	*x = ProgramReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4204,7 +4258,7 @@ func (x *ProgramReply) String() string {
 func (*ProgramReply) ProtoMessage() {}
 
 func (x *ProgramReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4217,7 +4271,7 @@ func (x *ProgramReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramReply.ProtoReflect.Descriptor instead.
 func (*ProgramReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ProgramReply) GetStopping() bool {
@@ -4258,7 +4312,7 @@ type RestartRequest struct {
 
 func (x *RestartRequest) Reset() {
 	*x = RestartRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_peer_v1_peer_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4270,7 +4324,7 @@ func (x *RestartRequest) String() string {
 func (*RestartRequest) ProtoMessage() {}
 
 func (x *RestartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_peer_v1_peer_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4283,7 +4337,7 @@ func (x *RestartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRequest.ProtoReflect.Descriptor instead.
 func (*RestartRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{61}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RestartRequest) GetId() string {
@@ -4308,7 +4362,7 @@ type RestartReply struct {
 
 func (x *RestartReply) Reset() {
 	*x = RestartReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_peer_v1_peer_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4320,7 +4374,7 @@ func (x *RestartReply) String() string {
 func (*RestartReply) ProtoMessage() {}
 
 func (x *RestartReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_peer_v1_peer_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4333,7 +4387,107 @@ func (x *RestartReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartReply.ProtoReflect.Descriptor instead.
 func (*RestartReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{62}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{63}
+}
+
+type WaitingDevices_Device struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Outcome       uint32                 `protobuf:"varint,1,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	Link          string                 `protobuf:"bytes,2,opt,name=link,proto3" json:"link,omitempty"`
+	Addr          []byte                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
+	Prefixes      bool                   `protobuf:"varint,4,opt,name=prefixes,proto3" json:"prefixes,omitempty"`
+	Key           []byte                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
+	Hardware      []byte                 `protobuf:"bytes,6,opt,name=hardware,proto3" json:"hardware,omitempty"`
+	Relay         []byte                 `protobuf:"bytes,7,opt,name=relay,proto3" json:"relay,omitempty"`
+	Weight        uint32                 `protobuf:"varint,8,opt,name=weight,proto3" json:"weight,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WaitingDevices_Device) Reset() {
+	*x = WaitingDevices_Device{}
+	mi := &file_peer_v1_peer_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WaitingDevices_Device) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WaitingDevices_Device) ProtoMessage() {}
+
+func (x *WaitingDevices_Device) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WaitingDevices_Device.ProtoReflect.Descriptor instead.
+func (*WaitingDevices_Device) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58, 0}
+}
+
+func (x *WaitingDevices_Device) GetOutcome() uint32 {
+	if x != nil {
+		return x.Outcome
+	}
+	return 0
+}
+
+func (x *WaitingDevices_Device) GetLink() string {
+	if x != nil {
+		return x.Link
+	}
+	return ""
+}
+
+func (x *WaitingDevices_Device) GetAddr() []byte {
+	if x != nil {
+		return x.Addr
+	}
+	return nil
+}
+
+func (x *WaitingDevices_Device) GetPrefixes() bool {
+	if x != nil {
+		return x.Prefixes
+	}
+	return false
+}
+
+func (x *WaitingDevices_Device) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *WaitingDevices_Device) GetHardware() []byte {
+	if x != nil {
+		return x.Hardware
+	}
+	return nil
+}
+
+func (x *WaitingDevices_Device) GetRelay() []byte {
+	if x != nil {
+		return x.Relay
+	}
+	return nil
+}
+
+func (x *WaitingDevices_Device) GetWeight() uint32 {
+	if x != nil {
+		return x.Weight
+	}
+	return 0
 }
 
 type SeenShared_Machine struct {
@@ -4347,7 +4501,7 @@ type SeenShared_Machine struct {
 
 func (x *SeenShared_Machine) Reset() {
 	*x = SeenShared_Machine{}
-	mi := &file_peer_v1_peer_proto_msgTypes[66]
+	mi := &file_peer_v1_peer_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4359,7 +4513,7 @@ func (x *SeenShared_Machine) String() string {
 func (*SeenShared_Machine) ProtoMessage() {}
 
 func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[66]
+	mi := &file_peer_v1_peer_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4372,7 +4526,7 @@ func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared_Machine.ProtoReflect.Descriptor instead.
 func (*SeenShared_Machine) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59, 0}
 }
 
 func (x *SeenShared_Machine) GetHardware() []byte {
@@ -4708,17 +4862,29 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\fanswer_nanos\x18\x05 \x01(\x03R\vanswerNanos\x12#\n" +
 	"\rlongest_nanos\x18\x06 \x01(\x03R\flongestNanos\x12\x18\n" +
 	"\awaiting\x18\a \x01(\rR\awaiting\"\x0f\n" +
-	"\rAlarmsRequest\"\xc7\x02\n" +
+	"\rAlarmsRequest\"\x81\x03\n" +
 	"\vAlarmsReply\x12?\n" +
 	"\x06alarms\x18\x01 \x03(\v2'.port67.peer.v1.AlarmsReply.AlarmsEntryR\x06alarms\x12)\n" +
 	"\x10unserved_clients\x18\x02 \x03(\fR\x0funservedClients\x122\n" +
 	"\x06shared\x18\x03 \x03(\v2\x1a.port67.peer.v1.SeenSharedR\x06shared\x12\x18\n" +
 	"\adetails\x18F \x03(\fR\adetails\x12.\n" +
-	"\x10site_certificate\x18G \x01(\tH\x00R\x0fsiteCertificate\x88\x01\x01\x1a9\n" +
+	"\x10site_certificate\x18G \x01(\tH\x00R\x0fsiteCertificate\x88\x01\x01\x128\n" +
+	"\awaiting\x18H \x01(\v2\x1e.port67.peer.v1.WaitingDevicesR\awaiting\x1a9\n" +
 	"\vAlarmsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x13\n" +
-	"\x11_site_certificate\"\x9e\x02\n" +
+	"\x11_site_certificate\"\x96\x02\n" +
+	"\x0eWaitingDevices\x12?\n" +
+	"\adevices\x18\x01 \x03(\v2%.port67.peer.v1.WaitingDevices.DeviceR\adevices\x1a\xc2\x01\n" +
+	"\x06Device\x12\x18\n" +
+	"\aoutcome\x18\x01 \x01(\rR\aoutcome\x12\x12\n" +
+	"\x04link\x18\x02 \x01(\tR\x04link\x12\x12\n" +
+	"\x04addr\x18\x03 \x01(\fR\x04addr\x12\x1a\n" +
+	"\bprefixes\x18\x04 \x01(\bR\bprefixes\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\fR\x03key\x12\x1a\n" +
+	"\bhardware\x18\x06 \x01(\fR\bhardware\x12\x14\n" +
+	"\x05relay\x18\a \x01(\fR\x05relay\x12\x16\n" +
+	"\x06weight\x18\b \x01(\rR\x06weight\"\x9e\x02\n" +
 	"\n" +
 	"SeenShared\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
@@ -4798,78 +4964,80 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_peer_v1_peer_proto_goTypes = []any{
-	(CallFault)(0),               // 0: port67.peer.v1.CallFault
-	(ForwardedStatus)(0),         // 1: port67.peer.v1.ForwardedStatus
-	(ReportRequest_Kind)(0),      // 2: port67.peer.v1.ReportRequest.Kind
-	(*MeetRequest)(nil),          // 3: port67.peer.v1.MeetRequest
-	(*MeetReply)(nil),            // 4: port67.peer.v1.MeetReply
-	(*AbstainRequest)(nil),       // 5: port67.peer.v1.AbstainRequest
-	(*AbstainReply)(nil),         // 6: port67.peer.v1.AbstainReply
-	(*Member)(nil),               // 7: port67.peer.v1.Member
-	(*HealthReportRequest)(nil),  // 8: port67.peer.v1.HealthReportRequest
-	(*HealthReportReply)(nil),    // 9: port67.peer.v1.HealthReportReply
-	(*HighWaterMark)(nil),        // 10: port67.peer.v1.HighWaterMark
-	(*HighWaterMarks)(nil),       // 11: port67.peer.v1.HighWaterMarks
-	(*HighWaterMarkRequest)(nil), // 12: port67.peer.v1.HighWaterMarkRequest
-	(*HighWaterMarkReply)(nil),   // 13: port67.peer.v1.HighWaterMarkReply
-	(*ReplaceRequest)(nil),       // 14: port67.peer.v1.ReplaceRequest
-	(*ReplaceReply)(nil),         // 15: port67.peer.v1.ReplaceReply
-	(*MemberHealth)(nil),         // 16: port67.peer.v1.MemberHealth
-	(*Vitals)(nil),               // 17: port67.peer.v1.Vitals
-	(*Standing)(nil),             // 18: port67.peer.v1.Standing
-	(*TakeOverClaim)(nil),        // 19: port67.peer.v1.TakeOverClaim
-	(*TakeOverRequest)(nil),      // 20: port67.peer.v1.TakeOverRequest
-	(*SourcesRequest)(nil),       // 21: port67.peer.v1.SourcesRequest
-	(*SourcesReply)(nil),         // 22: port67.peer.v1.SourcesReply
-	(*TakeOverRecord)(nil),       // 23: port67.peer.v1.TakeOverRecord
-	(*PrepareRequest)(nil),       // 24: port67.peer.v1.PrepareRequest
-	(*PrepareReply)(nil),         // 25: port67.peer.v1.PrepareReply
-	(*ForwardRequest)(nil),       // 26: port67.peer.v1.ForwardRequest
-	(*ForwardReply)(nil),         // 27: port67.peer.v1.ForwardReply
-	(*ForwardedResult)(nil),      // 28: port67.peer.v1.ForwardedResult
-	(*ExchangesRequest)(nil),     // 29: port67.peer.v1.ExchangesRequest
-	(*Exchange)(nil),             // 30: port67.peer.v1.Exchange
-	(*ExchangesReply)(nil),       // 31: port67.peer.v1.ExchangesReply
-	(*HeardRequest)(nil),         // 32: port67.peer.v1.HeardRequest
-	(*HeardReply)(nil),           // 33: port67.peer.v1.HeardReply
-	(*DigestAtRequest)(nil),      // 34: port67.peer.v1.DigestAtRequest
-	(*DigestAtReply)(nil),        // 35: port67.peer.v1.DigestAtReply
-	(*JoinRequest)(nil),          // 36: port67.peer.v1.JoinRequest
-	(*JoinReply)(nil),            // 37: port67.peer.v1.JoinReply
-	(*UpdateTrustRequest)(nil),   // 38: port67.peer.v1.UpdateTrustRequest
-	(*UpdateTrustReply)(nil),     // 39: port67.peer.v1.UpdateTrustReply
-	(*RenewRequest)(nil),         // 40: port67.peer.v1.RenewRequest
-	(*RenewReply)(nil),           // 41: port67.peer.v1.RenewReply
-	(*RemoveRequest)(nil),        // 42: port67.peer.v1.RemoveRequest
-	(*RemoveReply)(nil),          // 43: port67.peer.v1.RemoveReply
-	(*TransferRequest)(nil),      // 44: port67.peer.v1.TransferRequest
-	(*TransferReply)(nil),        // 45: port67.peer.v1.TransferReply
-	(*HistoryRequest)(nil),       // 46: port67.peer.v1.HistoryRequest
-	(*HistoryReply)(nil),         // 47: port67.peer.v1.HistoryReply
-	(*HistoryEvent)(nil),         // 48: port67.peer.v1.HistoryEvent
-	(*LastMessagesRequest)(nil),  // 49: port67.peer.v1.LastMessagesRequest
-	(*LeaseHolder)(nil),          // 50: port67.peer.v1.LeaseHolder
-	(*LastMessagesReply)(nil),    // 51: port67.peer.v1.LastMessagesReply
-	(*ReportRequest)(nil),        // 52: port67.peer.v1.ReportRequest
-	(*ReportReply)(nil),          // 53: port67.peer.v1.ReportReply
-	(*Note)(nil),                 // 54: port67.peer.v1.Note
-	(*Span)(nil),                 // 55: port67.peer.v1.Span
-	(*Tally)(nil),                // 56: port67.peer.v1.Tally
-	(*PendingAudit)(nil),         // 57: port67.peer.v1.PendingAudit
-	(*ActivitySample)(nil),       // 58: port67.peer.v1.ActivitySample
-	(*AlarmsRequest)(nil),        // 59: port67.peer.v1.AlarmsRequest
-	(*AlarmsReply)(nil),          // 60: port67.peer.v1.AlarmsReply
-	(*SeenShared)(nil),           // 61: port67.peer.v1.SeenShared
-	(*ProgramRequest)(nil),       // 62: port67.peer.v1.ProgramRequest
-	(*ProgramReply)(nil),         // 63: port67.peer.v1.ProgramReply
-	(*RestartRequest)(nil),       // 64: port67.peer.v1.RestartRequest
-	(*RestartReply)(nil),         // 65: port67.peer.v1.RestartReply
-	nil,                          // 66: port67.peer.v1.Vitals.FaultsEntry
-	nil,                          // 67: port67.peer.v1.Note.TalliesEntry
-	nil,                          // 68: port67.peer.v1.AlarmsReply.AlarmsEntry
-	(*SeenShared_Machine)(nil),   // 69: port67.peer.v1.SeenShared.Machine
+	(CallFault)(0),                // 0: port67.peer.v1.CallFault
+	(ForwardedStatus)(0),          // 1: port67.peer.v1.ForwardedStatus
+	(ReportRequest_Kind)(0),       // 2: port67.peer.v1.ReportRequest.Kind
+	(*MeetRequest)(nil),           // 3: port67.peer.v1.MeetRequest
+	(*MeetReply)(nil),             // 4: port67.peer.v1.MeetReply
+	(*AbstainRequest)(nil),        // 5: port67.peer.v1.AbstainRequest
+	(*AbstainReply)(nil),          // 6: port67.peer.v1.AbstainReply
+	(*Member)(nil),                // 7: port67.peer.v1.Member
+	(*HealthReportRequest)(nil),   // 8: port67.peer.v1.HealthReportRequest
+	(*HealthReportReply)(nil),     // 9: port67.peer.v1.HealthReportReply
+	(*HighWaterMark)(nil),         // 10: port67.peer.v1.HighWaterMark
+	(*HighWaterMarks)(nil),        // 11: port67.peer.v1.HighWaterMarks
+	(*HighWaterMarkRequest)(nil),  // 12: port67.peer.v1.HighWaterMarkRequest
+	(*HighWaterMarkReply)(nil),    // 13: port67.peer.v1.HighWaterMarkReply
+	(*ReplaceRequest)(nil),        // 14: port67.peer.v1.ReplaceRequest
+	(*ReplaceReply)(nil),          // 15: port67.peer.v1.ReplaceReply
+	(*MemberHealth)(nil),          // 16: port67.peer.v1.MemberHealth
+	(*Vitals)(nil),                // 17: port67.peer.v1.Vitals
+	(*Standing)(nil),              // 18: port67.peer.v1.Standing
+	(*TakeOverClaim)(nil),         // 19: port67.peer.v1.TakeOverClaim
+	(*TakeOverRequest)(nil),       // 20: port67.peer.v1.TakeOverRequest
+	(*SourcesRequest)(nil),        // 21: port67.peer.v1.SourcesRequest
+	(*SourcesReply)(nil),          // 22: port67.peer.v1.SourcesReply
+	(*TakeOverRecord)(nil),        // 23: port67.peer.v1.TakeOverRecord
+	(*PrepareRequest)(nil),        // 24: port67.peer.v1.PrepareRequest
+	(*PrepareReply)(nil),          // 25: port67.peer.v1.PrepareReply
+	(*ForwardRequest)(nil),        // 26: port67.peer.v1.ForwardRequest
+	(*ForwardReply)(nil),          // 27: port67.peer.v1.ForwardReply
+	(*ForwardedResult)(nil),       // 28: port67.peer.v1.ForwardedResult
+	(*ExchangesRequest)(nil),      // 29: port67.peer.v1.ExchangesRequest
+	(*Exchange)(nil),              // 30: port67.peer.v1.Exchange
+	(*ExchangesReply)(nil),        // 31: port67.peer.v1.ExchangesReply
+	(*HeardRequest)(nil),          // 32: port67.peer.v1.HeardRequest
+	(*HeardReply)(nil),            // 33: port67.peer.v1.HeardReply
+	(*DigestAtRequest)(nil),       // 34: port67.peer.v1.DigestAtRequest
+	(*DigestAtReply)(nil),         // 35: port67.peer.v1.DigestAtReply
+	(*JoinRequest)(nil),           // 36: port67.peer.v1.JoinRequest
+	(*JoinReply)(nil),             // 37: port67.peer.v1.JoinReply
+	(*UpdateTrustRequest)(nil),    // 38: port67.peer.v1.UpdateTrustRequest
+	(*UpdateTrustReply)(nil),      // 39: port67.peer.v1.UpdateTrustReply
+	(*RenewRequest)(nil),          // 40: port67.peer.v1.RenewRequest
+	(*RenewReply)(nil),            // 41: port67.peer.v1.RenewReply
+	(*RemoveRequest)(nil),         // 42: port67.peer.v1.RemoveRequest
+	(*RemoveReply)(nil),           // 43: port67.peer.v1.RemoveReply
+	(*TransferRequest)(nil),       // 44: port67.peer.v1.TransferRequest
+	(*TransferReply)(nil),         // 45: port67.peer.v1.TransferReply
+	(*HistoryRequest)(nil),        // 46: port67.peer.v1.HistoryRequest
+	(*HistoryReply)(nil),          // 47: port67.peer.v1.HistoryReply
+	(*HistoryEvent)(nil),          // 48: port67.peer.v1.HistoryEvent
+	(*LastMessagesRequest)(nil),   // 49: port67.peer.v1.LastMessagesRequest
+	(*LeaseHolder)(nil),           // 50: port67.peer.v1.LeaseHolder
+	(*LastMessagesReply)(nil),     // 51: port67.peer.v1.LastMessagesReply
+	(*ReportRequest)(nil),         // 52: port67.peer.v1.ReportRequest
+	(*ReportReply)(nil),           // 53: port67.peer.v1.ReportReply
+	(*Note)(nil),                  // 54: port67.peer.v1.Note
+	(*Span)(nil),                  // 55: port67.peer.v1.Span
+	(*Tally)(nil),                 // 56: port67.peer.v1.Tally
+	(*PendingAudit)(nil),          // 57: port67.peer.v1.PendingAudit
+	(*ActivitySample)(nil),        // 58: port67.peer.v1.ActivitySample
+	(*AlarmsRequest)(nil),         // 59: port67.peer.v1.AlarmsRequest
+	(*AlarmsReply)(nil),           // 60: port67.peer.v1.AlarmsReply
+	(*WaitingDevices)(nil),        // 61: port67.peer.v1.WaitingDevices
+	(*SeenShared)(nil),            // 62: port67.peer.v1.SeenShared
+	(*ProgramRequest)(nil),        // 63: port67.peer.v1.ProgramRequest
+	(*ProgramReply)(nil),          // 64: port67.peer.v1.ProgramReply
+	(*RestartRequest)(nil),        // 65: port67.peer.v1.RestartRequest
+	(*RestartReply)(nil),          // 66: port67.peer.v1.RestartReply
+	nil,                           // 67: port67.peer.v1.Vitals.FaultsEntry
+	nil,                           // 68: port67.peer.v1.Note.TalliesEntry
+	nil,                           // 69: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*WaitingDevices_Device)(nil), // 70: port67.peer.v1.WaitingDevices.Device
+	(*SeenShared_Machine)(nil),    // 71: port67.peer.v1.SeenShared.Machine
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
 	7,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
@@ -4881,7 +5049,7 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	7,  // 6: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
 	7,  // 7: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
 	10, // 8: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
-	66, // 9: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
+	67, // 9: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
 	19, // 10: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
 	18, // 11: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
 	19, // 12: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
@@ -4901,69 +5069,71 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	54, // 26: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
 	58, // 27: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
 	54, // 28: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
-	67, // 29: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
+	68, // 29: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
 	55, // 30: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
-	68, // 31: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	61, // 32: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	69, // 33: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	69, // 34: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 35: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	56, // 36: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
-	8,  // 37: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	26, // 38: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	24, // 39: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
-	29, // 40: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	32, // 41: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	34, // 42: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	36, // 43: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	40, // 44: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	38, // 45: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
-	42, // 46: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	44, // 47: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	12, // 48: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	14, // 49: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	46, // 50: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	49, // 51: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	59, // 52: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	52, // 53: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
-	17, // 54: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	21, // 55: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	20, // 56: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	5,  // 57: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
-	62, // 58: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
-	64, // 59: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
-	36, // 60: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	3,  // 61: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
-	9,  // 62: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	27, // 63: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	25, // 64: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
-	31, // 65: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	33, // 66: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	35, // 67: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	37, // 68: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	41, // 69: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	39, // 70: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
-	43, // 71: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	45, // 72: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	13, // 73: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	15, // 74: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	47, // 75: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	51, // 76: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	60, // 77: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	53, // 78: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
-	17, // 79: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	22, // 80: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	19, // 81: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	6,  // 82: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
-	63, // 83: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
-	65, // 84: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
-	37, // 85: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	4,  // 86: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
-	62, // [62:87] is the sub-list for method output_type
-	37, // [37:62] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	69, // 31: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	62, // 32: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	61, // 33: port67.peer.v1.AlarmsReply.waiting:type_name -> port67.peer.v1.WaitingDevices
+	70, // 34: port67.peer.v1.WaitingDevices.devices:type_name -> port67.peer.v1.WaitingDevices.Device
+	71, // 35: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	71, // 36: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 37: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	56, // 38: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
+	8,  // 39: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	26, // 40: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	24, // 41: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	29, // 42: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	32, // 43: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	34, // 44: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	36, // 45: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	40, // 46: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	38, // 47: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
+	42, // 48: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	44, // 49: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	12, // 50: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	14, // 51: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	46, // 52: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	49, // 53: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	59, // 54: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	52, // 55: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
+	17, // 56: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	21, // 57: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	20, // 58: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	5,  // 59: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
+	63, // 60: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
+	65, // 61: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
+	36, // 62: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	3,  // 63: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
+	9,  // 64: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	27, // 65: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	25, // 66: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	31, // 67: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	33, // 68: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	35, // 69: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	37, // 70: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	41, // 71: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	39, // 72: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
+	43, // 73: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	45, // 74: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	13, // 75: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	15, // 76: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	47, // 77: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	51, // 78: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	60, // 79: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	53, // 80: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
+	17, // 81: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	22, // 82: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	19, // 83: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	6,  // 84: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
+	64, // 85: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
+	66, // 86: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
+	37, // 87: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	4,  // 88: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
+	64, // [64:89] is the sub-list for method output_type
+	39, // [39:64] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -4984,7 +5154,7 @@ func file_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   67,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

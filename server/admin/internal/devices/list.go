@@ -12,6 +12,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/outcome"
 	"port67/server/reservationapi"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -219,6 +220,11 @@ func (r *roster) describe(d *summary) *adminv1.ListedDevice {
 	}
 	if d.last != nil && d.state != adminv1.DeviceState_DEVICE_STATE_WITH_ADDRESS && d.last.Leases[0].Time == 0 {
 		out.Reason = d.last.OutcomeWords()
+	}
+	if w := d.waiting; w != nil && w.Outcome == outcome.Offered {
+		out.Reason = "is answered, but keeps asking"
+	} else if w != nil && out.GetReason() == "" {
+		out.Reason = "its messages have the outcome " + w.Outcome.String()
 	}
 	if sub := r.subnet(d); sub != nil {
 		out.Subnet, out.SubnetName = sub.Prefix.String(), sub.Name

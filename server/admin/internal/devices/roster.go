@@ -11,10 +11,12 @@ import (
 	"sync"
 	"time"
 
+	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
 	"port67/server/admin/internal/lastmessage"
+	"port67/server/admin/internal/problems"
 	"port67/server/lastseen"
 	"port67/server/outcome"
 	"port67/storage"
@@ -23,8 +25,6 @@ import (
 )
 
 const (
-	// waitingFor is the time after its last message for which a device counts as waiting for an address.
-	waitingFor = 10 * time.Minute
 	// reuse is the lifetime of a roster, as a multiple of the time that it took to build. So lists use a bounded
 	// share of a processor, and the list of a small site is always current.
 	reuse = 5
@@ -41,12 +41,13 @@ type Rosters struct {
 // roster holds all known devices (design/admin.md#the-list-of-devices). A device is a chain of traces. A
 // roster does not change after it is built.
 type roster struct {
-	now     configs.State
-	records uint64   // the revision of the records
-	missing []string // as in FindDevicesResponse
-	traces  []trace  // first those of the leases, by ascending address
-	leases  int      // the number of traces of leases
-	extras  []extra  // the first is unused
+	now       configs.State
+	records   uint64   // the revision of the records
+	missing   []string // as in FindDevicesResponse
+	reporting []string // as in problems.Victims
+	traces    []trace  // first those of the leases, by ascending address
+	leases    int      // the number of traces of leases
+	extras    []extra  // the first is unused
 
 	index map[uint64]int32 // a trace by the hash of an identifier, while the roster is built
 	seed  maphash.Seed
@@ -75,10 +76,11 @@ const (
 	boundLease
 )
 
-// extra is the reservation or the message of a trace.
+// extra is the reservation, the message or the wait of a trace.
 type extra struct {
 	scopedReservation
 	message *lastmessage.Message
+	waiting *waiting.Device
 }
 
 // roster returns the devices according to this node's copy of the state.
@@ -103,12 +105,15 @@ func (s *Service) roster(ctx context.Context) (*roster, error) {
 		list, r.missing = lastmessage.AskNodes(ctx, s.Backend, &lastseen.Query{All: true, Brief: true})
 		heard <- list
 	}()
+	victims := make(chan problems.Victims, 1)
+	go func() { victims <- s.Finder.AskVictims(ctx) }()
 	r.traces, r.index = make([]trace, 0, size+size/16), make(map[uint64]int32, size)
 	s.addLeases(ctx, r)
 	s.addReservations(r)
 	for _, m := range <-heard {
 		r.addMessage(m)
 	}
+	r.addVictims(<-victims)
 	r.index = nil
 	if took := time.Since(began); took >= reuseFrom && ctx.Err() == nil {
 		s.Rosters.latest = r
@@ -279,6 +284,14 @@ func (r *roster) addMessage(m *lastmessage.Message) {
 	}
 }
 
+func (r *roster) addVictims(v problems.Victims) {
+	r.reporting = v.Reporting
+	for _, d := range waiting.Distinct(v.Devices) {
+		r.addClient(trace{kind: message, extra: int32(len(r.extras))}, d.Hardware, d.Key)
+		r.extras = append(r.extras, extra{waiting: &d})
+	}
+}
+
 // servedAlone reports whether m was answered with a lease that is still running, but is in no log.
 func servedAlone(m *lastmessage.Message) bool {
 	return m.Outcome == outcome.ServedAlone && time.Since(m.Time) < time.Duration(m.Leases[0].Time)*time.Second
@@ -303,6 +316,7 @@ type summary struct {
 	state    adminv1.DeviceState
 	reserved bool
 	last     *lastmessage.Message // may be nil
+	waiting  *waiting.Device      // may be nil
 }
 
 // summarize describes the device that starts at trace i.
@@ -321,6 +335,7 @@ func (r *roster) summarize(i int32, d *summary) {
 		} else if t.name != "" && (named == nil || t.seen > named.seen) {
 			named = t
 		}
+		d.waiting = cmp.Or(d.waiting, r.extras[t.extra].waiting)
 		if m := r.extras[t.extra].message; m != nil && (d.last == nil || m.Supersedes(&d.last.Message)) {
 			d.last = m
 		}
@@ -332,7 +347,7 @@ func (r *roster) summarize(i int32, d *summary) {
 		d.name = named.name
 	}
 	switch {
-	case r.waits(d):
+	case d.waiting != nil, r.waitsAtOldNode(d):
 		d.state = adminv1.DeviceState_DEVICE_STATE_WITHOUT_ADDRESS
 	case d.place.kind == boundLease:
 		d.state = adminv1.DeviceState_DEVICE_STATE_WITH_ADDRESS
@@ -341,26 +356,6 @@ func (r *roster) summarize(i int32, d *summary) {
 	default:
 		d.state = adminv1.DeviceState_DEVICE_STATE_INACTIVE
 	}
-}
-
-// waits reports whether a device has asked in vain since it got its last address. A device that starts over
-// has given up its lease, although the lease stays bound. One IP version is enough for a device.
-func (r *roster) waits(d *summary) bool {
-	m := d.last
-	content := [...]outcome.Outcome{
-		outcome.OtherServer, outcome.HandledElsewhere, outcome.LeftToOthers, outcome.AddressNotNeeded,
-		outcome.Informed, outcome.TooEarly,
-	}
-	if m == nil || m.Leases[0].Addr.IsValid() || time.Since(m.Time) > waitingFor ||
-		slices.Contains(content[:], m.Outcome) || !m.Begins && !m.Outcome.NeedsAttention() {
-		return false
-	}
-	for t := range r.chain(d.start) {
-		if t.kind == boundLease && (t.addr.Is6() != m.IsIPv6() || t.seen >= m.Time.Unix() || !m.Begins) {
-			return false
-		}
-	}
-	return true
 }
 
 // all yields each device, in reverse order if backward is set. The summary is valid until the next.
@@ -385,6 +380,11 @@ func (r *roster) subnet(d *summary) *config.CompiledSubnet {
 	conf := r.now.Compiled
 	if conf == nil {
 		return nil
+	}
+	if w := d.waiting; w != nil {
+		var m lastmessage.Message
+		m.Outcome, m.Link, m.Relay = w.Outcome, w.Link, w.Relay
+		return m.Subnet(conf)
 	}
 	if d.place.kind == message || d.state == adminv1.DeviceState_DEVICE_STATE_WITHOUT_ADDRESS {
 		return d.last.Subnet(conf)

@@ -101,7 +101,7 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		asked.Go(func() { resp.Problems = s.Finder.List() })
 		reports = s.Finder.AskNode.All(ctx, &st)
 		asked.Wait()
-		resp.Devices = s.countDevices(ahead.Stuck())
+		resp.Devices = s.countDevices(s.Finder.CountVictims(reports))
 	}
 	resp.UnservedClients = append(resp.UnservedClients, problems.UnservedClientsIn(reports)...)
 	resp.SharedAddresses = problems.GroupShared(s.Finder.SharedAddresses(reports))
@@ -122,13 +122,12 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	return resp, nil
 }
 
-// countDevices returns the numbers of devices with and without an address, or nil if they are unknown. The
-// log has a lease for a stuck device whose ACK was lost.
-func (s *Service) countDevices(stuck int) *adminv1.DeviceCounts {
+// countDevices returns the numbers of leases and of waiting devices, or nil if they are unknown.
+func (s *Service) countDevices(waiting int) *adminv1.DeviceCounts {
 	if s.ErrUnapplied() != nil {
 		return nil
 	}
-	c := &adminv1.DeviceCounts{Waiting: uint32(max(stuck, s.Activity.Waiting()))}
+	c := &adminv1.DeviceCounts{Waiting: uint32(waiting)}
 	s.Cluster.Read(func(v storage.View) {
 		if v.Config() == nil {
 			return

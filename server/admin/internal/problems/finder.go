@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"port67/internal/server/ports"
+	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/internal/api"
@@ -45,7 +46,8 @@ type Finder struct {
 	ClosedPorts     *ports.Closed
 	Omissions       func() []server.Omission
 	UnservedClients func() []server.UnservedClients
-	Waiting         func() int // the number of devices without an address in the whole cluster
+	WaitingDevices  func() []waiting.Device
+	Waiting         func() int // counts the devices without an address, also those of releases before 0.7.0
 	// Describe returns the interfaces and the site's certificate of this node. Serves is true if the node is
 	// meant to serve an interface.
 	Describe func() *adminv1.ExamineNodeResponse
@@ -73,7 +75,14 @@ func (fi *Finder) Report() (r NodeReport) {
 	}()
 	list, st := fi.UnservedReports(), fi.Cluster.Status()
 	r = NodeReport{UnservedClients: UnservedClientsOf(list), Shared: fi.seen(nil), Site: fi.siteCertificate()}
-	r.addAlarms(fi.ownAlarms(&st, list), fi.alarms.last())
+	if fi.WaitingDevices != nil {
+		r.Waiting = append([]waiting.Device{}, fi.WaitingDevices()...)
+	}
+	own, last := fi.ownAlarms(&st, list), fi.alarms.last()
+	for _, subject := range last.contested {
+		own.add(last.Alarm(subject))
+	}
+	r.addAlarms(own, last)
 	return r
 }
 

@@ -215,7 +215,7 @@ func (fi *Finder) History(ctx context.Context, since time.Time) (out []*adminv1.
 		}
 		out = append(out, entryOf(&memory.Note{Start: running[0].GetEnd(), End: running[1].GetStart()}, &Alarm{
 			Kind: allStopped, Subject: "cluster", Title: "No node was running", Text: "no client was served",
-			Severity: stopsAll.severity(0), Page: "operations/emergency.md#everything-is-down",
+			Severity: critical, Page: "operations/emergency.md#everything-is-down",
 		}))
 	}
 	slices.SortStableFunc(out, func(a, b *adminv1.PastAlarm) int {

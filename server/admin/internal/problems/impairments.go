@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/storage"
@@ -118,7 +119,7 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 	}
 	c.Read(func(v storage.View) {
 		if v.Config() != nil {
-			out = append(out, unservedSubnets(v.Config().Subnets(), st.Members)...)
+			out = append(out, unservedSubnets(v, st.Members)...)
 			out = append(out, contestedAddresses(v.Config().Subnets(), st.Members, contested)...)
 		}
 	})
@@ -205,7 +206,8 @@ func CountImpairments(list []Impairment) map[string]int {
 
 // unservedSubnets returns an impairment for each subnet whose link has addresses only of nodes that do not
 // serve. No node receives the messages of clients there, unless relay agents or interfaces are configured.
-func unservedSubnets(subnets []*config.CompiledSubnet, members []api.MemberStatus) []Impairment {
+func unservedSubnets(v storage.View, members []api.MemberStatus) []Impairment {
+	subnets := v.Config().Subnets()
 	served := map[*config.Link]bool{}
 	absent := map[*config.Link][]string{}
 	for _, s := range subnets {
@@ -226,7 +228,7 @@ func unservedSubnets(subnets []*config.CompiledSubnet, members []api.MemberStatu
 	}
 	var out []Impairment
 	for _, s := range subnets {
-		if nodes := absent[s.Link]; len(nodes) > 0 && !served[s.Link] {
+		if nodes := absent[s.Link]; len(nodes) > 0 && !served[s.Link] && waiting.GivesAddresses(v, s.Link) {
 			i := impaired(ImpairedSubnet, linkDeserted.of(subnetName(s), &Alarm{
 				Subject: "subnet " + s.Prefix.String(), Subnet: s.Home().Prefix.String(), Node: nodes[0],
 				Text: "no node serves its link: only " + strings.Join(nodes, ", ") + " had an address there",

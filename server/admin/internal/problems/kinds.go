@@ -22,24 +22,21 @@ const (
 	stopsSome
 	// weakens: such devices get addresses, but the service is at risk or incomplete.
 	weakens
-	// refusesStrays: only devices that the configuration does not provide for get no address.
-	refusesStrays
-	// sparesDevices: no device is affected.
+	// sparesDevices: no such device is affected.
 	sparesDevices
 )
 
-// straysMax is the maximum number of devices that count as strays. If the configuration refuses more devices
-// for one cause, it is probably incomplete.
+// straysMax is the number of further devices that never end a mute.
 const straysMax = 4
 
-func (e effect) severity(devices uint32) adminv1.AlarmSeverity {
+func (e effect) severity() adminv1.AlarmSeverity {
 	switch {
 	case e <= stopsSome:
-		return adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL
-	case e == weakens, e == refusesStrays && devices > straysMax:
-		return adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING
+		return critical
+	case e == weakens:
+		return warning
 	}
-	return adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE
+	return notice
 }
 
 // alarmKind is an index of alarmKinds. Of two alarms that are otherwise equal, the lower kind is more urgent.
@@ -81,6 +78,7 @@ const (
 	nodeDrained
 	linkAtRisk
 	roomAtRisk
+	poolLow
 	poolDeclined
 	recoveryRunning
 	zoneFailing
@@ -107,9 +105,10 @@ const (
 	unknownKind
 )
 
-// alarmKinds has one entry for each alarmKind, and is the only place that decides a severity. area is the
-// check of the doctor that shows the kind, and page is a page of the manual. remedy applies unless the source
-// of an alarm knows a more specific remedy. NAME stands for the affected object. The table never changes.
+// alarmKinds has one entry for each alarmKind. effect decides the severity, unless the waiting devices of the
+// alarm do (severityFor). area is the check of the doctor that shows the kind, and page is a page of the
+// manual. remedy applies unless the source of an alarm knows a more specific remedy. NAME stands for the
+// affected object. The table never changes.
 var alarmKinds = [...]struct {
 	word                      string
 	effect                    effect
@@ -141,9 +140,9 @@ var alarmKinds = [...]struct {
 		"operations/backup.md#recovery-after-a-restore", "wait until the recovery ends, or end it early"},
 	linkDeserted: {"link_deserted", stopsSome, "cluster", "No node serves NAME", "operations/relays.md",
 		"start that node, or connect another node to the link"},
-	subnetFull: {"subnet_full", stopsSome, "pools", "Subnet NAME is full", "operations/leases.md",
+	subnetFull: {"subnet_full", weakens, "pools", "Subnet NAME is full", "operations/leases.md",
 		"free addresses, or enlarge the pool"},
-	poolFull: {"pool_full", stopsSome, "pools", "Pool NAME is full", "operations/leases.md",
+	poolFull: {"pool_full", weakens, "pools", "Pool NAME is full", "operations/leases.md",
 		"free addresses, or enlarge the pool"},
 	offersLost: {"offers_lost", stopsSome, "clients", "Replies do not reach the devices in NAME",
 		"operations/emergency.md#clients-get-no-address", lostRemedy},
@@ -172,9 +171,9 @@ var alarmKinds = [...]struct {
 		"compare the key interfaces in the node file with the interfaces of the machine"},
 	offersUntaken: {"offers_untaken", weakens, "cluster", "The replies of node NAME do not reach devices",
 		"operations/emergency.md#clients-get-no-address", lostRemedy},
-	devicesStuck: {"devices_stuck", weakens, "clients", "A device in NAME keeps asking",
+	devicesStuck: {"devices_stuck", weakens, "clients", "A few devices in NAME keep asking",
 		"operations/emergency.md#clients-get-no-address",
-		"start another client there. If it gets no address either, " + lostRemedy},
+		"check the devices in dhcpctl device list --state without-address. If they are sound, " + lostRemedy},
 	serviceAddressTaken: {"service_address_taken", weakens, "cluster",
 		"The cluster cannot move the service address NAME", "operations/service-address.md",
 		"when all nodes run this release, remove the address there; or choose another service-address"},
@@ -198,6 +197,9 @@ var alarmKinds = [...]struct {
 		"datacentre.md#two-rooms-and-a-witness",
 		"give each room less than half of the votes, for example with a witness at a third location " +
 			"(docs/datacentre.md)"},
+	// The area is not "pools", because dhcpctl check pools has thresholds of its own.
+	poolLow: {"pool_low", weakens, "addresses", "Few addresses are left in NAME", "operations/leases.md",
+		"enlarge the pool, or shorten the lease time; dhcpctl subnet list estimates when the subnet will be full"},
 	poolDeclined: {"pool_declined", weakens, "pools", "Many addresses of pool NAME are declined",
 		"operations/conflicts.md#many-declined-addresses",
 		"find out why the clients decline (dhcpctl lease list --status declined); when no device uses " +
@@ -218,11 +220,11 @@ var alarmKinds = [...]struct {
 	backupOverdue: {"backup_overdue", weakens, "backups", "Backups have stopped",
 		"operations/backup.md#scheduled-backups",
 		"check the job that runs dhcpctl backup create: systemctl status port67-backup.service"},
-	unknownLink: {"unknown_link", refusesStrays, "clients", "No subnet for the devices behind NAME",
+	unknownLink: {"unknown_link", sparesDevices, "clients", "No subnet for the devices behind NAME",
 		"operations/relays.md", "add a subnet for the link"},
-	relayRefused: {"relay_refused", refusesStrays, "clients", "Relay agent NAME is not accepted",
+	relayRefused: {"relay_refused", sparesDevices, "clients", "Relay agent NAME is not accepted",
 		"operations/relays.md", "add the relay agent to relays or relay-trust"},
-	noOpenPool: {"no_open_pool", refusesStrays, "clients", "No pool in NAME is open to some devices",
+	noOpenPool: {"no_open_pool", sparesDevices, "clients", "No pool in NAME is open to some devices",
 		"operations/classes.md", "correct the classes, or reserve an address"},
 	noPrefixPool: {"no_prefix_pool", sparesDevices, "clients", "Devices in NAME ask for a delegated prefix",
 		"operations/ipv6.md", "add a prefix pool if routers should get prefixes"},
@@ -264,7 +266,7 @@ var alarmKinds = [...]struct {
 func (k alarmKind) of(name string, a *Alarm) *Alarm {
 	e := &alarmKinds[k]
 	a.Kind, a.Title, a.Area, a.Page = e.word, strings.Replace(e.title, "NAME", name, 1), e.area, e.page
-	a.Severity = e.effect.severity(a.GetDeviceCount())
+	a.Severity = e.effect.severity()
 	a.Remedy = cmp.Or(a.GetRemedy(), strings.Replace(e.remedy, "NAME", name, 1))
 	return a
 }

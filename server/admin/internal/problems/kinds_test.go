@@ -16,16 +16,16 @@ func TestKinds_Document(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := regexp.MustCompile("(?m)^\\| [^|]+ \\| (critical|warning|notice)[a-z ]* \\| `\\w+` \\|").FindAllString(string(page), -1)
+	for i := range got { // The waiting devices decide about the other severities.
+		got[i] = regexp.MustCompile(` or [a-z ]+ \|`).ReplaceAllString(got[i], " |")
+	}
 	var want []string
 	for _, k := range alarmKinds {
-		var levels []string
-		for _, devices := range []uint32{0, 1000} {
-			levels = append(levels, strings.ToLower(strings.TrimPrefix(k.effect.severity(devices).String(), "ALARM_SEVERITY_")))
-		}
+		level := strings.ToLower(strings.TrimPrefix(k.effect.severity().String(), "ALARM_SEVERITY_"))
 		if row := regexp.MustCompile("`" + k.word + "` \\|.*\\]\\(" + k.page + "\\) \\|"); !row.Match(page) {
 			t.Errorf("the row of %s does not end in a link to %s", k.word, k.page)
 		}
-		want = append(want, fmt.Sprintf("| %s | %s | `%s` |", k.title, strings.Join(slices.Compact(levels), " or "), k.word))
+		want = append(want, fmt.Sprintf("| %s | %s | `%s` |", k.title, level, k.word))
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the rows of docs/alarms.md begin with\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/storage"
@@ -32,7 +33,10 @@ type NodeReport struct {
 	Details []*adminv1.Alarm
 	// Site identifies the site's certificate on the node, as peerv1.AlarmsReply describes.
 	Site *string
+	// Waiting holds the devices that ask the node in vain. It is nil only for releases before 0.7.0.
+	Waiting []waiting.Device
 
+	node    string
 	arrived time.Time
 }
 
@@ -50,6 +54,7 @@ func (ask AskNode) All(ctx context.Context, st *api.ClusterStatus) map[storage.N
 		if m := &st.Members[i]; ask != nil && m.Alive && !m.Node.Removed && m.Node.ID != st.Self {
 			calls.Go(func() {
 				report, err := ask(ctx, m.Node.ID)
+				report.node = m.Node.Name
 				report.arrived = time.Now()
 				mu.Lock()
 				defer mu.Unlock()

@@ -14,6 +14,9 @@ func (r *NodeReport) fromSubject(subject, node string, same *Alarm) *Alarm {
 	a := &Alarm{Subject: subject, Text: r.Alarms[subject], SeenBy: []string{node}}
 	if same != nil {
 		same.Text = a.GetText()
+		if k := kindOf(same); k == subnetFull || k == poolFull { // The node has refused clients.
+			same.Severity = critical
+		}
 		return same
 	}
 	for _, u := range r.UnservedClients {

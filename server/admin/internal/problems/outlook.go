@@ -9,6 +9,7 @@ import (
 
 	"port67/internal/prose"
 	"port67/internal/server/hearing"
+	"port67/internal/server/waiting"
 	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
@@ -52,11 +53,15 @@ type Outlook struct {
 	Segments []*hearing.Segment
 	Unjudged []string
 	alone    []string // the subnets whose reserved devices are served without a quorum
+	victims  map[waiting.Cause]waiting.Group
+	// speakers holds for each link the segment under which its stuck devices are reported.
+	speakers map[*config.Link]*hearing.Segment
+	barren   map[*config.Link]bool // the links that have no addresses to give
 }
 
 // Outlook returns the outlook in this node's view.
 func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook {
-	o := &Outlook{Site: survival.SiteOf(st.Members)}
+	o := &Outlook{Site: survival.SiteOf(st.Members), victims: fi.victimsByCause()}
 	o.Quorate, o.now = st.LossesBearable >= 0 && o.HasQuorum(0), o.Serving(0)
 	var c *config.Compiled
 	fi.Cluster.Read(func(v storage.View) { c = v.Config() })
@@ -64,12 +69,18 @@ func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook 
 		return o
 	}
 	o.Segments, o.alone = hearing.Segments(o.Site, c, fi.Sources.Reports(st, maxAge)), subnetsAlone(c)
-	judged := map[*config.Link]bool{}
+	o.speakers = map[*config.Link]*hearing.Segment{}
+	o.barren = map[*config.Link]bool{}
 	for _, g := range o.Segments {
-		judged[g.Link] = true
+		if o.speakers[g.Link] == nil || slices.Contains(g.Relays, o.waiting(g, outcome.Offered).Relay) {
+			o.speakers[g.Link] = g
+		}
+		if !hearing.HasAddresses(g.Link) {
+			fi.Cluster.Read(func(v storage.View) { o.barren[g.Link] = !waiting.GivesAddresses(v, g.Link) })
+		}
 	}
 	for _, l := range c.Links {
-		if !judged[l] && hearing.HasAddresses(l) {
+		if o.speakers[l] == nil && hearing.HasAddresses(l) {
 			o.Unjudged = append(o.Unjudged, SubnetsOn(l)...)
 		}
 	}
@@ -86,12 +97,9 @@ func (o *Outlook) Confirmed() (at time.Time) {
 	return at
 }
 
-// Stuck returns the number of clients that are answered, but keep asking.
-func (o *Outlook) Stuck() (clients int) {
-	for _, g := range o.Segments {
-		clients += max(g.Stuck, g.Few)
-	}
-	return clients
+// waiting returns the devices on the link of g that wait for one cause.
+func (o *Outlook) waiting(g *hearing.Segment, why outcome.Outcome) waiting.Group {
+	return o.victims[waiting.Cause{Outcome: why, Link: g.Link.Name}]
 }
 
 // SubnetsOn returns the subnets of a link, by name if they have one.
@@ -226,23 +234,60 @@ func (o *Outlook) Impairments() (out []Impairment) {
 	return out
 }
 
+// alarmAbout begins an alarm about a segment.
+func alarmAbout(g *hearing.Segment) *Alarm {
+	subnets := some(SubnetsOn(g.Link))
+	a := &Alarm{Subject: "link " + subnets, Subnet: g.Link.Subnets[0].Home().Prefix.String()}
+	if len(g.Relays) > 0 {
+		a.Subject = "relay agent " + some(RelayWords(g)) + " for " + subnets
+	}
+	return a
+}
+
+// stuckOn returns the alarm about the devices that are answered but keep asking, or nil if g does not speak
+// for such devices.
+func (o *Outlook) stuckOn(g *hearing.Segment) *Alarm {
+	stuck := o.waiting(g, outcome.Offered)
+	if stuck.Len() == 0 || o.speakers[g.Link] != g {
+		return nil
+	}
+	a, kind := alarmAbout(g), devicesStuck
+	a.Text = "a few clients are answered, but keep asking"
+	if stuck.IsOutage() {
+		kind = offersLost
+		a.Text = "its clients get no address: they are answered, but keep asking"
+		a.Outcome = outcome.Offered.String()
+	}
+	kind.of(some(SubnetsOn(g.Link)), a)
+	a.DeviceCount = counted(stuck.Len())
+	a.Severity = severityFor(stuck)
+	return a
+}
+
+// addFewStuck adds notices about the stuck devices that are too few for an impairment.
+func (o *Outlook) addFewStuck(alarms raised) {
+	count := 0
+	for _, g := range o.Segments {
+		if a := o.stuckOn(g); a.GetSeverity() == notice && count < findingsMax {
+			alarms.add(a)
+			count++
+		}
+	}
+}
+
 // ImpairmentOf describes a segment that gets no answer, or depends on one node or room. Otherwise it has no
 // Kind.
 func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
+	if a := o.stuckOn(g); a.GetSeverity() == critical {
+		return impaired(ImpairedSubnet, a)
+	}
+	if o.barren[g.Link] {
+		return Impairment{}
+	}
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
 	maybe, subnets := g.Hear|g.Unproven, SubnetsOn(g.Link)
-	i := &Alarm{
-		Subject: "link " + some(subnets), Remedy: o.remedyFor(g, regular&^maybe),
-		Subnet: g.Link.Subnets[0].Home().Prefix.String(),
-	}
-	if len(g.Relays) > 0 {
-		i.Subject = "relay agent " + some(RelayWords(g)) + " for " + some(subnets)
-	}
-	if g.Stuck > 0 {
-		i.Text = "its clients get no address: they are answered, but keep asking"
-		i.Remedy, i.DeviceCount, i.Outcome = lostRemedy, counted(g.Stuck), outcome.Offered.String()
-		return impaired(ImpairedSubnet, offersLost.of(some(subnets), i))
-	}
+	i := alarmAbout(g)
+	i.Remedy = o.remedyFor(g, regular&^maybe)
 	if !survival.Served(o.now, maybe) {
 		detached := maybe == 0 && len(g.Relays) == 0 && (len(g.Faults) > 0 || !g.Direct)
 		if !o.Quorate || o.Answering == 0 || g.Last == 0 || !g.Established && len(g.Faults) == 0 ||
@@ -261,21 +306,34 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 			}
 			i.Remedy = strings.TrimSuffix("bring "+names+" back into service; or "+i.Remedy, "; or ")
 		}
-		return impaired(ImpairedSubnet, linkDeserted.of(some(subnets), i))
+		linkDeserted.of(some(subnets), i)
+		if !o.hasVictims(g) {
+			i.Severity = warning
+			return impaired(impairedRelay, i)
+		}
+		return impaired(ImpairedSubnet, i)
 	}
 	return o.riskOf(g, i)
+}
+
+// hasVictims reports whether devices wait on a segment that no node serves. If no node would notice them, it
+// assumes that they do, unless the sender may be a scanner.
+func (o *Outlook) hasVictims(g *hearing.Segment) bool {
+	if o.waiting(g, outcome.SendFailed).IsOutage() {
+		return true
+	}
+	return g.Plausible(time.Now()) && !g.Audible(time.Now())
 }
 
 // riskOf is ImpairmentOf for a segment that is served. i has the subject and the remedy.
 func (o *Outlook) riskOf(g *hearing.Segment, i *Alarm) Impairment {
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
 	maybe, subnets := g.Hear|g.Unproven, SubnetsOn(g.Link)
-	if g.Few > 0 {
-		i.Text = "one or two clients are answered, but keep asking, and no other client has asked since"
-		i.Remedy, i.DeviceCount = "", counted(g.Few)
-		return impaired(ImpairedOffers, devicesStuck.of(some(subnets), i))
+	if a := o.stuckOn(g); a.GetSeverity() == warning {
+		return impaired(ImpairedOffers, a)
 	}
-	if names := o.Names(g.Unheeded); len(names) > 0 {
+	// Clients that ignore all nodes say nothing about one of them.
+	if names := o.Names(g.Unheeded); len(names) > 0 && maybe&^g.Unheeded != 0 {
 		i.Text = "the replies of " + prose.List(names, "and") + " do not reach its clients"
 		i.Node, i.Remedy = names[0], lostRemedy
 		return impaired(ImpairedOffers, offersUntaken.of(prose.List(names, "and"), i))

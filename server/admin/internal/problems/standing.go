@@ -17,6 +17,7 @@ import (
 	"port67/internal/beat"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/storage"
 )
 
 const (
@@ -39,6 +40,8 @@ type Standing struct {
 	mutes  []*Mute
 	began  map[string]beginning // by subject
 	looked time.Time
+	// contested holds the subjects of the service addresses for which this node has found another host.
+	contested []string
 	// confirmed is the result of Outlook.Confirmed.
 	confirmed time.Time
 	// revision and bearable are from the status at that time.
@@ -85,6 +88,7 @@ type alarms struct {
 	outdated atomic.Bool
 	// standing can be read without mu, so that two nodes that ask each other do not wait for each other.
 	standing atomic.Pointer[Standing]
+	reports  atomic.Pointer[map[storage.NodeID]*NodeReport] // those of peers
 }
 
 // last returns the result of the last evaluation, which is empty before the first.
@@ -174,20 +178,27 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 		}
 	}()
 	st, now, peers := fi.Cluster.Status(), time.Now(), &fi.alarms.peers
+	// The configuration may have removed a cause.
+	due := time.Since(peers.asked) >= reportAge || peers.revision != st.Revision
+	if due {
+		fi.askPeers(&st)
+	}
 	outlook := fi.Outlook(&st, FreshForAlarms)
 	s = &Standing{alarms: fi.sharedAlarms(&st, outlook, last.Texts), Texts: map[string]string{}}
 	s.revision, s.bearable, s.confirmed = st.Revision, st.LossesBearable, outlook.Confirmed()
+	s.contested = outlook.weighContested(s.alarms)
+	outlook.addFewStuck(s.alarms)
 	began := time.Now()
 	for _, short := range fi.shortages() {
 		addShortage(s.alarms, short, nil, nil)
 	}
+	fi.addLowPools(s.alarms, last.alarms)
 	fi.addQuarantines(s.alarms)
 	fi.addRefusedScripts(s.alarms)
 	fi.addBackups(s.alarms, &st)
 	s.scan = time.Since(began)
-	// Another node may have seen a new alarm earlier, or the configuration may have removed a cause.
-	if time.Since(peers.asked) >= reportAge || peers.revision != st.Revision || s.hasNewSince(last) {
-		peers.ask(fi.AskNode, &st)
+	if !due && s.hasNewSince(last) { // Another node may have seen the alarm earlier.
+		fi.askPeers(&st)
 	}
 	peers.addTo(s.alarms)
 	addShared(s.alarms, fi.SharedAddresses(peers.reports))
@@ -198,8 +209,9 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 	fi.addRecovery(s.alarms)
 	addDesertedInterfaces(s.alarms, &st)
 	addSiteDifferences(s.alarms, peers.sites(self, fi.siteCertificate()))
+	s.alarms.weigh(outlook.victims)
 	s.alarms.explain()
-	waiting := sync.OnceValue(fi.waiting)
+	waiting := sync.OnceValue(func() int { return fi.CountVictims(peers.reports) })
 	for subject, a := range s.alarms {
 		s.Texts[subject], a.Details = a.GetText(), cmp.Or(a.GetDetails(), subject+": "+a.GetText())
 		if k := kindOf(a); k >= quorumLost && k <= commitsStalled {
@@ -216,11 +228,10 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 	return s
 }
 
-func (fi *Finder) waiting() int {
-	if fi.Waiting == nil {
-		return 0
-	}
-	return fi.Waiting()
+// askPeers fetches the reports of the other nodes. The caller holds alarms.mu.
+func (fi *Finder) askPeers(st *api.ClusterStatus) {
+	fi.alarms.peers.ask(fi.AskNode, st)
+	fi.alarms.reports.Store(new(fi.alarms.peers.reports))
 }
 
 // continues reports whether a was active in s.

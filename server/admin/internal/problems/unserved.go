@@ -11,9 +11,9 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
-	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/lastmessage"
 	"port67/server/outcome"
 	"port67/storage"
@@ -30,6 +30,8 @@ type unservedReport struct {
 	// reason is the same for all clients and at all times. detail may be empty.
 	reason, detail, remedy string
 	suggested              netip.Prefix // the probable prefix of a link without a subnet; may be invalid
+	// severity follows from the waiting devices. It is unspecified if they are unknown.
+	severity adminv1.AlarmSeverity
 }
 
 // UnservedReports describes the result of list, which may be nil.
@@ -39,20 +41,24 @@ func (fi *Finder) UnservedReports() (out []unservedReport) {
 		return nil
 	}
 	all := list()
+	victims := waiting.ByCause(fi.victimsIn(nil).Devices)
 	for i := range all {
-		c.Read(func(v storage.View) {
-			if r := describeUnserved(v, &all[i]); r.reason != "" {
-				out = append(out, r)
-			}
-		})
+		r := unservedReport{UnservedClients: &all[i]}
+		if fi.WaitingDevices != nil && r.Outcome != outcome.OtherServer {
+			r.severity = severityFor(victims[r.UnservedCause])
+		}
+		c.Read(r.describe)
+		if r.reason != "" {
+			out = append(out, r)
+		}
 	}
 	return out
 }
 
-// describeUnserved returns the report about u. The reason is empty if the clients are meant to get no
-// address.
-func describeUnserved(v storage.View, u *server.UnservedClients) unservedReport {
-	r := unservedReport{UnservedClients: u, remedy: u.Outcome.Remedy()}
+// describe sets the texts of r. The reason stays empty if the clients are meant to get no address.
+func (r *unservedReport) describe(v storage.View) {
+	u := r.UnservedClients
+	r.remedy = u.Outcome.Remedy()
 	switch u.Outcome {
 	case outcome.Exhausted:
 		r.reason, r.detail, r.remedy = "no free address", u.Shortage.What(), u.Shortage.Remedy()
@@ -85,10 +91,18 @@ func describeUnserved(v storage.View, u *server.UnservedClients) unservedReport 
 		r.reason = "other devices use all addresses that were probed"
 	case outcome.NoIdentifier:
 		r.reason = "the node has no address that it can use as its server identifier"
-	default:
+	case outcome.SendFailed:
 		r.reason = "the reply could not be sent"
+	case outcome.Declined:
+		r.reason = "it declines every address, because another device seems to use the address"
+		r.remedy = "look for a router or firewall on the link that answers ARP or neighbour solicitations for " +
+			"all addresses (proxy ARP); dhcpctl lease list --status declined shows the addresses"
+	default:
+		meaning, _, _ := strings.Cut(strings.TrimSuffix(u.Outcome.Meaning(), "."), ". ")
+		r.reason = strings.ToLower(meaning[:1]) + meaning[1:]
+		r.remedy = strings.TrimSpace("dhcpctl device " + u.Confirming.Client + " shows the details. " +
+			u.Outcome.Advice())
 	}
-	return r
 }
 
 // about returns the reason and the remedy for one attempt. Each failed reply has its own.
@@ -104,8 +118,8 @@ func (r *unservedReport) lacksPrefixPool() bool {
 	return r.Outcome == outcome.NoOpenPool && r.Prefixes && r.Shortage.Pools == 0
 }
 
-// describeClosedPools describes clients for which no pool is open. It leaves the reason empty on a link that
-// has only reservations.
+// describeClosedPools describes clients for which no pool is open. It leaves the reason empty for strangers on
+// a link that has only reservations.
 func (r *unservedReport) describeClosedPools(v storage.View) {
 	if r.lacksPrefixPool() {
 		r.reason = "it wants a delegated prefix, but the link has no prefix pool"
@@ -118,6 +132,10 @@ func (r *unservedReport) describeClosedPools(v storage.View) {
 			return s.Delegates || len(s.Reservations)+v.Reservations().Within(s.Prefix) > 0
 		}) {
 			r.reason, r.remedy = "the link has no pools and no reservations", r.Shortage.Remedy()
+		}
+		if r.severity > notice {
+			r.reason = "it has had an address here, but has no reservation now, and the link has no pool"
+			r.remedy = "restore the reservations; dhcpctl audit list and dhcpctl config history show recent changes"
 		}
 		return
 	}
@@ -231,21 +249,21 @@ func addShortage(alarms raised, short *shortage.Shortage, r *unservedReport,
 		return
 	}
 	for _, p := range short.OpenPools() {
-		home := p.Subnet.Home()
-		a := &Alarm{
-			Subject: "subnet " + home.Prefix.String(), Text: short.Brief(), Remedy: short.Remedy(),
-			Subnet: home.Prefix.String(), Details: short.What(),
+		kind := subnetFull
+		if isPartial(short, p) {
+			kind = poolFull
 		}
+		subject, name := poolSubject(short, p)
+		a := kind.of(name, &Alarm{
+			Subject: subject, Text: short.Brief(), Remedy: short.Remedy(), Subnet: p.Subnet.Home().Prefix.String(),
+			Details: short.What(),
+		})
 		if r != nil {
 			a.Details, a.Remedy, a.Outcome = described.GetText(), described.GetRemedy(), described.GetOutcome()
 			a.Text, a.Client, a.DeviceCount = r.alarmBeginning()+a.GetText(), r.Last.Client, counted(r.Devices)
+			a.Severity = max(warning, cmp.Or(r.severity, critical))
 		}
-		if p.Subnet.Delegates || short.Open < short.Pools {
-			a.Subject = "pool " + p.Range.String()
-			alarms.add(poolFull.of(cmp.Or(p.Name, p.Range.String())+" of "+subnetName(home), a))
-		} else {
-			alarms.add(subnetFull.of(subnetName(home), a))
-		}
+		alarms.add(a)
 	}
 }
 
@@ -260,7 +278,7 @@ func recoveryAlarm(devices int) *Alarm {
 // addUnserved adds the alarms about clients that get no address. An alarm about full pools has the same
 // subject as the alarm that every node derives from the state, and replaces that alarm.
 func (fi *Finder) addUnserved(alarms raised, reports []unservedReport) {
-	shortages, described, waiting := sync.OnceValue(fi.shortages), UnservedClientsOf(reports), 0
+	shortages, described, closedOut := sync.OnceValue(fi.shortages), UnservedClientsOf(reports), 0
 	for i := range reports {
 		r, at := &reports[i], -1
 		if r.Outcome == outcome.Exhausted && r.Shortage.Open > 0 {
@@ -270,8 +288,8 @@ func (fi *Finder) addUnserved(alarms raised, reports []unservedReport) {
 		}
 		switch {
 		case r.Outcome == outcome.Recovering:
-			waiting += r.Devices
-			alarms.add(recoveryAlarm(waiting))
+			closedOut += r.Devices
+			alarms.add(recoveryAlarm(closedOut))
 		case at >= 0:
 			addShortage(alarms, shortages()[at], r, described[i])
 		case r.lacksPrefixPool(): // Phones and home automation hubs ask for prefixes on ordinary links.
@@ -291,7 +309,9 @@ func (fi *Finder) addUnserved(alarms raised, reports []unservedReport) {
 			} else if len(r.Subnets) > 0 && !r.Addr.IsValid() {
 				name = some(SubnetsOn(r.Subnets[0].Link))
 			}
-			alarms.add(linkAlarm(r.Outcome, name, described[i], a))
+			linkAlarm(r.Outcome, name, described[i], a)
+			a.Severity = cmp.Or(r.severity, a.GetSeverity())
+			alarms.add(a)
 		}
 	}
 }
@@ -323,28 +343,6 @@ func linkAlarm(o outcome.Outcome, name string, u *adminv1.UnservedClients, a *Al
 		kind, name = foreignServer, u.GetServer()
 	}
 	return kind.of(name, a)
-}
-
-// shortages returns the shortages on all links. It locks the state for one batch of links at a time.
-func (fi *Finder) shortages() (out []*shortage.Shortage) {
-	var links []*config.Link
-	fi.Cluster.Read(func(v storage.View) {
-		if v.Config() != nil {
-			links = v.Config().Links
-		}
-	})
-	now := config.Moment(time.Now().Unix())
-	for chunk := range slices.Chunk(links, api.CountedAtOnce) {
-		fi.Cluster.Read(func(v storage.View) {
-			for _, link := range chunk {
-				found := shortage.OnLink(v, link, now)
-				for i := range found {
-					out = append(out, &found[i])
-				}
-			}
-		})
-	}
-	return out
 }
 
 // PrefixPoolExample shows the form of a prefix pool in the configuration.

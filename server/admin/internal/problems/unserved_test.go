@@ -16,7 +16,9 @@ func TestUnservedClientsOf_NamesTheFaultOfTheLastClient(t *testing.T) {
 	}
 	u := &server.UnservedClients{Confirming: failed("a", outcome.NoRoute), Last: failed("b", outcome.Firewalled)}
 	u.Outcome = outcome.SendFailed
-	got := UnservedClientsOf([]unservedReport{describeUnserved(storage.View{}, u)})[0]
+	r := unservedReport{UnservedClients: u}
+	r.describe(storage.View{})
+	got := UnservedClientsOf([]unservedReport{r})[0]
 	if text := got.GetText(); !strings.HasPrefix(text, "b asked") || !strings.HasSuffix(text, ": firewall") ||
 		got.GetRemedy() != outcome.Firewalled.Remedy() {
 		t.Errorf("got %q with the remedy %q, want client b and the firewall in both", text, got.GetRemedy())

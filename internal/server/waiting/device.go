@@ -1,0 +1,97 @@
+package waiting
+
+import (
+	"cmp"
+	"net/netip"
+
+	"port67/storage/lease"
+)
+
+// Weight says how much a waiting device shows about its cause. Nodes send the values, so they never change.
+// The weight is 0 if the device is refused on purpose, has only just begun to ask, or seems to have gone.
+type Weight uint8
+
+// The weights.
+const (
+	Stranger Weight = iota + 1 // it may be a scanner, or wait for something other than an address
+	Resident                   // it is reserved, or has had a lease
+	Proof                      // it keeps asking, and a node has measured the cause
+)
+
+// The numbers of devices for an alarm. One or two devices may be broken themselves.
+const (
+	several = 3
+	many    = 10
+)
+
+// Device is a device without an address, or a router without a prefix.
+type Device struct {
+	Cause
+	Key      lease.Key
+	Hardware string     // raw octets; may be empty
+	Relay    netip.Addr // invalid if the device is on a link of the node
+	Weight   Weight
+}
+
+func (d *Device) id() string { return cmp.Or(d.Hardware, string(d.Key)) }
+
+// Distinct returns one element for each device without an address. A device may ask several nodes, on
+// several paths, and with both protocols.
+func Distinct(devices []Device) (out []Device) {
+	at := map[string]int{}
+	for _, d := range devices {
+		switch i, seen := at[d.id()]; {
+		case d.Prefixes:
+		case !seen:
+			at[d.id()] = len(out)
+			out = append(out, d)
+		case cmp.Or(cmp.Compare(d.Weight, out[i].Weight), cmp.Compare(d.Key, out[i].Key)) > 0:
+			out[i] = d
+		}
+	}
+	return out
+}
+
+// Group holds the devices with one cause. The zero value is empty.
+type Group struct {
+	// Relay is the lowest Relay of the devices.
+	Relay   netip.Addr
+	weights map[string]Weight
+}
+
+// ByCause groups devices, which may come from several nodes.
+func ByCause(devices []Device) map[Cause]Group {
+	groups := map[Cause]Group{}
+	for _, d := range devices {
+		g, exists := groups[d.Cause]
+		if !exists {
+			g = Group{Relay: d.Relay, weights: map[string]Weight{}}
+		}
+		if d.Relay.Less(g.Relay) {
+			g.Relay = d.Relay
+		}
+		g.weights[d.id()] = max(g.weights[d.id()], d.Weight)
+		groups[d.Cause] = g
+	}
+	return groups
+}
+
+// Len returns the number of devices.
+func (g Group) Len() int { return len(g.weights) }
+
+func (g Group) atLeast(least Weight) (devices int) {
+	for _, w := range g.weights {
+		if w >= least {
+			devices++
+		}
+	}
+	return devices
+}
+
+// IsOutage reports whether the devices deserve a critical alarm.
+func (g Group) IsOutage() bool {
+	return g.atLeast(Proof) > 0 || g.atLeast(Resident) >= several || g.atLeast(Stranger) >= many
+}
+
+// IsSuspicious reports whether the devices deserve at least a warning.
+func (g Group) IsSuspicious() bool { return g.IsOutage() || g.atLeast(Stranger) >= several }

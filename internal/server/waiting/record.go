@@ -1,0 +1,189 @@
+package waiting
+
+import (
+	"errors"
+	"hash/crc32"
+	"net/netip"
+	"slices"
+	"time"
+
+	"port67/internal/server/results"
+	"port67/internal/server/turn"
+	"port67/server/answering"
+	"port67/server/dhcp4"
+	"port67/server/dhcp6"
+	"port67/server/outcome"
+	"port67/storage/lease"
+)
+
+// Record describes an exchange of either protocol that has ended.
+type Record struct {
+	Ingress  *answering.Ingress
+	Origin   results.Origin
+	Exchange answering.Exchange
+	Turn     turn.Reason
+	Outcome  outcome.Outcome
+	Err      error
+}
+
+// step is the part of a handshake to which a message belongs.
+type step uint8
+
+const (
+	seeks step = iota + 1
+	requests
+	declines
+)
+
+// message is a client's attempt to get an address, with its outcome.
+type message struct {
+	Cause
+	step     step
+	time     time.Time
+	upper    lease.Instant // an upper bound on the cluster time; 0 if unknown
+	exchange answering.Exchange
+	turn     turn.Reason
+	failure  *outcome.SendError
+
+	key      lease.Key
+	hardware string // may be empty
+	classes  []string
+	relay    netip.Addr
+	iface    string
+	// program is a checksum of the options in which the firmware, the installer and the system of one machine
+	// differ.
+	program uint32
+	// named is true if a request names this node alone, so that the client has received this node's offer.
+	named bool
+	// final is true if the client does not ask again until it renews.
+	final bool
+}
+
+// tells reports whether the record says anything about its client.
+func (r *Record) tells() bool {
+	switch r.Outcome {
+	case outcome.HandledElsewhere, outcome.Duplicate, outcome.UnicastIgnored, outcome.NotHolder:
+		return false
+	}
+	return true
+}
+
+func (r *Record) message(s step, link string) message {
+	m := message{step: s, exchange: r.Exchange, turn: r.Turn, iface: r.Ingress.Interface}
+	m.Cause = Cause{Outcome: countedAs(r.Outcome), Link: link}
+	m.failure, _ = errors.AsType[*outcome.SendError](r.Err)
+	if s == seeks && Grants(r.Outcome) { // Rapid commit and BOOTP have no separate request.
+		m.step = requests
+	}
+	return m
+}
+
+func step4(q *dhcp4.Query) step {
+	switch {
+	case q.Type == dhcp4.Decline:
+		return declines
+	case q.Type == dhcp4.Discover, q.Type == 0 && q.CIAddr.IsUnspecified():
+		return seeks
+	case q.Type == dhcp4.Request && q.CIAddr.IsUnspecified():
+		return requests
+	}
+	return 0
+}
+
+// Read4 enters a DHCPv4 exchange, if its client has no address yet.
+func (t *Table) Read4(r *Record, q *dhcp4.Query, d *dhcp4.Decision) {
+	const requestList, vendorClass, userClass = 55, 60, 77
+	if step4(q) == 0 || !r.tells() {
+		return
+	}
+	m := r.message(step4(q), d.Path.Link)
+	m.hardware = string(q.Hardware())
+	m.classes = d.Classes
+	if m.key = d.Key; m.key == "" {
+		m.key, _ = q.ClientKey()
+	}
+	for _, code := range [...]uint8{requestList, vendorClass, userClass} {
+		data, _ := q.Options.Get(code)
+		m.program = crc32.Update(m.program, crc32.IEEETable, data)
+	}
+	if q.Relayed() {
+		m.relay = q.GIAddr
+	}
+	switch {
+	case m.Outcome == outcome.UnknownLink && q.Relayed():
+		m.Link, m.Addr = "", d.LinkAddress()
+	case m.Link == "", m.Outcome == outcome.UnknownRelay, m.Outcome == outcome.UntrustedRelay:
+		m.Addr = m.relay
+	}
+	server, selects := q.ServerID()
+	if in := r.Ingress; selects && d.Config != nil && !d.Config.IsSharedIdentifier(server) {
+		m.named = server == in.Local || server == in.Dst && !slices.Contains(in.Loopback, server)
+	}
+	if !needsNoAddress(&m, selects) {
+		t.enter(r.Origin, &m)
+		return
+	}
+	t.remove(r.Origin, &m)
+	// A node without contact may not know all members.
+	chosen := m.Outcome == outcome.OtherServer && m.step == requests && q.NamesAddress()
+	if chosen && server.IsGlobalUnicast() && t.Node.InTouch() {
+		m.Addr = server
+		t.enter(r.Origin, &m)
+	}
+}
+
+// needsNoAddress reports whether the client of m wants no address, or gets one from another server. selects
+// is true if m names a server.
+func needsNoAddress(m *message, selects bool) bool {
+	foreignLink := m.Outcome == outcome.UnknownLink && m.step == requests && selects
+	return foreignLink || m.Outcome == outcome.OtherServer || m.Outcome == outcome.AddressNotNeeded
+}
+
+func step6(q *dhcp6.Query) step {
+	switch {
+	case !q.Has(dhcp6.IANA) && !q.Has(dhcp6.IAPD):
+		return 0
+	case q.Type == dhcp6.Solicit:
+		return seeks
+	case q.Type == dhcp6.Request:
+		return requests
+	case q.Type == dhcp6.Decline:
+		return declines
+	}
+	return 0
+}
+
+// Read6 is Read4 for DHCPv6. noPrefix is the reason why a router got no prefix, or 0. Such a router has an
+// entry of its own, even if it gets an address.
+func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix outcome.Outcome) {
+	const requestList, userClass, vendorClass = 6, 15, 16
+	if step6(q) == 0 || !r.tells() {
+		return
+	}
+	m := r.message(step6(q), d.Path.Link)
+	m.key = dhcp6.Machine(q)
+	m.hardware, _ = q.Origin(r.Ingress)
+	m.classes = d.Classes
+	m.relay = q.RelayAddress(r.Ingress.Src.Addr())
+	m.Prefixes = !q.Has(dhcp6.IANA) && m.Outcome.LacksAddress()
+	for _, code := range [...]uint16{requestList, userClass, vendorClass} {
+		data, _ := q.Option(code)
+		m.program = crc32.Update(m.program, crc32.IEEETable, data)
+	}
+	if m.Link == "" {
+		m.Addr = m.relay
+	}
+	if needsNoAddress(&m, true) {
+		t.remove(r.Origin, &m)
+		return
+	}
+	if !m.Prefixes || noPrefix == 0 {
+		t.enter(r.Origin, &m)
+	}
+	if noPrefix != 0 {
+		m.Outcome = noPrefix
+		m.Prefixes = true
+		m.final = Grants(r.Outcome)
+		t.enter(r.Origin, &m)
+	}
+}

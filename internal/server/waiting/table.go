@@ -1,0 +1,235 @@
+// Package waiting holds the devices that ask for an address and get no further
+// (design/results.md#waiting-devices). The status, the list of devices, the graph and the alarms all read
+// this table. No decision about an address does.
+//
+//	record.go    what an exchange says about its client
+//	cause.go     the outcomes that are intended
+//	entry.go     the attempts of one device, and whether it has an address
+//	table.go     the bounded table
+//	device.go    the devices of several nodes, and the severity of their cause
+//	unserved.go  the causes, each with an example
+//	paths.go     what the devices show about the replies of this node
+//
+// This package is a spine.
+package waiting
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"port67/internal/server/results"
+	"port67/server/answering"
+	"port67/server/outcome"
+	"port67/storage"
+	"port67/storage/lease"
+)
+
+const (
+	// entriesMax bounds the table. A new device replaces one that has tried least among candidatesMax.
+	entriesMax, candidatesMax = 16 << 10, 8
+	// atOnce is the number of devices that are looked up per lock of the state.
+	atOnce = 256
+	// The survey of a table with more than reuseFrom entries is reused for reuseFor.
+	reuseFrom, reuseFor = 2048, time.Second
+)
+
+// Node is the node whose exchanges a Table reads. The ports of package server document the first methods.
+type Node interface {
+	Now() time.Time
+	Read(func(storage.View))
+	Upper() (lease.Instant, bool)
+	InTouch() bool
+	// Elsewhere reports whether another node has answered a message too, or a later message of its client.
+	Elsewhere(answering.Exchange) bool
+}
+
+// Table holds the devices that have recently asked this node for an address. Its fields are set before the
+// first use. It is safe for concurrent use.
+type Table struct {
+	Node Node
+	Log  *slog.Logger
+	// Shown receives the evidence of each survey. It may be nil.
+	Shown func(map[results.Origin]*results.Evidence)
+
+	mu        sync.Mutex
+	entries   map[key]*entry
+	latest    *survey
+	confirmed map[Cause]confirmation // replaced, never modified
+}
+
+// key identifies a device, its path and its wish.
+type key struct {
+	results.Origin
+	device            string
+	prefixes, foreign bool
+}
+
+func keyOf(o results.Origin, m *message) key {
+	return key{o, cmp.Or(m.hardware, string(m.key)), m.Prefixes, m.Outcome == outcome.OtherServer}
+}
+
+func (t *Table) enter(o results.Origin, m *message) {
+	if m.key == "" {
+		return
+	}
+	m.time = t.Node.Now()
+	m.upper, _ = t.Node.Upper()
+	k := keyOf(o, m)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.entries[k]
+	if e == nil {
+		e = t.vacate()
+		t.entries[k] = e
+	}
+	e.add(m)
+}
+
+// vacate returns an unused entry. The choice is random, so a device that keeps asking outlasts a flood of
+// forged clients. t.mu is held.
+func (t *Table) vacate() (least *entry) {
+	if t.entries == nil {
+		t.entries = map[key]*entry{}
+	}
+	if len(t.entries) < entriesMax {
+		return new(entry)
+	}
+	var at key
+	left := candidatesMax
+	for k, e := range t.entries {
+		if least == nil || e.tries < least.tries {
+			at, least = k, e
+		}
+		left--
+		if left == 0 || least.tries == 1 {
+			break
+		}
+	}
+	delete(t.entries, at)
+	*least = entry{}
+	return least
+}
+
+// remove ends the wait of the client of m.
+func (t *Table) remove(o results.Origin, m *message) {
+	k := keyOf(o, m)
+	k.foreign = false
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.entries, k)
+}
+
+// row is a copy of an entry.
+type row struct {
+	at key
+	entry
+	weight Weight
+	// served is the result of isServed, and bound is true if the device has a lease of the kind that it wants.
+	waits, served, bound bool
+}
+
+// survey is the result of comparing the table with the state. It never changes.
+type survey struct {
+	time time.Time
+	rows []*row // the waiting devices, and the clients of other servers
+}
+
+// survey compares the entries with the state, because another node may have served their devices.
+func (t *Table) survey() *survey {
+	now := t.Node.Now()
+	rows, recent := t.due(now)
+	if recent != nil {
+		return recent
+	}
+	for chunk := range slices.Chunk(rows, atOnce) {
+		t.Node.Read(func(v storage.View) {
+			for _, r := range chunk {
+				r.examine(v, now)
+			}
+		})
+	}
+	s := &survey{time: now}
+	for _, r := range rows {
+		if r.cause.Outcome == outcome.SendFailed && t.Node.Elsewhere(r.last.exchange) {
+			r.waits = false
+		}
+		if r.waits || r.at.foreign {
+			s.rows = append(s.rows, r)
+		}
+	}
+	if t.Shown != nil {
+		t.Shown(t.evidence(rows, now))
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, r := range rows {
+		if e := t.entries[r.at]; e != nil && e.last.time.Equal(r.last.time) && r.hasLeft(now) {
+			delete(t.entries, r.at)
+		}
+	}
+	t.latest = s
+	return s
+}
+
+// due removes the entries that are over, and returns copies of the entries that need a look at the state. It
+// returns the latest survey instead if that can be reused.
+func (t *Table) due(now time.Time) (rows []*row, _ *survey) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.latest != nil && len(t.entries) > reuseFrom && now.Sub(t.latest.time).Abs() < reuseFor {
+		return nil, t.latest
+	}
+	sampled := map[results.Origin]int{}
+	for k, e := range t.entries {
+		over := e.isOver(now)
+		if over {
+			delete(t.entries, k)
+		}
+		switch {
+		case !over && (k.foreign || e.isSuspect(now)):
+		case e.last.answered() && now.Sub(e.last.time) >= firstRepeat && sampled[k.Origin] < sampleMax:
+			sampled[k.Origin]++
+		default:
+			continue
+		}
+		rows = append(rows, &row{at: k, entry: *e})
+	}
+	return rows, nil
+}
+
+func (r *row) examine(v storage.View, now time.Time) {
+	if r.at.foreign {
+		return
+	}
+	leases := r.leases(v)
+	r.served = r.isServed(leases)
+	r.bound = slices.ContainsFunc(leases, func(l lease.Lease) bool {
+		return r.wants(&l) && l.Status != lease.Expired
+	})
+	if !r.isOver(now) && r.isSuspect(now) {
+		r.weight, r.waits = r.judge(v, leases, now)
+	}
+}
+
+// hasLeft reports whether another node has served the device, and the device has not asked again.
+func (r *row) hasLeft(now time.Time) bool {
+	return r.served && r.pause == 0 && now.Sub(r.last.time) >= firstRepeat
+}
+
+// Sweep forgets the devices that have been served or have gone, and calls Shown.
+func (t *Table) Sweep() { t.survey() }
+
+// Devices returns the waiting devices.
+func (t *Table) Devices() []Device { return devicesOf(t.survey().rows) }
+
+func devicesOf(rows []*row) (out []Device) {
+	for _, r := range rows {
+		if r.waits {
+			out = append(out, Device{r.cause, r.last.key, r.last.hardware, r.last.relay, r.weight})
+		}
+	}
+	return out
+}

@@ -1,0 +1,95 @@
+package waiting
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"port67/internal/server/results"
+	"port67/server/answering"
+	"port67/server/outcome"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/lease"
+	"port67/storage/storagetest"
+)
+
+// bench is a node with an empty configuration, and its table.
+type bench struct {
+	*storagetest.Alone
+	now   time.Time
+	table Table
+}
+
+func (b *bench) Now() time.Time                  { return b.now }
+func (b *bench) Upper() (lease.Instant, bool)    { return b.At, true }
+func (*bench) InTouch() bool                     { return true }
+func (*bench) Elsewhere(answering.Exchange) bool { return false }
+
+func newBench(t *testing.T) *bench {
+	b := &bench{Alone: storagetest.New(), now: time.Unix(1_800_000_000, 0)}
+	b.table.Node = b
+	if err := b.Found("test", storagetest.Member("n1", "10.67.0.2")); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.Must(storage.SetConfig{Config: &config.Config{}}); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// say enters one message for each of n devices, after a pause.
+func (b *bench) say(pause time.Duration, name string, n int, s step, o outcome.Outcome) {
+	b.now = b.now.Add(pause)
+	r := Record{Ingress: &answering.Ingress{}, Outcome: o}
+	for i := range n {
+		m := r.message(s, "rack")
+		m.key = lease.ClientIDKey(fmt.Append(nil, name, i))
+		b.table.enter(results.Origin{}, &m)
+	}
+}
+
+func (b *bench) group(o outcome.Outcome) Group {
+	return ByCause(b.table.Devices())[Cause{Outcome: o, Link: "rack"}]
+}
+
+func TestTable_ANewOutcomeCounts(t *testing.T) {
+	const future = outcome.Outcome(250)
+	b := newBench(t)
+	for range 4 {
+		b.say(8*time.Second, "device", many, seeks, future)
+	}
+	if g := b.group(future); !g.IsOutage() {
+		t.Errorf("got %+v, want an outage", g)
+	}
+}
+
+// The cause stays the same during all steps of the loop.
+func TestTable_Declines(t *testing.T) {
+	b := newBench(t)
+	for round := range 5 {
+		for i, o := range []outcome.Outcome{outcome.Offered, outcome.Acknowledged, outcome.Declined} {
+			b.say([]time.Duration{10 * time.Second, 0, time.Second}[i], "device", several, step(i+1), o)
+			if g := b.group(outcome.Declined); round > 2 && !g.IsOutage() {
+				t.Errorf("round %d, after %v: got %+v, want an outage", round, o, g)
+			}
+		}
+	}
+	b.say(10*time.Second, "device", several, seeks, outcome.Offered)
+	b.say(0, "device", several, requests, outcome.Acknowledged)
+	b.now = b.now.Add(firstRepeat)
+	if got := b.table.Devices(); len(got) != 0 {
+		t.Errorf("after the devices have kept their addresses: got %v, want none", got)
+	}
+}
+
+func TestTable_Flood(t *testing.T) {
+	b := newBench(t)
+	for range 4 {
+		b.say(8*time.Second, "device", many, seeks, outcome.Offered)
+	}
+	b.say(0, "forged", 4*entriesMax, seeks, outcome.Offered)
+	if g := b.group(outcome.Offered); g.Len() != many || len(b.table.entries) != entriesMax {
+		t.Errorf("%d devices wait among %d entries, want %d among %d", g.Len(), len(b.table.entries), many, entriesMax)
+	}
+}

@@ -1,0 +1,248 @@
+package admin_test
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"port67/internal/server/waiting"
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin"
+	"port67/server/admin/admintest"
+	"port67/server/outcome"
+	"port67/storage"
+)
+
+const (
+	rackAgent = "10.75.0.1"
+	rackPool  = "pools: [10.75.0.101-10.75.0.200]"
+)
+
+// rack is a relaySite with one subnet. Its device n gets the address 10.75.0.(100+n).
+type rack struct{ *relaySite }
+
+func newRack(t *testing.T) rack {
+	s := rack{newRelaySite(t)}
+	s.change(rackPool)
+	s.record()
+	return s
+}
+
+func (s rack) change(keys string) {
+	s.configure("subnets: [{prefix: 10.67.0.0/16}, {prefix: 10.75.0.0/24, name: rack, " + keys + "}]")
+}
+
+func (s rack) pass(seconds int) {
+	s.ago -= time.Duration(seconds) * time.Second
+	s.Advance(time.Duration(seconds) * time.Second)
+}
+
+// play lets the devices from 1 to n act after each of the pauses.
+func (s rack) play(n byte, act func(device byte), pauses ...int) {
+	for _, pause := range pauses {
+		s.pass(pause)
+		for device := range n {
+			act(device + 1)
+		}
+	}
+}
+
+// ask lets n devices retransmit their DISCOVER as RFC 2131 §4.1 says.
+func (s rack) ask(n byte, want outcome.Outcome) {
+	s.play(n, func(device byte) { s.send(device, rackAgent, want) }, 15, 4, 8, 16)
+}
+
+func (s rack) request(device byte, options ...byte) {
+	s.xid = device
+	selecting := []byte{53, 1, 3, 50, 4, 10, 75, 0, 100 + device, 54, 4, 10, 67, 0, 2}
+	s.send(device, rackAgent, outcome.Acknowledged, slices.Concat(selecting, options)...)
+}
+
+func (s rack) start(device byte) {
+	s.send(device, rackAgent, outcome.Offered, 53, 1, 1, 50, 4, 10, 75, 0, 100+device)
+	s.request(device)
+}
+
+func (s rack) fill(leases byte) {
+	for n := range leases {
+		s.Apply(admintest.Bind(admintest.Client(200-n, ""), "10.75.0.0/24", fmt.Sprint("10.75.0.", 200-n)))
+	}
+}
+
+// waitingNow is like unservedNow.
+func (s *relaySite) waitingNow() func() []waiting.Device {
+	list := s.server.WaitingDevices()
+	return func() []waiting.Device { return list }
+}
+
+// verdict returns the alarms, and the number of devices without an address, on which all views must agree.
+func (s rack) verdict(peer admin.AskNode) string {
+	s.t.Helper()
+	conn := serveWith(s.t, admin.Options{
+		Cluster: s.Cluster, UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow(), Sources: s, AskNode: peer,
+	})
+	st, err := adminv1.NewClusterServiceClient(conn).GetStatus(deadline(s.t), &adminv1.GetStatusRequest{AllNodes: true})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	list, err := adminv1.NewDeviceServiceClient(conn).ListDevices(deadline(s.t), &adminv1.ListDevicesRequest{
+		States: []adminv1.DeviceState{adminv1.DeviceState_DEVICE_STATE_WITHOUT_ADDRESS},
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	listed := len(list.GetDevices())
+	if graph := len(s.server.WaitingClients()); int(st.GetDevices().GetWaiting()) != listed || peer == nil && graph != listed {
+		s.t.Errorf("the list has %d devices, the graph %d, and the status %v", listed, graph, st.GetDevices())
+	}
+	text := fmt.Sprint(listed, " wait")
+	for _, a := range st.GetProblems().GetAlarms() {
+		if a.GetSubnet() == "" && a.GetOutcome() == "" {
+			continue
+		}
+		text += ", " + strings.TrimPrefix(a.GetSeverity().String(), "ALARM_SEVERITY_") + " " + a.GetKind()
+		if int(a.GetDeviceCount()) != listed {
+			s.t.Errorf("the list has %d devices, but the alarm is %v", listed, a)
+		}
+	}
+	return text
+}
+
+type rackStory struct {
+	play func(rack)
+	want string
+}
+
+func playRacks(t *testing.T, stories map[string]rackStory) {
+	for name, story := range stories {
+		t.Run(name, func(t *testing.T) {
+			s := newRack(t)
+			story.play(s)
+			if got := s.verdict(nil); got != story.want {
+				t.Errorf("got %q, want %q", got, story.want)
+			}
+		})
+	}
+}
+
+func TestVictims_LostOffers(t *testing.T) {
+	playRacks(t, map[string]rackStory{
+		"nine strangers": {func(s rack) { s.ask(9, outcome.Offered) }, "9 wait, WARNING devices_stuck"},
+		"ten strangers":  {func(s rack) { s.ask(10, outcome.Offered) }, "10 wait, CRITICAL offers_lost"},
+		"two residents": {func(s rack) {
+			s.play(2, s.start, 0)
+			s.ask(2, outcome.Offered)
+		}, "2 wait, NOTICE devices_stuck"},
+		"three residents next to a served device": {func(s rack) {
+			s.play(3, s.start, 0)
+			s.ask(3, outcome.Offered)
+			s.start(50)
+			s.pass(15)
+		}, "3 wait, CRITICAL offers_lost"},
+		"repaired": {func(s rack) {
+			s.play(3, s.start, 0)
+			s.ask(3, outcome.Offered)
+			s.play(3, s.start, 30)
+		}, "0 wait"},
+		"switched off": {func(s rack) {
+			s.ask(10, outcome.Offered)
+			s.pass(240)
+		}, "10 wait, NOTICE devices_stuck"},
+		"forgotten": {func(s rack) {
+			s.ask(10, outcome.Offered)
+			s.pass(600)
+		}, "0 wait"},
+		"clients that leave": {func(s rack) {
+			s.play(20, func(n byte) { s.send(n, rackAgent, outcome.Offered) }, 0, 4)
+		}, "0 wait"},
+	})
+}
+
+func TestVictims_AfterAnACK(t *testing.T) {
+	playRacks(t, map[string]rackStory{
+		"udhcpc loses its ACKs": {func(s rack) {
+			for range 2 {
+				s.play(3, s.start, 1)
+				s.play(3, func(n byte) { s.request(n) }, 3, 3)
+				s.pass(22)
+			}
+		}, "3 wait, CRITICAL offers_lost"},
+		"clients begin anew":    {func(s rack) { s.play(3, s.start, 0, 7, 7, 7) }, "3 wait, CRITICAL offers_lost"},
+		"an installer's rounds": {func(s rack) { s.play(20, s.start, 0, 20, 20, 20, 20) }, "0 wait"},
+		"the stages of a boot": {func(s rack) {
+			for stage := range byte(5) {
+				s.play(20, func(n byte) { s.request(n, 55, 1, stage+1) }, 7)
+			}
+		}, "0 wait"},
+	})
+}
+
+func TestVictims_Refusals(t *testing.T) {
+	until := func(ago time.Duration) string {
+		return "pools: [{range: 10.75.0.101-10.75.0.200, until: " + time.Now().Add(-ago).UTC().Format(time.RFC3339) + "}]"
+	}
+	strangers := func(keys string, want outcome.Outcome) func(rack) {
+		return func(s rack) {
+			s.change(keys)
+			s.ask(12, want)
+		}
+	}
+	const oneHost = "reservations: [{hardware: '02:67:00:00:00:63', address: 10.75.0.99}]"
+	const onlyKnown = "pools: [{range: 10.75.0.101-10.75.0.200, classes: [known]}]"
+	playRacks(t, map[string]rackStory{
+		"a forgotten setting":      {strangers(rackPool+", min-secs: 1m", outcome.TooEarly), "12 wait, CRITICAL link_unserved"},
+		"a renumbered agent":       {strangers(rackPool+", relays: [10.75.0.2]", outcome.UnknownRelay), "12 wait, CRITICAL relay_refused"},
+		"a pool has just closed":   {strangers(until(time.Hour), outcome.NoOpenPool), "12 wait, CRITICAL no_open_pool"},
+		"a pool closed long ago":   {strangers(until(1000*time.Hour), outcome.NoOpenPool), "12 wait, NOTICE no_open_pool"},
+		"a pool for known devices": {strangers(onlyKnown, outcome.NoOpenPool), "12 wait, NOTICE no_open_pool"},
+		"only reservations":        {strangers(oneHost, outcome.NoOpenPool), "12 wait"},
+		"vanished reservations": {func(s rack) {
+			s.play(3, s.start, 0)
+			s.change(oneHost)
+			s.ask(3, outcome.NoOpenPool)
+		}, "3 wait, CRITICAL no_open_pool"},
+		"retired machines": {func(s rack) {
+			s.play(3, s.start, 0)
+			s.change(oneHost)
+			s.pass(30 * 24 * 3600)
+			s.ask(3, outcome.NoOpenPool)
+		}, "3 wait"},
+	})
+}
+
+func TestVictims_Pools(t *testing.T) {
+	playRacks(t, map[string]rackStory{
+		"90 %": {func(s rack) { s.fill(90) }, "0 wait"},
+		"91 %": {func(s rack) { s.fill(91) }, "0 wait, WARNING pool_low"},
+		"full": {func(s rack) { s.fill(100) }, "0 wait, WARNING subnet_full"},
+		"full next to an empty pool": {func(s rack) {
+			s.change("pools: [10.75.0.101-10.75.0.200, 10.75.0.10-10.75.0.50]")
+			s.fill(100)
+		}, "0 wait"},
+		"full, and a device waits": {func(s rack) {
+			s.fill(100)
+			s.ask(1, outcome.Exhausted)
+		}, "1 wait, CRITICAL subnet_full"},
+	})
+}
+
+// The relay agents of a link may reach different nodes, and a device may ask several nodes.
+func TestVictims_OfAllNodes(t *testing.T) {
+	s := newRack(t)
+	s.ask(6, outcome.Offered)
+	theirs := s.server.WaitingDevices()
+	for i := range 4 {
+		theirs[i].Hardware = fmt.Sprint("other", i)
+		theirs[i].Relay = netip.MustParseAddr("10.75.0.2")
+	}
+	got := s.verdict(func(context.Context, storage.NodeID) (admin.NodeReport, error) {
+		return admin.NodeReport{Waiting: theirs}, nil
+	})
+	if want := "10 wait, CRITICAL offers_lost"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,104 @@
+package server
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"port67/internal/feature"
+	"port67/internal/server/results"
+	"port67/internal/server/waiting"
+	"port67/server/answering"
+	"port67/server/outcome"
+	"port67/server/wire6"
+	"port67/storage"
+)
+
+// broadcastTable records the sources of broadcasts. Note must not block, or keep its arguments' slices.
+// Other programs can implement this interface, so it must not change.
+type broadcastTable interface {
+	Note(answering.Ingress, answering.PacketSummary, time.Time)
+}
+
+// resultTable is a broadcastTable that also records whether clients get addresses. hearing.Table documents
+// the methods. They take values, because a pointer would move each message to the heap.
+type resultTable interface {
+	SweepWith(sweep func())
+	Shown(map[results.Origin]*results.Evidence)
+	Arrived(in answering.Ingress, g answering.PacketSummary, retransmits bool, at time.Time)
+	Asked(answering.Ingress, answering.PacketSummary, time.Time)
+	Answered(results.Origin, results.Kind, time.Time)
+	Stuck(time.Time) (clients uint64, since time.Duration)
+}
+
+// seeks reports whether a message is of a kind that a client without an address sends to all servers. It
+// makes a DHCPv6 relay agent without a link-address known by its source.
+func seeks(in *Datagram, g *answering.PacketSummary) bool {
+	if in.Ingress.Dst.Is6() && wire6.Relayed(in.Payload) && !g.Relay.IsGlobalUnicast() {
+		g.Relay = in.Ingress.Src.Addr()
+	}
+	return g.Purpose == answering.Discover || g.Purpose == answering.Request
+}
+
+// noteBroadcast records a message that has reached this node.
+func (s *Server) noteBroadcast(in *Datagram, g answering.PacketSummary) {
+	if !seeks(in, &g) {
+		return
+	}
+	if g.Purpose == answering.Discover {
+		path := results.Path{Relay: g.Relay}
+		if g.Relay.IsUnspecified() || g.Relay.IsLinkLocalUnicast() {
+			path.IfIndex = in.Ingress.IfIndex
+		}
+		s.pauses.Note(path, in.Heard, s.takesTurns)
+	}
+	if s.results != nil {
+		s.results.Asked(in.Ingress, g, in.Heard)
+	} else if s.broadcasts != nil {
+		s.broadcasts.Note(in.Ingress, g, in.Heard)
+	}
+}
+
+func (s *Server) takesTurns() (yes bool) {
+	s.reader.Read(func(v storage.View) { yes = v.Level() >= feature.Turns })
+	return yes
+}
+
+// handover returns the buckets that followers answer for a message.
+func (s *Server) handover(leader storage.NodeID, in *Datagram, now time.Time) answering.Handover {
+	return s.pauses.Handover(in.Heard, s.balancer.Handover(leader, now))
+}
+
+// Arrived records a datagram that a packet socket has seen in front of the machine's firewall. The caller
+// waits until Admit has had the datagram, unless the firewall has dropped it.
+func (s *Server) Arrived(in Datagram) {
+	g := glance(&in)
+	if s.results != nil && seeks(&in, &g) {
+		s.results.Arrived(in.Ingress, g, s.retransmits(&in), in.Heard)
+	}
+}
+
+// retransmits reports whether a message that seeks says that its client has asked before.
+func (s *Server) retransmits(in *Datagram) bool {
+	const secsAt, secsMin = 8, 3 // RFC 2131 §2
+	if !in.Ingress.Dst.Is6() {
+		return binary.BigEndian.Uint16(in.Payload[secsAt:]) >= secsMin
+	}
+	b := s.buffers6.Get().(*buffers6)
+	defer s.buffers6.Put(b)
+	return wire6.Skim(&b.query, in.Payload) && b.query.Elapsed()/100 >= secsMin
+}
+
+// noteReply records what has become of the reply to a message that seeks.
+func (s *diagnosis) noteReply(r *waiting.Record, at time.Time) {
+	switch failure, failed := errors.AsType[*outcome.SendError](r.Err); {
+	case r.Outcome == outcome.Offered:
+		s.results.Answered(r.Origin, results.Offer, at)
+	case waiting.Grants(r.Outcome):
+		s.results.Answered(r.Origin, results.Ack, at)
+	case failed && failure.Fault == outcome.Firewalled:
+		s.results.Answered(r.Origin, results.NotSent, at)
+	case failed:
+		s.results.Answered(r.Origin, results.Unroutable, at)
+	}
+}
