@@ -28,8 +28,8 @@ type Cause struct {
 type class uint8
 
 const (
-	// unexpected outcomes count for all devices that keep asking. Every outcome that is not listed is unexpected,
-	// so a new outcome cannot be silent.
+	// unexpected outcomes count for all devices that keep asking. Every outcome that is not listed is
+	// unexpected, so a new outcome cannot be silent.
 	unexpected class = iota
 	// measured outcomes are a fault that the node has found itself, so one device is enough.
 	measured

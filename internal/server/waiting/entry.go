@@ -173,8 +173,15 @@ func (e *entry) isServed(leases []lease.Lease) bool {
 	case m.granted(), m.step == declines, m.step == requests && m.Outcome == outcome.SendFailed:
 		since = m.upper + 1
 	}
+	released := m.upper + 1
+	if m.answered() { // A probe releases its lease at once.
+		released = recent
+	}
 	return slices.ContainsFunc(leases, func(l lease.Lease) bool {
-		return e.wants(&l) && (l.Last >= since || l.Status == lease.Released && l.Last >= recent)
+		if l.Status == lease.Released {
+			return e.wants(&l) && l.Last >= released
+		}
+		return e.wants(&l) && l.Last >= since
 	})
 }
 

@@ -216,7 +216,8 @@ func (r *row) examine(v storage.View, now time.Time) {
 
 // hasLeft reports whether another node has served the device, and the device has not asked again.
 func (r *row) hasLeft(now time.Time) bool {
-	return r.served && r.pause == 0 && now.Sub(r.last.time) >= firstRepeat
+	mayRepeat := r.reached != 0 && now.Sub(r.last.time) < firstRepeat || r.pause > 0
+	return r.served && !mayRepeat
 }
 
 // Sweep forgets the devices that have been served or have gone, and calls Shown.

@@ -128,14 +128,18 @@ func (t *Table) Unserved(look func(func(storage.View, answering.Offers))) (out [
 	confirmed := map[Cause]confirmation{}
 	for _, c := range s.candidates() {
 		example, known := before[c.UnservedCause]
-		known = known && slices.ContainsFunc(c.rows, func(r *row) bool { return r.first.Sub(example.seen) < Memory })
+		continues := func(r *row) bool { return r.first.Sub(example.seen) < Memory }
+		known = known && slices.ContainsFunc(c.rows, continues)
 		// The state can confirm a full pool.
 		if len(out) == reportedMax || !known && !c.repeated && c.Outcome != outcome.Exhausted {
 			continue
 		}
-		c.Last = slices.MaxFunc(c.rows, func(a, b *row) int { return a.last.time.Compare(b.last.time) }).last.attempt()
+		latest := slices.MaxFunc(c.rows, func(a, b *row) int { return a.last.time.Compare(b.last.time) })
+		c.Last = latest.last.attempt()
 		persists := false
-		look(func(v storage.View, offers answering.Offers) { persists = v.Config() != nil && c.persists(v, offers) })
+		look(func(v storage.View, offers answering.Offers) {
+			persists = v.Config() != nil && c.persists(v, offers)
+		})
 		if !persists {
 			continue
 		}

@@ -118,7 +118,7 @@ func (r *unservedReport) lacksPrefixPool() bool {
 	return r.Outcome == outcome.NoOpenPool && r.Prefixes && r.Shortage.Pools == 0
 }
 
-// describeClosedPools describes clients for which no pool is open. It leaves the reason empty for strangers on
+// describeClosedPools describes clients for which no pool is open. The reason stays empty for strangers on
 // a link that has only reservations.
 func (r *unservedReport) describeClosedPools(v storage.View) {
 	if r.lacksPrefixPool() {
