@@ -234,8 +234,8 @@ func (o *Outlook) Impairments() (out []Impairment) {
 	return out
 }
 
-// alarmAbout begins an alarm about a segment.
-func alarmAbout(g *hearing.Segment) *Alarm {
+// segmentAlarm begins an alarm about a segment.
+func segmentAlarm(g *hearing.Segment) *Alarm {
 	subnets := some(SubnetsOn(g.Link))
 	a := &Alarm{Subject: "link " + subnets, Subnet: g.Link.Subnets[0].Home().Prefix.String()}
 	if len(g.Relays) > 0 {
@@ -251,7 +251,7 @@ func (o *Outlook) stuckOn(g *hearing.Segment) *Alarm {
 	if stuck.Len() == 0 || o.speakers[g.Link] != g {
 		return nil
 	}
-	a, kind := alarmAbout(g), devicesStuck
+	a, kind := segmentAlarm(g), devicesStuck
 	a.Text = "a few clients are answered, but keep asking"
 	if stuck.IsOutage() {
 		kind = offersLost
@@ -281,12 +281,12 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	if a := o.stuckOn(g); a.GetSeverity() == critical {
 		return impaired(ImpairedSubnet, a)
 	}
-	if o.barren[g.Link] {
+	if o.barren[g.Link] && len(g.Relays) == 0 {
 		return Impairment{}
 	}
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
 	maybe, subnets := g.Hear|g.Unproven, SubnetsOn(g.Link)
-	i := alarmAbout(g)
+	i := segmentAlarm(g)
 	i.Remedy = o.remedyFor(g, regular&^maybe)
 	if !survival.Served(o.now, maybe) {
 		detached := maybe == 0 && len(g.Relays) == 0 && (len(g.Faults) > 0 || !g.Direct)
@@ -322,7 +322,7 @@ func (o *Outlook) hasVictims(g *hearing.Segment) bool {
 	if o.waiting(g, outcome.SendFailed).IsOutage() {
 		return true
 	}
-	return g.Plausible(time.Now()) && !g.Audible(time.Now())
+	return !o.barren[g.Link] && g.Plausible(time.Now()) && !g.Audible(time.Now())
 }
 
 // riskOf is ImpairmentOf for a segment that is served. i has the subject and the remedy.
