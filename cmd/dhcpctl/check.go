@@ -11,10 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
+	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/findings"
 )
 
 // level is the state of a check for a monitoring system, and also its exit code (Monitoring Plugins
@@ -347,10 +346,8 @@ func clusterResult(st *adminv1.GetStatusResponse) checkResult {
 			return a.GetMute() == nil && a.GetSeverity() == st.GetProblems().GetSeverity()
 		})
 		out.text, more = alarmWithRemedy(all[max(worst, 0)]), more-1
-	} else { // Without alarms, the first finding describes the nodes.
-		quiet := proto.CloneOf(st)
-		quiet.Problems = &adminv1.ListAlarmsResponse{}
-		out.text = findings.Examine(&findings.Facts{Status: quiet})[0].Text + confirmationOf(st.GetProblems())
+	} else {
+		out.text = checkup.Summary(st) + confirmationOf(st.GetProblems())
 	}
 	if more > 0 && out.level == levelOK {
 		out.text += fmt.Sprintf(" (notices and muted alarms: %d)", more)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/internal/feature"
+	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/findings"
 )
@@ -259,7 +260,7 @@ func obstaclesIn(st *adminv1.GetStatusResponse, allowOutage bool) []string {
 		switch {
 		case !n.GetAlive():
 			out = append(out, "node "+name+": not responding; start it, or remove it if it does not come back")
-		case findings.TroubleKind(n) != adminv1.TroubleKind_TROUBLE_KIND_UNSPECIFIED:
+		case !checkup.Sound(n):
 			out = append(out, "node "+name+": "+n.GetTrouble())
 		case n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER:
 			out = append(out, "node "+name+": has no vote yet")

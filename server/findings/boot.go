@@ -22,31 +22,28 @@ func checkBoot(f *Facts, r *Report) {
 	var oldest time.Duration
 	for _, n := range slices.Concat(f.Nodes, f.BootOnly) {
 		b, name := n.GetBoot(), n.GetNodeName()
-		if b.GetTrouble() != "" {
-			const text = "machines may not boot from node %s: %s"
-			r.Add(Problem, b.GetRemedy(), text, name, b.GetTrouble())
-			// A node looks at its folder only now and then, so the examination can be the first to know.
-			if r.listed && !slices.ContainsFunc(f.Status.GetProblems().GetAlarms(), func(a *adminv1.Alarm) bool {
-				return a.GetArea() == r.Check && a.GetNode() == name
-			}) {
-				r.examined(Warning, b.GetRemedy(), text, name, b.GetTrouble())
-			}
+		alarmed := r.listed && slices.ContainsFunc(f.Status.GetProblems().GetAlarms(), func(a *adminv1.Alarm) bool {
+			return a.GetArea() == r.Check && a.GetNode() == name
+		})
+		// A node looks at its folder only now and then, so the examination can be the first to know.
+		if b.GetTrouble() != "" && !alarmed {
+			r.Add(r.outage(), b.GetRemedy(), "machines may not boot from node %s: %s", name, b.GetTrouble())
 		}
 		age := checkedAgo(b.GetCheckAge().AsDuration())
 		r.bootFiles(b.GetLacking(), "node "+name+" cannot serve boot files that the configuration names"+age)
 		r.bootFiles(b.GetRefused(), "node "+name+" refuses files in "+b.GetPath()+age)
 		if client := b.GetUnservedClient(); client != "" {
-			r.examined(Warning, "if that machine is to boot from the nodes, set next-server: node for its subnet, "+
+			r.Add(Warning, "if that machine is to boot from the nodes, set next-server: node for its subnet, "+
 				"or boot-all-subnets: on", "node %s has refused a boot file to %s, because no setting of its subnet "+
 				"names a node as the boot server", name, client)
 		}
 		switch {
 		case b.GetUnfinished() != "":
-			r.examined(Warning, "run dhcpctl doctor again in a few minutes; if the warning stays, keep only boot "+
+			r.Add(Warning, "run dhcpctl doctor again in a few minutes; if the warning stays, keep only boot "+
 				"files in boot.folder", "the files in %s of node %s are not all checked: %s", b.GetPath(), name,
 				b.GetUnfinished())
 		case b.GetTruncated() && hasOldBoot(n):
-			r.examined(Warning, "upgrade the node, or keep only boot programs in boot.folder",
+			r.Add(Warning, "upgrade the node, or keep only boot programs in boot.folder",
 				"%s of node %s has too many files to compare them", b.GetPath(), name)
 		case b.GetPath() != "":
 			serving, oldest = append(serving, n), max(oldest, b.GetCheckAge().AsDuration())
@@ -92,7 +89,7 @@ func (r *Report) bootFiles(groups []*adminv1.BootRefusal, text string) {
 		if more > 0 {
 			parts = append(parts, fmt.Sprintf("and %d more, see dhcpctl doctor -o json", more))
 		}
-		r.examined(Warning, remedy, "%s: %s", text, strings.Join(parts, "; "))
+		r.Add(Warning, remedy, "%s: %s", text, strings.Join(parts, "; "))
 		r.Findings[len(r.Findings)-1].BootFiles = byRemedy[remedy]
 	}
 }
@@ -124,7 +121,7 @@ func compareBoot(serving []Node, r *Report) {
 			if len(names) > 3 {
 				names = append(names[:3], fmt.Sprintf("and %d more", len(names)-3))
 			}
-			r.examined(Warning, "install the same boot files on all nodes",
+			r.Add(Warning, "install the same boot files on all nodes",
 				"the boot files in %s of node %s differ from those of node %s: %s", n.GetBoot().GetPath(),
 				n.GetNodeName(), usual.GetNodeName(), fileNames(names))
 		}

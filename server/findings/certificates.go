@@ -1,45 +1,23 @@
 package findings
 
 import (
-	"slices"
 	"time"
 
-	adminv1 "port67/proto/admin/v1"
+	"port67/internal/server/checkup"
 )
-
-// certificateLeft is the remaining validity below which a certificate causes a warning. Nodes normally renew
-// their certificates much earlier.
-const certificateLeft = 14 * 24 * time.Hour
-
-// renewalRemedy is the remedy for a node that has not renewed its certificate. The node's clock decides when
-// it asks, and the leader's clock sets the dates. If either clock is behind, the node logs no error.
-const renewalRemedy = "correct the clocks of that node and of the leader, and make sure that there is a " +
-	"quorum. The node then renews its certificate within a minute; otherwise see its log"
 
 // checkCertificates reports certificates that have expired or expire soon.
 func checkCertificates(f *Facts, r *Report) {
-	for n := range r.nodes(f) {
-		checkSiteCertificate(n.ExamineNodeResponse, f.Now, r)
-		end := n.GetCertificateExpireTime()
-		if end == nil {
-			continue
-		}
-		switch left := end.AsTime().Sub(f.Now); {
-		case left <= 0:
-			r.Add(Problem, renewalRemedy,
-				"the certificate of node %s has expired: browsers and dhcpctl refuse to connect to the node",
-				n.GetNodeName())
-		case left < certificateLeft:
-			r.Add(Warning, renewalRemedy, "the certificate of node %s expires in %d days",
-				n.GetNodeName(), int(left.Hours()/24))
+	for _, n := range f.Nodes {
+		if r.lacksAlarmsOf(f, n) {
+			judgeCertificates(n, f.Now, r)
 		}
 	}
-	if slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.GetReplacingAuthority() }) {
-		r.Add(Warning, "give the new ca.crt to all users and programs, then run dhcpctl cluster authority retire",
-			"the replacement of the certificate authority is not finished: the old authority is still trusted")
+	if !r.listed {
+		judgeAuthority(f, r)
 	}
-	if own := f.OwnCertificate; !own.IsZero() && own.Sub(f.Now) < certificateLeft {
-		r.examined(Warning,
+	if own := f.OwnCertificate; !own.IsZero() && own.Sub(f.Now) < checkup.CertificateLeft {
+		r.Add(Warning,
 			"create a new certificate with dhcpctl user certificate NAME --out NEW, then use NEW.crt and NEW.key. "+
 				"NAME is your account; admin.crt has no account, so if you use it, first run dhcpctl user add NAME "+
 				"--role administrator --no-password. On the machine of a node, root needs no certificate",
@@ -49,31 +27,4 @@ func checkCertificates(f *Facts, r *Report) {
 		r.Fine("not checked: no node could be queried")
 	}
 	r.Fine("%d checked, none expires soon", len(f.Nodes))
-}
-
-// siteCertificateLeft is like certificateLeft for the site's own certificate, which may have to be ordered.
-// It is below the 30 days at which ACME clients renew by default.
-const siteCertificateLeft = 21 * 24 * time.Hour
-
-// checkSiteCertificate reports problems with the certificate from a node's admin.tls-certificate.
-func checkSiteCertificate(n *adminv1.ExamineNodeResponse, now time.Time, r *Report) {
-	const remedy = "replace the files in admin.tls-certificate and admin.tls-key; no restart is needed"
-	if why := n.GetSiteCertificateTrouble(); why != "" {
-		r.Add(Warning, "correct the files, and let the user of port67d read them; no restart is needed",
-			"node %s cannot load the site's certificate: %s", n.GetNodeName(), why)
-	}
-	if issuer := n.GetSiteCertificateMissingIssuer(); issuer != "" {
-		r.Add(Warning, "append that certificate to the file in admin.tls-certificate; no restart is needed",
-			"the site's certificate on node %s lacks its intermediate certificate %s: clients may refuse it",
-			n.GetNodeName(), issuer)
-	}
-	switch end := n.GetSiteCertificateExpireTime(); {
-	case end == nil:
-	case !end.AsTime().After(now):
-		r.Add(Problem, remedy, "the site's certificate on node %s has expired: browsers refuse the console",
-			n.GetNodeName())
-	case end.AsTime().Sub(now) < siteCertificateLeft:
-		r.Add(Warning, remedy, "the site's certificate on node %s expires on %s", n.GetNodeName(),
-			end.AsTime().Format(time.DateOnly))
-	}
 }

@@ -12,12 +12,12 @@ const clocksApart = 5 * time.Second
 // checkClocks compares the wall clocks of the nodes.
 func checkClocks(f *Facts, r *Report) {
 	if f.Local != nil && !f.Local.ClockSynchronised {
-		r.examined(Warning, "run a time service, such as chrony or systemd-timesyncd",
+		r.Add(Warning, "run a time service, such as chrony or systemd-timesyncd",
 			"the clock of this machine is not synchronised")
 	}
 	for _, n := range f.Nodes {
 		if apart := n.Ahead.Abs() - n.Vague; apart > clocksApart {
-			r.examined(Warning, "run a time service on every node", "the clock of node %s differs from that of %s "+
+			r.Add(Warning, "run a time service on every node", "the clock of node %s differs from that of %s "+
 				"by %v",
 				n.GetNodeName(), cmp.Or(f.Here, "this machine"), n.Ahead.Round(time.Millisecond))
 		}

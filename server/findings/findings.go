@@ -3,7 +3,8 @@
 // Ask. The checks are in one file per subject.
 //
 // From release 0.6.0 on, the nodes judge themselves, and send their alarms with the status. Examine then
-// shows these alarms, and the checks add only what the examination of the machines has found.
+// shows these alarms, and the checks add only what the examination of the machines has found. The rules for
+// earlier nodes are in compat.go.
 //
 // This package is a shell.
 package findings
@@ -11,12 +12,9 @@ package findings
 import (
 	"cmp"
 	"fmt"
-	"iter"
-	"slices"
 	"strings"
 	"time"
 
-	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -156,7 +154,7 @@ func (f *Facts) findingOf(a *adminv1.Alarm) Finding {
 // checkAccess reports the queries that failed.
 func checkAccess(f *Facts, r *Report) {
 	for _, why := range f.NotAsked {
-		r.examined(Warning, "run dhcpctl doctor on the machine of that node, or with the operator role on a host "+
+		r.Add(Warning, "run dhcpctl doctor on the machine of that node, or with the operator role on a host "+
 			"that can reach the node", "not examined: %s", why)
 	}
 }
@@ -175,46 +173,23 @@ type Report struct {
 	Check    string
 	Findings []Finding
 
-	listed bool // the nodes have sent their alarms
+	listed bool // Examine shows the alarms of the nodes, so the check must not repeat them
 }
 
-// Add adds a finding. If the nodes have sent their alarms, these take the place of warnings and problems.
+// Add adds a finding.
 func (r *Report) Add(v Verdict, remedy, format string, args ...any) {
-	if v == OK || !r.listed {
-		r.examined(v, remedy, format, args...)
-	}
-}
-
-// nodes returns the examined nodes. While the caller checks a node of an earlier release, whose alarms lack
-// its disk, its subnets and its site's certificate, Add adds all findings.
-func (r *Report) nodes(f *Facts) iter.Seq[Node] {
-	return func(yield func(Node) bool) {
-		listed := r.listed
-		defer func() { r.listed = listed }()
-		for _, n := range f.Nodes {
-			r.listed = listed && !slices.ContainsFunc(f.Status.GetNodes(), func(m *adminv1.Node) bool {
-				return m.GetName() == n.GetNodeName() && !m.GetSelf() && m.GetLevel() < feature.Memory
-			})
-			if !yield(n) {
-				return
-			}
-		}
-	}
-}
-
-// examined adds a finding that only the examination of a machine can make.
-func (r *Report) examined(v Verdict, remedy, format string, args ...any) {
 	r.Findings = append(r.Findings, Finding{
 		Check: r.Check, Verdict: v, Text: fmt.Sprintf(format, args...), Remedy: remedy,
 	})
 }
 
-// about records that the last finding affects the clients of subnet.
-func (r *Report) about(subnet string) {
-	if !r.listed {
-		last := &r.Findings[len(r.Findings)-1]
-		last.Subnets = append(last.Subnets, subnet)
+// outage returns the verdict for a fault of a machine that may stop clients. If the nodes have sent their
+// alarms, the verdict is only a warning, because the alarms say whether clients notice.
+func (r *Report) outage() Verdict {
+	if r.listed {
+		return Warning
 	}
+	return Problem
 }
 
 // Fine adds a finding with the verdict OK, unless the report already has a finding.

@@ -17,29 +17,27 @@ type link struct {
 // OfPools runs only the pools check, on the given subnets.
 func OfPools(subnets []*adminv1.Subnet) []Finding {
 	r := Report{Check: "pools"}
-	checkPools(&Facts{Subnets: subnets}, &r)
+	r.addShortages(subnets, nil)
 	return r.Findings
 }
 
-// checkPools reports the address shortages that the node describes, first those that clients have met. A full
-// subnet is not a shortage if its clients can use another subnet on the link. Nodes of earlier releases send
-// no descriptions, so checkPools also looks at the usage of each link.
+// checkPools reports whether addresses are short.
 func checkPools(f *Facts, r *Report) {
-	if r.listed {
-		r.Fine("%s", cmp.Or(f.whyUnchecked(), "every link that has pools has a free address"))
+	if !r.listed {
+		judgePools(f, r)
 		return
 	}
-	var refused [][]string // the pools of each finding about real clients
-	for _, u := range f.unserved() {
-		if u.GetOutcome() == exhausted || u.GetOutcome() == recovering {
-			r.addUnserved(u)
-			refused = append(refused, u.GetPools())
-		}
-	}
+	r.Fine("%s", cmp.Or(f.whyUnchecked(), "every link that has pools has a free address"))
+}
+
+// addShortages adds the address shortages that the node describes, except those of the pools in refused. A
+// full subnet is not a shortage if its clients can use another subnet on the link. Nodes of earlier releases
+// send no descriptions, so addShortages also looks at the usage of each link.
+func (r *Report) addShortages(subnets []*adminv1.Subnet, refused [][]string) {
 	var names []string
 	links := make(map[string]*link)
 	at := make(map[string]int) // index in r.Findings, by the text of the finding
-	for _, s := range f.Subnets {
+	for _, s := range subnets {
 		name := cmp.Or(s.GetSharedNetwork(), s.GetPrefix())
 		l := links[name]
 		if l == nil {

@@ -17,7 +17,7 @@ func checkScripts(f *Facts, r *Report) {
 			if alarmed && v.GetKind() == "boot" {
 				continue
 			}
-			r.examined(Warning, v.GetRemedy(), "%s %s", v.GetSubject(), v.GetText())
+			r.Add(Warning, v.GetRemedy(), "%s %s", v.GetSubject(), v.GetText())
 		}
 		if len(r.Findings) > 0 {
 			return

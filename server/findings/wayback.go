@@ -3,6 +3,7 @@ package findings
 import (
 	"strings"
 
+	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -37,5 +38,5 @@ func WayBack(s *adminv1.GetStatusResponse) string {
 // Unconfigured reports whether the cluster certainly has no configuration. A node that has no quorum, or is
 // behind, cannot tell: the configuration may be in log entries that the node has not applied.
 func Unconfigured(s *adminv1.GetStatusResponse) bool {
-	return s.GetRevision() == 0 && s.GetHasQuorum() && s.GetAppliedIndex() >= max(1, s.GetCommitIndex())
+	return checkup.Unconfigured(s.GetHasQuorum(), s.GetRevision(), s.GetAppliedIndex(), s.GetCommitIndex())
 }

@@ -3,17 +3,16 @@ package problems
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"net/netip"
 	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/server/checkup"
 	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
-	"port67/server/findings"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -66,10 +65,6 @@ func (fi *Finder) sharedAlarms(st *api.ClusterStatus, outlook *Outlook, standing
 
 // addCluster adds the alarms about the quorum, the leader, and unfinished work on the cluster.
 func (fi *Finder) addCluster(alarms raised, st *api.ClusterStatus, outlook *Outlook) {
-	s := &adminv1.GetStatusResponse{
-		Nodes: NodesOf(*st), HasQuorum: st.LossesBearable >= 0 && st.Leader != "", Revision: st.Revision,
-		AppliedIndex: st.AppliedIndex, CommitIndex: st.CommitIndex, Level: st.Level, LevelCommon: math.MaxUint32,
-	}
 	if st.Leader != "" || st.LeaderOfOthers != "" || st.LossesBearable < 0 || fi.alarms.led.IsZero() {
 		fi.alarms.led = time.Now()
 	}
@@ -90,23 +85,24 @@ func (fi *Finder) addCluster(alarms raised, st *api.ClusterStatus, outlook *Outl
 			Subject: "calls to " + memberName(st, st.LeaderOfOthers), Text: quorumMargin(*st),
 		}))
 	}
-	addMargin(alarms, st, s, outlook)
-	if findings.Unconfigured(s) {
+	nodes := NodesOf(*st)
+	addMargin(alarms, st, nodes, outlook)
+	hasQuorum := st.LossesBearable >= 0 && st.Leader != ""
+	unconfigured := checkup.Unconfigured(hasQuorum, st.Revision, st.AppliedIndex, st.CommitIndex)
+	if unconfigured {
 		alarms.add(noConfiguration.of("", &Alarm{
 			Subject: "configuration", Text: "there is no configuration, so no client is served",
 		}))
 	}
-	for _, n := range s.GetNodes() {
-		s.LevelCommon = min(s.GetLevelCommon(), n.GetLevel())
-		if name := n.GetName(); n.GetDrained() && n.GetAlive() && !hasTrouble(n) && !findings.Spare(s, n) {
+	for _, n := range nodes {
+		if name := n.GetName(); n.GetDrained() && checkup.Sound(n) && !checkup.Spare(nodes, n) {
 			alarms.add(nodeDrained.of(name, &Alarm{
 				Subject: "drain of " + name, Text: "node " + name + " is drained and serves no clients", Node: name,
 			}))
 		}
 	}
-	if a := (&Alarm{Subject: "upgrade"}); st.Unapplied == 0 && len(s.GetNodes()) > 0 &&
-		check("versions", &findings.Facts{Status: s}, a) != findings.OK {
-		alarms.add(upgradeUnfinished.of("", a))
+	if st.Unapplied == 0 && (st.Revision > 0 || unconfigured) { // Otherwise the node lacks the state.
+		addUpgrade(alarms, nodes, st.Level)
 	}
 	fi.Cluster.Read(func(v storage.View) {
 		if trusted, _ := v.Authorities(); len(trusted) > 1 {
@@ -116,6 +112,20 @@ func (fi *Finder) addCluster(alarms raised, st *api.ClusterStatus, outlook *Outl
 			}))
 		}
 	})
+}
+
+// addUpgrade adds the alarm about an unfinished upgrade of a cluster that is at a feature level.
+func addUpgrade(alarms raised, nodes []*adminv1.Node, level uint32) {
+	if len(nodes) == 0 {
+		return
+	}
+	common := nodes[0].GetLevel()
+	for _, n := range nodes {
+		common = min(common, n.GetLevel())
+	}
+	if faults := checkup.Upgrade(nodes, level, common); len(faults) > 0 {
+		alarms.add(upgradeUnfinished.of("", alarmAbout("upgrade", "", faults)))
+	}
 }
 
 // addRecovery adds the alarm about a recovery after a restore, or completes the alarm about its closed pools.
@@ -137,8 +147,8 @@ func (fi *Finder) addRecovery(alarms raised) {
 	alarms["recovery"].Details = words
 }
 
-// addMargin adds the alarm about a cluster that cannot lose another node. s describes the same status as st.
-func addMargin(alarms raised, st *api.ClusterStatus, s *adminv1.GetStatusResponse, outlook *Outlook) {
+// addMargin adds the alarm about a cluster that cannot lose another node.
+func addMargin(alarms raised, st *api.ClusterStatus, nodes []*adminv1.Node, outlook *Outlook) {
 	a := &Alarm{Subject: "margin", Text: "if one more node fails, the quorum is lost"}
 	switch {
 	case st.LossesBearable < 0:
@@ -153,10 +163,10 @@ func addMargin(alarms raised, st *api.ClusterStatus, s *adminv1.GetStatusRespons
 		}
 		a.Text = "only " + losses[at].GetNode() + " serves clients: if it fails, there are no new leases anywhere"
 		a.Remedy = "let a second node serve clients: add a node, or set witness: off on one"
-	case findings.IsPair(s):
+	case checkup.IsPair(nodes):
 		a.Text = "if one of the two nodes fails, new clients get no address until you act"
-		a.Remedy = findings.PairAdvice
-	case len(s.GetNodes()) >= 3 && learnerWords(*st) != "":
+		a.Remedy = checkup.PairAdvice
+	case len(nodes) >= 3 && learnerWords(*st) != "":
 		a.Text = "the cluster can lose no node until the new nodes have their votes"
 		a.Remedy = "wait: a new node gets its vote when it has kept up with the log for ten seconds"
 	}
@@ -183,7 +193,7 @@ func addMembers(alarms raised, st *api.ClusterStatus) {
 		n, kind := nodeOf(m, st.Self), nodeTrouble
 		a := &Alarm{
 			Subject: "node " + n.GetName(), Text: m.Trouble, Node: n.GetName(),
-			Remedy:  findings.NodeRemedy(n, st.LossesBearable >= 0),
+			Remedy:  checkup.NodeRemedy(n, st.LossesBearable >= 0),
 			Details: "node " + n.GetName() + " does not serve: " + m.Trouble,
 		}
 		switch {

@@ -12,14 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/types/known/timestamppb"
-
 	"port67/internal/prose"
+	"port67/internal/server/checkup"
 	"port67/internal/storage/diskspace"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/internal/api"
-	"port67/server/findings"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -48,7 +46,9 @@ func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) rai
 	fi.addForeign(alarms, self)
 	fi.addDisk(alarms, st, self)
 	if fi.Describe != nil {
-		fi.addExamined(alarms, st, self)
+		x := fi.Describe()
+		fi.addInterfaces(alarms, st, x)
+		fi.addCertificates(alarms, x)
 	}
 	for _, a := range alarms {
 		a.SeenBy = []string{self}
@@ -109,38 +109,44 @@ func (fi *Finder) addDisk(alarms raised, st *api.ClusterStatus, self string) {
 	}
 }
 
-// addExamined adds what the checks of package findings say about this node's interfaces and certificates.
-func (fi *Finder) addExamined(alarms raised, st *api.ClusterStatus, self string) {
-	x := fi.Describe()
-	all := x.GetInterfaces()
-	x.Interfaces = slices.DeleteFunc(slices.Clone(all), func(i *adminv1.ServedInterface) bool {
-		if i.GetTrouble() != "" {
-			alarms.add(interfaceUnserved.of(i.GetName()+" of "+self, &Alarm{
-				Subject: "interface " + i.GetName() + " of " + self, Node: self,
-				Text:    "its clients are not served: " + i.GetTrouble(),
-				Details: "node " + self + " does not serve clients on " + i.GetName() + ": " + i.GetTrouble(),
-			}))
+// addInterfaces adds the alarms about the interfaces of this node, which x describes.
+func (fi *Finder) addInterfaces(alarms raised, st *api.ClusterStatus, x *adminv1.ExamineNodeResponse) {
+	self := x.GetNodeName()
+	var working []*adminv1.ServedInterface
+	for _, i := range x.GetInterfaces() {
+		if i.GetTrouble() == "" {
+			working = append(working, i)
+			continue
 		}
-		// An interface without a subnet may be the way to relay agents that have not sent anything yet. If clients
-		// ask on it, they raise their own alarm.
-		i.RoutedAddresses = append(i.RoutedAddresses, i.GetPrefixes()...)
-		return i.GetTrouble() != ""
-	})
-	f := &findings.Facts{
-		Now: time.Now(), Nodes: []findings.Node{{ExamineNodeResponse: x}},
-		Status: &adminv1.GetStatusResponse{NodeName: self, Revision: st.Revision, Nodes: NodesOf(*st)},
+		alarms.add(interfaceUnserved.of(i.GetName()+" of "+self, &Alarm{
+			Subject: "interface " + i.GetName() + " of " + self, Node: self,
+			Text:    "its clients are not served: " + i.GetTrouble(),
+			Details: "node " + self + " does not serve clients on " + i.GetName() + ": " + i.GetTrouble(),
+		}))
 	}
-	if fi.Serves && st.Revision > 0 && (len(x.GetInterfaces()) > 0 || len(all) == 0) {
-		f.Subnets = fi.subnetsOf(x)
-		a := &Alarm{Subject: "interfaces of " + self, Node: self}
-		if worst := check("interfaces", f, a); worst == findings.Problem {
-			alarms.add(interfaceUnserved.of("of node "+self, a))
-		} else if worst == findings.Warning {
-			alarms.add(interfaceMismatch.of(self, a))
-		}
+	allFailed := len(working) == 0 && len(x.GetInterfaces()) > 0
+	if !fi.Serves || st.Revision == 0 || allFailed {
+		return
 	}
-	if a := (&Alarm{Subject: "site certificate of " + self, Node: self}); check("certificates", f, a) > 0 {
-		alarms.add(siteCertificate.of(self, a))
+	nodes, subnets := NodesOf(*st), fi.subnetsOf(working)
+	faults := checkup.NoInterface(x, nodes)
+	for _, i := range working {
+		faults = append(faults, checkup.Interface(self, i, subnets)...)
+	}
+	faults = append(faults, checkup.IPv6(subnets, nodes, x)...)
+	a := alarmAbout("interfaces of "+self, self, faults)
+	if slices.ContainsFunc(faults, func(f checkup.Fault) bool { return f.Broken }) {
+		alarms.add(interfaceUnserved.of("of node "+self, a))
+	} else if len(faults) > 0 {
+		alarms.add(interfaceMismatch.of(self, a))
+	}
+}
+
+// addCertificates adds the alarms about the certificates of this node, which x describes.
+func (fi *Finder) addCertificates(alarms raised, x *adminv1.ExamineNodeResponse) {
+	self := x.GetNodeName()
+	if faults := checkup.SiteCertificate(x, time.Now()); len(faults) > 0 {
+		alarms.add(siteCertificate.of(self, alarmAbout("site certificate of "+self, self, faults)))
 	}
 	if fi.Identity == nil {
 		return
@@ -149,33 +155,26 @@ func (fi *Finder) addExamined(alarms raised, st *api.ClusterStatus, self string)
 	if err != nil || cert.Leaf == nil {
 		return
 	}
-	end, a := cert.Leaf.NotAfter, &Alarm{Subject: "certificate of " + self, Node: self}
-	f.Nodes[0].ExamineNodeResponse = &adminv1.ExamineNodeResponse{
-		NodeName: self, CertificateExpireTime: timestamppb.New(end),
-	}
-	if check("certificates", f, a) != findings.OK {
+	end := cert.Leaf.NotAfter
+	if faults := checkup.NodeCertificate(self, time.Until(end)); len(faults) > 0 {
+		a := alarmAbout("certificate of "+self, self, faults)
 		a.Text = "expires on " + end.Format(time.DateOnly) + " and was not renewed; the log of the node says why"
 		alarms.add(certificateExpires.of(self, a))
 	}
 }
 
-// check runs one check of package findings. It gives a the texts and remedies of the findings, and returns
-// their worst verdict.
-func check(name string, f *findings.Facts, a *Alarm) findings.Verdict {
-	all, r := findings.Checks(), &findings.Report{}
-	all[slices.IndexFunc(all, func(c findings.Check) bool { return c.Name == name })].Look(f, r)
-	a.Text = strings.Join(prose.Each(r.Findings, func(x findings.Finding) string { return x.Text }), "; ")
-	remedies := slices.Compact(prose.Each(r.Findings, func(x findings.Finding) string { return x.Remedy }))
-	a.Details, a.Remedy = a.GetText(), strings.Join(remedies, "; ")
-	return findings.Worst(r.Findings)
+// alarmAbout returns an alarm with the texts and the remedies of faults. node may be empty.
+func alarmAbout(subject, node string, faults []checkup.Fault) *Alarm {
+	text := strings.Join(prose.Each(faults, func(f checkup.Fault) string { return f.Text }), "; ")
+	remedies := slices.Compact(prose.Each(faults, func(f checkup.Fault) string { return f.Remedy }))
+	return &Alarm{Subject: subject, Node: node, Text: text, Details: text, Remedy: strings.Join(remedies, "; ")}
 }
 
-// subnetsOf returns the subnets that the check of the interfaces in x needs, with the fields that it reads.
-func (fi *Finder) subnetsOf(x *adminv1.ExamineNodeResponse) (out []*adminv1.Subnet) {
+// subnetsOf returns the subnets that may be on the interfaces, and the first IPv6 subnet with pools.
+func (fi *Finder) subnetsOf(interfaces []*adminv1.ServedInterface) (out []*checkup.Subnet) {
 	var own []netip.Addr
-	for _, i := range x.GetInterfaces() {
-		for _, text := range i.GetPrefixes() {
-			p, _ := netip.ParsePrefix(text) // Describe has written the text.
+	for _, i := range interfaces {
+		for _, p := range checkup.Prefixes(i) {
 			own = append(own, p.Addr())
 		}
 	}
@@ -186,11 +185,10 @@ func (fi *Finder) subnetsOf(x *adminv1.ExamineNodeResponse) (out []*adminv1.Subn
 			if s.Delegates || !first && len(s.Interfaces) == 0 && !slices.ContainsFunc(own, s.Prefix.Contains) {
 				continue
 			}
-			sub := &adminv1.Subnet{
-				Prefix: s.Prefix.String(), Interfaces: s.Interfaces, Classes: s.Classes,
-				Pools: make([]*adminv1.Pool, len(s.Pools)),
+			sub := &checkup.Subnet{
+				Prefix: s.Prefix, Interfaces: s.Interfaces, HasClasses: len(s.Classes) > 0, HasPools: len(s.Pools) > 0,
 			}
-			if s.Link.Name != sub.GetPrefix() {
+			if s.Link.Name != s.Prefix.String() {
 				sub.SharedNetwork = s.Link.Name
 			}
 			out, six = append(out, sub), six || first

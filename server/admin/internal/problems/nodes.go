@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"port67/internal/prose"
+	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/storage"
@@ -22,7 +23,7 @@ func NodesOf(st api.ClusterStatus) []*adminv1.Node {
 			continue
 		}
 		n := nodeOf(&st.Members[i], st.Self)
-		if n.GetSelf() && !hasTrouble(n) && st.LossesBearable < 0 && st.Unapplied > 0 {
+		if n.GetSelf() && checkup.Sound(n) && st.LossesBearable < 0 && st.Unapplied > 0 {
 			if n.Trouble = "serves no client until there is a quorum"; st.ServedAlone > 0 {
 				n.Trouble = "serves only reserved devices until there is a quorum"
 			}
@@ -34,10 +35,6 @@ func NodesOf(st api.ClusterStatus) []*adminv1.Node {
 		return cmp.Or(strings.Compare(a.GetName(), b.GetName()), strings.Compare(a.GetId(), b.GetId()))
 	})
 	return nodes
-}
-
-func hasTrouble(n *adminv1.Node) bool {
-	return n.GetTroubleKind() != adminv1.TroubleKind_TROUBLE_KIND_UNSPECIFIED
 }
 
 // nodeOf converts a member for the API.

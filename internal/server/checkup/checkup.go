@@ -1,0 +1,23 @@
+// Package checkup has the rules that a node applies to itself to raise alarms, and that dhcpctl and the
+// doctor also need, mostly for nodes of earlier releases. Each rule is a function of the facts that it reads.
+//
+// This package is a shell.
+package checkup
+
+import "fmt"
+
+// Fault is the result of a rule that has found something wrong.
+type Fault struct {
+	Text, Remedy string
+	// Broken means that the interface or the certificate is unusable now. The severity of an alarm depends on
+	// its kind instead.
+	Broken bool
+}
+
+func warning(remedy, format string, args ...any) Fault {
+	return Fault{Text: fmt.Sprintf(format, args...), Remedy: remedy}
+}
+
+func broken(remedy, format string, args ...any) Fault {
+	return Fault{Text: fmt.Sprintf(format, args...), Remedy: remedy, Broken: true}
+}
