@@ -321,14 +321,18 @@ func (t *tool) checkCluster() *cobra.Command {
 		Long: `Check for any problem of the cluster. The state is the highest severity in dhcpctl alarm
 list: CRITICAL if devices get no address or a wrong one, and WARNING if the service is at
 risk or incomplete. Notices and muted alarms are OK. The most urgent problem is shown with
-its remedy.`,
+its remedy. If the state is OK, -o wide adds when a new client last got an address.`,
 		Example: "  dhcpctl check cluster -o nagios",
 	}, func(c *cobra.Command) (checkResult, error) {
 		st, err := t.judgedStatus(c)
 		if err != nil {
 			return checkResult{}, err
 		}
-		return clusterResult(st), nil
+		out := clusterResult(st)
+		if t.format == "wide" {
+			out.text += confirmationOf(st.GetProblems())
+		}
+		return out, nil
 	})
 }
 
@@ -347,7 +351,7 @@ func clusterResult(st *adminv1.GetStatusResponse) checkResult {
 		})
 		out.text, more = alarmWithRemedy(all[max(worst, 0)]), more-1
 	} else {
-		out.text = checkup.Summary(st) + confirmationOf(st.GetProblems())
+		out.text = checkup.Summary(st)
 	}
 	if more > 0 && out.level == levelOK {
 		out.text += fmt.Sprintf(" (notices and muted alarms: %d)", more)

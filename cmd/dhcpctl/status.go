@@ -27,8 +27,10 @@ devices with and without an address, and the problems with the most urgent first
 command works on any node, and without a quorum.
 
 A problem that follows from another problem is indented below it. -o wide shows all
-problems, each with its details and its remedy. The exit code is 0 whatever the verdict
-is; monitoring systems use dhcpctl check cluster.`,
+problems, each with its details and its remedy. It also shows what clients would notice
+after each failure and, if the verdict is OK, when a new client last got an address.
+
+The exit code is 0 whatever the verdict is; monitoring systems use dhcpctl check cluster.`,
 		Example: "  dhcpctl status\n  dhcpctl status -o json | jq -r .problems.severity", Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			st, err := t.judgedStatus(c)
@@ -83,11 +85,18 @@ func problemsOfOlderNode(st *adminv1.GetStatusResponse, more []*adminv1.Alarm, f
 // printStatus prints the first screen.
 func (t *tool) printStatus(st *adminv1.GetStatusResponse, wide bool) error {
 	list := st.GetProblems()
-	fmt.Fprintf(t.out, "%v: %s%s\n\n", levelOf(list.GetSeverity()), list.GetVerdict(), confirmationOf(list))
+	verdict := list.GetVerdict()
+	if wide {
+		verdict += confirmationOf(list)
+	}
+	fmt.Fprintf(t.out, "%v: %s\n\n", levelOf(list.GetSeverity()), verdict)
 	var p pairs
 	p.add("nodes", fmt.Sprintf("%d of %d running; leader: %s; answered by %s", runningNodes(st),
 		len(st.GetNodes()), cmp.Or(st.GetLeaderName(), "none known"), nameOr(st.GetNodeName(), st.GetNodeId())))
 	p.add("survives", st.GetQuorumMargin())
+	if wide {
+		addLosses(&p, st)
+	}
 	if d := st.GetDevices(); d != nil {
 		v4, v6 := thousands.Format(int(d.GetWithIpv4())), thousands.Format(int(d.GetWithIpv6()))
 		have := v4 + " with an address"

@@ -181,7 +181,7 @@ func TestViews_AgreeOnEveryKind(t *testing.T) {
 
 func TestViews_OfAHealthyCluster(t *testing.T) {
 	got, code := newTroubled(t).views().run("status")
-	const want = `OK: no problem is known; not confirmed: no new client has got an address yet
+	const want = `OK: no problem is known
 
 nodes     3 of 3 running; leader: n1; answered by n1
 survives  can lose 1 more node
@@ -189,6 +189,22 @@ devices   2 with an address; 0 without one in the last 10 minutes
 `
 	if got != want || code != 0 {
 		t.Errorf("exit code %d:\n%swant:\n%s", code, got, want)
+	}
+}
+
+// Missing evidence needs no action, so only -o wide shows it.
+func TestViews_EvidenceIsADetail(t *testing.T) {
+	v := newTroubled(t).views()
+	for _, tt := range []struct{ command, detail string }{
+		{"status", "not confirmed: no new client has got an address yet"},
+		{"status", "n1, n2 or n3: clients notice nothing"},
+		{"check cluster", "not confirmed: no new client has got an address yet"},
+	} {
+		brief, _ := v.run(strings.Fields(tt.command)...)
+		wide, _ := v.run(strings.Fields(tt.command + " -o wide")...)
+		if strings.Contains(brief, tt.detail) || !strings.Contains(wide, tt.detail) {
+			t.Errorf("%s: got\n%sand with -o wide\n%swant %q only with -o wide", tt.command, brief, wide, tt.detail)
+		}
 	}
 }
 

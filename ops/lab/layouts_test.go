@@ -133,7 +133,7 @@ func (r *layout) loseEach() {
 func TestLayout_OneRoom(t *testing.T) {
 	r := newLayout(t, "", "", "")
 	r.served("one room", servedWithin)
-	r.says(1, "check cluster", `^DHCP OK - 3 nodes, can lose 1 more node;.* confirmed by a new client`)
+	r.says(1, "check cluster -o wide", `^DHCP OK - 3 nodes, can lose 1 more node[^;]*; confirmed by a new client`)
 	r.helpers(2, 2)               // as after two nodes were replaced
 	<-time.After(2 * time.Second) // The nodes count the messages of each second together.
 	r.served("one helper address", servedWithin)
@@ -174,7 +174,7 @@ func TestLayout_OneRoom(t *testing.T) {
 func TestLayout_ThreeRooms(t *testing.T) {
 	r := newLayout(t, "room: east", "room: west", "room: north")
 	r.served("three rooms", servedWithin)
-	r.says(1, "cluster status", `quorum +can lose 1 more node, or any one room[;\n]`)
+	r.says(1, "cluster status", `quorum +can lose 1 more node, or any one room\n`)
 	r.loseEach()
 	r.upgrade()
 }
@@ -193,7 +193,7 @@ func TestLayout_TwoRoomsAndAWitness(t *testing.T) {
 	r.must(err)
 	t.Logf("FIGURE witness: %s", regexp.MustCompile(`VmRSS.*`).Find(status))
 	for i := 1; i <= 3; i++ {
-		r.says(i, "check cluster", `^DHCP OK - 3 nodes, can lose 1 more node, or any one room;`)
+		r.says(i, "check cluster", `^DHCP OK - 3 nodes, can lose 1 more node, or any one room [(|]`)
 	}
 	r.says(3, "doctor", `ok +port +not checked: the node is a witness(?s).*ok +cluster(?s).*ok +interfaces`)
 	r.says(1, "node undrain n3", `node n3 is a witness`)

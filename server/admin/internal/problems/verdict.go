@@ -48,7 +48,7 @@ func MarginWith(st *api.ClusterStatus, losses []*adminv1.Loss) string {
 	if st.LossesBearable < 1 || st.Leader == "" {
 		return margin
 	}
-	var noticed, unproven []string
+	var noticed []string
 	rooms, allRooms := 0, true
 	for _, l := range losses {
 		name := cmp.Or(l.GetNode(), "room "+l.GetRoom())
@@ -57,8 +57,6 @@ func MarginWith(st *api.ClusterStatus, losses []*adminv1.Loss) string {
 		}
 		if l.GetQuorumLost() || len(l.GetSubnets()) > 0 {
 			noticed, allRooms = append(noticed, name), allRooms && l.GetRoom() == ""
-		} else if len(l.GetUnprovenSubnets()) > 0 {
-			unproven = append(unproven, name)
 		}
 	}
 	switch {
@@ -66,9 +64,6 @@ func MarginWith(st *api.ClusterStatus, losses []*adminv1.Loss) string {
 		return margin + ", but clients would notice the loss of " + prose.List(noticed, "or")
 	case rooms > 1 && allRooms:
 		margin += ", or any one room"
-	}
-	if len(unproven) > 0 {
-		margin += "; for " + prose.List(unproven, "and") + ", that is not proven for all subnets yet"
 	}
 	return margin
 }

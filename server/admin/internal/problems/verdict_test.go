@@ -1,0 +1,20 @@
+package problems
+
+import (
+	"testing"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
+)
+
+// The margin names a failure that clients would notice, but not a failure whose effect is only unproven.
+func TestMarginWith(t *testing.T) {
+	for want, loss := range map[string]*adminv1.Loss{
+		"can lose 1 more node": {Node: "n2", UnprovenSubnets: []string{"voice"}},
+		"can lose 1 more node, but clients would notice the loss of n2": {Node: "n2", Subnets: []string{"voice"}},
+	} {
+		if got := MarginWith(&api.ClusterStatus{Leader: "n1", LossesBearable: 1}, []*adminv1.Loss{loss}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
