@@ -37,7 +37,7 @@ The exit code is 0 whatever the verdict is; monitoring systems use dhcpctl check
 			if err != nil {
 				return err
 			}
-			return t.show(st, func(wide bool) error { return t.printStatus(st, wide) })
+			return t.show(st, func(wide bool) error { return t.printStatus(c, st, wide) })
 		},
 	}
 }
@@ -83,7 +83,7 @@ func problemsOfOlderNode(st *adminv1.GetStatusResponse, more []*adminv1.Alarm, f
 }
 
 // printStatus prints the first screen.
-func (t *tool) printStatus(st *adminv1.GetStatusResponse, wide bool) error {
+func (t *tool) printStatus(c *cobra.Command, st *adminv1.GetStatusResponse, wide bool) error {
 	list := st.GetProblems()
 	verdict := list.GetVerdict()
 	if wide {
@@ -98,12 +98,7 @@ func (t *tool) printStatus(st *adminv1.GetStatusResponse, wide bool) error {
 		addLosses(&p, st)
 	}
 	if d := st.GetDevices(); d != nil {
-		v4, v6 := thousands.Format(int(d.GetWithIpv4())), thousands.Format(int(d.GetWithIpv6()))
-		have := v4 + " with an address"
-		if d.GetWithIpv6() > 0 {
-			have = v4 + " with an IPv4 address, " + v6 + " IPv6 leases"
-		}
-		p.add("devices", have+"; "+thousands.Format(int(d.GetWaiting()))+" without one in the last 10 minutes")
+		p.add("devices", t.deviceWords(c, d))
 	}
 	if err := p.print(t.out); err != nil {
 		return err
@@ -119,6 +114,20 @@ func (t *tool) printStatus(st *adminv1.GetStatusResponse, wide bool) error {
 	}
 	_, err := fmt.Fprintln(t.err, "\nEarlier problems: dhcpctl alarm history")
 	return err
+}
+
+// deviceWords returns the numbers of dhcpctl device list. The status only counts leases, of which a device
+// may have several, so they appear only if the list is not available.
+func (t *tool) deviceWords(c *cobra.Command, d *adminv1.DeviceCounts) string {
+	list, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient, adminv1.DeviceServiceClient.ListDevices,
+		&adminv1.ListDevicesRequest{PageSize: 1})
+	if err != nil {
+		return fmt.Sprintf("%s leases; %s without an address in the last 10 minutes",
+			thousands.Format(int(d.GetWithIpv4()+d.GetWithIpv6())), thousands.Format(int(d.GetWaiting())))
+	}
+	totals := list.GetTotals()
+	return fmt.Sprintf("%s with an address; %s without one in the last 10 minutes",
+		thousands.Format(int(totals.GetWithAddress())), thousands.Format(int(totals.GetWithoutAddress())))
 }
 
 // confirmationOf returns the clause that says on which evidence a green verdict rests.

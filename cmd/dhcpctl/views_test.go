@@ -192,6 +192,17 @@ devices   2 with an address; 0 without one in the last 10 minutes
 	}
 }
 
+func TestViews_CountDevicesAndNotLeases(t *testing.T) {
+	c := newTroubled(t)
+	laptop := admintest.Client(5, "laptop")
+	if r := c.Apply(admintest.Bind(laptop, "10.68.0.0/24", "10.68.0.12"))[0]; r.Refusal != storage.Granted {
+		t.Fatal(r)
+	}
+	if got, _ := c.views().run("status"); !strings.Contains(got, " 2 with an address") {
+		t.Errorf("two devices have three leases, but the status says:\n%s", got)
+	}
+}
+
 // Missing evidence needs no action, so only -o wide shows it.
 func TestViews_EvidenceIsADetail(t *testing.T) {
 	v := newTroubled(t).views()
