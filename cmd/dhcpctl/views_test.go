@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/server/hearing"
 	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
@@ -304,5 +305,38 @@ func TestViews_OfANodeBehindRelayAgents(t *testing.T) {
 	c.options.Explainer = c.Explainer()
 	if got := c.views().list(); len(got) > 0 {
 		t.Errorf("got %+v, want no alarm", got)
+	}
+}
+
+func TestViews_AGuessHidesNoFact(t *testing.T) {
+	c := newTroubled(t)
+	causes()["devices_stuck"](c)
+	causes()["link_at_risk"](c)
+	if got, _ := c.views().run("alarm", "list"); !strings.Contains(got, "Too few nodes serve") {
+		t.Errorf("got\n%swant the alarm link_at_risk", got)
+	}
+}
+
+func TestViews_ADesertedLinkNeedsVictims(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fault func(*hearing.Source)
+		want  string
+	}{
+		"the route to a silent agent is gone": {func(s *hearing.Source) { s.Unrouted = true }, "warning"},
+		"rp_filter drops its messages": {func(s *hearing.Source) {
+			s.Unrouted = true
+			s.Results.Doubted = s.Last + 1
+		}, "critical"},
+		"firewalls drop a scanner": {func(s *hearing.Source) { s.Measured, s.NoLease = true, true }, "warning"},
+		"firewalls drop an agent":  {func(s *hearing.Source) { s.Measured = true }, "critical"},
+	} {
+		c := newTroubled(t)
+		measured(func(s *hearing.Source, _ int) {
+			s.Fault = name
+			tt.fault(s)
+		})(c)
+		if got := c.views().await("link_deserted").Severity; got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
 	}
 }

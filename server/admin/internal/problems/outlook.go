@@ -329,15 +329,6 @@ func (o *Outlook) hasVictims(g *hearing.Segment) bool {
 func (o *Outlook) riskOf(g *hearing.Segment, i *Alarm) Impairment {
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
 	maybe, subnets := g.Hear|g.Unproven, SubnetsOn(g.Link)
-	if a := o.stuckOn(g); a.GetSeverity() == warning {
-		return impaired(ImpairedOffers, a)
-	}
-	// Clients that ignore all nodes say nothing about one of them.
-	if names := o.Names(g.Unheeded); len(names) > 0 && maybe&^g.Unheeded != 0 {
-		i.Text = "the replies of " + prose.List(names, "and") + " do not reach its clients"
-		i.Node, i.Remedy = names[0], lostRemedy
-		return impaired(ImpairedOffers, offersUntaken.of(prose.List(names, "and"), i))
-	}
 	// A node that is down has an alarm of its own. Clients on a link in one room fail together with that room.
 	name := ""
 	if maybe.Len() == 1 && regular.Len() > 1 {
@@ -361,9 +352,24 @@ func (o *Outlook) riskOf(g *hearing.Segment, i *Alarm) Impairment {
 		}
 		i.Remedy = o.remedyFor(g, mute)
 	} else {
-		return Impairment{}
+		return o.guessOf(g, i)
 	}
 	return impaired(impairedRelay, linkAtRisk.of(some(subnets), i))
+}
+
+// guessOf is riskOf for a segment without a known fault. A guess may stand for months, so it must not hide a
+// fact.
+func (o *Outlook) guessOf(g *hearing.Segment, i *Alarm) Impairment {
+	if a := o.stuckOn(g); a.GetSeverity() == warning {
+		return impaired(ImpairedOffers, a)
+	}
+	// Clients that ignore all nodes say nothing about one of them.
+	if names := o.Names(g.Unheeded); len(names) > 0 && (g.Hear|g.Unproven)&^g.Unheeded != 0 {
+		i.Text = "the replies of " + prose.List(names, "and") + " do not reach its clients"
+		i.Node, i.Remedy = names[0], lostRemedy
+		return impaired(ImpairedOffers, offersUntaken.of(prose.List(names, "and"), i))
+	}
+	return Impairment{}
 }
 
 // remedyFor returns the steps after which the members in deaf serve a segment.
