@@ -22,9 +22,9 @@ ALARM is the subject of an active alarm, or its kind if only one alarm has that 
 dhcpctl alarm list -o wide shows both; the subject begins the column DETAILS.
 
 The alarm stays visible as muted, and so do the alarms that only follow from it. It returns
-when the time is over, when its severity rises, or when it affects more than twice as many
-devices and at least five more. Event receivers are told that the alarm is over. The
-command needs no quorum.`,
+when the time is over, or when it becomes more severe than it was when you muted it. The
+mute of a node does not pass to its replacement. Event receivers are told that the alarm
+is over. The command needs no quorum.`,
 		Example: `  dhcpctl alarm mute "node n3" --for 2d --reason "waits for a new disk"
   dhcpctl alarm mute no_margin --for 90d --reason "a single node in the lab"`,
 		Args: exactly("ALARM"),

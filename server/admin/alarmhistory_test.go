@@ -36,6 +36,9 @@ type night struct {
 	stops  [2]func()
 	strays int  // devices behind an unknown relay agent
 	cutOff bool // n2 has no contact
+
+	third    func(*admin.MemberStatus) // changes the status of n3; may be nil
+	reported *adminv1.Alarm            // by the other nodes; may be nil
 }
 
 // nightNode is the cluster as one node sees it.
@@ -52,6 +55,9 @@ func (n nightNode) Status() admin.ClusterStatus {
 	defer n.mu.Unlock()
 	if st.Self = n.id; n.cutOff && n.id != admintest.Self {
 		st.Leader, st.LossesBearable = "", -1
+	}
+	if n.third != nil {
+		n.third(&st.Members[2])
 	}
 	return st
 }
@@ -76,7 +82,8 @@ func (n *night) start(i int) {
 	members := n.Cluster.Status().Members
 	s, err := admin.NewServer(admin.Options{
 		Cluster: nightNode{n, members[i].Node.ID}, Memory: filepath.Join(n.folder, fmt.Sprint(i)),
-		Work: func() admin.Work { return admin.Work{Leases: uint64(time.Now().Unix())} },
+		Work:    func() admin.Work { return admin.Work{Leases: uint64(time.Now().Unix())} },
+		AskNode: n.report,
 		AskReport: func(ctx context.Context, id storage.NodeID, req *peerv1.ReportRequest) (*peerv1.ReportReply, error) {
 			var other *admin.Server
 			if n.change(func() { other = n.nodes[1-i] }); other == nil || id != members[1-i].Node.ID {
@@ -113,6 +120,15 @@ func (n *night) start(i int) {
 	var running sync.WaitGroup
 	running.Go(func() { _ = s.Run(ctx) }) // It has no listener that could fail.
 	n.change(func() { n.nodes[i], n.stops[i] = s, func() { cancel(); running.Wait() } })
+}
+
+func (n *night) report(context.Context, storage.NodeID) (r admin.NodeReport, _ error) {
+	n.change(func() {
+		if a := n.reported; a != nil {
+			r.Alarms, r.Details = map[string]string{a.GetSubject(): a.GetText()}, []*adminv1.Alarm{a}
+		}
+	})
+	return r, nil
 }
 
 func (n *night) stop(i int) {
@@ -236,7 +252,7 @@ func TestMute_Ends(t *testing.T) {
 		after("with more devices", 10, false)
 		mute()
 		after("with twice as many", 20, true)
-		after("with more than twice as many", 21, false)
+		after("with more than twice as many", 21, true)
 	})
 }
 
@@ -253,5 +269,102 @@ func TestAlarmHistory_EpisodesOfDifferentNodes(t *testing.T) {
 			<-time.After(3 * time.Minute)
 		}
 		n.wantHistory("afterwards", 0, "quorum_lost: 2 times, 2m0s, 0 devices, [n1 n2], active: false")
+	})
+}
+
+func (n *night) mute(alarm string) {
+	n.t.Helper()
+	req := &adminv1.MuteAlarmRequest{Alarm: alarm, Duration: durationpb.New(time.Hour), Reason: "known"}
+	if _, err := admin.AlarmsOf(n.nodes[0]).MuteAlarm(n.t.Context(), req); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+func (n *night) wantMuted(when string, want bool) {
+	n.t.Helper()
+	for _, node := range n.nodes {
+		list, _ := admin.AlarmsOf(node).ListAlarms(n.t.Context(), nil)
+		if got := list.GetAlarms(); len(got) == 0 || (got[0].GetMute() != nil) != want {
+			n.t.Errorf("%s: got %v, want muted: %t", when, got, want)
+		}
+	}
+}
+
+// fullFor lets time pass in which a subnet is full. The alarm is critical if devices wait.
+func (n *night) fullFor(d time.Duration, devices uint32) {
+	a := &adminv1.Alarm{
+		Kind: "subnet_full", Subject: "subnet 10.90.0.0/24", Area: "pools", Text: "full", DeviceCount: &devices,
+		Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING,
+	}
+	if devices > 0 {
+		a.Severity = adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL
+	}
+	n.change(func() { n.reported = a })
+	<-time.After(d)
+}
+
+func TestMute_OfAPoolThatIsFullByDesign(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := newNight(t)
+		n.fullFor(20*time.Second, 3)
+		n.mute("subnet_full")
+		for _, devices := range []uint32{0, 400, 0} {
+			n.fullFor(20*time.Second, devices)
+			n.wantMuted(fmt.Sprint(devices, " devices wait"), true)
+		}
+		n.change(func() {
+			n.reported = &adminv1.Alarm{Kind: "pool_low", Subject: n.reported.GetSubject(), Severity: n.reported.GetSeverity()}
+		})
+		<-time.After(20 * time.Second)
+		n.wantMuted("an address is free", true)
+		n.mute("pool_low")
+		n.fullFor(20*time.Second, 7)
+		n.wantMuted("after an extension while nobody waited", true)
+	})
+}
+
+func TestMute_DoesNotPassToAReplacement(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := newNight(t)
+		n.change(func() { n.third = func(m *admin.MemberStatus) { m.Alive = false } })
+		n.mute("node n3")
+		n.wantMuted("the broken node", true)
+		n.change(func() { n.third = func(m *admin.MemberStatus) { m.Alive, m.Node.ID = false, "another" } })
+		n.wantMuted("its replacement", false)
+	})
+}
+
+func TestAlarmHistory_ShowsWhenAnAlarmWasCritical(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := newNight(t)
+		for range 2 {
+			n.fullFor(2*time.Minute, 0)
+			n.fullFor(time.Minute, 12)
+		}
+		n.fullFor(time.Minute, 0)
+		n.wantHistory("afterwards", 0, "subnet_full: 2 times, 2m0s, 12 devices, [n1 n2 n3], active: false",
+			"subnet_full: 3 times, 5m0s, 0 devices, [n1 n2 n3], active: true")
+	})
+}
+
+func TestAlarmHistory_AFailureBetweenPlannedStops(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := newNight(t)
+		for _, drained := range []bool{true, false, true} {
+			n.change(func() { n.third = func(m *admin.MemberStatus) { m.Alive, m.Node.Drained = false, drained } })
+			<-time.After(20 * time.Second)
+			n.change(func() { n.third = nil })
+			<-time.After(20 * time.Second)
+		}
+		resp, _ := admin.AlarmsOf(n.nodes[0]).ListAlarmHistory(t.Context(), nil)
+		var got []string
+		for _, e := range resp.GetEntries() {
+			if e.GetAlarm().GetNode() == "n3" {
+				got = append(got, fmt.Sprint(e.GetAlarm().GetTitle(), ": ", e.GetCount()))
+			}
+		}
+		if want := []string{"Node n3 is not responding: 1", "Node n3 is not responding (planned): 2"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	})
 }

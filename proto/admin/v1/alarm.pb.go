@@ -275,7 +275,8 @@ func (x *ListAlarmHistoryResponse) GetDropped() uint64 {
 	return 0
 }
 
-// PastAlarm is an entry of the history. An alarm that returns within an hour stays in the same entry.
+// PastAlarm is an entry of the history. An alarm that returns within an hour stays in the same entry. The planned
+// stops of a node have their own entry, and so have the critical periods of an alarm about a pool or a link.
 type PastAlarm struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// alarm is the alarm at its highest severity, with the first beginning, the highest number of devices, and

@@ -945,13 +945,15 @@ func (x *Alarm) GetOutcome() string {
 type AlarmMute struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// subject, kind, severity and device_count describe the alarm when it was muted.
-	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	Severity      AlarmSeverity          `protobuf:"varint,3,opt,name=severity,proto3,enum=port67.admin.v1.AlarmSeverity" json:"severity,omitempty"`
-	DeviceCount   uint32                 `protobuf:"varint,4,opt,name=device_count,json=deviceCount,proto3" json:"device_count,omitempty"`
-	EndTime       *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
-	Reason        string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
-	Author        string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`
+	Subject     string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	Kind        string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	Severity    AlarmSeverity          `protobuf:"varint,3,opt,name=severity,proto3,enum=port67.admin.v1.AlarmSeverity" json:"severity,omitempty"`
+	DeviceCount uint32                 `protobuf:"varint,4,opt,name=device_count,json=deviceCount,proto3" json:"device_count,omitempty"`
+	EndTime     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	Reason      string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	Author      string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`
+	// node_id is set if the subject names a node. The mute ends when that node is removed or replaced.
+	NodeId        string `protobuf:"bytes,8,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1031,6 +1033,13 @@ func (x *AlarmMute) GetReason() string {
 func (x *AlarmMute) GetAuthor() string {
 	if x != nil {
 		return x.Author
+	}
+	return ""
+}
+
+func (x *AlarmMute) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
 	}
 	return ""
 }
@@ -1700,7 +1709,7 @@ const file_admin_v1_event_proto_rawDesc = "" +
 	"\aseen_by\x18Z \x03(\tR\x06seenBy\x12.\n" +
 	"\x04mute\x18[ \x01(\v2\x1a.port67.admin.v1.AlarmMuteR\x04mute\x12\x18\n" +
 	"\aoutcome\x18\\ \x01(\tR\aoutcomeB\x0f\n" +
-	"\r_device_count\"\xff\x01\n" +
+	"\r_device_count\"\x98\x02\n" +
 	"\tAlarmMute\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12:\n" +
@@ -1708,7 +1717,8 @@ const file_admin_v1_event_proto_rawDesc = "" +
 	"\fdevice_count\x18\x04 \x01(\rR\vdeviceCount\x125\n" +
 	"\bend_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x16\n" +
-	"\x06author\x18\a \x01(\tR\x06author\"\xd7\x02\n" +
+	"\x06author\x18\a \x01(\tR\x06author\x12\x17\n" +
+	"\anode_id\x18\b \x01(\tR\x06nodeId\"\xd7\x02\n" +
 	"\bReceiver\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12\x1b\n" +

@@ -60,10 +60,9 @@ func (s *Alarms) MuteAlarm(ctx context.Context, req *adminv1.MuteAlarmRequest,
 	if err != nil {
 		return nil, err
 	}
-	m := &problems.Mute{
-		Subject: a.GetSubject(), Kind: a.GetKind(), Severity: a.GetSeverity(), DeviceCount: a.GetDeviceCount(),
-		EndTime: timestamppb.New(time.Now().Add(duration)), Reason: reason, Author: api.AuthorOf(ctx),
-	}
+	m := s.Finder.NewMute(a)
+	m.EndTime = timestamppb.New(time.Now().Add(duration))
+	m.Reason, m.Author = reason, api.AuthorOf(ctx)
 	subject := "alarm " + a.GetSubject() + " for " + duration.String() + ": " + reason
 	return &adminv1.MuteAlarmResponse{Mute: m}, s.set(ctx, m, subject, req.GetValidateOnly())
 }

@@ -32,6 +32,9 @@ const (
 	// have been cut off.
 	alarmPrefix, aloneSuffix = "alarm ", " (alone)"
 	leaderPrefix, runningKey = "leader ", "running"
+	// These suffixes keep the planned stops of a node apart from its failures, and the harmless periods of a
+	// pool or a link apart from its outages.
+	plannedSuffix, mildSuffix = " (planned)", " (not critical)"
 	// The kinds that only the history has.
 	leaderChanged, allStopped = "leader_changed", "all_stopped"
 )
@@ -46,14 +49,47 @@ type diary struct {
 	because      string // why the present leader has replaced the previous one
 }
 
-// episode is an alarm from its beginning to its end.
+// episode is an alarm from its beginning to its end, or until its entryKey changes.
 type episode struct {
 	peak         *Alarm // as it was when it reached its highest severity
 	start, noted time.Time
 	first, last  time.Time // when this node saw it
 	key          string    // of its note; empty until it is noted
+	planned      bool      // the result of isPlannedStop at the beginning
 	devices      uint32
 	seenBy       []string
+}
+
+// entryKey returns the key of the notes about a. The severity of an alarm about pools or clients follows the
+// devices that wait, so one entry would show a pool that is full for weeks as an outage of weeks.
+func entryKey(a *Alarm) string {
+	key := alarmPrefix + a.GetKind() + " " + a.GetSubject()
+	varies := a.GetArea() == "pools" || a.GetArea() == "clients"
+	if varies && a.GetSeverity() < adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL {
+		return key + mildSuffix
+	}
+	return key
+}
+
+// episodeStart returns the time since which a has had its entryKey. a itself has been active since began.
+func episodeStart(m *memory.Store, a *Alarm, began, now time.Time) time.Time {
+	otherKey, mild := strings.CutSuffix(entryKey(a), mildSuffix)
+	if !mild {
+		otherKey += mildSuffix
+	}
+	other := m.Near(span(otherKey, began, now, 0, 0))
+	if other == nil {
+		return began
+	}
+	return now.Add(-max(0, now.Sub(time.UnixMilli(other.GetEnd()))))
+}
+
+// isPlannedStop reports whether a is about a node that was drained before it stopped. A node drains itself
+// when it is told to stop. A witness is always drained, so the reason for its stop is unknown.
+func isPlannedStop(a *Alarm, st *api.ClusterStatus) bool {
+	return kindOf(a) == nodeNotResponding && slices.ContainsFunc(NodesOf(*st), func(n *adminv1.Node) bool {
+		return n.GetName() == a.GetNode() && n.GetDrained() && !n.GetWitness()
+	})
 }
 
 // write notes the alarms that have begun or ended with s. It renews the other notes if that is due, or if
@@ -65,7 +101,7 @@ func (d *diary) write(m *memory.Store, s *Standing, st *api.ClusterStatus, all b
 	}
 	all = all || now.Sub(d.noted) >= noteEvery
 	for key, e := range d.open {
-		if s.alarms[key.subject].GetKind() != key.kind {
+		if entryKey(s.alarms[key.subject]) != entryKey(e.peak) {
 			e.note(m, string(st.Self))
 			delete(d.open, key)
 			all = true // The note of the leader must cover the time of this alarm.
@@ -83,7 +119,8 @@ func (d *diary) write(m *memory.Store, s *Standing, st *api.ClusterStatus, all b
 	for subject, a := range s.alarms {
 		e := d.open[alarmKey{subject, a.GetKind()}]
 		if e == nil {
-			e = &episode{start: s.began[subject].time, first: now}
+			e = &episode{start: episodeStart(m, a, s.began[subject].time, now), first: now}
+			e.planned = isPlannedStop(a, st)
 			d.open[alarmKey{subject, a.GetKind()}] = e
 		}
 		due := all || a.GetSeverity() > e.peak.GetSeverity() || kindOf(a) <= logUnapplied // A crash may follow.
@@ -95,7 +132,11 @@ func (d *diary) write(m *memory.Store, s *Standing, st *api.ClusterStatus, all b
 		contact := slices.Contains(
 			[]alarmKind{quorumLost, commitsStalled, logUnapplied, nodeNotResponding, callsFail, noMargin}, kindOf(a))
 		if e.key == "" && (!contact || now.Sub(e.first) >= AlarmPause) {
-			if e.key, due = alarmPrefix+a.GetKind()+" "+subject, true; contact && st.LossesBearable < 0 {
+			e.key, due = entryKey(a), true
+			if e.planned {
+				e.key += plannedSuffix
+			}
+			if contact && st.LossesBearable < 0 {
 				e.key += aloneSuffix
 			}
 		}
@@ -148,6 +189,9 @@ func (e *episode) note(m *memory.Store, self string) {
 	}
 	a := proto.CloneOf(e.peak)
 	a.Age, a.DeviceCount, a.SeenBy, a.Mute, a.Cause = nil, nil, nil, nil, ""
+	if e.planned {
+		a.Title += plannedSuffix
+	}
 	severity := uint32(a.GetSeverity())
 	n := span(e.key, e.start, e.last, flapTime, severity)
 	n.Rank, n.Body, n.Devices, n.SeenBy = int64(severity), memory.Encode(a), e.devices, e.seenBy
@@ -188,8 +232,7 @@ func (fi *Finder) History(ctx context.Context, since time.Time) (out []*adminv1.
 		if a.GetKind() == "" {
 			continue
 		}
-		if now := active[a.GetSubject()]; now.GetKind() == a.GetKind() &&
-			time.Since(e.GetEndTime().AsTime()) < settleTime {
+		if entryKey(active[a.GetSubject()]) == entryKey(a) && time.Since(e.GetEndTime().AsTime()) < settleTime {
 			e.EndTime = nil
 		}
 		out = append(out, e)

@@ -2,12 +2,15 @@ package problems
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/memory"
 )
 
@@ -18,6 +21,32 @@ type Mute = adminv1.AlarmMute
 const MuteMax = memory.Keep
 
 const mutePrefix = "mute "
+
+// NewMute returns a mute for a, without its time, reason and author.
+func (fi *Finder) NewMute(a *Alarm) *Mute {
+	m := &Mute{
+		Subject: a.GetSubject(), Kind: a.GetKind(), Severity: a.GetSeverity(), DeviceCount: a.GetDeviceCount(),
+	}
+	if earlier := a.GetMute(); earlier.GetSubject() == a.GetSubject() {
+		// An extension at a quiet time must cover the busy times too.
+		m.Kind, m.Severity = earlier.GetKind(), earlier.GetSeverity()
+	}
+	for _, n := range NodesOf(fi.Cluster.Status()) {
+		if n.GetName() == a.GetNode() && strings.HasSuffix(a.GetSubject(), " "+n.GetName()) {
+			m.NodeId = n.GetId()
+		}
+	}
+	return m
+}
+
+// inForce reports whether m has time left, and whether its node, if it has one, is still a member.
+func (fi *Finder) inForce(m *Mute) bool {
+	if !m.GetEndTime().AsTime().After(time.Now()) {
+		return false
+	}
+	isMuted := func(n api.MemberStatus) bool { return string(n.Node.ID) == m.GetNodeId() && !n.Node.Removed }
+	return m.GetNodeId() == "" || slices.ContainsFunc(fi.Cluster.Status().Members, isMuted)
+}
 
 // muteNote returns the note that replaces the earlier mutes of the same alarm, even if this node's clock is
 // behind that of the node that made them.
@@ -41,27 +70,26 @@ func (fi *Finder) SetMute(ctx context.Context, m *Mute) error {
 // Reconsider makes the next call evaluate the alarms again.
 func (fi *Finder) Reconsider() { fi.alarms.outdated.Store(true) }
 
-// outgrows reports whether a is more severe than it was when it was muted: it has a higher severity, or its
-// devices have doubled and are no longer a few more.
-func outgrows(a *Alarm, m *Mute) bool {
-	before := m.GetDeviceCount()
-	return a.GetSeverity() > m.GetSeverity() ||
-		before > 0 && a.GetDeviceCount() > max(2*before, before+straysMax)
+// covers reports whether m applies to a, which has the same subject or is nil. A pool that is full by design
+// is nearly full whenever a lease has ended.
+func covers(m *Mute, a *Alarm) bool {
+	full := m.GetKind() == alarmKinds[subnetFull].word || m.GetKind() == alarmKinds[poolFull].word
+	return a.GetKind() == m.GetKind() || full && a.GetKind() == "pool_low"
 }
 
 // applyMutes marks the muted alarms, and their consequences unless these are more severe. It ends the mutes
-// that their alarms have outgrown, and returns the others.
+// whose alarms have become more severe, and returns the others.
 func (fi *Finder) applyMutes(alarms raised) (mutes []*Mute) {
 	for _, n := range fi.Memory.List(mutePrefix) {
 		m := new(Mute)
-		if proto.Unmarshal(n.GetBody(), m) != nil || !m.GetEndTime().AsTime().After(time.Now()) {
+		if proto.Unmarshal(n.GetBody(), m) != nil || !fi.inForce(m) {
 			continue
 		}
-		if a := alarms[m.GetSubject()]; a.GetKind() == m.GetKind() && outgrows(a, m) {
+		if a := alarms[m.GetSubject()]; covers(m, a) && a.GetSeverity() > m.GetSeverity() {
 			m.EndTime = &timestamppb.Timestamp{}
 			fi.Memory.Add(fi.muteNote(m))
 			continue
-		} else if a.GetKind() == m.GetKind() {
+		} else if covers(m, a) {
 			a.Mute = m
 		}
 		mutes = append(mutes, m)
