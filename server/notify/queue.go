@@ -217,6 +217,11 @@ func (q *queue) alarm(skip int) bool {
 		case told == nil, told.GetKind() != "" && a.GetKind() != "" && told.GetSeverity() != a.GetSeverity():
 			q.known[subject] = a
 			news = append(news, q.alarmItem(a))
+		case told.GetKind() == "" && a.GetDeviceCount() > 0 &&
+			a.GetSeverity() == adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL:
+			// An earlier leader may have sent the alarm only as a warning, and the log stores no severity.
+			q.known[subject] = a
+			news = append(news, q.alarmItem(a))
 		case told.GetKind() == "": // An earlier leader has sent the alarm.
 			a.Text = told.GetText()
 			q.known[subject] = a
