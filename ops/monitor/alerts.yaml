@@ -24,6 +24,13 @@ groups:
           and on (job, kind, severity) job:port67_problems:max
           or on (job, kind, severity) job:port67_problems:max
 
+      # One series for each alarm, so that a standing alarm does not hide a second one of its kind.
+      - record: subject:port67_problems:max
+        expr: >-
+          max by (job, kind, severity, subject) (instance:port67_problems:details unless on (job, instance)
+          (port67_raft_failure_tolerance < 0 and on (job) max by (job) (port67_raft_failure_tolerance) >= 0))
+          or on (job, kind, severity) job:port67_problems:max
+
       - alert: Port67QuorumLost
         expr: job:port67_problems:max{kind=~"quorum_lost|no_leader|log_unapplied"}
         for: 30s
@@ -53,37 +60,37 @@ groups:
         annotations: {summary: "A disk is nearly full{{ with $labels.instance }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67SubnetDeserted
-        expr: job:port67_problems:max{kind="link_deserted"}
+        expr: subject:port67_problems:max{kind="link_deserted"}
         for: 2m
-        annotations: {summary: No node serves the link of a subnet, description: *status}
+        annotations: {summary: "No node serves the link of a subnet{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
       # reason is the outcome of the clients' recent messages, or exhausted if no client has asked.
       - alert: Port67PoolExhausted
         expr: >-
-          job:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job) group_left (reason)
+          subject:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job) group_left (reason)
           group by (job, reason) (increase(port67_allocation_failures_total{reason="exhausted"}[5m]) > 0)
-          or job:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job) group_left (reason)
+          or subject:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job) group_left (reason)
           group by (job, reason) (increase(port67_allocation_failures_total{reason="exhausted_told"}[5m]) > 0)
           or on (job, kind)
-          label_replace(job:port67_problems:max{kind=~"subnet_full|pool_full"}, "reason", "exhausted", "", "")
-        annotations: {summary: A pool is full, description: *status}
+          label_replace(subject:port67_problems:max{kind=~"subnet_full|pool_full"}, "reason", "exhausted", "", "")
+        annotations: {summary: "A pool is full{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67ClientsUnserved
         expr: >-
-          max by (job, kind, severity, outcome)
+          max by (job, kind, severity, subject, outcome)
           (instance:port67_problems:details{kind=~"offers_lost|link_unserved|unknown_link|relay_refused"})
-          or job:port67_problems:max{kind="foreign_server"} * on (job) group_left (outcome)
+          or subject:port67_problems:max{kind="foreign_server"} * on (job) group_left (outcome)
           group by (job, outcome) (port67_unserved_links{outcome="other_server"} > 0)
         for: 2m
         annotations: {summary: "Clients of a link get no address{{ with $labels.outcome }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67ForeignServer
-        expr: max by (job, kind, severity, interface) (instance:port67_problems:details{kind="foreign_server"})
+        expr: max by (job, kind, severity, subject, interface) (instance:port67_problems:details{kind="foreign_server"})
         annotations: {summary: "Another DHCP server answers{{ with $labels.interface }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67SharedAddress
-        expr: job:port67_problems:max{kind=~"address_shared|addresses_shared"}
-        annotations: {summary: Several machines use the same address, description: *status}
+        expr: subject:port67_problems:max{kind=~"address_shared|addresses_shared"}
+        annotations: {summary: "Several machines use the same address{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67Recovers
         expr: job:port67_problems:max{kind=~"recovering|recovery_running"}
@@ -96,9 +103,9 @@ groups:
         annotations: {summary: One more failure stops new leases, description: *status}
 
       - alert: Port67CallsFail
-        expr: job:port67_problems:max{kind="calls_fail"}
+        expr: subject:port67_problems:max{kind="calls_fail"}
         for: 1m
-        annotations: {summary: Some nodes cannot call a running node, description: *status}
+        annotations: {summary: "Some nodes cannot call a running node{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67OffersUntaken
         expr: instance:port67_problems:details{kind="offers_untaken"}
@@ -106,14 +113,14 @@ groups:
         annotations: {summary: "The replies of a node do not reach clients{{ with $labels.instance }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67SubnetDependsOnOneNode
-        expr: job:port67_problems:max{kind="link_at_risk"}
+        expr: subject:port67_problems:max{kind="link_at_risk"}
         for: 10m
-        annotations: {summary: Clients reach only one node or one room, description: *status}
+        annotations: {summary: "Clients reach only one node or one room{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67RoomHasTooManyVotes
-        expr: job:port67_problems:max{kind="room_at_risk"}
+        expr: subject:port67_problems:max{kind="room_at_risk"}
         for: 1h
-        annotations: {summary: The loss of one room stops new leases, description: *status}
+        annotations: {summary: "The loss of one room stops new leases{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67InterfaceUnserved
         expr: instance:port67_problems:details{kind="interface_unserved"}
@@ -126,9 +133,9 @@ groups:
         annotations: {summary: "A node lacks boot files{{ with $labels.instance }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67SourceStale
-        expr: job:port67_problems:max{kind="source_stale"}
+        expr: subject:port67_problems:max{kind="source_stale"}
         for: 1m
-        annotations: {summary: Reservations do not follow their inventory, description: *status}
+        annotations: {summary: "Reservations do not follow their inventory{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67NamesNotWritten
         expr: max by (job, kind, severity, zone) (instance:port67_problems:details{kind="zone_failing"})
@@ -150,9 +157,9 @@ groups:
 
       # Every other kind, including those of later releases.
       - alert: Port67Problem
-        expr: job:port67_problems:max{severity!="notice"} unless on (job, kind) ALERTS{alertname!="Port67Problem"}
+        expr: subject:port67_problems:max{severity!="notice"} unless on (job, kind) ALERTS{alertname!="Port67Problem"}
         for: 1m
-        annotations: {summary: "The nodes report the problem {{ $labels.kind }}", description: *status}
+        annotations: {summary: "The nodes report the problem {{ $labels.kind }}{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
   - name: port67
     rules:

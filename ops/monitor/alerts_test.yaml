@@ -195,6 +195,59 @@ tests:
         expr: count without (alertstate) (ALERTS{alertstate="firing"})
         exp_samples:
           - {labels: '{alertname="Port67PoolExhausted", job="port67", kind="subnet_full", severity="critical", reason="exhausted_told"}', value: 1}
+  - name: a standing alarm does not hide a second one of its kind
+    interval: 1m
+    input_series:
+      - {series: 'port67_problems{job="port67", instance="n1", kind="subnet_full", severity="critical", muted="false"}', values: 1x9 2x9}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="subnet_full", severity="critical", subject="first"}', values: 1x19}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="subnet_full", severity="critical", subject="second"}', values: _x10 1x9}
+      - {series: 'port67_problems{job="port67", instance="n1", kind="offers_lost", severity="critical", muted="false"}', values: 1x9 2x9}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="offers_lost", severity="critical", subject="first"}', values: 1x19}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="offers_lost", severity="critical", subject="second"}', values: _x10 1x9}
+      - {series: 'port67_problems{job="port67", instance="n1", kind="foreign_server", severity="critical", muted="false"}', values: 1x9 2x9}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="foreign_server", severity="critical", subject="first"}', values: 1x19}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="foreign_server", severity="critical", subject="second"}', values: _x10 1x9}
+      - {series: 'port67_problems{job="port67", instance="n1", kind="address_shared", severity="critical", muted="false"}', values: 1x9 2x9}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="address_shared", severity="critical", subject="first"}', values: 1x19}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="address_shared", severity="critical", subject="second"}', values: _x10 1x9}
+      - {series: 'port67_problems{job="port67", instance="n1", kind="link_deserted", severity="critical", muted="false"}', values: 1x9 2x9}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="link_deserted", severity="critical", subject="first"}', values: 1x19}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="link_deserted", severity="critical", subject="second"}', values: _x10 1x9}
+      - {series: 'port67_problems{job="port67", instance="n1", kind="reservation_blocked", severity="critical", muted="false"}', values: 1x9 2x9}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="reservation_blocked", severity="critical", subject="first"}', values: 1x19}
+      - {series: 'port67_problem_details{job="port67", instance="n1", kind="reservation_blocked", severity="critical", subject="second"}', values: _x10 1x9}
+      - {series: 'port67_problem_details{job="port67", instance="n2", kind="subnet_full", severity="critical", subject="first"}', values: 1x19}
+      - {series: 'port67_problem_details{job="port67", instance="n3", kind="link_deserted", severity="critical", subject="seen while cut off"}', values: 1x19}
+      - {series: 'port67_raft_failure_tolerance{job="port67", instance="n3"}', values: -1x19}
+      - {series: 'port67_raft_failure_tolerance{job="port67", instance="n1"}', values: 0x19}
+    promql_expr_test:
+      - eval_time: 9m
+        expr: count by (subject) (ALERTS{alertstate="firing", severity="critical"})
+        exp_samples:
+          - {labels: '{subject="first"}', value: 6}
+      - eval_time: 15m
+        expr: count by (subject) (ALERTS{alertstate="firing", severity="critical"})
+        exp_samples:
+          - {labels: '{subject="first"}', value: 6}
+          - {labels: '{subject="second"}', value: 6}
+  - name: an untidy network pages nobody
+    interval: 1m
+    input_series:
+      - {series: 'port67_problems{job="port67", instance="n1", kind="subnet_full", severity="warning", muted="false"}', values: 1x30}
+      - {series: 'port67_problems{job="port67", instance="n1", kind="subnet_full", severity="critical", muted="true"}', values: 1x30}
+      - {series: 'port67_problems{job="port67", instance="n1", kind="unknown_link", severity="notice", muted="false"}', values: 1x30}
+      - {series: 'port67_problems{job="port67", instance="n1", kind="devices_stuck", severity="warning", muted="false"}', values: 1x30}
+      - {series: 'port67_allocation_failures_total{job="port67", instance="n1", reason="exhausted"}', values: 0+60x30}
+      - {series: 'port67_pool_used_addresses{job="port67", instance="n1", pool="guests"}', values: 50x30}
+      - {series: 'port67_pool_addresses{job="port67", instance="n1", pool="guests"}', values: 50x30}
+      - {series: 'port67_foreign_servers{job="port67", instance="n1", interface="eth0", evidence="heard"}', values: 1x30}
+      - {series: 'port67_unserved_links{job="port67", instance="n1", outcome="other_server"}', values: 1x30}
+      - {series: 'port67_packets_total{job="port67", instance="n1", outcome="send_failed"}', values: 0+60x30}
+      - {series: 'up{job="port67", instance="n1"}', values: 1x9 0 1x20}
+    promql_expr_test:
+      - eval_time: 30m
+        expr: count_over_time(ALERTS{alertstate="firing", severity="critical"}[30m])
+        exp_samples: []
   # Sites route and silence alerts by these labels, so a label may be added here, but never removed. site stands for
   # the labels of a target. internal/test/tidy checks that no alert is missing.
   - name: every alert keeps its labels

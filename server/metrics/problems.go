@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +11,10 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 )
+
+// subjectsMax is the maximum number of alarms of one kind and severity that have their subject as a label.
+// Later alarms share otherSubjects.
+const subjectsMax, otherSubjects = 32, "others"
 
 // problems collects the active alarms. Its sources may be nil.
 type problems struct {
@@ -27,8 +32,9 @@ func newProblems(o *Options) prometheus.Collector {
 			"alarm list. Only the kinds that occur have a series. muted is true or false.",
 			"kind", "severity", "muted"),
 		details: newGauge("problem_details", "Active alarms that are not muted, with the labels for their "+
-			"alerts. An alarm about a node has a series only on that node. Labels that do not apply are empty.",
-			"kind", "severity", "interface", "outcome", "receiver", "zone"),
+			"alerts. An alarm whose alert names an instance has a series only on that node. Labels that do not "+
+			"apply are empty. After 32 alarms of one kind and severity, the subject is others.",
+			"kind", "severity", "interface", "outcome", "receiver", "zone", "subject"),
 	}
 }
 
@@ -43,16 +49,21 @@ func (c *problems) Collect(to chan<- prometheus.Metric) {
 	if c.alarms == nil {
 		return
 	}
-	alarms := c.alarms()
-	all, details := map[[3]string]float64{}, map[[6]string]float64{}
+	alarms := slices.SortedFunc(slices.Values(c.alarms()), oldestFirst)
+	all, details := map[[3]string]float64{}, map[[7]string]float64{}
 	for _, a := range alarms {
 		severity := strings.ToLower(strings.TrimPrefix(a.GetSeverity().String(), "ALARM_SEVERITY_"))
-		all[[3]string{a.GetKind(), severity, strconv.FormatBool(a.GetMute() != nil)}]++
+		group := [3]string{a.GetKind(), severity, strconv.FormatBool(a.GetMute() != nil)}
+		all[group]++
 		if a.GetMute() != nil || !c.concernsNode(a, alarms) {
 			continue
 		}
+		subject := a.GetSubject()
+		if all[group] > subjectsMax {
+			subject = otherSubjects
+		}
 		for _, name := range c.interfacesOf(a) {
-			details[[6]string{a.GetKind(), severity, name, a.GetOutcome(), a.GetReceiver(), a.GetZone()}]++
+			details[[7]string{a.GetKind(), severity, name, a.GetOutcome(), a.GetReceiver(), a.GetZone(), subject}]++
 		}
 	}
 	for labels, n := range all {
@@ -63,17 +74,25 @@ func (c *problems) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// concernsNode reports whether a, one of alarms, is about this node or about the whole cluster.
+// oldestFirst orders alarms so that a new alarm does not change the labels of the others.
+func oldestFirst(a, b *adminv1.Alarm) int {
+	return cmp.Or(cmp.Compare(a.GetStartTime().GetSeconds(), b.GetStartTime().GetSeconds()),
+		strings.Compare(a.GetSubject(), b.GetSubject()))
+}
+
+// concernsNode reports whether this node exports the details of a, one of alarms. All nodes do, because the
+// node of an alarm may be down, unless the alert needs the labels of that node's target.
 func (c *problems) concernsNode(a *adminv1.Alarm, alarms []*adminv1.Alarm) bool {
 	switch a.GetKind() {
-	case "foreign_server": // The alarm names only one of the nodes that see the server.
-		return true
+	case "disk_full", "disk_low", "offers_untaken", "interface_unserved", "boot_files_missing",
+		"certificate_expires":
+		return a.GetNode() == "" || a.GetNode() == c.node
 	case "disks_full":
 		return slices.ContainsFunc(alarms, func(disk *adminv1.Alarm) bool {
 			return disk.GetKind() == "disk_full" && disk.GetNode() == c.node
 		})
 	}
-	return a.GetNode() == "" || a.GetNode() == c.node
+	return true
 }
 
 // interfacesOf returns the values of the label interface for a: the interfaces on which this node sees a

@@ -1,10 +1,13 @@
 package metrics
 
 import (
+	"fmt"
 	"net/netip"
 	"regexp"
 	"strings"
 	"testing"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
@@ -38,11 +41,29 @@ func TestProblemDetails(t *testing.T) {
 		})
 		var series []string
 		for _, labels := range selected(t, m, "port67_problem_details") {
-			values := regexp.MustCompile(`severity=\w+|\w+=`).ReplaceAllString(labels, "")
+			values := regexp.MustCompile(`severity=.* zone=|\w+=`).ReplaceAllString(labels, "")
 			series = append(series, strings.Join(strings.Fields(values), " "))
 		}
 		if got := strings.Join(series, ", "); got != want {
 			t.Errorf("%s: got %q, want %q", node, got, want)
+		}
+	}
+}
+
+func TestProblemDetails_Subjects(t *testing.T) {
+	alarms := []*adminv1.Alarm{{Kind: "link_deserted", Subject: "link cellar", Node: "n3"}}
+	for i := range int64(100) {
+		alarms = append(alarms, &adminv1.Alarm{
+			Kind: "pool_full", Subject: fmt.Sprint("pool ", i), StartTime: &timestamppb.Timestamp{Seconds: 1000 - i},
+		})
+	}
+	alarms[1].Severity = adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL
+	m := New(Options{Node: "n1", Problems: func() []*adminv1.Alarm { return alarms }})
+	for subject, want := range map[string]int{
+		"link cellar": 1, "pool 0": 1, "pool 1": 0, "pool 99": 1, "others": 1, "pool .*": 33,
+	} {
+		if got := selected(t, m, `port67_problem_details{subject=~"`+subject+`"}`); len(got) != want {
+			t.Errorf("%s: got %q, want %d series", subject, got, want)
 		}
 	}
 }
