@@ -59,6 +59,7 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 	p, b := startPrometheus(t, l), newBrowser(t, func(any) {})
 	b.logIn(l.Node(1), "ada", "correct horse")
 	b.see("No alarms")
+	b.until(`!/not (proven|confirmed)/.test(text("main"))`)
 	says(1, `^OK: no problem is known`, "status")
 
 	must(errors.Join(l.Node(2).Kill(), l.Node(3).Kill()))

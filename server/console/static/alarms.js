@@ -59,7 +59,6 @@ export function alarmList(place, left, choose = (all) => all) {
   let alarms = [];
   /** @type {Status} */
   let status = {};
-  let confirmation = "";
   let unfolded = false;
   let fresh = false;
   let waited = false; // The first request has been answered, or is overdue.
@@ -89,7 +88,7 @@ export function alarmList(place, left, choose = (all) => all) {
     write(more, unfolded ? "Show fewer alarms" : `Show ${many(all.length - shownMax, "more alarm")}`);
     if (waited) {
       state.className = "alarm-state " + (fresh ? "good" : "warn");
-      write(state, fresh ? (all.length ? "" : `✓ No alarms${confirmation && "; " + confirmation}`) : `This node is not responding, so ${all.length ? "these alarms may be out of date" : "the alarms are unknown"}.`);
+      write(state, fresh ? (all.length ? "" : "✓ No alarms") : `This node is not responding, so ${all.length ? "these alarms may be out of date" : "the alarms are unknown"}.`);
     }
     if (hadFocus && document.activeElement !== focused) restoreFocus(place, focused);
   }
@@ -108,8 +107,8 @@ export function alarmList(place, left, choose = (all) => all) {
     draw();
   }, { signal: left });
   expectAnswer();
-  poll(left, (answer, confirmed = "") => {
-    confirmation = confirmed;
+  poll(left, (answer) => {
+    if (answer) dispatchEvent(new CustomEvent("alarms", { detail: answer })); // The top bar must agree with this list.
     [alarms, fresh, waited] = [answer ? choose(answer) : alarms, Boolean(answer), true];
     expectAnswer();
     draw();
@@ -125,14 +124,14 @@ export const criticalOf = (alarms) => alarms.filter((a) => severityOf(a) === "cr
 /**
  * poll passes each list of alarms to receive, or nothing if a request has failed. Each request stands alone, so any node can answer it.
  * @param {AbortSignal} left
- * @param {(alarms?: Alarm[], confirmation?: string) => void} receive
+ * @param {(alarms?: Alarm[]) => void} receive
  */
 async function poll(left, receive) {
   const after = (/** @type {number} */ ms) => new Promise((resolve) => { setTimeout(resolve, ms); });
   while (!left.aborted) {
     const answer = await get("/v1/alarms", {}, AbortSignal.any([left, AbortSignal.timeout(freshFor)])).catch((e) => e);
     if (left.aborted || answer.status === 401) return; // The login page replaces this page.
-    receive(answer.alarms, answer.confirmation);
+    receive(answer.alarms);
     await after(pause);
   }
 }

@@ -76,9 +76,10 @@ async function show() {
   }
 }
 
-/** countCritical shows the number of critical alarms in the top bar, because the cluster can be healthy while devices get no address. */
-async function countCritical() {
-  const n = criticalOf((await get("/v1/alarms")).alarms);
+/** showCritical shows the number of critical alarms in the top bar, because the cluster can be healthy while devices get no address. */
+function showCritical(alarms) {
+  const n = criticalOf(alarms);
+  header.classList.toggle("alarmed", n > 0);
   const link = Object.assign(header.querySelector("#critical"), { hidden: !n, title: many(n, "critical alarm"), ariaLabel: many(n, "critical alarm") });
   fill(link, `◆ ${n}`, el("span", {}, " critical"));
 }
@@ -109,7 +110,7 @@ function listen() {
     const [brief] = status.quorum_margin.split(/[:;,]/);
     if (margin.textContent !== brief) margin.textContent = brief;
     dispatchEvent(new CustomEvent("cluster", { detail: status }));
-    if (received++ % alarmsEvery === 0) countCritical().catch(() => {}); // The status shows that the node is not responding.
+    if (received++ % alarmsEvery === 0) get("/v1/alarms").then(({ alarms }) => showCritical(alarms)).catch(() => {}); // The status shows that the node is not responding.
   };
   source.onerror = () => {
     lost();
@@ -174,6 +175,7 @@ addEventListener("hashchange", () => {
   show();
   main.focus({ preventScroll: true });
 });
+addEventListener("alarms", ({ detail }) => showCritical(detail));
 let forgotten = false;
 addEventListener("unauthenticated", async () => {
   if (!header.hidden || forgotten) return login();

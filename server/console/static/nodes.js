@@ -1,10 +1,12 @@
 // The list of nodes, the page of one node, and the dialogs that drain, remove and add nodes.
 import { alarmList } from "./alarms.js";
 import { get, may, post, remove } from "./api.js";
-import { ask, count, el, facts, fill, many, problem, quorumClass, span, when, word } from "./dom.js";
+import { ask, count, el, facts, fill, many, problem, quorumClass, repeat, span, when, word } from "./dom.js";
 import { pageOfNode } from "./links.js";
 import { menu } from "./menu.js";
 import { table } from "./table.js";
+
+const confirmationEvery = 5000; // ms
 
 const at = (n) => "/v1/nodes/" + encodeURIComponent(n.id);
 
@@ -17,12 +19,14 @@ async function watch(left, show) {
 export async function nodes(place, id, _, left) {
   if (id) return nodePage(place, id, left);
   const margin = el("span.grow", {});
+  const confirmation = el("p.faint", {});
   const list = nodeTable({ noun: "node" });
-  place.append(el("div.row", {}, margin, may("ROLE_ADMINISTRATOR", true) && el("button.main", { onclick: add }, "Add a node…")), list);
+  place.append(el("div.row", {}, margin, may("ROLE_ADMINISTRATOR", true) && el("button.main", { onclick: add }, "Add a node…")), list, confirmation);
   await watch(left, (status) => {
     fill(margin, "Quorum: ", el("span", { class: quorumClass(status) }, status.quorum_margin));
     list.show(status);
   });
+  await repeat(confirmationEvery, left, async () => fill(confirmation, `The service is ${(await get("/v1/alarms")).confirmation}.`));
 }
 
 /** stateOfNode returns the condition of a node: its colour, a short word, and the word or the cause. */
