@@ -122,7 +122,6 @@ func TestDemo(t *testing.T) {
 
 	b.pressByKeyboard("Plant faults")
 	b.until(`text(".survival").includes("1 critical alarm") && text("#critical").includes("1")`)
-	b.until(`getComputedStyle(document.querySelector("#margin.good") ?? document.body).color === getComputedStyle(document.body).color`)
 	b.pressByKeyboard("10 devices get no address.")
 	b.until(`document.querySelectorAll(".devices tbody tr").length === 10 && text(".devices").includes("no free address")`)
 	b.open("Overview")
@@ -147,6 +146,7 @@ func TestDemo(t *testing.T) {
 	b.see("This is a simulation")
 	b.pressByKeyboard("Start " + leader)
 	b.until(`text(".survival").includes("can lose 1 more node")`)
+	b.until(`document.querySelector(".alarmed #margin.good") && getComputedStyle(document.querySelector("#margin")).color === getComputedStyle(document.body).color`)
 	b.pressByKeyboard("Cut n1–n3")
 	b.until(`text(".topology .line.is-bad").includes("between n1 and n3 is cut")`)
 	b.pressByKeyboard("Mend n1–n3")

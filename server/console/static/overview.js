@@ -95,8 +95,7 @@ function verdictOf(status, totals, critical) {
   const running = `${nodes.filter((n) => n.alive).length} of ${many(nodes.length, "node")} running.`;
   if (!quorum) return ["bad", `As ${self} sees it: ${margin}.`, running];
   if (!Number(revision)) return ["bad", "The cluster has no configuration, and serves no client.", "Create the first under Settings."];
-  const brief = margin.replace(/; [^;]*not proven[^;]*/, ""); // The page of the nodes has the whole text.
-  const cluster = el("span", { class: quorumClass(status) === "good" ? null : "warn" }, `The cluster ${brief}. ${running}`);
+  const cluster = el("span", { class: quorumClass(status) === "good" ? null : "warn" }, `The cluster ${margin}. ${running}`);
   const [waiting, served] = [Number(totals?.without_address), Number(totals?.with_address)];
   if (waiting) return [critical ? "bad" : "warn", el("a", { href: devicesOf({ state: "without_address" }) }, `${many(waiting, "device")} ${waiting === 1 ? "gets" : "get"} no address.`), cluster];
   if (!totals) return ["plain", "Counting the devices…", cluster];

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/storage"
@@ -26,35 +27,23 @@ func (fi *Finder) rivals() (out []ForeignServer) {
 	fi.Cluster.Read(func(v storage.View) {
 		for _, i := range interfaces {
 			if v.Config() != nil && i.GetTrouble() == "" { // Otherwise its subnets are unknown.
-				unserved[i.GetName()] = !assignsIPv4(v, subnetsBehind(v.Config(), i))
+				unserved[i.GetName()] = !givesIPv4(v, i)
 			}
 		}
 	})
 	return slices.DeleteFunc(out, func(f ForeignServer) bool { return unserved[f.Interface] })
 }
 
-// subnetsBehind returns the subnets of all links that an interface is attached to.
-func subnetsBehind(c *config.Compiled, i *adminv1.ServedInterface) (out []*config.CompiledSubnet) {
-	for _, s := range c.OnInterface(i.GetName()) {
-		out = append(out, s.Link.Subnets...)
-	}
+// givesIPv4 reports whether DHCPv4 clients on an interface can get addresses.
+func givesIPv4(v storage.View, i *adminv1.ServedInterface) bool {
+	subnets := slices.Clone(v.Config().OnInterface(i.GetName()))
 	for _, text := range i.GetPrefixes() {
 		p, _ := netip.ParsePrefix(text) // Describe has written the text.
-		if s, ok := c.SubnetOf(p.Addr()); ok {
-			out = append(out, s.Link.Subnets...)
+		if s, ok := v.Config().SubnetOf(p.Addr()); ok {
+			subnets = append(subnets, s)
 		}
 	}
-	return out
-}
-
-// assignsIPv4 reports whether one of the subnets has a pool or a reservation for DHCPv4 clients.
-func assignsIPv4(v storage.View, subnets []*config.CompiledSubnet) bool {
 	return slices.ContainsFunc(subnets, func(s *config.CompiledSubnet) bool {
-		if !s.Prefix.Addr().Is4() {
-			return false
-		}
-		inside := func(r config.Reservation) bool { return s.Prefix.Contains(r.Address) }
-		return len(s.Pools) > 0 || len(s.Reserved) > 0 || v.Reservations().Within(s.Prefix) > 0 ||
-			slices.ContainsFunc(v.Config().Config.Reservations, inside)
+		return s.Prefix.Addr().Is4() && waiting.GivesAddresses(v, s.Link)
 	})
 }

@@ -74,7 +74,7 @@ func (fi *Finder) Reconsider() { fi.alarms.outdated.Store(true) }
 // is nearly full whenever a lease has ended.
 func covers(m *Mute, a *Alarm) bool {
 	full := m.GetKind() == alarmKinds[subnetFull].word || m.GetKind() == alarmKinds[poolFull].word
-	return a.GetKind() == m.GetKind() || full && a.GetKind() == "pool_low"
+	return a.GetKind() == m.GetKind() || full && kindOf(a) == poolLow
 }
 
 // applyMutes marks the muted alarms, and their consequences unless these are more severe. It ends the mutes
