@@ -60,6 +60,9 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 	b.logIn(l.Node(1), "ada", "correct horse")
 	b.see("No alarms")
 	b.until(`!/not (proven|confirmed)/.test(text("main"))`)
+	b.open("Nodes")
+	b.see("The service is not confirmed")
+	b.open("Overview")
 	says(1, `^OK: no problem is known`, "status")
 
 	must(errors.Join(l.Node(2).Kill(), l.Node(3).Kill()))

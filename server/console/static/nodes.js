@@ -19,11 +19,12 @@ async function watch(left, show) {
 export async function nodes(place, id, _, left) {
   if (id) return nodePage(place, id, left);
   const margin = el("span.grow", {});
-  const confirmation = el("p.faint", {});
+  const [confirmation, unproven] = [el("p.faint", {}), el("div.faint", {})];
   const list = nodeTable({ noun: "node" });
-  place.append(el("div.row", {}, margin, may("ROLE_ADMINISTRATOR", true) && el("button.main", { onclick: add }, "Add a node…")), list, confirmation);
+  place.append(el("div.row", {}, margin, may("ROLE_ADMINISTRATOR", true) && el("button.main", { onclick: add }, "Add a node…")), list, confirmation, unproven);
   await watch(left, (status) => {
     fill(margin, "Quorum: ", el("span", { class: quorumClass(status) }, status.quorum_margin));
+    fill(unproven, status.losses.filter((l) => l.node && l.unproven_subnets.length > 0).map((l) => el("p", {}, `If ${l.node} fails: ${l.text}.`)));
     list.show(status);
   });
   await repeat(confirmationEvery, left, async () => fill(confirmation, `The service is ${(await get("/v1/alarms")).confirmation}.`));
