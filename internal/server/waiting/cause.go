@@ -87,7 +87,9 @@ func countedAs(o outcome.Outcome) outcome.Outcome {
 // GivesAddresses reports whether a link has a pool or a reservation.
 func GivesAddresses(v storage.View, link *config.Link) bool {
 	return slices.ContainsFunc(link.Subnets, func(s *config.CompiledSubnet) bool {
-		return len(s.Pools)+len(s.Reserved) > 0 || v.Reservations().Within(s.Prefix) > 0
+		inside := func(r config.Reservation) bool { return s.Prefix.Contains(r.Address) }
+		return len(s.Pools)+len(s.Reserved) > 0 || v.Reservations().Within(s.Prefix) > 0 ||
+			slices.ContainsFunc(v.Config().Config.Reservations, inside)
 	})
 }
 

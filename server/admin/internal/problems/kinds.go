@@ -26,9 +26,6 @@ const (
 	sparesDevices
 )
 
-// straysMax is the number of further devices that never end a mute.
-const straysMax = 4
-
 func (e effect) severity() adminv1.AlarmSeverity {
 	switch {
 	case e <= stopsSome:
@@ -150,9 +147,9 @@ var alarmKinds = [...]struct {
 		"look up the outcome of their messages"},
 	foreignServer: {"foreign_server", stopsSome, "other servers", "Another DHCP server answers: NAME",
 		"operations/conflicts.md#other-dhcp-servers", foreignRemedy},
-	addressShared: {"address_shared", stopsSome, "addresses", "Several machines use NAME",
+	addressShared: {"address_shared", weakens, "addresses", "Several machines use NAME",
 		"operations/identity.md#cloned-machines", "give each machine its own identifier"},
-	addressesShared: {"addresses_shared", stopsSome, "addresses", "Machines share addresses in NAME",
+	addressesShared: {"addresses_shared", weakens, "addresses", "Machines share addresses in NAME",
 		"operations/identity.md#cloned-machines", "give each machine its own identifier"},
 	reservationBlocked: {"reservation_blocked", stopsSome, "pools",
 		"Another device uses the reserved address NAME", "operations/conflicts.md#addresses-in-use",

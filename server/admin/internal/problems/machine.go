@@ -62,7 +62,7 @@ func (fi *Finder) addForeign(alarms raised, self string) {
 	if fi.Foreign == nil {
 		return
 	}
-	for _, f := range fi.Foreign() {
+	for _, f := range fi.rivals() {
 		a := &Alarm{
 			Subject: "DHCP server " + f.Addr.String(), Node: self,
 			Text: "not part of this cluster, and not in known-servers",

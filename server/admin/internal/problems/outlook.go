@@ -56,7 +56,7 @@ type Outlook struct {
 	victims  map[waiting.Cause]waiting.Group
 	// speakers holds for each link the segment under which its stuck devices are reported.
 	speakers map[*config.Link]*hearing.Segment
-	barren   map[*config.Link]bool // the links that have no addresses to give
+	barren   func(*config.Link) bool // reports whether a link has no addresses to give
 }
 
 // Outlook returns the outlook in this node's view.
@@ -70,13 +70,13 @@ func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook 
 	}
 	o.Segments, o.alone = hearing.Segments(o.Site, c, fi.Sources.Reports(st, maxAge)), subnetsAlone(c)
 	o.speakers = map[*config.Link]*hearing.Segment{}
-	o.barren = map[*config.Link]bool{}
+	o.barren = func(l *config.Link) (is bool) {
+		fi.Cluster.Read(func(v storage.View) { is = !waiting.GivesAddresses(v, l) })
+		return is
+	}
 	for _, g := range o.Segments {
 		if o.speakers[g.Link] == nil || slices.Contains(g.Relays, o.waiting(g, outcome.Offered).Relay) {
 			o.speakers[g.Link] = g
-		}
-		if !hearing.HasAddresses(g.Link) {
-			fi.Cluster.Read(func(v storage.View) { o.barren[g.Link] = !waiting.GivesAddresses(v, g.Link) })
 		}
 	}
 	for _, l := range c.Links {
@@ -281,7 +281,7 @@ func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	if a := o.stuckOn(g); a.GetSeverity() == critical {
 		return impaired(ImpairedSubnet, a)
 	}
-	if o.barren[g.Link] && len(g.Relays) == 0 {
+	if len(g.Relays) == 0 && o.barren(g.Link) {
 		return Impairment{}
 	}
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
@@ -322,7 +322,7 @@ func (o *Outlook) hasVictims(g *hearing.Segment) bool {
 	if o.waiting(g, outcome.SendFailed).IsOutage() {
 		return true
 	}
-	return !o.barren[g.Link] && g.Plausible(time.Now()) && !g.Audible(time.Now())
+	return !o.barren(g.Link) && g.Plausible(time.Now()) && !g.Audible(time.Now())
 }
 
 // riskOf is ImpairmentOf for a segment that is served. i has the subject and the remedy.

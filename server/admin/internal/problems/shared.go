@@ -233,18 +233,31 @@ func addShared(alarms raised, list []SharedAddress) {
 	for subnet, g := range groups {
 		if len(g) > sharedSinglyMax {
 			d := describeGroup(g, "addresses in "+subnet.String())
-			alarms.add(addressesShared.of(subnet.String(), &Alarm{
+			a := addressesShared.of(subnet.String(), &Alarm{
 				Subject: "shared addresses in " + subnet.String(), Remedy: d.GetRemedy(), Details: d.GetText(),
 				Text: "several machines use each of them; dhcpctl doctor shows the machines and the remedy",
-			}))
+			})
+			a.Severity = sharedSeverity(g...)
+			alarms.add(a)
 			continue
 		}
 		for _, s := range g {
 			d := s.Describe()
-			alarms.add(addressShared.of(s.unit, &Alarm{
+			a := addressShared.of(s.unit, &Alarm{
 				Subject: "shared address " + s.unit, Remedy: d.GetRemedy(), Address: s.unit, Details: d.GetText(),
 				Text: "several machines use it; dhcpctl device " + s.unit + " shows the machines and the remedy",
-			}))
+			})
+			a.Severity = sharedSeverity(s)
+			alarms.add(a)
 		}
 	}
+}
+
+// sharedSeverity returns the severity of an alarm about shared addresses. Clones are only a guess, because a
+// laptop that alternates between docks sends the same messages.
+func sharedSeverity(list ...*SharedAddress) adminv1.AlarmSeverity {
+	if slices.ContainsFunc(list, func(s *SharedAddress) bool { return !s.Clones() }) {
+		return critical
+	}
+	return warning
 }

@@ -81,6 +81,7 @@ type alarms struct {
 	mu    sync.Mutex // held during an evaluation, which calls other nodes
 	peers peerAlarms
 	diary diary
+	pause pauseWatch
 	led   time.Time // when the cluster last had a leader, or no quorum
 	// audited is the number of the last audit record that was searched for backups.
 	audited uint64
@@ -101,7 +102,7 @@ func (a *alarms) last() *Standing {
 
 // Run evaluates the alarms until ctx ends, so that their beginning is known even if nobody was watching.
 func (fi *Finder) Run(ctx context.Context) error {
-	for pause := AlarmPause; beat.Sleep(ctx, pause); {
+	for pause := AlarmPause; beat.Sleep(ctx, fi.alarms.pause.expect(pause)); {
 		pause = min(max(AlarmPause, scanShare*fi.AlarmsNow().scan), idlePauseMax)
 	}
 	return nil
@@ -142,6 +143,9 @@ func (s *Standing) List() *adminv1.ListAlarmsResponse {
 // then asks the other nodes if their reports have reached the age peers.
 func (fi *Finder) alarmsWithin(own, peers time.Duration) *Standing {
 	a := &fi.alarms
+	if a.pause.settling(a.last().looked) {
+		return a.last()
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	last := a.last()

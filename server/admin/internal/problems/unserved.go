@@ -292,6 +292,8 @@ func (fi *Finder) addUnserved(alarms raised, reports []unservedReport) {
 			alarms.add(recoveryAlarm(closedOut))
 		case at >= 0:
 			addShortage(alarms, shortages()[at], r, described[i])
+		case r.Outcome == outcome.Exhausted && r.Shortage.Open > 0: // The last addresses may be on offer.
+			addShortage(alarms, r.Shortage, r, described[i])
 		case r.lacksPrefixPool(): // Phones and home automation hubs ask for prefixes on ordinary links.
 			alarms.add(noPrefixPool.of(r.place(), &Alarm{
 				Subject: "prefixes on " + r.place(), Text: r.reason, Details: described[i].GetText(), Remedy: r.remedy,
