@@ -7,17 +7,27 @@ import (
 	"port67/internal/server/waiting"
 	"port67/server/answering"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/shortage"
 )
 
-type (
-	// Attempt is a message that did not get its client an address.
-	Attempt = waiting.Attempt
-	// UnservedCause is a link, and a reason why clients there get no address from this node.
-	UnservedCause = waiting.Cause
-	// UnservedClients describes the clients that get no address for one cause.
-	UnservedClients = waiting.Unserved
-)
+// Attempt is a message that did not get its client an address.
+type Attempt waiting.Attempt
+
+// UnservedCause is a link, and a reason why clients there get no address from this node.
+type UnservedCause waiting.Cause
+
+// UnservedClients describes the clients that get no address for one cause. waiting.Unserved documents the
+// fields.
+type UnservedClients struct {
+	UnservedCause
+	Messages         uint64
+	Confirming, Last Attempt
+	Devices          int
+	Subnets          []*config.CompiledSubnet
+	Shortage         *shortage.Shortage
+}
 
 // waitingPorts implements waiting.Node.
 type waitingPorts struct{ c *common }
@@ -43,12 +53,19 @@ func (s *Server) WaitingClients() (hashes []uint32) {
 
 // UnservedClients returns the confirmed causes for which clients have recently got no address from this node.
 // It omits causes that have been removed since, as far as the state shows.
-func (s *Server) UnservedClients() []UnservedClients {
-	return s.waiting.Unserved(func(f func(storage.View, answering.Offers)) {
+func (s *Server) UnservedClients() (out []UnservedClients) {
+	list := s.waiting.Unserved(func(f func(storage.View, answering.Offers)) {
 		offers := s.offers.At(s.clock.Now(), answering.Exchange{})
 		defer offers.Return()
 		s.reader.Read(func(v storage.View) { f(v, offers) })
 	})
+	for _, u := range list {
+		out = append(out, UnservedClients{
+			UnservedCause: UnservedCause(u.Cause), Messages: u.Messages, Confirming: Attempt(u.Confirming),
+			Last: Attempt(u.Last), Devices: u.Devices, Subnets: u.Subnets, Shortage: u.Shortage,
+		})
+	}
+	return out
 }
 
 // UntakenOffers returns the number of clients that keep asking although this node answers them, and for how

@@ -77,7 +77,11 @@ func (s sharedSite) reports(opt admin.Options) (findings, alarms []string) {
 		s.t.Fatal(err)
 	}
 	for _, f := range resp.GetFindings() {
-		if f.GetCheck() == "addresses" && f.GetVerdict() == adminv1.Verdict_VERDICT_PROBLEM {
+		want := adminv1.Verdict_VERDICT_PROBLEM
+		if strings.Contains(f.GetText(), "send the same identifier") {
+			want = adminv1.Verdict_VERDICT_WARNING
+		}
+		if f.GetCheck() == "addresses" && f.GetVerdict() == want {
 			findings = append(findings, f.GetText()+" → "+f.GetRemedy())
 		}
 	}

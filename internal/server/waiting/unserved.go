@@ -31,7 +31,7 @@ type Attempt struct {
 
 // Unserved describes the clients that get no address for one cause.
 type Unserved struct {
-	UnservedCause
+	Cause
 	// Messages counts the attempts. Confirming is the attempt that confirmed the cause, and Last is the latest.
 	// If replies keep failing for another reason, a later attempt becomes Confirming.
 	Messages         uint64
@@ -43,9 +43,6 @@ type Unserved struct {
 	// Shortage describes the pools for the last client. It is set only if the outcome LacksAddress.
 	Shortage *shortage.Shortage
 }
-
-// UnservedCause gives its name to a field that package server has promised.
-type UnservedCause = Cause
 
 // confirmation keeps the example of a cause, because an alarm whose text changes is raised again.
 type confirmation struct {
@@ -81,7 +78,7 @@ func (s *survey) candidates() (list []*candidate) {
 		byCause[r.cause] = append(byCause[r.cause], r)
 	}
 	for cause, rows := range byCause {
-		c := &candidate{Unserved: Unserved{UnservedCause: cause}, rows: rows}
+		c := &candidate{Unserved: Unserved{Cause: cause}, rows: rows}
 		devices := map[string]bool{}
 		for _, r := range rows {
 			devices[r.at.device] = true
@@ -127,7 +124,7 @@ func (t *Table) Unserved(look func(func(storage.View, answering.Offers))) (out [
 	t.mu.Unlock()
 	confirmed := map[Cause]confirmation{}
 	for _, c := range s.candidates() {
-		example, known := before[c.UnservedCause]
+		example, known := before[c.Cause]
 		continues := func(r *row) bool { return r.first.Sub(example.seen) < Memory }
 		known = known && slices.ContainsFunc(c.rows, continues)
 		// The state can confirm a full pool.
@@ -153,7 +150,7 @@ func (t *Table) Unserved(look func(func(storage.View, answering.Offers))) (out [
 				slog.String("link", c.Link), slog.String("client", c.Last.Client),
 				slog.String("remedy", "find the server and turn it off; if it is legitimate, add it to known-servers"))
 		}
-		confirmed[c.UnservedCause] = example
+		confirmed[c.Cause] = example
 		c.Confirming = example.Attempt
 		out = append(out, c.Unserved)
 	}

@@ -16,9 +16,10 @@ func newNames() map[string]string {
 		"port67/server/metrics.Options.Node": "package cmd/port67d knows the name of the node",
 		"port67/storage.View.DryRun":         "only the state can run the checks of Apply",
 
-		"port67/server.Server.WaitingDevices":        table,
-		"port67/server/admin.NodeReport.Waiting":     table,
-		"port67/server/admin.Options.WaitingDevices": table,
+		"port67/server/admin/admintest.Explainer.WaitingDevices": table,
+		"port67/server.Server.WaitingDevices":                    table,
+		"port67/server/admin.NodeReport.Waiting":                 table,
+		"port67/server/admin.Options.WaitingDevices":             table,
 
 		"port67/cluster.MemberStatus.Condition":        typed,
 		"port67/cluster.MemberStatus.Findings":         typed,

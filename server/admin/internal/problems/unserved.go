@@ -45,7 +45,7 @@ func (fi *Finder) UnservedReports() (out []unservedReport) {
 	for i := range all {
 		r := unservedReport{UnservedClients: &all[i]}
 		if fi.WaitingDevices != nil && r.Outcome != outcome.OtherServer {
-			r.severity = severityFor(victims[r.UnservedCause])
+			r.severity = severityFor(victims[waiting.Cause(r.UnservedCause)])
 		}
 		c.Read(r.describe)
 		if r.reason != "" {
