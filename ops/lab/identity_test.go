@@ -142,7 +142,7 @@ func TestIdentity_V4_085_SharedAddress(t *testing.T) {
 	r.must(r.Node(2).Terminate(ctx))
 	r.restart(2)
 	for _, n := range r.Nodes() {
-		t.Log(r.at(n.Index).sees("dhcpctl doctor", `((?:problem|warning) +addresses +`+finding+`.*\n.*)`))
+		t.Log(r.at(n.Index).sees("dhcpctl doctor", `(warning +addresses +`+finding+`.*\n.*)`))
 		if text, err := n.Metrics(ctx); !strings.Contains(text, `port67_shared_addresses{kind="clones"} 1`) {
 			t.Errorf("%s does not count the shared address: %v", n.Name, err)
 		}

@@ -127,7 +127,7 @@ func (e *entry) keepsAsking() bool {
 // longer they have asked: dhclient asks for a minute, and then pauses for five.
 func (e *entry) present() time.Time {
 	const pausePerSpan = 7
-	if e.last.final {
+	if e.last.final || e.cause.Outcome == outcome.Exhausted { // The state shows when a full pool is repaired.
 		return e.last.time.Add(Memory)
 	}
 	return e.last.time.Add(min(max(time.Minute, pausePerSpan*e.span()), Memory))

@@ -183,7 +183,7 @@ func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix out
 	if noPrefix != 0 {
 		m.Outcome = noPrefix
 		m.Prefixes = true
-		m.final = Grants(r.Outcome)
+		m.final = Grants(r.Outcome) && q.Type == dhcp6.Request
 		t.enter(r.Origin, &m)
 	}
 }

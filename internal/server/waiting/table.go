@@ -63,12 +63,13 @@ type Table struct {
 // key identifies a device, its path and its wish.
 type key struct {
 	results.Origin
-	device            string
+	device            string // as in the list of devices
+	client lease.Key // several clients may share a hardware address
 	prefixes, foreign bool
 }
 
 func keyOf(o results.Origin, m *message) key {
-	return key{o, cmp.Or(m.hardware, string(m.key)), m.Prefixes, m.Outcome == outcome.OtherServer}
+	return key{o, cmp.Or(m.hardware, string(m.key)), m.key, m.Prefixes, m.Outcome == outcome.OtherServer}
 }
 
 func (t *Table) enter(o results.Origin, m *message) {

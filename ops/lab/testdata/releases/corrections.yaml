@@ -59,3 +59,16 @@
   questions:
     - sh dhcpctl status -o json | tr -d '\n' | grep -o '"losses"[^]]*' | grep 10.70.6.0 | wc -l
   right: {/out: 0}
+
+- why: A refused BOOTP client has no address.
+  questions: [dhcpctl device list -o table, dhcpctl device list -o wide]
+  right: {"/out/-#20/STATE": "without address: a BOOTP client asks for an unknown boot file, and strict-files is on"}
+- why: The API lists that client in the same way.
+  questions: ["GET /v1/devices:list"]
+  right:
+    /out/devices/41/state: DEVICE_STATE_WITHOUT_ADDRESS
+    /out/totals/inactive: "6"
+    /out/totals/without_address: "7"
+- why: The status counts the devices of that list, whatever has refused them.
+  questions: [dhcpctl status -o json, dhcpctl cluster status -o json]
+  right: {/out/devices/waiting: 7}
