@@ -264,5 +264,5 @@ packages-verify:
 		curl tshark nftables iproute2 kea-admin age bootpc dnsmasq-base nsd unbound qemu-system-x86 ipxe-qemu nmap systemd chromium \
 		kea-dhcp4-server kea-dhcp6-server kea-ctrl-agent isc-dhcp-server prometheus ansible-core python3-apt python3-jinja2 python3-netaddr bind9 krb5-kdc \
 		krb5-admin-server samba-ad-dc samba-ad-provision bind9-dnsutils knot rsyslog rsyslog-gnutls tinyproxy ansible-lint procps \
-		podman runc
+		podman runc monitoring-plugins-basic
 	@type node npm >/dev/null 2>&1 || .ci/packages nodejs npm

@@ -99,8 +99,12 @@ func (l *labRun) runTest(ctx context.Context, t labTest, log io.Writer) result {
 	if _, subtests, ok := strings.Cut(l.pattern, "/"); ok {
 		pattern += "/" + subtests
 	}
+	timeout := "-test.timeout=15m"
+	if os.Getenv("LAB_FULL") != "" {
+		timeout = "-test.timeout=45m"
+	}
 	// Parallel subtests are clients that wait, so their number does not depend on the processors.
-	cmd := command(ctx, filepath.Join(l.folder, filepath.Base(t.dir)+".test"), "-test.v", "-test.timeout=15m",
+	cmd := command(ctx, filepath.Join(l.folder, filepath.Base(t.dir)+".test"), "-test.v", timeout,
 		"-test.parallel=16", "-test.run="+pattern)
 	cmd.Dir, cmd.Env = t.dir, append(cmd.Env, "LAB_PROGRAMS="+l.folder)
 	began := time.Now()
