@@ -25,6 +25,7 @@ type record struct {
 	turn     turn.Verdict      // of the first decision
 	result   storage.Result    // on which the reply is based
 	given    [2]lastseen.Lease // in the reply
+	bootFile bool              // the reply names a boot file
 	outcome  outcome.Outcome
 	err      error // only for logs and explanations
 }
@@ -79,7 +80,7 @@ func (s *diagnosis) notePath(r *record) waiting.Record {
 	origin, toAll := results.OriginOf(&r.in.Ingress, &g)
 	out := waiting.Record{
 		Ingress: &r.in.Ingress, Origin: origin, Exchange: r.exchange, Turn: r.turn.Why, Outcome: r.outcome,
-		Err: r.err,
+		Err: r.err, BootFile: r.bootFile,
 	}
 	if seeking && toAll && s.results != nil {
 		s.noteReply(&out, r.began)

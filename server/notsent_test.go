@@ -54,8 +54,10 @@ const acceptMax = 5 * time.Second
 func TestUnservedClients_LostACKsAreReported(t *testing.T) {
 	s := newScene(t, "lost", []byte(foreignConfig))
 	failure := &outcome.SendError{Fault: outcome.NoBuffer, Err: errors.New("no buffer space")}
-	s.hearFromThree("REQUEST sid=10.67.0.2 ip=10.67.0.10#", failure)
-	s.pass(acceptMax)
+	for range 3 {
+		s.hearFromThree("REQUEST sid=10.67.0.2 ip=10.67.0.10#", failure)
+		s.pass(acceptMax)
+	}
 	got := s.server.UnservedClients()
 	if len(got) != 1 || got[0].Outcome != outcome.SendFailed || got[0].Confirming.Failure != failure {
 		t.Errorf("UnservedClients = %+v, want send_failed with its reason", got)
@@ -97,6 +99,11 @@ func TestUnservedClients_ClientsThatAnotherNodeServes(t *testing.T) {
 	s = newScene(t, "lost", []byte(foreignConfig))
 	heard := s.hearFromThree(request, lost)
 	s.pass(acceptMax)
+	want("after one ACK, which may have passed another relay agent", 0)
+	for range 3 {
+		s.hearFromThree(request, lost)
+		s.pass(acceptMax)
+	}
 	want("after lost ACKs", 1)
 	for _, x := range heard {
 		s.server.HandledBy("n2", x, netip.Addr{})

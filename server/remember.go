@@ -1,6 +1,8 @@
 package server
 
 import (
+	"slices"
+
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
 	"port67/server/lastseen"
@@ -66,4 +68,15 @@ func given6(m *dhcp6.Message) (given [2]lastseen.Lease) {
 		}
 	}
 	return given
+}
+
+func namesBootFile4(m *dhcp4.Message) bool {
+	const bootFileName = 67 // RFC 2132 §9.5
+	return m.File != "" ||
+		slices.ContainsFunc(m.Options, func(o dhcp4.ReplyOption) bool { return o.Code == bootFileName })
+}
+
+func namesBootFile6(m *dhcp6.Message) bool {
+	const bootFileURL = 59 // RFC 5970 §3.1
+	return slices.ContainsFunc(m.Options, func(o dhcp6.Option) bool { return o.Code == bootFileURL })
 }

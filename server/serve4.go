@@ -216,6 +216,7 @@ func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result,
 			return outcome.SendFailed, err
 		}
 		o, b.given[0] = outcomeOfReply(query, d, &m, o), given4(&m, result.Told)
+		b.bootFile = namesBootFile4(&m)
 	}
 	var offered netip.Addr
 	if o == outcome.Offered {

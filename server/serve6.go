@@ -195,6 +195,7 @@ func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result
 			return outcome.SendFailed, err
 		}
 		b.given, b.noPrefix = given6(&m.Message), m.NoPrefix
+		b.bootFile = namesBootFile6(&m.Message)
 	}
 	// Unlike in DHCPv4, other nodes are not told the offered address (design/dhcpv6.md#identity-associations).
 	// If another client takes that address, the REPLY simply carries a different one, whereas a NAK would make

@@ -38,6 +38,8 @@ func (p waitingPorts) Upper() (lease.Instant, bool)        { return p.c.time.Upp
 func (p waitingPorts) InTouch() bool                       { return p.c.time.InTouch() }
 func (p waitingPorts) Elsewhere(x answering.Exchange) bool { return p.c.peers.ReportedSince(x) }
 
+func (p waitingPorts) LastElsewhere(x answering.Exchange) time.Time { return p.c.peers.LastReport(x) }
+
 // WaitingDevices returns the devices that have asked this node in vain in the last ten minutes, and have got
 // no address from any node since.
 func (s *Server) WaitingDevices() []waiting.Device { return s.waiting.Devices() }

@@ -32,6 +32,7 @@ func encodeWaiting(devices []waiting.Device) *peerv1.WaitingDevices {
 		out.Devices = append(out.Devices, &peerv1.WaitingDevices_Device{
 			Outcome: uint32(d.Outcome), Link: d.Link, Addr: d.Addr.AsSlice(), Prefixes: d.Prefixes,
 			Key: []byte(d.Key), Hardware: []byte(d.Hardware), Relay: d.Relay.AsSlice(), Weight: uint32(d.Weight),
+			Besides: d.Besides,
 		})
 	}
 	return out
@@ -49,7 +50,7 @@ func decodeWaiting(list *peerv1.WaitingDevices) []waiting.Device {
 		relay, _ := netip.AddrFromSlice(d.GetRelay())
 		devices[i] = waiting.Device{
 			Cause: cause, Key: lease.Key(d.GetKey()), Hardware: string(d.GetHardware()), Relay: relay,
-			Weight: waiting.Weight(d.GetWeight()),
+			Weight: waiting.Weight(d.GetWeight()), Besides: d.GetBesides(),
 		}
 	}
 	return devices

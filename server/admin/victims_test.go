@@ -67,6 +67,10 @@ func (s rack) start(device byte) {
 	s.request(device)
 }
 
+func (s rack) boot(device byte) {
+	s.send(device, rackAgent, outcome.Offered, append([]byte{53, 1, 1, 93, 2, 0, 7, 60, 9}, "PXEClient"...)...)
+}
+
 func (s rack) fill(leases byte) {
 	for n := range leases {
 		s.Apply(admintest.Bind(admintest.Client(200-n, ""), "10.75.0.0/24", fmt.Sprint("10.75.0.", 200-n)))
@@ -156,6 +160,14 @@ func TestVictims_LostOffers(t *testing.T) {
 			s.ask(10, outcome.Offered)
 			s.pass(600)
 		}, "0 wait"},
+		"two short visits": {func(s rack) {
+			s.play(20, func(n byte) { s.send(n, rackAgent, outcome.Offered) }, 0, 4, 500)
+		}, "0 wait"},
+		"firmware without a boot file": {func(s rack) { s.play(20, s.boot, 0, 4, 8, 16) }, "20 wait, NOTICE devices_stuck"},
+		"iPXE gives up": {func(s rack) {
+			s.change(rackPool + ", boot-file-name: boot.efi")
+			s.play(20, s.boot, 0, 1, 2, 4)
+		}, "20 wait, CRITICAL offers_lost"},
 		"clients that leave": {func(s rack) {
 			s.play(20, func(n byte) { s.send(n, rackAgent, outcome.Offered) }, 0, 4)
 		}, "0 wait"},
@@ -171,7 +183,12 @@ func TestVictims_AfterAnACK(t *testing.T) {
 				s.pass(22)
 			}
 		}, "3 wait, CRITICAL offers_lost"},
-		"clients begin anew":    {func(s rack) { s.play(3, s.start, 0, 7, 7, 7) }, "3 wait, CRITICAL offers_lost"},
+		"clients begin anew": {func(s rack) { s.play(3, s.start, 0, 7, 7, 7) }, "3 wait, CRITICAL offers_lost"},
+		"another node grants a lease in the loop": {func(s rack) {
+			s.play(3, s.start, 0, 7, 7, 7)
+			s.pass(7)
+			s.Apply(admintest.Bind(admintest.Client(1, ""), "10.75.0.0/24", "10.75.0.101"))
+		}, "3 wait, CRITICAL offers_lost"},
 		"an installer's rounds": {func(s rack) { s.play(20, s.start, 0, 20, 20, 20, 20) }, "0 wait"},
 		"the stages of a boot": {func(s rack) {
 			for stage := range byte(5) {
@@ -200,6 +217,14 @@ func TestVictims_Refusals(t *testing.T) {
 		"a pool closed long ago":   {strangers(until(1000*time.Hour), outcome.NoOpenPool), "12 wait, NOTICE no_open_pool"},
 		"a pool for known devices": {strangers(onlyKnown, outcome.NoOpenPool), "12 wait, NOTICE no_open_pool"},
 		"only reservations":        {strangers(oneHost, outcome.NoOpenPool), "12 wait"},
+		"the pool of others has closed": {
+			strangers(strings.Replace(until(time.Hour), "until", "classes: [known], until", 1), outcome.NoOpenPool),
+			"12 wait, NOTICE no_open_pool",
+		},
+		"clients of another server wake up": {func(s rack) {
+			s.change(rackPool + ", authoritative: off")
+			s.play(12, func(n byte) { s.send(n, rackAgent, outcome.UnknownClient, 53, 1, 3, 50, 4, 10, 75, 0, 10+n) }, 0, 60, 60)
+		}, "0 wait"},
 		"vanished reservations": {func(s rack) {
 			s.play(3, s.start, 0)
 			s.change(oneHost)
@@ -245,4 +270,33 @@ func TestVictims_OfAllNodes(t *testing.T) {
 	if want := "10 wait, CRITICAL offers_lost"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+func TestVictims_OnManySmallLinks(t *testing.T) {
+	s := newRack(t)
+	var theirs []waiting.Device
+	for i := range 10 {
+		why := waiting.Cause{Outcome: outcome.Offered, Link: fmt.Sprint("branch ", i/2)}
+		theirs = append(theirs, waiting.Device{Cause: why, Hardware: fmt.Sprint("till ", i), Weight: waiting.Resident})
+	}
+	for devices, want := range map[int]string{9: "9 wait", 10: "10 wait, CRITICAL offers_lost"} {
+		got := s.verdict(func(context.Context, storage.NodeID) (admin.NodeReport, error) {
+			return admin.NodeReport{Waiting: theirs[:devices]}, nil
+		})
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestVictims_OfTwoFullPools(t *testing.T) {
+	s := newRack(t)
+	s.fill(4)
+	s.configure(`classes: [{name: a, test: 'pkt.option(60) == "a"'}, {name: b, test: 'pkt.option(60) == "b"'}, {name: c, test: 'false'}]
+subnets: [{prefix: 10.75.0.0/24, name: rack, pools: [{range: 10.75.0.10-10.75.0.20, classes: [c]},
+  {range: 10.75.0.197-10.75.0.198, name: a, classes: [a]}, {range: 10.75.0.199-10.75.0.200, name: b, classes: [b]}]}]`)
+	s.play(5, func(n byte) { s.send(n, rackAgent, outcome.Exhausted, 53, 1, 1, 60, 1, 'a') }, 0)
+	s.send(9, rackAgent, outcome.Exhausted, 53, 1, 1, 60, 1, 'b')
+	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow()},
+		"CRITICAL Pool a of rack is full (5)", "WARNING Pool b of rack is full (1)")
 }

@@ -236,6 +236,17 @@ func (n *Peers) ReportedSince(x answering.Exchange) bool {
 	return ok && (m.reportedFor(x.XID, time.Unix(0, m.heard)) || m.reported > m.heard)
 }
 
+// LastReport returns the time at which another node has last answered a message with the client and kind of
+// x, or the zero time.
+func (n *Peers) LastReport(x answering.Exchange) (at time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if m, ok := n.find(conversationOf(x)); ok && m.reported != 0 {
+		at = time.Unix(0, m.reported)
+	}
+	return at
+}
+
 // HeardBy records whether node id has also received x. If it has not, exchanges on the same path stop waiting
 // for that node.
 func (n *Peers) HeardBy(id storage.NodeID, x answering.Exchange, heard bool) {

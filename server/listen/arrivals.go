@@ -21,7 +21,7 @@ const (
 	// arrivalBuffer is the size of the packet socket's buffer. The kernel copies no request while it is full, so
 	// a busy node examines only a sample.
 	arrivalBuffer = 64 << 10
-	// calmFor is the time after the kernel has dropped requests for lack of room in which no arrival counts.
+	// calmFor is the time after the kernel has dropped requests by itself in which no arrival counts.
 	calmFor = 5 * time.Second
 )
 

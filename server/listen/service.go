@@ -107,6 +107,10 @@ func (l *Listener) hold(wanted []netip.Addr) error {
 	var errs []error
 	isWanted := setOf(wanted)
 	for _, a := range slices.SortedFunc(maps.Keys(l.holdings), netip.Addr.Compare) {
+		// After a pause, the kernel has dropped the requests to an expired address, and no firewall is to blame.
+		if time.Since(l.holdings[a].renewed) > serviceLifetime*time.Second-renewEvery/2 {
+			l.overflowed.Store(time.Now().UnixNano())
+		}
 		if !isWanted[a] {
 			errs = append(errs, l.drop(a))
 		}

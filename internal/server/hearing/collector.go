@@ -49,11 +49,12 @@ type Collector struct {
 	failed bool          // the last attempt to write the file has failed
 
 	comparison atomic.Pointer[Comparison]
-	unheeded   atomic.Bool // clients of a shared address ask again after this node's replies
+	alert      atomic.Bool // this node has findings, or clients of a shared address ask it again
 
 	mu      sync.Mutex
 	reports map[storage.NodeID]*Report // replaced, never modified
 	asked   time.Time
+	grace   grace
 }
 
 // Encode returns this node's Report for another node. It first forgets a relay agent, if that address is
@@ -122,8 +123,9 @@ func (c *Collector) collect(st *membership.Status, forget netip.Addr) {
 	if site, now := survival.SiteOf(st.Members), c.Table.config(); now != nil && site.Index(st.Self) >= 0 {
 		segments, self := Segments(site, now, next), site.Index(st.Self)
 		c.Table.learn(segments, self)
-		c.comparison.Store(new(compare(site, segments, self, c.asked)))
-		c.unheeded.Store(slices.ContainsFunc(segments, func(g *Segment) bool {
+		found := compare(site, segments, self, c.asked)
+		c.comparison.Store(new(c.grace.apply(found, segments, self, c.asked)))
+		c.alert.Store(found != Comparison{} || slices.ContainsFunc(segments, func(g *Segment) bool {
 			return g.Shared.IsValid() && g.Unheeded.Has(self)
 		}))
 	}
@@ -171,7 +173,7 @@ func (c *Collector) Run(ctx context.Context) error {
 	var due time.Time
 	for last := false; !last; {
 		maxAge, every := askSoon, askEvery
-		if c.Comparison() != (Comparison{}) || c.unheeded.Load() {
+		if c.alert.Load() {
 			every = askSoon // The node should return soon after a repair, or when the others fail too.
 		}
 		select {

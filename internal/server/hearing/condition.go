@@ -16,6 +16,7 @@ const (
 	// servedMillis is the time for which a served client speaks for a node. It allows for the time in which the
 	// results of later clients are not known yet.
 	servedMillis = 20_000
+	graceMax     = 3 * time.Second
 )
 
 // contest compares the members. Each rule leaves its best member in service, and the next rule compares only
@@ -32,6 +33,31 @@ type contest struct {
 type Comparison struct {
 	// Holding has the findings about service addresses, and Routing those for routers and load balancers.
 	Holding, Routing condition.Member
+}
+
+// grace delays the findings of a node while no client is affected. An administrator changes the routes of one
+// node after the other, so each node is the only one with a fault for a moment.
+type grace struct {
+	since time.Time // of the first comparison in a row with findings
+	over  bool
+}
+
+// apply returns the findings that take effect.
+func (w *grace) apply(found Comparison, segments []*Segment, self int, now time.Time) Comparison {
+	if found == (Comparison{}) {
+		*w = grace{}
+		return found
+	}
+	w.since = cmp.Or(w.since, now)
+	affected := slices.ContainsFunc(segments, func(g *Segment) bool {
+		return g.Faults[self] != "" && g.Shared.IsValid() && now.Sub(time.UnixMilli(g.Last)) < graceMax
+	})
+	guessed := found.Holding.Has(condition.Doubted) || found.Routing.Has(condition.Withdrawn)
+	w.over = w.over || affected || guessed || now.Sub(w.since) >= graceMax
+	if !w.over {
+		return Comparison{}
+	}
+	return found
 }
 
 // compare returns the findings about the way from the member self to the clients.

@@ -257,3 +257,25 @@ func TestReadTexts_DeadGateway(t *testing.T) {
 		t.Errorf("got %+v, want Gateway only in the first source", r.Sources)
 	}
 }
+
+func TestGrace(t *testing.T) {
+	var w grace
+	now := time.Unix(1_800_000_000, 0)
+	blocked := Comparison{Holding: condition.Member{}.With(condition.Blocked, "no route")}
+	g := &Segment{Shared: addr(service), Faults: map[int]string{0: "no route"}}
+	for i, step := range []struct {
+		found, want Comparison
+		asked       bool
+	}{
+		{found: blocked}, {}, {found: blocked}, {found: blocked}, {found: blocked, want: blocked},
+		{}, {found: blocked, want: blocked, asked: true},
+	} {
+		now = now.Add(2 * time.Second)
+		if step.asked {
+			g.Last = now.UnixMilli()
+		}
+		if got := w.apply(step.found, []*Segment{g}, 0, now); got != step.want {
+			t.Errorf("step %d: got %+v, want %+v", i, got, step.want)
+		}
+	}
+}

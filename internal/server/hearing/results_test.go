@@ -68,6 +68,8 @@ func (n streetNode) Elsewhere(x answering.Exchange) bool {
 	return slices.ContainsFunc(n.answered[x], func(node int) bool { return node != n.node })
 }
 
+func (streetNode) LastElsewhere(answering.Exchange) time.Time { return time.Time{} }
+
 func newStreet(t *testing.T) *street {
 	s := &street{scene: newScene(t), first: 1, address: service, agent: agent, answered: map[answering.Exchange][]int{}}
 	s.state = storagetest.New()

@@ -1,6 +1,7 @@
 package waiting
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -18,7 +19,7 @@ type Cause struct {
 	// Link is the name of the link. It is empty if the relay agent or its link was not accepted.
 	Link string
 	// Addr is the foreign server for OtherServer, and the address by which the relay agent names the link if
-	// Link is empty.
+	// Link is empty. For Exhausted, it begins the first pool of clients to which only some pools are open.
 	Addr netip.Addr
 	// Prefixes is true if the clients are routers that get no prefix.
 	Prefixes bool
@@ -95,7 +96,7 @@ func GivesAddresses(v storage.View, link *config.Link) bool {
 
 // isOversight reports whether the configuration has addresses for the strangers of an unprovided cause, but
 // refuses their relay agent, or their pool has just reached its until.
-func isOversight(v storage.View, c Cause, now time.Time) bool {
+func isOversight(v storage.View, c Cause, classes []string, now time.Time) bool {
 	link, linked := v.Config().Link(c.Link)
 	if sub, ok := v.Config().SubnetOf(c.Addr); ok && !linked {
 		link, linked = sub.Link, true
@@ -104,15 +105,53 @@ func isOversight(v storage.View, c Cause, now time.Time) bool {
 	case !linked:
 		return false
 	case c.Outcome == outcome.NoOpenPool:
-		return hasJustClosed(link, config.Moment(now.Unix()))
+		return hasJustClosed(link, classes, config.Moment(now.Unix()))
 	}
 	return (c.Outcome == outcome.UnknownRelay || c.Outcome == outcome.UntrustedRelay) && GivesAddresses(v, link)
 }
 
-func hasJustClosed(link *config.Link, now config.Moment) bool {
-	isRecent := func(until config.Moment) bool { return until <= now && until > now-knownFor }
-	return slices.ContainsFunc(link.Subnets, func(s *config.CompiledSubnet) bool {
-		return isRecent(s.Until) ||
-			slices.ContainsFunc(s.Pools, func(p *config.CompiledPool) bool { return isRecent(p.Until) })
-	})
+// hasJustClosed reports whether a pool has been open to a client until a recent date.
+func hasJustClosed(link *config.Link, classes []string, now config.Moment) bool {
+	isDated := func(name string) bool {
+		_, _, dated := config.DatedClass(name)
+		return dated
+	}
+	for _, s := range link.Subnets {
+		for _, p := range s.Pools {
+			for _, until := range [...]config.Moment{s.Until, p.Until} {
+				if until > now || until <= now-knownFor {
+					continue
+				}
+				then := append(slices.DeleteFunc(slices.Clone(classes), isDated), link.DatedClassesAt(until-1)...)
+				if s.Open(then) && p.Open(then) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// ownPool returns Cause.Addr for a client whose pools are full.
+func ownPool(conf *config.Compiled, c Cause, classes []string) (first netip.Addr) {
+	link, linked := conf.Link(c.Link)
+	if !linked {
+		return first
+	}
+	partial := false
+	for _, s := range link.Subnets {
+		for _, p := range s.Pools {
+			switch {
+			case s.Delegates != c.Prefixes:
+			case s.Open(classes) && p.Open(classes):
+				first = cmp.Or(first, p.Range.First)
+			default:
+				partial = true
+			}
+		}
+	}
+	if !partial {
+		return netip.Addr{}
+	}
+	return first
 }

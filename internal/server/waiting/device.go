@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 
+	"port67/server/outcome"
 	"port67/storage/lease"
 )
 
@@ -31,6 +32,8 @@ type Device struct {
 	Hardware string     // raw octets; may be empty
 	Relay    netip.Addr // invalid if the device is on a link of the node
 	Weight   Weight
+	// Besides is true if the device asks for a prefix next to an address, for which it has another entry.
+	Besides bool
 }
 
 func (d *Device) id() string { return cmp.Or(d.Hardware, string(d.Key)) }
@@ -41,7 +44,7 @@ func Distinct(devices []Device) (out []Device) {
 	at := map[string]int{}
 	for _, d := range devices {
 		switch i, seen := at[d.id()]; {
-		case d.Prefixes:
+		case d.Besides:
 		case !seen:
 			at[d.id()] = len(out)
 			out = append(out, d)
@@ -95,3 +98,17 @@ func (g Group) IsOutage() bool {
 
 // IsSuspicious reports whether the devices deserve at least a warning.
 func (g Group) IsSuspicious() bool { return g.IsOutage() || g.atLeast(Stranger) >= several }
+
+// Scattered returns the number of devices that are answered but keep asking on links without an outage, and
+// whether these devices together are one. The residents among them must be many, and at least one per cent of
+// the leases, because a large site always has some broken devices.
+func Scattered(groups map[Cause]Group, leases func() uint64) (devices int, outage bool) {
+	residents := 0
+	for cause, g := range groups {
+		if cause.Outcome == outcome.Offered && !g.IsOutage() {
+			devices += g.Len()
+			residents += g.atLeast(Resident)
+		}
+	}
+	return devices, residents >= many && uint64(residents)*100 >= leases()
+}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// Memory is the time after its last message for which a device counts as without an address. Such devices
-	// retry at least every five minutes.
+	// Memory is the time after its last message for which a device counts as without an address. DHCPv4
+	// clients retry at least every five minutes.
 	Memory = 10 * time.Minute
 	// foreignMemory is longer, because clients choose a server only when they start.
 	foreignMemory = time.Hour
@@ -45,6 +45,7 @@ type entry struct {
 	reached step // the furthest step that was answered
 
 	first, tried time.Time // of the first and the latest try
+	elsewhere    time.Time // of a later try that another node has answered; set only in a row
 	tries        int
 	messages     uint64
 	// pause is the time before last, if last repeats a request that was granted.
@@ -78,7 +79,9 @@ func (e *entry) isOver(now time.Time) bool {
 // add records the next message of the device.
 func (e *entry) add(m *message) {
 	nextProgram := e.last.granted() && m.step != declines && m.program != e.last.program
-	if e.isOver(m.time) || nextProgram {
+	nextVisit := !e.keepsAsking() && e.last.answered() && m.exchange.XID != e.last.exchange.XID &&
+		m.time.After(e.present())
+	if e.isOver(m.time) || nextProgram || nextVisit {
 		*e = entry{}
 	}
 	repeats := e.last.answered() && m.step == e.last.step
@@ -117,11 +120,19 @@ func (e *entry) add(m *message) {
 	e.messages++
 }
 
-func (e *entry) span() time.Duration { return e.last.time.Sub(e.first) }
+// span returns the time for which the device has asked.
+func (e *entry) span() time.Duration { return max(e.last.time.Sub(e.first), e.elsewhere.Sub(e.first)) }
+
+// failsToBoot reports whether firmware has ignored four offers with a boot file. iPXE then gives up, after
+// only 7 s.
+func (e *entry) failsToBoot() bool { return e.last.boots && e.reached == seeks && e.tries > triesMin }
 
 func (e *entry) keepsAsking() bool {
-	return e.last.final || e.tries >= triesMin && e.span() >= persistenceMin
+	return e.last.final || e.failsToBoot() || e.tries >= triesMin && e.span() >= persistenceMin
 }
+
+// awaitsProxy reports whether the device is firmware that has no use for the answers of this node.
+func (e *entry) awaitsProxy() bool { return e.last.needsProxy && e.cause.Outcome == outcome.Offered }
 
 // present returns the time until which the device is expected to ask again. Clients pause for longer the
 // longer they have asked: dhclient asks for a minute, and then pauses for five.
@@ -130,7 +141,7 @@ func (e *entry) present() time.Time {
 	if e.last.final || e.cause.Outcome == outcome.Exhausted { // The state shows when a full pool is repaired.
 		return e.last.time.Add(Memory)
 	}
-	return e.last.time.Add(min(max(time.Minute, pausePerSpan*e.span()), Memory))
+	return e.last.time.Add(min(max(repeatMax, pausePerSpan*e.span()), Memory))
 }
 
 // isSuspect reports whether the messages of the device show that it has no address. After most outcomes, a
@@ -163,25 +174,33 @@ func (e *entry) wants(l *lease.Lease) bool {
 
 // isServed reports whether the leases of the device show that it has got further than its last message here.
 // The lease of that message itself proves nothing, because its ACK may have been lost.
-func (e *entry) isServed(leases []lease.Lease) bool {
+func (e *entry) isServed(leases []lease.Lease, now time.Time) bool {
 	m := &e.last
 	recent := m.upper - lease.Instant(answering.LateMin)
 	since := recent
-	switch {
+	switch unsent := m.step == requests && m.Outcome == outcome.SendFailed; {
 	case classOf(m.Outcome) == clusterwide:
 		since -= leaderWait
-	case m.granted(), m.step == declines, m.step == requests && m.Outcome == outcome.SendFailed:
+	case m.granted(), m.step == declines, unsent && e.keepsAsking(): // One ACK may pass another relay agent.
 		since = m.upper + 1
 	}
 	released := m.upper + 1
 	if m.answered() { // A probe releases its lease at once.
 		released = recent
 	}
+	// Leases have not helped a device that loops, so it must also stay silent.
+	loops := e.reached == requests && e.keepsAsking()
+	settled := m.upper + lease.Instant((now.Sub(m.time)-firstRepeat)/time.Second)
 	return slices.ContainsFunc(leases, func(l lease.Lease) bool {
-		if l.Status == lease.Released {
-			return e.wants(&l) && l.Last >= released
+		switch {
+		case !e.wants(&l):
+			return false
+		case l.Status == lease.Released:
+			return l.Last >= released
+		case loops && (m.granted() || l.Last > settled):
+			return false
 		}
-		return e.wants(&l) && l.Last >= since
+		return l.Last >= since
 	})
 }
 
@@ -203,7 +222,7 @@ func (e *entry) hasLived(v storage.View, leases []lease.Lease) bool {
 // judge reports whether a suspect is without an address, and returns its weight. No other function decides
 // that.
 func (e *entry) judge(v storage.View, leases []lease.Lease, now time.Time) (_ Weight, waits bool) {
-	if e.isServed(leases) {
+	if e.isServed(leases, now) {
 		return 0, false
 	}
 	class := classOf(e.cause.Outcome)
@@ -211,20 +230,20 @@ func (e *entry) judge(v storage.View, leases []lease.Lease, now time.Time) (_ We
 		return 0, true
 	}
 	lived := e.hasLived(v, leases)
-	if class == intended || class == unprovided && !lived && !isOversight(v, e.cause, now) {
+	if class == intended || class == unprovided && !lived && !isOversight(v, e.cause, e.last.classes, now) {
 		// The configuration provides for this device if it has an address of the other version of IP.
 		return 0, e.cause.Prefixes || !slices.ContainsFunc(leases, func(l lease.Lease) bool {
 			return !e.wants(&l) && l.StatusAt(v.Clock()) == lease.Bound
 		})
 	}
 	switch granted := e.reached == requests; {
-	case now.After(e.present()):
+	case now.After(e.present()), e.awaitsProxy():
 		return 0, true
 	case class == measured && e.keepsAsking():
 		return Proof, true
 	case class == measured:
 		return Resident, true
-	case !e.keepsAsking(), e.span() < 2*persistenceMin, granted && e.tries == triesMin:
+	case !e.keepsAsking(), e.span() < 2*persistenceMin && !e.failsToBoot(), granted && e.tries == triesMin:
 		return 0, true // A client at the edge of a wireless network, or on a lossy line, gets that far.
 	case lived, granted, slices.Contains(e.last.classes, config.Known):
 		return Resident, true

@@ -16,7 +16,7 @@ const sampleMax = 32
 func (t *Table) evidence(rows []*row, now time.Time) map[results.Origin]*results.Evidence {
 	paths := map[results.Origin]*results.Evidence{}
 	for _, r := range rows {
-		if r.cause.Outcome != outcome.Offered {
+		if r.cause.Outcome != outcome.Offered || r.awaitsProxy() {
 			continue
 		}
 		e := paths[r.at.Origin]

@@ -24,6 +24,7 @@ type Record struct {
 	Turn     turn.Reason
 	Outcome  outcome.Outcome
 	Err      error
+	BootFile bool // the reply names a boot file
 }
 
 // step is the part of a handshake to which a message belongs.
@@ -55,6 +56,11 @@ type message struct {
 	program uint32
 	// named is true if a request names this node alone, so that the client has received this node's offer.
 	named bool
+	// boots is true if the client is firmware, and the reply names a boot file. needsProxy is true if the reply
+	// to firmware names none, so that the firmware ignores it unless a proxy DHCP server answers too.
+	boots, needsProxy bool
+	// besides is true if a router asks for its prefix next to an address.
+	besides bool
 	// final is true if the client does not ask again until it renews.
 	final bool
 }
@@ -64,14 +70,18 @@ func (r *Record) tells() bool {
 	switch r.Outcome {
 	case outcome.HandledElsewhere, outcome.Duplicate, outcome.UnicastIgnored, outcome.NotHolder:
 		return false
+	case outcome.UnknownClient: // Another server may confirm the address. Otherwise the client begins anew.
+		return false
 	}
 	return true
 }
 
-func (r *Record) message(s step, link string) message {
+func (r *Record) message(s step, link string, firmware bool) message {
 	m := message{step: s, exchange: r.Exchange, turn: r.Turn, iface: r.Ingress.Interface}
 	m.Cause = Cause{Outcome: countedAs(r.Outcome), Link: link}
 	m.failure, _ = errors.AsType[*outcome.SendError](r.Err)
+	m.boots = firmware && r.BootFile
+	m.needsProxy = firmware && !r.BootFile
 	if s == seeks && Grants(r.Outcome) { // Rapid commit and BOOTP have no separate request.
 		m.step = requests
 	}
@@ -96,7 +106,7 @@ func (t *Table) Read4(r *Record, q *dhcp4.Query, d *dhcp4.Decision) {
 	if step4(q) == 0 || !r.tells() {
 		return
 	}
-	m := r.message(step4(q), d.Path.Link)
+	m := r.message(step4(q), d.Path.Link, q.Firmware())
 	m.hardware = string(q.Hardware())
 	m.classes = d.Classes
 	if m.key = d.Key; m.key == "" {
@@ -119,7 +129,7 @@ func (t *Table) Read4(r *Record, q *dhcp4.Query, d *dhcp4.Decision) {
 	if in := r.Ingress; selects && d.Config != nil && !d.Config.IsSharedIdentifier(server) {
 		m.named = server == in.Local || server == in.Dst && !slices.Contains(in.Loopback, server)
 	}
-	if !needsNoAddress(&m, selects) {
+	if !needsNoAddress(&m) {
 		t.enter(r.Origin, &m)
 		return
 	}
@@ -132,10 +142,9 @@ func (t *Table) Read4(r *Record, q *dhcp4.Query, d *dhcp4.Decision) {
 	}
 }
 
-// needsNoAddress reports whether the client of m wants no address, or gets one from another server. selects
-// is true if m names a server.
-func needsNoAddress(m *message, selects bool) bool {
-	foreignLink := m.Outcome == outcome.UnknownLink && m.step == requests && selects
+// needsNoAddress reports whether the client of m wants no address, or asks another server.
+func needsNoAddress(m *message) bool {
+	foreignLink := m.Outcome == outcome.UnknownLink && m.step == requests
 	return foreignLink || m.Outcome == outcome.OtherServer || m.Outcome == outcome.AddressNotNeeded
 }
 
@@ -160,7 +169,7 @@ func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix out
 	if step6(q) == 0 || !r.tells() {
 		return
 	}
-	m := r.message(step6(q), d.Path.Link)
+	m := r.message(step6(q), d.Path.Link, q.Firmware())
 	m.key = dhcp6.Machine(q)
 	m.hardware, _ = q.Origin(r.Ingress)
 	m.classes = d.Classes
@@ -173,7 +182,7 @@ func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix out
 	if m.Link == "" {
 		m.Addr = m.relay
 	}
-	if needsNoAddress(&m, true) {
+	if needsNoAddress(&m) {
 		t.remove(r.Origin, &m)
 		return
 	}
@@ -183,6 +192,7 @@ func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix out
 	if noPrefix != 0 {
 		m.Outcome = noPrefix
 		m.Prefixes = true
+		m.besides = q.Has(dhcp6.IANA)
 		m.final = Grants(r.Outcome) && q.Type == dhcp6.Request
 		t.enter(r.Origin, &m)
 	}

@@ -44,6 +44,8 @@ type Node interface {
 	InTouch() bool
 	// Elsewhere reports whether another node has answered a message too, or a later message of its client.
 	Elsewhere(answering.Exchange) bool
+	// LastElsewhere returns the time of the last answer of another node to that client and kind of message.
+	LastElsewhere(answering.Exchange) time.Time
 }
 
 // Table holds the devices that have recently asked this node for an address. Its fields are set before the
@@ -63,8 +65,8 @@ type Table struct {
 // key identifies a device, its path and its wish.
 type key struct {
 	results.Origin
-	device            string // as in the list of devices
-	client lease.Key // several clients may share a hardware address
+	device            string    // as in the list of devices
+	client            lease.Key // several clients may share a hardware address
 	prefixes, foreign bool
 }
 
@@ -145,6 +147,13 @@ func (t *Table) survey() *survey {
 	if recent != nil {
 		return recent
 	}
+	for _, r := range rows {
+		if r.last.step == seeks && r.keepsAsking() { // Its shared address may have moved to another node.
+			if at := t.Node.LastElsewhere(r.last.exchange); now.Sub(at) >= acceptMax {
+				r.elsewhere = at
+			}
+		}
+	}
 	for chunk := range slices.Chunk(rows, atOnce) {
 		t.Node.Read(func(v storage.View) {
 			for _, r := range chunk {
@@ -206,18 +215,22 @@ func (r *row) examine(v storage.View, now time.Time) {
 		return
 	}
 	leases := r.leases(v)
-	r.served = r.isServed(leases)
+	r.served = r.isServed(leases, now)
 	r.bound = slices.ContainsFunc(leases, func(l lease.Lease) bool {
 		return r.wants(&l) && l.Status != lease.Expired
 	})
 	if !r.isOver(now) && r.isSuspect(now) {
 		r.weight, r.waits = r.judge(v, leases, now)
 	}
+	if r.waits && r.cause.Outcome == outcome.Exhausted && v.Config() != nil {
+		r.cause.Addr = ownPool(v.Config(), r.cause, r.last.classes)
+	}
 }
 
 // hasLeft reports whether another node has served the device, and the device has not asked again.
 func (r *row) hasLeft(now time.Time) bool {
-	mayRepeat := r.reached != 0 && now.Sub(r.last.time) < firstRepeat || r.pause > 0
+	unsure := r.reached != 0 || r.cause.Outcome == outcome.SendFailed
+	mayRepeat := unsure && now.Sub(r.last.time) < firstRepeat || r.pause > 0
 	return r.served && !mayRepeat
 }
 
@@ -230,7 +243,7 @@ func (t *Table) Devices() []Device { return devicesOf(t.survey().rows) }
 func devicesOf(rows []*row) (out []Device) {
 	for _, r := range rows {
 		if r.waits {
-			out = append(out, Device{r.cause, r.last.key, r.last.hardware, r.last.relay, r.weight})
+			out = append(out, Device{r.cause, r.last.key, r.last.hardware, r.last.relay, r.weight, r.last.besides})
 		}
 	}
 	return out

@@ -17,14 +17,17 @@ import (
 // bench is a node with an empty configuration, and its table.
 type bench struct {
 	*storagetest.Alone
-	now   time.Time
-	table Table
+	now       time.Time
+	elsewhere time.Time
+	table     Table
 }
 
 func (b *bench) Now() time.Time                  { return b.now }
 func (b *bench) Upper() (lease.Instant, bool)    { return b.At, true }
 func (*bench) InTouch() bool                     { return true }
 func (*bench) Elsewhere(answering.Exchange) bool { return false }
+
+func (b *bench) LastElsewhere(answering.Exchange) time.Time { return b.elsewhere }
 
 func newBench(t *testing.T) *bench {
 	b := &bench{Alone: storagetest.New(), now: time.Unix(1_800_000_000, 0)}
@@ -43,7 +46,7 @@ func (b *bench) say(pause time.Duration, name string, n int, s step, o outcome.O
 	b.now = b.now.Add(pause)
 	r := Record{Ingress: &answering.Ingress{}, Outcome: o}
 	for i := range n {
-		m := r.message(s, "rack")
+		m := r.message(s, "rack", false)
 		m.key = lease.ClientIDKey(fmt.Append(nil, name, i))
 		b.table.enter(results.Origin{}, &m)
 	}
@@ -91,5 +94,19 @@ func TestTable_Flood(t *testing.T) {
 	b.say(0, "forged", 4*entriesMax, seeks, outcome.Offered)
 	if g := b.group(outcome.Offered); g.Len() != many || len(b.table.entries) != entriesMax {
 		t.Errorf("%d devices wait among %d entries, want %d among %d", g.Len(), len(b.table.entries), many, entriesMax)
+	}
+}
+
+// The service address has moved after the third try.
+func TestTable_TriesAtAnotherNode(t *testing.T) {
+	b := newBench(t)
+	for range 3 {
+		b.say(6*time.Second, "device", many, seeks, outcome.Offered)
+	}
+	b.now = b.now.Add(30 * time.Second)
+	before := b.group(outcome.Offered).IsOutage()
+	b.elsewhere = b.now.Add(-14 * time.Second)
+	if after := b.group(outcome.Offered).IsOutage(); before || !after {
+		t.Errorf("an outage without the fourth try: %t; with it: %t; want false and true", before, after)
 	}
 }

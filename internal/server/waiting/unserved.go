@@ -55,6 +55,8 @@ func (m *message) attempt() Attempt {
 	return Attempt{m.time, client, m.classes, m.relay, m.iface, m.failure}
 }
 
+func byTime(a, b *row) int { return a.last.time.Compare(b.last.time) }
+
 func faultOf(failure *outcome.SendError) outcome.SendFault {
 	if failure == nil {
 		return outcome.OtherFault
@@ -131,8 +133,7 @@ func (t *Table) Unserved(look func(func(storage.View, answering.Offers))) (out [
 		if len(out) == reportedMax || !known && !c.repeated && c.Outcome != outcome.Exhausted {
 			continue
 		}
-		latest := slices.MaxFunc(c.rows, func(a, b *row) int { return a.last.time.Compare(b.last.time) })
-		c.Last = latest.last.attempt()
+		c.Last = slices.MaxFunc(c.rows, byTime).last.attempt()
 		persists := false
 		look(func(v storage.View, offers answering.Offers) {
 			persists = v.Config() != nil && c.persists(v, offers)
@@ -144,6 +145,9 @@ func (t *Table) Unserved(look func(func(storage.View, answering.Offers))) (out [
 			example.seen = c.Last.Time
 		} else if !known || c.Last.Time.Sub(example.seen) >= persistenceMin {
 			example = confirmation{c.Last, c.Last.Time}
+		}
+		if !known && c.Outcome == outcome.Exhausted {
+			example.Attempt = slices.MinFunc(c.rows, byTime).last.attempt()
 		}
 		if !known && c.Outcome == outcome.OtherServer { // The other outcomes are logged for each exchange.
 			t.Log.Warn("clients choose a foreign DHCP server", slog.String("server", c.Addr.String()),

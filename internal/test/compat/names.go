@@ -13,8 +13,9 @@ func newNames() map[string]string {
 	const typed = "it carries the condition of a member, next to the text of earlier releases"
 	const table = "package cmd/port67d passes the waiting devices from the server to the admin API"
 	return map[string]string{
-		"port67/server/metrics.Options.Node": "package cmd/port67d knows the name of the node",
-		"port67/storage.View.DryRun":         "only the state can run the checks of Apply",
+		"port67/server/metrics.Options.Node":      "package cmd/port67d knows the name of the node",
+		"port67/server/exchange.Peers.LastReport": "only Peers knows the answers of other nodes",
+		"port67/storage.View.DryRun":              "only the state can run the checks of Apply",
 
 		"port67/server/admin/admintest.Explainer.WaitingDevices": table,
 		"port67/server.Server.WaitingDevices":                    table,

@@ -4400,6 +4400,7 @@ type WaitingDevices_Device struct {
 	Hardware      []byte                 `protobuf:"bytes,6,opt,name=hardware,proto3" json:"hardware,omitempty"`
 	Relay         []byte                 `protobuf:"bytes,7,opt,name=relay,proto3" json:"relay,omitempty"`
 	Weight        uint32                 `protobuf:"varint,8,opt,name=weight,proto3" json:"weight,omitempty"`
+	Besides       bool                   `protobuf:"varint,9,opt,name=besides,proto3" json:"besides,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4488,6 +4489,13 @@ func (x *WaitingDevices_Device) GetWeight() uint32 {
 		return x.Weight
 	}
 	return 0
+}
+
+func (x *WaitingDevices_Device) GetBesides() bool {
+	if x != nil {
+		return x.Besides
+	}
+	return false
 }
 
 type SeenShared_Machine struct {
@@ -4873,9 +4881,9 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\vAlarmsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x13\n" +
-	"\x11_site_certificate\"\x96\x02\n" +
+	"\x11_site_certificate\"\xb0\x02\n" +
 	"\x0eWaitingDevices\x12?\n" +
-	"\adevices\x18\x01 \x03(\v2%.port67.peer.v1.WaitingDevices.DeviceR\adevices\x1a\xc2\x01\n" +
+	"\adevices\x18\x01 \x03(\v2%.port67.peer.v1.WaitingDevices.DeviceR\adevices\x1a\xdc\x01\n" +
 	"\x06Device\x12\x18\n" +
 	"\aoutcome\x18\x01 \x01(\rR\aoutcome\x12\x12\n" +
 	"\x04link\x18\x02 \x01(\tR\x04link\x12\x12\n" +
@@ -4884,7 +4892,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x03key\x18\x05 \x01(\fR\x03key\x12\x1a\n" +
 	"\bhardware\x18\x06 \x01(\fR\bhardware\x12\x14\n" +
 	"\x05relay\x18\a \x01(\fR\x05relay\x12\x16\n" +
-	"\x06weight\x18\b \x01(\rR\x06weight\"\x9e\x02\n" +
+	"\x06weight\x18\b \x01(\rR\x06weight\x12\x18\n" +
+	"\abesides\x18\t \x01(\bR\abesides\"\x9e\x02\n" +
 	"\n" +
 	"SeenShared\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +

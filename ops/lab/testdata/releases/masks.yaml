@@ -43,7 +43,7 @@
   optional: true
 - why: The history has an alarm as it was at the moment of a check.
   question: '^GET /v1/alarms/history'
-  path: '^/out/entries/subnet_full/(alarm/(client|outcome|device_count)|count|spans/\d+)$'
+  path: '^/out/entries/subnet_full/(alarm/(client|outcome|device_count|severity)|count|spans/\d+)$'
   part: '.+'
   optional: true
 - why: The node samples the usage of pools at fixed times of the day.

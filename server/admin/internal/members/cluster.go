@@ -132,10 +132,7 @@ func (s *Service) countDevices(waiting int) *adminv1.DeviceCounts {
 		if v.Config() == nil {
 			return
 		}
-		all := func(first, last string) uint64 {
-			return v.Usage(lease.Range{First: netip.MustParseAddr(first), Last: netip.MustParseAddr(last)}).Bound
-		}
-		c.WithIpv4, c.WithIpv6 = all("0.0.0.0", "255.255.255.255"), all("::", strings.Repeat("ffff:", 7)+"ffff")
+		c.WithIpv4, c.WithIpv6 = problems.BoundAddresses(v)
 		for _, p := range v.Config().AllPools() {
 			if p.Length > 0 {
 				c.WithIpv6 += v.PoolUsage(p).Bound

@@ -71,10 +71,12 @@ func (fi *Finder) SetMute(ctx context.Context, m *Mute) error {
 func (fi *Finder) Reconsider() { fi.alarms.outdated.Store(true) }
 
 // covers reports whether m applies to a, which has the same subject or is nil. A pool that is full by design
-// is nearly full whenever a lease has ended.
+// is nearly full whenever a lease has ended, and the alarm about lost offers has another kind for few
+// devices.
 func covers(m *Mute, a *Alarm) bool {
 	full := m.GetKind() == alarmKinds[subnetFull].word || m.GetKind() == alarmKinds[poolFull].word
-	return a.GetKind() == m.GetKind() || full && kindOf(a) == poolLow
+	lost := m.GetKind() == alarmKinds[offersLost].word
+	return a.GetKind() == m.GetKind() || full && kindOf(a) == poolLow || lost && kindOf(a) == devicesStuck
 }
 
 // applyMutes marks the muted alarms, and their consequences unless these are more severe. It ends the mutes

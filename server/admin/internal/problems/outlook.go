@@ -54,6 +54,7 @@ type Outlook struct {
 	Unjudged []string
 	alone    []string // the subnets whose reserved devices are served without a quorum
 	victims  map[waiting.Cause]waiting.Group
+	links    []*config.Link
 	// speakers holds for each link the segment under which its stuck devices are reported.
 	speakers map[*config.Link]*hearing.Segment
 	barren   func(*config.Link) bool // reports whether a link has no addresses to give
@@ -69,6 +70,7 @@ func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook 
 		return o
 	}
 	o.Segments, o.alone = hearing.Segments(o.Site, c, fi.Sources.Reports(st, maxAge)), subnetsAlone(c)
+	o.links = c.Links
 	o.speakers = map[*config.Link]*hearing.Segment{}
 	o.barren = func(l *config.Link) (is bool) {
 		fi.Cluster.Read(func(v storage.View) { is = !waiting.GivesAddresses(v, l) })
@@ -97,6 +99,9 @@ func (o *Outlook) Confirmed() (at time.Time) {
 	return at
 }
 
+// isIdle reports whether g is a link of the nodes on which no client would get an address anyway.
+func (o *Outlook) isIdle(g *hearing.Segment) bool { return len(g.Relays) == 0 && o.barren(g.Link) }
+
 // waiting returns the devices on the link of g that wait for one cause.
 func (o *Outlook) waiting(g *hearing.Segment, why outcome.Outcome) waiting.Group {
 	return o.victims[waiting.Cause{Outcome: why, Link: g.Link.Name}]
@@ -122,7 +127,7 @@ func (o *Outlook) Loss(lost survival.Set) (l *adminv1.Loss, harmless bool) {
 	var unheard, unheeded []string
 	for _, g := range o.Segments {
 		switch heard := survival.Served(serving, g.Hear); {
-		case !g.Established, !survival.Served(o.now, g.Hear|g.Unproven):
+		case !g.Established, o.isIdle(g), !survival.Served(o.now, g.Hear|g.Unproven):
 		case g.DeadGateway != 0 && g.Hear&g.Proven == 0: // Probably no node can serve these clients.
 		case heard && (g.Last == 0 || g.Hear&lost == 0):
 		case survival.Served(serving, g.Hear&g.Proven):
@@ -244,44 +249,13 @@ func segmentAlarm(g *hearing.Segment) *Alarm {
 	return a
 }
 
-// stuckOn returns the alarm about the devices that are answered but keep asking, or nil if g does not speak
-// for such devices.
-func (o *Outlook) stuckOn(g *hearing.Segment) *Alarm {
-	stuck := o.waiting(g, outcome.Offered)
-	if stuck.Len() == 0 || o.speakers[g.Link] != g {
-		return nil
-	}
-	a, kind := segmentAlarm(g), devicesStuck
-	a.Text = "a few clients are answered, but keep asking"
-	if stuck.IsOutage() {
-		kind = offersLost
-		a.Text = "its clients get no address: they are answered, but keep asking"
-		a.Outcome = outcome.Offered.String()
-	}
-	kind.of(some(SubnetsOn(g.Link)), a)
-	a.DeviceCount = counted(stuck.Len())
-	a.Severity = severityFor(stuck)
-	return a
-}
-
-// addFewStuck adds notices about the stuck devices that are too few for an impairment.
-func (o *Outlook) addFewStuck(alarms raised) {
-	count := 0
-	for _, g := range o.Segments {
-		if a := o.stuckOn(g); a.GetSeverity() == notice && count < findingsMax {
-			alarms.add(a)
-			count++
-		}
-	}
-}
-
 // ImpairmentOf describes a segment that gets no answer, or depends on one node or room. Otherwise it has no
 // Kind.
 func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
 	if a := o.stuckOn(g); a.GetSeverity() == critical {
 		return impaired(ImpairedSubnet, a)
 	}
-	if len(g.Relays) == 0 && o.barren(g.Link) {
+	if o.isIdle(g) {
 		return Impairment{}
 	}
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })

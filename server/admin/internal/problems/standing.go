@@ -191,7 +191,7 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 	s = &Standing{alarms: fi.sharedAlarms(&st, outlook, last.Texts), Texts: map[string]string{}}
 	s.revision, s.bearable, s.confirmed = st.Revision, st.LossesBearable, outlook.Confirmed()
 	s.contested = outlook.weighContested(s.alarms)
-	outlook.addFewStuck(s.alarms)
+	fi.addStuck(s.alarms, outlook)
 	began := time.Now()
 	for _, short := range fi.shortages() {
 		addShortage(s.alarms, short, nil, nil)

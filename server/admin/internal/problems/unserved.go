@@ -220,7 +220,7 @@ func UnservedClientsOf(list []unservedReport) (out []*adminv1.UnservedClients) {
 		}
 		if r.Link == "" {
 			u.LinkAddress = r.Addr.String()
-		} else if r.Addr.IsValid() {
+		} else if r.Addr.IsValid() && r.Outcome != outcome.Exhausted {
 			u.Server = r.Addr.String()
 		}
 		if r.suggested.IsValid() {
@@ -295,9 +295,11 @@ func (fi *Finder) addUnserved(alarms raised, reports []unservedReport) {
 		case r.Outcome == outcome.Exhausted && r.Shortage.Open > 0: // The last addresses may be on offer.
 			addShortage(alarms, r.Shortage, r, described[i])
 		case r.lacksPrefixPool(): // Phones and home automation hubs ask for prefixes on ordinary links.
-			alarms.add(noPrefixPool.of(r.place(), &Alarm{
+			a := noPrefixPool.of(r.place(), &Alarm{
 				Subject: "prefixes on " + r.place(), Text: r.reason, Details: described[i].GetText(), Remedy: r.remedy,
-			}))
+			})
+			a.Severity = max(notice, r.severity)
+			alarms.add(a)
 		default:
 			reason, remedy := r.about(&r.Confirming)
 			described[i].Remedy = remedy
