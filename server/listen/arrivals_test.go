@@ -56,3 +56,13 @@ func TestWatchArrivals_ReadsNothingInAStorm(t *testing.T) {
 		t.Errorf("the request was read: %v", err)
 	}
 }
+
+func TestHold_AnExpiredAddressIsNoFirewall(t *testing.T) {
+	for age, wantCalm := range map[time.Duration]bool{renewEvery: true, 5 * time.Second: false} {
+		l := &Listener{holdings: map[netip.Addr]*serviceAddress{{}: {renewed: time.Now().Add(-age)}}}
+		l.noteExpired()
+		if calm := l.untilCalm() <= 0; calm != wantCalm {
+			t.Errorf("%v after the last renewal: arrivals count: %t, want %t", age, calm, wantCalm)
+		}
+	}
+}

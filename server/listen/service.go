@@ -104,13 +104,10 @@ func (l *Listener) setAlone(alone bool) {
 
 // hold assigns exactly the wanted service addresses to this machine.
 func (l *Listener) hold(wanted []netip.Addr) error {
+	l.noteExpired()
 	var errs []error
 	isWanted := setOf(wanted)
 	for _, a := range slices.SortedFunc(maps.Keys(l.holdings), netip.Addr.Compare) {
-		// After a pause, the kernel has dropped the requests to an expired address, and no firewall is to blame.
-		if time.Since(l.holdings[a].renewed) > serviceLifetime*time.Second-renewEvery/2 {
-			l.overflowed.Store(time.Now().UnixNano())
-		}
 		if !isWanted[a] {
 			errs = append(errs, l.drop(a))
 		}
@@ -119,6 +116,16 @@ func (l *Listener) hold(wanted []netip.Addr) error {
 		errs = append(errs, l.keep(a))
 	}
 	return errors.Join(errs...)
+}
+
+// noteExpired lets no arrival count for a while if an address may have expired, as during a pause of the
+// process. The kernel has dropped the requests to that address, so no firewall is to blame.
+func (l *Listener) noteExpired() {
+	for _, h := range l.holdings {
+		if time.Since(h.renewed) > serviceLifetime*time.Second-renewEvery/2 {
+			l.overflowed.Store(time.Now().UnixNano())
+		}
+	}
 }
 
 func setOf(addrs []netip.Addr) map[netip.Addr]bool {
