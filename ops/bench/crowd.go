@@ -79,7 +79,7 @@ func (c *crowd) run(ctx context.Context, count, rate int, renewEvery time.Durati
 	tick := time.NewTicker(crowdStep)
 	defer tick.Stop()
 	for step, started, renewals, left := 0, 0, 0, count; left > 0 && ctx.Err() == nil; <-tick.C {
-		for ; step <= int(time.Since(c.began)/crowdStep); step++ {
+		for ; step <= int(time.Since(c.began)/crowdStep) && ctx.Err() == nil; step++ {
 			now := time.Since(c.began)
 			c.mu.Lock()
 			var out [][]byte
