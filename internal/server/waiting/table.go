@@ -15,6 +15,7 @@ package waiting
 
 import (
 	"cmp"
+	"hash/maphash"
 	"log/slog"
 	"slices"
 	"sync"
@@ -57,7 +58,8 @@ type Table struct {
 	Shown func(map[results.Origin]*results.Evidence)
 
 	mu        sync.Mutex
-	entries   map[key]*entry
+	seed      maphash.Seed
+	entries   map[uint64]slot // by the hash of the key, which keeps the map small
 	latest    *survey
 	confirmed map[Cause]confirmation // replaced, never modified
 }
@@ -68,6 +70,33 @@ type key struct {
 	device            string    // as in the list of devices
 	client            lease.Key // several clients may share a hardware address
 	prefixes, foreign bool
+}
+
+// slot is a place in the table. In a storm, most entries are young and unsuspicious. A survey skips them by
+// calmSince, because fetching an entry from memory costs more than examining it.
+type slot struct {
+	*keyed
+	// calmSince is the time from which a survey has no use for the entry during firstRepeat. It may be zero.
+	calmSince time.Time
+}
+
+// keyed is an entry with its key.
+type keyed struct {
+	at key
+	entry
+}
+
+func (s slot) isCalm(now time.Time) bool {
+	return !now.Before(s.calmSince) && now.Sub(s.calmSince) < firstRepeat
+}
+
+// hash returns the index of k in t.entries, and creates that map at the first call. t.mu is held.
+func (t *Table) hash(k key) uint64 {
+	if t.entries == nil {
+		t.seed = maphash.MakeSeed()
+		t.entries = map[uint64]slot{}
+	}
+	return maphash.Comparable(t.seed, k)
 }
 
 func keyOf(o results.Origin, m *message) key {
@@ -83,28 +112,30 @@ func (t *Table) enter(o results.Origin, m *message) {
 	k := keyOf(o, m)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	e := t.entries[k]
-	if e == nil {
-		e = t.vacate()
-		t.entries[k] = e
+	h := t.hash(k)
+	s := slot{keyed: t.entries[h].keyed}
+	if s.keyed == nil {
+		s.keyed = t.vacate()
+		s.at = k
 	}
-	e.add(m)
+	s.add(m)
+	if !k.foreign && !s.isSuspect(s.last.time.Add(firstRepeat)) {
+		s.calmSince = s.last.time
+	}
+	t.entries[h] = s
 }
 
 // vacate returns an unused entry. The choice is random, so a device that keeps asking outlasts a flood of
 // forged clients. t.mu is held.
-func (t *Table) vacate() (least *entry) {
-	if t.entries == nil {
-		t.entries = map[key]*entry{}
-	}
+func (t *Table) vacate() (least *keyed) {
 	if len(t.entries) < entriesMax {
-		return new(entry)
+		return new(keyed)
 	}
-	var at key
+	var at uint64
 	left := candidatesMax
-	for k, e := range t.entries {
+	for h, e := range t.entries {
 		if least == nil || e.tries < least.tries {
-			at, least = k, e
+			at, least = h, e.keyed
 		}
 		left--
 		if left == 0 || least.tries == 1 {
@@ -112,7 +143,7 @@ func (t *Table) vacate() (least *entry) {
 		}
 	}
 	delete(t.entries, at)
-	*least = entry{}
+	*least = keyed{}
 	return least
 }
 
@@ -122,13 +153,13 @@ func (t *Table) remove(o results.Origin, m *message) {
 	k.foreign = false
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.entries, k)
+	h := t.hash(k)
+	delete(t.entries, h)
 }
 
 // row is a copy of an entry.
 type row struct {
-	at key
-	entry
+	keyed
 	weight Weight
 	// served is the result of isServed, and bound is true if the device has a lease of the kind that it wants.
 	waits, served, bound bool
@@ -176,8 +207,9 @@ func (t *Table) survey() *survey {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range rows {
-		if e := t.entries[r.at]; e != nil && e.last.time.Equal(r.last.time) && r.hasLeft(now) {
-			delete(t.entries, r.at)
+		h := t.hash(r.at)
+		if e := t.entries[h].keyed; e != nil && e.last.time.Equal(r.last.time) && r.hasLeft(now) {
+			delete(t.entries, h)
 		}
 	}
 	t.latest = s
@@ -193,19 +225,22 @@ func (t *Table) due(now time.Time) (rows []*row, _ *survey) {
 		return nil, t.latest
 	}
 	sampled := map[results.Origin]int{}
-	for k, e := range t.entries {
+	for h, e := range t.entries {
+		if e.isCalm(now) {
+			continue
+		}
 		over := e.isOver(now)
 		if over {
-			delete(t.entries, k)
+			delete(t.entries, h)
 		}
 		switch {
-		case !over && (k.foreign || e.isSuspect(now)):
-		case e.last.answered() && now.Sub(e.last.time) >= firstRepeat && sampled[k.Origin] < sampleMax:
-			sampled[k.Origin]++
+		case !over && (e.at.foreign || e.isSuspect(now)):
+		case e.last.answered() && now.Sub(e.last.time) >= firstRepeat && sampled[e.at.Origin] < sampleMax:
+			sampled[e.at.Origin]++
 		default:
 			continue
 		}
-		rows = append(rows, &row{at: k, entry: *e})
+		rows = append(rows, &row{keyed: *e.keyed})
 	}
 	return rows, nil
 }

@@ -86,6 +86,16 @@ func TestTable_Declines(t *testing.T) {
 	}
 }
 
+// A survey must not skip a young entry that becomes suspect without another message.
+func TestTable_SuspectByTime(t *testing.T) {
+	b := newBench(t)
+	b.say(0, "device", 1, seeks, outcome.SendFailed)
+	b.now = b.now.Add(acceptMax)
+	if got := b.table.Devices(); len(got) != 1 {
+		t.Errorf("got %v, want one device", got)
+	}
+}
+
 func TestTable_Flood(t *testing.T) {
 	b := newBench(t)
 	for range 4 {
