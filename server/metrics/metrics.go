@@ -9,6 +9,7 @@ import (
 	"math"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -79,6 +80,7 @@ type Metrics struct {
 	leases       atomic.Uint64                  // granted or renewed
 	untaken      func() (uint64, time.Duration) // may be nil
 	packets      *prometheus.CounterVec
+	series       sync.Map // of *exchangeSeries
 	seconds      *prometheus.HistogramVec
 	unallocated  *prometheus.CounterVec
 	dropped      *prometheus.CounterVec
@@ -228,10 +230,10 @@ func buildInfo(version string) prometheus.Collector {
 
 // Ended counts an exchange (server.Observer).
 func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Duration) {
-	word := typeWord(kind, o)
+	series := m.seriesOf(kind, o)
 	if kind.Family == answering.RARP {
-		m.packets.WithLabelValues(word, o.String()).Inc()
-		m.seconds.WithLabelValues(word).Observe(took.Seconds())
+		series.packets.Inc()
+		series.seconds().Observe(took.Seconds())
 		return
 	}
 	m.exchanges.Add(1)
@@ -248,10 +250,10 @@ func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Durati
 		outcome.ServedAlone:
 		m.leases.Add(1)
 	}
-	m.packets.WithLabelValues(word, o.String()).Inc()
+	series.packets.Inc()
 	dropsEarly := o == outcome.RateLimited || o == outcome.HandledElsewhere || o == outcome.Duplicate
 	if o != outcome.Overloaded && (!dropsEarly || took > 0) { // Otherwise the exchange never started.
-		m.seconds.WithLabelValues(word).Observe(took.Seconds())
+		series.seconds().Observe(took.Seconds())
 	}
 	if wantsAddress(kind) && withoutAddress(o) {
 		m.unallocated.WithLabelValues(o.String()).Inc()
@@ -277,6 +279,27 @@ func (m *Metrics) Untaken() (offers uint64, since time.Duration) {
 		return 0, 0
 	}
 	return m.untaken()
+}
+
+// exchangeSeries holds the series for one kind of message and one outcome.
+type exchangeSeries struct {
+	packets prometheus.Counter
+	seconds func() prometheus.Observer // creates the series at the first call
+}
+
+// seriesOf caches its result, because the library validates and hashes the labels at each lookup.
+func (m *Metrics) seriesOf(kind answering.Kind, o outcome.Outcome) *exchangeSeries {
+	key := [...]uint8{uint8(kind.Family), kind.Type, uint8(o)}
+	if s, ok := m.series.Load(key); ok {
+		return s.(*exchangeSeries)
+	}
+	word := typeWord(kind, o)
+	s := &exchangeSeries{
+		packets: m.packets.WithLabelValues(word, o.String()),
+		seconds: sync.OnceValue(func() prometheus.Observer { return m.seconds.WithLabelValues(word) }),
+	}
+	m.series.Store(key, s)
+	return s
 }
 
 // typeWord returns the message type as a label. A message without a type is BOOTP, unless it could not be
