@@ -102,10 +102,14 @@ func (s *State) clientAt(c *Client, link *config.Link, relayInfo string, classes
 }
 
 // classesOf returns named with the built-in class, known or unknown, that the current configuration gives.
+// The caller must not modify the result.
 func classesOf(named []string, reserved bool) []string {
 	builtIn := config.Unknown
 	if reserved {
 		builtIn = config.Known
+	}
+	if len(named) == 1 && named[0] == builtIn {
+		return named
 	}
 	out := make([]string, 0, len(named)+1)
 	for _, n := range named {

@@ -159,12 +159,13 @@ func (n *requirement) raise(level uint32, what string) {
 	}
 }
 
-// requirementOf returns the highest level among all features that c and its parts use.
-func requirementOf(c Command) (n requirement) {
+// requirementOf returns the highest level among all features that c and its parts use, but at least
+// floor. A high floor saves the tests of most rows.
+func requirementOf(c Command, floor uint32) (n requirement) {
 	c = Bare(c)
 	for _, row := range commandLevels {
 		if row.level > n.level && row.matches(c) {
-			n.raise(row.level, row.what)
+			n.raise(max(row.level, floor), row.what)
 		}
 	}
 	if n.level == 0 {
@@ -188,7 +189,7 @@ func requirementOf(c Command) (n requirement) {
 		}
 	case Batch:
 		for _, part := range c.Commands {
-			of := requirementOf(part)
+			of := requirementOf(part, floor)
 			n.raise(of.level, of.what)
 		}
 	}
@@ -197,12 +198,12 @@ func requirementOf(c Command) (n requirement) {
 
 // MinLevel returns the feature level that a member needs to read c, or the maximum uint32 for an unknown
 // kind.
-func MinLevel(c Command) uint32 { return requirementOf(c).level }
+func MinLevel(c Command) uint32 { return requirementOf(c, 0).level }
 
 // Beyond returns the Result of c if not all members of a cluster at that feature level can read c. Such a
 // command is not written to the log (P16).
 func Beyond(c Command, level uint32) (r Result, yes bool) {
-	n := requirementOf(c)
+	n := requirementOf(c, level)
 	if n.level <= max(level, feature.First) {
 		return Result{}, false
 	}
