@@ -22,7 +22,9 @@ import (
 // in.Payload.
 func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 	b := s.buffers.Get().(*buffers4) // Not returned to the pool after a panic.
-	b.record, b.decision, b.omitted, b.onlyCopy = s.begin(in), dhcp4.Decision{}, nil, false
+	s.begin(&b.record, &in)
+	b.decision = dhcp4.Decision{}
+	b.omitted, b.onlyCopy = nil, false
 	if b.err = wire4.ParseInto(&b.query, in.Payload); b.err == nil {
 		b.outcome, b.err = s.exchange4(ctx, b)
 		b.outcome = s.blameRecovery4(b, b.outcome)

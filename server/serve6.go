@@ -24,7 +24,9 @@ const (
 // that override the server identifier.
 func (s *Server) Serve6(ctx context.Context, in Datagram) outcome.Outcome {
 	b := s.buffers6.Get().(*buffers6) // Not returned to the pool after a panic.
-	b.record, b.decision, b.noPrefix = s.begin(in), dhcp6.Decision{}, 0
+	s.begin(&b.record, &in)
+	b.decision = dhcp6.Decision{}
+	b.noPrefix = 0
 	if b.err = wire6.ParseInto(&b.query, in.Payload); b.err == nil {
 		b.outcome, b.err = s.exchange6(ctx, b)
 		b.outcome = s.blameRecovery6(b, b.outcome)

@@ -26,11 +26,12 @@ const (
 	offerTries = 32
 )
 
-// begin returns the record of a datagram that is not parsed yet.
-func (s *Server) begin(in Datagram) record {
-	r := record{in: in, began: s.clock.Now(), outcome: outcome.Malformed}
+// begin makes r the record of a datagram that is not parsed yet.
+func (s *Server) begin(r *record, in *Datagram) {
+	*r = record{outcome: outcome.Malformed}
+	r.in = *in
+	r.began = s.clock.Now()
 	s.observeDelay(&r.in, r.began)
-	return r
 }
 
 // outdated returns the outcome of a message that needs no decision any more, or 0.

@@ -246,7 +246,7 @@ var bootOrder = [...]uint8{
 // are not specific to DHCP (BP-005). A BOOTP client cannot request options. Its client identifier does not
 // identify it, and is echoed only if options are always sent (BP-003).
 func (d *Decision) bootOptions(m *Message, g *grant) []ReplyOption {
-	b := builder{d: d, g: g, list: make([]ReplyOption, 0, 16)}
+	b := builder{d: d, g: *g, list: make([]ReplyOption, 0, 16)}
 	b.mask()
 	for i, code := range bootOrder {
 		b.value(code, rankRequested+uint16(i))
@@ -256,11 +256,7 @@ func (d *Decision) bootOptions(m *Message, g *grant) []ReplyOption {
 			b.value(o.Code, rankUnrequested)
 		}
 	}
-	for code := range len(g.AlwaysSend) {
-		if g.AlwaysSend[code] {
-			b.value(uint8(code), rankUnrequested)
-		}
-	}
+	b.alwaysSent()
 	if id, _ := d.query.Options.Get(optClientID); len(id) > 0 && g.EchoClientID && g.BOOTP.AlwaysOptions {
 		b.put(optClientID, rankUnrequested, id)
 	}

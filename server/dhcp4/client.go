@@ -159,10 +159,7 @@ func (q *Query) Firmware() bool {
 
 // Relayed reports whether the message came through a relay agent. A giaddr that cannot receive a reply is
 // ignored (V4-010).
-func (q *Query) Relayed() bool {
-	g := q.GIAddr
-	return !g.IsUnspecified() && unicast(g)
-}
+func (q *Query) Relayed() bool { return unicast(q.GIAddr) }
 
 // Hardware returns the used part of CHAddr, or nothing if that identifies no machine. The slice points into
 // q.
@@ -177,14 +174,10 @@ func (q *Query) Hardware() []byte {
 // keys returns every Key by which a reservation could match the client.
 func (q *Query) keys(k lease.Key) []lease.Key {
 	hw := q.Hardware()
-	if q.HType == 0 || len(hw) == 0 {
+	if q.HType == 0 || len(hw) == 0 || lease.HardwareKey(q.HType, hw) == k {
 		return []lease.Key{k}
 	}
-	h := lease.HardwareKey(q.HType, hw)
-	if h == k {
-		return []lease.Key{k}
-	}
-	return []lease.Key{k, h}
+	return []lease.Key{k, lease.HardwareKey(q.HType, hw)}
 }
 
 // addr returns the address in option code; one of a wrong length is ignored (V4-016).
@@ -281,5 +274,10 @@ func addrOf(b []byte) (netip.Addr, bool) {
 
 // unicast reports whether a datagram can be addressed to a.
 func unicast(a netip.Addr) bool {
-	return a.Is4() && !a.IsUnspecified() && !a.IsMulticast() && !a.IsLoopback() && a.As4()[0] < 240
+	const loopback, multicast = 127, 224 // The addresses above the multicast range are reserved.
+	if !a.Is4() {
+		return false
+	}
+	b := a.As4()
+	return b != [4]byte{} && b[0] != loopback && b[0] < multicast
 }

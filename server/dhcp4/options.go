@@ -27,7 +27,7 @@ type Room struct {
 // builder puts the options of one reply in order.
 type builder struct {
 	d    *Decision
-	g    *grant
+	g    grant
 	room *Room
 	list []ReplyOption
 	have [256]bool
@@ -38,7 +38,7 @@ type builder struct {
 // with the subnet mask always present (V4-062) and before the routers (V4-039). Last come the options that
 // are always sent (V4-063) and those that are echoed.
 func (d *Decision) options(m *Message, g *grant, room *Room) []ReplyOption {
-	b := builder{d: d, g: g, room: room}
+	b := builder{d: d, g: *g, room: room}
 	b.list, b.room.octets = slices.Grow(b.room.list[:0], 16), slices.Grow(b.room.octets[:0], 32)
 	b.put(optMessageType, RankKeep, b.short(byte(m.Type)))
 	b.put(optServerID, RankKeep, b.short(d.serverID.AsSlice()...))
@@ -62,11 +62,7 @@ func (d *Decision) options(m *Message, g *grant, room *Room) []ReplyOption {
 		}
 		b.value(code, rank)
 	}
-	for code := range len(g.AlwaysSend) {
-		if g.AlwaysSend[code] {
-			b.value(uint8(code), rankUnrequested)
-		}
-	}
+	b.alwaysSent()
 	b.boot(m)
 	b.nonce(m)
 	if _, asks := d.query.Options.Get(optFQDN); asks && d.query.Type != Inform {
@@ -126,6 +122,18 @@ func (b *builder) put(code uint8, rank uint16, data []byte) {
 	}
 	b.have[code] = true
 	b.list = append(b.list, ReplyOption{Code: code, Rank: rank, Data: data})
+}
+
+// alwaysSent appends the options that are sent without a request.
+func (b *builder) alwaysSent() {
+	if b.g.AlwaysSend == [256]bool{} { // The comparison is much faster than the loop.
+		return
+	}
+	for code, always := range &b.g.AlwaysSend {
+		if always {
+			b.value(uint8(code), rankUnrequested)
+		}
+	}
 }
 
 // times appends lease time, T1 and T2.

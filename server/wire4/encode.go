@@ -80,8 +80,8 @@ func Encode(m dhcp4.Message, buf []byte) (payload []byte, dropped []uint8) {
 	} else {
 		buf = append(buf, m.Vend[:min(len(m.Vend), vendLen)]...)
 	}
-	for len(buf)-start < max(payloadMin, m.MinSize-ipUDPLen) {
-		buf = append(buf, optPad)
+	if pads := start + max(payloadMin, m.MinSize-ipUDPLen) - len(buf); pads > 0 {
+		buf = append(buf, make([]byte, pads)...) // optPad is 0.
 	}
 	return buf, dropped
 }
