@@ -368,3 +368,19 @@ func TestAlarmHistory_AFailureBetweenPlannedStops(t *testing.T) {
 		}
 	})
 }
+
+func TestMute_OfStuckDevicesFollowsTheLink(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := newNight(t)
+		report := func(kind, subject string) {
+			n.change(func() { n.reported = &adminv1.Alarm{Kind: kind, Subject: subject, Area: "clients", Severity: 1} })
+			<-time.After(20 * time.Second)
+		}
+		report("offers_lost", "relay agent 10.1.0.1 for lab")
+		n.mute("offers_lost")
+		report("devices_stuck", "relay agent 10.1.0.1 and 10.1.0.2 for lab")
+		n.wantMuted("fewer devices, and a second router", true)
+		report("offers_lost", "relay agent 10.2.0.1 for office")
+		n.wantMuted("another link", false)
+	})
+}

@@ -154,7 +154,7 @@ func TestVictims_LostOffers(t *testing.T) {
 		}, "0 wait"},
 		"switched off": {func(s rack) {
 			s.ask(10, outcome.Offered)
-			s.pass(240)
+			s.pass(300)
 		}, "10 wait, NOTICE devices_stuck"},
 		"forgotten": {func(s rack) {
 			s.ask(10, outcome.Offered)
@@ -224,6 +224,10 @@ func TestVictims_Refusals(t *testing.T) {
 		"clients of another server wake up": {func(s rack) {
 			s.change(rackPool + ", authoritative: off")
 			s.play(12, func(n byte) { s.send(n, rackAgent, outcome.UnknownClient, 53, 1, 3, 50, 4, 10, 75, 0, 10+n) }, 0, 60, 60)
+		}, "0 wait"},
+		"the clients of a foreign server have returned": {func(s rack) {
+			s.play(3, func(n byte) { s.send(n, rackAgent, outcome.OtherServer, elsewhere...) }, 0)
+			s.play(3, s.start, 60)
 		}, "0 wait"},
 		"vanished reservations": {func(s rack) {
 			s.play(3, s.start, 0)

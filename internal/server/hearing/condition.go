@@ -152,8 +152,16 @@ func (c *contest) addGuesses(found *Comparison) {
 	}
 }
 
-// untried returns the members that could serve g, and whose replies its clients have not ignored.
-func (c *contest) untried(g *Segment) survival.Set { return g.reachable() & c.others &^ g.Unheeded }
+// untried returns the members that could serve g, and whose replies have been neither ignored nor unsent.
+func (c *contest) untried(g *Segment) survival.Set {
+	members := g.reachable() & c.others &^ g.Unheeded
+	for _, s := range g.sources {
+		if s.Results.Unsent > max(s.Results.Confirmed, c.now-recently.Milliseconds()) {
+			members &^= survival.Only(s.member)
+		}
+	}
+	return members
+}
 
 // server is a member, for one version of IP.
 type server struct {

@@ -54,6 +54,24 @@ func TestCompare(t *testing.T) {
 			s.agent = agent
 			s.come(0, client{}, 60)
 		}, findings{}},
+		"one known client on each of three links": {func(s *street) {
+			agents := []string{agent, "10.70.0.2", "10.71.0.1"}
+			for _, s.agent = range agents {
+				s.come(1, client{agent: s.agent}, 12)
+			}
+			s.noReplies = []int{1}
+			for _, c := range s.clients {
+				c.done, c.requesting = false, false
+			}
+			s.come(0, client{}, 20)
+		}, findings{condition.Doubted}},
+		"all nodes have tried a dead router": {func(s *street) {
+			for _, s.first = range []int{2, 3, 1} {
+				s.come(1, client{}, 12)
+				s.tables[s.first].Answered(results.Origin{Relay: addr(agent)}, results.Unroutable, s.now)
+			}
+			s.hosts[1].Obstacle = func(_, _ netip.Addr, _ int) (string, bool) { return "no next hop", true }
+		}, findings{}},
 		"a firewall stops a stranger": {func(s *street) {
 			s.closed = []int{1}
 			s.come(1, client{}, 12)

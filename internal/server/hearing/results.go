@@ -1,6 +1,7 @@
 package hearing
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -24,11 +25,31 @@ func (t *Table) SweepWith(sweep func()) { t.sweep = sweep }
 func (t *Table) Shown(evidence map[results.Origin]*results.Evidence) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	widespread := t.widespread(evidence)
 	for origin, shown := range evidence {
-		if e := t.entries[origin]; e != nil && e.Results.Add(shown) {
+		if e := t.entries[origin]; e != nil && e.Results.Add(shown, widespread && e.Urgent) {
 			t.tell(e)
 		}
 	}
+}
+
+// widespread reports whether enough former clients have got stuck at shared addresses since this node has
+// last served anybody there. They may be behind different relay agents. t.mu is held.
+func (t *Table) widespread(evidence map[results.Origin]*results.Evidence) bool {
+	var stuck []results.Client
+	for origin, shown := range evidence {
+		if e := t.entries[origin]; e != nil && e.Urgent {
+			t.confirmed = cmp.Or(shown.Confirmed, t.confirmed)
+			stuck = append(stuck, shown.Stuck...)
+		}
+	}
+	witnesses := map[uint32]bool{}
+	for _, c := range stuck {
+		if c.Known && c.First > t.confirmed {
+			witnesses[c.Hash] = true
+		}
+	}
+	return len(witnesses) >= results.WitnessesMin
 }
 
 // Arrived records a message that was seen in front of the machine's firewall. If Asked has not had a message

@@ -1,6 +1,7 @@
 package hearing
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -41,6 +42,7 @@ type street struct {
 }
 
 type client struct {
+	agent            string // empty: that of the street
 	name             string
 	deaf             bool // it accepts no offer
 	restarts         bool // it begins anew instead of repeating its request
@@ -130,6 +132,7 @@ func (s *street) come(n int, c client, seconds int) {
 
 // ask sends one message, and reports whether the client got further.
 func (s *street) ask(c *client) bool {
+	s.agent = cmp.Or(c.agent, s.agent)
 	if c.restarts && c.requesting && c.tries > 0 {
 		c.requesting, c.xid = false, c.xid+1
 	}

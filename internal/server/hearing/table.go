@@ -116,6 +116,7 @@ type Table struct {
 	// count, whichever node reports them.
 	forgotten map[netip.Addr]int64
 	ignored   int64 // the time of the last message whose source got no entry
+	confirmed int64 // when this node has last served a client at a shared address
 	received  bool  // any source has reached this node
 }
 

@@ -50,4 +50,5 @@ type Evidence struct {
 type Client struct {
 	Hash              uint32
 	First, Last, Ends int64
+	Known             bool // it has a lease
 }

@@ -21,8 +21,8 @@ const (
 	// Memory is the time after its last message for which a client counts as waiting. Clients without an address
 	// retry at least every five minutes.
 	Memory = 10 * minute
-	// witnessesMin is the number of clients that prove a fault, because one or two may be broken themselves.
-	witnessesMin = 3
+	// WitnessesMin is the number of clients that prove a fault, because one or two may be broken themselves.
+	WitnessesMin = 3
 	deafMax      = 16 // limits Summary.Deaf
 )
 
@@ -45,6 +45,8 @@ type Summary struct {
 	Confirmed, Finished int64 `json:",omitzero"`
 	// Doubted is the last time at which a message or an answer of this node was evidently lost.
 	Doubted int64 `json:",omitzero"`
+	// Unsent is the last time at which a reply has found no way, as through a dead router.
+	Unsent int64 `json:",omitzero"`
 	// Stuck is set if enough clients are stuck to suggest a fault.
 	Stuck Stuck `json:",omitzero"`
 	// Deaf holds the hashes of some clients that are stuck although others are served. It is never modified.
@@ -59,13 +61,13 @@ type Stuck struct {
 	Since int64
 	// Last is the time of their last message. If no other message follows, they count as waiting until Ends.
 	Last, Ends int64
-	Witnesses  [witnessesMin]uint32 // the hashes of the newest
+	Witnesses  [WitnessesMin]uint32 // the hashes of the newest
 }
 
 // Shift moves all times to another clock.
 func (s *Summary) Shift(by int64) {
 	for _, t := range []*int64{
-		&s.Confirmed, &s.Finished, &s.Doubted, &s.Stuck.Since, &s.Stuck.Last, &s.Stuck.Ends,
+		&s.Confirmed, &s.Finished, &s.Doubted, &s.Unsent, &s.Stuck.Since, &s.Stuck.Last, &s.Stuck.Ends,
 	} {
 		if *t != 0 {
 			*t += by
@@ -78,7 +80,7 @@ type Record struct {
 	Summary
 
 	dropped, refused strikes
-	bypassed         [witnessesMin]Client // the latest, each with another client
+	bypassed         [WitnessesMin]Client // the latest, each with another client
 }
 
 // strikes counts the failures since the last success.
@@ -101,6 +103,7 @@ func (r *Record) Answered(k Kind, at int64) {
 	case Offer, Ack:
 		r.refused.count = 0
 	case Unroutable:
+		r.Unsent = at
 	}
 }
 
@@ -118,8 +121,9 @@ func (r *Record) FollowClock(now int64) {
 	}
 }
 
-// Add records the evidence of clients, and reports whether other clients are stuck from now on.
-func (r *Record) Add(e *Evidence) (news bool) {
+// Add records the evidence of clients, and reports whether other clients are stuck from now on. widespread
+// is true if enough clients are stuck on all paths together.
+func (r *Record) Add(e *Evidence, widespread bool) (news bool) {
 	r.Finished = max(r.Finished, e.Finished)
 	r.Confirmed = max(r.Confirmed, e.Confirmed)
 	for _, c := range e.Bypassed {
@@ -131,7 +135,7 @@ func (r *Record) Add(e *Evidence) (news bool) {
 		r.Doubted = max(r.Doubted, c.Last)
 	}
 	before := r.Stuck.Since
-	r.countStuck(e.Stuck)
+	r.countStuck(e.Stuck, widespread)
 	return r.Stuck.Since > before
 }
 
@@ -139,7 +143,7 @@ func byTime(a, b Client) int { return cmp.Compare(a.Last, b.Last) }
 
 // countStuck updates Stuck and Deaf. A client does not speak against this node if the node has served another
 // client since it began to ask.
-func (r *Record) countStuck(stuck []Client) {
+func (r *Record) countStuck(stuck []Client, widespread bool) {
 	if r.Stuck.Since <= r.Confirmed {
 		r.Stuck = Stuck{}
 	}
@@ -153,7 +157,7 @@ func (r *Record) countStuck(stuck []Client) {
 			}
 			continue
 		}
-		if found.Clients < witnessesMin {
+		if found.Clients < WitnessesMin {
 			found.Witnesses[found.Clients] = c.Hash
 			found.Since = c.First
 		}
@@ -161,7 +165,7 @@ func (r *Record) countStuck(stuck []Client) {
 		found.Last = max(found.Last, c.Last)
 		found.Ends = max(found.Ends, c.Ends)
 	}
-	if found.Clients >= witnessesMin {
+	if found.Clients >= WitnessesMin || widespread && found.Clients > 0 {
 		r.Stuck = found
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 const (
 	// Memory is the time after its last message for which a device counts as without an address. DHCPv4
-	// clients retry at least every five minutes.
+	// clients retry within that time.
 	Memory = 10 * time.Minute
 	// foreignMemory is longer, because clients choose a server only when they start.
 	foreignMemory = time.Hour
@@ -135,9 +135,9 @@ func (e *entry) keepsAsking() bool {
 func (e *entry) awaitsProxy() bool { return e.last.needsProxy && e.cause.Outcome == outcome.Offered }
 
 // present returns the time until which the device is expected to ask again. Clients pause for longer the
-// longer they have asked: dhclient asks for a minute, and then pauses for five.
+// longer they have asked: dhclient asks for a minute, and then pauses for up to eight.
 func (e *entry) present() time.Time {
-	const pausePerSpan = 7
+	const pausePerSpan = 10
 	if e.last.final || e.cause.Outcome == outcome.Exhausted { // The state shows when a full pool is repaired.
 		return e.last.time.Add(Memory)
 	}
@@ -181,7 +181,8 @@ func (e *entry) isServed(leases []lease.Lease, now time.Time) bool {
 	switch unsent := m.step == requests && m.Outcome == outcome.SendFailed; {
 	case classOf(m.Outcome) == clusterwide:
 		since -= leaderWait
-	case m.granted(), m.step == declines, unsent && e.keepsAsking(): // One ACK may pass another relay agent.
+	case m.granted(), m.step == declines, m.Outcome == outcome.OtherServer,
+		unsent && e.keepsAsking(): // One ACK may pass another relay agent.
 		since = m.upper + 1
 	}
 	released := m.upper + 1

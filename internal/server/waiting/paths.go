@@ -28,6 +28,7 @@ func (t *Table) evidence(rows []*row, now time.Time) map[results.Origin]*results
 			Hash: crc32.ChecksumIEEE([]byte(r.at.device)), First: r.first.UnixMilli(), Last: r.last.time.UnixMilli(),
 		}
 		if r.waits && now.Before(r.present()) {
+			c.Known = r.bound
 			c.Ends = r.present().UnixMilli()
 			e.Stuck = append(e.Stuck, c)
 		} else if r.hasLeft(now) || r.last.granted() && r.isOver(now) && r.bound {

@@ -197,7 +197,7 @@ func (t *Table) survey() *survey {
 		if r.cause.Outcome == outcome.SendFailed && t.Node.Elsewhere(r.last.exchange) {
 			r.waits = false
 		}
-		if r.waits || r.at.foreign {
+		if r.waits || r.at.foreign && !r.served {
 			s.rows = append(s.rows, r)
 		}
 	}
@@ -247,6 +247,8 @@ func (t *Table) due(now time.Time) (rows []*row, _ *survey) {
 
 func (r *row) examine(v storage.View, now time.Time) {
 	if r.at.foreign {
+		listed := v.Config() != nil && slices.Contains(v.Config().Config.KnownServers, r.cause.Addr)
+		r.served = listed || r.isServed(r.leases(v), now)
 		return
 	}
 	leases := r.leases(v)

@@ -179,8 +179,7 @@ func (c *candidate) persists(v storage.View, offers answering.Offers) bool {
 		return !covered && len(v.Config().BehindRelay(c.Addr)) == 0
 	case outcome.OtherServer:
 		_, member := v.OwnerOfAddress(c.Addr)
-		known := slices.Contains(v.Config().Config.KnownServers, c.Addr)
-		return !member && !known && linked && GivesAddresses(v, link)
+		return !member && linked && GivesAddresses(v, link)
 	case outcome.Recovering:
 		c.Shortage = new(shortage.Of(v, link, client))
 		return c.Shortage.Waits()

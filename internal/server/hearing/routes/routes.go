@@ -5,6 +5,7 @@ package routes
 
 import (
 	"errors"
+	"net"
 	"net/netip"
 	"sync"
 
@@ -19,6 +20,7 @@ const port4, port6 = 67, 547
 // a dead gateway when the node sends through it.
 func Obstacles() func(from, to netip.Addr, vrf int) (why string, gateway bool) {
 	dead := sync.OnceValue(unresolved)
+	own := sync.OnceValue(ownAddresses)
 	return func(from, to netip.Addr, vrf int) (why string, gateway bool) {
 		kernel, err := Open()
 		if err != nil { // A lack of descriptors says nothing about routes.
@@ -30,6 +32,10 @@ func Obstacles() func(from, to netip.Addr, vrf int) (why string, gateway bool) {
 			way.FromPort, way.ToPort = port6, port6
 		}
 		hop, err := kernel.NextHop(way)
+		if IsUnreachable(err) && from.IsValid() && !own()[from] { // A shared address has just left this node.
+			way.From = netip.Addr{}
+			hop, err = kernel.NextHop(way)
+		}
 		if IsUnreachable(err) {
 			return "it has no route to " + to.String(), false
 		}
@@ -48,6 +54,18 @@ func Obstacles() func(from, to netip.Addr, vrf int) (why string, gateway bool) {
 // black hole.
 func IsUnreachable(err error) bool {
 	return errors.Is(err, unix.ENETUNREACH) || errors.Is(err, unix.EHOSTUNREACH) || errors.Is(err, unix.EINVAL)
+}
+
+// ownAddresses returns the addresses of this machine, or none if they cannot be read.
+func ownAddresses() map[netip.Addr]bool {
+	own := map[netip.Addr]bool{}
+	list, _ := net.InterfaceAddrs()
+	for _, a := range list {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			own[p.Addr()] = true
+		}
+	}
+	return own
 }
 
 // unresolved returns the neighbours that have not answered.

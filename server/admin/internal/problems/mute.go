@@ -70,13 +70,33 @@ func (fi *Finder) SetMute(ctx context.Context, m *Mute) error {
 // Reconsider makes the next call evaluate the alarms again.
 func (fi *Finder) Reconsider() { fi.alarms.outdated.Store(true) }
 
-// covers reports whether m applies to a, which has the same subject or is nil. A pool that is full by design
-// is nearly full whenever a lease has ended, and the alarm about lost offers has another kind for few
-// devices.
-func covers(m *Mute, a *Alarm) bool {
-	full := m.GetKind() == alarmKinds[subnetFull].word || m.GetKind() == alarmKinds[poolFull].word
-	lost := m.GetKind() == alarmKinds[offersLost].word
-	return a.GetKind() == m.GetKind() || full && kindOf(a) == poolLow || lost && kindOf(a) == devicesStuck
+// covered returns the active alarm to which m applies, or nil. A pool that is full by design is nearly full
+// whenever a lease has ended. The alarm about stuck devices changes with their number and their relay agents.
+func covered(m *Mute, alarms raised) *Alarm {
+	a, muted := alarms[m.GetSubject()], kindOf(&Alarm{Kind: m.GetKind()})
+	switch {
+	case a.GetKind() == m.GetKind(), (muted == subnetFull || muted == poolFull) && kindOf(a) == poolLow:
+		return a
+	case muted != offersLost && muted != devicesStuck:
+		return nil
+	case kindOf(a) == offersUntaken:
+		return a
+	}
+	for subject, other := range alarms {
+		if k := kindOf(other); (k == offersLost || k == devicesStuck) && linkIn(subject) == linkIn(m.GetSubject()) {
+			return other
+		}
+	}
+	return nil
+}
+
+// linkIn returns the link in a subject of segmentAlarm.
+func linkIn(subject string) string {
+	link, direct := strings.CutPrefix(subject, "link ")
+	if !direct {
+		_, link, _ = strings.Cut(subject, " for ")
+	}
+	return link
 }
 
 // applyMutes marks the muted alarms, and their consequences unless these are more severe. It ends the mutes
@@ -87,11 +107,11 @@ func (fi *Finder) applyMutes(alarms raised) (mutes []*Mute) {
 		if proto.Unmarshal(n.GetBody(), m) != nil || !fi.inForce(m) {
 			continue
 		}
-		if a := alarms[m.GetSubject()]; covers(m, a) && a.GetSeverity() > m.GetSeverity() {
+		if a := covered(m, alarms); a.GetSeverity() > m.GetSeverity() {
 			m.EndTime = &timestamppb.Timestamp{}
 			fi.Memory.Add(fi.muteNote(m))
 			continue
-		} else if covers(m, a) {
+		} else if a != nil {
 			a.Mute = m
 		}
 		mutes = append(mutes, m)

@@ -135,7 +135,7 @@ func (r *unservedReport) describeClosedPools(v storage.View) {
 		}
 		if r.severity > notice {
 			r.reason = "it has had an address here, but has no reservation now, and the link has no pool"
-			r.remedy = "restore the reservations; dhcpctl audit list and dhcpctl config history show recent changes"
+			r.remedy = "restore the reservations or the pool; dhcpctl audit list shows the recent changes"
 		}
 		return
 	}
