@@ -34,7 +34,7 @@ const (
 	// atOnce is the number of devices that are looked up per lock of the state.
 	atOnce = 256
 	// The survey of a table with more than reuseFrom entries is reused for reuseFor.
-	reuseFrom, reuseFor = 2048, time.Second
+	reuseFrom, reuseFor = 1024, 2 * time.Second
 )
 
 // Node is the node whose exchanges a Table reads. The ports of package server document the first methods.
