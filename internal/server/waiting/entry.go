@@ -45,7 +45,7 @@ type entry struct {
 	reached step // the furthest step that was answered
 
 	first, tried time.Time // of the first and the latest try
-	elsewhere    time.Time // of a later try that another node has answered; set only in a row
+	elsewhere    time.Time // of a later try that another node has answered
 	tries        int
 	messages     uint64
 	// pause is the time before last, if last repeats a request that was granted.

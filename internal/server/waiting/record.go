@@ -109,7 +109,8 @@ func (t *Table) Read4(r *Record, q *dhcp4.Query, d *dhcp4.Decision) {
 	m := r.message(step4(q), d.Path.Link, q.Firmware())
 	m.hardware = string(q.Hardware())
 	m.classes = d.Classes
-	if m.key = d.Key; m.key == "" {
+	m.key = d.Key
+	if m.key == "" {
 		m.key, _ = q.ClientKey()
 	}
 	for _, code := range [...]uint8{requestList, vendorClass, userClass} {

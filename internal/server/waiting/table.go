@@ -208,8 +208,12 @@ func (t *Table) survey() *survey {
 	defer t.mu.Unlock()
 	for _, r := range rows {
 		h := t.hash(r.at)
-		if e := t.entries[h].keyed; e != nil && e.last.time.Equal(r.last.time) && r.hasLeft(now) {
+		switch e := t.entries[h].keyed; {
+		case e == nil || !e.last.time.Equal(r.last.time):
+		case r.hasLeft(now):
 			delete(t.entries, h)
+		default:
+			e.elsewhere = r.elsewhere
 		}
 	}
 	t.latest = s

@@ -119,4 +119,8 @@ func TestTable_TriesAtAnotherNode(t *testing.T) {
 	if after := b.group(outcome.Offered).IsOutage(); before || !after {
 		t.Errorf("an outage without the fourth try: %t; with it: %t; want false and true", before, after)
 	}
+	b.elsewhere = b.now
+	if !b.group(outcome.Offered).IsOutage() {
+		t.Error("the outage has ended with the fifth try")
+	}
 }

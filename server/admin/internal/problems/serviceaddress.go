@@ -27,7 +27,8 @@ func contestedAddresses(subnets []*config.CompiledSubnet, members []api.MemberSt
 		}); i >= 0 {
 			text = "other software, such as keepalived, has put this service address on node " +
 				members[i].Node.Name + ", so the cluster does not move the address"
-		} else if host = answered[a]; host != "" {
+		} else if answered[a] != "" {
+			host = answered[a]
 			text = "the host " + host + " has this service address, so no node takes the address, and " +
 				"renewals go to that host"
 		} else {
