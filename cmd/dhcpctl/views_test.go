@@ -331,6 +331,9 @@ func TestViews_ADesertedLinkNeedsVictims(t *testing.T) {
 		"firewalls drop an agent":  {func(s *hearing.Source) { s.Measured = true }, "critical"},
 	} {
 		c := newTroubled(t)
+		if tt.want == "critical" { // The guess must not hide the fact.
+			causes()["offers_lost"](c)
+		}
 		measured(func(s *hearing.Source, _ int) {
 			s.Fault = name
 			tt.fault(s)

@@ -252,9 +252,15 @@ func segmentAlarm(g *hearing.Segment) *Alarm {
 // ImpairmentOf describes a segment that gets no answer, or depends on one node or room. Otherwise it has no
 // Kind.
 func (o *Outlook) ImpairmentOf(g *hearing.Segment) Impairment {
-	if a := o.stuckOn(g); a.GetSeverity() == critical {
+	fault := o.faultOf(g)
+	if a := o.stuckOn(g); a.GetSeverity() == critical && fault.Kind != ImpairedSubnet {
 		return impaired(ImpairedSubnet, a)
 	}
+	return fault
+}
+
+// faultOf is ImpairmentOf without the guess that all replies are lost.
+func (o *Outlook) faultOf(g *hearing.Segment) Impairment {
 	if o.isIdle(g) {
 		return Impairment{}
 	}
