@@ -76,8 +76,6 @@ func countedAs(o outcome.Outcome) outcome.Outcome {
 		return outcome.NoOpenPool
 	case outcome.RecoveringTold:
 		return outcome.Recovering
-	case outcome.TooManyDeclines:
-		return outcome.Declined
 	}
 	if Grants(o) {
 		return outcome.Offered

@@ -66,9 +66,11 @@ type message struct {
 }
 
 // tells reports whether the record says anything about its client.
-func (r *Record) tells() bool {
+func (r *Record) tells(s step) bool {
 	switch r.Outcome {
-	case outcome.HandledElsewhere, outcome.Duplicate, outcome.UnicastIgnored, outcome.NotHolder:
+	case outcome.HandledElsewhere, outcome.NotHolder:
+		return s == declines // All nodes may grant a lease, but only one commits its DECLINE.
+	case outcome.Duplicate, outcome.UnicastIgnored:
 		return false
 	case outcome.UnknownClient: // Another server may confirm the address. Otherwise the client begins anew.
 		return false
@@ -103,7 +105,7 @@ func step4(q *dhcp4.Query) step {
 // Read4 enters a DHCPv4 exchange, if its client has no address yet.
 func (t *Table) Read4(r *Record, q *dhcp4.Query, d *dhcp4.Decision) {
 	const requestList, vendorClass, userClass = 55, 60, 77
-	if step4(q) == 0 || !r.tells() {
+	if step4(q) == 0 || !r.tells(step4(q)) {
 		return
 	}
 	m := r.message(step4(q), d.Path.Link, q.Firmware())
@@ -167,7 +169,7 @@ func step6(q *dhcp6.Query) step {
 // entry of its own, even if it gets an address.
 func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix outcome.Outcome) {
 	const requestList, userClass, vendorClass = 6, 15, 16
-	if step6(q) == 0 || !r.tells() {
+	if step6(q) == 0 || !r.tells(step6(q)) {
 		return
 	}
 	m := r.message(step6(q), d.Path.Link, q.Firmware())

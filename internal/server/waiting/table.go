@@ -114,6 +114,15 @@ func (t *Table) enter(o results.Origin, m *message) {
 	defer t.mu.Unlock()
 	h := t.hash(k)
 	s := slot{keyed: t.entries[h].keyed}
+	if m.step == declines { // Whatever its outcome is here, a DECLINE undoes the answers that the device got.
+		m.Cause = Cause{Outcome: outcome.Declined, Link: m.Link}
+		if m.Link == "" && s.keyed != nil {
+			m.Link = s.cause.Link
+		}
+		if m.Link == "" {
+			return
+		}
+	}
 	if s.keyed == nil {
 		s.keyed = t.vacate()
 		s.at = k

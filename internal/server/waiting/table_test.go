@@ -7,6 +7,7 @@ import (
 
 	"port67/internal/server/results"
 	"port67/server/answering"
+	"port67/server/dhcp4"
 	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/config"
@@ -93,6 +94,25 @@ func TestTable_SuspectByTime(t *testing.T) {
 	b.now = b.now.Add(acceptMax)
 	if got := b.table.Devices(); len(got) != 1 {
 		t.Errorf("got %v, want one device", got)
+	}
+}
+
+// All nodes may grant a lease, but only one commits its DECLINE.
+func TestTable_DeclinesThatAnotherNodeCommits(t *testing.T) {
+	for _, o := range []outcome.Outcome{outcome.HandledElsewhere, outcome.NotHolder} {
+		b := newBench(t)
+		for range 4 {
+			b.say(10*time.Second, "device", several, requests, outcome.Acknowledged)
+			b.now = b.now.Add(time.Second)
+			for i := range several + 1 { // The last device has not asked this node.
+				var d dhcp4.Decision
+				d.Key = lease.ClientIDKey(fmt.Append(nil, "device", i))
+				b.table.Read4(&Record{Ingress: &answering.Ingress{}, Outcome: o}, &dhcp4.Query{Type: dhcp4.Decline}, &d)
+			}
+		}
+		if g := b.group(outcome.Declined); !g.IsOutage() || len(b.table.Devices()) != several {
+			t.Errorf("%v: got %v, want an outage of three devices", o, b.table.Devices())
+		}
 	}
 }
 
