@@ -94,7 +94,7 @@ func (g *Segment) isFact(member int) bool {
 	if len(g.Relays) == 0 {
 		return g.Confirmed != 0
 	}
-	return g.Established && !g.DeadGateway.Has(member)
+	return g.Established && !(g.Shared.IsValid() && g.DeadGateway.Has(member))
 }
 
 // dismiss removes those of the suspects from others that have a fault on one of the segments, if a member

@@ -257,12 +257,17 @@ func TestCompare_OneMemberRemains(t *testing.T) {
 	}
 }
 
-func TestCompare_ADeadRouterMakesNobodyUnready(t *testing.T) {
-	s := newStreet(t)
-	s.come(1, client{}, 12)
-	s.hosts[1].Obstacle = func(_, _ netip.Addr, _ int) (string, bool) { return "no next hop", true }
-	if got := s.findings(); got[0] != 0 {
-		t.Errorf("got the findings %#x, want none", got)
+// Without a shared address, all nodes send through the router, so a node that fails alone is to blame.
+func TestCompare_DeadGateway(t *testing.T) {
+	for dead, want := range map[int][3]condition.Findings{1: {condition.Unreached}, 3: {}} {
+		s := newStreet(t)
+		s.come(1, client{}, 12)
+		for _, h := range s.hosts[1 : 1+dead] {
+			h.Obstacle = func(_, _ netip.Addr, _ int) (string, bool) { return "no next hop", true }
+		}
+		if got := s.findings(); got != want {
+			t.Errorf("dead for %d nodes: got the findings %#x, want %#x", dead, got, want)
+		}
 	}
 }
 
