@@ -265,8 +265,10 @@ func (s *State) setLevel(level uint32) Result {
 				cmp.Or(n.Name, string(n.ID)), n.Level))
 		}
 	}
+	promises := s.promisesBefore(level)
 	s.raiseLevel(level)
 	s.recompile()
+	s.endPromises(promises)
 	s.settled.changed()
 	return Result{}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"port67/internal/feature"
+	"port67/internal/storage/fit"
 	"port67/internal/storage/standing"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -69,6 +70,9 @@ func (s *State) checkConfig(c SetConfig) (*checkedConfig, Result) {
 	if why != "" {
 		return nil, refuse(InvalidConfig, why)
 	}
+	if why := s.whyClashes(compiled); why != "" {
+		return nil, refuse(InvalidConfig, why)
+	}
 	promises := s.promisesAtRisk(compiled)
 	if served := slices.Concat(promises, s.ended.All()); len(served) > 0 {
 		if why := s.whySplitBy(compiled.Beside(s.reservations), served); why != "" {
@@ -76,6 +80,19 @@ func (s *State) checkConfig(c SetConfig) (*checkedConfig, Result) {
 		}
 	}
 	return &checkedConfig{compiled, text, promises}, Result{}
+}
+
+// whyClashes returns a refusal if next needs the address of a record for another purpose, and otherwise "".
+func (s *State) whyClashes(next *config.Compiled) string {
+	if s.level < feature.Together || !s.reservations.Any() {
+		return ""
+	}
+	for _, c := range fit.NewClashes(s.config, next, s.reservations) {
+		if !c.InFile {
+			return c.String()
+		}
+	}
+	return ""
 }
 
 // setConfig replaces the configuration unless it was changed meanwhile. Leases that are no longer in a pool

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
+	"port67/internal/storage/fit"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/reservation"
@@ -76,7 +78,10 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 	now := reservation.Stamp{At: s.clock, By: c.Author}
 	s.reservations.Revision++
 	named := func(r *reservation.Record) {
-		if sub, ok := s.config.Subnet(r.Subnet); ok && r.Hostname != "" {
+		if r.Hostname == "" {
+			return
+		}
+		for _, sub := range s.config.SubnetsFor(r) {
 			s.serials.Changed(sub.Number)
 			s.noteDevice(r)
 		}
@@ -87,6 +92,9 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 		n := &records[i]
 		before, had := s.reservations.Get(n.Number)
 		s.reservations.Delete(n.Number)
+		if second, ok := s.reservations.LastAt(before.Address); ok && s.level >= feature.Together {
+			s.reservations.Put(second) // Delete has marked its address as free.
+		}
 		named(&before)
 		if n.Created, n.Changed, n.Revision = now, now, s.reservations.Revision; had {
 			n.Created = before.Created
@@ -147,6 +155,7 @@ type reservationPlan struct {
 	addresses map[netip.Addr]bool
 	clients   map[linkIdentity]bool
 	next      map[*config.CompiledPool]netip.Addr // where the search for a free address continues
+	routers   fit.Routers
 	last      uint64
 }
 
@@ -157,7 +166,7 @@ func PlanReservations(changes []ReservationChange, most int) *ReservationPlan {
 		Records: make([]reservation.Record, len(changes)), changes: changes, most: most,
 		as: reservationPlan{
 			going: make(map[uint64]bool), addresses: make(map[netip.Addr]bool), clients: make(map[linkIdentity]bool),
-			next: make(map[*config.CompiledPool]netip.Addr), deleted: make(map[uint64]bool),
+			next: make(map[*config.CompiledPool]netip.Addr), deleted: make(map[uint64]bool), routers: fit.Routers{},
 		},
 	}
 	for i := range changes {
@@ -235,6 +244,10 @@ func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why
 		p.last++
 		r.Number = p.last
 	}
+	named := r.Subnet
+	if named.Contains(r.Address) || c.Choose && !r.Address.IsValid() { // A caller may know a former prefix.
+		r.Subnet = fit.Subnet(p.config, r)
+	}
 	sub, ok := p.config.Subnet(r.Subnet)
 	if !ok {
 		return fmt.Sprintf("%v is not a subnet of the configuration: add it there first", r.Subnet),
@@ -250,10 +263,10 @@ func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why
 		return why, reservation.FieldClient
 	}
 	if c.Choose && !r.Address.IsValid() {
-		if r.Address, ok = p.choose(sub); !ok {
+		if r.Address, ok = p.choose(sub, named); !ok {
 			return fmt.Sprintf("no address is free in the pools of %v: specify an address outside the pools, "+
 				"or add a pool",
-				sub.Prefix), reservation.FieldSubnet
+				named), reservation.FieldSubnet
 		}
 		return r.Wrong()
 	}
@@ -267,7 +280,7 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 	}
 	for _, id := range r.Identities() {
 		for _, o := range p.reservations.Having(id) {
-			if in, ok := p.config.Subnet(o.Subnet); ok && in.Link == sub.Link && !p.going[o.Number] {
+			if fit.OnLink(p.config, &o, sub.Link) && !p.going[o.Number] {
 				return fmt.Sprintf("the client already has a reservation on this link: %s", recordWords(&o))
 			}
 		}
@@ -294,6 +307,10 @@ func (p *reservationPlan) addressFree(r *reservation.Record, sub *config.Compile
 		return p.whyNotOpen(a)
 	}
 	o, taken := sub.ReservationAt(a)
+	keeps := taken && o.Record == r.Number
+	if why := p.routers.Refusal(sub, a); why != "" && !keeps && p.level >= feature.Together {
+		return why
+	}
 	switch {
 	case p.addresses[a]:
 		return fmt.Sprintf("%v is listed twice in these reservations", a)
@@ -307,12 +324,13 @@ func (p *reservationPlan) addressFree(r *reservation.Record, sub *config.Compile
 	return ""
 }
 
-// choose returns an address from the pools of sub that is neither held nor reserved.
-func (p *reservationPlan) choose(sub *config.CompiledSubnet) (netip.Addr, bool) {
+// choose returns an address from the pools of sub that lies in part, and is neither held nor reserved.
+func (p *reservationPlan) choose(sub *config.CompiledSubnet, part netip.Prefix) (netip.Addr, bool) {
 	for _, pool := range sub.Pools {
 		a, ok := p.leases.Free(lease.FreeQuery{
-			Ranges: pool.Ranges, Start: p.next[pool], Buckets: lease.AllBuckets(), Reserved: p.reservations.Taken(),
-			Taken: func(a netip.Addr) bool { return p.addresses[a] || p.isShut(a) }, Now: p.clock,
+			Ranges: clipped(pool.Ranges, part), Start: p.next[pool], Buckets: lease.AllBuckets(),
+			Reserved: p.reservations.Taken(),
+			Taken:    func(a netip.Addr) bool { return p.addresses[a] || p.isShut(a) }, Now: p.clock,
 		})
 		if ok && pool.Length == 0 {
 			p.addresses[a], p.next[pool] = true, a.Next()
@@ -320,6 +338,23 @@ func (p *reservationPlan) choose(sub *config.CompiledSubnet) (netip.Addr, bool) 
 		}
 	}
 	return netip.Addr{}, false
+}
+
+// clipped returns the parts of ranges that lie in p.
+func clipped(ranges []lease.Range, p netip.Prefix) (out []lease.Range) {
+	first, last := p.Addr(), config.LastAddr(p)
+	for _, r := range ranges {
+		if r.First.Less(first) {
+			r.First = first
+		}
+		if last.Less(r.Last) {
+			r.Last = last
+		}
+		if !r.Last.Less(r.First) {
+			out = append(out, r)
+		}
+	}
+	return out
 }
 
 // recordWords returns a readable description of a record.

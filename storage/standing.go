@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/internal/storage/standing"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -77,6 +78,17 @@ func (s *State) promisesAtRisk(next *config.Compiled) []standing.Wait {
 		addresses = append(addresses, next.Config.Reservations[i].Address)
 	}
 	return s.promisesAt(addresses)
+}
+
+// promisesBefore returns the promises that may end when the cluster reaches a feature level. With
+// feature.Together, a record from before a change of prefixes applies again, and may take a promised client.
+func (s *State) promisesBefore(level uint32) []standing.Wait {
+	revives := s.level < feature.Together && level >= feature.Together && s.reservations.Any()
+	if !revives || !s.config.Config.ServesAlone() {
+		return nil
+	}
+	s.reservations.Revision++ // An earlier confirmation must not count for these waits.
+	return s.promisesAt(s.appendRecorded(ViewOf(s).ReservedAddresses()))
 }
 
 func (s *State) appendRecorded(addresses []netip.Addr) []netip.Addr {

@@ -17,7 +17,8 @@
 //	terms.go machines.go   firm and revocable leases; proof that two machines use one address
 //	standing.go            reservations that are served without a quorum; the waits after them
 //	grantees.go            the identities that get such a reservation
-//	outrank.go             which of these identities a planned reservation would take
+//	effect.go              what a planned change would do to the promises
+//	compat.go              names of earlier releases
 //	splitcard.go           why a card of such a reservation keeps its usual client identifier
 //	provisional.go         leases that may still turn out to belong to firmware
 //	shared.go              the addresses that two machines use now

@@ -274,6 +274,12 @@ func causesInState() map[string]cause {
 			r.Subnet, r.Address = netip.MustParsePrefix("10.67.0.0/16"), netip.MustParseAddr("10.67.9.9")
 			c.must(storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: r}}})
 		},
+		"reservation_without_subnet": func(c *troubled) {
+			r := reservation.Record{Hardware: [][]byte{{2, 0, 0, 0, 0, 1}}}
+			r.Subnet, r.Address = netip.MustParsePrefix("10.67.0.0/16"), netip.MustParseAddr("10.67.200.9")
+			c.must(storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: r}}})
+			c.configure("subnets: [{prefix: 10.67.0.0/17}]")
+		},
 		"pool_low":    nearlyFull,
 		"subnet_full": configured("subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.5]}]"),
 		"pool_full": configured("classes: [{name: a, test: 'true'}, {name: b, test: 'false'}]\nsubnets: [{prefix: 10.67.0.0/16, " +

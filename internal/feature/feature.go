@@ -108,3 +108,10 @@ const (
 	// Alone adds the key without-quorum, and the waits of addresses whose reservation has ended under it.
 	Alone = 6
 )
+
+// Level 7.
+const (
+	// Together lets a record apply in the subnet that contains its address, and makes the log validate the
+	// configuration together with the records.
+	Together = 7
+)

@@ -36,7 +36,7 @@ func (l *Lab) machine(ctx context.Context, n *Node) (machine, error) {
 	}
 	for name, text := range map[string]string{
 		// There is no systemd. This stub starts port67 and ignores all other commands.
-		"systemctl": `[ "$*" != "enable --now port67" ] || port67d run >>/home/log 2>&1 &`,
+		"systemctl": `case "$*" in "enable --now port67" | "start port67") port67d run >>/home/log 2>&1 & ;; esac`,
 		// Make curl fail on an HTTP error status.
 		"curl": `exec /usr/bin/curl --silent --show-error --fail-with-body "$@"`,
 	} {
@@ -108,6 +108,7 @@ func TestBook(t *testing.T) {
 			first.follow(t, b)
 		}
 	}
+	l.followNewAddress(t, first, machines[1], all)
 	l.followReplacement(t, first, machines[2], all)
 	for _, b := range last {
 		for _, n := range l.Nodes() {
@@ -179,6 +180,20 @@ func (l *Lab) followReadme(t *testing.T, all []book.Block) (machines []machine) 
 }
 
 const threeServe = "dhcpctl cluster status | grep 'can lose 1 more node'"
+
+// followNewAddress gives a machine another address, as changes.md describes.
+func (l *Lab) followNewAddress(t *testing.T, first, moved machine, all []book.Block) {
+	t.Helper()
+	if err := endAll(t.Context(), moved.Space); err != nil { // The stub of systemctl stops nothing.
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(all, func(b book.Block) bool { return b.Not == "TestBook does it on the second machine" })
+	for line := range strings.Lines(all[i].Text) {
+		l.typed(t, moved, line)
+	}
+	l.typed(t, first, "dhcpctl node list -o json | grep 10.67.0.13:6701")
+	l.typed(t, first, threeServe)
+}
 
 // followReplacement destroys a machine and replaces it, as install.md describes.
 func (l *Lab) followReplacement(t *testing.T, first, lost machine, all []book.Block) {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -171,7 +172,17 @@ func (m reservation) keep(before reservation, plan bool) reservation {
 	for _, a := range attributes {
 		m[a.name] = keep(m[a.name], before[a.name], a.spell, plan)
 	}
+	if !plan && m.liesIn(before) { // The subnet may have got another mask since.
+		m["subnet"] = before["subnet"]
+	}
 	return m
+}
+
+// liesIn reports whether the subnet of other contains the address of m.
+func (m reservation) liesIn(other reservation) bool {
+	subnet, _ := netip.ParsePrefix(other.text("subnet"))
+	address, _ := netip.ParseAddr(m.text("address"))
+	return subnet.Contains(address)
 }
 
 func optional(s string) types.String {

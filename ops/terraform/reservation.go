@@ -106,7 +106,8 @@ func (*reservations) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequ
 	}
 	if written["address"].IsNull() {
 		plan["address"] = types.StringUnknown()
-		if same(plan["subnet"], state["subnet"], spellPrefix) && !state["address"].IsNull() {
+		stays := same(plan["subnet"], state["subnet"], spellPrefix) || state.liesIn(plan)
+		if stays && !state["address"].IsNull() {
 			plan["address"] = state["address"]
 		}
 	}

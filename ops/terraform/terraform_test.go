@@ -13,6 +13,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
+	"port67/storage"
 )
 
 // The example in the manual works unchanged, with its commands and a token.
@@ -91,6 +92,29 @@ output "address" { value = port67_reservation.a.address }
 	n.must("destroy", "-auto-approve")
 	if left := n.records(); len(left) > 0 {
 		t.Errorf("after destroy there is %v", left)
+	}
+}
+
+func TestReservation_AnotherMask(t *testing.T) {
+	n := newNetwork(t)
+	for _, m := range n.cluster.Status().Members {
+		m.Node.Level = storage.Level
+		n.cluster.Apply(storage.PutNode{Node: m.Node})
+	}
+	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
+	const resource = "resource \"port67_reservation\" \"a\" {\nsubnet = %q\nhardware = [\"02:67:00:00:00:aa\"]\n}\n"
+	n.apply(fmt.Sprintf(resource, "10.68.0.0/24"))
+	want := n.records()[0].GetAddress()
+	text := strings.Replace(admintest.Source, "10.68.0.0/24", "10.68.0.0/23", 1)
+	wider, err := admintest.Parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.cluster.Configure(wider, text)
+	n.unchanged()
+	n.apply(fmt.Sprintf(resource, "10.68.0.0/23"))
+	if got := n.records()[0].GetAddress(); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -110,11 +110,16 @@ func TestAdvanceTime_P1_NeedsEveryMember(t *testing.T) {
 // raiseToNewest upgrades all members, and raises the feature level.
 func raiseToNewest(t *testing.T, c *admintest.Cluster) {
 	t.Helper()
+	raiseToLevel(t, c, storage.Level)
+}
+
+func raiseToLevel(t *testing.T, c *admintest.Cluster, level uint32) {
+	t.Helper()
 	for _, m := range c.Status().Members {
-		m.Node.Level = storage.Level
+		m.Node.Level = level
 		c.Apply(storage.PutNode{Node: m.Node})
 	}
-	if c.Apply(storage.SetLevel{Level: storage.Level}); c.Status().Level != storage.Level {
-		t.Fatalf("got level %d, want %d", c.Status().Level, storage.Level)
+	if c.Apply(storage.SetLevel{Level: level}); c.Status().Level != level {
+		t.Fatalf("got level %d, want %d", c.Status().Level, level)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"port67/internal/feature"
 	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
@@ -55,7 +56,9 @@ func TestSource_StartPaused(t *testing.T) {
 }
 
 func TestSource_NoRowReservesARouter(t *testing.T) {
-	r := newSourceRig(t, "")
+	older := sample(t) // At its level, the log accepts a router with a reserved address.
+	raiseToLevel(t, older, feature.Together-1)
+	r := sourceRigOf(t, older, "")
 	const text = `reservation-sources: [{name: a}]
 subnets:
   - prefix: 10.67.0.0/16

@@ -128,7 +128,7 @@ func (c *Compiled) playBoots(records iter.Seq[reservation.Record], add func(...b
 		return
 	}
 	for r := range records {
-		if s, ok := c.Subnet(r.Subnet); ok {
+		for _, s := range c.SubnetsFor(&r) {
 			p.play(s, nil, s.recorded(&r))
 		}
 	}

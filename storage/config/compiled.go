@@ -78,6 +78,8 @@ type Compiled struct {
 	opaqueDUIDs bool
 	// exactIDs is set below feature level 5, where a client identifier has no other forms.
 	exactIDs bool
+	// exactPrefixes is set below feature level 7, where a record applies only under the prefix that it stores.
+	exactPrefixes bool
 
 	records     *reservation.Book // nil if the configuration holds all reservations
 	recordSteps []step            // look-ups in records, in order of precedence

@@ -139,6 +139,7 @@ func (c *Config) HasIPv6() bool {
 // DUID. Below level 5, a client identifier has no other forms. c must not be shared yet.
 func (c *Compiled) AsOf(level uint32) *Compiled {
 	c.opaqueDUIDs, c.exactIDs = level < feature.HardwareInDUID, level < feature.OtherForms
+	c.exactPrefixes = level < feature.Together
 	if level < feature.ByClass {
 		var inFile []*Class
 		for i := range c.Config.Classes {

@@ -138,12 +138,10 @@ func (c *Compiled) ReservedName(name string) []*CompiledReservation {
 	}
 	label, domain, _ := strings.Cut(name, ".")
 	for _, r := range c.records.Called(label) {
-		s, ok := c.Subnet(r.Subnet)
-		if !ok || s.Effective.NameDomain != domain {
-			continue
-		}
-		if of := s.recorded(&r); of.Address.IsValid() {
-			out = append(slices.Clip(out), of)
+		for _, s := range c.SubnetsFor(&r) {
+			if of := s.recorded(&r); s.Effective.NameDomain == domain && of.Address.IsValid() {
+				out = append(slices.Clip(out), of)
+			}
 		}
 	}
 	return out
@@ -154,9 +152,10 @@ func (c *Compiled) ReservedNames() []string {
 	names := maps.Clone(c.names.reserved)
 	if c.hasRecords() && len(c.names.domains) > 0 {
 		for r := range c.records.Now() {
-			s, ok := c.Subnet(r.Subnet)
-			if ok && r.Address.IsValid() && r.Hostname != "" && s.Effective.NameDomain != "" {
-				names[FirstLabel(r.Hostname)+"."+s.Effective.NameDomain] = nil
+			for _, s := range c.SubnetsFor(&r) {
+				if r.Address.IsValid() && r.Hostname != "" && s.Effective.NameDomain != "" {
+					names[FirstLabel(r.Hostname)+"."+s.Effective.NameDomain] = nil
+				}
 			}
 		}
 	}
@@ -210,10 +209,10 @@ func (c *Compiled) deviceHostname(k lease.Key, identity string, a netip.Addr, do
 		return ""
 	}
 	for _, r := range c.records.Having(identity) {
-		s, ok := c.Subnet(r.Subnet)
-		if ok && r.Hostname != "" && s.Effective.NameDomain == domain &&
-			(deviceName{addr: r.Address}).covers(a, domain) {
-			return r.Hostname
+		for _, s := range c.SubnetsFor(&r) {
+			if r.Hostname != "" && s.Effective.NameDomain == domain && (deviceName{addr: r.Address}).covers(a, domain) {
+				return r.Hostname
+			}
 		}
 	}
 	return ""

@@ -38,7 +38,11 @@ func (s *CompiledSubnet) recordAt(a netip.Addr) *CompiledReservation {
 	if !s.hasRecord(a) {
 		return nil
 	}
-	if r, ok := s.Link.of.records.At(a); ok && r.Subnet == s.Prefix {
+	at := s.Link.of.records.LastAt
+	if s.Link.of.exactPrefixes {
+		at = s.Link.of.records.At
+	}
+	if r, ok := at(a); ok && s.has(&r) {
 		return s.recorded(&r)
 	}
 	return nil
@@ -107,18 +111,28 @@ func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
 // noSettings is the layer of a reservation that sets nothing. It never changes.
 var noSettings = layerOf(new(Settings))
 
-// recordFor returns the reservation that a step finds for a client among the records of these subnets.
+// recordFor returns the reservation that a step finds for a client among the records of these subnets. After a
+// change of prefixes, a client can have several. Then the record that was written for the present prefix
+// wins, and otherwise the newest.
 func recordFor(by step, id *ClientIdentity, subnets ...*CompiledSubnet) *CompiledReservation {
 	if len(subnets) == 0 {
 		return nil
 	}
 	for _, identity := range id.identities(by) {
+		var newest *CompiledReservation
 		for _, r := range subnets[0].Link.of.records.Having(identity) {
 			for _, s := range subnets {
-				if s.Prefix == r.Subnet && !s.Delegates && s.counts {
+				switch {
+				case s.Delegates || !s.counts:
+				case s.Prefix == r.Subnet:
 					return s.recorded(&r)
+				case s.has(&r):
+					newest = s.recorded(&r)
 				}
 			}
+		}
+		if newest != nil {
+			return newest
 		}
 	}
 	return nil

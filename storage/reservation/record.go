@@ -31,7 +31,7 @@ type Shared struct{}
 type Record struct {
 	// Number is assigned by the log, and is never reused.
 	Number uint64
-	Subnet netip.Prefix // the record applies on this subnet's link
+	Subnet netip.Prefix // as it was when the record was written; see config.Compiled.SubnetsFor
 
 	Address                  netip.Addr
 	Hardware, ClientID, DUID [][]byte

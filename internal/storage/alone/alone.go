@@ -87,7 +87,7 @@ func Build(s *storage.State, self storage.NodeID, committed uint64, log Log) *Co
 // changesPromises reports whether c can end a promise. Other commands give its address to no other client.
 func changesPromises(c storage.Command) bool {
 	switch storage.Bare(c).(type) {
-	case storage.SetConfig, storage.ChangeReservations:
+	case storage.SetConfig, storage.ChangeReservations, storage.SetLevel:
 		return true
 	}
 	return false
@@ -130,7 +130,7 @@ func (c *Copy) keepReservations() {
 		clear(c.promises)
 		return
 	}
-	c.earlier = append(c.earlier, own.Beside(c.View().Reservations().Copy()))
+	c.earlier = append(c.earlier, own.AsOf(c.View().Level()).Beside(c.View().Reservations().Copy()))
 }
 
 // alwaysMatches reports whether address a is the client's in each of c.earlier. Another reservation may have

@@ -17,6 +17,11 @@ func newNames() map[string]string {
 		"port67/server/exchange.Peers.LastReport": "only Peers knows the answers of other nodes",
 		"port67/storage.View.DryRun":              "only the state can run the checks of Apply",
 
+		"port67/storage.View.Planned":               "only the state knows the promises",
+		"port67/storage/config.Compiled.Planned":    "it copies private indexes for package storage",
+		"port67/storage/config.Compiled.SubnetsFor": "it shares a private rule with the look-ups",
+		"port67/storage/reservation.Book.LastAt":    "package config needs it under the lock of the book",
+
 		"port67/server/admin/admintest.Explainer.WaitingDevices": table,
 		"port67/server.Server.WaitingDevices":                    table,
 		"port67/server/admin.NodeReport.Waiting":                 table,

@@ -85,7 +85,7 @@ func reservedFor(v storage.View, d *device) netip.Addr {
 	if v.Config() == nil {
 		return netip.Addr{}
 	}
-	sub, _ := v.Config().Subnet(d.site.prefix)
+	sub, _ := v.Config().SubnetOf(d.site.prefix.Addr())
 	shown := v.Config().Shown(d.key(), lease.HardwareKey(1, d.hw), "", nil)
 	if r, ok := sub.Link.ReservationFor(&shown); ok {
 		return r.Address

@@ -168,6 +168,10 @@ func (c *cluster) config() *config.Config {
 	}
 	c.furtherSettings(out)
 	c.promiseAlone(out)
+	if c.current && c.strict && !c.annexed && told%3 == 0 { // Records must follow another mask.
+		s := &out.Subnets[int(told)/3%len(out.Subnets)]
+		s.Prefix = netip.PrefixFrom(s.Prefix.Addr(), max(s.Prefix.Bits(), 17))
+	}
 	return out
 }
 

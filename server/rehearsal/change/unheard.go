@@ -35,7 +35,7 @@ func (r *run) hosts(yield func(host) bool) {
 		}
 	}
 	for record := range r.old.View().Reservations().All(0) {
-		if sub, ok := conf.Subnet(record.Subnet); ok && !yield(host{config.FromRecord(&record), sub}) {
+		if in := conf.SubnetsFor(&record); len(in) > 0 && !yield(host{config.FromRecord(&record), in[0]}) {
 			return
 		}
 	}

@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -34,29 +36,55 @@ func (b Backend) WaitWords(span lease.Seconds) string {
 	return after + "every node has applied the change"
 }
 
-// Waiting collects the addresses that a change makes wait (safety.md §3, rule 7).
-type Waiting struct {
-	addresses []netip.Addr
-	span      lease.Seconds // the longest of their short leases
+// Effects is what a change of the configuration or of records does to the addresses that are served without a
+// quorum (safety.md §3, rules 6 and 7).
+type Effects struct {
+	Waits     map[netip.Addr]lease.Seconds // the short lease for which each address waits
+	Separated []netip.Addr
+	Refusal   string
 }
 
-// Add adds an address that waits for a lease of that span, unless span is 0.
-func (w *Waiting) Add(a netip.Addr, span lease.Seconds) {
-	if span > 0 {
-		w.addresses, w.span = append(w.addresses, a), max(w.span, span)
+// AddEffects adds to e what next does to the addresses. It reads a few at a time, so that the log does not
+// wait.
+func (b Backend) AddEffects(e *Effects, next *config.Compiled, addresses []netip.Addr) {
+	const batch = 100
+	if e.Waits == nil {
+		e.Waits = map[netip.Addr]lease.Seconds{}
+	}
+	for some := range slices.Chunk(addresses, batch) {
+		b.Cluster.Read(func(v storage.View) {
+			for _, a := range some {
+				one := v.EffectOf(next, a)
+				e.Refusal = cmp.Or(e.Refusal, one.Refusal)
+				if one.Wait > 0 {
+					e.Waits[a] = one.Wait
+				}
+				if one.Separates {
+					e.Separated = append(e.Separated, a)
+				}
+			}
+		})
 	}
 }
 
-// WaitWarnings returns the warning about the addresses in w, if there are any.
-func (b Backend) WaitWarnings(w Waiting) []string {
-	slices.SortFunc(w.addresses, netip.Addr.Compare)
-	switch all := slices.Compact(w.addresses); len(all) {
+// EffectWarnings describes the waits and the separations of e.
+func (b Backend) EffectWarnings(e Effects) []string {
+	return append(b.WaitWarnings(e.Waits), b.SeparationWarnings(e.Separated)...)
+}
+
+// WaitWarnings returns the warning about the addresses that wait, if there are any.
+func (b Backend) WaitWarnings(waits map[netip.Addr]lease.Seconds) []string {
+	var longest lease.Seconds
+	for _, span := range waits {
+		longest = max(longest, span)
+	}
+	switch all := slices.SortedFunc(maps.Keys(waits), netip.Addr.Compare); len(all) {
 	case 0:
 		return nil
 	case 1:
-		return []string{fmt.Sprintf("another device can get %v only %s", all[0], b.WaitWords(w.span))}
+		return []string{fmt.Sprintf("another device can get %v only %s", all[0], b.WaitWords(longest))}
 	default:
-		return []string{fmt.Sprintf("other devices can get %s only %s", addressWords(all), b.WaitWords(w.span))}
+		return []string{fmt.Sprintf("other devices can get %s only %s", addressWords(all), b.WaitWords(longest))}
 	}
 }
 

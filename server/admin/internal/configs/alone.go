@@ -1,20 +1,18 @@
 package configs
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
 
 	"port67/server/admin/internal/api"
 	"port67/storage"
-	"port67/storage/config"
-	"port67/storage/reservation"
 )
 
 // aloneWarnings states the price of without-quorum where next turns it on, and names the addresses that wait
 // because next ends their reservations (safety.md §3, rule 7).
-func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out []string) {
+func (s *Service) aloneWarnings(p *planned) (out []string) {
+	old, next := p.old, p.next.Config
 	for i := range next.Subnets {
 		sub, was := &next.Subnets[i], false
 		if old != nil {
@@ -31,42 +29,26 @@ func (s *Service) aloneWarnings(old *config.Compiled, next *config.Config) (out 
 	if old == nil || !old.Config.ServesAlone() && !waits {
 		return out
 	}
-	return append(out, s.promiseWarnings(next)...)
+	return append(out, s.promiseWarnings(p)...)
 }
 
-// promiseWarnings names the addresses whose promises next ends, or whose clients it separates. It reads a few
-// addresses at a time, so that the log does not wait.
-func (s *Service) promiseWarnings(next *config.Config) []string {
-	const batch = 100
-	var addresses, separated []netip.Addr
-	var records *reservation.Book
+// promiseWarnings names the addresses whose promises p ends, or whose clients it separates.
+func (s *Service) promiseWarnings(p *planned) []string {
+	var addresses []netip.Addr
 	s.Cluster.Read(func(v storage.View) {
-		addresses, records = v.ReservedAddresses(), v.Reservations().Copy()
+		addresses = v.ReservedAddresses()
 		for _, w := range v.Waits().All() {
 			addresses = append(addresses, w.Addr)
 		}
 	})
-	for r := range records.All(0) {
+	for r := range p.records.All(0) {
 		addresses = append(addresses, r.Address)
 	}
 	slices.SortFunc(addresses, netip.Addr.Compare)
-	after, _ := config.Compile(next) // next is valid.
-	after.Beside(records)
-	var ended api.Waiting
-	var refusal string
-	for some := range slices.Chunk(slices.Compact(addresses), batch) {
-		s.Cluster.Read(func(v storage.View) {
-			for _, a := range some {
-				e := v.EffectOf(after, a)
-				refusal = cmp.Or(refusal, e.Refusal)
-				if ended.Add(a, e.Wait); e.Separates {
-					separated = append(separated, a)
-				}
-			}
-		})
+	var e api.Effects
+	s.AddEffects(&e, p.next, slices.Compact(addresses))
+	if e.Refusal != "" {
+		return []string{willRefuse + e.Refusal}
 	}
-	if refusal != "" {
-		return []string{"the cluster will refuse this configuration, because " + refusal}
-	}
-	return append(s.WaitWarnings(ended), s.SeparationWarnings(separated)...)
+	return s.EffectWarnings(e)
 }

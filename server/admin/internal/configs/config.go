@@ -363,9 +363,10 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	for _, c := range changes.Changes {
 		resp.Changes = append(resp.Changes, &adminv1.Change{Kind: string(c.Kind), Path: c.Path, Text: c.Text})
 	}
-	resp.Warnings = s.warningsOf(now.Config, next.Config, req)
+	p := s.plan(&now, next.Config)
+	resp.Warnings = append(p.warnings(), s.warningsOf(now.Config, next.Config, req)...)
 	if !req.GetChangesOnly() && len(changes.Changes) > 0 {
-		resp.Warnings = append(s.aloneWarnings(now.Compiled, next.Config), resp.Warnings...)
+		resp.Warnings = append(s.aloneWarnings(p), resp.Warnings...)
 		if s.forecast(ctx, &now, next.Config, resp); !req.GetRehearse() {
 			resp.Rehearsal = nil
 		}

@@ -30,10 +30,8 @@ func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRe
 		})
 		return yes
 	}
-	for _, p := range config.LostReservations(old, next, func(p netip.Prefix) (n int) {
-		s.Cluster.Read(func(v storage.View) { n = v.Reservations().Within(p) })
-		return n
-	}) {
+	noRecords := func(netip.Prefix) int { return 0 } // lostRecords names them.
+	for _, p := range config.LostReservations(old, next, noRecords) {
 		out = append(out, p.String())
 	}
 	out = slices.Concat(out, endedRARP(old, next), s.redefinedOptions(old, next), s.refusedValues(old, next))

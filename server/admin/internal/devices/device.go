@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/admin/internal/api"
@@ -165,6 +166,7 @@ func (s *Service) allReservations(now *configs.State) iter.Seq[scopedReservation
 		s.Cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
 		own := new(config.Reservation)
 		for r := range book.From(reservation.Cursor{}) {
+			r.Subnet = fit.Subnet(now.Compiled, &r)
 			if own.Load(&r); !yield(scopedReservation{configs.Scope{Prefix: r.Subnet}, own, &r}) {
 				return
 			}

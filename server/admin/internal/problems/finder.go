@@ -59,7 +59,7 @@ type Finder struct {
 	Memory   *memory.Store // must not be nil
 
 	alarms  alarms
-	scripts scriptRefusals
+	records recordCache
 }
 
 // Report returns the report of this node. It calls no other node.

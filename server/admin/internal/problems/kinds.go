@@ -82,6 +82,7 @@ const (
 	sourceStale
 	bootFilesMissing
 	scriptRefused
+	reservationsHomeless
 	portClosed
 	backupOverdue
 	unknownLink
@@ -212,6 +213,9 @@ var alarmKinds = [...]struct {
 		"operations/netboot.md#files-that-a-node-refuses", "copy the files to boot.folder"},
 	scriptRefused: {"script_refused", weakens, "reservations", "Some machines cannot get a boot script",
 		"operations/netboot.md#values-that-a-script-refuses", "correct these reservations, or the script"},
+	reservationsHomeless: {"reservation_without_subnet", weakens, "reservations",
+		"Some reservations lie in no subnet", "operations/changes.md#removing-a-subnet",
+		"configure a subnet for them, or delete them"},
 	portClosed: {"port_closed", weakens, "cluster", "The port for NAME cannot be opened",
 		"operations/install.md#the-node-file", ports.Remedy + "; the node keeps trying"},
 	backupOverdue: {"backup_overdue", weakens, "backups", "Backups have stopped",

@@ -198,7 +198,7 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 	}
 	fi.addLowPools(s.alarms, last.alarms)
 	fi.addQuarantines(s.alarms)
-	fi.addRefusedScripts(s.alarms)
+	fi.addRecordFaults(s.alarms)
 	fi.addBackups(s.alarms, &st)
 	s.scan = time.Since(began)
 	if !due && s.hasNewSince(last) { // Another node may have seen the alarm earlier.

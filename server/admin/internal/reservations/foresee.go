@@ -2,11 +2,11 @@ package reservations
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
 
-	"port67/internal/storage/standing"
 	"port67/server/admin/internal/api"
 	"port67/server/reservationapi"
 	"port67/storage"
@@ -19,6 +19,8 @@ import (
 type transition struct {
 	was, now *config.Reservation // either may be nil
 	subnet   netip.Prefix        // the subnet of now; invalid for a global reservation
+	record   uint64              // the number of was, if it is a record
+	file     *config.Config      // the changed configuration, if the reservation is in it
 }
 
 // foresee returns what clients notice of a change of one reservation, and its plausible mistakes. It is
@@ -26,20 +28,16 @@ type transition struct {
 func (s *Service) foresee(c transition) (warnings []string) {
 	var own, taken lease.Lease
 	var ended, waits lease.Seconds
-	var outranked []standing.Wait
-	var separated []netip.Addr
+	effects := s.effectsOf(c)
 	s.Cluster.Read(func(v storage.View) {
 		if c.was != nil {
-			ended, own = c.wouldWait(v), running(v, c.was.Address)
+			own = running(v, c.was.Address)
+			ended = effects.Waits[c.was.Address]
+			delete(effects.Waits, c.was.Address)
 		}
 		if c.now == nil {
 			return
 		}
-		planned := c.planned(v.Config())
-		separated = v.Separated(planned)
-		outranked = slices.DeleteFunc(v.Outranked(planned), func(w standing.Wait) bool {
-			return c.was != nil && w.Addr == c.was.Address
-		})
 		if l := running(v, c.now.Address); l.Addr.IsValid() && c.displaces(v.Config(), &l) {
 			taken = l
 		}
@@ -63,9 +61,7 @@ func (s *Service) foresee(c transition) (warnings []string) {
 			"from the reserved device until %s", holderWords(&taken), taken.Addr, until))
 	}
 	if ended > 0 {
-		var waiting api.Waiting
-		waiting.Add(c.was.Address, ended)
-		warnings = append(warnings, s.WaitWarnings(waiting)...)
+		warnings = append(warnings, s.WaitWarnings(map[netip.Addr]lease.Seconds{c.was.Address: ended})...)
 		if own.Addr.IsValid() && !taken.Addr.IsValid() && c.now != nil && c.now.Address == own.Addr {
 			warnings = append(warnings, fmt.Sprintf("until then, %s gets only the rest of its booking, because a "+
 				"node may still serve the identifier that you remove", holderWords(&own)))
@@ -74,24 +70,36 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the former reservation of %v was served without a quorum, so the "+
 			"device gets the address only %s", c.now.Address, s.WaitWords(waits)))
 	}
-	for _, w := range outranked {
+	for _, a := range slices.SortedFunc(maps.Keys(effects.Waits), netip.Addr.Compare) {
 		warnings = append(warnings, fmt.Sprintf("this client has so far matched the reservation of %v, so another "+
-			"device can get that address only %s", w.Addr, s.WaitWords(w.Lease)))
+			"device can get that address only %s", a, s.WaitWords(effects.Waits[a])))
 	}
-	return append(warnings, s.SeparationWarnings(separated)...)
+	return append(warnings, s.SeparationWarnings(effects.Separated)...)
 }
 
-// wouldWait returns the short lease for which the former address would wait, or 0. c.was must not be nil.
-func (c transition) wouldWait(v storage.View) lease.Seconds {
-	was, kept := v.Config().Standing(c.was.Address), standing.Promise{}
-	if c.now != nil && c.now.Address == c.was.Address {
-		kept = was
-		kept.Device = c.now.Identities()
+// effectsOf returns what c does to the addresses that are served without a quorum.
+func (s *Service) effectsOf(c transition) (e api.Effects) {
+	var next *config.Compiled
+	var concerned []netip.Addr
+	var records *reservation.Book
+	var level uint32
+	s.Cluster.Read(func(v storage.View) {
+		next, concerned = v.Planned([]storage.ReservationChange{c.change(v.Config())})
+		records = v.Reservations().Copy()
+		level = v.Level()
+	})
+	if c.file != nil && len(concerned) > 0 {
+		compiled, problems := config.Compile(c.file)
+		if len(problems) > 0 {
+			return e // The edit will be refused.
+		}
+		next = compiled.AsOf(level).Beside(records)
+		if c.was != nil {
+			concerned = append(concerned, c.was.Address)
+		}
 	}
-	if !v.Waits().Begin(c.was.Address, was, kept) {
-		return 0
-	}
-	return was.Lease
+	s.AddEffects(&e, next, concerned)
+	return e
 }
 
 // waitWarnings names the addresses that wait, or whose clients are separated, if a table is applied.
@@ -99,28 +107,17 @@ func (p *sheetPlan) waitWarnings() []string {
 	if p.conf == nil || !p.conf.Config.ServesAlone() {
 		return nil
 	}
-	var waiting api.Waiting
-	var separated []netip.Addr
+	var e api.Effects
 	for rows := range slices.Chunk(p.rows, api.ScanLen) {
-		p.backend.Cluster.Read(func(v storage.View) {
-			var made []reservation.Record
-			for _, r := range rows {
-				if r.waits || r.result == refused || r.result == unchanged {
-					continue
-				}
-				c := transition{was: config.FromRecord(p.oldOf(r))}
-				if !r.removes() {
-					c.now, made = config.FromRecord(r.planned()), append(made, *r.planned())
-				}
-				waiting.Add(c.was.Address, c.wouldWait(v))
-			}
-			for _, w := range v.Outranked(made) {
-				waiting.Add(w.Addr, w.Lease)
-			}
-			separated = append(separated, v.Separated(made)...)
-		})
+		changes := p.changesOf(slices.DeleteFunc(slices.Clone(rows), func(r *sheetRow) bool {
+			return r.waits || r.result == refused || r.result == unchanged
+		}))
+		var next *config.Compiled
+		var concerned []netip.Addr
+		p.backend.Cluster.Read(func(v storage.View) { next, concerned = v.Planned(changes) })
+		p.backend.AddEffects(&e, next, concerned)
 	}
-	return append(p.backend.WaitWarnings(waiting), p.backend.SeparationWarnings(separated)...)
+	return p.backend.EffectWarnings(e)
 }
 
 // scriptWarnings names a value of e that a boot script refuses.
@@ -141,14 +138,17 @@ func (p *sheetPlan) scriptWarnings() []string {
 	})
 }
 
-// planned returns the identifiers and the address of the new reservation as a record.
-func (c transition) planned(conf *config.Compiled) []reservation.Record {
-	r := reservation.Record{Hardware: c.now.Hardware, ClientID: c.now.ClientID, DUID: c.now.DUID}
-	r.Subnet, r.Address = c.subnet, c.now.Address
+// change returns c as the change of a record.
+func (c transition) change(conf *config.Compiled) storage.ReservationChange {
+	r := reservation.Record{Number: c.record, Subnet: c.subnet}
+	if c.now == nil {
+		return storage.ReservationChange{Record: r, Delete: true}
+	}
+	c.now.Store(&r)
 	if sub, ok := conf.SubnetOf(r.Address); ok {
 		r.Subnet = sub.Prefix
 	}
-	return []reservation.Record{r}
+	return storage.ReservationChange{Record: r}
 }
 
 // running returns the lease of a if a client uses it, and otherwise the zero Lease.

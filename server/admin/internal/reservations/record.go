@@ -12,6 +12,7 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 
 	"port67/internal/server/sheet"
+	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -57,7 +58,9 @@ func recordUsing(e *reservationapi.Entry, c *config.Compiled, from *adminv1.Rese
 
 // Recorded converts a record for the API. It must not be called while the state is locked: see backend.wall.
 func Recorded(b api.Backend, r *reservation.Record) *adminv1.Reservation {
-	return dated(b, reservationapi.Message(r), r)
+	now := *r
+	b.Cluster.Read(func(v storage.View) { now.Subnet = fit.Subnet(v.Config(), r) })
+	return dated(b, reservationapi.Message(&now), &now)
 }
 
 // dated sets the timestamps, the options and the owner of out, which is the message for r, and returns out.
@@ -231,47 +234,6 @@ func errProblem(subject string, p storage.ReservationProblem, changes []storage.
 	return beside
 }
 
-// freeOfRecords returns an error if a reservation in the configuration file, changed from was to now, gets
-// the address or a client of a record. The file takes precedence, so the record would lose its effect.
-func (s *Service) freeOfRecords(subnet netip.Prefix, was, now *config.Reservation) (err error) {
-	const remedy = "outside the configuration file: change or delete that reservation first"
-	had := was.Identities()
-	added := slices.DeleteFunc(now.Identities(), func(id string) bool { return slices.Contains(had, id) })
-	s.Cluster.Read(func(v storage.View) {
-		if o, ok := v.Reservations().At(now.Address); ok && now.Address != was.Address {
-			err = api.ErrField("reservation.address", "%v is already reserved %s", o.Address, remedy)
-		}
-		sub, known := v.Config().Subnet(subnet)
-		for _, id := range added {
-			for _, o := range v.Reservations().Having(id) {
-				if in, ok := v.Config().Subnet(o.Subnet); ok && known && in.Link == sub.Link {
-					err = api.ErrField("reservation."+string(o.KnownBy()),
-						"the client already has the reservation for %s on this link, %s", displayName(&o), remedy)
-				}
-			}
-		}
-	})
-	return err
-}
-
-// mayChange returns an error unless the caller may change both the old and the new subnet of each record.
-func mayChange(ctx context.Context, book *reservation.Book, changes []storage.ReservationChange) error {
-	for i := range changes {
-		wanted := &changes[i].Record
-		if wanted.Subnet.IsValid() {
-			if err := api.Allowed(ctx, wanted.Subnet); err != nil {
-				return err
-			}
-		}
-		if r, ok := book.Get(wanted.Number); ok {
-			if err := api.Allowed(ctx, r.Subnet); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // ChangeReservations changes many records at once.
 func (s *Service) ChangeReservations(ctx context.Context, req *adminv1.ChangeReservationsRequest,
 ) (*adminv1.ChangeReservationsResponse, error) {
@@ -359,16 +321,20 @@ func (s *Service) findRecord(ctx context.Context, key, in string) (found reserva
 	}
 	var own config.Reservation
 	for r := range candidates(book, key) {
-		if own.Load(&r); only.Prefix.IsValid() && r.Subnet != only.Prefix || !match(&own) {
+		if own.Load(&r); only.Prefix.IsValid() && !liesIn(&r, only.Prefix) || !match(&own) {
 			continue
 		}
 		if ok {
 			return found, true, api.ErrField("subnet", "missing: %s has several reservations", key)
 		}
 		found, ok = r, true
+		s.Cluster.Read(func(v storage.View) { found.Subnet = fit.Subnet(v.Config(), &r) })
 	}
 	return found, ok, err
 }
+
+// liesIn reports whether r belongs to a subnet, which may have had another prefix when r was written.
+func liesIn(r *reservation.Record, subnet netip.Prefix) bool { return placeOf(r).Overlaps(subnet) }
 
 // candidates returns the records that may match key. It uses an index for an address or a hardware address,
 // and returns all records for any other key.
@@ -412,7 +378,9 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 		change.Record.Options = [][]byte{} // See keepOptions.
 	}
 	resp := &adminv1.UpdateReservationResponse{
-		Warnings: s.foresee(transition{config.FromRecord(&old), &e.Reservation, old.Subnet}),
+		Warnings: s.foresee(transition{
+			was: config.FromRecord(&old), now: &e.Reservation, subnet: old.Subnet, record: old.Number,
+		}),
 	}
 	resp.Warnings = append(resp.Warnings, s.scriptWarnings(now.Compiled, &e, old.Subnet)...)
 	resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &old, change,
@@ -438,7 +406,8 @@ func (s *Service) changeRecord(ctx context.Context, change storage.ReservationCh
 func (s *Service) createRecord(ctx context.Context, req *adminv1.CreateReservationRequest,
 	e *reservationapi.Entry, in configs.Scope, now *configs.State,
 ) (*adminv1.CreateReservationResponse, error) {
-	if _, err := in.ListIn(now.Config); err != nil {
+	present := configs.Scope{Prefix: fit.Subnet(now.Compiled, &reservation.Record{Subnet: in.Prefix})}
+	if _, err := present.ListIn(now.Config); err != nil {
 		return nil, err
 	}
 	change := storage.ReservationChange{

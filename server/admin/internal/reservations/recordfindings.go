@@ -3,10 +3,10 @@ package reservations
 import (
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 
 	"port67/internal/server/sheet"
+	"port67/internal/storage/fit"
 	"port67/internal/storage/naming"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
@@ -25,18 +25,15 @@ func Findings(read func(func(storage.View))) []*adminv1.Impairment {
 	return slices.Concat(routers[:min(len(routers), problemsNoted)], secrets[:min(len(secrets), problemsNoted)])
 }
 
-// reservedRouters describes the records that have the address of a router or a relay agent.
+// reservedRouters describes the records whose addresses the configuration needs for another purpose.
 func reservedRouters(conf *config.Compiled, book *reservation.Book) (out []*adminv1.Impairment) {
-	seen := make(map[netip.Addr]bool)
-	for _, sub := range conf.Subnets() {
-		for _, a := range sub.Neighbours() {
-			if _, has := book.At(a); has && !seen[a] {
-				seen[a], out = true, append(out, &adminv1.Impairment{
-					Subject: a.String(), Text: "is a router or relay agent, and is reserved for a device",
-					Remedy: "correct or delete the reservation or, if it is for that router, move it into the " +
-						"configuration file",
-				})
-			}
+	for _, c := range fit.Clashes(conf, book) {
+		if !c.InFile {
+			out = append(out, &adminv1.Impairment{
+				Subject: c.Addr.String(), Text: "is " + c.Use + ", and is reserved for a device",
+				Remedy: "correct or delete the reservation or, if it is for that router, move it into the " +
+					"configuration file",
+			})
 		}
 	}
 	return out

@@ -35,7 +35,7 @@ func (s *Service) changeGuarded(ctx context.Context, old *reservation.Record,
 	}
 	now, err := configs.Current(ctx, s.Backend, false)
 	if err == nil {
-		err = api.Allowed(ctx, old.Subnet)
+		err = api.Allowed(ctx, placeOf(old))
 	}
 	switch {
 	case err != nil:

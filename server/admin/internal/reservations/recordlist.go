@@ -8,10 +8,13 @@ import (
 	"strconv"
 	"strings"
 
+	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
 	"port67/server/reservationapi"
+	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/reservation"
 )
 
@@ -61,16 +64,19 @@ func (s *Service) recordsPage(ctx context.Context, page []*adminv1.Reservation,
 	}
 	page = slices.Grow(page, max(n-len(page), 0))
 	converter, search := reservationapi.NewConverter(), s.searchFor(ctx, req.GetSearch())
+	var conf *config.Compiled
+	s.Cluster.Read(func(v storage.View) { conf = v.Config() })
 	size := 0
 	for r := range book.From(from) {
 		if only.Global || only.Prefix.IsValid() && !only.Prefix.Contains(r.Spot().Addr) {
 			break
 		}
-		if only.Prefix.IsValid() && r.Subnet != only.Prefix || !search.InRecord(&r) {
+		at := r.Spot()
+		r.Subnet = fit.Subnet(conf, &r)
+		if !search.InRecord(&r) {
 			continue
 		}
 		if len(page) >= n || size > pageLenMax {
-			at := r.Spot()
 			resp.NextPageToken = api.EncodePage(fmt.Sprintf("%s%v %d", recordsToken, at.Addr, at.Number))
 			break
 		}

@@ -141,9 +141,10 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 	made := entry.Reservation
 	var level uint32
 	s.Cluster.Read(func(v storage.View) { level = v.Level() })
-	why, warnings := reservationapi.WhyInFile(req, level), s.foresee(transition{now: &made, subnet: at.Prefix})
+	why := reservationapi.WhyInFile(req, level)
 	switch {
 	case why == "":
+		warnings := s.foresee(transition{now: &made, subnet: at.Prefix})
 		resp, err := s.createRecord(ctx, req, &entry, at, &now)
 		if err == nil {
 			resp.Warnings = append(warnings, s.scriptWarnings(now.Compiled, &entry, at.Prefix)...)
@@ -156,20 +157,18 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 		return nil, api.ErrField("reservation", "the reservation goes into the configuration file, because %s. "+
 			"The file has no name, note and labels: write a comment in the file instead", why)
 	}
-	resp := &adminv1.CreateReservationResponse{FileReason: why, Warnings: warnings}
+	resp := &adminv1.CreateReservationResponse{FileReason: why}
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
 		func(c *config.Config) (configfile.Edit, error) {
 			in, err := at.ListIn(c)
 			if err != nil {
 				return configfile.Edit{}, err
 			}
-			if err := api.Allowed(ctx, in.Scope.Prefix); err != nil {
-				return configfile.Edit{}, err
-			}
-			if err := s.freeOfRecords(in.Scope.Prefix, &config.Reservation{}, &made); err != nil {
+			if err := s.mayWrite(ctx, in.Scope, &config.Reservation{}, &made); err != nil {
 				return configfile.Edit{}, err
 			}
 			*in.List = append(*in.List, made)
+			resp.Warnings = s.foresee(transition{now: &made, subnet: at.Prefix, file: c})
 			resp.Reservation = Describe(c, in.Scope, &made)
 			return in.Edit(c, len(*in.List)-1, configfile.Add), nil
 		})
@@ -197,11 +196,12 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 			if err := setMasked(&changed, req, c, in.Scope.Prefix, false); err != nil {
 				return err
 			}
-			if err := s.freeOfRecords(in.Scope.Prefix, r, &changed.Reservation); err != nil {
+			if err := s.mayWrite(ctx, in.Scope, r, &changed.Reservation); err != nil {
 				return err
 			}
-			resp.Warnings = s.foresee(transition{r, &changed.Reservation, in.Scope.Prefix})
+			was := *r
 			*r = changed.Reservation
+			resp.Warnings = s.foresee(transition{was: &was, now: r, subnet: in.Scope.Prefix, file: c})
 			resp.Reservation = Describe(c, in.Scope, r)
 			return nil
 		}))
@@ -217,7 +217,7 @@ func (s *Service) DeleteReservation(ctx context.Context, req *adminv1.DeleteRese
 	case err != nil:
 		return nil, err
 	case ok:
-		resp.Warnings = s.foresee(transition{was: config.FromRecord(&r)})
+		resp.Warnings = s.foresee(transition{was: config.FromRecord(&r), record: r.Number})
 		change := storage.ReservationChange{Delete: true, Record: reservation.Record{Number: r.Number}}
 		resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &r, change,
 			recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})
@@ -226,8 +226,9 @@ func (s *Service) DeleteReservation(ctx context.Context, req *adminv1.DeleteRese
 	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
 		one(ctx, req, configfile.Delete, func(c *config.Config, in configs.ReservationList, i int) error {
 			resp.Reservation = Describe(c, in.Scope, &(*in.List)[i])
-			resp.Warnings = s.foresee(transition{was: &(*in.List)[i]})
+			was := (*in.List)[i]
 			*in.List = slices.Delete(*in.List, i, i+1)
+			resp.Warnings = s.foresee(transition{was: &was, file: c})
 			return nil
 		}))
 	resp.Revision = revision
@@ -246,7 +247,7 @@ func one(ctx context.Context, req interface {
 		if err != nil {
 			return configfile.Edit{}, err
 		}
-		if err := api.Allowed(ctx, in.Scope.Prefix); err != nil {
+		if err := api.Allowed(ctx, placeIn(in.Scope, &(*in.List)[i])); err != nil {
 			return configfile.Edit{}, err
 		}
 		return in.Edit(c, i, kind), f(c, in, i)
@@ -288,7 +289,11 @@ func scopeFor(c *config.Compiled, named string, a netip.Addr) (configs.Scope, er
 	sub, ok := c.SubnetOf(a)
 	switch {
 	case named != "":
-		return configs.ParseScope("reservation.subnet", named)
+		in, err := configs.ParseScope("reservation.subnet", named)
+		if ok && in.Prefix.Contains(a) { // The caller may know a former prefix.
+			in.Prefix = sub.Home().Prefix
+		}
+		return in, err
 	case !a.IsValid():
 		return configs.Scope{}, api.ErrField("reservation.subnet",
 			"missing: a reservation without an address must name its subnet, or global")

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"port67/internal/server/sheet"
+	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/reservationapi"
@@ -34,7 +35,7 @@ type sheetPlan struct {
 	entry   reservationapi.Entry            // working memory
 	budget  budget
 
-	neighbours map[*config.CompiledSubnet][]netip.Addr
+	routers fit.Routers
 	sourcePlan
 }
 
@@ -95,6 +96,7 @@ func (r *sheetRow) refuse(column, why string) {
 // oldOf returns the record that a row changes, or the zero Record.
 func (p *sheetPlan) oldOf(r *sheetRow) *reservation.Record {
 	record, _ := p.book.Get(r.old)
+	record.Subnet = fit.Subnet(p.conf, &record)
 	return &record
 }
 
@@ -118,7 +120,7 @@ func (s *Service) newPlan(ctx context.Context, table *sheet.Reader, c *config.Co
 	return &sheetPlan{
 		table: table, ctx: ctx, backend: s.Backend, conf: c, book: book, written: configuredIn(c.Config),
 		claimed: make(map[uint64]bool), budget: newBudget(),
-		neighbours: make(map[*config.CompiledSubnet][]netip.Addr),
+		routers: fit.Routers{},
 	}
 }
 

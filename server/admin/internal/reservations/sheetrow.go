@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -74,7 +75,7 @@ func (p *sheetPlan) find(r *sheetRow, byDevice bool) {
 	}
 	for _, id := range said.Identities() {
 		for _, o := range p.book.Having(id) {
-			if in, ok := p.conf.Subnet(o.Subnet); ok && in.Link == sub.Link && !p.claimed[o.Number] {
+			if fit.OnLink(p.conf, &o, sub.Link) && !p.claimed[o.Number] {
 				p.claimed[o.Number], r.old = true, o.Number
 				return
 			}
@@ -98,9 +99,9 @@ func (p *sheetPlan) compare(r *sheetRow) {
 		r.refuse("", violationOf(err).GetDescription())
 		return
 	}
-	err = api.Allowed(p.ctx, record.Subnet)
+	err = api.Allowed(p.ctx, placeOf(&record))
 	if err == nil && r.old != 0 {
-		err = api.Allowed(p.ctx, old.Subnet)
+		err = api.Allowed(p.ctx, placeOf(old))
 	}
 	if err != nil {
 		r.refuse("", err.Error())
@@ -120,26 +121,17 @@ func (p *sheetPlan) compare(r *sheetRow) {
 }
 
 // isNeighbour refuses a row whose record has the address of a router or a relay agent, and reports whether
-// it did. The log accepts such a record, because a person may reserve that address for the router itself.
+// it did. Below feature.Together, the log would accept such a record.
 func (p *sheetPlan) isNeighbour(r *sheetRow, record *reservation.Record) bool {
 	sub, ok := p.conf.Subnet(record.Subnet)
 	if !ok {
 		return false
 	}
-	all, known := p.neighbours[sub]
-	if !known {
-		for _, s := range sub.Link.Subnets {
-			all = append(all, s.Neighbours()...)
-		}
-		p.neighbours[sub] = all
+	why := p.routers.Refusal(sub, record.Address)
+	if why != "" {
+		r.refuse(r.columnOf(reservation.FieldAddress), why)
 	}
-	if !slices.Contains(all, record.Address) {
-		return false
-	}
-	r.refuse(r.columnOf(reservation.FieldAddress), fmt.Sprintf("%v is a router or relay agent of %v: "+
-		"correct the row or, if it is for that router, reserve the address in the configuration file",
-		record.Address, sub.Prefix))
-	return true
+	return why != ""
 }
 
 // configured returns the reservation in the configuration file that has an address or a client of said, or
@@ -191,6 +183,8 @@ func (p *sheetPlan) place(r *sheetRow, to *adminv1.Reservation) {
 		return
 	case a.IsValid():
 	case err == nil:
+		named = fit.Subnet(p.conf, &reservation.Record{Subnet: named})
+		to.Subnet = named.String()
 		if _, ok := p.conf.Subnet(named); !ok {
 			r.refuse(r.columnOf(reservation.FieldSubnet), fmt.Sprintf("%v is not a configured subnet: add it to "+
 				"the configuration first", named))

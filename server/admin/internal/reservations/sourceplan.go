@@ -11,6 +11,7 @@ import (
 
 	"port67/internal/prose"
 	"port67/internal/server/sheet"
+	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -65,7 +66,9 @@ func (p *sheetPlan) readOwn(r *sheetRow, said *adminv1.Reservation) {
 	}
 	record.Source = p.source.Name
 	r.plan(&record)
-	if o, ok := p.book.At(record.Address); ok && p.owns(&o) && !p.claimed[o.Number] && o.SameContent(&record) {
+	o, ok := p.book.At(record.Address)
+	o.Subnet = fit.Subnet(p.conf, &o)
+	if ok && p.owns(&o) && !p.claimed[o.Number] && o.SameContent(&record) {
 		p.claimed[o.Number], r.result, r.old = true, unchanged, o.Number
 		p.owned++
 	}

@@ -1,0 +1,126 @@
+package configs
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"port67/internal/feature"
+	"port67/internal/prose"
+	"port67/internal/storage/fit"
+	"port67/server/admin/internal/api"
+	"port67/storage"
+	"port67/storage/access"
+	"port67/storage/config"
+	"port67/storage/reservation"
+)
+
+// planned is a configuration that may replace the current one, next to the data that it has to fit.
+type planned struct {
+	old, next *config.Compiled // old is nil before the first configuration
+	records   *reservation.Book
+	accounts  []access.Account
+	level     uint32
+}
+
+// plan compiles next, which must be valid.
+func (s *Service) plan(now *State, next *config.Config) *planned {
+	p := &planned{old: now.Compiled, level: now.level}
+	s.Cluster.Read(func(v storage.View) {
+		p.records = v.Reservations().Copy()
+		p.accounts = new(v.Accounts()).Accounts()
+	})
+	p.next, _ = config.Compile(next)
+	p.next.AsOf(p.level).Beside(p.records)
+	return p
+}
+
+// warnings says what the change does to the records, and to everything else that names a subnet.
+func (p *planned) warnings() (out []string) {
+	for _, c := range fit.NewClashes(p.old, p.next, p.records) {
+		if c.InFile || p.level < feature.Together {
+			out = append(out, c.String())
+		} else {
+			out = append(out, willRefuse+c.String())
+		}
+	}
+	if p.old == nil {
+		return out
+	}
+	out = append(out, p.lostRecords()...)
+	for _, sub := range p.next.Subnets() {
+		if _, known := p.old.Subnet(sub.Prefix); !known {
+			out = append(out, p.resized(sub)...)
+		}
+	}
+	return out
+}
+
+// willRefuse begins the warning about a configuration that the log does not accept.
+const willRefuse = "the cluster will refuse this configuration, because "
+
+// lostRecords names the records that lose their effect.
+func (p *planned) lostRecords() (out []string) {
+	var lost [fit.ClientTaken + 1]api.RecordList
+	for r := range p.records.From(reservation.Cursor{}) {
+		loss := fit.LossOf(p.next, p.records, &r)
+		if loss != fit.None && loss != fit.LossOf(p.old, p.records, &r) {
+			lost[loss].Add(&r)
+		}
+	}
+	for loss, text := range [...]string{
+		fit.NoSubnet:     "would have no subnet, and so no effect: %v; " + api.HomelessRemedy(p.level),
+		fit.AddressTaken: "would lose their addresses to reservations in the file: %v",
+		fit.ClientTaken: "are for devices that would have two reservations on one link, of which only one " +
+			"applies: %v; delete the reservation that you do not need",
+	} {
+		if lost[loss].Count > 0 {
+			out = append(out, fmt.Sprintf("these reservations outside the file "+text, lost[loss]))
+		}
+	}
+	return out
+}
+
+// resized describes what does not follow the new prefix of sub.
+func (p *planned) resized(sub *config.CompiledSubnet) (out []string) {
+	var former []*config.CompiledSubnet
+	for _, s := range p.old.Subnets() {
+		if s.Prefix.Overlaps(sub.Prefix) {
+			former = append(former, s)
+		}
+	}
+	if len(former) == 0 {
+		return nil
+	}
+	warn := func(format string, args ...any) {
+		out = append(out, fmt.Sprintf("subnet %v: ", sub.Prefix)+fmt.Sprintf(format, args...))
+	}
+	for _, a := range p.accounts {
+		if part := partOf(sub.Prefix, a.Subnets); part != "" {
+			warn("the account %s keeps its rights only for the addresses in %s; an administrator can extend them "+
+				"with dhcpctl user update", a.Name, part)
+		}
+	}
+	for _, s := range p.next.Config.Sources {
+		if part := partOf(sub.Prefix, s.Subnets); part != "" {
+			warn("the source %s can still reserve only the addresses in %s; to extend that, change its key subnets",
+				s.Name, part)
+		}
+	}
+	for _, r := range p.next.Config.Receivers {
+		if part := partOf(sub.Prefix, r.Subnets); part != "" {
+			warn("the receiver %s still gets only the events of %s; to extend that, change its key subnets",
+				r.Name, part)
+		}
+	}
+	return out
+}
+
+// partOf lists the prefixes that lie in subnet. It returns "" if one of them contains the whole subnet.
+func partOf(subnet netip.Prefix, prefixes []netip.Prefix) string {
+	parts := slices.DeleteFunc(slices.Clone(prefixes), func(p netip.Prefix) bool { return !p.Overlaps(subnet) })
+	if slices.ContainsFunc(parts, func(p netip.Prefix) bool { return p.Bits() <= subnet.Bits() }) {
+		return ""
+	}
+	return prose.Commas(parts, netip.Prefix.String)
+}

@@ -1,0 +1,102 @@
+package admin_test
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/types/known/fieldmaskpb"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/reservations"
+	"port67/storage"
+	"port67/storage/access"
+)
+
+// officeWith returns a configuration with one subnet, and a source.
+func officeWith(subnet string) string {
+	return "reservation-sources: [{name: a, subnets: [10.67.2.0/24]}]\nsubnets: [{prefix: " + subnet + "}]\n"
+}
+
+// change previews and applies a text, and returns the warnings followed by the error.
+func (r *sourceRig) change(text string) string {
+	configs := adminv1.NewConfigServiceClient(r.conn)
+	diff, _ := configs.DiffConfig(deadline(r.t), &adminv1.DiffConfigRequest{Source: text})
+	_, err := configs.ApplyConfig(deadline(r.t), &adminv1.ApplyConfigRequest{Source: text})
+	return fmt.Sprintf("%s\nerror: %v", strings.Join(diff.GetWarnings(), "\n"), err)
+}
+
+func TestChange_RecordsAndFileAreValidatedTogether(t *testing.T) {
+	const refused, accepted = "code = InvalidArgument", "error: <nil>"
+	const router, own = "10.67.2.0/24, options: {routers: [10.67.2.5]}", "hardware: '02:67:00:00:01:0a'"
+	for subnet, want := range map[string][2]string{
+		router:                              {"will refuse this configuration, because 10.67.2.5 would be a router", refused},
+		"10.67.2.0/24, relays: [10.67.2.5]": {"10.67.2.5 would be a router or relay agent", refused},
+		"10.67.2.0/24, service-address: 10.67.2.5": {"10.67.2.5 would be a service address", refused},
+		"10.67.2.0/25": {"10.67.2.127 would be a network or broadcast", refused},
+		"10.67.2.0/26": {"no subnet, and so no effect: 10.67.2.127;", accepted},
+		"10.67.2.0/23": {"the source a can still reserve only", accepted},
+
+		router + ", reservations: [{address: 10.67.2.5, " + own + "}]":          {"this file reserves it", accepted},
+		"10.67.2.0/24, reservations: [{address: 10.67.2.6, " + own + "}]":       {"one applies: 10.67.2.5;", accepted},
+		"10.67.2.0/24, reservations: [{address: 10.67.2.5, client-id: text:x}]": {"in the file: 10.67.2.5", accepted},
+	} {
+		r := newSourceRig(t, "")
+		r.change(officeWith("10.67.2.0/24"))
+		r.must("", "5=a 127=b")
+		if got := r.change(officeWith(subnet)); !strings.Contains(got, want[0]) || !strings.Contains(got, want[1]) {
+			t.Errorf("%s: got\n%s\nwant %q", subnet, got, want)
+		}
+	}
+}
+
+func TestChange_ASourceWritesNothingAfterAnotherMask(t *testing.T) {
+	r := newSourceRig(t, "{name: a}")
+	r.must("a", "5=a")
+	r.change(officeWith("10.67.2.0/23"))
+	if got := r.must("a", "5=a"); got.GetSteps() != 0 {
+		t.Errorf("got %v, want no change", got)
+	}
+	list, err := r.records.ListReservations(deadline(t), &adminv1.ListReservationsRequest{Subnet: "10.67.2.0/23"})
+	if all := list.GetReservations(); len(all) != 1 || all[0].GetSubnet() != "10.67.2.0/23" {
+		t.Errorf("got %v, %v, want one reservation with the new prefix", all, err)
+	}
+}
+
+func TestChange_AnAccountKeepsItsAddresses(t *testing.T) {
+	r := newSourceRig(t, "")
+	r.change(officeWith("10.67.3.0/24"))
+	own := []netip.Prefix{netip.MustParsePrefix("10.67.3.0/24")}
+	r.Apply(storage.PutAccount{Account: access.Account{Name: "desk", Role: access.Editor, Subnets: own}})
+	got := r.change(officeWith("10.67.2.0/23, pools: [10.67.2.250-10.67.3.3]"))
+	if want := "desk keeps its rights only for the addresses in 10.67.3.0/24"; !strings.Contains(got, want) {
+		t.Errorf("got %s, want %q", got, want)
+	}
+	ctx := context.WithValue(t.Context(), api.CallerKey{}, api.Caller{Name: "desk", Role: access.Editor, Subnets: own})
+	var s reservations.Service
+	s.Cluster.Cluster = r.Cluster
+	for i, c := range []struct{ subnet, address, want string }{
+		{"", "10.67.3.9", "10.67.3.9"}, {"10.67.3.0/24", "10.67.3.8", "10.67.3.8"}, {"10.67.3.0/24", "", "10.67.3.0"},
+		{"", "10.67.2.9", ""}, {"10.67.3.0/24", "10.67.2.9", ""}, {"10.67.2.0/23", "", ""},
+	} {
+		made, err := s.CreateReservation(ctx, &adminv1.CreateReservationRequest{
+			ChooseAddress: true,
+			Reservation:   &adminv1.Reservation{Subnet: c.subnet, Address: c.address, ClientId: []string{fmt.Sprint("text:", i)}},
+		})
+		if got := made.GetReservation().GetAddress(); got != c.want {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+	}
+	for address, want := range map[string]bool{"10.67.3.10": true, "10.67.2.10": false} {
+		_, err := s.UpdateReservation(ctx, &adminv1.UpdateReservationRequest{
+			Key: "10.67.3.9", Reservation: &adminv1.Reservation{Address: address}, ValidateOnly: true,
+			UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"address"}},
+		})
+		if (err == nil) != want {
+			t.Errorf("moving to %s: got %v, want success: %t", address, err, want)
+		}
+	}
+}

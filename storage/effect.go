@@ -1,0 +1,119 @@
+package storage
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"port67/internal/storage/fit"
+	"port67/internal/storage/standing"
+	"port67/storage/config"
+	"port67/storage/lease"
+	"port67/storage/reservation"
+)
+
+// This file tells previews what a change of the configuration, or of records, would do to promised addresses.
+
+// Planned returns the arguments of EffectOf for changes of records: the configuration as if the changes were
+// made, and the addresses whose promises they may concern. It does not validate the changes.
+func (v View) Planned(changes []ReservationChange) (next *config.Compiled, concerned []netip.Addr) {
+	s := v.s
+	if s.config == nil || !s.config.Config.ServesAlone() {
+		return s.config, nil
+	}
+	book := s.reservations.Copy()
+	var made []reservation.Record
+	for i := range changes {
+		r := changes[i].Record
+		old, _ := s.reservations.Get(r.Number)
+		concerned = append(concerned, old.Address, r.Address)
+		book.Delete(r.Number)
+		if !changes[i].Delete {
+			r.Subnet = fit.Subnet(s.config, &r)
+			made = append(made, r)
+		}
+	}
+	for _, r := range made {
+		if other, taken := book.At(r.Address); taken {
+			book.Delete(other.Number)
+		}
+		r.Number = cmp.Or(r.Number, book.Last+1)
+		book.Put(r)
+	}
+	concerned = slices.Concat(concerned, s.contested(made), s.leasedEarlier(made))
+	slices.SortFunc(concerned, netip.Addr.Compare)
+	return s.config.Planned(book), slices.Compact(concerned)
+}
+
+// leasedEarlier returns the addresses whose earlier identities may show an identifier of these records. It
+// looks for cards only if a card can outrank a client identifier, because contested finds the other cases.
+func (s *State) leasedEarlier(records []reservation.Record) []netip.Addr {
+	keys, duids, cards := map[lease.Key]bool{}, map[string]bool{}, map[string]bool{}
+	byCard := s.cardsRankFirst() || len(s.globalByID()) > 0
+	for i := range records {
+		for _, k := range s.formsOf(&records[i]) {
+			if !k.IsHardware() {
+				keys[k] = true
+			} else if byCard {
+				cards[standing.CardIn(k)] = true
+			}
+		}
+		for _, duid := range records[i].DUID {
+			duids[string(duid)] = true
+		}
+	}
+	if len(keys)+len(duids)+len(cards) == 0 {
+		return nil
+	}
+	return s.leasedAlone(func(l lease.Lease) bool {
+		for m := range l.Earlier.All() {
+			if keys[m.Client] || duids[m.Client.DUID()] || cards[m.CHAddr] {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// EffectOf returns what the configuration next, with its records, would do to the promise of address a.
+func (v View) EffectOf(next *config.Compiled, a netip.Addr) (e standing.Effect) {
+	s, after := v.s, State{config: next}
+	promises := s.promisesAt([]netip.Addr{a})
+	if e.Refusal = s.whySplitBy(next, slices.Concat(promises, s.ended.At(a))); len(promises) == 0 {
+		return e
+	}
+	addressOf := func(m lease.Machine) netip.Addr { return after.addressFor(m, a) }
+	w, kept := &promises[0], standing.Promise{}
+	if !s.losesAnchor(w, addressOf) {
+		kept = next.Standing(a)
+		kept.Grantees = w.Grantees // Another first card bars no client.
+	}
+	if s.ended.Begin(a, w.Promise, kept) {
+		e.Wait = w.Lease
+	}
+	e.Separates = s.separates(a, addressOf)
+	return e
+}
+
+// losesAnchor reports whether a change takes an anchor from the promise of w. next returns the address that
+// is reserved for a client after the change.
+func (s *State) losesAnchor(w *standing.Wait, next func(lease.Machine) netip.Addr) bool {
+	return slices.ContainsFunc(w.Anchors(), func(m lease.Machine) bool {
+		return next(m) != w.Addr && s.reservesFor(m, w.Addr)
+	})
+}
+
+// separates reports whether a change gives different addresses to the grantees of a and their boot firmware.
+// Firmware that merely loses its reservation is no second machine. next is as in losesAnchor.
+func (s *State) separates(a netip.Addr, next func(lease.Machine) netip.Addr) bool {
+	targets := map[netip.Addr]bool{}
+	for _, grantee := range s.promiseAt(a).Grantees {
+		_, firmware := standing.OfCard(grantee.CHAddr)
+		for _, m := range []lease.Machine{grantee, firmware} {
+			if to := next(m); !targets[to] && (to.IsValid() || m == grantee) && s.reservesFor(m, a) {
+				targets[to] = true
+			}
+		}
+	}
+	return len(targets) > 1
+}
