@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"port67/internal/server/results"
 	"port67/internal/server/turn"
 	"port67/server/answering"
 	"port67/server/outcome"
@@ -15,7 +16,7 @@ import (
 const (
 	// Memory is the time after its last message for which a device counts as without an address. DHCPv4
 	// clients retry within that time.
-	Memory = 10 * time.Minute
+	Memory = results.Memory * time.Millisecond
 	// foreignMemory is longer, because clients choose a server only when they start.
 	foreignMemory = time.Hour
 	// Messages within copyMax are one try: they are copies, or steps of one handshake.
