@@ -23,12 +23,12 @@ import (
 // A healthy but untidy site raises no critical alarm, and each outage in it does
 // (design/testing.md#the-untidy-site). The relay agents send to all nodes.
 //
-//lab:long
+//lab:heavy
 func TestUntidy_NodeAddresses(t *testing.T) { playUntidy(t, false) }
 
 // The relay agents of the untidy site send to a service address.
 //
-//lab:long
+//lab:heavy
 func TestUntidy_ServiceAddress(t *testing.T) { playUntidy(t, true) }
 
 func playUntidy(t *testing.T, service bool) {
