@@ -3,6 +3,7 @@ package admin_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"strings"
 	"testing"
@@ -78,6 +79,7 @@ func TestChange_AnAccountKeepsItsAddresses(t *testing.T) {
 	ctx := context.WithValue(t.Context(), api.CallerKey{}, api.Caller{Name: "desk", Role: access.Editor, Subnets: own})
 	var s reservations.Service
 	s.Cluster.Cluster = r.Cluster
+	s.Log = slog.New(slog.DiscardHandler)
 	for i, c := range []struct{ subnet, address, want string }{
 		{"", "10.67.3.9", "10.67.3.9"}, {"10.67.3.0/24", "10.67.3.8", "10.67.3.8"}, {"10.67.3.0/24", "", "10.67.3.0"},
 		{"", "10.67.2.9", ""}, {"10.67.3.0/24", "10.67.2.9", ""}, {"10.67.2.0/23", "", ""},

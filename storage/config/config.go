@@ -16,6 +16,7 @@
 //	identifiertext.go otherform.go  the text of identifiers, and client identifiers that mean the same
 //	replysize.go                    the warning about options that do not fit into a reply
 //	record.go                       reservations that are stored outside the configuration
+//	recordsubnet.go                 the subnets in which they apply
 //	source.go                       inventories that own reservations
 //	compiled.go lookup.go           the compiled form and its look-ups
 //	inherit.go audience.go          the effective settings of one client; the clients of a pool

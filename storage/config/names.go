@@ -210,7 +210,8 @@ func (c *Compiled) deviceHostname(k lease.Key, identity string, a netip.Addr, do
 	}
 	for _, r := range c.records.Having(identity) {
 		for _, s := range c.SubnetsFor(&r) {
-			if r.Hostname != "" && s.Effective.NameDomain == domain && (deviceName{addr: r.Address}).covers(a, domain) {
+			if r.Hostname != "" && s.Effective.NameDomain == domain &&
+				(deviceName{addr: r.Address}).covers(a, domain) {
 				return r.Hostname
 			}
 		}

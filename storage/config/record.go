@@ -111,8 +111,8 @@ func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
 // noSettings is the layer of a reservation that sets nothing. It never changes.
 var noSettings = layerOf(new(Settings))
 
-// recordFor returns the reservation that a step finds for a client among the records of these subnets. After a
-// change of prefixes, a client can have several. Then the record that was written for the present prefix
+// recordFor returns the reservation that a step finds for a client among the records of these subnets. After
+// a change of prefixes, a client can have several. Then the record that was written for the present prefix
 // wins, and otherwise the newest.
 func recordFor(by step, id *ClientIdentity, subnets ...*CompiledSubnet) *CompiledReservation {
 	if len(subnets) == 0 {

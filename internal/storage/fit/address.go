@@ -103,5 +103,6 @@ func (c Clash) String() string {
 			"unless that device is the router", c.Addr, c.Use)
 	}
 	return fmt.Sprintf("%v would be %s, but is reserved for a device: correct the configuration, or first run "+
-		"dhcpctl reservation delete %[1]v; a router that uses DHCP needs its reservation in the file", c.Addr, c.Use)
+		"dhcpctl reservation delete %[1]v; a router that uses DHCP needs its reservation in the file",
+		c.Addr, c.Use)
 }
