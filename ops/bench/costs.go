@@ -80,21 +80,35 @@ func applyLarge(ctx context.Context, b *testbed) (took, longest time.Duration, e
 	if err := os.WriteFile(file, []byte(largeConfig()), 0o600); err != nil {
 		return 0, 0, err
 	}
+	const compiling = 5 * time.Second // The followers compile the configuration later.
+	return amongClients(ctx, b, applyRate, compiling, func(*crowd) error {
+		_, err := b.lab.Ctl(ctx, 1, "config", "apply", "--yes", file)
+		return err
+	})
+}
+
+// arrivalsMax is the longest time for which amongClients starts new clients.
+const arrivalsMax = 2 * time.Minute
+
+// amongClients calls action while new clients arrive at a rate, and lets them arrive for the duration linger
+// afterwards. It returns the time of action, and the longest wait of a client.
+func amongClients(ctx context.Context, b *testbed, rate int, linger time.Duration, action func(*crowd) error,
+) (took, longest time.Duration, err error) {
 	c, err := openCrowd(b)
 	if err != nil {
 		return 0, 0, err
 	}
 	during, stop := context.WithCancel(ctx)
 	defer stop()
-	applied := make(chan error, 1)
+	done := make(chan error, 1)
 	go func() {
 		began := time.Now()
-		_, err := b.lab.Ctl(ctx, 1, "config", "apply", "--yes", file)
+		err := action(c)
 		took = time.Since(began)
-		time.AfterFunc(5*time.Second, stop) // The followers compile it later.
-		applied <- err
+		time.AfterFunc(linger, stop)
+		done <- err
 	}()
-	err = errors.Join(c.run(during, 120*applyRate, applyRate, 0), <-applied)
+	err = errors.Join(c.run(during, rate*int(arrivalsMax.Seconds()), rate, 0), <-done)
 	for i := range c.clients {
 		client := &c.clients[i]
 		if longest = max(longest, client.waited); client.state != confirms && client.tries > 0 {

@@ -100,6 +100,13 @@ func (c *crowd) run(ctx context.Context, count, rate int, renewEvery time.Durati
 	return errors.Join(c.conn.Close(), <-read)
 }
 
+// anyBound reports whether a client has an address.
+func (c *crowd) anyBound() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.bound) > 0
+}
+
 // transmit returns a client's message, and sets its timer.
 func (c *crowd) transmit(i int, now time.Duration) []byte {
 	client := &c.clients[i]

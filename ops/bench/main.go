@@ -20,6 +20,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,8 +40,11 @@ func main() {
 	flag.IntVar(&opts.hold, "hold", 0, "only hold this rate, and write profiles of the nodes to the folder of "+
 		"-profiles")
 	flag.StringVar(&opts.profiles, "profiles", "", "folder for the profiles NODE.cpu and NODE.allocs, of "+
-		"-hold, of -idle or of a storm")
+		"-hold, of -idle, of a storm, or of the changes of the large site")
 	flag.IntVar(&opts.leases, "leases", 0, "number of leases to import into Port67 before the measurement")
+	flag.IntVar(&opts.size, "size", 1_000_000, "number of leases of the large site, with 250 in each subnet")
+	flag.IntVar(&opts.memory, "memory", 0, "memory that the node of the large site sees, in MiB; 0: as the "+
+		"manual advises")
 	flag.StringVar(&opts.bin, "bin", "", "measure port67d and dhcpctl of this folder; empty: build them")
 	flag.BoolVar(&opts.rates, "rates", false, "look for the clean rate only")
 	flag.BoolVar(&opts.delays, "delays", false, "measure only how long clients wait, at equal rates")
@@ -67,6 +71,8 @@ type options struct {
 	delays  bool
 
 	leases   int
+	size     int
+	memory   int
 	bin      string
 	hold     int
 	idle     time.Duration
@@ -94,6 +100,8 @@ type subject struct {
 	needs  string // a program that may be missing
 	extra  bool   // it is measured only if -only names it
 	waits  bool   // only its delays at equal rates are measured
+
+	site func(*site, context.Context) error // the steps for a large site, which replace all other measurements
 }
 
 // starterFunc starts a subject.
@@ -149,6 +157,8 @@ func subjects() []subject {
 		{name: six + "three nodes" + inStorm, start: startCluster6(3, multicast)},
 		{name: six + "one node" + inStorm, start: startCluster6(1, multicast)},
 		{name: costsSubject, start: startCluster(3, broadcast)},
+		{name: siteOfNode, start: startCluster(1, toOne), site: (*site).ofNode},
+		{name: siteOfKea, start: startEmpty, site: (*site).ofKea, needs: "kea-dhcp4"},
 
 		{extra: true, name: "three nodes, load to one", commit: "majority, synced", start: startCluster(3, toOne)},
 		{extra: true, name: "three nodes, load spread", commit: "majority, synced", start: startCluster(3, spread)},
@@ -167,7 +177,7 @@ func subjects() []subject {
 }
 
 func run(ctx context.Context, opts options) (err error) {
-	restore, err := widenSockets()
+	restore, err := widenSockets(opts)
 	if err != nil {
 		return err
 	}
@@ -243,8 +253,11 @@ func kept(file string) (map[string][]figures, error) {
 
 // widenSockets sets the default socket buffer to 4 MiB. perfdhcp does not set a buffer size, and sends and
 // receives in one thread. So it would drop the answers that arrive while it waits for a processor, and these
-// losses would be blamed on the server.
-func widenSockets() (restore func() error, err error) {
+// losses would be blamed on the server. The large site alone does not need this setting of the whole machine.
+func widenSockets(opts options) (restore func() error, err error) {
+	if !slices.ContainsFunc(subjects(), func(s subject) bool { return opts.wants(s) && s.site == nil }) {
+		return func() error { return nil }, nil
+	}
 	const file = "/proc/sys/net/core/rmem_default"
 	before, err := os.ReadFile(file)
 	if err != nil {
@@ -267,6 +280,10 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 	}
 	if s.name == costsSubject {
 		f, err := costs(ctx, b, opts)
+		return f, errors.Join(err, b.stop())
+	}
+	if s.site != nil {
+		f, err := measureSite(ctx, b, opts, s.site)
 		return f, errors.Join(err, b.stop())
 	}
 	if opts.idle > 0 {

@@ -63,10 +63,6 @@ func startDhcpd(_ context.Context, n *lab.Node, o serverOptions) error {
 // startKea starts Kea with a lease file, as in Debian's default configuration. In a pair, the first server is
 // active, and the second is a standby that gets every lease before the client gets its ACK.
 func startKea(_ context.Context, n *lab.Node, o serverOptions) error {
-	dir := filepath.Join(n.Dir, "kea")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
 	hooks := ""
 	if o.pair {
 		h, err := haHooks(n.Name)
@@ -75,13 +71,31 @@ func startKea(_ context.Context, n *lab.Node, o serverOptions) error {
 		}
 		hooks = h
 	}
+	if err := writeKeaConfig(n, o.six, hooks, ""); err != nil {
+		return err
+	}
+	if o.six {
+		return runKea(n, "kea-dhcp6")
+	}
+	return runKea(n, "kea-dhcp4")
+}
+
+func keaFolder(n *lab.Node) string { return filepath.Join(n.Dir, "kea") }
+
+// writeKeaConfig writes Kea's configuration. Each of the further keys ends with a comma, and each of the
+// further subnets begins with a comma.
+func writeKeaConfig(n *lab.Node, six bool, keys, subnets string) error {
+	dir := keaFolder(n)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
 	version, listens := 4, "eth0"
 	subnet := `{"id": 1, "subnet": "10.64.0.0/10", "pools": [{"pool": "10.80.0.0-10.127.255.250"}]}`
-	if o.six { // Kea receives unicasts only on addresses that its configuration lists.
+	if six { // Kea receives unicasts only on addresses that its configuration lists.
 		version, listens = 6, "eth0/"+addr6(n).String()
 		subnet = `{"id": 1, "subnet": "2001:db8:67::/64", "pools": [{"pool": "2001:db8:67:0:1::/80"}],
 "pd-pools": [{"prefix": "3fff:800::", "prefix-len": 24, "delegated-len": 56}]}`
-		hooks += `"server-id": {"type": "LL", "persist": false},` // Otherwise Kea needs a folder for its DUID.
+		keys += `"server-id": {"type": "LL", "persist": false},` // Otherwise Kea needs a folder for its DUID.
 	}
 	text := fmt.Sprintf(`{"Dhcp%[1]d": {
 "interfaces-config": {"interfaces": ["%[2]s"]},
@@ -91,22 +105,32 @@ func startKea(_ context.Context, n *lab.Node, o serverOptions) error {
 "valid-lifetime": 3600, %[4]s
 "subnet%[1]d": [%[5]s],
 "loggers": [{"name": "kea-dhcp%[1]d", "severity": "ERROR", "output_options": [{"output": "%[3]s/log"}]}]
-}}`, version, listens, dir, hooks, subnet)
-	file := filepath.Join(dir, "kea.conf")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		return err
-	}
+}}`, version, listens, dir, keys, subnet+subnets)
+	return os.WriteFile(filepath.Join(dir, "kea.conf"), []byte(text), 0o600)
+}
+
+func runKea(n *lab.Node, program string) error {
+	dir := keaFolder(n)
 	_, err := n.StartBackground("env", "KEA_PIDFILE_DIR="+dir, "KEA_LOCKFILE_DIR="+dir,
-		fmt.Sprintf("kea-dhcp%d", version), "-c", file)
+		program, "-c", filepath.Join(dir, "kea.conf"))
 	return err
+}
+
+// hooksFolder returns the folder of Kea's hook libraries.
+func hooksFolder() (string, error) {
+	found, err := filepath.Glob("/usr/lib/*/kea/hooks/libdhcp_ha.so")
+	if err != nil || len(found) == 0 {
+		return "", errors.New("libdhcp_ha.so: not found: install kea-common")
+	}
+	return filepath.Dir(found[0]), nil
 }
 
 // haHooks returns the part of Kea's configuration that makes two servers a hot-standby pair. Timeouts are
 // Kea's defaults. HTTP runs on dedicated threads, which is the fastest mode of this release.
 func haHooks(name string) (string, error) {
-	found, err := filepath.Glob("/usr/lib/*/kea/hooks/libdhcp_ha.so")
-	if err != nil || len(found) == 0 {
-		return "", errors.New("libdhcp_ha.so: not found: install kea-common")
+	hooks, err := hooksFolder()
+	if err != nil {
+		return "", err
 	}
 	return fmt.Sprintf(`"hooks-libraries": [
 {"library": "%[1]s/libdhcp_lease_cmds.so"},
@@ -117,5 +141,5 @@ func haHooks(name string) (string, error) {
 "http-listener-threads": 2, "http-client-threads": 2},
 "peers": [{"name": "n1", "url": "http://10.67.0.2:8000/", "role": "primary"},
 {"name": "n2", "url": "http://10.67.0.3:8000/", "role": "standby"}]}]}}],`,
-		filepath.Dir(found[0]), name), nil
+		hooks, name), nil
 }

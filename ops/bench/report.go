@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -10,37 +11,41 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-// The markers that enclose the tables in a page.
-const (
-	pageBegin = "<!-- measured: begin -->\n"
-	pageEnd   = "<!-- measured: end -->\n"
-)
-
-// tell prints the results, and also writes them into a page if one is given.
+// tell prints the results, and also writes them into a page if one is given. The large site has a section of
+// its own, so that it can be measured alone.
 func tell(found map[string][]figures, opts options) error {
-	tables := []table.Writer{rates(found), waits(found), stormTable(found), costTable(found), capacities(found)}
+	return errors.Join(
+		tellSection(opts.page, "measured",
+			rates(found), waits(found), stormTable(found), costTable(found), capacities(found)),
+		tellSection(opts.page, "large site", siteTable(found, opts.size)))
+}
+
+// tellSection prints the tables that have rows. If there are any, they replace the text between the marks of
+// a section of the page.
+func tellSection(page, section string, tables ...table.Writer) error {
 	tables = slices.DeleteFunc(tables, func(t table.Writer) bool { return t.Length() == 0 })
 	for _, t := range tables {
 		t.SetStyle(table.StyleLight)
 		fmt.Println(t.Render())
 	}
-	if opts.page == "" {
+	if page == "" || len(tables) == 0 {
 		return nil
 	}
-	b, err := os.ReadFile(opts.page)
+	b, err := os.ReadFile(page)
 	if err != nil {
 		return err
 	}
-	before, rest, ok := strings.Cut(string(b), pageBegin)
-	_, after, closed := strings.Cut(rest, pageEnd)
+	begin, end := "<!-- "+section+": begin -->\n", "<!-- "+section+": end -->\n"
+	before, rest, ok := strings.Cut(string(b), begin)
+	_, after, closed := strings.Cut(rest, end)
 	if !ok || !closed {
-		return fmt.Errorf("%s: no marks for the table", opts.page)
+		return fmt.Errorf("%s: no marks for the section %q", page, section)
 	}
-	text := before + pageBegin
+	text := before + begin
 	for _, t := range tables {
 		text += t.RenderMarkdown() + "\n\n"
 	}
-	return os.WriteFile(opts.page, []byte(strings.TrimSuffix(text, "\n")+pageEnd+after), 0o644)
+	return os.WriteFile(page, []byte(strings.TrimSuffix(text, "\n")+end+after), 0o644)
 }
 
 // series holds one figure of a subject, sorted, with a value for each round.
@@ -170,15 +175,38 @@ func stormTable(found map[string][]figures) table.Writer {
 func costTable(found map[string][]figures) table.Writer {
 	t := newTable(costsSubject, "")
 	if rounds := found[costsSubject]; len(rounds) > 0 {
-		for i, c := range rounds[0].Costs {
-			values, decimals := seriesOf(rounds, func(f figures) float64 { return f.Costs[i].Value }), 0
-			if values.median() < 10 {
-				decimals = 1
-			}
-			t.AppendRow(table.Row{c.What, values.text(decimals)})
+		for _, c := range rounds[0].Costs {
+			t.AppendRow(table.Row{c.What, costText(rounds, c.What)})
 		}
 	}
 	return t
+}
+
+// siteTable returns the table of the large site.
+func siteTable(found map[string][]figures, leases int) table.Writer {
+	t := newTable(fmt.Sprint(leases, " leases"), "one node", keaSingle)
+	if rounds := slices.Concat(found[siteOfNode], found[siteOfKea]); len(rounds) > 0 {
+		for _, c := range rounds[0].Costs {
+			t.AppendRow(table.Row{c.What, costText(found[siteOfNode], c.What), costText(found[siteOfKea], c.What)})
+		}
+	}
+	return t
+}
+
+// costText returns the median and the range of one cost.
+func costText(rounds []figures, what string) string {
+	values := seriesOf(rounds, func(f figures) float64 {
+		for _, c := range f.Costs {
+			if c.What == what {
+				return c.Value
+			}
+		}
+		return 0
+	})
+	if values.median() < 10 {
+		return values.orNone(1)
+	}
+	return values.text(0)
 }
 
 // capacities compares limited clusters with one limited node.

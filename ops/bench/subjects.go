@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -101,7 +99,7 @@ func startNodes(o lab.Options, aim targetFunc) starterFunc {
 		if err != nil {
 			return nil, err
 		}
-		if err := fill(ctx, l, opts.leases); err != nil {
+		if _, err := fill(ctx, l, opts.leases); err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
 		b, err := newBed(ctx, l, o.IPv6, aim)
@@ -113,30 +111,18 @@ func startNodes(o lab.Options, aim targetFunc) starterFunc {
 	}
 }
 
-// fill imports that number of leases, as a migration from Kea does.
-func fill(ctx context.Context, l *lab.Lab, leases int) error {
+// fill imports that number of leases, as a migration from Kea does. It returns the time of the command.
+func fill(ctx context.Context, l *lab.Lab, leases int) (time.Duration, error) {
 	if leases == 0 {
-		return nil
+		return 0, nil
 	}
 	name := filepath.Join(l.Dir(), "leases.csv")
-	file, err := os.Create(name)
-	if err != nil {
-		return err
-	}
-	w := bufio.NewWriter(file)
-	fmt.Fprintln(w, "address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fqdn_fwd,fqdn_rev,hostname,state,user_context")
-	for i, end := 0, time.Now().Add(24*time.Hour).Unix(); i < leases; i++ {
-		n := i + 16
-		fmt.Fprintf(w, "16.%d.%d.%d,06:00:%02x:%02x:%02x:%02x,,86400,%d,1,0,0,host-%d.example.org,0,\n",
-			n>>16, n>>8&255, n&255, n>>24, n>>16&255, n>>8&255, n&255, end, i)
-	}
-	if err := errors.Join(w.Flush(), file.Close()); err != nil {
-		return err
+	if err := writeLeases(name, leases); err != nil {
+		return 0, err
 	}
 	began := time.Now()
-	_, err = l.Ctl(ctx, 1, "import", "kea", "--leases", name, "--yes", "--timeout", "30m")
-	fmt.Printf("%d leases imported in %v\n", leases, time.Since(began).Round(time.Second))
-	return err
+	_, err := l.Ctl(ctx, 1, "import", "kea", "--leases", name, "--strict", "--yes", "--timeout", "30m")
+	return time.Since(began), err
 }
 
 // newBed adds a load host to a lab. perfdhcp acts as a relay agent with the address of that host.
