@@ -68,11 +68,16 @@ func (s *site) importLeases(ctx context.Context) error {
 	if err := s.apply(ctx, firstDNS); err != nil {
 		return err
 	}
-	took, err := fill(ctx, s.lab, s.size)
+	var took time.Duration
+	_, longest, err := amongClients(ctx, s.testbed, siteRate, 0, func(*crowd) (err error) {
+		took, err = fill(ctx, s.lab, s.size)
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	s.add(rowImport, took.Seconds())
+	s.add("longest wait of a new client during the import, ms", 1000*longest.Seconds())
 	return s.addPeak("peak memory of the import, MiB", s.node.PID())
 }
 
