@@ -24,6 +24,8 @@ import (
 const (
 	// importPage is the number of leases that are sent in one call.
 	importPage = 500
+	// importCalls is the number of concurrent calls. A node prepares some calls while it commits the others.
+	importCalls = 4
 	// clockError is the maximum time by which the clock of the host that wrote a lease file may be ahead of the
 	// local clock.
 	clockError = time.Minute

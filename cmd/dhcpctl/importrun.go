@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -295,43 +297,73 @@ func (t *tool) importLeases(c *cobra.Command, k *importJob, leases *kea.Leases) 
 	all, named := leases.All(), leases.InDNS()
 	*leases = kea.Leases{} // This frees the second copy of all leases.
 	line := t.line()
-	for first := 0; first < len(all); first += importPage {
-		page := all[first:min(first+importPage, len(all))]
-		req := &adminv1.ImportLeasesRequest{ValidateOnly: t.dryRun}
-		now := time.Now().Unix()
-		for i := range page {
-			req.Leases = append(req.Leases, importedLease(&page[i], now))
+	var calls []*importCall
+	for sent, done := 0, 0; done < sent || sent < len(all) && err == nil; calls = calls[1:] {
+		for len(calls) < importCalls && sent < len(all) && err == nil {
+			page := all[sent:min(sent+importPage, len(all))]
+			calls = append(calls, t.sendLeases(c, client, page))
+			sent += len(page)
 		}
-		ctx, cancel := t.deadline(c, waitLong)
-		resp, err := client.ImportLeases(ctx, req)
-		cancel()
-		if err != nil {
-			line.End()
-			fmt.Fprintf(t.err, "%d of %d leases were imported before this error; you can run the command again\n",
-				k.takes, len(all))
-			return err
+		err = cmp.Or(err, k.await(calls[0]))
+		done += len(calls[0].page)
+		if err == nil {
+			line.Bar(int64(done), int64(len(all)), fmt.Sprintf("%d of %s", done, count(uint64(len(all)), "lease")))
 		}
-		for i, r := range resp.GetResults() {
-			k.report.Had(importer.Lease, importer.Place{File: page[i].File, Line: page[i].Line}, r.GetTaken())
-			if r.GetTaken() {
-				k.takes++
-				continue
-			}
-			k.report.Entries = append(k.report.Entries, importer.Entry{
-				File: page[i].File, Line: page[i].Line, Column: 1, Element: "lease " + r.GetAddress(),
-				Verdict: importer.Omitted, Why: r.GetReason(), Todo: "see dhcpctl lease show " + r.GetAddress(),
-			})
-		}
-		done := first + len(page)
-		line.Bar(int64(done), int64(len(all)), fmt.Sprintf("%d of %s", done, count(uint64(len(all)), "lease")))
 	}
 	line.End()
+	if err != nil {
+		fmt.Fprintf(t.err, "%d of %d leases were imported before this error; you can run the command again\n",
+			k.takes, len(all))
+		return err
+	}
 	if named > 0 {
 		fmt.Fprintf(t.err, "%s had a name in the DNS. The cluster writes these names again if ddns-zones lists "+
 			"their zones\n",
 			count(uint64(named), "lease"))
 	}
 	return nil
+}
+
+// importCall is a running call that imports a page of leases.
+type importCall struct {
+	page  []kea.Lease
+	ended sync.WaitGroup
+	resp  *adminv1.ImportLeasesResponse
+	err   error
+}
+
+// sendLeases starts the import of a page.
+func (t *tool) sendLeases(c *cobra.Command, client adminv1.LeaseServiceClient, page []kea.Lease) *importCall {
+	req := &adminv1.ImportLeasesRequest{ValidateOnly: t.dryRun}
+	now := time.Now().Unix()
+	for i := range page {
+		req.Leases = append(req.Leases, importedLease(&page[i], now))
+	}
+	call := &importCall{page: page}
+	call.ended.Go(func() {
+		ctx, cancel := t.deadline(c, waitLong)
+		defer cancel()
+		call.resp, call.err = client.ImportLeases(ctx, req)
+	})
+	return call
+}
+
+// await waits for the end of a call, and adds its results to the report.
+func (k *importJob) await(call *importCall) error {
+	call.ended.Wait()
+	for i, r := range call.resp.GetResults() {
+		l := &call.page[i]
+		k.report.Had(importer.Lease, importer.Place{File: l.File, Line: l.Line}, r.GetTaken())
+		if r.GetTaken() {
+			k.takes++
+			continue
+		}
+		k.report.Entries = append(k.report.Entries, importer.Entry{
+			File: l.File, Line: l.Line, Column: 1, Element: "lease " + r.GetAddress(),
+			Verdict: importer.Omitted, Why: r.GetReason(), Todo: "see dhcpctl lease show " + r.GetAddress(),
+		})
+	}
+	return call.err
 }
 
 // importedLease converts a lease to its API form. now is in seconds since 1970.

@@ -102,6 +102,32 @@ func TestImport_ShowsProgress(t *testing.T) {
 	}
 }
 
+// Calls run at the same time, and each result must reach the line of its lease.
+func TestImport_ReportsTheLinesOfAllPages(t *testing.T) {
+	dir := t.TempDir()
+	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "leases.csv")
+	_, stop, err := serve(socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop()
+	const row = "10.%d.%d.%d,06:00:00:00:%02[2]x:%02[3]x,,4000000000,5700000000,7,0,0,\n"
+	text := []byte("address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fqdn_fwd,fqdn_rev,hostname\n")
+	text = fmt.Appendf(text, row, 99, 0, 1) // in no subnet, and in the last page
+	for i := range 3000 {
+		text = fmt.Appendf(text, row, 67, 20+i/256, i%256)
+	}
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out := onTerminal(t, socket, 24, 200, "import", "kea", "--leases", file)
+	for _, want := range []string{"leases.csv:2", "lease 10.99.0.1", "3,000 of 3,001"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("no %q in %q", want, out)
+		}
+	}
+}
+
 // A backup shows its progress on a terminal, and clears it before the result. JSON output has no progress.
 func TestBackup_ShowsProgress(t *testing.T) {
 	dir := t.TempDir()

@@ -19,9 +19,9 @@ import (
 const (
 	// importMax is the maximum number of leases in one call.
 	importMax = 1000
-	// importAtOnce is the maximum number of concurrent proposals. Waiting proposals are combined into one log
-	// entry, and the queue still has room for clients.
-	importAtOnce = 64
+	// importAtOnce is the maximum number of concurrent proposals of one call. Waiting proposals are combined
+	// into one log entry, so a higher number saves syncs, but a new client waits behind more leases.
+	importAtOnce = 256
 )
 
 // ImportLeases imports leases that another server granted, with one command per lease. If a command cannot be
