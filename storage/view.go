@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/clue"
 	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -168,6 +169,11 @@ func (v View) Leases(from netip.Addr) iter.Seq[lease.Lease] { return v.s.leases.
 // result is false unless the configuration enables such queries, and also while the index is being built.
 func (v View) LeasesHaving(f lease.Facet, value string, from netip.Addr, limit int) ([]lease.Lease, bool) {
 	return v.s.leases.Having(f, value, from, limit)
+}
+
+// SiftLeases continues a search for the leases that fit wanted: see lease.Table.Sift.
+func (v View) SiftLeases(found []lease.Lease, wanted clue.Set, from netip.Addr) ([]lease.Lease, netip.Addr) {
+	return v.s.leases.Sift(found, wanted, from)
 }
 
 // LeaseCount returns the number of current and past leases.

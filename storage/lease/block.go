@@ -20,7 +20,7 @@ type block[T tallies] struct {
 	children *[fanout]*block[T]
 	// records holds, in a leaf, the encoded leases of the addresses in the first set, in ascending order. See
 	// the type records.
-	records []string
+	records []stored
 }
 
 // tallies are the sets of a Space or of a Table.

@@ -15,6 +15,7 @@
 //	bucket.go                   the division of clients and addresses among the nodes
 //	names.go client.go          leases by client, and by machine
 //	index.go facet.go           leases by the other values that relay agents query
+//	clues.go                    the search for the leases with a name or an identifier
 //	count.go                    counts of leases by key and by range
 //	check.go                    consistency checks of the indexes, for tests
 //

@@ -5,13 +5,14 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/clue"
 	"port67/storage/internal/tree"
 )
 
 // records stores the leases by address, each in its canonical encoding. A lease is encoded once, and the same
 // bytes are stored, digested and written to snapshots.
 //
-// Leased IPv4 addresses lie in ranges, so their leases are stored in blocks, which add 16 bytes per lease and
+// Leased IPv4 addresses lie in ranges, so their leases are stored in blocks, which add 24 bytes per lease and
 // record the sets of each address. IPv6 addresses are sparse, so their leases are stored in a B-tree.
 type records struct {
 	*block[[sets]tally]        // the root; nil: no IPv4 address has a lease
@@ -30,12 +31,18 @@ const (
 	sets
 )
 
+// stored is a record with its clues, which a search tests without accessing the record.
+type stored struct {
+	record string
+	clues  clue.Bits
+}
+
 // record6 is an IPv6 lease, keyed by its first address. The prefix length is stored next to the record, so
 // that overlaps can be found without parsing the neighbouring records.
 type record6 struct {
-	at     unit
-	bits   uint8
-	record string
+	at   unit
+	bits uint8
+	stored
 }
 
 func place6(a netip.Addr) record6 { return record6{at: unitOf(a, 0)} }
@@ -78,7 +85,7 @@ func (r *records) get(a netip.Addr) string {
 	if leaf == nil || leaf.sets[known].free.Has(uint8(n)) {
 		return ""
 	}
-	return leaf.records[leaf.rank(uint8(n))]
+	return leaf.records[leaf.rank(uint8(n))].record
 }
 
 // rank returns the index of an address in the records of b.
@@ -91,22 +98,22 @@ func (r *records) move(a netip.Addr, is membership) {
 	}
 }
 
-// put stores record as the lease of a, or of the prefix a/bits, and returns the previous record or "". It
+// put stores s as the lease of a, or of the prefix a/bits, and returns the previous record or "". It
 // puts an IPv4 address into the sets in is, which must include known.
-func (r *records) put(a netip.Addr, bits uint8, record string, is membership) (old string) {
+func (r *records) put(a netip.Addr, bits uint8, s stored, is membership) (old string) {
 	n, ok := number(a)
 	if !ok {
-		was, _ := tree.Of(r.six).Set(record6{unitOf(a, 0), bits, record})
+		was, _ := tree.Of(r.six).Set(record6{unitOf(a, 0), bits, s})
 		return was.record
 	}
 	r.move(a, is)
 	leaf := r.leaf(n)
 	i := leaf.rank(uint8(n))
 	if len(leaf.records) < int(leaf.count(known)) {
-		leaf.records = slices.Insert(leaf.records, i, record)
+		leaf.records = slices.Insert(leaf.records, i, s)
 		return ""
 	}
-	old, leaf.records[i] = leaf.records[i], record
+	old, leaf.records[i] = leaf.records[i].record, s
 	return old
 }
 
@@ -120,7 +127,7 @@ func (r *records) remove(a netip.Addr) (old string) {
 	if !r.has(known, n) {
 		return ""
 	}
-	old = r.put(a, 0, "", 1<<known) // This makes r the owner of the block.
+	old = r.put(a, 0, stored{}, 1<<known) // This makes r the owner of the block.
 	leaf := r.leaf(n)
 	i := leaf.rank(uint8(n))
 	leaf.records = slices.Delete(leaf.records, i, i+1)
@@ -153,18 +160,35 @@ func (r *records) overlapping(a netip.Addr, bits uint8) iter.Seq[Lease] {
 // all returns the records from address a on, ascending; all of them if a is the zero Addr.
 func (r *records) all(a netip.Addr) iter.Seq[string] {
 	return func(yield func(string) bool) {
+		for run := range r.runs(a) {
+			for _, s := range run {
+				if !yield(s.record) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// runs is like all, but yields the records of a block together. A slice is valid until the next.
+func (r *records) runs(a netip.Addr) iter.Seq[[]stored] {
+	return func(yield func([]stored) bool) {
 		if n, ok := number(a); ok || !a.IsValid() {
 			if !r.each(addressBits, 0, uint64(n), yield) {
 				return
 			}
 		}
-		tree.Of(r.six).Ascend(place6(a), func(x record6) bool { return yield(x.record) })
+		var one [1]stored
+		tree.Of(r.six).Ascend(place6(a), func(x record6) bool {
+			one[0] = x.stored
+			return yield(one[:])
+		})
 	}
 }
 
 // each yields the records of b, a block of 2^width addresses that begins at base, from lo on. It returns
 // false as soon as yield does.
-func (b *block[T]) each(width uint, base, lo uint64, yield func(string) bool) bool {
+func (b *block[T]) each(width uint, base, lo uint64, yield func([]stored) bool) bool {
 	if b == nil || base+1<<width <= lo {
 		return true
 	}
@@ -173,12 +197,7 @@ func (b *block[T]) each(width uint, base, lo uint64, yield func(string) bool) bo
 		if lo > base {
 			first = b.rank(uint8(lo))
 		}
-		for _, record := range b.records[first:] {
-			if !yield(record) {
-				return false
-			}
-		}
-		return true
+		return yield(b.records[first:])
 	}
 	width -= fanoutBits
 	for i, k := range b.children {

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/clue"
 	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
@@ -257,9 +258,10 @@ type device struct {
 
 // deviceIndex groups identifiers into devices.
 type deviceIndex struct {
-	all  []*device
-	of   map[deviceIdentifier]*device
-	more bool
+	all   []*device
+	of    map[deviceIdentifier]*device
+	clues clue.Set // of all identifiers
+	more  bool
 }
 
 // add adds the identifiers to the device that already has one of them, or to a new device.
@@ -279,6 +281,7 @@ func (g *deviceIndex) add(traits []deviceIdentifier) {
 	for _, m := range traits {
 		if g.of[m] == nil {
 			g.of[m] = d
+			g.clues.Add(m.clue())
 			d.identifiers = append(d.identifiers, m)
 		}
 	}
@@ -300,7 +303,7 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 		return
 	}
 	holder := map[netip.Addr]*device{}
-	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
+	for l := range s.sift(ctx, &g.clues) {
 		if d := g.find(leaseIdentifiers(&l)); d != nil {
 			g.add(leaseIdentifiers(&l))
 			d.has = append(d.has, l)

@@ -3,6 +3,7 @@ package devices
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"time"
 
 	"port67/server/admin/internal/api"
@@ -31,13 +32,14 @@ func (s *Service) match(ctx context.Context, now *configs.State, w *deviceQuery)
 	if !w.unit.Addr.IsValid() { // The messages tell which leases match by the name that was sent.
 		heard = s.findMessages(ctx, w)
 	}
-	found, promised := s.findLeases(ctx, w, heard.exact), s.findReservations(now, w)
+	named := w.senders(heard.exact)
+	found, promised := s.exactLeases(ctx, w, named), s.findReservations(now, w)
 	// An address belongs to the device that has it, and not to the clients that request it.
-	if w.unit.Addr.IsValid() && len(found.exact)+len(promised.exact) == 0 {
+	if w.unit.Addr.IsValid() && len(found)+len(promised.exact) == 0 {
 		heard = s.findMessages(ctx, w)
 	}
-	if exact = (matches{found.exact, promised.exact, heard.exact}); w.both || exact.isEmpty() {
-		partial = matches{found.partial, promised.partial, heard.partial}
+	if exact = (matches{found, promised.exact, heard.exact}); w.both || exact.isEmpty() {
+		partial = matches{s.partialLeases(ctx, w, named), promised.partial, heard.partial}
 	}
 	return exact, partial
 }
@@ -97,9 +99,6 @@ func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
 
 // matchesPartly reports whether a field of the lease contains the search text.
 func (w *deviceQuery) matchesPartly(l *lease.Lease) bool {
-	if w.client != (api.ClientSelector{}) {
-		return false // A complete identifier must match exactly.
-	}
 	circuit, remote := lease.RelayIDs(l.RelayInfo)
 	return w.part.In(l.Hostname, lease.UnitWords(l.Addr, l.Bits), config.FormatHardware([]byte(l.CHAddr)),
 		l.Client.String(), circuit, remote)
@@ -118,17 +117,53 @@ func (f *matchSet[T]) take(w *deviceQuery, item T, is bool, has func() bool) {
 	}
 }
 
-// findLeases searches all leases. heard are the messages that match exactly.
-func (s *Service) findLeases(ctx context.Context, w *deviceQuery, heard []*lastmessage.Message,
-) (found matchSet[lease.Lease]) {
-	named := map[string]bool{} // the hardware addresses of the devices that have sent exactly this name
+// senders returns the hardware addresses of the devices that have sent exactly the wanted name.
+func (w *deviceQuery) senders(heard []*lastmessage.Message) map[string]bool {
+	named := map[string]bool{}
 	for _, m := range heard {
 		if m.Hardware != "" && w.part.Names(m.SentNames[:]...) {
 			named[m.Hardware] = true
 		}
 	}
+	return named
+}
+
+// exactLeases returns the first leases that match exactly, or whose hardware address is in named.
+func (s *Service) exactLeases(ctx context.Context, w *deviceQuery, named map[string]bool,
+) (found []lease.Lease) {
+	if w.unit.Addr.IsValid() {
+		return slices.DeleteFunc(s.leasesAround(w.unit.Addr), func(l lease.Lease) bool {
+			return !w.matchesExactly(&l)
+		})
+	}
+	clues := w.clues()
+	for hardware := range named {
+		clues.Add(deviceIdentifier{byHardware, hardware}.clue())
+	}
+	for l := range s.sift(ctx, &clues) {
+		if w.matchesExactly(&l) || named[l.CHAddr] {
+			found = append(found, l)
+		}
+		if len(found) == w.most {
+			break
+		}
+	}
+	return found
+}
+
+// partialLeases returns the first leases that match only partly. It may have to read all leases.
+func (s *Service) partialLeases(ctx context.Context, w *deviceQuery, named map[string]bool,
+) (found []lease.Lease) {
+	if w.client != (api.ClientSelector{}) {
+		return nil // A complete identifier must match exactly.
+	}
 	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
-		found.take(w, l, w.matchesExactly(&l) || named[l.CHAddr], func() bool { return w.matchesPartly(&l) })
+		if w.matchesPartly(&l) && !w.matchesExactly(&l) && !named[l.CHAddr] {
+			found = append(found, l)
+		}
+		if len(found) == w.most {
+			break
+		}
 	}
 	return found
 }

@@ -25,12 +25,6 @@ import (
 // because the caller may change the device. field names the texts in errors. With reservedFirst, the name
 // of a reservation hides the same name from a client.
 func (r *roster) find(field string, reservedFirst bool, texts ...string) ([]summary, error) {
-	normal := func(words string) string {
-		if hardware, ok := api.ParseHardware(text.Trim(words)); ok {
-			return config.FormatHardware(hardware)
-		}
-		return search.Fold(text.Trim(words))
-	}
 	found := make(map[string][]summary, len(texts))
 	for _, words := range texts {
 		found[normal(words)] = nil
@@ -77,6 +71,14 @@ func (r *roster) find(field string, reservedFirst bool, texts ...string) ([]summ
 	return out, nil
 }
 
+// normal returns the same string for all notations of a name or of a hardware address.
+func normal(words string) string {
+	if hardware, ok := api.ParseHardware(text.Trim(words)); ok {
+		return config.FormatHardware(hardware)
+	}
+	return search.Fold(text.Trim(words))
+}
+
 // reservedAs reports whether a reservation gives a device this name.
 func (r *roster) reservedAs(d *summary, name string) bool {
 	for t := range r.chain(d.start) {
@@ -90,7 +92,7 @@ func (r *roster) reservedAs(d *summary, name string) bool {
 // named returns the device with a name, and the roster that has it.
 func (s *Service) named(ctx context.Context, field, name string, reservedFirst bool,
 ) (*roster, *summary, error) {
-	r, err := s.roster(ctx)
+	r, err := s.rosterFor(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}

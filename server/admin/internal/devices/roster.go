@@ -92,29 +92,12 @@ func (s *Service) roster(ctx context.Context) (*roster, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, size := &roster{now: now, extras: make([]extra, 1), seed: maphash.MakeSeed()}, 0
-	s.Cluster.Read(func(v storage.View) {
-		r.records, size = v.Reservations().Revision, v.LeaseCount()+v.Reservations().Len()
-	})
-	if l := s.Rosters.latest; l != nil && l.now.Revision == now.Revision && l.records == r.records {
+	var records uint64
+	s.Cluster.Read(func(v storage.View) { records = v.Reservations().Revision })
+	if l := s.Rosters.latest; l != nil && l.now.Revision == now.Revision && l.records == records {
 		return l, nil
 	}
-	heard := make(chan []*lastmessage.Message, 1)
-	go func() {
-		var list []*lastmessage.Message
-		list, r.missing = lastmessage.AskNodes(ctx, s.Backend, &lastseen.Query{All: true, Brief: true})
-		heard <- list
-	}()
-	victims := make(chan problems.Victims, 1)
-	go func() { victims <- s.Finder.AskVictims(ctx) }()
-	r.traces, r.index = make([]trace, 0, size+size/16), make(map[uint64]int32, size)
-	s.addLeases(ctx, r)
-	s.addReservations(r)
-	for _, m := range <-heard {
-		r.addMessage(m)
-	}
-	r.addVictims(<-victims)
-	r.index = nil
+	r := s.wholeRoster(ctx, now, s.askNodes(ctx))
 	if took := time.Since(began); took >= reuseFrom && ctx.Err() == nil {
 		s.Rosters.latest = r
 		time.AfterFunc(reuse*took, func() {
@@ -126,8 +109,56 @@ func (s *Service) roster(ctx context.Context) (*roster, error) {
 	return r, ctx.Err()
 }
 
+// hearsay is the part of a roster that is not in the state.
+type hearsay struct {
+	messages []*lastmessage.Message
+	missing  []string
+	victims  problems.Victims
+}
+
+// askNodes starts to ask all nodes, and returns a function that waits for their answers.
+func (s *Service) askNodes(ctx context.Context) func() *hearsay {
+	var h hearsay
+	var calls sync.WaitGroup
+	calls.Go(func() {
+		h.messages, h.missing = lastmessage.AskNodes(ctx, s.Backend, &lastseen.Query{All: true, Brief: true})
+	})
+	calls.Go(func() { h.victims = s.Finder.AskVictims(ctx) })
+	return func() *hearsay {
+		calls.Wait()
+		return &h
+	}
+}
+
+// wholeRoster builds the roster of all leases.
+func (s *Service) wholeRoster(ctx context.Context, now configs.State, heard func() *hearsay) *roster {
+	var count int
+	s.Cluster.Read(func(v storage.View) { count = v.LeaseCount() })
+	return s.buildRoster(now, s.Walk(ctx, netip.Prefix{}, netip.Addr{}), count, heard)
+}
+
+// buildRoster joins about count leases, in ascending order, with all reservations and messages.
+func (s *Service) buildRoster(now configs.State, leases iter.Seq[lease.Lease], count int,
+	heard func() *hearsay,
+) *roster {
+	r, size := &roster{now: now, extras: make([]extra, 1), seed: maphash.MakeSeed()}, 0
+	s.Cluster.Read(func(v storage.View) {
+		r.records, size = v.Reservations().Revision, count+v.Reservations().Len()
+	})
+	r.traces, r.index = make([]trace, 0, size+size/16), make(map[uint64]int32, size)
+	s.addLeases(r, leases)
+	s.addReservations(r)
+	h := heard()
+	for _, m := range h.messages {
+		r.addMessage(m)
+	}
+	r.addVictims(h.victims)
+	r.missing, r.index = h.missing, nil
+	return r
+}
+
 // addLeases adds the leases. Reading and indexing take equally long, so they run at the same time.
-func (s *Service) addLeases(ctx context.Context, r *roster) {
+func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 	type held struct {
 		trace
 		client lease.Key
@@ -140,7 +171,7 @@ func (s *Service) addLeases(ctx context.Context, r *roster) {
 	go func() {
 		defer close(full)
 		batch := <-empty
-		for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
+		for l := range leases {
 			t := trace{addr: l.Addr, bits: l.Bits, id: l.CHAddr, name: l.Hostname, seen: epoch + int64(l.Last)}
 			switch status := l.StatusAt(r.now.Now); {
 			case status == lease.Declined || l.Client == "":
