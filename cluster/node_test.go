@@ -119,6 +119,31 @@ func TestPropose_BatchesWhatQueues(t *testing.T) {
 	}
 }
 
+func TestProposeAll_SharesEntriesAndKeepsTheOrderOfResults(t *testing.T) {
+	t.Parallel()
+	leader, followers := leaderOf(t, three(t))
+	var commands []storage.Command
+	for i := range 400 {
+		commands = append(commands, bind(i))
+	}
+	commands = append(commands, nil) // No feature level has this command.
+	for _, m := range []*member{leader, followers[0]} {
+		before := leader.raft.LastIndex()
+		results, err := m.ProposeAll(t.Context(), commands)
+		if err != nil || results[400].Refusal != storage.WrongLevel {
+			t.Fatalf("%v, and the last command is %v, want wrong_level", err, results[400].Refusal)
+		}
+		for i, r := range results[:400] {
+			if want := commands[i].(storage.Bind).Addr; r.Lease.Addr != want {
+				t.Fatalf("result %d is %v for %v, want %v", i, r.Refusal, r.Lease.Addr, want)
+			}
+		}
+		if entries := leader.raft.LastIndex() - before; entries > 200 {
+			t.Errorf("400 commands took %d entries, want at most 200", entries)
+		}
+	}
+}
+
 func TestPropose_OneAddressOneClient_P1(t *testing.T) {
 	t.Parallel()
 	members := three(t)

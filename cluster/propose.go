@@ -121,6 +121,33 @@ func (n *Node) Propose(ctx context.Context, c storage.Command) (storage.Result, 
 	return n.proposer.propose(ctx, n.announce(ctx, c))
 }
 
+// ProposeAll is like Propose for many small commands, which share log entries but need no goroutine each. It
+// returns their results in order. After an error, any of the commands may have been committed.
+func (n *Node) ProposeAll(ctx context.Context, commands []storage.Command) ([]storage.Result, error) {
+	pr, asked := n.proposer, time.Now()
+	level := pr.level()
+	queued := make([]*proposal, len(commands))
+	var err error
+	for i, c := range commands {
+		if _, beyond := storage.Beyond(c, level); !beyond {
+			queued[i], _ = pr.enqueue(ctx, c, false)
+		}
+	}
+	results := make([]storage.Result, len(commands))
+	for i, p := range queued {
+		switch {
+		case err != nil && p != nil:
+			p.state.Store(abandoned)
+		case err != nil:
+		case p == nil: // Propose checks the level and the queue again.
+			results[i], err = n.Propose(ctx, commands[i])
+		default:
+			results[i], err = pr.awaitGauged(p, asked)
+		}
+	}
+	return results, err
+}
+
 // level returns the feature level in this node's copy of the state.
 func (pr *proposer) level() (level uint32) {
 	pr.replica.read(func(v storage.View) { level = v.Level() })
@@ -132,7 +159,11 @@ func (pr *proposer) propose(ctx context.Context, c storage.Command) (storage.Res
 	if err != nil {
 		return storage.Result{}, err
 	}
-	asked := time.Now()
+	return pr.awaitGauged(p, time.Now())
+}
+
+// awaitGauged is like await, and reports the wait to the gauge.
+func (pr *proposer) awaitGauged(p *proposal, asked time.Time) (storage.Result, error) {
 	pr.gauge.Asked(asked)
 	r, err := pr.await(p)
 	if err == nil || errors.Is(err, storage.ErrOverloaded) {

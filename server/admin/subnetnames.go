@@ -58,7 +58,8 @@ type subnetName struct {
 // resolveSubnets replaces the names of subnets in req.
 func (s *Server) resolveSubnets(ctx context.Context, req any) error {
 	m, ok := req.(proto.Message)
-	if !ok {
+	_, imports := req.(*adminv1.ImportLeasesRequest) // It has thousands of fields, and none names a subnet.
+	if !ok || imports {
 		return nil
 	}
 	names := subnetNames(nil, m.ProtoReflect(), "")

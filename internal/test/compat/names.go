@@ -27,6 +27,7 @@ func newNames() map[string]string {
 		"port67/server/admin.NodeReport.Waiting":                 table,
 		"port67/server/admin.Options.WaitingDevices":             table,
 
+		"port67/cluster.Node.ProposeAll":  "the admin API imports leases with it",
 		"port67/storage.View.SiftLeases":  "the admin API reads the state only through a View",
 		"port67/storage/lease.Table.Sift": "only the table has the clues of its leases",
 

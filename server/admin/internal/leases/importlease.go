@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	adminv1 "port67/proto/admin/v1"
@@ -16,13 +15,8 @@ import (
 	"port67/storage/lease"
 )
 
-const (
-	// importMax is the maximum number of leases in one call.
-	importMax = 1000
-	// importAtOnce is the maximum number of concurrent proposals of one call. Waiting proposals are combined
-	// into one log entry, so a higher number saves syncs, but a new client waits behind more leases.
-	importAtOnce = 256
-)
+// importMax is the maximum number of leases in one call.
+const importMax = 1000
 
 // ImportLeases imports leases that another server granted, with one command per lease. If a command cannot be
 // proposed, the call fails. Repeating the call is harmless.
@@ -46,22 +40,40 @@ func (s *Service) ImportLeases(ctx context.Context, req *adminv1.ImportLeasesReq
 	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
 	defer cancel()
 	err := s.Cluster.Act(ctx, fmt.Sprintf("%d leases", len(commands)), func() error {
-		g, inner := errgroup.WithContext(ctx)
-		g.SetLimit(importAtOnce)
-		for i, c := range commands {
-			g.Go(func() error {
-				r, err := s.Cluster.Propose(inner, c)
-				resp.Results[i] = importedResult(&c, r)
-				return err
-			})
+		results, err := s.proposeAll(ctx, commands)
+		for i := range results {
+			resp.Results[i] = importedResult(&commands[i], results[i])
 		}
-		return g.Wait()
+		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	s.NoteChange(ctx, fmt.Sprintf("%d leases", len(commands)), "TakeLease")
 	return resp, nil
+}
+
+// proposeAll proposes the commands together. The interface of a cluster is promised to other programs, so
+// that method is optional.
+func (s *Service) proposeAll(ctx context.Context, takes []storage.TakeLease) ([]storage.Result, error) {
+	commands := make([]storage.Command, len(takes))
+	for i, c := range takes {
+		commands[i] = c
+	}
+	if node, ok := s.Cluster.Cluster.(interface {
+		ProposeAll(context.Context, []storage.Command) ([]storage.Result, error)
+	}); ok {
+		return node.ProposeAll(ctx, commands)
+	}
+	var results []storage.Result
+	for _, c := range commands {
+		r, err := s.Cluster.Propose(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, r)
+	}
+	return results, nil
 }
 
 // importedResult converts the result of importing one lease.
