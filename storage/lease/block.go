@@ -160,8 +160,8 @@ func (b *block[T]) count(set int) uint32 {
 
 // leaves reports whether octet is missing from a set somewhere below b, which has children.
 func (b *block[T]) leaves(set int, octet uint8) bool {
-	for _, k := range b.children {
-		if k == nil || k.sets[set].free.Has(octet) {
+	for i := fanout - 1; i >= 0; i-- { // Networks usually fill from their low addresses.
+		if k := b.children[i]; k == nil || k.sets[set].free.Has(octet) {
 			return true
 		}
 	}
