@@ -186,6 +186,9 @@ func requirementOf(c Command, floor uint32) (n requirement) {
 			if len(c.Changes[i].Record.Options) > 0 {
 				n.raise(feature.RecordOptions, "an option of a reservation outside the configuration")
 			}
+			if len(c.Changes[i].Record.Extras) > 0 {
+				n.raise(feature.AddedHosts, "a setting of a reservation outside the configuration")
+			}
 		}
 	case Batch:
 		for _, part := range c.Commands {

@@ -342,7 +342,7 @@ file would undo changes that others have made since it was written. In a script,
 
 To find changes by others, dhcpctl compares the file with the revision that config show
 has named in the file's first line. Without that line, dhcpctl uses the revision given
-with --expect-revision, or else the most similar revision.`,
+with --expect-revision, or else the last file that your account has applied.`,
 		Example: `  dhcpctl config apply dhcp.yaml --comment 'pool for floor 3'
   dhcpctl config apply dhcp.yaml --dry-run`,
 		Args: exactly("FILE"),

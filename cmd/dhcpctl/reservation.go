@@ -33,10 +33,11 @@ configuration file, so config apply does not change them. Each of these reservat
 have a name, a note and labels.
 
 Reservations that are in the configuration file stay there, and these commands edit them
-in the file's text. A new reservation is written to the file if you give --comment or
+in the file's text. A new reservation is written to the file if you give
 --expect-revision, or if it needs a feature that only the file supports, such as a
-class, a prefix, RARP or the subnet global. Each edit of the file creates a new revision
-of the configuration.`,
+class, a prefix, RARP or the subnet global. It then gets the key keep, so config apply
+does not remove it either. Each edit of the file creates a new revision of the
+configuration.`,
 		t.reservationList(), t.reservationAdd(), t.reservationUpdate(), t.reservationDelete())
 }
 
@@ -291,6 +292,9 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, r *adminv1.Reservation)
 	}
 	t.warn(resp.GetWarnings())
 	words := e.revisionWords(c, resp.GetReservation(), resp.GetRevision())
+	if e.comment != "" { // Scripts read the revision here, because a comment selects the file below level 7.
+		words = fmt.Sprintf(", revision %d", resp.GetRevision())
+	}
 	if why := resp.GetFileReason(); t.dryRun && why != "" {
 		words += "\nThe reservation goes into the configuration file, because " + why + "."
 	} else if t.dryRun && resp.GetReservation().GetNumber() != 0 {

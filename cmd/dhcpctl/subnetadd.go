@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/configfile"
 )
 
 // subnetAdd returns the command that adds a subnet to the text of the configuration.
@@ -30,7 +31,9 @@ The rest of the text stays as it is. Without --pool, only reserved devices get a
 			if e.revision(c) == nil { // The text would undo a change in the meantime.
 				e.expected, c.Flag("expect-revision").Changed = draft.GetRevision(), true
 			}
-			return t.replaceConfig(c, &e, "subnet "+args[0], draft.GetSource())
+			// Without the heading, the text would count as the account's file.
+			source := configfile.WithHeading(draft.GetSource(), configfile.Origin{Revision: draft.GetRevision()}, "")
+			return t.replaceConfig(c, &e, "subnet "+args[0], source)
 		},
 	}
 	f := c.Flags()

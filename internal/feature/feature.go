@@ -114,4 +114,7 @@ const (
 	// Together lets a record apply in the subnet that contains its address, and makes the log validate the
 	// configuration together with the records.
 	Together = 7
+	// AddedHosts keeps the reservations that commands and programs add: a record can have the settings of a
+	// host in Kea's API, and a reservation in the configuration can have the key keep.
+	AddedHosts = 7
 )

@@ -55,6 +55,7 @@ func laterKeys() []laterKey {
 		{5, `deny: ["label:os=none"]`},
 		{5, "identity: {card-handover: on}"},
 		{5, `reservations: [{hardware: "02:67:00:00:00:01", hostname: door, user-context: '{"asset":7}'}]`},
+		{7, `reservations: [{hardware: "02:67:00:00:00:01", hostname: door, keep: on}]`},
 		{6, `options: {tftp-server-address: {template: "{{node}}"}}`},
 		{6, "boot-all-subnets: on"},
 		{6, subnet + "without-quorum: {reservations: on, lease: 10m}}"},

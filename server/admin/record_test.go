@@ -78,7 +78,7 @@ func TestRecords(t *testing.T) {
 	if err != nil || made.GetReservation().GetAddress() == "" || made.GetRevision() != 1 {
 		t.Errorf("got %v, %v, want an address and the configuration as it was", made, err)
 	}
-	_, err = client.CreateReservation(deadline(t), &adminv1.CreateReservationRequest{Comment: "why", Reservation: &adminv1.Reservation{
+	_, err = client.CreateReservation(deadline(t), &adminv1.CreateReservationRequest{ExpectedRevision: new(uint64(1)), Reservation: &adminv1.Reservation{
 		Address: "10.67.200.77", Hardware: []string{"02:67:00:00:01:77"}, Name: "lost in the configuration",
 	}})
 	wantCode(t, err, codes.InvalidArgument)

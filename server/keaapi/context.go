@@ -1,7 +1,6 @@
 package keaapi
 
 import (
-	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -11,10 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	adminv1 "port67/proto/admin/v1"
+	"port67/server/internal/hostsettings"
 	"port67/server/reservationapi"
 	"port67/storage/config"
-	"port67/storage/configfile"
 	"port67/storage/importer/kea"
 	"port67/storage/reservation"
 )
@@ -82,42 +80,16 @@ func (h *host) entry() (e reservationapi.Entry) {
 		to := identifiers(&e.Reservation, one.kind)
 		*to = append(*to, octets)
 	}
-	e.Options, e.Options6 = h.recordOptions()
+	if settings := h.GetSettings(); settings != "" {
+		_ = hostsettings.Decode(&e.Reservation, settings) // This node has encoded them.
+	}
 	return e
-}
-
-// recordOptions returns the options of a record. The admin API gives them in the words of the configuration
-// file, but without brackets and quotes.
-func (h *host) recordOptions() (four []config.Option, six []config.Option6) {
-	if len(h.GetOptions())+len(h.GetOptions6()) == 0 {
-		return nil, nil
-	}
-	c := h.conf.compiled.Config
-	definitions, _ := configfile.Encode(&config.Config{ // The configuration is valid.
-		OptionDefinitions: c.OptionDefinitions, OptionSpaces: c.OptionSpaces,
-	})
-	add := func(key string, o *adminv1.Option) {
-		for _, value := range []string{o.GetValue(), "[" + o.GetValue() + "]", configfile.Quoted(o.GetValue())} {
-			source := fmt.Sprintf("%s%s:\n  %s: %s\n", strings.TrimPrefix(string(definitions), "{}\n"), key,
-				cmp.Or(o.GetName(), fmt.Sprint(o.GetCode())), value)
-			if parsed, problems := configfile.Decode("", []byte(source)); len(problems) == 0 {
-				four, six = append(four, parsed.Options...), append(six, parsed.Options6...)
-				return
-			}
-		}
-	}
-	for _, o := range h.GetOptions() {
-		add("options", o)
-	}
-	for _, o := range h.GetOptions6() {
-		add("options6", o)
-	}
-	return four, six
 }
 
 // split returns a host in the form of Kea's configuration, and the rest of its reservation.
 func (h *host) split(v6 bool) (o object, rest reservationapi.Entry) {
 	rest = h.entry()
+	rest.Keep = false
 	o = object{h.kind: strings.ToUpper(h.digits), "hostname": rest.Hostname, "client-classes": orNone(nil)}
 	if h.kind == "hw-address" || h.kind == "duid" {
 		o[h.kind] = withColons(h.digits)
@@ -149,8 +121,8 @@ func (h *host) split(v6 bool) (o object, rest reservationapi.Entry) {
 func (h *host) object(v6 bool) object {
 	o, rest := h.split(v6)
 	context := map[string]json.RawMessage{}
-	if h.file != nil && h.file.UserContext != "" {
-		_ = json.Unmarshal([]byte(h.file.UserContext), &context) // The configuration is valid.
+	if own := h.entry().UserContext; own != "" {
+		_ = json.Unmarshal([]byte(own), &context) // It was validated.
 	}
 	if text := jsonOf(&unexpressed{rest.Reservation, rest.Name, rest.Note, rest.Labels}); text != "{}" {
 		context[kea.ContextKey] = json.RawMessage(text)

@@ -10,7 +10,7 @@
 //	bothversions.go            global hosts, which both services return
 //	reservation.go newhost.go  reservations; the arguments of a new or changed reservation
 //	context.go                 a host in Kea's form, and its user-context
-//	ownhost.go                 reservations with their own settings, which are stored in the configuration
+//	ownhost.go                 hosts in the configuration file
 //	subnet.go number.go        subnets, and their Kea subnet IDs
 //	config.go                  the configuration
 //	status.go statistic.go     version and status; statistics

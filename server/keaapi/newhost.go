@@ -17,6 +17,7 @@ import (
 
 	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/internal/hostsettings"
 	"port67/server/reservationapi"
 	"port67/storage/config"
 )
@@ -161,21 +162,27 @@ func (n *newHost) message() *adminv1.Reservation {
 	return m
 }
 
-// needsFile reports whether r has parts that the admin API cannot write.
-func needsFile(r *config.Reservation) bool {
+// hasExtras reports whether r has parts for which the admin API's Reservation has no writable field.
+func hasExtras(r *config.Reservation) bool {
 	return r.UserContext != "" || len(r.Hostnames) > 0 || !isEmpty(&r.Settings)
 }
 
 // omit records that a part of n is not stored.
 func (n *newHost) omit(what, why string) { n.without += " Without " + what + ", because " + why + "." }
 
+// level returns the feature level of the cluster.
+func (s *server) level(ctx context.Context) (uint32, error) {
+	now, err := s.cluster.GetStatus(ctx, &adminv1.GetStatusRequest{})
+	return now.GetLevel(), err
+}
+
 // fitToLevel removes the user context if the cluster cannot store it yet.
 func (s *server) fitToLevel(ctx context.Context, n *newHost) error {
 	if n.UserContext == "" {
 		return nil
 	}
-	now, err := s.cluster.GetStatus(ctx, &adminv1.GetStatusRequest{})
-	if err == nil && now.GetLevel() < feature.UserContext {
+	level, err := s.level(ctx)
+	if err == nil && level < feature.UserContext {
 		n.UserContext = ""
 		n.omit("its user-context", fmt.Sprintf("the feature level is below %d", feature.UserContext))
 	}
@@ -236,27 +243,44 @@ func (n *newHost) equals(h *host) bool {
 func (s *server) create(ctx context.Context, n *newHost) error {
 	req := &adminv1.CreateReservationRequest{Reservation: n.message(), Comment: n.said.name}
 	described := n.Name+n.Note != "" || len(n.Labels) > 0
-	if !needsFile(&n.Reservation) {
+	if !hasExtras(&n.Reservation) {
 		if described {
 			req.Comment = "" // The host was a record.
 		}
 		_, err := s.reservations.CreateReservation(ctx, req)
 		return err
 	}
+	if len(n.Hostnames) == 0 {
+		req.Settings = hostsettings.Encode(&n.Reservation)
+		if _, err := s.reservations.CreateReservation(ctx, req); !isRefusal(err) {
+			return err
+		}
+		req.Settings = "" // The steps below serve lower feature levels and restricted accounts.
+	}
 	if described {
 		req.Reservation.Name, req.Reservation.Note, req.Reservation.Labels = "", "", nil
 		n.omit("its name, note and labels", "a reservation with its own settings cannot have them")
 	}
-	req.ValidateOnly = true // The API cannot write the settings, but it checks the host against the records.
+	req.ValidateOnly = true // The API checks the host against the records.
 	if _, err := s.reservations.CreateReservation(ctx, req); err != nil {
 		return err
 	}
-	err := s.configure(ctx, n, nil)
+	level, err := s.level(ctx)
+	if err != nil {
+		return err
+	}
+	n.Keep = level >= feature.AddedHosts
+	err = s.configure(ctx, n, nil)
 	if status.Code(err) == codes.PermissionDenied && n.dispenses(restricted) {
 		req.ValidateOnly = false
 		_, err = s.reservations.CreateReservation(ctx, req)
 	}
 	return err
+}
+
+// isRefusal reports whether the admin API has changed nothing, because of the request or the account.
+func isRefusal(err error) bool {
+	return status.Code(err) == codes.InvalidArgument || status.Code(err) == codes.PermissionDenied
 }
 
 // updateReservation answers reservation-update of later Kea releases: it replaces the host that has the given
@@ -281,10 +305,6 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 	old := h.entry()
 	same := jsonOf(&old.Settings) == jsonOf(&n.Settings) && old.UserContext == n.UserContext
 	inFile := h.file != nil && (!same || len(n.Hostnames) > 0)
-	if h.file == nil && !same && !n.dispenses("the reservation is outside the configuration file") {
-		return answer{}, errors.New("reservation: a reservation outside the configuration file cannot get " +
-			"its own settings: use reservation-del and reservation-add")
-	}
 	req := &adminv1.UpdateReservationRequest{
 		Key: key, Subnet: n.subnet, Reservation: n.message(), Comment: q.name, ValidateOnly: inFile,
 		UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"address", "hostname", "prefix"}},
@@ -292,12 +312,37 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 	if len(n.Hostnames) > 0 {
 		req.UpdateMask.Paths = []string{"address", "prefix"}
 	}
-	if _, err = s.reservations.UpdateReservation(ctx, req); err == nil && inFile {
+	if h.file == nil && !same {
+		err = s.updateRecord(ctx, n, &old.Reservation, req)
+	} else if _, err = s.reservations.UpdateReservation(ctx, req); err == nil && inFile {
 		err = s.configure(ctx, n, h.file)
-		if status.Code(err) == codes.PermissionDenied && !needsFile(h.file) && n.dispenses(restricted) {
+		if status.Code(err) == codes.PermissionDenied && !hasExtras(h.file) && n.dispenses(restricted) {
 			req.ValidateOnly = false
 			_, err = s.reservations.UpdateReservation(ctx, req)
 		}
 	}
 	return answer{Text: "Host updated." + n.without}, err
+}
+
+// updateRecord sends req for the record old, whose settings differ from those of n.
+func (s *server) updateRecord(ctx context.Context, n *newHost, old *config.Reservation,
+	req *adminv1.UpdateReservationRequest,
+) error {
+	level, err := s.level(ctx)
+	switch {
+	case err != nil:
+		return err
+	case level >= feature.AddedHosts:
+		req.Settings = hostsettings.Encode(&n.Reservation)
+		_, err = s.reservations.UpdateReservation(ctx, req)
+		if status.Code(err) != codes.PermissionDenied || hasExtras(old) || !n.dispenses(restricted) {
+			return err
+		}
+		req.Settings = ""
+	case !n.dispenses("the reservation is outside the configuration file"):
+		return errors.New("reservation: a reservation outside the configuration file cannot get " +
+			"its own settings: use reservation-del and reservation-add")
+	}
+	_, err = s.reservations.UpdateReservation(ctx, req)
+	return err
 }

@@ -23,8 +23,8 @@ import (
 // it concurrently.
 const editsMax = 5
 
-// configure writes a reservation with its own settings into the configuration, which is the only place that
-// can store them. It replaces old, unless that is nil.
+// configure writes a reservation with its own settings into the configuration. It replaces old, unless that
+// is nil.
 func (s *server) configure(ctx context.Context, n *newHost, old *config.Reservation) (err error) {
 	for range editsMax {
 		var now *adminv1.GetConfigResponse
@@ -75,6 +75,7 @@ func withReservation(text string, n *newHost, replaced *config.Reservation) (str
 			return "", errors.New("reservation: somebody else has just changed this host: read it again")
 		}
 		(*list)[edit.Index] = n.Reservation
+		(*list)[edit.Index].Keep = replaced.Keep
 	}
 	if problems := updated.Validate(); len(problems) > 0 {
 		return "", fmt.Errorf("%v", problems[0])

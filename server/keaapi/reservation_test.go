@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 )
@@ -140,11 +141,11 @@ func TestReservations_SettingsOfTheirOwn(t *testing.T) {
 	}
 }
 
-// These answers depend on new hosts being in the configuration file, also at feature levels with records
+// These answers depend on new hosts being in the configuration file, as they are below feature level 7
 // (design/configuration.md#record-or-file).
 func TestReservations_AddedToTheFile(t *testing.T) {
 	n := serve(t)
-	n.raise()
+	n.raiseTo(feature.AddedHosts - 1)
 	const door = `"hw-address":"02:67:00:00:00:02"`
 	for _, c := range []struct{ command, host, want string }{
 		{"reservation-add", door + `,"ip-address":"10.67.0.102"`, "Host added."},
@@ -217,13 +218,15 @@ func TestReservations_FinalDotAndTwoIdentifiers(t *testing.T) {
 }
 
 // raise brings the cluster to the highest feature level.
-func (n *node) raise() {
+func (n *node) raise() { n.raiseTo(storage.Level) }
+
+func (n *node) raiseTo(level uint32) {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		for range storage.Level - 1 {
 			n.cluster.Upgrade(name)
 		}
 	}
-	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
+	n.cluster.Apply(storage.SetLevel{Level: level})
 }
 
 // A host cannot take the address or the device of a record, which would lose its effect.

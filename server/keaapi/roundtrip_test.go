@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/option"
@@ -46,7 +47,7 @@ func (n *node) apply(t *testing.T, text string) {
 	}
 }
 
-// stored returns the reservations in the configuration, in their stored form and sorted.
+// stored returns the reservations in the configuration and the records, in one form and sorted.
 func (n *node) stored(t *testing.T) (out []string) {
 	t.Helper()
 	now, err := adminv1.NewConfigServiceClient(n.root).GetConfig(t.Context(), &adminv1.GetConfigRequest{})
@@ -54,8 +55,15 @@ func (n *node) stored(t *testing.T) (out []string) {
 	if c == nil {
 		t.Fatal(err, problems)
 	}
+	n.cluster.Read(func(v storage.View) {
+		for r := range v.Reservations().All(0) {
+			i := slices.IndexFunc(c.Subnets, func(s config.Subnet) bool { return s.Prefix == r.Subnet })
+			c.Subnets[i].Reservations = append(c.Subnets[i].Reservations, *config.FromRecord(&r))
+		}
+	})
 	for i, list := range [][]config.Reservation{c.Reservations, c.Subnets[0].Reservations, c.Subnets[1].Reservations} {
 		for _, r := range list {
+			r.Keep = false
 			text, _ := json.MarshalIndent(r, "", " ")
 			out = append(out, fmt.Sprint(i, string(text)))
 		}
@@ -119,13 +127,12 @@ func TestRoundTrip_Hosts(t *testing.T) {
 	const card, duid = `hardware: "02:67:00:00:00:21"`, `duid: "00:03:00:01:02:67:00:00:00:21"`
 	const host4, host6 = card + ", address: 10.67.2.1", duid + `, address: "2001:db8:67::21"`
 	four, six := everyOption()
-	n := serve(t)
-	n.raise()
 	for _, c := range []struct {
 		name, global, four, six string
 		stork                   bool // Stork, which drops the user-context of a host, loses nothing either
 	}{
 		{"every option", "", card + "\n        " + four, duid + "\n        " + six, true},
+		{"every option in a record", "", card + "\n        hostname: a\n        " + four, duid + "\n        hostname: a\n        " + six, true},
 		{
 			"odd values", "", `{` + host4 + `, hostname: Door, options: {routers: [10.67.0.1], domain-name: " x", 224: "hex:00",
 			root-path: 'a\b,c', rack: [7, top], 43: "text:5A1D;B2", mobile-ip-home-agent: []}, always-send: [routers, 224],
@@ -147,6 +154,8 @@ func TestRoundTrip_Hosts(t *testing.T) {
 			`{` + host6 + `, ` + card + `}`, false,
 		},
 	} {
+		n := serve(t)
+		n.raise()
 		n.apply(t, strings.ReplaceAll(fmt.Sprintf(twoSubnets, c.global, c.four, c.six), "\n\t\t\t", " "))
 		want := n.stored(t)
 		check := func(after string) {

@@ -82,8 +82,8 @@ var fields = func() (out []Field) {
 		"circuit-id": {Single: true}, "remote-id": {Single: true}, "relay-id": {Single: true},
 	}
 	for _, key := range config.Keys().Reservation {
-		// The API lists DUIDs in client_id, and only Kea's API has a user context.
-		if key.Inherited != nil || key.Name == "duid" || key.Name == "user-context" {
+		// The API lists DUIDs in client_id, only Kea's API has a user context, and the cluster sets keep.
+		if key.Inherited != nil || key.Name == "duid" || key.Name == "user-context" || key.Name == "keep" {
 			continue
 		}
 		f := special[key.Name]

@@ -19,7 +19,7 @@ func WhyInFile(req *adminv1.CreateReservationRequest, level uint32) string {
 	switch why := WhyNoRecord(m); {
 	case why != "":
 		return why
-	case req.GetComment() != "":
+	case req.GetComment() != "" && level < feature.AddedHosts:
 		return "the request has a comment"
 	case req.ExpectedRevision != nil:
 		return "the request expects a revision"

@@ -17,6 +17,7 @@
 //	replysize.go                    the warning about options that do not fit into a reply
 //	record.go                       reservations that are stored outside the configuration
 //	recordsubnet.go                 the subnets in which they apply
+//	recordextras.go                 their boot fields and other extras
 //	source.go                       inventories that own reservations
 //	compiled.go lookup.go           the compiled form and its look-ups
 //	inherit.go audience.go          the effective settings of one client; the clients of a pool

@@ -97,7 +97,7 @@ func (s *CompiledSubnet) recorded(r *reservation.Record) *CompiledReservation {
 		own.Address = netip.Addr{} // The configuration has since reserved it for another client.
 	}
 	settings, effective := noSettings, s.Effective
-	if len(r.Options) > 0 {
+	if len(r.Options)+len(r.Extras) > 0 {
 		settings = layerOf(&own.Settings)
 		effective = effective.with(settings)
 	}

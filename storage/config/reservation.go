@@ -48,6 +48,8 @@ type Reservation struct {
 	OneDevice bool `json:"one_device,omitempty"`
 	// UserContext is the JSON object that a program has stored through Kea's API. It does not affect clients.
 	UserContext string `json:"user_context,omitempty"`
+	// Keep is true if the reservation stays when a file without it is applied. It does not affect clients.
+	Keep bool `json:"keep,omitempty"`
 	reservation.Shared
 	Settings
 }
@@ -132,6 +134,12 @@ var reservationKeys = []Entry[Reservation]{
 			"stored with the host through Kea's API. It does not affect clients."},
 		field: plain(userContexts, func(r *Reservation) *string { return &r.UserContext }),
 	},
+	{
+		Key: Key{Name: "keep", Default: "off", Since: feature.AddedHosts, Text: "Keep the reservation when a " +
+			"file without it is applied, unless the file names a revision that has the reservation. The cluster " +
+			"sets this key if a command or a program adds a reservation to the configuration."},
+		field: toggle(func(r *Reservation) *bool { return &r.Keep }),
+	},
 	inheriting(func(r *Reservation) *Settings { return &r.Settings }),
 }
 
@@ -149,10 +157,11 @@ func (r *Reservation) Load(from *reservation.Record) {
 		return [][]byte{[]byte(value)}
 	}
 	r.Shared, r.Class, r.Prefix, r.Hostnames, r.RARP = from.Shared, nil, netip.Prefix{}, nil, false
-	r.Address, r.Hostname, r.OneDevice, r.UserContext = from.Address, from.Hostname, from.OneDevice, ""
+	r.Address, r.Hostname, r.OneDevice, r.Keep = from.Address, from.Hostname, from.OneDevice, false
 	r.Hardware, r.ClientID, r.DUID = from.Hardware, from.ClientID, from.DUID
 	r.CircuitID, r.RemoteID, r.RelayID = one(from.Place.Circuit), one(from.Place.Remote), one(from.Place.Relay)
 	r.loadOptions(from)
+	r.loadExtras(from)
 }
 
 // Store is the inverse of Load. The caller has checked that a record can hold r.
@@ -162,7 +171,7 @@ func (r *Reservation) Store(to *reservation.Record) {
 	if places := r.places(); len(places) > 0 {
 		to.Place = places[0]
 	}
-	to.Options = r.storedOptions()
+	to.Options, to.Extras = r.storedOptions(), r.storedExtras()
 }
 
 // compileReservations compiles the global reservations and determines the look-up steps. The subnets must

@@ -710,11 +710,15 @@ subnets:
     #   Turning this on affects only later grants: a booking that was granted before stays firm. Default: off.
     # user-context: The JSON object that a program has stored with the host through Kea's API. It does not affect
     #   clients. Allowed: a JSON object in quotes.
+    # keep: Keep the reservation when a file without it is applied, unless the file names a revision that has the
+    #   reservation. The cluster sets this key if a command or a program adds a reservation to the configuration.
+    #   Default: off.
     reservations:
       - hardware: 02:67:00:00:00:01
         address: 10.67.0.100
         hostname: printer
         user-context: '{"asset":7}'
+        keep: on
         rarp: on
         options: {routers: [10.67.0.1]}       # and all other inherited settings
       - client-id: text:scanner

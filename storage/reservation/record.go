@@ -53,24 +53,27 @@ type Record struct {
 	// Options are the DHCP options in the IP version of Subnet (level 6). Each consists of its code in two
 	// octets, the length and the name of its space of sub-options, and its data.
 	Options [][]byte
+	// Extras are the boot fields, the options to send always or never, and the user context (level 7). Package
+	// config defines their order and their form. The list is empty if none of them is set.
+	Extras [][]byte
 }
 
 // stored returns the fields of r in the order of their encoding. A further field goes to the end, after the
 // first storedAlways fields.
-func (r *Record) stored() [storedAlways + 2]any {
+func (r *Record) stored() [storedAlways + 3]any {
 	return [...]any{
 		&r.Number, &r.Revision, &r.Subnet, &r.Address, &r.Hardware, &r.ClientID, &r.DUID, &r.OneDevice,
 		&r.Place.Circuit, &r.Place.Remote, &r.Place.Relay, &r.Hostname, &r.Name, &r.Note,
-		&r.Created.By, &r.Changed.By, &r.Created.At, &r.Changed.At, &r.Labels, &r.Source, &r.Options,
+		&r.Created.By, &r.Changed.By, &r.Created.At, &r.Changed.At, &r.Labels, &r.Source, &r.Options, &r.Extras,
 	}
 }
 
 // SameContent reports whether r and o differ at most in their numbers, stamps, revisions and sources, and in
-// their options, which no table has.
+// their options and extras, which no table has.
 func (r *Record) SameContent(o *Record) bool {
 	with := *o
 	with.Number, with.Revision, with.Source = r.Number, r.Revision, r.Source
-	with.Created, with.Changed, with.Options = r.Created, r.Changed, r.Options
+	with.Created, with.Changed, with.Options, with.Extras = r.Created, r.Changed, r.Options, r.Extras
 	var a, b [256]byte
 	return string(r.Append(a[:0])) == string(with.Append(b[:0]))
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"port67/storage"
 	"port67/storage/config"
@@ -19,19 +20,28 @@ func admit(c *config.Compiled, m *config.Machine, nodes []storage.Node) error {
 	if !ok {
 		return errors.New("its address is in no subnet of the configuration")
 	}
-	if !served(c, sub, nodes, m.Node) && !bootsByRecord(m.Reservation) {
+	if !served(c, sub, nodes, m.Node) && !bootsByRecord(m.Reservation, leadsToNode(c, nodes, m.Node)) {
 		return ErrNotServed
 	}
 	return nil
 }
 
-// bootsByRecord reports whether r, which may be nil, is a record with a boot file of its own. The subnet
-// knows only the reservations in the configuration.
-func bootsByRecord(r *config.CompiledReservation) bool {
-	const bootFile, bootURL6 = 67, 59
-	return r != nil && r.Record != 0 &&
-		(slices.ContainsFunc(r.Options, func(o config.Option) bool { return o.Code == bootFile }) ||
-			slices.ContainsFunc(r.Options6, func(o config.Option6) bool { return o.Code == bootURL6 }))
+// bootsByRecord reports whether r, which may be nil, is a record whose own settings can send its client to a
+// node. The subnet knows only the reservations in the configuration.
+func bootsByRecord(r *config.CompiledReservation, isNode func(netip.Addr) bool) bool {
+	const serverName, bootFile, bootURL6 = 66, 67, 59
+	if r == nil || r.Record == 0 {
+		return false
+	}
+	has := func(code uint8) bool {
+		return slices.ContainsFunc(r.Options, func(o config.Option) bool { return o.Code == code })
+	}
+	if next := r.NextServer; next.IsValid() && isNode(next) {
+		return true
+	}
+	ownFile := r.BootFile != "" && (!r.NextServer.IsValid() || strings.Contains(r.BootFile, "://"))
+	return ownFile || r.ServerName != "" || has(serverName) || has(bootFile) ||
+		slices.ContainsFunc(r.Options6, func(o config.Option6) bool { return o.Code == bootURL6 })
 }
 
 // Used reports whether the nodes serve boot files to any subnet.
@@ -45,8 +55,13 @@ func Used(v storage.View) bool {
 // served reports whether the nodes serve boot files to a subnet. asked is the destination of a request, which
 // counts because the state lacks some addresses of the nodes, such as those of IPv6.
 func served(c *config.Compiled, sub *config.CompiledSubnet, nodes []storage.Node, asked netip.Addr) bool {
-	return c.Config.BootAllSubnets || sub.BootsAt(func(a netip.Addr) bool {
+	return c.Config.BootAllSubnets || sub.BootsAt(leadsToNode(c, nodes, asked))
+}
+
+// leadsToNode returns a test for the addresses of the nodes, with the arguments of served.
+func leadsToNode(c *config.Compiled, nodes []storage.Node, asked netip.Addr) func(netip.Addr) bool {
+	return func(a netip.Addr) bool {
 		has := func(n storage.Node) bool { return !n.Removed && slices.Contains(n.Addresses, a) }
 		return a == asked.WithZone("") || c.IsSharedIdentifier(a) || slices.ContainsFunc(nodes, has)
-	})
+	}
 }

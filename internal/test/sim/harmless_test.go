@@ -34,7 +34,7 @@ var harmless = []struct{ why, names string }{
 		ReleaseLease.Author TakeLease.Author SetConfig.Comment SetConfig.Source SetConfig.Wall
 		ChangeReservations.Changes.Record.Name ChangeReservations.Changes.Record.Note
 		ChangeReservations.Changes.Record.Labels pool:name pool:note subnet:name subnet:note subnet:kea-id
-		table:Groups reservation:user-context`,
+		table:Groups reservation:user-context reservation:keep`,
 	},
 	{
 		"Apply sets these fields itself",

@@ -180,6 +180,7 @@ var table = []row{
 		[]string{"internal/apijson", "internal/beat", "proto/admin/v1", "server/internal/outbound", "storage", "storage/config", "storage/history", "storage/lease", "storage/receiver"},
 		[]string{"golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "events are API messages; reads from the kernel which TCP data is acknowledged",
 	},
+	{"server/internal/hostsettings", codec, []string{"storage/config"}, nil, ""},
 	{"server/internal/outbound", shell, []string{"storage/config"}, nil, ""},
 	{"server/timers", pure, []string{"storage/config", "storage/lease"}, nil, ""},
 	{
@@ -255,7 +256,7 @@ var table = []row{
 	{"server/admin/internal/leases", shell, []string{"internal/storage/consent", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/hostname", "server/lastseen", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/reservation"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/members", shell, []string{"server/admin/internal/reservations", "internal/certs", "internal/server/hearing", "internal/storage/consent", "internal/storage/survival", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/internal/activity", "server/admin/internal/api", "server/admin/internal/problems", "server/admin/internal/subnets", "server/findings", "storage", "storage/access", "storage/config", "storage/lease", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/problems", shell, []string{"internal/server/waiting", "internal/server/boot", "storage/reservation", "internal/server/ports", "internal/server/results", "storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "internal/server/checkup", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/reservations", shell, []string{"internal/storage/fit", "internal/beat", "server/admin/internal/problems", "server/internal/outbound", "server/notify", "storage/receiver", "server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/reservationapi", "internal/server/sheet", "internal/storage/naming", "internal/memlimit", "storage/lease", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/reservation", "storage/table", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/reservations", shell, []string{"server/internal/hostsettings", "internal/storage/fit", "internal/beat", "server/admin/internal/problems", "server/internal/outbound", "server/notify", "storage/receiver", "server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/reservationapi", "internal/server/sheet", "internal/storage/naming", "internal/memlimit", "storage/lease", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/reservation", "storage/table", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/subnets", shell, []string{"proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/problems", "server/classify", "storage", "storage/config", "storage/configfile", "storage/option", "storage/option6", "storage/shortage", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{
 		"server/admin/signin", shell, []string{"internal/handback", "storage/text"}, []string{"github.com/coreos/go-oidc/v3/oidc", "golang.org/x/oauth2"},
@@ -276,7 +277,7 @@ var table = []row{
 		"server/keaapi", shell,
 		[]string{
 			"server/reservationapi", "internal/recent", "storage/importer/kea", "proto/admin/v1", "server/outcome", "storage/config",
-			"storage/configfile", "storage/option", "storage/reservation",
+			"storage/configfile", "storage/option", "storage/reservation", "server/internal/hostsettings",
 		},
 		[]string{"google.golang.org/..."}, "gRPC; new reservations are parsed by the Kea importer",
 	},

@@ -34,8 +34,9 @@ const (
 // configuration as a whole.
 //
 // Every configuration text has a base revision. GetConfig writes the base revision into the first line of the
-// text. If that line is missing, the base revision is expected_revision or, if that is not set, the most
-// similar stored revision. If the text has that first line or the request sets protect, ApplyConfig refuses
+// text. If that line is missing, the base revision is expected_revision or, if that is not set, the caller's
+// last text without the line. A text without the line does not remove reservations that have the key keep.
+// If the text has that first line or the request sets protect, ApplyConfig refuses
 // to undo changes that other users have made since the base revision, unless overwrite is set.
 type ConfigServiceClient interface {
 	// GetConfig returns the current configuration or an earlier revision.
@@ -121,8 +122,9 @@ func (c *configServiceClient) RollbackConfig(ctx context.Context, in *RollbackCo
 // configuration as a whole.
 //
 // Every configuration text has a base revision. GetConfig writes the base revision into the first line of the
-// text. If that line is missing, the base revision is expected_revision or, if that is not set, the most
-// similar stored revision. If the text has that first line or the request sets protect, ApplyConfig refuses
+// text. If that line is missing, the base revision is expected_revision or, if that is not set, the caller's
+// last text without the line. A text without the line does not remove reservations that have the key keep.
+// If the text has that first line or the request sets protect, ApplyConfig refuses
 // to undo changes that other users have made since the base revision, unless overwrite is set.
 type ConfigServiceServer interface {
 	// GetConfig returns the current configuration or an earlier revision.

@@ -133,7 +133,10 @@ type Reservation struct {
 	Options6 []*Option `protobuf:"bytes,150,rep,name=options6,proto3" json:"options6,omitempty"`
 	// source is read-only, and names the reservation source that owns the record. Unless that source is paused,
 	// all other changes of the record are refused.
-	Source        string `protobuf:"bytes,180,opt,name=source,proto3" json:"source,omitempty"`
+	Source string `protobuf:"bytes,180,opt,name=source,proto3" json:"source,omitempty"`
+	// settings is read-only. It contains the options, boot fields and user context of a record, as JSON in the
+	// cluster's stored form. Programs should only pass it on, to the field settings of a request.
+	Settings      string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -336,6 +339,13 @@ func (x *Reservation) GetSource() string {
 	return ""
 }
 
+func (x *Reservation) GetSettings() string {
+	if x != nil {
+		return x.Settings
+	}
+	return ""
+}
+
 type ListReservationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
@@ -488,6 +498,9 @@ type CreateReservationRequest struct {
 	// records. The response contains the chosen address or, with validate_only, the address that would be
 	// chosen now.
 	ChooseAddress bool `protobuf:"varint,5,opt,name=choose_address,json=chooseAddress,proto3" json:"choose_address,omitempty"`
+	// settings, if set, is a value of Reservation.settings, and replaces the options of reservation. It needs
+	// feature level 7, and an account that is not restricted to subnets.
+	Settings      string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -555,6 +568,13 @@ func (x *CreateReservationRequest) GetChooseAddress() bool {
 		return x.ChooseAddress
 	}
 	return false
+}
+
+func (x *CreateReservationRequest) GetSettings() string {
+	if x != nil {
+		return x.Settings
+	}
+	return ""
 }
 
 type CreateReservationResponse struct {
@@ -641,7 +661,7 @@ type UpdateReservationRequest struct {
 	// update_mask lists the fields to change: address, hardware, client_id, circuit_id, remote_id, relay_id,
 	// hostname, one_device or options. For a record, name, note and labels are also allowed, and labels.KEY
 	// sets or removes one label. For a reservation in the configuration file, class, prefix and rarp are also
-	// allowed.
+	// allowed. From feature level 7, these fields move a record without name, note and labels to the file.
 	UpdateMask *fieldmaskpb.FieldMask `protobuf:"bytes,4,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	// expected_revision, if set, must be the current revision of the configuration, and a record must not have
 	// been changed since that revision was written. Otherwise the call returns FAILED_PRECONDITION: read the
@@ -649,8 +669,10 @@ type UpdateReservationRequest struct {
 	// because it creates no revision of the configuration.
 	ExpectedRevision *uint64 `protobuf:"varint,5,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	// comment is stored with the new revision. For a record, it is stored in the audit trail.
-	Comment       string `protobuf:"bytes,6,opt,name=comment,proto3" json:"comment,omitempty"`
-	ValidateOnly  bool   `protobuf:"varint,7,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	Comment      string `protobuf:"bytes,6,opt,name=comment,proto3" json:"comment,omitempty"`
+	ValidateOnly bool   `protobuf:"varint,7,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// settings, if set, replaces all settings, as in CreateReservationRequest.
+	Settings      string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -732,6 +754,13 @@ func (x *UpdateReservationRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *UpdateReservationRequest) GetSettings() string {
+	if x != nil {
+		return x.Settings
+	}
+	return ""
 }
 
 type UpdateReservationResponse struct {
@@ -1738,7 +1767,7 @@ var File_admin_v1_reservation_proto protoreflect.FileDescriptor
 
 const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\n" +
-	"\x1aadmin/v1/reservation.proto\x12\x0fport67.admin.v1\x1a\x15admin/v1/subnet.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xec\x06\n" +
+	"\x1aadmin/v1/reservation.proto\x12\x0fport67.admin.v1\x1a\x15admin/v1/subnet.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x89\a\n" +
 	"\vReservation\x12\x16\n" +
 	"\x06subnet\x18\x01 \x01(\tR\x06subnet\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1a\n" +
@@ -1770,7 +1799,8 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"changeTime\x12'\n" +
 	"\x0frecord_revision\x18\x16 \x01(\x04R\x0erecordRevision\x124\n" +
 	"\boptions6\x18\x96\x01 \x03(\v2\x17.port67.admin.v1.OptionR\boptions6\x12\x17\n" +
-	"\x06source\x18\xb4\x01 \x01(\tR\x06source\x1a9\n" +
+	"\x06source\x18\xb4\x01 \x01(\tR\x06source\x12\x1b\n" +
+	"\bsettings\x18\xbe\x01 \x01(\tR\bsettings\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9b\x01\n" +
@@ -1784,20 +1814,21 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\x18ListReservationsResponse\x12@\n" +
 	"\freservations\x18\x01 \x03(\v2\x1c.port67.admin.v1.ReservationR\freservations\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x04R\brevision\"\x88\x02\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\"\xa5\x02\n" +
 	"\x18CreateReservationRequest\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x120\n" +
 	"\x11expected_revision\x18\x02 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12\x18\n" +
 	"\acomment\x18\x03 \x01(\tR\acomment\x12#\n" +
 	"\rvalidate_only\x18\x04 \x01(\bR\fvalidateOnly\x12%\n" +
-	"\x0echoose_address\x18\x05 \x01(\bR\rchooseAddressB\x14\n" +
+	"\x0echoose_address\x18\x05 \x01(\bR\rchooseAddress\x12\x1b\n" +
+	"\bsettings\x18\xbe\x01 \x01(\tR\bsettingsB\x14\n" +
 	"\x12_expected_revision\"\xb4\x01\n" +
 	"\x19CreateReservationResponse\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1f\n" +
 	"\vfile_reason\x18\x03 \x01(\tR\n" +
 	"fileReason\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\xc8\x02\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\xe5\x02\n" +
 	"\x18UpdateReservationRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x12>\n" +
@@ -1806,7 +1837,8 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"updateMask\x120\n" +
 	"\x11expected_revision\x18\x05 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12\x18\n" +
 	"\acomment\x18\x06 \x01(\tR\acomment\x12#\n" +
-	"\rvalidate_only\x18\a \x01(\bR\fvalidateOnlyB\x14\n" +
+	"\rvalidate_only\x18\a \x01(\bR\fvalidateOnly\x12\x1b\n" +
+	"\bsettings\x18\xbe\x01 \x01(\tR\bsettingsB\x14\n" +
 	"\x12_expected_revision\"\x93\x01\n" +
 	"\x19UpdateReservationResponse\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1a\n" +

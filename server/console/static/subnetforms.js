@@ -121,7 +121,9 @@ const withdraw = (place, what, path, request, effect, deleted, restored) => repo
 
 /** changeOf compares a draft with the active configuration, and returns the argument for preview. */
 async function changeOf(draft) {
-  const request = { source: draft.source, name: fileName, expected_revision: draft.revision };
+  // Without the heading, the text would count as the account's file.
+  const source = `# Revision ${draft.revision} of the configuration\n${draft.source}`;
+  const request = { source, name: fileName, expected_revision: draft.revision };
   const [diff, { revision: now }] = await Promise.all([post("/v1/config:diff", { ...request, changes_only: true }), get("/v1/config").catch(() => ({}))]);
   return { request, diff, lines: linesOf(now?.source ?? "", draft.source), apply: (more) => post("/v1/config:apply", { ...request, ...more }) };
 }

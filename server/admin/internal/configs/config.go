@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"reflect"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -59,6 +60,7 @@ type Next struct {
 	Config *config.Config
 	Source string
 	origin *configfile.Origin // the base revision named in the text; nil if it names none
+	isFile bool               // the text is stored with fileMark
 }
 
 // Set replaces the current configuration with the result of f, and returns the new revision. f must not
@@ -96,7 +98,7 @@ func Set(ctx context.Context, b api.Backend, expected *uint64, comment string, v
 			}
 		}
 		r, err := b.Submit(ctx, api.SubjectConfig, storage.SetConfig{
-			Expected: now.Revision, Config: next.Config, Source: next.Source,
+			Expected: now.Revision, Config: next.Config, Source: next.stored(),
 			Author: api.AuthorOf(ctx), Comment: comment, Wall: time.Now().Unix(),
 		}, validateOnly)
 		if err == nil && validateOnly {
@@ -199,6 +201,7 @@ func decodeSource(name, source string, check configfile.Check) (Next, error) {
 	if next.Source, origin, said = configfile.CutHeading(text); said {
 		next.origin = &origin
 	}
+	next.isFile = !said
 	return next, nil
 }
 
@@ -279,16 +282,17 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 	revision, unchanged, err := Set(ctx, s.Backend, req.ExpectedRevision, req.GetComment(),
 		req.GetValidateOnly(),
 		func(now *State) (Next, error) {
+			next, kept := withKept(now, next)
 			if req.GetOverwrite() || !req.GetProtect() && next.origin == nil {
 				return next, nil
 			}
-			from := baseOf(now, &next, req.ExpectedRevision)
-			if now.Config == nil || from.revision == now.Revision {
+			from := baseOf(now, &next, req.ExpectedRevision, api.AuthorOf(ctx))
+			if now.Config == nil || from.revision == now.Revision && len(kept.lost) == 0 {
 				return next, nil
 			}
 			now.pinDefaults(next.Config)
 			changes := config.Diff(now.Config, next.Config, nil).Changes
-			if theirs := overwrittenByApply(now, from, changes, api.AuthorOf(ctx)); len(theirs) > 0 {
+			if theirs := overwrittenByApply(now, from, next.Config, changes, kept); len(theirs) > 0 {
 				return next, errOverwrites(cmp.Or(req.GetName(), "config"), from, theirs)
 			}
 			return next, nil
@@ -307,6 +311,7 @@ func earlier(now *State, revision uint64) (name string, next Next, err error) {
 	}
 	name = "revision " + strconv.FormatUint(revision, 10)
 	next, err = decodeSource(name, sourceOf(&old), classify.Check)
+	next.isFile = false
 	return name, next, err
 }
 
@@ -321,6 +326,7 @@ func (s *Service) RollbackConfig(ctx context.Context, req *adminv1.RollbackConfi
 	if err != nil {
 		return nil, err
 	}
+	next.isFile = slices.Contains(now.filesOf(api.AuthorOf(ctx)), req.GetRevision())
 	comment := cmp.Or(req.GetComment(), "rollback to "+name)
 	revision, unchanged, err := Set(ctx, s.Backend, req.ExpectedRevision, comment, req.GetValidateOnly(),
 		func(now *State) (Next, error) {
@@ -357,6 +363,8 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	if err != nil {
 		return nil, err
 	}
+	parsed := next
+	next, kept := withKept(&now, parsed)
 	now.pinDefaults(next.Config)
 	changes := config.Diff(now.Config, next.Config, nil)
 	resp := &adminv1.DiffConfigResponse{Revision: now.Revision}
@@ -380,11 +388,12 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 			api.AuthorOf(ctx))
 		return resp, nil
 	}
-	from := baseOf(&now, &next, req.ExpectedRevision)
+	resp.Warnings = append(resp.Warnings, kept.warnings()...)
+	from := baseOf(&now, &next, req.ExpectedRevision, api.AuthorOf(ctx))
 	resp.BaseRevision = from.revision
-	resp.Overwritten = overwrittenByApply(&now, from, changes.Changes, api.AuthorOf(ctx))
+	resp.Overwritten = overwrittenByApply(&now, from, next.Config, changes.Changes, kept)
 	if now.level >= config.DefaultsLevel { // Otherwise pinDefaults has changed it.
-		s.remember(req.GetSource(), next)
+		s.remember(req.GetSource(), parsed)
 	}
 	return resp, nil
 }

@@ -26,12 +26,37 @@ const attributedLen = 512 << 10
 type base struct {
 	revision uint64         // 0 if the revision is not stored
 	config   *config.Config // nil if revision is 0
-	guessed  bool           // the caller named no revision, so this is the most similar one
+	unnamed  bool           // the caller named no revision, so the text may be based on a later one, too
+}
+
+// fileMark begins the stored text of a file, which is a text that was applied without a heading
+// (design/configuration.md#concurrent-edits). The mark is a heading itself, so earlier releases hide it too.
+const fileMark = "# Revision 0 of the configuration\n"
+
+// stored returns the text of n for the history.
+func (n *Next) stored() string {
+	if n.isFile {
+		return fileMark + n.Source
+	}
+	return n.Source
+}
+
+// filesOf returns the stored revisions that an account has applied as files, oldest first. The first
+// configuration of a cluster counts for every account, because it is nobody's change.
+func (p *State) filesOf(author string) (revisions []uint64) {
+	previous := ""
+	for _, h := range p.History {
+		if h.Revision == 1 || h.Author == author && strings.HasPrefix(h.Source, fileMark) && h.Source != previous {
+			revisions = append(revisions, h.Revision)
+		}
+		previous = h.Source
+	}
+	return revisions
 }
 
 // baseOf returns the revision on which a text is based. expected is the revision that the caller has seen, if
 // any.
-func baseOf(now *State, next *Next, expected *uint64) base {
+func baseOf(now *State, next *Next, expected *uint64, caller string) base {
 	var revision uint64
 	switch {
 	case next.origin != nil:
@@ -47,11 +72,12 @@ func baseOf(now *State, next *Next, expected *uint64) base {
 		for _, h := range now.History {
 			texts = append(texts, sourceOf(&h))
 		}
-		if i := configfile.Nearest(next.Source, texts); i >= 0 {
-			revision = now.History[i].Revision
+		related := configfile.Nearest(next.Source, texts) >= 0
+		if files := now.filesOf(caller); related && len(files) > 0 {
+			revision = files[len(files)-1]
 		}
 		out := now.remembered(revision)
-		out.guessed = true
+		out.unnamed = true
 		return out
 	}
 	return now.remembered(revision)
@@ -175,33 +201,11 @@ func wordsOfReservations(c *config.Config, changes []config.Change) map[string]s
 	return out
 }
 
-// ownRevisionFunc reports whether a revision with these changes counts as the caller's own work.
-type ownRevisionFunc func(h *storage.Revision, changes []config.Change) bool
+// ownRevisionFunc reports whether a revision counts as the caller's own work.
+type ownRevisionFunc func(h *storage.Revision) bool
 
-// byNobody counts no revision as the caller's own. It is used if the caller named the text's base revision.
-func byNobody(*storage.Revision, []config.Change) bool { return false }
-
-// byText is used if the caller named no base revision. A user who applies one file after another may go back
-// to an earlier file, for example after a revert in version control. Edits to a single reservation, such as
-// those from the console, are in none of these files, so they do not count as the caller's own.
-func byText(caller string) ownRevisionFunc {
-	return func(h *storage.Revision, changes []config.Change) bool {
-		return h.Author == caller && !isEdit(changes)
-	}
-}
-
-// isEdit reports whether changes affect one reservation and nothing else.
-func isEdit(changes []config.Change) bool {
-	if len(changes) == 0 {
-		return false
-	}
-	for at := range changes[0].At.Outwards() {
-		if isReservation(at) {
-			return !slices.ContainsFunc(changes, func(c config.Change) bool { return !c.At.Within(at) })
-		}
-	}
-	return false
-}
+// byNobody counts no revision as the caller's own.
+func byNobody(*storage.Revision) bool { return false }
 
 // ofOthers attributes each lost change to the newest revision after from that changed it and is not the
 // caller's own. It drops those that only the caller's own revisions changed. If there is too much text to
@@ -229,7 +233,7 @@ func ofOthers(now *State, from base, own ownRevisionFunc, lost []config.Change,
 		}
 		changes := config.Diff(before.config, after, nil).Changes
 		after = before.config
-		is := own(&h, changes)
+		is := own(&h)
 		for k, o := range list {
 			if o.Revision != 0 && (!mine[k] || is) || !touches(changes, lost[k].At) {
 				continue
@@ -249,14 +253,56 @@ func ofOthers(now *State, from base, own ownRevisionFunc, lost []config.Change,
 	return out
 }
 
-// overwrittenByApply returns the changes by other users that applying changes would undo.
-func overwrittenByApply(now *State, from base, changes []config.Change, caller string,
+// overwrittenByApply returns the changes since from that next, which makes these changes, would undo.
+func overwrittenByApply(now *State, from base, next *config.Config, changes []config.Change, kept keeping,
 ) []*adminv1.Overwritten {
-	own := ownRevisionFunc(byNobody)
-	if from.guessed {
-		own = byText(caller)
+	lost := overwrittenBy(changes, now, from)
+	if from.unnamed {
+		lost = slices.DeleteFunc(lost, func(c config.Change) bool { return c.Kind != config.Removed })
+		lost = append(lost, reverted(now, from, next, changes)...)
 	}
-	return ofOthers(now, from, own, overwrittenBy(changes, now, from))
+	lost = append(lost, kept.lost...)
+	listed := make(map[string]bool)
+	for _, p := range kept.kept { // A diff shows it as removed if its subnet has another prefix.
+		listed[p.step().String()] = true
+	}
+	lost = slices.DeleteFunc(lost, func(c config.Change) bool {
+		again := listed[c.Path]
+		listed[c.Path] = true
+		return again
+	})
+	return ofOthers(now, from, byNobody, lost)
+}
+
+// reverted returns the changes that restore what from or a later revision had. Each of these revisions may be
+// the base of next. If there is too much text to parse, every change of something that has changed since the
+// last parsed revision counts.
+func reverted(now *State, from base, next *config.Config, changes []config.Change) (out []config.Change) {
+	left := attributedLen
+	for _, h := range now.History {
+		if h.Revision < from.revision || h.Revision == now.Revision || len(changes) == 0 {
+			continue
+		}
+		earlier := from
+		if h.Revision != from.revision {
+			earlier = now.remembered(h.Revision)
+		}
+		conflicts := overwrittenBy(changes, now, earlier)
+		left -= len(h.Source)
+		if left < 0 {
+			return append(out, conflicts...)
+		}
+		if len(conflicts) == 0 || earlier.config == nil {
+			continue
+		}
+		own := config.Diff(earlier.config, next, nil).Changes
+		for _, c := range conflicts {
+			if !touches(own, c.At) {
+				out = append(out, c)
+			}
+		}
+	}
+	return out
 }
 
 // othersSince returns the changes by users other than mine, the caller, that a rollback to from would undo.
@@ -267,7 +313,7 @@ func othersSince(changes []config.Change, now *State, from base, mine string) []
 	}) {
 		return nil
 	}
-	own := func(h *storage.Revision, _ []config.Change) bool { return h.Author == mine }
+	own := func(h *storage.Revision) bool { return h.Author == mine }
 	return ofOthers(now, from, own, overwrittenBy(changes, now, from))
 }
 

@@ -16,6 +16,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
+	"port67/server/internal/hostsettings"
 	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
@@ -68,11 +69,12 @@ func dated(b api.Backend, out *adminv1.Reservation, r *reservation.Record) *admi
 	if r.Source != "" {
 		b.Cluster.Read(func(v storage.View) { out.Source = storage.OwnerOf(v.Config(), r) })
 	}
-	if len(r.Options) > 0 {
+	if len(r.Options)+len(r.Extras) > 0 {
 		var c *config.Config
 		b.Cluster.Read(func(v storage.View) { c = v.Config().Config })
 		own := config.FromRecord(r)
 		out.Options, out.Options6 = api.OptionsOf(c, own.Options), api.Options6Of(own.Options6)
+		out.Settings = hostsettings.Encode(own)
 	}
 	out.CreateTime = b.Wall(r.Created.At)
 	if out.ChangeTime = out.CreateTime; r.Changed.At != r.Created.At {
@@ -190,13 +192,19 @@ func (s *Service) commitRecords(ctx context.Context, book *reservation.Book,
 }
 
 // keepOptions gives each changed record its present options, unless the change has a list of options, which
-// may be empty. Tables and earlier programs know no options.
+// may be empty. The same holds for its extras. Tables and earlier programs know neither.
 func keepOptions(book *reservation.Book, changes []storage.ReservationChange) {
 	for i := range changes {
 		r := &changes[i].Record
 		old, ok := book.Get(r.Number)
-		if ok && r.Options == nil && old.Subnet.Addr().Is4() == r.Subnet.Addr().Is4() {
+		if !ok || old.Subnet.Addr().Is4() != r.Subnet.Addr().Is4() {
+			continue
+		}
+		if r.Options == nil {
 			r.Options = old.Options
+		}
+		if r.Extras == nil {
+			r.Extras = old.Extras
 		}
 	}
 }
@@ -352,42 +360,6 @@ func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 	return b.All(0)
 }
 
-// updateRecord changes the fields of a record that the request names.
-func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
-	req *adminv1.UpdateReservationRequest,
-) (*adminv1.UpdateReservationResponse, error) {
-	var e reservationapi.Entry
-	e.Load(&old)
-	now, err := s.configInForce(ctx)
-	if err == nil {
-		err = setMasked(&e, req, now.Config, old.Subnet, true)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if why := reservationapi.WhyNoRecord(e.Message()); why != "" {
-		return nil, api.ErrField("update_mask",
-			"the reservation belongs in the configuration file, because %s: "+
-				"delete the reservation, and add it there", why)
-	}
-	change := storage.ReservationChange{
-		Record:   reservation.Record{Number: old.Number, Subnet: old.Subnet},
-		Expected: req.GetReservation().GetRecordRevision(),
-	}
-	if e.Store(&change.Record); change.Record.Options == nil {
-		change.Record.Options = [][]byte{} // See keepOptions.
-	}
-	resp := &adminv1.UpdateReservationResponse{
-		Warnings: s.foresee(transition{
-			was: config.FromRecord(&old), now: &e.Reservation, subnet: old.Subnet, record: old.Number,
-		}),
-	}
-	resp.Warnings = append(resp.Warnings, s.scriptWarnings(now.Compiled, &e, old.Subnet)...)
-	resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &old, change,
-		recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})
-	return resp, err
-}
-
 // changeRecord changes one record.
 func (s *Service) changeRecord(ctx context.Context, change storage.ReservationChange, comment string,
 	validateOnly bool,
@@ -406,6 +378,9 @@ func (s *Service) changeRecord(ctx context.Context, change storage.ReservationCh
 func (s *Service) createRecord(ctx context.Context, req *adminv1.CreateReservationRequest,
 	e *reservationapi.Entry, in configs.Scope, now *configs.State,
 ) (*adminv1.CreateReservationResponse, error) {
+	if err := configs.CheckComment(req.GetComment()); err != nil {
+		return nil, err
+	}
 	present := configs.Scope{Prefix: fit.Subnet(now.Compiled, &reservation.Record{Subnet: in.Prefix})}
 	if _, err := present.ListIn(now.Config); err != nil {
 		return nil, err
@@ -414,6 +389,6 @@ func (s *Service) createRecord(ctx context.Context, req *adminv1.CreateReservati
 		Record: reservation.Record{Subnet: in.Prefix}, Choose: req.GetChooseAddress() && !e.Address.IsValid(),
 	}
 	e.Store(&change.Record)
-	made, err := s.changeRecord(ctx, change, "", req.GetValidateOnly())
+	made, err := s.changeRecord(ctx, change, req.GetComment(), req.GetValidateOnly())
 	return &adminv1.CreateReservationResponse{Reservation: made, Revision: now.Revision}, err
 }

@@ -30,8 +30,28 @@ type recordGuard struct {
 func (s *Service) changeGuarded(ctx context.Context, old *reservation.Record,
 	change storage.ReservationChange, g recordGuard,
 ) (*adminv1.Reservation, uint64, error) {
-	if err := configs.CheckComment(g.comment); err != nil {
+	seen := change.Expected
+	now, err := s.checkGuard(ctx, old, seen, g)
+	if err != nil {
 		return nil, 0, err
+	}
+	change.Expected = cmp.Or(seen, old.Revision)
+	r, err := s.changeRecord(ctx, change, g.comment, g.validateOnly)
+	if err != nil || !g.applies(seen) || g.validateOnly {
+		return r, now.Revision, err
+	}
+	return r, s.repeatRevision(ctx, now, cmp.Or(g.comment, "reservation for "+displayName(old))), nil
+}
+
+// applies reports whether the expected revision guards a record. seen is the record revision in the request,
+// which is the more exact guard.
+func (g recordGuard) applies(seen uint64) bool { return g.expected != nil && seen == 0 }
+
+// checkGuard returns the current configuration, or the reason why the caller cannot change the record old.
+func (s *Service) checkGuard(ctx context.Context, old *reservation.Record, seen uint64, g recordGuard,
+) (*configs.State, error) {
+	if err := configs.CheckComment(g.comment); err != nil {
+		return nil, err
 	}
 	now, err := configs.Current(ctx, s.Backend, false)
 	if err == nil {
@@ -39,26 +59,20 @@ func (s *Service) changeGuarded(ctx context.Context, old *reservation.Record,
 	}
 	switch {
 	case err != nil:
-		return nil, 0, err
+		return nil, err
 	case g.expected != nil && *g.expected != now.Revision:
-		return nil, 0, api.ErrRevision(*g.expected, now.Revision)
+		return nil, api.ErrRevision(*g.expected, now.Revision)
 	}
-	guarded := g.expected != nil && change.Expected == 0 // A record revision is the more exact guard.
 	name := "reservation for " + displayName(old)
-	if guarded && s.changedSince(&now, old) {
+	if g.applies(seen) && s.changedSince(&now, old) {
 		if !g.validateOnly {
 			s.repeatRevision(ctx, &now, name+" was changed by "+old.Changed.By)
 		}
-		return nil, 0, api.ErrState("REVISION", name, fmt.Sprintf("revision %d expected, but the reservation was "+
+		return nil, api.ErrState("REVISION", name, fmt.Sprintf("revision %d expected, but the reservation was "+
 			"changed since, by %s: check the reservation, and try again with the current revision",
 			now.Revision, old.Changed.By))
 	}
-	change.Expected = cmp.Or(change.Expected, old.Revision)
-	r, err := s.changeRecord(ctx, change, g.comment, g.validateOnly)
-	if err != nil || !guarded || g.validateOnly {
-		return r, now.Revision, err
-	}
-	return r, s.repeatRevision(ctx, &now, cmp.Or(g.comment, name)), nil
+	return &now, nil
 }
 
 // changedSince reports whether a record was changed after the current revision was written. Its creation is
@@ -89,8 +103,9 @@ func (s *Service) changedSince(now *configs.State, r *reservation.Record) bool {
 // repeatRevision writes the current configuration as a new revision, and returns the revision afterwards. A
 // failure is harmless, because the next guarded change is then refused and writes the revision.
 func (s *Service) repeatRevision(ctx context.Context, now *configs.State, comment string) uint64 {
+	stored, _ := configs.RevisionIn(now.History, now.Revision)
 	r, err := s.Propose(ctx, api.SubjectConfig, storage.SetConfig{
-		Expected: now.Revision, Config: now.Config, Source: now.Source,
+		Expected: now.Revision, Config: now.Config, Source: stored.Source,
 		Author: api.AuthorOf(ctx), Comment: comment, Wall: time.Now().Unix(),
 	})
 	if err != nil {

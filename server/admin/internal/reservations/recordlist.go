@@ -22,7 +22,7 @@ import (
 // it.
 const recordsToken = "record "
 
-// pageLenMax is the number of bytes of notes and labels after which a page ends, so that it fits a message.
+// pageLenMax is the number of bytes of notes, labels and settings after which a page ends, to fit a message.
 const pageLenMax = 16 << 20
 
 // recordsFrom returns the position at which a page of records begins. ok is false for any other page token.
@@ -81,7 +81,7 @@ func (s *Service) recordsPage(ctx context.Context, page []*adminv1.Reservation,
 			break
 		}
 		page = append(page, dated(s.Backend, converter.Message(&r), &r))
-		size += len(r.Note)
+		size += len(r.Note) + len(page[len(page)-1].GetSettings())
 		for _, l := range r.Labels {
 			size += len(l.Key) + len(l.Value)
 		}

@@ -2,12 +2,14 @@ package reservations
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -135,13 +137,14 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 	if err == nil {
 		err = setOptions(&entry, want, now.Config, at.Prefix)
 	}
+	if err == nil {
+		err = s.setSettings(ctx, &entry.Reservation, req.GetSettings(), now.Config, at)
+	}
 	if err != nil {
 		return nil, err
 	}
 	made := entry.Reservation
-	var level uint32
-	s.Cluster.Read(func(v storage.View) { level = v.Level() })
-	why := reservationapi.WhyInFile(req, level)
+	why := cmp.Or(reservationapi.WhyInFile(req, s.level()), whySettingsInFile(&made, at.Prefix))
 	switch {
 	case why == "":
 		warnings := s.foresee(transition{now: &made, subnet: at.Prefix})
@@ -157,23 +160,32 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 		return nil, api.ErrField("reservation", "the reservation goes into the configuration file, because %s. "+
 			"The file has no name, note and labels: write a comment in the file instead", why)
 	}
-	resp := &adminv1.CreateReservationResponse{FileReason: why}
-	revision, _, err := s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
+	resp := &adminv1.CreateReservationResponse{FileReason: why, Reservation: Describe(now.Config, at, &made)}
+	resp.Revision, _, err = s.edit(ctx, req.ExpectedRevision, req.GetComment(), req.GetValidateOnly(),
 		func(c *config.Config) (configfile.Edit, error) {
-			in, err := at.ListIn(c)
-			if err != nil {
-				return configfile.Edit{}, err
+			edit, err := s.addTo(ctx, c, at, &config.Reservation{}, made)
+			if err == nil {
+				resp.Warnings = s.foresee(transition{now: &made, subnet: at.Prefix, file: c})
 			}
-			if err := s.mayWrite(ctx, in.Scope, &config.Reservation{}, &made); err != nil {
-				return configfile.Edit{}, err
-			}
-			*in.List = append(*in.List, made)
-			resp.Warnings = s.foresee(transition{now: &made, subnet: at.Prefix, file: c})
-			resp.Reservation = Describe(c, in.Scope, &made)
-			return in.Edit(c, len(*in.List)-1, configfile.Add), nil
+			return edit, err
 		})
-	resp.Revision = revision
 	return resp, err
+}
+
+// addTo adds made to c, and returns the edit of the text. was is the record that made replaces, or empty.
+func (s *Service) addTo(ctx context.Context, c *config.Config, at configs.Scope, was *config.Reservation,
+	made config.Reservation,
+) (configfile.Edit, error) {
+	in, err := at.ListIn(c)
+	if err != nil {
+		return configfile.Edit{}, err
+	}
+	if err := s.mayWrite(ctx, in.Scope, was, &made); err != nil {
+		return configfile.Edit{}, err
+	}
+	made.Keep = s.level() >= feature.AddedHosts
+	*in.List = append(*in.List, made)
+	return in.Edit(c, len(*in.List)-1, configfile.Add), nil
 }
 
 // UpdateReservation changes the fields of a reservation that the update mask names.
@@ -194,6 +206,9 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 			r := &(*in.List)[i]
 			changed := reservationapi.Entry{Reservation: *r}
 			if err := setMasked(&changed, req, c, in.Scope.Prefix, false); err != nil {
+				return err
+			}
+			if err := s.setSettings(ctx, &changed.Reservation, req.GetSettings(), c, in.Scope); err != nil {
 				return err
 			}
 			if err := s.mayWrite(ctx, in.Scope, r, &changed.Reservation); err != nil {

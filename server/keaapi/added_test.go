@@ -1,0 +1,150 @@
+package keaapi_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"port67/internal/feature"
+	"port67/storage"
+	"port67/storage/config"
+)
+
+const siteFile = `subnets:
+  - {prefix: 10.67.0.0/16, kea-id: 4}
+  - prefix: 2001:db8:67::/64
+    kea-id: 6
+    pools: [{range: "2001:db8:1000::/36", length: 56}]
+`
+
+// addedHosts lists each kind of host, first the kinds that become records.
+func addedHosts() (records, others []string) {
+	const four, six = `"subnet-id":4,"ip-address":"10.67.3.1"`, `"subnet-id":6,"ip-addresses":["2001:db8:67::31"]`
+	records = []string{
+		four,
+		four + `,"next-server":"10.67.0.8","server-hostname":"tftp","boot-file-name":"a b.efi"`,
+		four + `,"comment":"<left>","user-context":{"asset":7}`,
+		four + `,"option-data":[{"name":"domain-name","data":"a","always-send":true},{"code":42,"never-send":true}]`,
+		`"subnet-id":4,"hostname":"door","boot-file-name":"x"`,
+		six + `,"option-data":[{"name":"dns-servers","data":"2001:db8::53","always-send":true}]`,
+	}
+	return records, []string{
+		`"subnet-id":4,"boot-file-name":"x"`,
+		`"subnet-id":4`,
+		four + `,"user-context":{"port67":{"always_broadcast":true}}`,
+		`"subnet-id":0,"ip-address":"10.67.3.1","boot-file-name":"x"`,
+		`"subnet-id":0,"hostname":"door"`,
+		six + `,"prefixes":["2001:db8:1000:3100::/56"]`,
+	}
+}
+
+// site returns a node with siteFile.
+func site(t *testing.T, level uint32) *node {
+	n := serve(t)
+	n.raiseTo(level)
+	n.apply(t, siteFile)
+	return n
+}
+
+// change sends a command for the host with these fields. It returns the result of observe afterwards.
+func (n *node) change(t *testing.T, command, fields string) []string {
+	t.Helper()
+	service, arguments := "dhcp4", `{"hw-address":"02:67:00:00:03:01",`+fields+`}`
+	if strings.Contains(fields, `"subnet-id":6`) {
+		service = "dhcp6"
+	}
+	if command != "reservation-del" {
+		arguments = `{"reservation":` + arguments + `}`
+	}
+	if got := n.send(t, service, command, json.RawMessage(arguments)); strings.Contains(got.Text, "Without") {
+		t.Errorf("%s %s: got %q, want no omission", command, fields, got.Text)
+	}
+	return n.observe(t)
+}
+
+// observe returns what programs read, and the settings that the clients of addedHosts get.
+func (n *node) observe(t *testing.T) []string {
+	out := []string{n.send(t, "dhcp4", "config-get", nil).words(t), n.send(t, "dhcp6", "config-get", nil).words(t)}
+	n.cluster.Read(func(v storage.View) {
+		for _, a := range []netip.Addr{netip.MustParseAddr("10.67.3.1"), netip.MustParseAddr("2001:db8:67::31")} {
+			sub, _ := v.Config().SubnetOf(a)
+			r, _ := sub.ReservationAt(a)
+			out = append(out, answer{Arguments: v.Config().EffectiveFor(sub, nil, r, nil)}.words(t))
+		}
+	})
+	return out
+}
+
+func (n *node) revision() (revision uint64) {
+	n.cluster.Read(func(v storage.View) { revision = v.Revision() })
+	return revision
+}
+
+// Every kind of host survives the site's file, and has the same effects as at the previous feature level.
+func TestAddedHosts_SurviveAFile(t *testing.T) {
+	old, n := site(t, feature.AddedHosts-1), site(t, feature.AddedHosts)
+	records, others := addedHosts()
+	for i, host := range append(records, others...) {
+		both := func(command, fields string) {
+			t.Helper()
+			want, before := old.change(t, command, fields), n.revision()
+			n.change(t, command, fields)
+			if i < len(records) && n.revision() != before {
+				t.Errorf("%s %s: got a new revision, want none", command, fields)
+			}
+			n.apply(t, fmt.Sprintf("# %d\n%s", before, siteFile))
+			if diff := cmp.Diff(want, n.observe(t)); diff != "" {
+				t.Fatalf("%s %s (-want +got):\n%s", command, fields, diff)
+			}
+		}
+		subnet, _, _ := strings.Cut(host, ",")
+		plain := subnet + `,"hostname":"gate"`
+		both("reservation-add", host)
+		both("reservation-update", plain)
+		both("reservation-del", subnet)
+		both("reservation-add", plain)
+		both("reservation-update", host)
+		both("reservation-del", subnet)
+	}
+}
+
+// The history shows which hosts in the file were added before the upgrade.
+func TestAddedHosts_BeforeTheUpgrade(t *testing.T) {
+	n := site(t, feature.AddedHosts-1)
+	n.change(t, "reservation-add", `"subnet-id":4,"ip-address":"10.67.3.1","boot-file-name":"x"`)
+	want := n.change(t, "reservation-add", `"subnet-id":6,"hostname":"door"`)
+	n.cluster.Apply(storage.SetLevel{Level: feature.AddedHosts})
+	for _, comment := range []string{"# first\n", "# second\n"} {
+		n.apply(t, comment+siteFile)
+		if diff := cmp.Diff(want, n.observe(t)); diff != "" {
+			t.Fatalf("(-want +got):\n%s", diff)
+		}
+	}
+}
+
+// Nodes of the previous feature level cannot read the boot file of a record.
+func TestAddedHosts_Level(t *testing.T) {
+	var change storage.ReservationChange
+	(&config.Reservation{Settings: config.Settings{BootFile: "x"}}).Store(&change.Record)
+	if got := storage.MinLevel(storage.ChangeReservations{Changes: []storage.ReservationChange{change}}); got != 7 {
+		t.Errorf("got level %d, want 7", got)
+	}
+}
+
+// The settings of a record follow the rules of the file.
+func TestAddedHosts_InvalidSettings(t *testing.T) {
+	n := site(t, feature.AddedHosts)
+	for _, wrong := range []string{
+		`"next-server":"224.0.0.1"`, `"server-hostname":"` + strings.Repeat("x", 64) + `"`,
+		`"option-data":[{"name":"routers","data":"10.67.255.255"}]`,
+	} {
+		host := `{"reservation":{"subnet-id":4,"hw-address":"026700000301","ip-address":"10.67.3.1",` + wrong + `}}`
+		if got := n.ask(t, "dhcp4", "reservation-add", host); got.Result != 1 {
+			t.Errorf("%s: got %v, want result 1", wrong, got)
+		}
+	}
+}
