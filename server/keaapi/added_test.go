@@ -148,3 +148,17 @@ func TestAddedHosts_InvalidSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestSubnetID_OfAFormerMask(t *testing.T) {
+	n := site(t, feature.AddedHosts)
+	id := (&config.Subnet{Prefix: netip.MustParsePrefix("10.70.1.0/24")}).KeaNumber()
+	for subnets, want := range map[string]int{
+		"{prefix: 10.70.0.0/23}": 0, "{prefix: 10.70.1.0/25}": 0, "{prefix: 10.70.0.0/24}": 3,
+		"{prefix: 10.70.1.0/25}, {prefix: 10.70.1.128/25}": 3, "{prefix: 10.70.0.0/23, kea-id: 9}": 3,
+	} {
+		n.apply(t, "subnets: ["+subnets+"]")
+		if got := n.ask(t, "dhcp4", "subnet4-get", fmt.Sprintf(`{"id": %d}`, id)); got.Result != want {
+			t.Errorf("%s: got %v, want result %d", subnets, got, want)
+		}
+	}
+}

@@ -14,6 +14,8 @@ type query struct {
 	name string
 	v6   bool
 	arguments
+	// presentIDs are the IDs of the subnets that the arguments name by a former ID.
+	presentIDs []string
 }
 
 // arguments holds the arguments of a command, or nil if there are none.

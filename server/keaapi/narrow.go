@@ -101,6 +101,9 @@ func (q *query) filter(fields string) filter {
 			f[field] = values
 		}
 	}
+	if ids := f["subnet-id"]; ids != nil {
+		f["subnet-id"] = append(ids, q.presentIDs...)
+	}
 	return f
 }
 

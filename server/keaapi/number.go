@@ -2,9 +2,13 @@ package keaapi
 
 import (
 	"context"
+	"encoding/binary"
+	"math/bits"
+	"net/netip"
 	"sync"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/config"
 )
 
 // numbers maps between subnets and their Kea subnet IDs, for one revision of the configuration.
@@ -22,6 +26,25 @@ type subnetKey struct {
 
 // of returns the ID of the subnet with a prefix, or 0 if there is no such subnet.
 func (n *numbers) of(prefix string) uint32 { return n.ids[prefix] }
+
+// successorOf returns the only IPv4 subnet that overlaps the prefix from which id was derived, or "".
+// Programs store such an ID, and it changes with the mask.
+func (n *numbers) successorOf(id uint32) (prefix string) {
+	const smallest = 30
+	middle := netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, id)))
+	former := netip.PrefixFrom(middle, 31-bits.TrailingZeros32(id))
+	for text, own := range n.ids {
+		sub := config.Subnet{Prefix: netip.MustParsePrefix(text)}
+		if former.Bits() > smallest || !former.Overlaps(sub.Prefix) {
+			continue
+		}
+		if prefix != "" || own != sub.KeaNumber() {
+			return ""
+		}
+		prefix = text
+	}
+	return prefix
+}
 
 // subnetIDCache caches the subnet IDs, which most commands need and which rarely change.
 type subnetIDCache struct {

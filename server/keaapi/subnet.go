@@ -53,6 +53,12 @@ func (s *server) subnetOf(ctx context.Context, q *query, id uint32) (*adminv1.Su
 		return nil, err
 	}
 	prefix := known.prefixes[subnetKey{q.v6, id}]
+	if prefix == "" && !q.v6 {
+		prefix = known.successorOf(id)
+		if prefix != "" {
+			q.presentIDs = append(q.presentIDs, fmt.Sprint(known.of(prefix)))
+		}
+	}
 	if prefix == "" {
 		return nil, nil
 	}
