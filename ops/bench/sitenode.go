@@ -44,7 +44,7 @@ func (s *site) limitMemory(ctx context.Context) error {
 	return err
 }
 
-// apply applies the configuration of the site with a DNS server. The command includes the preview.
+// apply applies the configuration of the site with a DNS server. It fails if the preview is incomplete.
 func (s *site) apply(ctx context.Context, dns string) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "lease: {default: 24h, max: 24h}\noptions: {domain-name-servers: [%s]}\nsubnets:\n"+
@@ -57,7 +57,7 @@ func (s *site) apply(ctx context.Context, dns string) error {
 	if err := os.WriteFile(file, []byte(text.String()), 0o600); err != nil {
 		return err
 	}
-	out, err := s.lab.Ctl(ctx, 1, "config", "apply", "--yes", "--timeout", "2m", file)
+	out, err := s.lab.Ctl(ctx, 1, "config", "apply", "--timeout", "2m", file)
 	if s.verbose && dns != firstDNS {
 		fmt.Printf("%.2000s", out)
 	}

@@ -171,7 +171,11 @@ func (l *Lease) SetTimes(heard, ends int64) {
 	l.Expire, l.Lifetime = ends, uint32(max(ends-heard, 1))
 }
 
-func byUnit(a, b Lease) int { return cmp.Or(a.Addr.Compare(b.Addr), cmp.Compare(a.Bits, b.Bits)) }
+func (u addrOrPrefix) compare(o addrOrPrefix) int {
+	return cmp.Or(u.addr.Compare(o.addr), cmp.Compare(u.bits, o.bits))
+}
+
+func byUnit(a, b Lease) int { return a.unit().compare(b.unit()) }
 
 // merged returns the leases of all servers. It calls conflict for each active lease that loses to another
 // client.
@@ -228,11 +232,15 @@ func (s *Leases) say(l *Lease, v importer.Verdict, why, todo string) {
 // All returns the leases by ascending address.
 func (s *Leases) All() []Lease {
 	all := s.merged(func(Lease) {})
-	out := make([]Lease, 0, len(all))
-	for _, l := range all { //tidy:sorted below
-		out = append(out, l)
+	units := make([]addrOrPrefix, 0, len(all)) // A lease is seven times as large, and so slower to sort.
+	for u := range all {                       //tidy:sorted below
+		units = append(units, u)
 	}
-	slices.SortFunc(out, byUnit)
+	slices.SortFunc(units, addrOrPrefix.compare)
+	out := make([]Lease, len(units))
+	for i, u := range units {
+		out[i] = all[u]
+	}
 	return out
 }
 
