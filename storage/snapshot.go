@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/receiver"
 	"port67/storage/reservation"
@@ -55,6 +56,10 @@ type Frozen struct {
 
 	reservations reservation.Frozen
 	receivers    receiver.Table
+
+	// Only Fork needs the following fields.
+	config *config.Compiled
+	book   *reservation.Book
 }
 
 // Leases returns the leases from address from on, ascending; all of them if from is the zero Addr.
@@ -86,6 +91,8 @@ func (s *State) Freeze() Frozen {
 
 		reservations: s.reservations.Freeze(),
 		receivers:    s.receivers, // never changed in place
+
+		config: s.config, book: s.reservations.Copy(),
 	}
 }
 
@@ -180,27 +187,14 @@ func checksum(head, payload []byte) uint32 {
 // Restore reads a snapshot and returns the state that was written, with the same digest. It returns an error
 // if the snapshot is truncated, damaged, or in a format that this release cannot read.
 func Restore(from io.Reader) (*State, error) {
-	header := make([]byte, len(snapshotHeader))
-	if _, err := io.ReadFull(from, header); err != nil || string(header) != snapshotHeader {
-		return nil, fmt.Errorf("snapshot begins with %q instead of %q: it was not written by Port67, or this "+
-			"release cannot read its format", header, snapshotHeader)
+	s, saved, err := readSnapshot(from)
+	if err != nil {
+		return nil, err
 	}
-	r := restorer{from: from, state: New()}
-	for !r.ended {
-		name, payload, err := r.next()
-		if err == nil {
-			err = r.take(name, payload)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("snapshot: section %d (%q): %w", r.sections+1, name, err)
-		}
-		r.sections++
-	}
-	s := r.state
 	digest := s.Digest()
-	if digest != r.digest {
+	if digest != saved {
 		return nil, fmt.Errorf("snapshot: the restored state has digest %x, but the saved state had %x",
-			digest, r.digest)
+			digest, saved)
 	}
 	s.digestHistory.note(s.index, digest)
 	if s.config != nil {
@@ -209,6 +203,27 @@ func Restore(from io.Reader) (*State, error) {
 		s.leases.Collect(s.leases.Len())
 	}
 	return s, nil
+}
+
+// readSnapshot returns the content of a snapshot, and the digest that the snapshot states.
+func readSnapshot(from io.Reader) (_ *State, digest [32]byte, _ error) {
+	header := make([]byte, len(snapshotHeader))
+	if _, err := io.ReadFull(from, header); err != nil || string(header) != snapshotHeader {
+		return nil, digest, fmt.Errorf("snapshot begins with %q instead of %q: it was not written by Port67, "+
+			"or this release cannot read its format", header, snapshotHeader)
+	}
+	r := restorer{from: from, state: New()}
+	for !r.ended {
+		name, payload, err := r.next()
+		if err == nil {
+			err = r.take(name, payload)
+		}
+		if err != nil {
+			return nil, digest, fmt.Errorf("snapshot: section %d (%q): %w", r.sections+1, name, err)
+		}
+		r.sections++
+	}
+	return r.state, r.digest, nil
 }
 
 type restorer struct {

@@ -41,6 +41,7 @@
 //	view.go                read-only access to the state; traces of address searches
 //	uncommitted.go         bookings in the last entries of a surviving node's log
 //	snapshot.go encode.go  serialization of the state
+//	fork.go                a private state that shares its data with a frozen one
 //	digest.go              comparison of states between nodes; consistency checks
 //
 // This package is pure.

@@ -17,6 +17,7 @@
 //	index.go facet.go           leases by the other values that relay agents query
 //	clues.go                    the search for the leases with a name or an identifier
 //	count.go                    counts of leases by key and by range
+//	fork.go                     private tables that share their data with a frozen table
 //	check.go                    consistency checks of the indexes, for tests
 //
 // This package is pure.

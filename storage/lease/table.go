@@ -345,11 +345,16 @@ func (t *Table) Moved() (at Instant, addr netip.Addr) { return t.moved.at, t.mov
 func (t *Table) SetMoved(at Instant, addr netip.Addr) { t.moved = expiryCursor{at, addr} }
 
 // Frozen holds the leases of a Table as they were at one moment.
-type Frozen struct{ leases records }
+type Frozen struct{ table *Table }
 
 // Freeze returns the current leases in O(1). Later changes copy the parts that they modify.
-func (t *Table) Freeze() Frozen { return Frozen{t.leases.freeze()} }
+func (t *Table) Freeze() Frozen { return Frozen{t.share()} }
 
 // Records returns the leases from address a on by ascending address, each as Append writes it; all of them if
 // a is the zero Addr.
-func (f Frozen) Records(a netip.Addr) iter.Seq[string] { return f.leases.all(a) }
+func (f Frozen) Records(a netip.Addr) iter.Seq[string] {
+	if f.table == nil {
+		return slices.Values([]string{})
+	}
+	return f.table.leases.all(a)
+}
