@@ -79,9 +79,11 @@ func StageOn(state *storage.State, c *config.Config, now time.Time) (*Stage, err
 	}
 	unlimited := *c
 	unlimited.Limits.Strangers = &config.Rate{}
-	for _, command := range []storage.Command{
-		buckets, storage.SetConfig{Expected: v.Revision(), Config: &unlimited, Author: "rehearsal"}, storage.Tick{},
-	} {
+	set := storage.SetConfig{Expected: v.Revision(), Config: &unlimited, Author: "rehearsal"}
+	if text, err := unlimited.Marshal(); err == nil {
+		set = set.Compiled(text, v.Level()) // The state then shares the configuration instead of copying it.
+	}
+	for _, command := range []storage.Command{buckets, set, storage.Tick{}} {
 		if r := p.apply(command); r.Refusal != storage.Granted {
 			return nil, fmt.Errorf("the configuration cannot be rehearsed: %v: %s", r.Refusal, r.Detail)
 		}

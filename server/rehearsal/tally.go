@@ -93,6 +93,26 @@ func (t *Tally) Add(s *Stage, o *Observation, differences []Difference) {
 	}
 }
 
+// Alike reports whether two clients have the same differences, with the same values.
+func (t *Tally) Alike(a, b string) bool { return slices.Equal(t.clients[a], t.clients[b]) }
+
+// AddLike counts a new client with the differences of the client example. It returns false if the client must
+// be played instead, because the Tally needs its answers.
+func (t *Tally) AddLike(client, example string) bool {
+	variants, known := t.clients[example]
+	_, counted := t.clients[client]
+	if !known || counted || t.KeepsCases || slices.ContainsFunc(variants, func(v *variant) bool {
+		return v.kin == "" && v.Harmless == "" && len(v.Clients)+1 >= explainedFrom
+	}) {
+		return false
+	}
+	for _, v := range variants {
+		v.Clients = append(v.Clients, client)
+	}
+	t.clients[client], t.groups = slices.Clip(variants), nil
+	return true
+}
+
 // isFull reports whether the variants of a client have no room for another one like d.
 func (d *Difference) isFull(mine []*variant) bool {
 	n := 0

@@ -1,10 +1,12 @@
 // Package change rehearses a change of the configuration. It plays the next renewal and the next start of
-// every known client on two copies of the state, one with each configuration, and compares the answers
+// every known client on two forks of the state, one with each configuration, and compares the answers
 // (design/admin.md#rehearsing-a-change).
 //
 //	change.go   the inputs, the result, and the order in which clients are played
 //	client.go   the known clients, and the messages that stand for them
 //	harm.go     the leases that are lost, and the clients without a router
+//	alike.go    the holders for which two examples are played
+//	risk.go     the leases that a change may end, and whose clients were not played
 //	unheard.go  the reserved hosts that no node has heard
 //	unshown.go  the changed values that no played message shows
 //
@@ -12,7 +14,6 @@
 package change
 
 import (
-	"bytes"
 	"net/netip"
 	"slices"
 	"strings"
@@ -39,6 +40,8 @@ type Options struct {
 	Served []answering.Ingress
 	// Continue is called between short batches of clients. If it returns false, the rest is not played.
 	Continue func() bool
+
+	playsAll bool // for tests: no holder stands for others
 }
 
 // Message is a message that a node remembers.
@@ -68,6 +71,9 @@ type Result struct {
 	NotPlayed [reasons]int
 	// Unheard is the number of reserved hosts that only their own messages could judge.
 	Unheard int
+	// AtRisk is the number of leases whose clients were not played, although the change restricts their
+	// addresses to other classes, relay agents or interfaces.
+	AtRisk int
 	// Unshown lists the boot settings and the values of classes that the change replaces or removes, and that no
 	// played message has received.
 	Unshown []Value
@@ -120,11 +126,15 @@ type run struct {
 	losers           map[netip.Addr]*device
 	reserved         []*device             // the hosts that no node has heard
 	byClass          map[*config.Link]bool // the links on which the change depends on classes
+	kinds            *kinds                // may be nil
 	listed           map[Value]bool
 	shown            map[answerKey]bool
 	scratch          []byte
 	steps            int
 	stopped          bool
+	// longest is the greatest settingsLen of the current holder. sought is set if it was offered a free address.
+	longest int
+	sought  bool
 	// The current message and its answers. They are reused, to spare the garbage collector of the node.
 	m             rehearsal.Message
 	before, after rehearsal.Answer
@@ -143,6 +153,7 @@ func Rehearse(o Options) (*Result, error) {
 	var displaced, seeking, away []*client
 	clients := r.clients()
 	r.findValues()
+	r.kinds = r.newKinds()
 	for _, c := range clients {
 		switch {
 		case !r.proceed(c):
@@ -164,20 +175,17 @@ func Rehearse(o Options) (*Result, error) {
 		}
 	}
 	r.count()
+	r.countAtRisk()
 	r.explainLosses()
 	r.describeGroups()
 	result := r.result // A copy, so that the result does not keep the states alive.
 	return &result, nil
 }
 
-// setStages makes two private copies of the state.
+// setStages makes two forks of the state.
 func (r *run) setStages() error {
-	var snapshot bytes.Buffer
-	if _, err := r.State.WriteTo(&snapshot); err != nil {
-		return err
-	}
 	stage := func(choose func(current *config.Compiled) *config.Config) (*rehearsal.Stage, error) {
-		state, err := storage.Restore(bytes.NewReader(snapshot.Bytes()))
+		state, err := r.State.Fork()
 		if err != nil {
 			return nil, err
 		}
@@ -273,8 +281,13 @@ func (r *run) repeat(c *client) bool {
 	}
 	starts := r.starts(c)
 	renewal := r.renewal(c, &starts[0])
-	if !r.play(&renewal) {
-		return r.lose(c, &renewal, nil)
+	return r.repeatAlike(c, &renewal, starts)
+}
+
+// renew plays the renewal and the starts of a holder, and reports whether it keeps its addresses.
+func (r *run) renew(c *client, renewal *rehearsal.Message, starts []rehearsal.Message) bool {
+	if !r.play(renewal) {
+		return r.lose(c, renewal, nil)
 	}
 	r.add(c)
 	held := slices.Clone(r.before.Leases)
@@ -287,12 +300,18 @@ func (r *run) repeat(c *client) bool {
 		if kept && keeps {
 			r.add(c)
 		} else if !kept && isStart { // The client does not start here, or moves anyway.
+			r.sought = r.sought || r.before.HasAddress() || r.after.HasAddress()
 			r.withdraw()
 			r.seek(c, m, true)
 		}
 		return kept, kept && keeps
 	})
-	return fate.Start == nil || r.lose(c, fate.At, fate.Start)
+	if fate.Start != nil {
+		return r.lose(c, fate.At, fate.Start)
+	}
+	r.old.Withdraw(held) // The lease protects the address, so the offer would only take memory.
+	r.next.Withdraw(held)
+	return true
 }
 
 // lose records that m does not let the client keep its addresses, and returns false. The client starts over
@@ -390,6 +409,7 @@ func (r *run) add(c *client) {
 		return
 	}
 	c.device.compared = true
+	r.longest = max(r.longest, settingsLen(before), settingsLen(after))
 	found := r.comparer.Compare(before, after)
 	if len(found) == 1 && found[0].What == rehearsal.WhatAnswer && before.HasAddress() != after.HasAddress() {
 		found[0].What = rehearsal.WhatAddress // Silence and a refusal have the same effect.
@@ -400,7 +420,7 @@ func (r *run) add(c *client) {
 	r.show(found)
 	r.checkRouter(c)
 	name := r.nameOf(c)
-	if len(found) > 0 {
+	if n := len(r.affected); len(found) > 0 && (n == 0 || r.affected[n-1] != c) {
 		r.affected = append(r.affected, c)
 	}
 	r.result.Add(r.next, &rehearsal.Observation{Client: name, Message: m, Before: before, After: after}, found)

@@ -3,6 +3,7 @@ package change
 import (
 	"bytes"
 	"cmp"
+	"hash/maphash"
 	"net/netip"
 	"slices"
 	"time"
@@ -272,27 +273,34 @@ func withoutMoved(all []*client) []*client {
 	})
 }
 
-// clients returns the newest message of each client, the oldest first, and fills r.devices. A request for
-// settings counts as a client of its own, so that it does not hide the request for a lease. So does firmware.
-func (r *run) clients() []*client {
-	v := r.guide.View()
-	r.devices = make(map[deviceKey]*device, max(v.LeaseCount(), len(r.Messages)))
+// findLeases gives the devices their leases. The devices without a message are only counted, by their hashes,
+// because a large site has many more leases than messages.
+func (r *run) findLeases() {
+	v, seed := r.guide.View(), maphash.MakeSeed()
+	silent := make([]uint64, 0, v.LeaseCount())
 	for l := range v.Leases(netip.Addr{}) {
-		if l.StatusAt(v.Clock()) == lease.Bound && l.Client != "" {
-			d, h := r.deviceOf(r.holderOf(&l)), holding{l.Addr, l.Client}
-			if l.Addr.Is6() || l.Client.IsHardware() || l.Varies || l.BOOTP {
-				h.key = ""
-			}
+		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" {
+			continue
+		}
+		holder, h := r.holderOf(&l), holding{l.Addr, l.Client}
+		if l.Addr.Is6() || l.Client.IsHardware() || l.Varies || l.BOOTP {
+			h.key = ""
+		}
+		if d := r.devices[holder]; d != nil {
 			d.leases = append(d.leases, h)
+		} else {
+			silent = append(silent, maphash.Comparable(seed, holder))
 		}
 	}
-	r.names = make(map[string]*config.Link, len(r.devices))
-	r.entrances = rehearsal.NewEntrances(v.Config(), r.Config)
-	for i := range r.Served {
-		r.entrances.Add(netip.Addr{}, &r.Served[i], r.Served[i].Local)
-	}
+	slices.Sort(silent)
+	r.result.NotPlayed[NoMessage] = len(slices.Compact(silent))
+}
+
+// senders returns a client for each message, and fills r.devices.
+func (r *run) senders() []*client {
 	var parser lastseen.Parser
 	all := make([]*client, 0, len(r.Messages))
+	r.devices = make(map[deviceKey]*device, len(r.Messages))
 	for _, m := range r.Messages {
 		r.goesOn() // Even a stopped rehearsal counts the clients.
 		c := &client{Message: m, Details: parser.Details(m.Message)}
@@ -300,6 +308,23 @@ func (r *run) clients() []*client {
 			continue
 		}
 		c.device = r.deviceOf(keyOf(c.Hardware, c.Client, c.IsIPv6(), r.linkOf(c)))
+		all = append(all, c)
+	}
+	r.findLeases()
+	return all
+}
+
+// clients returns the newest message of each client, the oldest first, and fills r.devices. A request for
+// settings counts as a client of its own, so that it does not hide the request for a lease. So does firmware.
+func (r *run) clients() []*client {
+	v, senders := r.guide.View(), r.senders()
+	r.names = make(map[string]*config.Link, len(r.devices))
+	r.entrances = rehearsal.NewEntrances(v.Config(), r.Config)
+	for i := range r.Served {
+		r.entrances.Add(netip.Addr{}, &r.Served[i], r.Served[i].Local)
+	}
+	all := make([]*client, 0, len(senders))
+	for _, c := range senders {
 		c.informs, c.addr = c.is(dhcp4.Inform, dhcp6.InformationRequest), cmp.Or(c.Leases[0].Addr, c.Address)
 		for _, h := range c.device.leases {
 			if h.key == "" || h.key.Is(c.Client) {

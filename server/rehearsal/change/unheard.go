@@ -154,8 +154,12 @@ func (r *run) heard(clients []*client) map[hostKey]bool {
 		}
 	}
 	for l := range v.Leases(netip.Addr{}) {
-		if d := r.devices[r.holderOf(&l)]; d != nil && !d.moved && l.StatusAt(v.Clock()) == lease.Bound {
-			note(d.link, conf.Holder(&l), l.Addr)
+		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" {
+			continue
+		}
+		holder := r.holderOf(&l)
+		if d := r.devices[holder]; d == nil || !d.moved {
+			note(holder.link, conf.Holder(&l), l.Addr)
 		}
 	}
 	return heard
