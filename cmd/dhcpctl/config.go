@@ -236,22 +236,6 @@ func (t *tool) diffForPeople(w io.Writer, d *adminv1.DiffConfigResponse) error {
 	return nil
 }
 
-// strandedForPeople prints the leases whose clients cannot keep their addresses.
-func strandedForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
-	if d.GetStrandedCount() == 0 {
-		return
-	}
-	fmt.Fprintf(w, "\n%s would be stranded:\n", count(d.GetStrandedCount(), "lease"))
-	for i, s := range d.GetStranded() {
-		if i == strandedShown {
-			fmt.Fprintf(w, "  and %d more; -o json lists all\n", d.GetStrandedCount()-strandedShown)
-			break
-		}
-		fmt.Fprintf(w, "  %s of %s, booked until %s: %s\n", s.GetLease().GetAddress(), leaseOwner(s.GetLease()),
-			leaseUntil(s.GetLease()), s.GetReason())
-	}
-}
-
 // overwrittenForPeople prints the changes by other people that the new configuration would undo.
 func overwrittenForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
 	all := d.GetOverwritten()
@@ -294,7 +278,7 @@ func protects(c *cobra.Command, asked *adminv1.DiffConfigRequest) bool {
 	return on || err != nil || said && asked.GetRollbackRevision() == 0
 }
 
-// confirmDiff shows a diff, and asks for confirmation if it strands leases or undoes changes by other people.
+// confirmDiff shows a diff, and asks for confirmation if it may strand leases, or undoes changes by others.
 func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d *adminv1.DiffConfigResponse,
 ) error {
 	if t.format == "table" || t.format == "wide" {
@@ -322,6 +306,9 @@ func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d
 	if n := d.GetStrandedCount(); n > 0 {
 		why = append(why, count(n, "lease")+" would be stranded")
 	}
+	if incomplete(d.GetRehearsal()) {
+		why = append(why, "clients that could not be checked may lose their addresses")
+	}
 	if len(why) == 0 {
 		return nil
 	}
@@ -335,7 +322,7 @@ func (t *tool) configApply() *cobra.Command {
 		Use:   "apply FILE",
 		Short: "Apply a configuration file on all nodes",
 		Long: `Apply a configuration file on all nodes at once, and show the same forecast as dhcpctl
-config diff. dhcpctl asks for confirmation if a client would lose its address, or if the
+config diff. dhcpctl asks for confirmation if a client may lose its address, or if the
 file would undo changes that others have made since it was written. In a script, add
 --yes to confirm. A script undoes changes by others with a warning, unless you add
 --protect or the file names its revision.
@@ -381,7 +368,7 @@ and comment. With -o wide, up to ten changes of each revision are named.`,
 			if described, err := list(true); err == nil { // Comparing very large revisions can exceed the timeout.
 				resp = described
 			} else {
-				fmt.Fprintln(t.err, "the changes are left out, because the node did not compare the revisions in time")
+				fmt.Fprintln(t.err, "the changes are left out, because the node lacked the time or the memory for them")
 			}
 			return t.show(resp, func(wide bool) error {
 				table := columns{names: []string{"REVISION", "TIME", "AUTHOR", "CHANGES", "COMMENT"}}
@@ -402,7 +389,7 @@ func (t *tool) configRollback() *cobra.Command {
 		Use:   "rollback REVISION",
 		Short: "Apply an earlier revision again",
 		Long: `Apply an earlier revision again, as a new revision, and show what it changes. dhcpctl
-asks for confirmation if the rollback would strand leases, or undo changes that others
+asks for confirmation if the rollback may strand leases, or undo changes that others
 have made since that revision. In a script, add --yes to confirm. A script undoes
 changes by others with a warning, unless you add --protect. dhcpctl config history lists
 the revisions.
@@ -425,10 +412,10 @@ A rollback does not change or restore reservations outside the configuration fil
 			}
 			name := "revision " + args[0]
 			diff := &adminv1.DiffConfigRequest{Source: old.GetSource(), Name: name, RollbackRevision: revision}
-			return t.replace(c, &e, diff, func(expected *uint64) (revisionResponse, error) {
+			return t.replace(c, &e, diff, func(expected *uint64, dry bool) (revisionResponse, error) {
 				return call(t, c, waitFor(old.GetSource()), adminv1.NewConfigServiceClient,
 					adminv1.ConfigServiceClient.RollbackConfig, &adminv1.RollbackConfigRequest{
-						Revision: revision, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: t.dryRun,
+						Revision: revision, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: dry,
 						Overwrite: true, // replace has already asked for confirmation.
 					})
 			}, name+" is active again")
@@ -450,10 +437,10 @@ type revisionResponse interface {
 // if the change would strand leases or undo changes by other people.
 func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) error {
 	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, ExpectedRevision: e.revision(c)}
-	return t.replace(c, e, diff, func(expected *uint64) (revisionResponse, error) {
+	return t.replace(c, e, diff, func(expected *uint64, dry bool) (revisionResponse, error) {
 		return call(t, c, waitFor(source), adminv1.NewConfigServiceClient,
 			adminv1.ConfigServiceClient.ApplyConfig, &adminv1.ApplyConfigRequest{
-				Source: source, Name: name, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: t.dryRun,
+				Source: source, Name: name, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: dry,
 				Overwrite: true, // replace has already asked for confirmation.
 			})
 	}, name+" is active")
@@ -462,7 +449,7 @@ func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) err
 // replace shows a diff, asks for confirmation if needed, and calls change. It is shared by apply and
 // rollback.
 func (t *tool) replace(c *cobra.Command, e *edit, diff *adminv1.DiffConfigRequest,
-	change func(expected *uint64) (revisionResponse, error), what string,
+	change func(expected *uint64, dry bool) (revisionResponse, error), what string,
 ) error {
 	diff.Rehearse = true
 	d, err := t.diff(c, diff)
@@ -477,10 +464,15 @@ func (t *tool) replace(c *cobra.Command, e *edit, diff *adminv1.DiffConfigReques
 		return fmt.Errorf("revision %d expected, but the configuration is at %d: check the changes, and try again",
 			*expected, d.GetRevision())
 	}
+	if d.GetRehearsal().GetFailure() != "" && !t.yes && !t.dryRun { // The cause may be a refusal.
+		if _, err := change(expected, true); err != nil {
+			return err
+		}
+	}
 	if err := t.confirmDiff(c, diff, d); err != nil {
 		return err
 	}
-	resp, err := change(expected)
+	resp, err := change(expected, t.dryRun)
 	if err != nil {
 		return err
 	}

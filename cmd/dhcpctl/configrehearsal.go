@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/rehearsal"
@@ -14,6 +15,30 @@ func unnoticed(d *adminv1.DiffConfigResponse) bool {
 	r := d.GetRehearsal()
 	return len(d.GetChanges()) == 0 || r != nil && r.GetFailure() == "" &&
 		d.GetStrandedCount()+r.GetAffectedCount() == 0 && len(r.GetNotPlayed())+len(r.GetMissingNodes()) == 0
+}
+
+// incomplete reports whether a change may strand leases that its diff does not list. Clients without a
+// remembered message matter only if the node says that the change can take their addresses.
+func incomplete(r *adminv1.Rehearsal) bool {
+	return r.GetFailure() != "" || slices.ContainsFunc(r.GetNotPlayed(), func(n *adminv1.UnplayedClients) bool {
+		return n.GetReason() == "time_limit" || n.GetReason() == "address_at_risk"
+	})
+}
+
+// strandedForPeople prints the leases whose clients cannot keep their addresses.
+func strandedForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
+	if d.GetStrandedCount() == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%s would be stranded:\n", count(d.GetStrandedCount(), "lease"))
+	for i, s := range d.GetStranded() {
+		if i == strandedShown {
+			fmt.Fprintf(w, "  and %d more; -o json lists all\n", d.GetStrandedCount()-strandedShown)
+			break
+		}
+		fmt.Fprintf(w, "  %s of %s, booked until %s: %s\n", s.GetLease().GetAddress(), leaseOwner(s.GetLease()),
+			leaseUntil(s.GetLease()), s.GetReason())
+	}
 }
 
 // affectedForPeople prints which clients would notice a change. It prints nothing if no client is known.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 )
 
@@ -36,4 +37,25 @@ func TestConfigDiff_ShowsTheClientsThatWouldNotice(t *testing.T) {
 	wantMatch(t, "dry run", ctl(0, "config", "apply", file, "--dry-run"), want)
 	wantMatch(t, "a change that harms nobody", ctl(0, "config", "apply", file), want)
 	wantMatch(t, "no change", ctl(0, "config", "diff", file, "--exit-code"), "no changes")
+}
+
+func TestIncomplete_OnlyIfAnAddressMayBeLost(t *testing.T) {
+	for reason, want := range map[string]bool{"no_message": false, "unshown_value": false, "time_limit": true} {
+		if got := incomplete(&adminv1.Rehearsal{NotPlayed: []*adminv1.UnplayedClients{{Reason: reason}}}); got != want {
+			t.Errorf("%s: got %v, want %v", reason, got, want)
+		}
+	}
+	if !incomplete(&adminv1.Rehearsal{Failure: "busy"}) {
+		t.Error("a failed rehearsal counts as complete")
+	}
+}
+
+func TestConfigApply_AsksIfUncheckedClientsMayBeDenied(t *testing.T) {
+	_, ctl := deviceCluster(t)
+	file := filepath.Join(t.TempDir(), "dhcp.yaml")
+	if err := os.WriteFile(file, []byte(strings.Replace(deviceSite, "deny: [toys]", "deny: [toys, pxe]", 1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantMatch(t, "a script", ctl(exitUsage, "config", "apply", file), `(?s)may be stranded.*add --yes`)
+	ctl(0, "config", "apply", file, "--yes")
 }

@@ -586,7 +586,8 @@ func (x *AffectedClients) GetClientClass() string {
 // UnplayedClients are known clients for which a rehearsal has no forecast.
 type UnplayedClients struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// reason is no_message, incomplete_message, unknown_link, unheard_host, unshown_value or time_limit.
+	// reason is no_message, incomplete_message, unknown_link, unheard_host, unshown_value, time_limit or
+	// address_at_risk. With the last two, the list of stranded leases may be incomplete.
 	Reason      string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	ClientCount uint64 `protobuf:"varint,2,opt,name=client_count,json=clientCount,proto3" json:"client_count,omitempty"`
 	// text describes the clients and the reason in one sentence.

@@ -17,7 +17,7 @@ import { table } from "./table.js";
  */
 
 /** @typedef {{what: string, after: string, client_count: string}} Group An AffectedClients of the API. */
-/** @typedef {{summary: string, affected_count: string, groups: Group[], failure: string, missing_nodes: string[], not_played?: object[]}} Rehearsal A Rehearsal of the API. */
+/** @typedef {{summary: string, affected_count: string, groups: Group[], failure: string, missing_nodes: string[], not_played?: {reason: string}[]}} Rehearsal A Rehearsal of the API. */
 
 /**
  * preview shows the effects of a change in a dialog, and returns whether the change was applied.
@@ -45,7 +45,7 @@ export function preview({ title, request, diff, action, apply, note, lines, grav
   const informed = async (/** @type {{comment: string}} */ values) => {
     const shown = harms;
     await done;
-    if (harms && !shown) throw new Error("The forecast has just arrived, and clients would lose their addresses. Read it, and confirm again.");
+    if (harms && !shown) throw new Error("The forecast has just arrived, and clients may lose their addresses. Read it, and confirm again.");
     return apply(values);
   };
   return ask(title, el("div.preview", {}, verdict, note, action && field("comment", { maxlength: 200 }, "Comment"),
@@ -54,14 +54,15 @@ export function preview({ title, request, diff, action, apply, note, lines, grav
 }
 
 /**
- * judge writes the verdict, and reports whether clients lose addresses. The verdict is green only after every known client was played, and no client would notice the change.
+ * judge writes the verdict, and reports whether clients may lose addresses. The verdict is green only after every known client was played, and no client would notice the change.
  * @param {HTMLElement} verdict
  * @param {Diff} diff
  * @param {Rehearsal} [played]
  */
 function judge(verdict, diff, played) {
   const lost = Number(diff.stranded_count);
-  const unsure = Boolean(played?.failure || played?.missing_nodes.length);
+  const incomplete = Boolean(played?.failure || played?.not_played?.some((n) => ["time_limit", "address_at_risk"].includes(n.reason)));
+  const unsure = incomplete || Boolean(played?.missing_nodes.length);
   const refused = played?.groups.filter((g) => g.what === "address" && !g.after).reduce((n, g) => n + Number(g.client_count), 0) ?? 0;
   const harm = [refused > lost ? `${many(refused, "client")} would get no address` : lost && `${many(lost, "client")} would lose ${lost === 1 ? "its" : "their"} address`,
     diff.overwritten.length && `${many(diff.overwritten.length, "change")} by other users would be undone`].filter(Boolean);
@@ -71,7 +72,7 @@ function judge(verdict, diff, played) {
   fill(verdict, el("strong", {}, [size, harm.join(", and ")].filter(Boolean).join(": ") + "."), diff.changes.length > 0 && [
     el("p", {}, played ? played.summary || (!unsure && "No client was compared.") : "Checking which clients would notice…"),
     unsure && el("p", {}, "Not all clients could be checked.")]);
-  return lost > 0;
+  return lost > 0 || incomplete;
 }
 
 /** @param {Diff} diff */
