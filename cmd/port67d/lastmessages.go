@@ -9,12 +9,14 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/memlimit"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/lastseen"
 	"port67/storage"
@@ -200,7 +202,13 @@ func (l *lastMessages) ask(ctx context.Context, id storage.NodeID, q *lastseen.Q
 		if l.store == nil {
 			return nil, errRemembersNone
 		}
-		return l.store.Find(q), nil
+		if !q.All {
+			return l.store.Find(q), nil
+		}
+		return allPages(ctx, func(page uint32) ([]lastseen.Message, uint32, error) {
+			found, next := l.store.PageOf(q, page, lastMessagesPage)
+			return found, next, nil
+		})
 	}
 	in := &peerv1.LastMessagesRequest{
 		Renewals: q.Renewals, Words: q.Words, SentNames: q.SentNames, Address: q.Address.AsSlice(), Brief: q.Brief,
@@ -214,19 +222,32 @@ func (l *lastMessages) ask(ctx context.Context, id storage.NodeID, q *lastseen.Q
 	for _, client := range q.Clients {
 		in.Clients = append(in.Clients, []byte(client))
 	}
-	if q.All {
-		in.Page = new(uint32)
-	}
-	var all []lastseen.Message
-	for {
-		found, next, err := l.askPeer(ctx, id, in)
+	return allPages(ctx, func(page uint32) ([]lastseen.Message, uint32, error) {
+		if q.All {
+			in.Page = &page
+		}
+		return l.askPeer(ctx, id, in)
+	})
+}
+
+// allPages returns the messages of all pages, unless they exceed the memory for requests.
+func allPages(ctx context.Context, read func(page uint32) ([]lastseen.Message, uint32, error),
+) ([]lastseen.Message, error) {
+	const messageSize = 400 // without the payload, in its page and in the result
+	var pages [][]lastseen.Message
+	for page := uint32(0); ; {
+		found, next, err := read(page)
 		if err != nil {
 			return nil, err
 		}
-		if all = append(all, found...); next <= in.GetPage() {
-			return all, nil
+		pages = append(pages, found)
+		if next <= page {
+			return slices.Concat(pages...), nil
 		}
-		in.Page = &next
+		if err := memlimit.Reserve(ctx, "reading them", int64(lastMessagesPage+len(found)*messageSize)); err != nil {
+			return nil, fmt.Errorf("remembers too many messages: %w", err)
+		}
+		page = next
 	}
 }
 

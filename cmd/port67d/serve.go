@@ -9,6 +9,7 @@ import (
 	"runtime"
 
 	"port67/cluster"
+	"port67/internal/memlimit"
 	"port67/server/lastseen"
 )
 
@@ -18,14 +19,20 @@ import (
 // ballast is smaller by the size of that table.
 const heapUnused = 40 << 20
 
+// ballastFrom is the least memory of a node with a ballast. The collector counts the ballast as used memory.
+const ballastFrom = 400 << 20
+
 // serve builds the node that s describes, and runs it until it stops. A node that has rejoined as a new
 // member is rebuilt in the same process, as after a restart. logDropped counts the lines that log has lost.
 func serve(ctx context.Context, s nodeSettings, log *slog.Logger, logDropped func() uint64) error {
 	signals := stopSignals()
 	defer signal.Stop(signals)
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	go memlimit.Watch(watching)
 	if s.Witness { // It receives no messages, and its machine may be small.
 		s.LastMessages = 0
-	} else {
+	} else if memlimit.Own() >= ballastFrom {
 		heap := make([]byte, max(0, heapUnused-s.LastMessages*lastseen.ClientSize))
 		defer runtime.KeepAlive(heap)
 		touchHeap()

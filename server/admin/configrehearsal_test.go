@@ -66,7 +66,7 @@ func TestDiffConfig_NamesWhatNoMessageShows(t *testing.T) {
 		got += fmt.Sprint(" ", n.GetReason(), "=", n.GetClientCount())
 	}
 	const want = "3 clients: 3 could not be checked. 1 changed value could not be checked. " +
-		"no_message=2 unheard_host=1 unshown_value=0"
+		"no_message=2 address_at_risk=0 unheard_host=1 unshown_value=0"
 	if err != nil || got != want {
 		t.Errorf("got  %s, %v\nwant %s", got, err, want)
 	}

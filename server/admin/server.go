@@ -20,6 +20,7 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
 
+	"port67/internal/memlimit"
 	"port67/internal/server/ports"
 	"port67/internal/server/waiting"
 	"port67/internal/storage/survival"
@@ -179,6 +180,7 @@ type Server struct {
 	rosters   devices.Rosters
 	// rehearsing is a semaphore that allows one rehearsal at a time.
 	rehearsing chan struct{}
+	budget     memlimit.Budget
 }
 
 // NewServer opens the listeners; Run serves them. An error names the listener and the remedy, and leaves
@@ -338,7 +340,7 @@ func (s *Server) Close() error {
 func (s *Server) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	if s.socket != nil {
-		s.serve(ctx, group, s.socket, localCredentials{})
+		s.serve(ctx, group, s.socket, localCredentials{}, oneArrivalAtATime()...)
 	}
 	if s.tcp != nil {
 		if err := s.serveWeb(ctx, group); err != nil {
@@ -358,7 +360,9 @@ func (s *Server) Run(ctx context.Context) error {
 	group.Go(func() error { return s.memory.Run(ctx) })
 	group.Go(func() error { return s.commitPending(ctx) })
 	if s.opt.Leads != nil {
-		group.Go(func() error { return s.sources.Run(ctx, s.opt.Leads) })
+		reading, release := s.budget.Open(ctx)
+		defer release()
+		group.Go(func() error { return s.sources.Run(reading, s.opt.Leads) })
 	}
 	group.Go(func() error {
 		<-ctx.Done()
@@ -424,7 +428,7 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	g := grpc.NewServer(append(first,
 		grpc.Creds(creds),
 		grpc.MaxRecvMsgSize(messageLenMax),
-		grpc.ChainUnaryInterceptor(s.report, s.recoverCall, s.authorize, s.auditCall, s.resolveCall,
+		grpc.ChainUnaryInterceptor(s.report, s.recoverCall, s.authorize, s.auditCall, s.budgetCall, s.resolveCall,
 			finding.ResolveCall),
 		grpc.ChainStreamInterceptor(s.recoverStream, s.authorizeStream, s.auditStream, s.resolveStream),
 	)...)
@@ -452,7 +456,9 @@ func (s *Server) newGRPC(ctx context.Context, creds credentials.TransportCredent
 	adminv1.RegisterEventServiceServer(g, s.newEvents(ctx.Done()))
 	adminv1.RegisterAlarmServiceServer(g, &events.Alarms{Finder: s.finder})
 	adminv1.RegisterNameServiceServer(g, &dnsnames.Service{Backend: b, Check: o.CheckZone, CheckKey: o.CheckKey})
-	adminv1.RegisterBackupServiceServer(g, &backups.Service{Backend: b, Snapshots: o.Cluster, Memory: s.memory})
+	adminv1.RegisterBackupServiceServer(g, &backups.Service{
+		Backend: b, Snapshots: o.Cluster, Memory: s.memory, Budget: &s.budget,
+	})
 	healthv1.RegisterHealthServer(g, s.health)
 	reflection.Register(g)
 	return g

@@ -206,6 +206,9 @@ func (s *Server) route(remote, pages http.Handler) http.Handler {
 		} else if !grpcCall {
 			r.Body = http.MaxBytesReader(w, r.Body, messageLenMax)
 		}
+		reading, release := s.budget.Open(ctx)
+		defer release()
+		r.Body = &budgetedBody{ReadCloser: r.Body, ctx: reading}
 		if grpcCall {
 			remote.ServeHTTP(w, r)
 			return

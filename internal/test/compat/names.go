@@ -17,6 +17,13 @@ func newNames() map[string]string {
 		"port67/server/exchange.Peers.LastReport": "only Peers knows the answers of other nodes",
 		"port67/storage.View.DryRun":              "only the state can run the checks of Apply",
 
+		"port67/storage.Frozen.Fork":                   "only the state can share its parts",
+		"port67/storage/lease.Frozen.Fork":             "only the table can share its parts",
+		"port67/storage/configfile.Memory":             "only the decoder knows how it divides a text",
+		"port67/server/rehearsal.Tally.AddLike":        "package change counts clients that it does not play",
+		"port67/server/rehearsal.Tally.Alike":          "package change counts clients that it does not play",
+		"port67/server/rehearsal/change.Result.AtRisk": "the admin API reports it",
+
 		"port67/storage.View.Planned":               "only the state knows the promises",
 		"port67/storage/config.Compiled.Planned":    "it copies private indexes for package storage",
 		"port67/storage/config.Compiled.SubnetsFor": "it shares a private rule with the look-ups",

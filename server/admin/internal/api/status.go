@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/protoadapt"
 
+	"port67/internal/memlimit"
 	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
@@ -235,7 +236,7 @@ func StatusOf(err error) error {
 	case errors.As(err, &call):
 	case errors.Is(err, storage.ErrNoLeader):
 		call = AsCall(ErrReason(codes.Unavailable, ReasonNoQuorum, storage.ErrNoLeader.Error()))
-	case errors.Is(err, storage.ErrOverloaded):
+	case errors.Is(err, storage.ErrOverloaded), errors.As(err, new(*memlimit.ShortageError)):
 		call = AsCall(ErrReason(codes.ResourceExhausted, ReasonOverloaded, err.Error()))
 	case errors.Is(err, storage.ErrUnknown):
 		call = AsCall(ErrReason(codes.DeadlineExceeded, reasonUnknown,

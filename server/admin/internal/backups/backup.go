@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
+	"port67/internal/memlimit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/memory"
@@ -34,6 +35,7 @@ type Service struct {
 	api.Backend
 	Snapshots api.Snapshots
 	Memory    *memory.Store
+	Budget    *memlimit.Budget
 }
 
 // CreateBackup streams a backup that includes everything committed before the call.
@@ -64,7 +66,11 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 				": create the backup on another node")
 		}
 	}
-	ctx := stream.Context()
+	ctx, release := s.Budget.Open(stream.Context())
+	defer release()
+	if err := s.reserve(ctx, req); err != nil {
+		return err
+	}
 	// Take the time first, so that the backup contains everything up to that time.
 	m := backup.Manifest{Created: time.Now().UTC().Truncate(time.Second), Sealed: req.GetSealed()}
 	if len(req.GetAfter()) > 0 {
@@ -90,6 +96,21 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 	}
 	s.Memory.Add(problems.BackupNote(time.Now()))
 	return nil
+}
+
+// reserve reserves the memory for a full backup. It streams the leases, but holds the texts of all revisions
+// in a buffer that grows.
+func (s *Service) reserve(ctx context.Context, req *adminv1.CreateBackupRequest) error {
+	if len(req.GetAfter()) > 0 {
+		return nil
+	}
+	var texts int64
+	s.Cluster.Read(func(v storage.View) {
+		for _, h := range v.History() {
+			texts += int64(len(h.Source))
+		}
+	})
+	return memlimit.Reserve(ctx, "the backup", 2*texts)
 }
 
 // record writes the audit record for a full backup, because such a backup exports the cluster's keys. The

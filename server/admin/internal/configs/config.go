@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/memlimit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/classify"
@@ -181,15 +182,22 @@ func equalConfig(a, b *config.Config) (bool, error) {
 }
 
 // decodeSource parses a configuration text. All problems, including those that check finds, are returned in
-// one error.
-func decodeSource(name, source string, check configfile.Check) (Next, error) {
+// one error. It first reserves the memory for some copies of the result.
+func decodeSource(ctx context.Context, name, source string, check configfile.Check, copies int64,
+) (Next, error) {
 	if source == "" {
 		return Next{}, api.ErrField("source", "empty: give the text of a configuration")
 	}
 	name = cmp.Or(name, "config")
+	if err := memlimit.Reserve(ctx, "the text", 2*int64(len(source))); err != nil { // Text makes two copies.
+		return Next{}, err
+	}
 	text, problems := configfile.Text(name, []byte(source))
 	if len(problems) > 0 {
 		return Next{}, api.ErrProblems(problems)
+	}
+	if err := ReserveText(ctx, text, copies); err != nil {
+		return Next{}, err
 	}
 	c, problems := configfile.Decode(name, []byte(text), check)
 	if len(problems) > 0 {
@@ -222,6 +230,9 @@ func (s *Service) GetConfig(ctx context.Context, req *adminv1.GetConfigRequest,
 		return nil, api.ErrNotFound("config", "0", "no configuration yet: apply one")
 	case !ok:
 		return nil, errNoRevision(revision)
+	}
+	if err := memlimit.Reserve(ctx, "the text", int64(len(found.Source))*responseCopies); err != nil {
+		return nil, err
 	}
 	r := revisionOf(&found)
 	of := configfile.Origin{Revision: found.Revision, Wall: found.Wall}
@@ -264,6 +275,9 @@ func (s *Service) ListRevisions(ctx context.Context, req *adminv1.ListRevisionsR
 		return nil, err
 	}
 	if req.GetChanges() {
+		if err := reserveHistory(ctx, history); err != nil {
+			return nil, err
+		}
 		DescribeChanges(page, history)
 	}
 	return &adminv1.ListRevisionsResponse{Revisions: page, NextPageToken: next}, nil
@@ -275,8 +289,11 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 	var next Next
 	var err error
 	if last := s.compared.Swap(nil); last != nil && last.text == req.GetSource() {
-		next = last.parsed
-	} else if next, err = decodeSource(req.GetName(), req.GetSource(), classify.Accept); err != nil {
+		next, err = last.parsed, ReserveText(ctx, last.text, ToApply-1)
+	} else {
+		next, err = decodeSource(ctx, req.GetName(), req.GetSource(), classify.Accept, ToApply)
+	}
+	if err != nil {
 		return nil, err
 	}
 	revision, unchanged, err := Set(ctx, s.Backend, req.ExpectedRevision, req.GetComment(),
@@ -304,13 +321,14 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 }
 
 // earlier parses a stored revision again. If this release does not accept the text, it returns the problems.
-func earlier(now *State, revision uint64) (name string, next Next, err error) {
+func earlier(ctx context.Context, now *State, revision uint64, copies int64,
+) (name string, next Next, err error) {
 	old, ok := RevisionIn(now.History, revision)
 	if !ok {
 		return "", next, errNoRevision(revision)
 	}
 	name = "revision " + strconv.FormatUint(revision, 10)
-	next, err = decodeSource(name, sourceOf(&old), classify.Check)
+	next, err = decodeSource(ctx, name, sourceOf(&old), classify.Check, copies)
 	next.isFile = false
 	return name, next, err
 }
@@ -322,7 +340,7 @@ func (s *Service) RollbackConfig(ctx context.Context, req *adminv1.RollbackConfi
 	if err != nil {
 		return nil, err
 	}
-	name, next, err := earlier(&now, req.GetRevision())
+	name, next, err := earlier(ctx, &now, req.GetRevision(), ToApply)
 	if err != nil {
 		return nil, err
 	}
@@ -354,11 +372,12 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	if err != nil {
 		return nil, err
 	}
+	s.compared.Store(nil) // Its memory is needed now.
 	var next Next
 	if r := req.GetRollbackRevision(); r != 0 {
-		_, next, err = earlier(&now, r)
+		_, next, err = earlier(ctx, &now, r, ToCompare)
 	} else {
-		next, err = decodeSource(req.GetName(), req.GetSource(), classify.Accept)
+		next, err = decodeSource(ctx, req.GetName(), req.GetSource(), classify.Accept, ToCompare)
 	}
 	if err != nil {
 		return nil, err
@@ -376,6 +395,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	if !req.GetChangesOnly() && len(changes.Changes) > 0 {
 		resp.Warnings = append(s.aloneWarnings(p), resp.Warnings...)
 		if s.forecast(ctx, &now, next.Config, resp); !req.GetRehearse() {
+			resp.Warnings = append(gapsOf(resp.Rehearsal), resp.Warnings...)
 			resp.Rehearsal = nil
 		}
 	}

@@ -34,8 +34,8 @@ const (
 	valuesMax = 10
 	// strandedMax is the maximum number of stranded leases that a diff lists.
 	strandedMax = 1000
-	// bytesPerLease is the memory that a rehearsal needs for a lease in two copies of the state.
-	bytesPerLease = 1500
+	// memoryCheckEvery is the number of batches of clients between two checks of the memory.
+	memoryCheckEvery = 256
 )
 
 var errRehearsalsBusy = errors.New("this node is busy with other rehearsals; try again, or use another node")
@@ -46,7 +46,9 @@ var errRehearsalsBusy = errors.New("this node is busy with other rehearsals; try
 func (s *Service) forecast(ctx context.Context, now *State, next *config.Config,
 	resp *adminv1.DiffConfigResponse,
 ) {
-	played, missing, err := s.rehearse(ctx, next)
+	ctx, release := memlimit.Step(ctx)
+	defer release()
+	played, missing, err := s.rehearse(ctx, now.Config, next)
 	if err != nil {
 		played, resp.Rehearsal = new(change.Result), &adminv1.Rehearsal{Failure: err.Error()}
 	} else {
@@ -116,13 +118,7 @@ func unrouted(subnet netip.Prefix, relay netip.Addr) string {
 
 // rehearse returns which clients would notice next, and the nodes whose messages are missing. The state is
 // locked only to freeze it.
-func (s *Service) rehearse(ctx context.Context, next *config.Config) (*change.Result, []string, error) {
-	var leases int64
-	s.Cluster.Read(func(v storage.View) { leases = int64(v.LeaseCount() + v.Reservations().Len()) })
-	if need, limit := leases*bytesPerLease, memlimit.Of(os.DirFS("/")); need > limit/2 {
-		return nil, nil, fmt.Errorf("a rehearsal would need %d MiB, which is more than half of this node's "+
-			"memory; use a larger node", need>>20)
-	}
+func (s *Service) rehearse(ctx context.Context, old, next *config.Config) (*change.Result, []string, error) {
 	ctx, cancel := context.WithTimeout(ctx, rehearsalTime)
 	defer cancel()
 	select {
@@ -131,17 +127,17 @@ func (s *Service) rehearse(ctx context.Context, next *config.Config) (*change.Re
 	case <-ctx.Done():
 		return nil, nil, errRehearsalsBusy
 	}
-	nodes, missing := lastmessage.AskEachNode(ctx, s.Backend, &lastseen.Query{All: true})
-	if ctx.Err() != nil {
+	messages, missing, err := s.messages(ctx)
+	if err != nil {
+		return nil, nil, err
+	} else if ctx.Err() != nil {
 		return nil, nil, errRehearsalsBusy
 	}
-	o := change.Options{Config: next, Now: time.Now()}
-	for _, n := range nodes {
-		o.Messages = slices.Grow(o.Messages, len(n.List))
-		for i := range n.List {
-			o.Messages = append(o.Messages, change.Message{Message: &n.List[i], Own: n.Own})
-		}
+	if err := memlimit.Reserve(ctx, "the rehearsal", s.rehearsalMemory(old, next, len(messages))); err != nil {
+		return nil, nil, err
 	}
+	memlimit.Economize(ctx)
+	o := change.Options{Config: next, Now: time.Now(), Messages: messages}
 	if s.Explainer != nil {
 		o.Served = s.Explainer.Served()
 	}
@@ -150,9 +146,14 @@ func (s *Service) rehearse(ctx context.Context, next *config.Config) (*change.Re
 		return nil, nil, err
 	}
 	defer turns.close()
+	var batches int
+	var shortage error
 	o.Continue = func() bool {
 		turns.give()
-		return ctx.Err() == nil
+		if batches++; batches%memoryCheckEvery == 0 { // The estimate may have been too low.
+			shortage = memlimit.Reserve(ctx, "the rehearsal", 0)
+		}
+		return ctx.Err() == nil && shortage == nil
 	}
 	var clock lease.Instant
 	o.State = s.Snapshots.Freeze(func(v storage.View) { clock = v.Clock() })
@@ -161,7 +162,7 @@ func (s *Service) rehearse(ctx context.Context, next *config.Config) (*change.Re
 	if err == nil {
 		s.nameExamples(result, o.Messages)
 	}
-	return result, missing, err
+	return result, missing, cmp.Or(err, shortage)
 }
 
 // nameExamples gives the examples of the groups the names that lists show: that of a record, or else the name
@@ -252,6 +253,13 @@ func rehearsalOf(r *change.Result) *adminv1.Rehearsal {
 			})
 		}
 	}
+	if n := r.AtRisk; n > 0 {
+		out.NotPlayed = append(out.NotPlayed, &adminv1.UnplayedClients{
+			Reason: "address_at_risk",
+			Text: rehearsal.Counted(n, "lease", "leases") + " of clients that were not played may be stranded, " +
+				"because the change restricts classes, relay agents or interfaces.",
+		})
+	}
 	if n := r.Unheard; n > 0 {
 		out.NotPlayed = append(out.NotPlayed, &adminv1.UnplayedClients{
 			Reason: "unheard_host", ClientCount: uint64(n),
@@ -266,6 +274,19 @@ func rehearsalOf(r *change.Result) *adminv1.Rehearsal {
 		})
 	}
 	return out
+}
+
+// gapsOf returns the reasons why a diff may lack stranded leases, for a caller that does not get r.
+func gapsOf(r *adminv1.Rehearsal) (warnings []string) {
+	if r.GetFailure() != "" {
+		return []string{"no client was played: " + r.GetFailure()}
+	}
+	for _, n := range r.GetNotPlayed() {
+		if n.GetReason() == "time_limit" || n.GetReason() == "address_at_risk" {
+			warnings = append(warnings, n.GetText())
+		}
+	}
+	return warnings
 }
 
 // valid replaces invalid UTF-8, which values from clients can contain and protocol buffers refuse.

@@ -31,6 +31,7 @@ func DescribeChanges(page []*adminv1.Revision, history []storage.Revision) {
 			before = configOf(&history[i-1])
 		}
 		after := configOf(&history[i])
+		delete(read, r.GetRevision()) // The page continues with older revisions.
 		if after == nil || before == nil && r.GetRevision() != 1 {
 			continue
 		}

@@ -55,24 +55,12 @@ func AskEachNode(ctx context.Context, b api.Backend, q *lastseen.Query,
 	if b.LastMessages == nil {
 		return nil, nil
 	}
-	timeout := searchTimeout
-	if len(q.Holders) > 0 {
-		timeout = lookupTimeout
-	} else if q.All {
-		timeout = allTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	st := b.Cluster.Status()
 	members := slices.DeleteFunc(st.Members, func(m api.MemberStatus) bool { return m.Node.Removed })
 	lists, errs := make([][]lastseen.Message, len(members)), make([]error, len(members))
 	var calls sync.WaitGroup
 	for i := range members {
-		if m := &members[i]; m.Alive || m.Node.ID == st.Self {
-			calls.Go(func() { lists[i], errs[i] = b.LastMessages(ctx, m.Node.ID, q) })
-		} else {
-			errs[i] = errors.New("is not responding")
-		}
+		calls.Go(func() { lists[i], errs[i] = AskNode(ctx, b, &members[i], q) })
 	}
 	calls.Wait()
 	for i := range members {
@@ -83,6 +71,23 @@ func AskEachNode(ctx context.Context, b api.Backend, q *lastseen.Query,
 		found = append(found, nodeMessages{lists[i], n.Name, n.ID == st.Self})
 	}
 	return found, missing
+}
+
+// AskNode asks one node. The text of an error follows the name of the node.
+func AskNode(ctx context.Context, b api.Backend, m *api.MemberStatus, q *lastseen.Query,
+) ([]lastseen.Message, error) {
+	if !m.Alive && m.Node.ID != b.Cluster.Self() {
+		return nil, errors.New("is not responding")
+	}
+	timeout := searchTimeout
+	if len(q.Holders) > 0 {
+		timeout = lookupTimeout
+	} else if q.All {
+		timeout = allTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return b.LastMessages(ctx, m.Node.ID, q)
 }
 
 // Latest returns the message that describes a client best among those of one IP version, or nil.

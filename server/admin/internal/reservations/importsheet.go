@@ -57,7 +57,9 @@ func (s *Service) ImportReservations(ctx context.Context, req *adminv1.ImportRes
 	if err != nil {
 		return nil, err
 	}
-	memory.parsing()
+	if err := memory.parsing(ctx, req.GetTable()); err != nil {
+		return nil, err
+	}
 	table, err := sheet.Open(req.GetTable(), options)
 	if err != nil {
 		return nil, withChoices(api.ErrField("table", "%v", err), err)

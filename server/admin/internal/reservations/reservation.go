@@ -274,6 +274,12 @@ func one(ctx context.Context, req interface {
 func (s *Service) edit(ctx context.Context, expected *uint64, comment string, validateOnly bool,
 	f func(*config.Config) (configfile.Edit, error),
 ) (uint64, bool, error) {
+	now, err := configs.Current(ctx, s.Backend, true)
+	if err == nil { // Otherwise Set reports the error.
+		if err := configs.ReserveText(ctx, now.Source, configs.ToApply); err != nil {
+			return 0, false, err
+		}
+	}
 	return configs.Set(ctx, s.Backend, expected, comment, validateOnly,
 		func(now *configs.State) (configs.Next, error) {
 			if now.Config == nil {

@@ -1,12 +1,9 @@
 package reservations
 
 import (
+	"bytes"
 	"context"
 	"fmt"
-	"os"
-	"runtime"
-	"runtime/debug"
-	"runtime/metrics"
 	"sync"
 
 	"port67/internal/memlimit"
@@ -16,8 +13,8 @@ import (
 const (
 	// largeTable is the size in bytes from which a node holds only one table at a time.
 	largeTable = 256 << 10
-	// largeGarbage is the percentage by which the heap may grow between two collections meanwhile.
-	largeGarbage = 15
+	// rowPeak is the number of bytes that a row needs at the peak, in addition to two copies of its text.
+	rowPeak = 700
 	// rowCost is the number of bytes that a row counts in addition to its values.
 	rowCost = 150
 	// memoryShare divides the node's memory to get the budget for the rows of a table. A node holds them several
@@ -60,18 +57,25 @@ func (r *room) widen(ctx context.Context, size int) (err error) {
 	return err
 }
 
-// parsing makes the collector run more often until leave, if the table is large. It is not called for a known
-// table, because a collection costs more than comparing the digest.
-func (r *room) parsing() {
-	if release := r.release; release != nil {
-		usual := debug.SetGCPercent(largeGarbage)
-		runtime.GC()
-		r.release = func() {
-			runtime.GC() // Otherwise the plan would count as live, and the heap could grow to twice its size.
-			debug.SetGCPercent(usual)
-			release()
-		}
+// parsing reserves the memory for the rows of a large table, and makes the collector run more often, until
+// leave. It is not called for a known table, because a collection costs more than comparing the digest.
+func (r *room) parsing(ctx context.Context, table []byte) error {
+	endTurn := r.release
+	if endTurn == nil {
+		return nil
 	}
+	ctx, release := memlimit.Step(ctx)
+	r.release = func() {
+		release()
+		endTurn()
+	}
+	need := int64(2*len(table)) + int64(bytes.Count(table, []byte("\n")))*rowPeak
+	most := memlimit.Own() / 4 // Beyond that, budget.spend ends the reading.
+	if err := memlimit.Reserve(ctx, "the table", min(need, most)); err != nil {
+		return err
+	}
+	memlimit.Economize(ctx)
+	return nil
 }
 
 // leave ends the permission.
@@ -81,22 +85,10 @@ func (r *room) leave() {
 	}
 }
 
-// spareMemory makes the collector keep the heap below half of the node's memory, as long as a quarter of the
-// heap can be garbage. Otherwise the garbage of one table could leave no room for the next. It does nothing
-// if the operator has set GOMEMLIMIT.
-func spareMemory() {
-	if os.Getenv("GOMEMLIMIT") == "" {
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		metrics.Read(live)
-		const runtimeOwn = 32 << 20 // stacks and the collector's own data
-		debug.SetMemoryLimit(max(newBudget().memory/2, int64(live[0].Value.Uint64())*4/3+runtimeOwn))
-	}
-}
-
 // budget counts the bytes of a table's rows against a share of the node's memory.
 type budget struct{ memory, spent int64 }
 
-func newBudget() budget { return budget{memory: memlimit.Of(os.DirFS("/"))} }
+func newBudget() budget { return budget{memory: memlimit.Own()} }
 
 // spend counts a row with that many bytes, and returns an error if the budget is exceeded.
 func (b *budget) spend(size int) error {

@@ -60,15 +60,7 @@ func (s *Sources) Run(ctx context.Context, leads func() bool) error {
 	var group sync.WaitGroup
 	defer group.Wait()
 	all := make(map[string]running)
-	for tick, sparing := 0, false; beat.Wait(ctx, lookEvery); tick++ {
-		if tick%5 == 0 {
-			s.Records.Cluster.Read(func(v storage.View) {
-				sparing = sparing || v.Config() != nil && len(v.Config().Config.Sources) > 0
-			})
-			if sparing {
-				spareMemory()
-			}
-		}
+	for beat.Wait(ctx, lookEvery) {
 		var wanted map[string]readerSpec
 		if leads() {
 			wanted = s.wanted()

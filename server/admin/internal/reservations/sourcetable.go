@@ -267,7 +267,10 @@ func (s *Service) follow(ctx context.Context, memory *room, at *sourceView, now,
 	if err != nil {
 		return nil, err
 	}
-	if memory.parsing(); len(req.GetTable()) >= largeTable && !req.GetValidateOnly() {
+	if err := memory.parsing(ctx, req.GetTable()); err != nil {
+		return nil, err
+	}
+	if len(req.GetTable()) >= largeTable && !req.GetValidateOnly() {
 		finish, err := s.begin(ctx, at, len(req.GetTable()))
 		if err != nil {
 			return nil, err

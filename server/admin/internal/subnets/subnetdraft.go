@@ -106,7 +106,7 @@ func (s *Service) DraftSubnet(ctx context.Context, req *adminv1.DraftSubnetReque
 	if err != nil {
 		return nil, err
 	}
-	return d.checked()
+	return d.checked(ctx)
 }
 
 // addSubnet appends a subnet, with one line for each pool and option.
@@ -223,7 +223,7 @@ func (s *Service) DraftPool(ctx context.Context, req *adminv1.DraftPoolRequest,
 	if err != nil {
 		return nil, err
 	}
-	draft, err := d.checked()
+	draft, err := d.checked(ctx)
 	return &adminv1.DraftPoolResponse{Source: draft.GetSource(), Revision: draft.GetRevision()}, err
 }
 
@@ -272,7 +272,10 @@ func optionKeys(prefix netip.Prefix) (options, servers string) {
 }
 
 // checked returns the edited text if it is valid and changes only the subnet.
-func (d *subnetDraft) checked() (*adminv1.DraftSubnetResponse, error) {
+func (d *subnetDraft) checked(ctx context.Context) (*adminv1.DraftSubnetResponse, error) {
+	if err := configs.ReserveText(ctx, d.source, 1); err != nil {
+		return nil, err
+	}
 	subnet := &config.Step{Kind: config.StepSubnet, Name: d.prefix.String()}
 	c, problems := configfile.Decode("config", []byte(d.source), classify.Accept)
 	if len(problems) > 0 {

@@ -54,7 +54,7 @@ func (s *Service) DraftOptions(ctx context.Context, req *adminv1.DraftOptionsReq
 	if err := d.setOptions(d.options); err != nil {
 		return nil, err
 	}
-	draft, err := d.checked()
+	draft, err := d.checked(ctx)
 	return &adminv1.DraftOptionsResponse{Source: draft.GetSource(), Revision: draft.GetRevision()}, err
 }
 

@@ -1,0 +1,69 @@
+package configs
+
+import (
+	"context"
+
+	"port67/internal/memlimit"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/configfile"
+)
+
+// The number of copies of a decoded configuration that a call holds at its peak.
+const (
+	ToCompare = 2
+	ToApply   = 3
+)
+
+// responseCopies is the number of copies of a text on its way to a caller.
+const responseCopies = 4
+
+// The bytes that a rehearsal needs (design/admin.md#memory-for-requests).
+const (
+	bytesPerLease   = 40
+	bytesPerMessage = 550
+	bytesPerClient  = 400 // for the sender of each message
+	bytesPerDevice  = 450
+	bytesPerObject  = 1000 // for the compiled forms of a subnet, a class or a reservation
+)
+
+// ReserveText reserves the memory to parse a configuration text, and for some copies of the result.
+func ReserveText(ctx context.Context, text string, copies int64) error {
+	result, parsing := configfile.Memory(text)
+	return memlimit.Reserve(ctx, "a configuration of this size", max(result*copies, result+parsing))
+}
+
+// rehearsalMemory estimates the bytes that a rehearsal needs in addition to its messages.
+func (s *Service) rehearsalMemory(old, next *config.Config, messages int) int64 {
+	var leases, records int
+	s.Cluster.Read(func(v storage.View) { leases, records = v.LeaseCount(), v.Reservations().Len() })
+	hosts, others := sizeOf(old)
+	nextHosts, nextOthers := sizeOf(next)
+	invented := max(0, hosts+records-max(leases, messages))
+	clients, devices := messages+invented, min(messages, leases)+invented
+	objects := hosts + others + nextHosts + nextOthers
+	return int64(leases)*bytesPerLease + int64(invented)*bytesPerMessage + int64(clients)*bytesPerClient +
+		int64(devices)*bytesPerDevice + int64(objects)*bytesPerObject
+}
+
+// reserveHistory reserves the memory to compare the revisions, two at a time.
+func reserveHistory(ctx context.Context, history []storage.Revision) error {
+	var longest string
+	for _, h := range history {
+		if len(h.Source) > len(longest) {
+			longest = h.Source
+		}
+	}
+	return ReserveText(ctx, longest, ToCompare)
+}
+
+// sizeOf returns the number of reservations in c, and of its subnets and classes. c may be nil.
+func sizeOf(c *config.Config) (hosts, others int) {
+	if c == nil {
+		return 0, 0
+	}
+	for i := range c.Subnets {
+		hosts += len(c.Subnets[i].Reservations)
+	}
+	return hosts + len(c.Reservations), len(c.Subnets) + len(c.Classes)
+}
