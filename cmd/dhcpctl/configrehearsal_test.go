@@ -59,3 +59,22 @@ func TestConfigApply_AsksIfUncheckedClientsMayBeDenied(t *testing.T) {
 	wantMatch(t, "a script", ctl(exitUsage, "config", "apply", file), `(?s)may be stranded.*add --yes`)
 	ctl(0, "config", "apply", file, "--yes")
 }
+
+func TestConfigApply_AsksIfTheFileReservesARouter(t *testing.T) {
+	_, ctl := deviceCluster(t)
+	file := filepath.Join(t.TempDir(), "dhcp.yaml")
+	write := func(address, name string) {
+		text := "subnets: [{prefix: 10.5.0.0/24, options: {routers: [10.5.0.2]}, reservations: [{client-id: text:a, " +
+			"address: " + address + ", hostname: " + name + "}]}]"
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("10.5.0.22", "gate")
+	ctl(0, "config", "apply", file, "--yes")
+	write("10.5.0.2", "gate")
+	wantMatch(t, "a script", ctl(exitUsage, "config", "apply", file), `(?s)10.5.0.2 is a router.*add --yes`)
+	ctl(0, "config", "apply", file, "--yes")
+	write("10.5.0.2", "door")
+	ctl(0, "config", "apply", file)
+}

@@ -391,10 +391,11 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 		resp.Changes = append(resp.Changes, &adminv1.Change{Kind: string(c.Kind), Path: c.Path, Text: c.Text})
 	}
 	p := s.plan(&now, next.Config)
-	resp.Warnings = append(p.warnings(), s.warningsOf(now.Config, next.Config, req)...)
+	resp.Warnings = append(p.warnings(), s.warningsOf(now.Config, p, req)...)
+	resp.ReservedRouters = p.reservedRouters()
 	if !req.GetChangesOnly() && len(changes.Changes) > 0 {
 		resp.Warnings = append(s.aloneWarnings(p), resp.Warnings...)
-		if s.forecast(ctx, &now, next.Config, resp); !req.GetRehearse() {
+		if s.forecast(ctx, &now, p.next, resp); !req.GetRehearse() {
 			resp.Warnings = append(gapsOf(resp.Rehearsal), resp.Warnings...)
 			resp.Rehearsal = nil
 		}

@@ -43,12 +43,12 @@ var errRehearsalsBusy = errors.New("this node is busy with other rehearsals; try
 // forecast adds to resp which clients would notice next, and which of them would lose their addresses
 // (design/admin.md#rehearsing-a-change). A rehearsal that fails does not fail the call, because the leases
 // still show the worst effects.
-func (s *Service) forecast(ctx context.Context, now *State, next *config.Config,
+func (s *Service) forecast(ctx context.Context, now *State, next *config.Compiled,
 	resp *adminv1.DiffConfigResponse,
 ) {
 	ctx, release := memlimit.Step(ctx)
 	defer release()
-	played, missing, err := s.rehearse(ctx, now.Config, next)
+	played, missing, err := s.rehearse(ctx, now.Config, next.Config)
 	if err != nil {
 		played, resp.Rehearsal = new(change.Result), &adminv1.Rehearsal{Failure: err.Error()}
 	} else {
@@ -61,17 +61,12 @@ func (s *Service) forecast(ctx context.Context, now *State, next *config.Config,
 		resp.Warnings = append(resp.Warnings, unrouted(subnet, relayed[subnet]))
 	}
 	resp.Warnings = resp.Warnings[:min(len(resp.Warnings), warningsMax)]
-	var after *config.Compiled
 	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
 		cause, wasPlayed := played.Holders[l.Addr]
 		if wasPlayed && cause == nil || l.StatusAt(now.Now) != lease.Bound || now.Compiled == nil {
 			continue
 		}
-		if after == nil {
-			after, _ = config.Compile(next) // next is valid.
-			s.Cluster.Read(func(v storage.View) { after.Beside(v.Reservations().Copy()) })
-		}
-		why := after.Strands(now.Compiled, &l)
+		why := next.Strands(now.Compiled, &l)
 		if why == "" && wasPlayed {
 			why = valid(cause.Why)
 		}
@@ -87,19 +82,14 @@ func (s *Service) forecast(ctx context.Context, now *State, next *config.Config,
 
 // newlyRelayed returns a relay agent of each IPv4 subnet that next adds with relay agents but without a
 // router. No client has asked there yet, so a rehearsal cannot show that.
-func newlyRelayed(old *config.Compiled, next *config.Config) map[netip.Prefix]netip.Addr {
+func newlyRelayed(old, next *config.Compiled) map[netip.Prefix]netip.Addr {
 	out := map[netip.Prefix]netip.Addr{}
-	var after *config.Compiled
-	for i := range next.Subnets {
-		p, relays := next.Subnets[i].Prefix, next.Subnets[i].Relays
+	for _, sub := range next.Subnets() {
+		p, relays := sub.Prefix, sub.Relays
 		if len(relays) == 0 || p.Addr().Is6() || old == nil {
 			continue
-		} else if _, known := old.Subnet(p); known {
-			continue
-		} else if after == nil {
-			after, _ = config.Compile(next) // next is valid.
 		}
-		if sub, _ := after.Subnet(p); len(sub.Neighbours()) == len(relays) {
+		if _, known := old.Subnet(p); !known && len(sub.Neighbours()) == len(relays) {
 			out[p] = relays[0]
 		}
 	}

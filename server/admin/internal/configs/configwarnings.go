@@ -19,9 +19,11 @@ import (
 // warningsMax is the maximum number of warnings in a diff.
 const warningsMax = 100
 
-// warningsOf returns the plausible mistakes that replacing old with next would introduce. Mistakes that old
+// warningsOf returns the plausible mistakes that replacing old would introduce. Mistakes that old
 // has too are omitted, so that a deliberate setting does not cause a warning at every later change.
-func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRequest) (out []string) {
+func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.DiffConfigRequest,
+) (out []string) {
+	next := plan.next.Config
 	withheld := func(a netip.Addr) (yes bool) {
 		s.Cluster.Read(func(v storage.View) {
 			id, owned := v.OwnerOfAddress(a)
@@ -34,7 +36,8 @@ func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRe
 	for _, p := range config.LostReservations(old, next, noRecords) {
 		out = append(out, p.String())
 	}
-	out = slices.Concat(out, endedRARP(old, next), s.redefinedOptions(old, next), s.refusedValues(old, next))
+	out = slices.Concat(out, endedRARP(old, next), redefinedOptions(old, next, plan.records),
+		s.refusedValues(old, plan))
 	found := next.WarningsExcept(withheld)
 	if old != nil && len(found) > 0 {
 		before := make(map[string]bool) // by text, because paths change when a list does
@@ -57,26 +60,22 @@ func (s *Service) warningsOf(old, next *config.Config, req *adminv1.DiffConfigRe
 	return out[:min(len(out), warningsMax)]
 }
 
-// refusedValues names the stored values that a boot script of next refuses, if next changes the scripts.
-func (s *Service) refusedValues(old, next *config.Config) []string {
+// refusedValues names the stored values that a boot script of p refuses, if p changes the scripts.
+func (s *Service) refusedValues(old *config.Config, p *planned) []string {
+	next := p.next.Config
 	if old == nil || len(next.BootScripts) == 0 || slices.Equal(old.BootScripts, next.BootScripts) {
 		return nil
 	}
-	compiled, _ := config.Compile(next) // The caller has validated next.
-	var book *reservation.Book
-	s.Cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
-	return s.ScriptWarnings(compiled, book.From(reservation.Cursor{}))
+	return s.ScriptWarnings(p.next, p.records.From(reservation.Cursor{}))
 }
 
 // redefinedOptions warns of a record whose options next would read differently, because a record stores
 // octets.
-func (s *Service) redefinedOptions(old, next *config.Config) []string {
+func redefinedOptions(old, next *config.Config, records *reservation.Book) []string {
 	if old == nil || reflect.DeepEqual(old.OptionDefinitions, next.OptionDefinitions) &&
 		reflect.DeepEqual(old.OptionSpaces, next.OptionSpaces) {
 		return nil
 	}
-	var records *reservation.Book
-	s.Cluster.Read(func(v storage.View) { records = v.Reservations().Copy() })
 	for r := range records.All(0) {
 		if len(r.Options) == 0 {
 			continue

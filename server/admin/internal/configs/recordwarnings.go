@@ -21,6 +21,7 @@ type planned struct {
 	records   *reservation.Book
 	accounts  []access.Account
 	level     uint32
+	clashes   []fit.Clash // only the new ones
 }
 
 // plan compiles next, which must be valid.
@@ -32,12 +33,26 @@ func (s *Service) plan(now *State, next *config.Config) *planned {
 	})
 	p.next, _ = config.Compile(next)
 	p.next.AsOf(p.level).Beside(p.records)
+	p.clashes = fit.NewClashes(p.old, p.next, p.records)
 	return p
+}
+
+// reservedRouters returns the clashes that a person must confirm. A new subnet has no clients to harm.
+func (p *planned) reservedRouters() (addresses []string) {
+	if p.old == nil {
+		return nil
+	}
+	for _, c := range p.clashes {
+		if _, served := p.old.SubnetOf(c.Addr); served && c.InFile {
+			addresses = append(addresses, c.Addr.String())
+		}
+	}
+	return addresses
 }
 
 // warnings says what the change does to the records, and to everything else that names a subnet.
 func (p *planned) warnings() (out []string) {
-	for _, c := range fit.NewClashes(p.old, p.next, p.records) {
+	for _, c := range p.clashes {
 		if c.InFile || p.level < feature.Together {
 			out = append(out, c.String())
 		} else {
