@@ -12,6 +12,7 @@ import (
 func newNames() map[string]string {
 	const typed = "it carries the condition of a member, next to the text of earlier releases"
 	const table = "package cmd/port67d passes the waiting devices from the server to the admin API"
+	const embedded = "it comes from an embedded type in this list"
 	return map[string]string{
 		"port67/server/metrics.Options.Node":      "package cmd/port67d knows the name of the node",
 		"port67/server/exchange.Peers.LastReport": "only Peers knows the answers of other nodes",
@@ -23,6 +24,13 @@ func newNames() map[string]string {
 		"port67/server/rehearsal.Tally.AddLike":        "package change counts clients that it does not play",
 		"port67/server/rehearsal.Tally.Alike":          "package change counts clients that it does not play",
 		"port67/server/rehearsal/change.Result.AtRisk": "the admin API reports it",
+
+		"port67/ops/migration.Result.AddLike":            embedded,
+		"port67/ops/migration.Result.Alike":              embedded,
+		"port67/server/rehearsal/change.Result.AddLike":  embedded,
+		"port67/server/rehearsal/change.Result.Alike":    embedded,
+		"port67/server/reservationapi.Entry.Keep":        embedded,
+		"port67/storage/config.CompiledReservation.Keep": embedded,
 
 		"port67/storage.View.Planned":               "only the state knows the promises",
 		"port67/storage/config.Compiled.Planned":    "it copies private indexes for package storage",

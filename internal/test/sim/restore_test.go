@@ -63,14 +63,13 @@ var played = map[string]string{
 	"RestoreOptions.Decode": "always logcodec.Decode",
 	"RestoreOptions.Watch":  "only shows progress",
 
-	"storage/backup/read.go":            fromBackup,
-	"storage/backup/restore.go":         fromChanges + ", " + fromUntil,
-	"cluster/salvage/salvage.go":        fromFolder,
-	"cluster/found.go":                  "cluster.prepare",
-	"server/rehearsal/change/change.go": "a copy of the state for a dry run",
-	"cluster/forward.go":                "prepares only a configuration",
-	"cluster/alone.go":                  "the copy of a node without a quorum, as in alone.go",
-	"cluster/replica.go":                "a node's own snapshot, as in node.restore",
+	"storage/backup/read.go":     fromBackup,
+	"storage/backup/restore.go":  fromChanges + ", " + fromUntil,
+	"cluster/salvage/salvage.go": fromFolder,
+	"cluster/found.go":           "cluster.prepare",
+	"cluster/forward.go":         "prepares only a configuration",
+	"cluster/alone.go":           "the copy of a node without a quorum, as in alone.go",
+	"cluster/replica.go":         "a node's own snapshot, as in node.restore",
 }
 
 // TestRestores_EveryKindIsPlayed fails if the product gains or loses a way to restore.
