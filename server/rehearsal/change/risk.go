@@ -1,11 +1,14 @@
 package change
 
 import (
+	"iter"
 	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
 
+	"port67/server/internal/touched"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -19,7 +22,7 @@ func (r *run) countAtRisk() {
 	denies := changes.deniesMore(deniedIn(v.Config().Config), deniedIn(next.Config))
 	var last [2]spot // Neighbouring leases are usually in the same pool.
 	var risky bool
-	for l := range v.Leases(netip.Addr{}) {
+	for l := range leasesIn(v, touched.Prefixes(v.Config(), next, nil)) {
 		from, to := spotOf(v.Config(), l.Addr), spotOf(next, l.Addr)
 		if from.sub == nil || to.sub == nil {
 			continue
@@ -33,6 +36,22 @@ func (r *run) countAtRisk() {
 		}
 		if d := r.devices[r.holderOf(&l)]; d == nil || !d.played {
 			r.result.AtRisk++
+		}
+	}
+}
+
+// leasesIn yields the leases in the prefixes.
+func leasesIn(v storage.View, prefixes []netip.Prefix) iter.Seq[lease.Lease] {
+	return func(yield func(lease.Lease) bool) {
+		for _, p := range prefixes {
+			for l := range v.Leases(p.Addr()) {
+				if !p.Contains(l.Addr) {
+					break
+				}
+				if !yield(l) {
+					return
+				}
+			}
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"net/netip"
 	"os"
@@ -17,6 +18,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/lastmessage"
+	"port67/server/internal/touched"
 	"port67/server/lastseen"
 	"port67/server/rehearsal"
 	"port67/server/rehearsal/change"
@@ -61,9 +63,27 @@ func (s *Service) forecast(ctx context.Context, now *State, next *config.Compile
 		resp.Warnings = append(resp.Warnings, unrouted(subnet, relayed[subnet]))
 	}
 	resp.Warnings = resp.Warnings[:min(len(resp.Warnings), warningsMax)]
-	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
+	if now.Compiled == nil {
+		return
+	}
+	var losers []netip.Addr
+	for a, cause := range played.Holders {
+		if cause != nil {
+			losers = append(losers, a)
+		}
+	}
+	for _, within := range touched.Prefixes(now.Compiled, next, losers) {
+		s.addStranded(resp, s.Walk(ctx, within, netip.Addr{}), now, next, played)
+	}
+}
+
+// addStranded adds those of the leases to resp whose clients cannot keep their addresses.
+func (s *Service) addStranded(resp *adminv1.DiffConfigResponse, leases iter.Seq[lease.Lease], now *State,
+	next *config.Compiled, played *change.Result,
+) {
+	for l := range leases {
 		cause, wasPlayed := played.Holders[l.Addr]
-		if wasPlayed && cause == nil || l.StatusAt(now.Now) != lease.Bound || now.Compiled == nil {
+		if wasPlayed && cause == nil || l.StatusAt(now.Now) != lease.Bound {
 			continue
 		}
 		why := next.Strands(now.Compiled, &l)
