@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"port67/internal/feature"
+	"port67/internal/storage/standing"
 	"port67/storage/lease"
 )
 
@@ -265,7 +266,12 @@ func (s *State) setLevel(level uint32) Result {
 				cmp.Or(n.Name, string(n.ID)), n.Level))
 		}
 	}
-	promises := s.promisesBefore(level)
+	var promises []standing.Wait
+	if s.level < feature.Together && level >= feature.Together && s.reservations.Any() {
+		// Records from before a change of prefixes apply again, with their names.
+		promises = s.riskAllPromises()
+		s.serials.ChangedAll()
+	}
 	s.raiseLevel(level)
 	s.recompile()
 	s.endPromises(promises)

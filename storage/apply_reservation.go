@@ -92,9 +92,7 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 		n := &records[i]
 		before, had := s.reservations.Get(n.Number)
 		s.reservations.Delete(n.Number)
-		if second, ok := s.reservations.LastAt(before.Address); ok && s.level >= feature.Together {
-			s.reservations.Put(second) // Delete has marked its address as free.
-		}
+		s.settleTwins(&before)
 		named(&before)
 		if n.Created, n.Changed, n.Revision = now, now, s.reservations.Revision; had {
 			n.Created = before.Created
@@ -111,6 +109,22 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 		}
 	}
 	return r
+}
+
+// settleTwins handles the other records with the address of gone, which has just been deleted (see
+// Book.LastAt). The older ones had no effect, and must not get one now.
+func (s *State) settleTwins(gone *reservation.Record) {
+	for s.level >= feature.Together {
+		twin, ok := s.reservations.LastAt(gone.Address)
+		if !ok {
+			return
+		}
+		if twin.Number > gone.Number {
+			s.reservations.Put(twin) // Delete has marked its address as free.
+			return
+		}
+		s.reservations.Delete(twin.Number)
+	}
 }
 
 // reassignedBy returns the addresses that records, the outcome of changes, reserve for new clients.

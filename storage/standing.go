@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/feature"
 	"port67/internal/storage/standing"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -80,11 +79,9 @@ func (s *State) promisesAtRisk(next *config.Compiled) []standing.Wait {
 	return s.promisesAt(addresses)
 }
 
-// promisesBefore returns the promises that may end when the cluster reaches a feature level. With
-// feature.Together, a record from before a change of prefixes applies again, and may take a promised client.
-func (s *State) promisesBefore(level uint32) []standing.Wait {
-	revives := s.level < feature.Together && level >= feature.Together && s.reservations.Any()
-	if !revives || !s.config.Config.ServesAlone() {
+// riskAllPromises returns all promises, before a change that has no revision of its own.
+func (s *State) riskAllPromises() []standing.Wait {
+	if !s.config.Config.ServesAlone() {
 		return nil
 	}
 	s.reservations.Revision++ // An earlier confirmation must not count for these waits.

@@ -32,6 +32,7 @@ type Budget struct {
 // claim is the part of a Budget that one request holds. The lock of the Budget guards it.
 type claim struct {
 	budget *Budget
+	parent *claim // of the same request; may be nil
 	// wanted is the sum of the request's needs. reserved is the same, or 0 while that sum is small.
 	wanted, reserved int64
 	thrifty, ended   bool
@@ -42,6 +43,7 @@ type claimKey struct{}
 // Open returns a context in which a request can call Reserve. release returns the memory to b.
 func (b *Budget) Open(ctx context.Context) (_ context.Context, release func()) {
 	c := &claim{budget: b}
+	c.parent, _ = ctx.Value(claimKey{}).(*claim)
 	return context.WithValue(ctx, claimKey{}, c), c.release
 }
 
@@ -123,6 +125,9 @@ func (c *claim) grow(bytes int64) *ShortageError {
 	others := b.reserved - c.reserved
 	free := memory/8*7 - max(inUse, b.base+b.reserved) + c.reserved
 	if wanted > free {
+		for own := c.parent; own != nil && !own.ended; own = own.parent {
+			others -= own.reserved
+		}
 		return &ShortageError{need: wanted, free: max(0, free), others: others, memory: memory}
 	}
 	c.wanted, c.reserved, b.reserved = wanted, wanted, others+wanted

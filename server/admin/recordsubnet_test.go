@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	adminv1 "port67/proto/admin/v1"
@@ -101,4 +102,34 @@ func TestChange_AnAccountKeepsItsAddresses(t *testing.T) {
 			t.Errorf("moving to %s: got %v, want success: %t", address, err, want)
 		}
 	}
+}
+
+func TestChange_ProtectCoversRecords(t *testing.T) {
+	r := newSourceRig(t, "")
+	r.change(officeWith("10.67.2.0/24"))
+	r.must("", "5=a")
+	configs := adminv1.NewConfigServiceClient(r.conn)
+	for _, subnet := range []string{"10.67.3.0/24", "10.67.2.0/24, reservations: [{address: 10.67.2.5, client-id: text:x}]"} {
+		applyProtected(t, configs, officeWith(subnet), codes.FailedPrecondition)
+	}
+	applyProtected(t, configs, officeWith("10.67.2.0/23"), codes.OK)
+	r.must("a", "5=a")
+	r.want("a", "5=a") // The source adopts the record, although the mask has changed.
+}
+
+func TestTable_AndTheBootFileOfAProgram(t *testing.T) {
+	r := newSourceRig(t, "{name: a}")
+	_, err := r.records.CreateReservation(deadline(t), &adminv1.CreateReservationRequest{
+		Reservation: &adminv1.Reservation{Address: "10.67.2.5", Hardware: []string{"02:67:00:00:01:0a"}},
+		Settings:    `{"next_server": "10.67.0.8"}`,
+	})
+	wantCode(t, err, codes.OK)
+	r.must("a", "5=a")
+	r.want("", "5=a")
+	r.must("", "5=b")
+	r.Read(func(v storage.View) {
+		if got, _ := v.Reservations().Get(1); len(got.Extras) > 0 {
+			t.Errorf("got %v, want that another machine inherits no boot server", got.Extras)
+		}
+	})
 }

@@ -11,7 +11,7 @@ import (
 // subnet is derived (design/configuration.md#the-subnet-of-a-record).
 
 // has reports whether r applies in s. A record without an address applies in every subnet that has taken
-// over a part of its prefix.
+// over a part of its prefix. An address may have got another use while its record had no effect.
 func (s *CompiledSubnet) has(r *reservation.Record) bool {
 	switch {
 	case r.Subnet == s.Prefix:
@@ -19,7 +19,8 @@ func (s *CompiledSubnet) has(r *reservation.Record) bool {
 	case s.Link.of.exactPrefixes || s.Delegates:
 		return false
 	case r.Address.IsValid():
-		return s.Prefix.Contains(r.Address) && s.WhyNotReserved(r.Address) == ""
+		return s.Prefix.Contains(r.Address) && s.WhyNotReserved(r.Address) == "" &&
+			!slices.Contains(s.Neighbours(), r.Address)
 	}
 	return s.Prefix.Overlaps(r.Subnet)
 }

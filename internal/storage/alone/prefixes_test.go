@@ -51,6 +51,24 @@ func TestRecord_WrittenAgainAfterAnotherMask(t *testing.T) {
 	}
 }
 
+func TestRecord_TheOlderTwinGoesWithTheNewer(t *testing.T) {
+	s := widened(t, byID(guest()))
+	s.must(s.Must(byID(usual()), storage.SetLevel{Level: feature.Together}))
+	deletion := storage.ReservationChange{Record: reservation.Record{Number: 2}, Delete: true}
+	s.must(s.Must(storage.ChangeReservations{Changes: []storage.ReservationChange{deletion}}))
+	if got := s.view().Reservations().Len(); got != 0 {
+		t.Errorf("got %d records, want none", got)
+	}
+}
+
+func TestRecord_IsNotRevivedAtTheAddressOfARouter(t *testing.T) {
+	s := widened(t, byID(guest()))
+	s.must(s.Must(s.set("", "options: {routers: [10.67.1.2]}"), storage.SetLevel{Level: feature.Together}))
+	if got, _ := s.view().Suitable(*guest(), link, netip.Addr{}, nil, nil); got != address {
+		t.Errorf("got %v, want the address of the pool", got)
+	}
+}
+
 func TestRecord_WithoutAnAddressAppliesInBothHalves(t *testing.T) {
 	s := newSite(t, "")
 	r := reservation.Record{Subnet: netip.MustParsePrefix(link), Hostname: "lathe", Hardware: [][]byte{card(1)}}

@@ -304,6 +304,11 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 				return next, nil
 			}
 			from := baseOf(now, &next, req.ExpectedRevision, api.AuthorOf(ctx))
+			if next.isFile {
+				if theirs := s.plan(now, next.Config).overwritten(&next); len(theirs) > 0 {
+					return next, errOverwrites(cmp.Or(req.GetName(), "config"), from, theirs)
+				}
+			}
 			if now.Config == nil || from.revision == now.Revision && len(kept.lost) == 0 {
 				return next, nil
 			}
@@ -413,6 +418,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	from := baseOf(&now, &next, req.ExpectedRevision, api.AuthorOf(ctx))
 	resp.BaseRevision = from.revision
 	resp.Overwritten = overwrittenByApply(&now, from, next.Config, changes.Changes, kept)
+	resp.Overwritten = append(resp.Overwritten, p.overwritten(&next)...)
 	if now.level >= config.DefaultsLevel { // Otherwise pinDefaults has changed it.
 		s.remember(req.GetSource(), parsed)
 	}

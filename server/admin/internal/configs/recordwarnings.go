@@ -8,6 +8,7 @@ import (
 	"port67/internal/feature"
 	"port67/internal/prose"
 	"port67/internal/storage/fit"
+	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/access"
@@ -22,6 +23,7 @@ type planned struct {
 	accounts  []access.Account
 	level     uint32
 	clashes   []fit.Clash // only the new ones
+	lost      [fit.ClientTaken + 1]api.RecordList
 }
 
 // plan compiles next, which must be valid.
@@ -34,6 +36,7 @@ func (s *Service) plan(now *State, next *config.Config) *planned {
 	p.next, _ = config.Compile(next)
 	p.next.AsOf(p.level).Beside(p.records)
 	p.clashes = fit.NewClashes(p.old, p.next, p.records)
+	p.findLosses()
 	return p
 }
 
@@ -74,23 +77,43 @@ func (p *planned) warnings() (out []string) {
 // willRefuse begins the warning about a configuration that the log does not accept.
 const willRefuse = "the cluster will refuse this configuration, because "
 
-// lostRecords names the records that lose their effect.
-func (p *planned) lostRecords() (out []string) {
-	var lost [fit.ClientTaken + 1]api.RecordList
+// findLosses finds the records that lose their effect.
+func (p *planned) findLosses() {
 	for r := range p.records.From(reservation.Cursor{}) {
 		loss := fit.LossOf(p.next, p.records, &r)
 		if loss != fit.None && loss != fit.LossOf(p.old, p.records, &r) {
-			lost[loss].Add(&r)
+			p.lost[loss].Add(&r)
 		}
 	}
+}
+
+// overwritten returns the losses of records as changes by others, if next is a file. Its author may not know
+// what commands and programs have added.
+func (p *planned) overwritten(next *Next) (out []*adminv1.Overwritten) {
+	if !next.isFile || p.level < feature.AddedHosts {
+		return nil
+	}
+	for _, loss := range []fit.Loss{fit.NoSubnet, fit.AddressTaken} {
+		if p.lost[loss].Count > 0 {
+			out = append(out, &adminv1.Overwritten{
+				Kind: string(config.Removed), Path: "reservation " + p.lost[loss].String(),
+				Text: "outside the file, and would have no effect",
+			})
+		}
+	}
+	return out
+}
+
+// lostRecords names the records that lose their effect.
+func (p *planned) lostRecords() (out []string) {
 	for loss, text := range [...]string{
 		fit.NoSubnet:     "would have no subnet, and so no effect: %v; " + api.HomelessRemedy(p.level),
 		fit.AddressTaken: "would lose their addresses to reservations in the file: %v",
 		fit.ClientTaken: "are for devices that would have two reservations on one link, of which only one " +
 			"applies: %v; delete the reservation that you do not need",
 	} {
-		if lost[loss].Count > 0 {
-			out = append(out, fmt.Sprintf("these reservations outside the file "+text, lost[loss]))
+		if p.lost[loss].Count > 0 {
+			out = append(out, fmt.Sprintf("these reservations outside the file "+text, p.lost[loss]))
 		}
 	}
 	return out

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 
+	"port67/internal/feature"
 	"port67/internal/server/sheet"
 	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
@@ -192,7 +193,8 @@ func (s *Service) commitRecords(ctx context.Context, book *reservation.Book,
 }
 
 // keepOptions gives each changed record its present options, unless the change has a list of options, which
-// may be empty. The same holds for its extras. Tables and earlier programs know neither.
+// may be empty. The same holds for its extras, but another machine must not inherit a boot file. Tables and
+// earlier programs know neither.
 func keepOptions(book *reservation.Book, changes []storage.ReservationChange) {
 	for i := range changes {
 		r := &changes[i].Record
@@ -203,7 +205,7 @@ func keepOptions(book *reservation.Book, changes []storage.ReservationChange) {
 		if r.Options == nil {
 			r.Options = old.Options
 		}
-		if r.Extras == nil {
+		if r.Extras == nil && shareClient(&old, r) {
 			r.Extras = old.Extras
 		}
 	}
@@ -328,11 +330,18 @@ func (s *Service) findRecord(ctx context.Context, key, in string) (found reserva
 		return found, false, err
 	}
 	var own config.Reservation
-	for r := range candidates(book, key) {
-		if own.Load(&r); only.Prefix.IsValid() && !liesIn(&r, only.Prefix) || !match(&own) {
-			continue
+	var all []reservation.Record
+	for r := range candidates(book, key, s.level()) {
+		if own.Load(&r); (!only.Prefix.IsValid() || liesIn(&r, only.Prefix)) && match(&own) {
+			all = append(all, r)
 		}
-		if ok {
+	}
+	if slices.ContainsFunc(all, func(r reservation.Record) bool { return r.Subnet == only.Prefix }) {
+		all = slices.DeleteFunc(all, func(r reservation.Record) bool { return r.Subnet != only.Prefix })
+	}
+	for _, r := range all {
+		twins := r.Address.IsValid() && r.Address == found.Address // Only the later one applies.
+		if ok && !twins {
 			return found, true, api.ErrField("subnet", "missing: %s has several reservations", key)
 		}
 		found, ok = r, true
@@ -346,10 +355,14 @@ func liesIn(r *reservation.Record, subnet netip.Prefix) bool { return placeOf(r)
 
 // candidates returns the records that may match key. It uses an index for an address or a hardware address,
 // and returns all records for any other key.
-func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
+func candidates(b *reservation.Book, key string, level uint32) iter.Seq[reservation.Record] {
+	at := b.LastAt
+	if level < feature.Together {
+		at = b.At
+	}
 	if a, err := netip.ParseAddr(text.Trim(key)); err == nil {
 		return func(yield func(reservation.Record) bool) {
-			if r, ok := b.At(a); ok {
+			if r, ok := at(a); ok {
 				yield(r)
 			}
 		}

@@ -68,9 +68,13 @@ func (p *sheetPlan) readOwn(r *sheetRow, said *adminv1.Reservation) {
 	r.plan(&record)
 	o, ok := p.book.At(record.Address)
 	o.Subnet = fit.Subnet(p.conf, &o)
-	if ok && p.owns(&o) && !p.claimed[o.Number] && o.SameContent(&record) {
+	// No table can change extras, so adopting them would lock out the program that maintains them.
+	settled := p.owns(&o) || len(o.Extras) > 0 && o.Source == ""
+	if ok && settled && !p.claimed[o.Number] && o.SameContent(&record) {
 		p.claimed[o.Number], r.result, r.old = true, unchanged, o.Number
-		p.owned++
+		if p.owns(&o) {
+			p.owned++
+		}
 	}
 }
 
