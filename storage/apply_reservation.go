@@ -92,7 +92,6 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 		n := &records[i]
 		before, had := s.reservations.Get(n.Number)
 		s.reservations.Delete(n.Number)
-		s.settleTwins(&before)
 		named(&before)
 		if n.Created, n.Changed, n.Revision = now, now, s.reservations.Revision; had {
 			n.Created = before.Created
@@ -109,22 +108,6 @@ func (s *State) changeReservations(c ChangeReservations) Result {
 		}
 	}
 	return r
-}
-
-// settleTwins handles the other records with the address of gone, which has just been deleted (see
-// Book.LastAt). The older ones had no effect, and must not get one now.
-func (s *State) settleTwins(gone *reservation.Record) {
-	for s.level >= feature.Together {
-		twin, ok := s.reservations.LastAt(gone.Address)
-		if !ok {
-			return
-		}
-		if twin.Number > gone.Number {
-			s.reservations.Put(twin) // Delete has marked its address as free.
-			return
-		}
-		s.reservations.Delete(twin.Number)
-	}
 }
 
 // reassignedBy returns the addresses that records, the outcome of changes, reserve for new clients.
@@ -294,7 +277,7 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 	}
 	for _, id := range r.Identities() {
 		for _, o := range p.reservations.Having(id) {
-			if fit.OnLink(p.config, &o, sub.Link) && !p.going[o.Number] {
+			if fit.OnLink(p.config, &o, sub.Link) && !p.going[o.Number] && !p.hadClient(r, id, sub.Link) {
 				return fmt.Sprintf("the client already has a reservation on this link: %s", recordWords(&o))
 			}
 		}
@@ -305,6 +288,14 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 		p.clients[at] = true
 	}
 	return p.whySplit(r)
+}
+
+// hadClient reports whether the stored form of r already has an identity on l. A change of prefixes can give
+// a client two records there, which must remain editable.
+func (p *reservationPlan) hadClient(r *reservation.Record, identity string, l *config.Link) bool {
+	old, _ := p.reservations.Get(r.Number)
+	return p.level >= feature.Together && slices.Contains(old.Identities(), identity) &&
+		fit.OnLink(p.config, &old, l)
 }
 
 // addressFree returns the reason why r cannot have its address. Otherwise it marks the address as planned and

@@ -3,6 +3,7 @@ package storage
 import (
 	"net/netip"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -71,6 +72,9 @@ func (v View) Revocable(l *lease.Lease) bool {
 // raiseLevel sets the feature level. On the way to promiseLevel it stores the terms of all running bookings,
 // which the settings have decided until now.
 func (s *State) raiseLevel(level uint32) {
+	if s.level < feature.Together && level >= feature.Together {
+		s.dropReplacedRecords()
+	}
 	migrates := s.level < promiseLevel && level >= promiseLevel && s.config != nil
 	s.level = level
 	if !migrates {

@@ -306,9 +306,7 @@ func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d
 	if n := d.GetStrandedCount(); n > 0 {
 		why = append(why, count(n, "lease")+" would be stranded")
 	}
-	if routers := d.GetReservedRouters(); len(routers) > 0 {
-		why = append(why, "a device would get "+routers[0]+", the address of a router or relay agent")
-	}
+	why = append(why, d.GetConflicts()...)
 	if incomplete(d.GetRehearsal()) {
 		why = append(why, "clients that could not be checked may lose their addresses")
 	}

@@ -83,7 +83,8 @@ func TestChange_AnAccountKeepsItsAddresses(t *testing.T) {
 	s.Log = slog.New(slog.DiscardHandler)
 	for i, c := range []struct{ subnet, address, want string }{
 		{"", "10.67.3.9", "10.67.3.9"}, {"10.67.3.0/24", "10.67.3.8", "10.67.3.8"}, {"10.67.3.0/24", "", "10.67.3.0"},
-		{"", "10.67.2.9", ""}, {"10.67.3.0/24", "10.67.2.9", ""}, {"10.67.2.0/23", "", ""},
+		{"", "10.67.2.9", ""}, {"10.67.3.0/24", "10.67.2.9", ""}, {"10.67.2.0/23", "", "10.67.3.1"},
+		{"10.67.2.0/24", "", ""},
 	} {
 		made, err := s.CreateReservation(ctx, &adminv1.CreateReservationRequest{
 			ChooseAddress: true,
@@ -132,4 +133,20 @@ func TestTable_AndTheBootFileOfAProgram(t *testing.T) {
 			t.Errorf("got %v, want that another machine inherits no boot server", got.Extras)
 		}
 	})
+}
+
+func TestChange_OwnOptionsOfARecord(t *testing.T) {
+	for name, value := range map[string]string{"subnet-mask": "255.255.0.0", "routers": "10.67.0.7"} {
+		r := newSourceRig(t, "")
+		_, err := r.records.CreateReservation(deadline(t), &adminv1.CreateReservationRequest{
+			Reservation: &adminv1.Reservation{
+				Address: "10.67.2.5", ClientId: []string{"text:x"}, Options: []*adminv1.Option{{Name: name, Value: value}},
+			},
+		})
+		wantCode(t, err, codes.OK)
+		got := fmt.Sprint(r.change(officeWith("10.67.2.0/24")), reservations.Findings(r.Read))
+		if strings.Count(got, "its own mask or router") != 2 {
+			t.Errorf("%s: got %s, want a warning before the change, and a finding afterwards", name, got)
+		}
+	}
 }

@@ -162,3 +162,18 @@ func TestSubnetID_OfAFormerMask(t *testing.T) {
 		}
 	}
 }
+
+func TestAddedHosts_MoreThanTheHistoryShows(t *testing.T) {
+	n := site(t, feature.AddedHosts-1)
+	for i := range 40 {
+		n.ask(t, "dhcp4", "reservation-add",
+			fmt.Sprintf(`{"reservation":{"subnet-id":4,"hw-address":"0267000004%02d","ip-address":"10.67.4.%[1]d"}}`, i))
+	}
+	n.raise()
+	n.apply(t, siteFile)
+	n.cluster.Read(func(v storage.View) {
+		if got := len(v.ReservedAddresses()); got != 40 {
+			t.Errorf("got %d hosts, want 40", got)
+		}
+	})
+}

@@ -38,11 +38,7 @@ func (s *CompiledSubnet) recordAt(a netip.Addr) *CompiledReservation {
 	if !s.hasRecord(a) {
 		return nil
 	}
-	at := s.Link.of.records.LastAt
-	if s.Link.of.exactPrefixes {
-		at = s.Link.of.records.At
-	}
-	if r, ok := at(a); ok && s.has(&r) {
+	if r, ok := s.Link.of.records.At(a); ok && s.has(&r) {
 		return s.recorded(&r)
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"hash/maphash"
 	"iter"
-	"math"
 	"net/netip"
 	"slices"
 	"sort"
@@ -17,9 +16,9 @@ import (
 	"port67/storage/lease"
 )
 
-// Book holds all records. Changing or freezing it requires exclusive access. Only Has, At, LastAt, Having
-// and NamesPlaces may run concurrently with changes, because a configuration also looks up reservations while
-// a reply is built and the log advances.
+// Book holds all records. Changing or freezing it requires exclusive access. Only Has, At, Having and
+// NamesPlaces may run concurrently with changes, because a configuration also looks up reservations while a
+// reply is built and the log advances.
 type Book struct {
 	mu      sync.RWMutex
 	size    atomic.Int64     // number of records; readers of an empty book skip the lock
@@ -239,20 +238,6 @@ func (b *Book) At(a netip.Addr) (r Record, ok bool) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	tree.Of(b.placed).Ascend(Cursor{Addr: a}, func(s Cursor) bool {
-		if s.Addr == a {
-			r, ok = b.Get(s.Number)
-		}
-		return s.Addr == a && r.Address != a
-	})
-	return r, ok && r.Address == a
-}
-
-// LastAt returns the newest record of an address. Below feature level 7, an address could get a second record
-// after the prefix of its subnet had changed.
-func (b *Book) LastAt(a netip.Addr) (r Record, ok bool) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	tree.Of(b.placed).Descend(Cursor{a, math.MaxUint64}, func(s Cursor) bool {
 		if s.Addr == a {
 			r, ok = b.Get(s.Number)
 		}

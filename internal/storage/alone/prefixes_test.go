@@ -43,22 +43,17 @@ func TestRecord_WrittenAgainAfterAnotherMask(t *testing.T) {
 	s := widened(t, record())
 	s.gets(1, false, "at the lower level")
 	s.must(s.Must(record(), storage.SetLevel{Level: feature.Together}))
-	s.gets(1, true, "with two records")
-	s.must(s.Must(s.reserve()))
-	s.gets(1, true, "with one record")
-	if !s.view().Reservations().Has(address) {
-		t.Error("got a free address, want that the second record keeps it")
+	s.gets(1, true, "after the upgrade")
+	if r, _ := s.view().Reservations().At(address); r.Number != 2 || s.view().Reservations().Len() != 1 {
+		t.Errorf("got %+v, want only the later record", r)
 	}
 }
 
-func TestRecord_TheOlderTwinGoesWithTheNewer(t *testing.T) {
-	s := widened(t, byID(guest()))
-	s.must(s.Must(byID(usual()), storage.SetLevel{Level: feature.Together}))
-	deletion := storage.ReservationChange{Record: reservation.Record{Number: 2}, Delete: true}
-	s.must(s.Must(storage.ChangeReservations{Changes: []storage.ReservationChange{deletion}}))
-	if got := s.view().Reservations().Len(); got != 0 {
-		t.Errorf("got %d records, want none", got)
-	}
+func TestRecord_ALaterOneForTheClientStaysInForce(t *testing.T) {
+	s := widened(t, elsewhere(reservation.Record{Hardware: [][]byte{card(1)}}))
+	s.must(s.Must(s.reserve(1), storage.SetLevel{Level: feature.Together}))
+	s.gets(1, true, "after the upgrade")
+	s.must(s.Must(s.reserve(1, 2)))
 }
 
 func TestRecord_IsNotRevivedAtTheAddressOfARouter(t *testing.T) {

@@ -52,6 +52,8 @@ type Clash struct {
 	InFile bool   // the reservation is in the configuration, which is allowed for a router
 }
 
+const asRouter = "a router or relay agent"
+
 // Clashes returns the clashes of c, which may be nil, with its own reservations and with the records.
 func Clashes(c *config.Compiled, records *reservation.Book) (out []Clash) {
 	if c == nil {
@@ -72,7 +74,7 @@ func Clashes(c *config.Compiled, records *reservation.Book) (out []Clash) {
 	for _, s := range c.Subnets() {
 		check(s.Link, s.ServiceAddress, "a service address")
 		for _, a := range s.Neighbours() {
-			check(s.Link, a, "a router or relay agent")
+			check(s.Link, a, asRouter)
 		}
 		for _, a := range []netip.Addr{s.Prefix.Addr(), config.LastAddr(s.Prefix)} {
 			if records.Has(a) && s.WhyNotReserved(a) != "" {
@@ -102,7 +104,10 @@ func (c Clash) String() string {
 		return fmt.Sprintf("%v is %s, and this file reserves it for a device: correct one of the two addresses, "+
 			"unless that device is the router", c.Addr, c.Use)
 	}
-	return fmt.Sprintf("%v would be %s, but is reserved for a device: correct the configuration, or first run "+
-		"dhcpctl reservation delete %[1]v; a router that uses DHCP needs its reservation in the file",
-		c.Addr, c.Use)
+	text := fmt.Sprintf("%v would be %s, but is reserved for a device: correct the configuration, or first run "+
+		"dhcpctl reservation delete %[1]v", c.Addr, c.Use)
+	if c.Use == asRouter {
+		text += "; a router that uses DHCP needs its reservation in the file"
+	}
+	return text
 }

@@ -1,6 +1,8 @@
 package fit
 
 import (
+	"encoding/binary"
+	"math/bits"
 	"net/netip"
 	"slices"
 
@@ -22,7 +24,7 @@ func OnLink(c *config.Compiled, r *reservation.Record, l *config.Link) bool {
 	return slices.ContainsFunc(c.SubnetsFor(r), func(s *config.CompiledSubnet) bool { return s.Link == l })
 }
 
-// Loss is a reason why a record may have no effect.
+// Loss is a reason why a record may not work.
 type Loss uint8
 
 // The losses.
@@ -31,9 +33,11 @@ const (
 	NoSubnet          // no subnet contains the record
 	AddressTaken      // another reservation gives its address to another client
 	ClientTaken       // its client has a second reservation on the link
+	WrongOptions      // its own mask or router does not fit its subnet
+	Losses            // the number of values
 )
 
-// LossOf returns why r, one of the records, may have no effect under c. A record that the file repeats has
+// LossOf returns why r, one of the records, may not work under c. A record that the file repeats has
 // lost nothing.
 func LossOf(c *config.Compiled, records *reservation.Book, r *reservation.Record) Loss {
 	in := c.SubnetsFor(r)
@@ -55,5 +59,33 @@ func LossOf(c *config.Compiled, records *reservation.Book, r *reservation.Record
 			}
 		}
 	}
+	if len(r.Options) > 0 && in[0].Prefix != r.Subnet && !optionsFit(r, in[0]) {
+		return WrongOptions
+	}
 	return None
+}
+
+// optionsFit reports whether the options of r, which were written for another prefix, also fit sub.
+func optionsFit(r *reservation.Record, sub *config.CompiledSubnet) bool {
+	const mask, routers = 1, 3
+	for _, o := range config.FromRecord(r).Options {
+		for data := o.Data; len(data) >= 4; data = data[4:] {
+			a := netip.AddrFrom4([4]byte(data))
+			formerMask := o.Code == mask && bits.OnesCount32(binary.BigEndian.Uint32(data)) == r.Subnet.Bits()
+			if formerMask || o.Code == routers && r.Subnet.Contains(a) && !sub.Link.Contains(a) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// String describes l as a clause that can follow "it".
+func (l Loss) String() string {
+	return [Losses]string{
+		NoSubnet:     "has no subnet, and so no effect",
+		AddressTaken: "loses its address to a reservation in the file",
+		ClientTaken:  "is for a device with two reservations on one link, of which only one applies",
+		WrongOptions: "has its own mask or router, which does not fit its subnet",
+	}[l]
 }

@@ -35,7 +35,6 @@ func newNames() map[string]string {
 		"port67/storage.View.Planned":               "only the state knows the promises",
 		"port67/storage/config.Compiled.Planned":    "it copies private indexes for package storage",
 		"port67/storage/config.Compiled.SubnetsFor": "it shares a private rule with the look-ups",
-		"port67/storage/reservation.Book.LastAt":    "package config needs it under the lock of the book",
 
 		"port67/storage/config.Reservation.Keep":   "it is a key of the configuration",
 		"port67/storage/reservation.Record.Extras": "package config converts the stored settings of a record",

@@ -986,11 +986,11 @@ type DiffConfigResponse struct {
 	// rehearsal says which clients would notice the change. It is set if the request sets rehearse, and if there
 	// are changes.
 	Rehearsal *Rehearsal `protobuf:"bytes,16,opt,name=rehearsal,proto3" json:"rehearsal,omitempty"`
-	// reserved_routers lists the addresses in existing subnets that the text newly uses both for a reservation
-	// and for a router or relay agent. That is right only if the reserved device is that router.
-	ReservedRouters []string `protobuf:"bytes,17,rep,name=reserved_routers,json=reservedRouters,proto3" json:"reserved_routers,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// conflicts summarizes the warnings that a person should confirm: the text reserves the address of a router,
+	// takes the address of a reservation outside the file, or contradicts the options of such a reservation.
+	Conflicts     []string `protobuf:"bytes,17,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DiffConfigResponse) Reset() {
@@ -1079,9 +1079,9 @@ func (x *DiffConfigResponse) GetRehearsal() *Rehearsal {
 	return nil
 }
 
-func (x *DiffConfigResponse) GetReservedRouters() []string {
+func (x *DiffConfigResponse) GetConflicts() []string {
 	if x != nil {
-		return x.ReservedRouters
+		return x.Conflicts
 	}
 	return nil
 }
@@ -1455,7 +1455,7 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\x11rollback_revision\x18\x05 \x01(\x04R\x10rollbackRevision\x12\x1a\n" +
 	"\brehearse\x18\x06 \x01(\bR\brehearse\x12!\n" +
 	"\fchanges_only\x18\a \x01(\bR\vchangesOnlyB\x14\n" +
-	"\x12_expected_revision\"\xac\x03\n" +
+	"\x12_expected_revision\"\x9f\x03\n" +
 	"\x12DiffConfigResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x121\n" +
 	"\achanges\x18\x02 \x03(\v2\x17.port67.admin.v1.ChangeR\achanges\x12:\n" +
@@ -1464,8 +1464,8 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\voverwritten\x18\x05 \x03(\v2\x1c.port67.admin.v1.OverwrittenR\voverwritten\x12#\n" +
 	"\rbase_revision\x18\x06 \x01(\x04R\fbaseRevision\x12\x1a\n" +
 	"\bwarnings\x18\x0f \x03(\tR\bwarnings\x128\n" +
-	"\trehearsal\x18\x10 \x01(\v2\x1a.port67.admin.v1.RehearsalR\trehearsal\x12)\n" +
-	"\x10reserved_routers\x18\x11 \x03(\tR\x0freservedRouters\"\xff\x01\n" +
+	"\trehearsal\x18\x10 \x01(\v2\x1a.port67.admin.v1.RehearsalR\trehearsal\x12\x1c\n" +
+	"\tconflicts\x18\x11 \x03(\tR\tconflicts\"\xff\x01\n" +
 	"\x12ApplyConfigRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x120\n" +

@@ -12,7 +12,7 @@ import { table } from "./table.js";
  * @property {{kind: string, path: string, text: string}[]} changes
  * @property {{path: string, text: string, author: string, revision: string}[]} overwritten
  * @property {string[]} warnings
- * @property {string[]} [reserved_routers]
+ * @property {string[]} [conflicts]
  * @property {{lease: {address: string, hostname: string, hardware_address: string}, reason: string}[]} stranded
  * @property {string} stranded_count
  */
@@ -66,7 +66,7 @@ function judge(verdict, diff, played) {
   const unsure = incomplete || Boolean(played?.missing_nodes.length);
   const refused = played?.groups.filter((g) => g.what === "address" && !g.after).reduce((n, g) => n + Number(g.client_count), 0) ?? 0;
   const harm = [refused > lost ? `${many(refused, "client")} would get no address` : lost && `${many(lost, "client")} would lose ${lost === 1 ? "its" : "their"} address`,
-    diff.reserved_routers?.length && "a device would get the address of a router",
+    ...(diff.conflicts ?? []),
     diff.overwritten.length && `${many(diff.overwritten.length, "change")} by other users would be undone`].filter(Boolean);
   const doubt = diff.warnings.length > 0 || unsure || Boolean(played?.not_played?.length) || Number(played?.affected_count) > 0;
   verdict.className = "verdict " + (harm.length ? "is-bad" : doubt ? "is-warn" : played ? "is-good" : "");

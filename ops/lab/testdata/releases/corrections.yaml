@@ -72,3 +72,18 @@
 - why: The status counts the devices of that list, whatever has refused them.
   questions: [dhcpctl status -o json, dhcpctl cluster status -o json]
   right: {/out/devices/waiting: 7}
+
+- why: The preview names the reservations outside the file that lose their subnets, instead of counting them.
+  questions: ['POST /v1/config:diff {"source": "subnets: [{prefix: 10.67.0.0/16}]", "changes_only": true}']
+  right:
+    /out/warnings/0: >-
+      "after this change, each of these reservations outside the file has no subnet, and so no effect: 10.70.1.100 "O'Brien's  TV",
+      10.70.3.56; after dhcpctl cluster upgrade finalize, they follow a changed mask; otherwise configure a subnet for them, or remove
+      them with dhcpctl reservation delete ADDRESS"
+    /out/warnings/1: >-
+      "subnet 10.70.1.0/24: is removed together with its reservations (3), so their clients lose their reserved addresses: to keep the
+      reservations, move them to another subnet"
+    /out/warnings/2: >-
+      "subnet 2001:db8:67::/64: is removed together with its reservations (2), so their clients lose their reserved addresses: to keep
+      the reservations, move them to another subnet"
+    /out/warnings/3: (absent)

@@ -397,7 +397,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	}
 	p := s.plan(&now, next.Config)
 	resp.Warnings = append(p.warnings(), s.warningsOf(now.Config, p, req)...)
-	resp.ReservedRouters = p.reservedRouters()
+	resp.Conflicts = p.conflicts()
 	if !req.GetChangesOnly() && len(changes.Changes) > 0 {
 		resp.Warnings = append(s.aloneWarnings(p), resp.Warnings...)
 		if s.forecast(ctx, &now, p.next, resp); !req.GetRehearse() {

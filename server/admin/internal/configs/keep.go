@@ -2,6 +2,7 @@ package configs
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -184,13 +185,15 @@ func addedByCommands(now *State) (out []placed) {
 }
 
 // addedByKea returns the clients that Kea's API has added since the last file, as far as the history shows.
-// Below feature.AddedHosts, their reservations did not get the key keep.
+// Below feature.AddedHosts, their reservations did not get the key keep. If that file has left the history,
+// any older reservation may be such a host.
 func addedByKea(now *State) map[client]bool {
 	byKea := func(h *storage.Revision) bool {
 		return slices.Contains([]string{"reservation-add", "reservation-update", "reservation-del"}, h.Comment)
 	}
 	added := make(map[client]bool)
-	for i := len(now.History) - 1; i > 0 && !strings.HasPrefix(now.History[i].Source, fileMark); i-- {
+	isFile := func(h storage.Revision) bool { return strings.HasPrefix(h.Source, fileMark) }
+	for i := len(now.History) - 1; i > 0 && !isFile(now.History[i]); i-- {
 		if !byKea(&now.History[i]) {
 			continue
 		}
@@ -206,6 +209,12 @@ func addedByKea(now *State) map[client]bool {
 		for c := range clientsOf(after) {
 			added[c] = added[c] || !had[c]
 		}
+	}
+	if len(added) == 0 || now.History[0].Revision == 1 || slices.ContainsFunc(now.History, isFile) {
+		return added
+	}
+	if oldest := now.remembered(now.History[0].Revision).config; oldest != nil {
+		maps.Copy(added, clientsOf(oldest))
 	}
 	return added
 }

@@ -23,7 +23,7 @@ type planned struct {
 	accounts  []access.Account
 	level     uint32
 	clashes   []fit.Clash // only the new ones
-	lost      [fit.ClientTaken + 1]api.RecordList
+	lost      [fit.Losses]api.RecordList
 }
 
 // plan compiles next, which must be valid.
@@ -40,17 +40,22 @@ func (s *Service) plan(now *State, next *config.Config) *planned {
 	return p
 }
 
-// reservedRouters returns the clashes that a person must confirm. A new subnet has no clients to harm.
-func (p *planned) reservedRouters() (addresses []string) {
+// conflicts returns the warnings that a person must confirm, as clauses. A new subnet has no clients to harm.
+func (p *planned) conflicts() (out []string) {
 	if p.old == nil {
 		return nil
 	}
 	for _, c := range p.clashes {
 		if _, served := p.old.SubnetOf(c.Addr); served && c.InFile {
-			addresses = append(addresses, c.Addr.String())
+			out = append(out, fmt.Sprintf("a device would get %v, the address of %s", c.Addr, c.Use))
 		}
 	}
-	return addresses
+	for _, loss := range []fit.Loss{fit.AddressTaken, fit.WrongOptions} {
+		if p.lost[loss].Count > 0 && p.level >= feature.AddedHosts {
+			out = append(out, fmt.Sprint("a reservation outside the file ", loss))
+		}
+	}
+	return out
 }
 
 // warnings says what the change does to the records, and to everything else that names a subnet.
@@ -106,14 +111,14 @@ func (p *planned) overwritten(next *Next) (out []*adminv1.Overwritten) {
 
 // lostRecords names the records that lose their effect.
 func (p *planned) lostRecords() (out []string) {
-	for loss, text := range [...]string{
-		fit.NoSubnet:     "would have no subnet, and so no effect: %v; " + api.HomelessRemedy(p.level),
-		fit.AddressTaken: "would lose their addresses to reservations in the file: %v",
-		fit.ClientTaken: "are for devices that would have two reservations on one link, of which only one " +
-			"applies: %v; delete the reservation that you do not need",
-	} {
+	for loss := range fit.Losses {
+		remedy := "correct or delete these reservations"
+		if loss == fit.NoSubnet {
+			remedy = api.HomelessRemedy(p.level)
+		}
 		if p.lost[loss].Count > 0 {
-			out = append(out, fmt.Sprintf("these reservations outside the file "+text, p.lost[loss]))
+			out = append(out, fmt.Sprintf("after this change, each of these reservations outside the file %v: %v; %s",
+				loss, p.lost[loss], remedy))
 		}
 	}
 	return out

@@ -22,6 +22,15 @@ func placeOf(r *reservation.Record) netip.Prefix {
 	return r.Subnet
 }
 
+// ownPart returns the part of a subnet in which the cluster chooses an address for the caller.
+func ownPart(ctx context.Context, subnet netip.Prefix) netip.Prefix {
+	own := api.CallerOf(ctx).Subnets
+	if i := slices.IndexFunc(own, subnet.Overlaps); i >= 0 && api.Allowed(ctx, subnet) != nil {
+		return own[i]
+	}
+	return subnet
+}
+
 // placeIn is placeOf for a reservation in the configuration file.
 func placeIn(in configs.Scope, r *config.Reservation) netip.Prefix {
 	if r.Prefix.IsValid() {

@@ -331,7 +331,7 @@ func (s *Service) findRecord(ctx context.Context, key, in string) (found reserva
 	}
 	var own config.Reservation
 	var all []reservation.Record
-	for r := range candidates(book, key, s.level()) {
+	for r := range candidates(book, key) {
 		if own.Load(&r); (!only.Prefix.IsValid() || liesIn(&r, only.Prefix)) && match(&own) {
 			all = append(all, r)
 		}
@@ -339,15 +339,19 @@ func (s *Service) findRecord(ctx context.Context, key, in string) (found reserva
 	if slices.ContainsFunc(all, func(r reservation.Record) bool { return r.Subnet == only.Prefix }) {
 		all = slices.DeleteFunc(all, func(r reservation.Record) bool { return r.Subnet != only.Prefix })
 	}
-	for _, r := range all {
-		twins := r.Address.IsValid() && r.Address == found.Address // Only the later one applies.
-		if ok && !twins {
-			return found, true, api.ErrField("subnet", "missing: %s has several reservations", key)
-		}
-		found, ok = r, true
-		s.Cluster.Read(func(v storage.View) { found.Subnet = fit.Subnet(v.Config(), &r) })
+	switch len(all) {
+	case 0:
+		return found, false, nil
+	case 1:
+		found = all[0]
+		s.Cluster.Read(func(v storage.View) { found.Subnet = fit.Subnet(v.Config(), &found) })
+		return found, true, nil
 	}
-	return found, ok, err
+	if only.Prefix.IsValid() {
+		return found, true, api.ErrField("key", "%s is in several reservations of %s: name one by its address",
+			key, only)
+	}
+	return found, true, api.ErrField("subnet", "missing: %s has several reservations", key)
 }
 
 // liesIn reports whether r belongs to a subnet, which may have had another prefix when r was written.
@@ -355,14 +359,10 @@ func liesIn(r *reservation.Record, subnet netip.Prefix) bool { return placeOf(r)
 
 // candidates returns the records that may match key. It uses an index for an address or a hardware address,
 // and returns all records for any other key.
-func candidates(b *reservation.Book, key string, level uint32) iter.Seq[reservation.Record] {
-	at := b.LastAt
-	if level < feature.Together {
-		at = b.At
-	}
+func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 	if a, err := netip.ParseAddr(text.Trim(key)); err == nil {
 		return func(yield func(reservation.Record) bool) {
-			if r, ok := at(a); ok {
+			if r, ok := b.At(a); ok {
 				yield(r)
 			}
 		}
@@ -399,7 +399,10 @@ func (s *Service) createRecord(ctx context.Context, req *adminv1.CreateReservati
 		return nil, err
 	}
 	change := storage.ReservationChange{
-		Record: reservation.Record{Subnet: in.Prefix}, Choose: req.GetChooseAddress() && !e.Address.IsValid(),
+		Record: reservation.Record{Subnet: present.Prefix}, Choose: req.GetChooseAddress() && !e.Address.IsValid(),
+	}
+	if change.Choose && s.level() >= feature.Together {
+		change.Record.Subnet = ownPart(ctx, in.Prefix)
 	}
 	e.Store(&change.Record)
 	made, err := s.changeRecord(ctx, change, req.GetComment(), req.GetValidateOnly())

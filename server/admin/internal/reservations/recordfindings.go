@@ -9,6 +9,7 @@ import (
 	"port67/internal/storage/fit"
 	"port67/internal/storage/naming"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/reservation"
@@ -21,8 +22,10 @@ func Findings(read func(func(storage.View))) []*adminv1.Impairment {
 	if read(func(v storage.View) { conf, book = v.Config(), v.Reservations().Copy() }); conf == nil {
 		return nil
 	}
-	routers, secrets := reservedRouters(conf, book), secretLabels(conf, book)
-	return slices.Concat(routers[:min(len(routers), problemsNoted)], secrets[:min(len(secrets), problemsNoted)])
+	conflicts := append(reservedRouters(conf, book), overruled(conf, book)...)
+	secrets := secretLabels(conf, book)
+	return slices.Concat(conflicts[:min(len(conflicts), problemsNoted)],
+		secrets[:min(len(secrets), problemsNoted)])
 }
 
 // reservedRouters describes the records whose addresses the configuration needs for another purpose.
@@ -33,6 +36,20 @@ func reservedRouters(conf *config.Compiled, book *reservation.Book) (out []*admi
 				Subject: c.Addr.String(), Text: "is " + c.Use + ", and is reserved for a device",
 				Remedy: "correct or delete the reservation or, if it is for that router, move it into the " +
 					"configuration file",
+			})
+		}
+	}
+	return out
+}
+
+// overruled describes the first records that may not work. Records without a subnet have an alarm instead.
+func overruled(conf *config.Compiled, book *reservation.Book) (out []*adminv1.Impairment) {
+	for r := range book.From(reservation.Cursor{}) {
+		if loss := fit.LossOf(conf, book, &r); loss > fit.NoSubnet && len(out) < problemsNoted {
+			var name api.RecordList
+			name.Add(&r)
+			out = append(out, &adminv1.Impairment{
+				Subject: "the reservation " + name.String(), Text: loss.String(), Remedy: "correct or delete it",
 			})
 		}
 	}

@@ -334,7 +334,13 @@ func findReservation(c *config.Config, key, in string) (found configs.Reservatio
 	if err != nil {
 		return found, 0, err
 	}
-	for _, l := range only.Lists(c) {
+	lists := only.Lists(c)
+	if len(lists) == 0 { // The caller may know a former prefix.
+		lists = slices.DeleteFunc((configs.Scope{}).Lists(c), func(l configs.ReservationList) bool {
+			return !l.Scope.Prefix.Overlaps(only.Prefix)
+		})
+	}
+	for _, l := range lists {
 		for j := range *l.List {
 			switch {
 			case !match(&(*l.List)[j]):
