@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -296,6 +297,8 @@ func (t *tool) importLeases(c *cobra.Command, k *importJob, leases *kea.Leases) 
 	}
 	all, named := leases.All(), leases.InDNS()
 	*leases = kea.Leases{} // This frees the second copy of all leases.
+	runtime.GC()
+	debug.SetGCPercent(100) // Garbage may use that memory, until runImport restores the setting.
 	line := t.line()
 	var calls []*importCall
 	for sent, done := 0, 0; done < sent || sent < len(all) && err == nil; calls = calls[1:] {

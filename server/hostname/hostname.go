@@ -53,7 +53,7 @@ const oddName = "x"
 // That includes underscores, which BIND refuses in host names. A name entirely in another script becomes one
 // x per character, which shows that the device has a name.
 func Clean(name string) string {
-	var labels []string
+	labels := make([]string, 0, 4) // Most names then need no allocation here.
 	for label := range strings.SplitSeq(name, ".") {
 		if label = cleanLabel(label); label != "" {
 			labels = append(labels, label)
@@ -68,7 +68,7 @@ func Clean(name string) string {
 }
 
 func cleanLabel(label string) string {
-	var b []byte
+	b := make([]byte, 0, labelMax)
 	gap := false // characters were skipped since the last valid one
 	for _, r := range label {
 		switch {
@@ -81,6 +81,9 @@ func cleanLabel(label string) string {
 			gap = true
 		}
 	}
-	label = strings.Trim(string(b), "-")
+	if string(b) != label { // Most labels are valid, and need no copy.
+		label = string(b)
+	}
+	label = strings.Trim(label, "-")
 	return strings.TrimRight(label[:min(len(label), labelMax)], "-")
 }

@@ -71,7 +71,7 @@ func (r *Report) Had(k Kind, at Place, came bool) {
 	if r.had[k] == nil {
 		r.had[k] = make(map[sourcePosition]bool)
 	}
-	r.had[k][positionOf(at)] = r.had[k][positionOf(at)] || came
+	r.had[k][positionOf(at)] = came || r.had[k][positionOf(at)]
 }
 
 // Lose records that an element of kind k was not imported.

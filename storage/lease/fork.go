@@ -55,6 +55,10 @@ func (f Frozen) indexClients() (clients, hardware *fixedIndex) {
 			hardware.add(h, l.Addr)
 		}
 	}
+	for _, x := range []*fixedIndex{clients, hardware} {
+		x.four.connect()
+		x.six.connect()
+	}
 	return clients, hardware
 }
 
@@ -110,19 +114,26 @@ type chainLink[A any] struct {
 func checkOf(hash uint64) uint32 { return uint32(hash>>32 ^ hash) }
 
 func (c *chains[A]) add(hash uint64, a A) {
-	if c.heads == nil {
-		c.heads, c.links = make([]uint32, c.expected/2+1), make([]chainLink[A], 0, c.expected)
+	if c.links == nil {
+		c.links = make([]chainLink[A], 0, c.expected)
 	}
-	head := &c.heads[hash%uint64(len(c.heads))]
-	c.links = append(c.links, chainLink[A]{checkOf(hash), *head, a})
-	*head = uint32(len(c.links))
+	c.links = append(c.links, chainLink[A]{check: checkOf(hash), addr: a})
 }
 
-func (c *chains[A]) each(hash uint64, f func(A)) {
-	if c.heads == nil {
-		return
+// connect makes the chains after the last add. In a short loop, the processor overlaps the cache misses.
+func (c *chains[A]) connect() {
+	c.heads = make([]uint32, len(c.links)/2+1)
+	for i := range c.links {
+		head := c.headOf(c.links[i].check)
+		c.links[i].next = *head
+		*head = uint32(i + 1)
 	}
-	for i := c.heads[hash%uint64(len(c.heads))]; i != 0; i = c.links[i-1].next {
+}
+
+func (c *chains[A]) headOf(check uint32) *uint32 { return &c.heads[check%uint32(len(c.heads))] }
+
+func (c *chains[A]) each(hash uint64, f func(A)) {
+	for i := *c.headOf(checkOf(hash)); i != 0; i = c.links[i-1].next {
 		if l := &c.links[i-1]; l.check == checkOf(hash) {
 			f(l.addr)
 		}

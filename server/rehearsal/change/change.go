@@ -129,6 +129,7 @@ type run struct {
 	kinds            *kinds                // may be nil
 	listed           map[Value]bool
 	shown            map[answerKey]bool
+	lastSubnet       *config.CompiledSubnet // of linkAt, whose addresses usually ascend
 	scratch          []byte
 	steps            int
 	stopped          bool

@@ -218,10 +218,13 @@ func (r *run) deviceOf(k deviceKey) *device {
 
 // linkAt returns the link of address a under the current configuration, or nil.
 func (r *run) linkAt(a netip.Addr) *config.Link {
-	if sub, ok := r.guide.View().Config().SubnetOf(a); ok {
-		return sub.Link
+	if sub := r.lastSubnet; sub == nil || sub.Delegates || !sub.Prefix.Contains(a) {
+		r.lastSubnet, _ = r.guide.View().Config().SubnetOf(a)
 	}
-	return nil
+	if r.lastSubnet == nil {
+		return nil
+	}
+	return r.lastSubnet.Link
 }
 
 // linkOf returns the link of a client, or nil. The name in its message may be from an earlier configuration.
@@ -277,7 +280,7 @@ func withoutMoved(all []*client) []*client {
 // because a large site has many more leases than messages.
 func (r *run) findLeases() {
 	v, seed := r.guide.View(), maphash.MakeSeed()
-	silent := make([]uint64, 0, v.LeaseCount())
+	silent := map[*config.Link][]uint64{}
 	for l := range v.Leases(netip.Addr{}) {
 		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" {
 			continue
@@ -289,11 +292,13 @@ func (r *run) findLeases() {
 		if d := r.devices[holder]; d != nil {
 			d.leases = append(d.leases, h)
 		} else {
-			silent = append(silent, maphash.Comparable(seed, holder))
+			silent[holder.link] = append(silent[holder.link], maphash.Comparable(seed, holder))
 		}
 	}
-	slices.Sort(silent)
-	r.result.NotPlayed[NoMessage] = len(slices.Compact(silent))
+	for _, hashes := range silent {
+		slices.Sort(hashes)
+		r.result.NotPlayed[NoMessage] += len(slices.Compact(hashes))
+	}
 }
 
 // senders returns a client for each message, and fills r.devices.
