@@ -119,9 +119,9 @@ func LeaseFiles(name string, exists func(string) bool) []string {
 // Leases holds the content of a memfile's files. Only the last row of each address is kept.
 type Leases struct {
 	Report importer.Report
-	byAddr map[addrOrPrefix]Lease
-	first  map[addrOrPrefix]Lease // the leases of the other server of a pair, which were read earlier
-	now    int64                  // the time at which leases are checked for expiry
+	byAddr leaseSet
+	first  leaseSet // the leases of the other server of a pair, which were read earlier
+	now    int64    // the time at which leases are checked for expiry
 	rows   int
 	dns    int
 }
@@ -134,10 +134,10 @@ type Leases struct {
 func (s *Leases) Another(now int64) {
 	s.now = now
 	var lost []Lease
-	s.first, s.byAddr = s.merged(func(l Lease) { lost = append(lost, l) }), nil
+	s.first, s.byAddr = *s.merged(func(l Lease) { lost = append(lost, l) }), leaseSet{}
 	slices.SortFunc(lost, byUnit)
 	for _, l := range lost {
-		winner := s.first[l.unit()]
+		winner, _ := s.first.get(l.unit())
 		s.say(&l, importer.Changed, fmt.Sprintf("the two servers have given the address to different clients: %s "+
 			"was served last and keeps it, and %s loses it at its next renewal", winner.who(), l.who()),
 			"restart the DHCP client that loses the address")
@@ -179,13 +179,14 @@ func byUnit(a, b Lease) int { return a.unit().compare(b.unit()) }
 
 // merged returns the leases of all servers. It calls conflict for each active lease that loses to another
 // client.
-func (s *Leases) merged(conflict func(Lease)) map[addrOrPrefix]Lease {
-	if len(s.first) == 0 {
-		return s.byAddr
+func (s *Leases) merged(conflict func(Lease)) *leaseSet {
+	if len(s.first.rows) == 0 {
+		return &s.byAddr
 	}
-	out := maps.Clone(s.first)
-	for a, l := range s.byAddr { //tidy:sorted the iterations are independent
-		other, both := s.first[a]
+	out := &leaseSet{slices.Clone(s.first.rows), maps.Clone(s.first.index)}
+	for _, row := range s.byAddr.all() {
+		l := *row
+		other, both := s.first.get(l.unit())
 		living, otherLives := !l.Ended && l.Left(s.now) > 0, !other.Ended && other.Left(s.now) > 0
 		if both && (otherLives && !living || living == otherLives && l.Heard() < other.Heard()) {
 			l, other = other, l
@@ -194,24 +195,24 @@ func (s *Leases) merged(conflict func(Lease)) map[addrOrPrefix]Lease {
 			l.outlast(&other)
 			conflict(other)
 		}
-		out[a] = l
+		out.put(l)
 	}
 	return out
 }
 
 // Add adds a lease from a server other than Kea. It replaces any earlier lease for the same address.
 func (s *Leases) Add(l Lease) {
-	if s.byAddr == nil {
-		s.byAddr = make(map[addrOrPrefix]Lease)
-	}
-	s.byAddr[l.unit()] = l
+	s.byAddr.put(l)
 }
 
 // Get returns the lease of the current server for an address (bits is 0) or a prefix, or the zero Lease.
-func (s *Leases) Get(a netip.Addr, bits uint8) Lease { return s.byAddr[addrOrPrefix{a, bits}] }
+func (s *Leases) Get(a netip.Addr, bits uint8) Lease {
+	l, _ := s.byAddr.get(addrOrPrefix{a, bits})
+	return l
+}
 
 // Remove removes the lease that Get returns.
-func (s *Leases) Remove(a netip.Addr, bits uint8) { delete(s.byAddr, addrOrPrefix{a, bits}) }
+func (s *Leases) Remove(a netip.Addr, bits uint8) { s.byAddr.remove(addrOrPrefix{a, bits}) }
 
 // Leave reports a lease that cannot be imported.
 func (s *Leases) Leave(l Lease, why error) {
@@ -231,15 +232,11 @@ func (s *Leases) say(l *Lease, v importer.Verdict, why, todo string) {
 
 // All returns the leases by ascending address.
 func (s *Leases) All() []Lease {
-	all := s.merged(func(Lease) {})
-	units := make([]addrOrPrefix, 0, len(all)) // A lease is seven times as large, and so slower to sort.
-	for u := range all {                       //tidy:sorted below
-		units = append(units, u)
-	}
-	slices.SortFunc(units, addrOrPrefix.compare)
-	out := make([]Lease, len(units))
-	for i, u := range units {
-		out[i] = all[u]
+	all := s.merged(func(Lease) {}).all()
+	slices.SortFunc(all, func(a, b *Lease) int { return a.unit().compare(b.unit()) })
+	out := make([]Lease, len(all))
+	for i, l := range all {
+		out[i] = *l
 	}
 	return out
 }
@@ -254,7 +251,7 @@ func (s *Leases) InDNS() int { return s.dns }
 // time is in the future only if the clocks of the two hosts differ.
 func (s *Leases) LastHeard() int64 {
 	var last int64
-	for _, l := range s.merged(func(Lease) {}) { //tidy:sorted the order does not affect a maximum
+	for _, l := range s.merged(func(Lease) {}).all() {
 		last = max(last, l.Heard())
 	}
 	return last

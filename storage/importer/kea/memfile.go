@@ -58,9 +58,6 @@ const lineMax = 1 << 20
 // Read adds the rows of one file, which replace earlier rows for the same address. It returns an error if the
 // input is not a memfile or cannot be read to its end.
 func (s *Leases) Read(file string, r io.Reader) error {
-	if s.byAddr == nil {
-		s.byAddr = make(map[addrOrPrefix]Lease)
-	}
 	r, err := asUTF8(r)
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
@@ -128,9 +125,9 @@ func (s *Leases) row(file string, line int, r record) {
 	case err != nil:
 		s.Leave(l, err)
 	case deleted:
-		delete(s.byAddr, l.unit())
+		s.byAddr.remove(l.unit())
 	default:
-		s.byAddr[l.unit()] = l
+		s.byAddr.put(l)
 	}
 	s.rows++
 }
