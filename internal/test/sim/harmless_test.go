@@ -11,6 +11,7 @@ var harmless = []struct{ why, names string }{
 	{"Apply records the origin, and applies the command inside unchanged", "Audited Conclude"},
 	{"the search for old nodes only reports, or stops those nodes", "ForgetOldMembers RemoveNode.Sought"},
 	{"a record's options only go into the reply", "ChangeReservations.Changes.Record.Options"},
+	{"its extras only go into the reply, or back to a program", "ChangeReservations.Changes.Record.Extras"},
 	{"certificates decide who is a node, not what a node does", "ChangeAuthority"},
 	{
 		"names in the DNS follow the leases",
