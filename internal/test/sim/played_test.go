@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"reflect"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -25,6 +26,8 @@ const playedWorlds = 1500
 // gives the reason why it cannot affect who holds an address.
 func TestWorlds_PlayEveryCommandAndSetting(t *testing.T) {
 	bulk.Postpone(t)
+	// The sync.Pools of a server keep its world alive for two collections, so the heap would keep doubling.
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
 	played := census{}
 	for _, kind := range commandKinds(t) {
 		played.note(kind, false)
