@@ -169,7 +169,10 @@ func (w request) say(ctx context.Context, m *member, comment string) (said answe
 		return said, err
 	case reserve:
 		r, err := reservations.CreateReservation(ctx, &adminv1.CreateReservationRequest{
-			Reservation:      &adminv1.Reservation{Address: address(w.which), Hardware: []string{hardware(w.which)}},
+			Reservation: &adminv1.Reservation{
+				Address: address(w.which), Hardware: []string{hardware(w.which)},
+				Rarp: true, // It selects the file, so the change is a revision.
+			},
 			ExpectedRevision: expected, Comment: comment,
 		})
 		said.revision = r.GetRevision()

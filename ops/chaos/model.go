@@ -18,6 +18,7 @@ const reservable = 16
 type content struct {
 	mark     int    // part of the domain name; unique for each text
 	reserved uint32 // a bit for each reservation
+	kept     uint32 // the bits of those that a command has added, and that a file does not remove
 }
 
 // text returns the configuration. Leases, grace periods and quarantines are as short as possible, so that
@@ -94,12 +95,19 @@ func read(text string) (c content, err error) {
 	if c.mark, err = strconv.Atoi(mark[1]); err != nil {
 		return c, err
 	}
-	for _, m := range reservedText.FindAllStringSubmatch(text, -1) {
+	for entry := range strings.SplitSeq(text, " - ") {
+		m := reservedText.FindStringSubmatch(entry)
+		if m == nil {
+			continue
+		}
 		i, err := strconv.ParseUint(m[1], 16, 8)
 		if err != nil {
 			return c, err
 		}
 		c.reserved |= 1 << i
+		if strings.Contains(entry, "keep:") {
+			c.kept |= 1 << i
+		}
 	}
 	return c, nil
 }
@@ -148,15 +156,21 @@ func (b revisionModel) after(w request, said answer) (bool, revisionModel) {
 		return said.revision == b.revision && said.content == b.content, b
 	case list:
 		return said.revision == b.revision && said.content.reserved == b.content.reserved, b
-	case apply, restore:
+	case apply:
+		next.content = w.content
+		next.content.kept = b.content.kept &^ w.content.reserved
+		next.content.reserved |= next.content.kept
+	case restore:
 		next.content = w.content
 	case reserve:
 		next.content.reserved |= bit
+		next.content.kept |= bit
 		if said.no != (b.content.reserved&bit != 0) && !said.moved {
 			return false, b
 		}
 	case unbook:
 		next.content.reserved &^= bit
+		next.content.kept &^= bit
 		if said.no != (b.content.reserved&bit == 0) && !said.moved {
 			return false, b
 		}
