@@ -277,7 +277,7 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 	}
 	for _, id := range r.Identities() {
 		for _, o := range p.reservations.Having(id) {
-			if fit.OnLink(p.config, &o, sub.Link) && !p.going[o.Number] && !p.hadClient(r, id, sub.Link) {
+			if fit.OnLink(p.config, &o, sub.Link) && !p.going[o.Number] && !p.prevails(r, &o, id, sub.Link) {
 				return fmt.Sprintf("the client already has a reservation on this link: %s", recordWords(&o))
 			}
 		}
@@ -290,12 +290,14 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 	return p.whySplit(r)
 }
 
-// hadClient reports whether the stored form of r already has an identity on l. A change of prefixes can give
-// a client two records there, which must remain editable.
-func (p *reservationPlan) hadClient(r *reservation.Record, identity string, l *config.Link) bool {
+// prevails reports whether the stored form of r already has an identity on l, and applies instead of rival. A
+// change of prefixes can give a client two records. Writing the other one would make it apply unasked.
+func (p *reservationPlan) prevails(r, rival *reservation.Record, identity string, l *config.Link) bool {
 	old, _ := p.reservations.Get(r.Number)
-	return p.level >= feature.Together && slices.Contains(old.Identities(), identity) &&
-		fit.OnLink(p.config, &old, l)
+	_, present := p.config.Subnet(old.Subnet)
+	_, rivalPresent := p.config.Subnet(rival.Subnet)
+	had := slices.Contains(old.Identities(), identity) && fit.OnLink(p.config, &old, l)
+	return had && !rivalPresent && (present || old.Number > rival.Number)
 }
 
 // addressFree returns the reason why r cannot have its address. Otherwise it marks the address as planned and

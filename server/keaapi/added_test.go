@@ -163,17 +163,21 @@ func TestSubnetID_OfAFormerMask(t *testing.T) {
 	}
 }
 
+// Without marks, the file's own former host cannot be told from those that have left the history.
 func TestAddedHosts_MoreThanTheHistoryShows(t *testing.T) {
-	n := site(t, feature.AddedHosts-1)
-	for i := range 40 {
-		n.ask(t, "dhcp4", "reservation-add",
-			fmt.Sprintf(`{"reservation":{"subnet-id":4,"hw-address":"0267000004%02d","ip-address":"10.67.4.%[1]d"}}`, i))
-	}
-	n.raise()
-	n.apply(t, siteFile)
-	n.cluster.Read(func(v storage.View) {
-		if got := len(v.ReservedAddresses()); got != 40 {
-			t.Errorf("got %d hosts, want 40", got)
+	for level, want := range map[uint32]int{feature.AddedHosts - 1: 41, feature.AddedHosts: 40} {
+		n := site(t, level)
+		n.apply(t, siteFile+"reservations: [{client-id: text:own, address: 10.67.5.1}]\n")
+		for i := range 40 {
+			n.ask(t, "dhcp4", "reservation-add",
+				fmt.Sprintf(`{"reservation":{"subnet-id":0,"hw-address":"0267000004%02d","ip-address":"10.67.4.%[1]d"}}`, i))
 		}
-	})
+		n.raise()
+		n.apply(t, siteFile)
+		n.cluster.Read(func(v storage.View) {
+			if got := len(v.ReservedAddresses()); got != want {
+				t.Errorf("level %d: got %d hosts, want %d", level, got, want)
+			}
+		})
+	}
 }

@@ -54,6 +54,8 @@ func TestRecord_ALaterOneForTheClientStaysInForce(t *testing.T) {
 	s.must(s.Must(s.reserve(1), storage.SetLevel{Level: feature.Together}))
 	s.gets(1, true, "after the upgrade")
 	s.must(s.Must(s.reserve(1, 2)))
+	s.Apply(elsewhere(reservation.Record{Number: 1, Hardware: [][]byte{card(1)}, Note: "the former address"}))
+	s.gets(1, true, "after a note for the earlier record")
 }
 
 func TestRecord_IsNotRevivedAtTheAddressOfARouter(t *testing.T) {

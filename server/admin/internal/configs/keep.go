@@ -206,8 +206,13 @@ func addedByKea(now *State) map[client]bool {
 			continue
 		}
 		had := clientsOf(before)
-		for c := range clientsOf(after) {
-			added[c] = added[c] || !had[c]
+		for _, l := range (Scope{}).Lists(after) {
+			for j := range *l.List {
+				r := &(*l.List)[j]
+				if c := (client{l.Scope, r.Names()[0]}); !r.Keep && !had[c] {
+					added[c] = true
+				}
+			}
 		}
 	}
 	if len(added) == 0 || now.History[0].Revision == 1 || slices.ContainsFunc(now.History, isFile) {
