@@ -167,6 +167,7 @@ func restore(b *testing.B, s *State) {
 func heap() uint64 {
 	var m runtime.MemStats
 	runtime.GC()
+	runtime.GC() // The content of a sync.Pool survives one collection.
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
 }

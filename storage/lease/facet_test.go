@@ -173,6 +173,7 @@ func BenchmarkHeap(b *testing.B) {
 func heapOctets() uint64 {
 	var m runtime.MemStats
 	runtime.GC()
+	runtime.GC() // The content of a sync.Pool survives one collection.
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
 }
