@@ -36,6 +36,11 @@ func (c *Compiled) BootFilesAt(isNode func(netip.Addr) bool, records iter.Seq[re
 	add(bootSource{[]string{answeringNode}, c.BootFiles})
 	add(c.bootSources...)
 	c.playBoots(records, add)
+	if records != nil {
+		for r := range records {
+			add(c.ownSources(&r)...)
+		}
+	}
 	var files []string
 	for name := range named { //tidy:sorted the result is sorted
 		if file := BootFileName(name); isFileName(name) && c.Script(file) == nil {
@@ -43,6 +48,28 @@ func (c *Compiled) BootFilesAt(isNode func(netip.Addr) bool, records iter.Seq[re
 		}
 	}
 	return sortedSet(files)
+}
+
+// ownSources returns the sources of a record that has its own boot settings.
+func (c *Compiled) ownSources(r *reservation.Record) (out []bootSource) {
+	if len(r.Options)+len(r.Extras) == 0 {
+		return nil
+	}
+	for _, s := range c.SubnetsFor(r) {
+		six := s.Prefix.Addr().Is6()
+		host := s.recorded(r)
+		own, all := ownBootSettings(&host.Settings, six), bootSettingsOf(host.Effective, six)
+		out = append(out, own.urls...)
+		servers := all.servers()
+		isOther := func(server string) bool { return server != answeringNode }
+		if servers == nil && !slices.ContainsFunc(slices.Concat(s.bootServers...), isOther) {
+			servers = []string{answeringNode} // No class can send the client to another server.
+		}
+		if own.files != nil || own.servers() != nil {
+			out = append(out, bootSource{servers, all.files})
+		}
+	}
+	return out
 }
 
 // IsBootFile reports whether a setting gives a name as a boot file. Such a name must be that of a file,

@@ -2,9 +2,13 @@ package boot
 
 import (
 	"net/netip"
+	"slices"
+	"strings"
 	"testing"
 
 	"port67/storage/config"
+	"port67/storage/configfile"
+	"port67/storage/reservation"
 )
 
 // The boot fields of a record open the boot files to its client, unless they name another server.
@@ -19,6 +23,21 @@ func TestBootsByRecord_BootFields(t *testing.T) {
 		r.NextServer, r.BootFile = c.next, c.file
 		if got := bootsByRecord(r, func(a netip.Addr) bool { return a == node }); got != c.want {
 			t.Errorf("%v %q: got %v, want %v", c.next, c.file, got, c.want)
+		}
+	}
+}
+
+func TestBootFilesAt_OwnFileOfARecord(t *testing.T) {
+	host := config.Reservation{Address: netip.MustParseAddr("10.67.0.7")}
+	host.BootFile = "own.efi"
+	record := reservation.Record{Subnet: netip.MustParsePrefix("10.67.0.0/24")}
+	host.Store(&record)
+	for top, want := range map[string]string{"": "own.efi", "next-server: node": "own.efi", "next-server: 10.67.0.9": ""} {
+		written, _ := configfile.Decode("", []byte(top+"\nsubnets: [{prefix: 10.67.0.0/24}]"))
+		c, _ := config.Compile(written)
+		files := c.BootFilesAt(func(netip.Addr) bool { return false }, slices.Values([]reservation.Record{record}))
+		if got := strings.Join(files, ","); got != want {
+			t.Errorf("%q: got %q, want %q", top, got, want)
 		}
 	}
 }
