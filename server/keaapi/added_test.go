@@ -160,6 +160,9 @@ func TestSubnetID_OfAFormerMask(t *testing.T) {
 		if got := n.ask(t, "dhcp4", "subnet4-get", fmt.Sprintf(`{"id": %d}`, id)); got.Result != want {
 			t.Errorf("%s: got %v, want result %d", subnets, got, want)
 		}
+		if got := n.ask(t, "dhcp4", "stat-lease4-get", fmt.Sprintf(`{"subnet-id": %d}`, id)); got.Result != want {
+			t.Errorf("%s: got the statistics %v, want result %d", subnets, got, want)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package keaapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -70,6 +71,14 @@ func (s *server) leaseStatistics(ctx context.Context, q *query) (answer, error) 
 	which, err := q.selection()
 	if err != nil {
 		return answer{}, err
+	}
+	if q.has("subnet-id") { // It may be the ID from before a change of the mask.
+		sub, err := s.subnetOf(ctx, q, which.first)
+		if err != nil {
+			return answer{}, err
+		}
+		which.first = cmp.Or(sub.GetKeaId(), which.first)
+		which.last = which.first
 	}
 	all, err := s.subnetsOf(ctx, q)
 	if err != nil {
