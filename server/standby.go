@@ -146,8 +146,8 @@ func (s *Server) count(m *pendingMessage, o outcome.Outcome) {
 // answer.
 func (s *Server) assign(m *pendingMessage) {
 	m.first = ""
-	turn := answering.Turn{Node: s.self, Leader: m.roles.leader, Peers: s.peers}
-	turn.Handover = s.pauses.Handover(m.in.Heard, m.roles.handover)
+	handover := s.pauses.Handover(m.in.Heard, m.roles.handover)
+	turn := answering.Turn{Node: s.self, Leader: m.roles.leader, Peers: s.peers, Handover: handover}
 	if m.in.Ingress.Dst.Is6() {
 		b := s.buffers6.Get().(*buffers6)
 		defer s.buffers6.Put(b)
