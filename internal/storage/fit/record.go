@@ -67,17 +67,32 @@ func LossOf(c *config.Compiled, records *reservation.Book, r *reservation.Record
 
 // optionsFit reports whether the options of r, which were written for another prefix, also fit sub.
 func optionsFit(r *reservation.Record, sub *config.CompiledSubnet) bool {
-	const mask, routers = 1, 3
-	for _, o := range config.FromRecord(r).Options {
-		for data := o.Data; len(data) >= 4; data = data[4:] {
-			a := netip.AddrFrom4([4]byte(data))
-			formerMask := o.Code == mask && bits.OnesCount32(binary.BigEndian.Uint32(data)) == r.Subnet.Bits()
-			if formerMask || o.Code == routers && r.Subnet.Contains(a) && !sub.Link.Contains(a) {
-				return false
-			}
+	own := config.FromRecord(r)
+	isFormerMask := func(a netip.Addr) bool {
+		return bits.OnesCount32(binary.BigEndian.Uint32(a.AsSlice())) == r.Subnet.Bits()
+	}
+	return !slices.ContainsFunc(addressesIn(own, optionMask), isFormerMask) &&
+		!slices.ContainsFunc(StrayRouters(own, sub.Link), r.Subnet.Contains)
+}
+
+const optionMask, optionRouters = 1, 3
+
+// StrayRouters returns the routers in the options of r, which may be nil, that are not on l.
+func StrayRouters(r *config.Reservation, l *config.Link) []netip.Addr {
+	return slices.DeleteFunc(addressesIn(r, optionRouters), l.Contains)
+}
+
+// addressesIn returns the IPv4 addresses in one option of r, which may be nil.
+func addressesIn(r *config.Reservation, code uint8) (all []netip.Addr) {
+	if r == nil {
+		return nil
+	}
+	for _, o := range r.Options {
+		for data := o.Data; o.Code == code && len(data) >= 4; data = data[4:] {
+			all = append(all, netip.AddrFrom4([4]byte(data)))
 		}
 	}
-	return true
+	return all
 }
 
 // String describes l as a clause that can follow "it".

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"port67/internal/storage/fit"
 	"port67/server/admin/internal/api"
 	"port67/server/reservationapi"
 	"port67/storage"
@@ -180,18 +181,12 @@ func (c transition) displaces(conf *config.Compiled, l *lease.Lease) bool {
 
 // strayRouters warns of new routers in the options of a reservation that are not on its link.
 func (c transition) strayRouters(conf *config.Compiled) (warnings []string) {
-	routers := func(r *config.Reservation) (all []netip.Addr) {
-		const optionRouters = 3
-		for i := 0; r != nil && i < len(r.Options); i++ {
-			for data := r.Options[i].Data; r.Options[i].Code == optionRouters && len(data) >= 4; data = data[4:] {
-				all = append(all, netip.AddrFrom4([4]byte(data)))
-			}
-		}
-		return all
-	}
 	sub, ok := conf.SubnetOf(c.now.Address)
-	for _, a := range routers(c.now) {
-		if ok && !sub.Link.Contains(a) && !slices.Contains(routers(c.was), a) {
+	if !ok {
+		return nil
+	}
+	for _, a := range fit.StrayRouters(c.now, sub.Link) {
+		if !slices.Contains(fit.StrayRouters(c.was, sub.Link), a) {
 			warnings = append(warnings, fmt.Sprintf("the router %v lies outside %v, so most clients cannot reach it: "+
 				"use an address in the subnet", a, sub.Prefix))
 		}
