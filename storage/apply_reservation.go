@@ -260,7 +260,8 @@ func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why
 		return why, reservation.FieldClient
 	}
 	if c.Choose && !r.Address.IsValid() {
-		if r.Address, ok = p.choose(sub, named); !ok {
+		r.Address, ok = p.choose(sub, named)
+		if !ok {
 			return fmt.Sprintf("no address is free in the pools of %v: specify an address outside the pools, "+
 				"or add a pool",
 				named), reservation.FieldSubnet

@@ -79,7 +79,8 @@ func (s *State) leasedEarlier(records []reservation.Record) []netip.Addr {
 func (v View) EffectOf(next *config.Compiled, a netip.Addr) (e standing.Effect) {
 	s, after := v.s, State{config: next}
 	promises := s.promisesAt([]netip.Addr{a})
-	if e.Refusal = s.whySplitBy(next, slices.Concat(promises, s.ended.At(a))); len(promises) == 0 {
+	e.Refusal = s.whySplitBy(next, slices.Concat(promises, s.ended.At(a)))
+	if len(promises) == 0 {
 		return e
 	}
 	addressOf := func(m lease.Machine) netip.Addr { return after.addressFor(m, a) }

@@ -44,7 +44,7 @@ type claimKey struct{}
 func (b *Budget) Open(ctx context.Context) (_ context.Context, release func()) {
 	c := &claim{budget: b}
 	c.parent, _ = ctx.Value(claimKey{}).(*claim)
-	return context.WithValue(ctx, claimKey{}, c), c.release
+	return context.WithValue(ctx, claimKey{}, c), sync.OnceFunc(c.release)
 }
 
 // Step is Open for a step of the request of ctx, whose memory is free again before the request ends.
@@ -67,7 +67,8 @@ func (c *claim) release() {
 	runtime.GC() // Otherwise the request's data would count as live, and the heap could grow to twice its size.
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.thrifty--; b.thrifty == 0 {
+	b.thrifty--
+	if b.thrifty == 0 {
 		debug.SetGCPercent(b.usual)
 	}
 }
@@ -85,7 +86,8 @@ func Economize(ctx context.Context) {
 		return
 	}
 	c.thrifty = true
-	if b.thrifty++; b.thrifty == 1 {
+	b.thrifty++
+	if b.thrifty == 1 {
 		b.usual = debug.SetGCPercent(thriftyGarbage)
 	}
 }

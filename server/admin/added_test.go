@@ -84,3 +84,14 @@ func TestApplyConfig_KeepsAddedReservations(t *testing.T) {
 		t.Errorf("got %s, want no reservation", got)
 	}
 }
+
+// A file that changes a list must not drop the element that somebody else has added to this list.
+func TestApplyConfig_ElementsOfAList(t *testing.T) {
+	client := adminv1.NewConfigServiceClient(serve(t, sample(t)))
+	file := func(servers string) string { return officeFile + "options: {ntp-servers: [" + servers + "]}\n" }
+	_, err := client.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: file("10.9.0.1")})
+	wantCode(t, err, codes.OK)
+	applyProtected(t, client, strings.Replace(currentText(t, client), "10.9.0.1", "10.9.0.1, 10.9.0.2", 1), codes.OK)
+	applyProtected(t, client, file("10.9.0.1, 10.9.0.3"), codes.FailedPrecondition)
+	applyProtected(t, client, file("10.9.0.2, 10.9.0.3"), codes.OK)
+}

@@ -14,6 +14,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/storage/backup"
 )
 
 func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {
@@ -46,7 +47,17 @@ func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {
 	refused(adminv1.NewReservationServiceClient(conn).ImportReservations(ctx, &adminv1.ImportReservationsRequest{
 		Table: []byte(strings.Repeat("10.67.0.9,02:67:00:00:00:09\n", 10_000)),
 	}))
+	recipient, _, err := backup.Seal(password)
+	wantCode(t, err, codes.OK)
+	stream, err := adminv1.NewBackupServiceClient(conn).CreateBackup(ctx, &adminv1.CreateBackupRequest{Recipients: []string{recipient}})
+	wantCode(t, err, codes.OK)
+	refused(stream.Recv())
 	if d, err := configs.DiffConfig(ctx, otherDomain()); err != nil || d.GetRehearsal().GetFailure() != "" {
 		t.Errorf("a small text: got %v, %v; want a forecast", d, err)
 	}
+	_, err = configs.ApplyConfig(ctx, &adminv1.ApplyConfigRequest{Source: admintest.Source})
+	wantCode(t, err, codes.OK)
+	onLargeBase := fmt.Sprintf("# Revision %d of the configuration\n%s", applied.GetRevision(), admintest.Source)
+	refused(configs.DiffConfig(ctx, &adminv1.DiffConfigRequest{Source: onLargeBase}))
+	refused(configs.ApplyConfig(ctx, &adminv1.ApplyConfigRequest{Source: onLargeBase}))
 }

@@ -213,7 +213,7 @@ func (s *Server) route(remote, pages http.Handler) http.Handler {
 			remote.ServeHTTP(w, r)
 			return
 		}
-		pages.ServeHTTP(w, r)
+		pages.ServeHTTP(w, r.WithContext(reading))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/memlimit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
 	"port67/storage/config"
@@ -33,7 +34,7 @@ func (s *server) configure(ctx context.Context, n *newHost, old *config.Reservat
 		}
 		revision := now.GetRevision()
 		var text string
-		if text, err = withReservation(revision.GetSource(), n, old); err != nil {
+		if text, err = withReservation(ctx, revision.GetSource(), n, old); err != nil {
 			return err
 		}
 		_, err = s.configs.ApplyConfig(ctx, &adminv1.ApplyConfigRequest{
@@ -48,7 +49,14 @@ func (s *server) configure(ctx context.Context, n *newHost, old *config.Reservat
 
 // withReservation returns the text of a configuration with the reservation of n, added or in place of
 // replaced.
-func withReservation(text string, n *newHost, replaced *config.Reservation) (string, error) {
+func withReservation(ctx context.Context, text string, n *newHost, replaced *config.Reservation,
+) (string, error) {
+	const copies = 3 // the old and the new configuration, and the check of the new text
+	ctx, release := memlimit.Step(ctx)
+	defer release()
+	if err := reserveText(ctx, text, copies); err != nil {
+		return "", err
+	}
 	old, problems := configfile.Decode("the active configuration", []byte(text))
 	updated, _ := configfile.Decode("", []byte(text)) // A copy.
 	if old == nil {
@@ -83,6 +91,12 @@ func withReservation(text string, n *newHost, replaced *config.Reservation) (str
 	return edit.Rewrite(text, old, updated)
 }
 
+// reserveText reserves the memory to parse the active configuration, and for some copies of the result.
+func reserveText(ctx context.Context, text string, copies int64) error {
+	result, parsing := configfile.Memory(text)
+	return memlimit.Reserve(ctx, "reading the configuration", result*copies+parsing)
+}
+
 // configuration is one revision of the configuration, for what the admin API does not return: the octets of
 // options, and the settings of reservations. It is never changed.
 type configuration struct {
@@ -115,6 +129,13 @@ func (s *server) configuration(ctx context.Context) (*configuration, error) {
 	defer s.configCache.mu.Unlock()
 	if last := s.configCache.last; last != nil && last.revision == now.GetRevision().GetRevision() {
 		return last, nil
+	}
+	const copies = 2         // parsed and compiled
+	s.configCache.last = nil // Its memory is needed now.
+	ctx, release := memlimit.Step(ctx)
+	defer release()
+	if err := reserveText(ctx, now.GetRevision().GetSource(), copies); err != nil {
+		return nil, err
 	}
 	file, _ := configfile.Decode("", []byte(now.GetRevision().GetSource()))
 	if file == nil {

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"port67/storage/lease"
 )
@@ -74,6 +75,24 @@ func Diff(old, updated *Config, leases iter.Seq[lease.Lease]) Changes {
 		}
 	}
 	return out
+}
+
+// DroppedElements returns the paths of the lists that have gained an element between base and current, and
+// that lack this element in updated.
+func DroppedElements(base, current, updated *Config) map[string]bool {
+	before, _ := flattenUnlike(base, updated)
+	now, after := flattenUnlike(current, updated)
+	had, keeps := byPath(before), byPath(after)
+	dropped := map[string]bool{}
+	for _, list := range now {
+		elements := list.elements()
+		known := slices.Concat(had[list.path].elements(), keeps[list.path].elements())
+		isLost := func(e string) bool { return !slices.Contains(known, e) }
+		if len(elements) > 1 && slices.ContainsFunc(elements, isLost) {
+			dropped[list.path] = true
+		}
+	}
+	return dropped
 }
 
 // flattenUnlike flattens two configurations without the subnets that are the same in both.
@@ -161,6 +180,14 @@ type item struct {
 	parent *item  // nil at the top level
 	path   string // the Step in words
 	value  string
+}
+
+// elements returns the value of i, which may be nil, as a list.
+func (i *item) elements() []string {
+	if i == nil {
+		return nil
+	}
+	return strings.Split(strings.Trim(i.value, "[]"), ", ")
 }
 
 // diffItems compares two lists. If an element is added or removed as a whole, its parts are not listed.

@@ -277,7 +277,7 @@ var table = []row{
 	{
 		"server/keaapi", shell,
 		[]string{
-			"server/reservationapi", "internal/recent", "storage/importer/kea", "proto/admin/v1", "server/outcome", "storage/config",
+			"internal/memlimit", "server/reservationapi", "internal/recent", "storage/importer/kea", "proto/admin/v1", "server/outcome", "storage/config",
 			"storage/configfile", "storage/option", "storage/reservation", "server/internal/hostsettings",
 		},
 		[]string{"google.golang.org/..."}, "gRPC; new reservations are parsed by the Kea importer",

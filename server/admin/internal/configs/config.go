@@ -85,6 +85,7 @@ func Set(ctx context.Context, b api.Backend, expected *uint64, comment string, v
 			return 0, false, api.ErrRevision(*expected, now.Revision)
 		}
 		next, err := f(&now)
+		err = cmp.Or(now.room.shortage, err)
 		if err == nil {
 			err = mayChangeServers(ctx, now.Config, next.Config)
 		}
@@ -131,6 +132,7 @@ type State struct {
 	History  []storage.Revision // the stored revisions, with the current one last
 	Now      lease.Instant
 	level    uint32
+	room     *historyRoom
 }
 
 // pinDefaults gives a new configuration the defaults of this release, if the cluster's feature level has
@@ -143,7 +145,7 @@ func (p *State) pinDefaults(next *config.Config) {
 
 // Current returns the current configuration.
 func Current(ctx context.Context, b api.Backend, stale bool) (State, error) {
-	var p State
+	p := State{room: &historyRoom{ctx: ctx}}
 	err := b.Read(ctx, stale, func(v storage.View) {
 		p.Revision, p.Compiled, p.Now, p.level = v.Revision(), v.Config(), v.Clock(), v.Level()
 		if p.Compiled != nil {
@@ -304,17 +306,16 @@ func (s *Service) ApplyConfig(ctx context.Context, req *adminv1.ApplyConfigReque
 				return next, nil
 			}
 			from := baseOf(now, &next, req.ExpectedRevision, api.AuthorOf(ctx))
+			var theirs []*adminv1.Overwritten
+			if now.Config != nil && (from.revision != now.Revision || len(kept.lost) > 0) {
+				now.pinDefaults(next.Config)
+				changes := config.Diff(now.Config, next.Config, nil).Changes
+				theirs = overwrittenByApply(now, from, next.Config, changes, kept)
+			}
 			if next.isFile {
-				if theirs := s.plan(now, next.Config).overwritten(&next); len(theirs) > 0 {
-					return next, errOverwrites(cmp.Or(req.GetName(), "config"), from, theirs)
-				}
+				theirs = append(s.plan(now, next.Config).overwritten(&next), theirs...)
 			}
-			if now.Config == nil || from.revision == now.Revision && len(kept.lost) == 0 {
-				return next, nil
-			}
-			now.pinDefaults(next.Config)
-			changes := config.Diff(now.Config, next.Config, nil).Changes
-			if theirs := overwrittenByApply(now, from, next.Config, changes, kept); len(theirs) > 0 {
+			if len(theirs) > 0 {
 				return next, errOverwrites(cmp.Or(req.GetName(), "config"), from, theirs)
 			}
 			return next, nil
@@ -378,11 +379,13 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 		return nil, err
 	}
 	s.compared.Store(nil) // Its memory is needed now.
+	parsing, release := memlimit.Step(ctx)
+	defer release()
 	var next Next
 	if r := req.GetRollbackRevision(); r != 0 {
-		_, next, err = earlier(ctx, &now, r, ToCompare)
+		_, next, err = earlier(parsing, &now, r, ToCompare)
 	} else {
-		next, err = decodeSource(ctx, req.GetName(), req.GetSource(), classify.Accept, ToCompare)
+		next, err = decodeSource(parsing, req.GetName(), req.GetSource(), classify.Accept, ToCompare)
 	}
 	if err != nil {
 		return nil, err
@@ -400,7 +403,9 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	resp.Conflicts = p.conflicts()
 	if !req.GetChangesOnly() && len(changes.Changes) > 0 {
 		resp.Warnings = append(s.aloneWarnings(p), resp.Warnings...)
-		if s.forecast(ctx, &now, p.next, resp); !req.GetRehearse() {
+		release() // The parsed text now counts with its real size, which leaves more for the forecast.
+		s.forecast(ctx, &now, p.next, resp)
+		if !req.GetRehearse() {
 			resp.Warnings = append(gapsOf(resp.Rehearsal), resp.Warnings...)
 			resp.Rehearsal = nil
 		}
@@ -412,7 +417,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 		resp.BaseRevision = r
 		resp.Overwritten = othersSince(changes.Changes, &now, base{revision: r, config: next.Config},
 			api.AuthorOf(ctx))
-		return resp, nil
+		return resp, now.room.shortage
 	}
 	resp.Warnings = append(resp.Warnings, kept.warnings()...)
 	from := baseOf(&now, &next, req.ExpectedRevision, api.AuthorOf(ctx))
@@ -422,7 +427,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	if now.level >= config.DefaultsLevel { // Otherwise pinDefaults has changed it.
 		s.remember(req.GetSource(), parsed)
 	}
-	return resp, nil
+	return resp, now.room.shortage
 }
 
 // mayChangeServers allows only administrators to change the receivers and the sources, because the nodes

@@ -33,6 +33,23 @@ func ReserveText(ctx context.Context, text string, copies int64) error {
 	return memlimit.Reserve(ctx, "a configuration of this size", max(result*copies, result+parsing))
 }
 
+// historyRoom is the memory of a request for parsing earlier revisions, one at a time.
+type historyRoom struct {
+	ctx      context.Context
+	reserved int64
+	shortage error // the request must fail with it, because a revision was not read
+}
+
+// fits reserves the memory to parse a text, and reports whether the node has that memory.
+func (r *historyRoom) fits(text string) bool {
+	result, parsing := configfile.Memory(text)
+	if more := result + parsing - r.reserved; more > 0 && r.shortage == nil {
+		r.shortage = memlimit.Reserve(r.ctx, "the comparison with an earlier revision", more)
+		r.reserved += more
+	}
+	return r.shortage == nil
+}
+
 // rehearsalMemory estimates the bytes that a rehearsal needs in addition to its messages.
 func (s *Service) rehearsalMemory(old, next *config.Config, messages int) int64 {
 	var leases, records int

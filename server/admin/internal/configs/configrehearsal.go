@@ -160,7 +160,8 @@ func (s *Service) rehearse(ctx context.Context, old, next *config.Config) (*chan
 	var shortage error
 	o.Continue = func() bool {
 		turns.give()
-		if batches++; batches%memoryCheckEvery == 0 { // The estimate may have been too low.
+		batches++
+		if batches%memoryCheckEvery == 0 { // The estimate may have been too low.
 			shortage = memlimit.Reserve(ctx, "the rehearsal", 0)
 		}
 		return ctx.Err() == nil && shortage == nil

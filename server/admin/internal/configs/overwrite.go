@@ -90,7 +90,7 @@ func (p *State) remembered(revision uint64) base {
 		return base{revision: revision, config: p.Config}
 	}
 	for _, h := range p.History {
-		if h.Revision != revision {
+		if h.Revision != revision || !p.room.fits(h.Source) {
 			continue
 		}
 		if c, _ := configfile.Decode("", []byte(sourceOf(&h))); c != nil {
@@ -274,9 +274,9 @@ func overwrittenByApply(now *State, from base, next *config.Config, changes []co
 	return ofOthers(now, from, byNobody, lost)
 }
 
-// reverted returns the changes that restore what from or a later revision had. Each of these revisions may be
-// the base of next. If there is too much text to parse, every change of something that has changed since the
-// last parsed revision counts.
+// reverted returns the changes that restore what from or a later revision had, or that remove an element that
+// a list has gained since. Each of these revisions may be the base of next. If there is too much text to
+// parse, every change of something that has changed since the last parsed revision counts.
 func reverted(now *State, from base, next *config.Config, changes []config.Change) (out []config.Change) {
 	left := attributedLen
 	for _, h := range now.History {
@@ -296,8 +296,9 @@ func reverted(now *State, from base, next *config.Config, changes []config.Chang
 			continue
 		}
 		own := config.Diff(earlier.config, next, nil).Changes
+		dropped := config.DroppedElements(earlier.config, now.Config, next)
 		for _, c := range conflicts {
-			if !touches(own, c.At) {
+			if !touches(own, c.At) || dropped[c.Path] {
 				out = append(out, c)
 			}
 		}

@@ -126,13 +126,8 @@ func (p *planned) lostRecords() (out []string) {
 
 // resized describes what does not follow the new prefix of sub.
 func (p *planned) resized(sub *config.CompiledSubnet) (out []string) {
-	var former []*config.CompiledSubnet
-	for _, s := range p.old.Subnets() {
-		if s.Prefix.Overlaps(sub.Prefix) {
-			former = append(former, s)
-		}
-	}
-	if len(former) == 0 {
+	overlaps := func(s *config.CompiledSubnet) bool { return s.Prefix.Overlaps(sub.Prefix) }
+	if !slices.ContainsFunc(p.old.Subnets(), overlaps) {
 		return nil
 	}
 	warn := func(format string, args ...any) {

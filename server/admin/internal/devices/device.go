@@ -168,7 +168,8 @@ func (s *Service) allReservations(now *configs.State) iter.Seq[scopedReservation
 		own := new(config.Reservation)
 		for r := range book.From(reservation.Cursor{}) {
 			r.Subnet = fit.Subnet(now.Compiled, &r)
-			if own.Load(&r); !yield(scopedReservation{configs.Scope{Prefix: r.Subnet}, own, &r}) {
+			own.Load(&r)
+			if !yield(scopedReservation{configs.Scope{Prefix: r.Subnet}, own, &r}) {
 				return
 			}
 		}

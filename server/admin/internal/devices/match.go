@@ -38,7 +38,8 @@ func (s *Service) match(ctx context.Context, now *configs.State, w *deviceQuery)
 	if w.unit.Addr.IsValid() && len(found)+len(promised.exact) == 0 {
 		heard = s.findMessages(ctx, w)
 	}
-	if exact = (matches{found, promised.exact, heard.exact}); w.both || exact.isEmpty() {
+	exact = matches{found, promised.exact, heard.exact}
+	if w.both || exact.isEmpty() {
 		partial = matches{s.partialLeases(ctx, w, named), promised.partial, heard.partial}
 	}
 	return exact, partial

@@ -332,7 +332,8 @@ func (s *Service) findRecord(ctx context.Context, key, in string) (found reserva
 	var own config.Reservation
 	var all []reservation.Record
 	for r := range candidates(book, key) {
-		if own.Load(&r); (!only.Prefix.IsValid() || liesIn(&r, only.Prefix)) && match(&own) {
+		own.Load(&r)
+		if (!only.Prefix.IsValid() || liesIn(&r, only.Prefix)) && match(&own) {
 			all = append(all, r)
 		}
 	}
