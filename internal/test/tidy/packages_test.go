@@ -492,6 +492,7 @@ var table = []row{
 	{"internal/test/privilege", machinery, nil, []string{"golang.org/x/sys/unix"}, "reads the capabilities of the process"},
 	{"internal/test/suite", machinery, []string{"internal/test/bulk", "internal/test/privilege"}, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
 	{"internal/test/bulk", machinery, nil, nil, ""},
+	{"internal/test/promise", machinery, nil, nil, ""},
 	{"internal/test/bubble", machinery, nil, nil, ""},
 	{"internal/test/tidy", machinery, nil, nil, ""},
 }
