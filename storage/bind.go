@@ -112,7 +112,7 @@ type candidate struct {
 	// reserved is another address on the link that is reserved and free for the client, which should move to it.
 	// It is zero if there is none.
 	reserved netip.Addr
-	// adoptable is set if a rebinding client that has no known lease of the address is trusted to have it.
+	// adoptable is set if a client that renews or rebinds without a known lease is trusted to have the address.
 	adoptable bool
 	promised  bool // the address is reserved and free for the client, which therefore needs no lease
 	carried   bool // the address is reserved for a place that its holder has left
@@ -172,6 +172,8 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	switch {
 	case b.Mode == InitReboot:
 		k.latest = latestAddress(leases)
+	case !k.uncertain && c.renewsLostLease(b, &k):
+		k.free, k.adoptable, k.quarantined = true, true, false
 	case b.Mode == Rebinding && b.Link != "" && !k.own:
 		// Adopt only if the client's link is known, and the cluster is authoritative for it (V4-163).
 		e := c.effective(k.entitlement)
@@ -321,6 +323,7 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 	}
 	l := c.book(b, k, j.runsOut)
 	c.s.unnameFormer(&l, k.mode)
+	c.s.noteUse()
 	return Result{Lease: l, Told: l.Told, Known: len(k.leases) > 0, Left: c.leaveOtherLinks(k.subnet)}
 }
 

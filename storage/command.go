@@ -203,6 +203,9 @@ type (
 		// Probe makes nodes probe addresses that this cluster does not know about before a new client gets them,
 		// for as long as clients may still use them (level 3).
 		Probe bool
+		// TookOver is 0 if an operator ends the recovery. Otherwise all members that were absent at the take-over
+		// of this term are back, and only a recovery that has no other cause ends (level 7).
+		TookOver uint64
 	}
 
 	// SetBuckets assigns clients and free addresses to nodes, if Epoch is the current epoch plus one.

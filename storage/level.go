@@ -88,6 +88,8 @@ var commandLevels = []levelRow{
 	kind[EndWaits](feature.Alone, "a reservation without a quorum"),
 	kind[ForgetOldMembers](feature.Rivals, "the search for old nodes"),
 	when(feature.Rivals, "the search for old nodes", func(c RemoveNode) bool { return c.Sought }),
+
+	when(feature.Recoveries, "the return after a take-over", func(c EndRecovery) bool { return c.TookOver != 0 }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

@@ -23,6 +23,7 @@ type predecessor struct {
 	// that began it, or 0 if a restore did. Both are 0 below level 6.
 	began    int64
 	tookOver uint64
+	progress recoveryProgress
 }
 
 // OldMember is a node that shares its past with this cluster, and may serve clients without it: a member of a
@@ -127,11 +128,11 @@ func (c *linkClient) wentToAnother(sub *config.CompiledSubnet, a netip.Addr) boo
 	return found && !c.holds(sub, &all[i])
 }
 
-// append appends p for snapshots and digests; nothing if p is empty, as below level 5. The parts of level 6
-// come last, and only if there are any.
+// append appends p for snapshots and digests; nothing if p is empty, as below level 5. The parts of later
+// levels come last, and only if there are any.
 func (p *predecessor) append(b []byte) []byte {
 	warranted := slices.ContainsFunc(p.members, func(m OldMember) bool { return m.Warrant != "" })
-	level6 := warranted || p.began != 0 || p.tookOver != 0
+	level6 := warranted || p.began != 0 || p.tookOver != 0 || p.progress != recoveryProgress{}
 	if p.unjudged == 0 && len(p.members)+len(p.bookings) == 0 && !level6 {
 		return b
 	}
@@ -149,7 +150,7 @@ func (p *predecessor) append(b []byte) []byte {
 			b = appendText(b, m.Warrant)
 		}
 	}
-	return b
+	return p.progress.append(b)
 }
 
 func parsePredecessor(p *parser) (out predecessor) {
@@ -169,6 +170,9 @@ func parsePredecessor(p *parser) (out predecessor) {
 		for i := range out.members {
 			out.members[i].Warrant = p.text()
 		}
+	}
+	if len(p.rest) > 0 {
+		out.progress = parseRecoveryProgress(p)
 	}
 	return out
 }

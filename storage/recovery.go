@@ -55,6 +55,7 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	s.predecessor.unjudged = cmp.Or(s.predecessor.unjudged, s.level)
 	s.index, s.digestHistory = 1, digestHistory{}
 	s.raiseLevel(f.Node.Level)
+	s.predecessor.progress = recoveryProgress{unusedRestore: s.level >= feature.Recoveries}
 	s.recompile()
 	s.closePools(wall)
 	clock := s.useHindsight()
@@ -116,6 +117,7 @@ func (s *State) beginRecovery(c BeginRecovery) Result {
 	s.predecessor.tookOver, s.predecessor.began = c.Term, c.Wall
 	s.identity.uuid = s.known6.duid[2:]            // A snapshot has the reassigned addresses only after a UUID.
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
+	s.noteTakeOver()
 	s.closePools(c.Wall)
 	s.reassign(func() []netip.Addr { return s.reservedSince(c.Since) })
 	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
@@ -252,19 +254,3 @@ func (s *State) reassign(find func() []netip.Addr) {
 
 // untold is the reason why a client gets no answer during the recovery.
 const untold = "the cluster was restored from a backup, and another client may use the address"
-
-// endRecovery ends the recovery at the request of an operator who knows that no client uses an address that
-// this cluster does not know about, or who accepts the risk. The leases from the backup stay with their
-// clients.
-func (s *State) endRecovery(c EndRecovery) Result {
-	s.recovery, s.waits = 0, nil
-	for _, p := range s.slowPools {
-		s.doubt = max(s.doubt, p.Until)
-	}
-	s.slowPools, s.reassigned = nil, nil
-	if !c.Probe {
-		s.doubt = 0
-	}
-	s.settled.changed()
-	return Result{}
-}

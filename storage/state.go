@@ -38,6 +38,7 @@
 //	recovery.go            the recovery after a restore from a backup
 //	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
 //	hindsight.go           what a restore has read besides the restored state
+//	recoveryend.go         the end of a recovery, and of its precautions
 //	predecessor.go         what a cluster keeps of the nodes that it has continued without
 //	view.go                read-only access to the state; traces of address searches
 //	uncommitted.go         bookings in the last entries of a surviving node's log

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -112,9 +113,9 @@ func (w recoveryWaits) raise(ranges []rangeWait) {
 	}
 }
 
-// rangeWaits returns the waits of the pools and subnets of c. A pool waits for the longest lease that it has
-// given, or gives to a client that asks for no time. Outside its pools a subnet waits as long as any of them,
-// because a pool may have grown after the backup.
+// rangeWaits returns the waits of the pools and subnets of c. A pool waits for its longest running lease,
+// and for the lease of a client that asks for no time. Outside its pools a subnet waits as long as any of
+// them, because a pool may have grown after the backup.
 func (s *State) rangeWaits(c *config.Compiled) (pools, subnets []rangeWait) {
 	ofPool, ofSubnet := s.longestTold(c)
 	c.UsualLeases(func(sub *config.CompiledSubnet, pool *config.CompiledPool, usual lease.Seconds) {
@@ -127,8 +128,8 @@ func (s *State) rangeWaits(c *config.Compiled) (pools, subnets []rangeWait) {
 	return pools, subnets
 }
 
-// longestTold returns the longest lease time that s remembers in each pool and in each subnet of c, past
-// leases included. A reserved address says nothing about the others, and BOOTP clients have awaitBOOTP.
+// longestTold returns the longest lease time that s remembers in each pool and in each subnet of c.
+// A reserved address says nothing about the others, and BOOTP clients have awaitBOOTP.
 func (s *State) longestTold(c *config.Compiled,
 ) (map[*config.CompiledPool]lease.Seconds, map[*config.CompiledSubnet]lease.Seconds) {
 	ofPool := map[*config.CompiledPool]lease.Seconds{}
@@ -136,6 +137,9 @@ func (s *State) longestTold(c *config.Compiled,
 	for l := range s.leases.All(netip.Addr{}) {
 		sub, ok := c.SubnetOf(l.Addr)
 		if !ok || l.Status == lease.Declined || l.Status == lease.Offered || l.BOOTP {
+			continue
+		}
+		if s.level >= feature.Recoveries && l.FreeFrom() <= s.clock {
 			continue
 		}
 		if _, reserved := sub.ReservationAt(l.Addr); reserved {

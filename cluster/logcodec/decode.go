@@ -173,7 +173,9 @@ func (d *decoder) operatorCommand(m *raftlogv1.Command) storage.Command {
 		return storage.AdvanceTime{By: lease.Seconds(c.By), Author: string(c.Author)}
 	case *raftlogv1.Command_EndRecovery:
 		d.check("EndRecovery", k.EndRecovery)
-		return storage.EndRecovery{Author: string(k.EndRecovery.Author), Probe: k.EndRecovery.Probe}
+		return storage.EndRecovery{
+			Author: string(k.EndRecovery.Author), Probe: k.EndRecovery.Probe, TookOver: k.EndRecovery.TookOver,
+		}
 	case *raftlogv1.Command_BeginRecovery:
 		c := k.BeginRecovery
 		d.check("BeginRecovery", c)

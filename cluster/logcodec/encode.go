@@ -104,7 +104,7 @@ func (e *encoder) operatorCommand(m *raftlogv1.Command, c storage.Command) {
 		}}
 	case storage.EndRecovery:
 		m.Kind = &raftlogv1.Command_EndRecovery{EndRecovery: &raftlogv1.EndRecovery{
-			Author: []byte(c.Author), Probe: c.Probe,
+			Author: []byte(c.Author), Probe: c.Probe, TookOver: c.TookOver,
 		}}
 	case storage.BeginRecovery:
 		m.Kind = &raftlogv1.Command_BeginRecovery{BeginRecovery: &raftlogv1.BeginRecovery{

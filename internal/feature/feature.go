@@ -117,4 +117,7 @@ const (
 	// AddedHosts keeps the reservations that commands and programs add: a record can have the settings of a
 	// host in Kea's API, and a reservation in the configuration can have the key keep.
 	AddedHosts = 7
+	// Recoveries lets a recovery end with its doubt, keeps the addresses of clients that renew after the pools
+	// have opened, and records whether a recovering cluster has granted a lease.
+	Recoveries = 7
 )

@@ -38,6 +38,10 @@ var harmless = []struct{ why, names string }{
 		table:Groups reservation:user-context reservation:keep`,
 	},
 	{
+		"only real nodes can tell that the absent members are back, so their tests play it",
+		`EndRecovery.TookOver`,
+	},
+	{
 		"Apply sets these fields itself",
 		`ChangeReservations.Changes.Record.Created ChangeReservations.Changes.Record.Changed
 		ChangeReservations.Changes.Record.Revision`,

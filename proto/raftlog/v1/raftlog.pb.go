@@ -1991,6 +1991,7 @@ type EndRecovery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Author        []byte                 `protobuf:"bytes,1,opt,name=author,proto3" json:"author,omitempty"`
 	Probe         bool                   `protobuf:"varint,2,opt,name=probe,proto3" json:"probe,omitempty"`
+	TookOver      uint64                 `protobuf:"varint,3,opt,name=took_over,json=tookOver,proto3" json:"took_over,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2037,6 +2038,13 @@ func (x *EndRecovery) GetProbe() bool {
 		return x.Probe
 	}
 	return false
+}
+
+func (x *EndRecovery) GetTookOver() uint64 {
+	if x != nil {
+		return x.TookOver
+	}
+	return 0
 }
 
 type BeginRecovery struct {
@@ -5151,10 +5159,11 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06author\x18\x02 \x01(\fR\x06author\"5\n" +
 	"\vAdvanceTime\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\rR\x02by\x12\x16\n" +
-	"\x06author\x18\x02 \x01(\fR\x06author\";\n" +
+	"\x06author\x18\x02 \x01(\fR\x06author\"X\n" +
 	"\vEndRecovery\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\fR\x06author\x12\x14\n" +
-	"\x05probe\x18\x02 \x01(\bR\x05probe\"M\n" +
+	"\x05probe\x18\x02 \x01(\bR\x05probe\x12\x1b\n" +
+	"\ttook_over\x18\x03 \x01(\x04R\btookOver\"M\n" +
 	"\rBeginRecovery\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05since\x18\x02 \x01(\x03R\x05since\x12\x12\n" +

@@ -1,0 +1,108 @@
+package storage
+
+import (
+	"encoding/binary"
+
+	"port67/internal/feature"
+	"port67/storage/lease"
+)
+
+// recoveryProgress holds the facts that end a recovery and its precautions. It is zero below level 7.
+type recoveryProgress struct {
+	// No client has got a lease since the restore, or since the take-over.
+	unusedRestore, unusedTakeOver bool
+	// onlyTakeOver is true if the pools were open at the last take-over, so that the return of the absent members
+	// ends the recovery. earlierDoubt is State.doubt at that time.
+	onlyTakeOver bool
+	earlierDoubt lease.Instant
+	// adoptsUntil is the time until which unknown leases may run, although an operator has ended the probes.
+	adoptsUntil lease.Instant
+}
+
+// Unused reports whether the cluster has granted no lease since a restore, or since a take-over that began a
+// recovery. It may then be a drill, beside a cluster that serves the clients (design/backups.md#drills).
+func (v View) Unused() bool {
+	p := &v.s.predecessor.progress
+	return p.unusedRestore || p.unusedTakeOver
+}
+
+// noteUse is called for each lease that the log grants.
+func (s *State) noteUse() {
+	if ViewOf(s).Unused() {
+		s.predecessor.progress.unusedRestore = false
+		s.predecessor.progress.unusedTakeOver = false
+		s.settled.changed()
+	}
+}
+
+// noteTakeOver is called before a take-over closes the pools.
+func (s *State) noteTakeOver() {
+	if s.level < feature.Recoveries {
+		return
+	}
+	p := &s.predecessor.progress
+	p.unusedTakeOver = true
+	p.onlyTakeOver = !s.awaitsOldClients()
+	p.earlierDoubt = s.doubt
+}
+
+// endRecovery opens all pools. The leases from the backup stay with their clients.
+func (s *State) endRecovery(c EndRecovery) Result {
+	p := &s.predecessor.progress
+	if c.TookOver != 0 && (c.TookOver != s.predecessor.tookOver || !p.onlyTakeOver) {
+		return Result{}
+	}
+	s.recovery, s.waits = 0, nil
+	for _, pool := range s.slowPools {
+		s.doubt = max(s.doubt, pool.Until)
+	}
+	s.slowPools, s.reassigned = nil, nil
+	switch {
+	case c.TookOver != 0:
+		s.doubt = min(s.doubt, p.earlierDoubt)
+		p.unusedTakeOver = false
+	case !c.Probe:
+		if s.level >= feature.Recoveries {
+			p.adoptsUntil = max(p.adoptsUntil, s.doubt)
+		}
+		s.doubt = 0
+	}
+	s.settled.changed()
+	return Result{}
+}
+
+// renewsLostLease reports whether the client renews an address that it may have got from the old cluster, and
+// that this cluster has promised to nobody. Such a client keeps its address after the pool has opened, too.
+func (c *linkClient) renewsLostLease(b *Bind, k *candidate) bool {
+	s, l := c.s, &k.lease
+	switch {
+	case s.level < feature.Recoveries, s.clock >= max(s.doubt, s.predecessor.progress.adoptsUntil):
+		return false
+	case b.Mode != Renewing && b.Mode != Rebinding, k.own, k.kept, !k.allowed:
+		return false
+	case l.Reusable > s.clock && l.Restored != lease.Uncertain:
+		return false
+	case k.quarantined: // The probe may have found this very client.
+		return l.Client == foundInUse && (l.CHAddr == "" || l.CHAddr == b.Client.CHAddr)
+	}
+	return true
+}
+
+// append appends p for snapshots and digests; nothing if p is zero.
+func (p recoveryProgress) append(b []byte) []byte {
+	if p == (recoveryProgress{}) {
+		return b
+	}
+	b = appendBool(b, p.unusedRestore)
+	b = appendBool(b, p.unusedTakeOver)
+	b = appendBool(b, p.onlyTakeOver)
+	b = binary.AppendVarint(b, int64(p.earlierDoubt))
+	return binary.AppendVarint(b, int64(p.adoptsUntil))
+}
+
+func parseRecoveryProgress(p *parser) recoveryProgress {
+	return recoveryProgress{
+		unusedRestore: p.bool(), unusedTakeOver: p.bool(), onlyTakeOver: p.bool(),
+		earlierDoubt: lease.Instant(p.varint()), adoptsUntil: lease.Instant(p.varint()),
+	}
+}
