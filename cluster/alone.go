@@ -29,7 +29,7 @@ type loneCopy struct {
 // Alone returns the reservations that this node serves now without a quorum, or nil.
 func (n *Node) Alone() *alone.Copy {
 	l := n.lone.Load()
-	if l == nil || n.InTouch() || !n.Serving() || n.rejoiner.underway.Load() ||
+	if l == nil || n.InTouch() || !n.Serving() || n.rejoiner.underway.Load() || n.former.Outdated() ||
 		n.replica.position().index != l.applied {
 		return nil
 	}

@@ -108,6 +108,24 @@ func (n *Node) recovers() bool {
 	return max(n.replica.level(), n.data.folder.Format()) >= feature.Rivals
 }
 
+// endRecovery implements takeover.Options.EndRecovery. A member with this node's state has passed its own
+// check for lost data.
+func (n *Node) endRecovery(ctx context.Context, term uint64, absent []string) bool {
+	if n.replica.level() < feature.Recoveries {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*leaderCallMax)
+	defer cancel()
+	confirmed := everyMember{n}.Confirmed(ctx)
+	for _, id := range absent {
+		if !slices.Contains(confirmed, storage.NodeID(id)) {
+			return false
+		}
+	}
+	_, err := n.Propose(ctx, storage.EndRecovery{TookOver: term})
+	return err == nil
+}
+
 // TakeOver is part of peerv1.PeerServer.
 func (s *service) TakeOver(ctx context.Context, in *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error) {
 	claim, err := s.n.taker.Join(ctx, in)
@@ -130,10 +148,15 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 		StandingOf: func(id storage.NodeID) (*peerv1.Standing, bool, bool) { return n.mesh.Standing(id) },
 		Position:   func() *peerv1.HighWaterMark { return fence.ToProto(n.id, fencedNode{n.fence}.Position()) },
 		Lost: func(p *peerv1.HighWaterMark) bool {
-			// A node that follows a leader has marks from after the take-over.
-			follows := n.clusterClock.InTouch() && n.Leader() != "" && n.Leader() != n.id
-			return !follows && n.fence.marks.Get(storage.NodeID(p.GetId())).Ahead(fence.FromProto(p))
+			return n.fence.marks.Get(storage.NodeID(p.GetId())).Ahead(fence.FromProto(p))
 		},
+		Leader: func() storage.NodeID {
+			if !n.clusterClock.InTouch() {
+				return ""
+			}
+			return n.Leader()
+		},
+		EndRecovery: n.endRecovery,
 		Doubt: func(claimed bool) string {
 			_, followed := n.clusterClock.LeaderBound()
 			return survival.Doubt(n.info.Name, followed, claimed || servedElsewhere != nil && servedElsewhere())

@@ -38,7 +38,8 @@ func seekOld(ctx context.Context, old []storage.OldMember) error {
 func (n *Node) loadFormer(o Options, identity *trust.NodeIdentity) {
 	n.former = former.New(former.Options{
 		Cluster: n.cluster, Folder: n.data.folder, Logger: n.perMinute, Now: n.Time, Via: o.Via,
-		InTouch: n.InTouch, Halt: n.halt, Sought: n.sought,
+		InTouch: n.InTouch, Halt: n.halt, Sought: n.sought, Unused: n.unused, Barrier: n.Barrier,
+		Certificate: identity.Certificate,
 		IsMember: func(id storage.NodeID) bool {
 			node, known := n.members.Get(id)
 			return known && !node.Removed
@@ -48,6 +49,21 @@ func (n *Node) loadFormer(o Options, identity *trust.NodeIdentity) {
 		},
 		Split: func(rival string) { n.taker.Split(rival) },
 	})
+}
+
+// unused is View.Unused. It is also true while the recovery of a take-over has yet to begin in this node's
+// state. restored is true if the last recovery is that of a restore.
+func (n *Node) unused() (unused, restored bool) {
+	var doubted uint64
+	if claim := n.taker.Claim(); claim.GetDoubt() != "" {
+		doubted = claim.GetTerm()
+	}
+	n.replica.read(func(v storage.View) {
+		_, due := v.AfterTakeOver(doubted, 0)
+		_, tookOver := v.LastRecovery()
+		unused, restored = due || v.Unused(), !due && !tookOver
+	})
+	return unused, restored
 }
 
 // sought returns the old nodes that this node looks for, and when the last recovery began. It omits addresses
@@ -71,6 +87,7 @@ func (j *joinService) Meet(ctx context.Context, in *peerv1.MeetRequest) (*peerv1
 	n := j.n
 	reply := n.former.Meet(ctx, in)
 	reply.Stopped, reply.TookOver = reply.GetStopped() || n.taker.Stopped(), n.taker.Alone()
+	reply.Unused = n.taker.Unused()
 	if n.InTouch() {
 		reply.Leader = string(n.Leader())
 	}

@@ -174,6 +174,7 @@ func TestRevive_P1_StopsANodeThatWasOff(t *testing.T) {
 	}
 	m.start()
 	m.mustPropose(storage.EndRecovery{})
+	m.mustPropose(bind(0))
 	pass(2 * time.Second)
 	old.back()
 	old.stopsBecause("replaced by a restored one")
@@ -201,7 +202,7 @@ func TestRevive_P1_NeverStopsAWorkingCluster(t *testing.T) {
 	old.start()
 	pass(4 * time.Second)
 	m.start()
-	m.mustPropose(storage.Tick{})
+	m.mustPropose(renewal(1))
 	pass(2 * time.Second)
 	_ = old.kill()
 	old.back()

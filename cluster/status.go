@@ -42,6 +42,7 @@ func (n *Node) Status() Status {
 		DisksFull: leader.id == n.id && n.data.space.refusesBindings(),
 	}
 	s.Predecessor, s.Successor = n.former.Found()
+	s.Successor = cmp.Or(s.Successor, n.taker.Copy())
 	s.LeadsBecause, s.ServedAlone = n.mesh.Because(s.Term), n.Alone().Len()
 	count := map[storage.NodeID]int{}
 	var nodes []storage.Node

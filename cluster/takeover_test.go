@@ -71,9 +71,7 @@ func TestSurvivor_EventsAfterARestore(t *testing.T) {
 	}
 	first.start()
 	eventually(t, "leadership", func() bool { return first.leader.current().ready })
-	renewal := bind(1)
-	renewal.Mode = storage.Renewing
-	first.mustPropose(renewal)
+	first.mustPropose(renewal(1))
 	for _, m := range []*member{first, first.grow("n2")} {
 		next, err := m.Follow(history.Position{})
 		if err != nil {
@@ -84,7 +82,7 @@ func TestSurvivor_EventsAfterARestore(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", m.info.Name, err)
 			}
-			return slices.ContainsFunc(events, func(e history.Entry) bool { return e.Addr == renewal.Addr })
+			return slices.ContainsFunc(events, func(e history.Entry) bool { return e.Addr == renewal(1).Addr })
 		})
 	}
 }

@@ -252,7 +252,11 @@ func (n *Node) admit(id trust.Identity, proto string) error {
 
 // Check is part of peerv1.PeerServer.
 func (s *service) Check(ctx context.Context, in *peerv1.Vitals) (*peerv1.Vitals, error) {
-	return s.n.mesh.Check(callerOf(ctx), in), nil
+	from := callerOf(ctx)
+	if s.n.taker.Dismisses(from, in.GetStanding()) {
+		from = "" // The measurements are not those of a member.
+	}
+	return s.n.mesh.Check(from, in), nil
 }
 
 // Stuck returns for how long this node's proposals have had no result, although its leader answers. The

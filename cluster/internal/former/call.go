@@ -44,6 +44,12 @@ type Answer struct {
 	Reply *peerv1.MeetReply // nil before release 0.6.0
 }
 
+// verified reports whether the authority of the old cluster has signed the node's certificate.
+func (a *Answer) verified() bool {
+	ca, err := x509.ParseCertificate([]byte(a.CACert))
+	return err == nil && a.Cert.CheckSignatureFrom(ca) == nil
+}
+
 // String names the node.
 func (a *Answer) String() string {
 	return fmt.Sprintf("node %s of cluster %s answers at %s", a.Name, a.ClusterID, a.PeerAddr)
@@ -70,8 +76,7 @@ func Seek(ctx context.Context, old []storage.OldMember, request *peerv1.MeetRequ
 					return &peerv1.MeetRequest{}
 				}
 				in := &peerv1.MeetRequest{Sought: cluster, AgeSeconds: request.GetAgeSeconds()}
-				ca, err := x509.ParseCertificate([]byte(m.CACert))
-				if stop && err == nil && c.CheckSignatureFrom(ca) == nil {
+				if stop && a.verified() {
 					in.Warrant = []byte(m.Warrant)
 				}
 				return in

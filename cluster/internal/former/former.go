@@ -11,6 +11,7 @@ package former
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
@@ -43,6 +44,7 @@ const (
 
 	fileServed     = "served"     // the periods with a quorum
 	fileSuperseded = "superseded" // the address of the cluster that has stopped this node
+	fileAbandoned  = "abandoned"  // the old node for which this unused restore has stopped
 )
 
 // Options connect a Watch to its node.
@@ -53,6 +55,12 @@ type Options struct {
 	Now     func() time.Time
 	Via     via
 	InTouch func() bool
+	Barrier func(context.Context) error
+	// Unused reports whether the cluster has granted no lease since its last recovery began, and whether a
+	// restore began it.
+	Unused func() (unused, restored bool)
+	// Certificate returns the certificate of this node.
+	Certificate func() (*tls.Certificate, error)
 	// Sought returns the old nodes, and the wall time at which the last recovery began, or 0.
 	Sought   func() (old []storage.OldMember, began int64)
 	IsMember func(storage.NodeID) bool
@@ -74,6 +82,7 @@ type Watch struct {
 	predecessor string    // the old nodes that may serve clients
 	successor   string    // the address from which a successor has last called
 	called      time.Time // when it did
+	newer       string    // the address of a member with a newer authority, found since the last quorum
 }
 
 // New returns a Watch, and halts the node if a successor has stopped it earlier.
@@ -85,6 +94,9 @@ func New(o Options) *Watch {
 	if from, err := o.Folder.ReadFile(fileSuperseded); err == nil {
 		w.halt(string(from))
 	}
+	if old, err := o.Folder.ReadFile(fileAbandoned); err == nil {
+		w.abandon(string(old))
+	}
 	return w
 }
 
@@ -95,11 +107,33 @@ func (w *Watch) halt(from string) {
 		"restored one, delete %s, and restart this node", from, w.o.Folder.Dir(), w.o.Folder.Path(fileSuperseded)))
 }
 
-// Served returns when this node last had a quorum, in seconds since 1970, or 0 if that is unknown.
+func (w *Watch) abandon(old string) {
+	w.o.Halt(fmt.Errorf("this restored cluster has served no client, and the old cluster is serving (%s): move "+
+		"the contents of %s aside. To replace the old cluster, stop it, and restore again", old, w.o.Folder.Dir()))
+}
+
+// serves reports whether this node has a quorum in a cluster that is in use.
+func (w *Watch) serves() bool {
+	if !w.o.InTouch() {
+		return false
+	}
+	unused, _ := w.o.Unused()
+	return !unused
+}
+
+// Served returns when serves was last true, in seconds since 1970, or 0 if that is unknown.
 func (w *Watch) Served() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.service.served()
+}
+
+// Outdated reports whether the cluster has replaced its authority without this node. The evidence cannot be
+// verified, so it must not stop a node.
+func (w *Watch) Outdated() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.newer != ""
 }
 
 // Found describes the old nodes that may serve clients, and the cluster that serves in place of this one.
@@ -109,6 +143,10 @@ func (w *Watch) Found() (predecessor, successor string) {
 	if time.Since(w.called) < heardFor && !w.superseded {
 		successor = "a node at " + w.successor + " belongs to a cluster that has continued without this one, and " +
 			"two clusters would give the same addresses to different clients"
+	}
+	if w.newer != "" {
+		successor = "the node at " + w.newer + " has a newer certificate authority, so this node was removed or has " +
+			"outdated data, and serves no reservations"
 	}
 	return w.predecessor, successor
 }
@@ -124,8 +162,11 @@ func (w *Watch) Run(ctx context.Context) error {
 	})
 	for more := true; more; {
 		more = beat.Sleep(ctx, beat.Until(time.Second))
-		quorum := w.o.InTouch()
+		quorum := w.serves()
 		w.mu.Lock()
+		if quorum {
+			w.newer = ""
+		}
 		content := w.service.note(quorum, w.o.Now().Unix(), !more)
 		w.mu.Unlock()
 		if content != nil {
@@ -139,14 +180,18 @@ func (w *Watch) Run(ctx context.Context) error {
 func (w *Watch) search(ctx context.Context) {
 	old, began := w.o.Sought()
 	var request *peerv1.MeetRequest
-	if w.o.InTouch() { // Otherwise the state may be outdated, and this cluster may be the one that has ended.
+	// Without a quorum, the state may be outdated, and this cluster may be the one that has ended. An abandoned
+	// restore keeps calling, so that the old cluster keeps its alarm.
+	if len(old) > 0 && (w.o.InTouch() || w.o.Folder.Has(fileAbandoned)) {
 		request = &peerv1.MeetRequest{}
 		if began != 0 {
 			request.AgeSeconds = max(1, w.o.Now().Unix()-began)
 		}
 	}
 	answers := Seek(ctx, old, request, false, w.o.Via)
-	if request != nil && w.prevails(answers, began) {
+	if w.isUnusedRestore() {
+		w.giveWay(ctx, answers)
+	} else if request != nil && w.o.InTouch() && w.prevails(answers, began) {
 		answers = Seek(ctx, old, request, true, w.o.Via)
 	}
 	var running []string
@@ -171,6 +216,26 @@ func (w *Watch) search(ctx context.Context) {
 	w.predecessor = found
 }
 
+func (w *Watch) isUnusedRestore() bool {
+	unused, restored := w.o.Unused()
+	return unused && restored
+}
+
+// giveWay stops this node of an unused restore permanently if the old cluster has a quorum. The recovery does
+// not cover the leases that the old cluster grants now.
+func (w *Watch) giveWay(ctx context.Context, answers []*Answer) {
+	i := slices.IndexFunc(answers, func(a *Answer) bool { return a.Reply.GetLeader() != "" && a.verified() })
+	if i < 0 || !w.o.InTouch() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, callMax)
+	defer cancel()
+	if w.o.Barrier(ctx) == nil && w.isUnusedRestore() {
+		w.abandon(answers[i].String())
+		_ = w.o.Folder.WriteFile(fileAbandoned, []byte(answers[i].String())) // Otherwise the next start repeats it.
+	}
+}
+
 // prevails reports whether this cluster may stop the old nodes that have answered. It may not if their
 // cluster was serving when the recovery began, or has served for about as long since then: this cluster is
 // then a rehearsal, or was abandoned.
@@ -190,7 +255,8 @@ func (w *Watch) prevails(answers []*Answer, began int64) (found bool) {
 }
 
 // isRival reports whether a removed member has served clients that the recovery from began does not cover. If
-// its answer is verified, this node stops as after any take-over on both sides.
+// its answer is verified, this node stops as after any take-over on both sides, unless that member is
+// an unused copy.
 func (w *Watch) isRival(a *Answer, began int64) bool {
 	r := a.Reply
 	named, _ := trust.IdentityOf(a.Cert)
@@ -199,7 +265,7 @@ func (w *Watch) isRival(a *Answer, began int64) bool {
 	if w.o.IsMember(storage.NodeID(named.Name)) || !leads && (!r.GetTookOver() || covered) {
 		return false
 	}
-	if _, err := w.o.Verify(a.Cert); err == nil {
+	if _, err := w.o.Verify(a.Cert); err == nil && !r.GetUnused() {
 		w.o.Split(a.Name)
 	}
 	return true
@@ -248,7 +314,10 @@ func (w *Watch) Knocking(dial transport.Dialer) transport.Dialer {
 			return conn, err
 		}
 		w.limited(func() {
-			call(ctx, addr, nil, func(cluster string, _ *x509.Certificate) *peerv1.MeetRequest {
+			call(ctx, addr, nil, func(cluster string, c *x509.Certificate) *peerv1.MeetRequest {
+				if cluster == w.o.Cluster {
+					w.compareAuthority(addr, c)
+				}
 				if w.o.Folder.Has(fileSuperseded) || cluster == w.o.Cluster {
 					return nil
 				}
@@ -257,6 +326,19 @@ func (w *Watch) Knocking(dial transport.Dialer) transport.Dialer {
 		})
 		return nil, err
 	}
+}
+
+// compareAuthority examines the certificate of a node of this cluster with which a handshake has failed. A new
+// authority signs only after all members trust it, so a node that does not trust it has missed changes.
+func (w *Watch) compareAuthority(addr string, theirs *x509.Certificate) {
+	_, untrusted := w.o.Verify(theirs)
+	own, err := w.o.Certificate()
+	if untrusted == nil || err != nil || theirs.NotBefore.Before(own.Leaf.NotBefore) || w.o.InTouch() {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.newer = addr
 }
 
 // limited calls f unless knocksMax such calls are running.

@@ -12,7 +12,8 @@ const (
 	periodsMax = 64
 )
 
-// period is a time in which this node had a quorum, in seconds since 1970.
+// period is a time in which this node had a quorum, in seconds since 1970. In a recovery, a quorum
+// counts only from the first lease on.
 type period struct{ From, To int64 }
 
 // service is a node's record of its periods with a quorum. After a crash, the last period ends up to

@@ -1,7 +1,6 @@
 package takeover
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -46,6 +45,9 @@ func (t *Taker) Standing() *peerv1.Standing {
 	s := &peerv1.Standing{Claim: t.Claim(), Accepted: t.record.Load().GetAccepted(), Halted: !t.o.Serving()}
 	if s.GetClaim() != nil {
 		s.Served = t.o.Served()
+	}
+	if d := t.dismissed.Load(); d != nil {
+		s.Dismissed = d.claim
 	}
 	return s
 }
@@ -106,21 +108,40 @@ func (t *Taker) halves(id storage.NodeID, own, theirs *peerv1.Standing) (mine, o
 	return half(own, theirs, id), half(theirs, own, t.o.Self)
 }
 
-// Meet judges the claim of a member against this node. This node accepts the claim, or stops permanently.
+// judge returns what this node must do about the standing of a member.
+func (t *Taker) judge(id storage.NodeID, theirs *peerv1.Standing) survival.Meeting {
+	claim := theirs.GetClaim()
+	switch n, _ := t.o.Member(id); {
+	case n.Removed, t.Stopped():
+		return survival.Continue
+	case theirs.GetDismissed() != 0 && theirs.GetDismissed() == t.Claim().GetId():
+		return survival.Yield
+	case !names(claim, t.o.Self):
+		return survival.Continue
+	case t.isDismissed(claim):
+		return survival.Dismiss
+	}
+	mine, other := t.halves(id, t.Standing(), theirs)
+	leader := t.o.Leader()
+	mine.Served = t.o.Served()
+	mine.Whole = leader == t.o.Self || leader == id
+	open := mine.Unseen && !claim.GetYielded()
+	follows := leader != "" && !mine.Whole // Such a node has marks from after the take-over.
+	return mine.Meet(other, open, open && !follows && t.knowsMore(claim))
+}
+
+// Meet judges the claim of a member against this node, and acts on the result.
 func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing) {
 	claim := theirs.GetClaim()
-	n, _ := t.o.Member(id)
-	if !names(claim, t.o.Self) || n.Removed || t.Stopped() {
-		return
-	}
-	name := cmp.Or(n.Name, string(id))
-	mine, other := t.halves(id, t.Standing(), theirs)
-	open := mine.Unseen && !claim.GetYielded()
-	switch mine.Meet(other, open, open && t.knowsMore(claim)) {
+	switch t.judge(id, theirs) {
 	case survival.Outdone:
-		t.Outdone(name)
+		t.Outdone(t.nameOf(id))
 	case survival.Split:
-		t.Split(name)
+		t.Split(t.nameOf(id))
+	case survival.Dismiss:
+		t.dismiss(id, theirs)
+	case survival.Yield:
+		t.yield(id)
 	case survival.Continue:
 	case survival.Accept:
 		t.mu.Lock()
@@ -162,7 +183,7 @@ func accept(r *peerv1.TakeOverRecord, c *peerv1.TakeOverClaim) {
 func (t *Taker) claimant() (name string, now bool) {
 	for _, n := range t.o.Others() {
 		if s, _, current := t.o.StandingOf(n.ID); names(s.GetClaim(), t.o.Self) {
-			return cmp.Or(n.Name, string(n.ID)), current && !s.GetHalted() && t.Claim() == nil
+			return t.nameOf(n.ID), current && !s.GetHalted() && t.Claim() == nil
 		}
 	}
 	return "", false
@@ -173,7 +194,7 @@ func (t *Taker) claimant() (name string, now bool) {
 func (t *Taker) Doubted(limit uint64) (term uint64) {
 	claims := []*peerv1.TakeOverClaim{t.Claim()}
 	for _, n := range t.o.Others() {
-		if s, _, _ := t.o.StandingOf(n.ID); !t.Stopped() && !s.GetHalted() {
+		if s, _, _ := t.o.StandingOf(n.ID); !t.Stopped() && !s.GetHalted() && !t.isDismissed(s.GetClaim()) {
 			claims = append(claims, s.GetClaim())
 		}
 	}
@@ -211,6 +232,10 @@ func (t *Taker) haltIfStopped() {
 	switch r := t.record.Load(); {
 	case r.GetRival() != "":
 		t.o.Halt(fmt.Errorf("%w, this node and %s", ErrSplit, r.GetRival()))
+	case r.GetCopy():
+		t.o.Halt(fmt.Errorf("this node has taken over with outdated data, while the cluster of %s was serving: "+
+			"move the contents of its data folder aside. If the cluster needs this machine, remove the node there, "+
+			"and let it join again", r.GetOutdoneBy()))
 	case r.GetOutdoneBy() != "":
 		t.o.Halt(fmt.Errorf("%s has taken over without leases that only this node has; they stay in its data "+
 			"folder. Follow \"A node has leases that the cluster lacks\" in docs/datacentre.md", r.GetOutdoneBy()))

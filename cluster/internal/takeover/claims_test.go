@@ -22,6 +22,7 @@ func survivor(t *testing.T, earlier bool) *Taker {
 		t.Fatal(err)
 	}
 	taker, err := New(Options{
+		Leader: func() storage.NodeID { return "" }, Served: func() int64 { return 0 },
 		Self: "n1", Save: func([]byte) error { return nil },
 		Member: func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
 		StandingOf: func(storage.NodeID) (*peerv1.Standing, bool, bool) {
@@ -61,6 +62,7 @@ func TestMeet_P2_AReplacedClaim(t *testing.T) {
 			t.Fatal(err)
 		}
 		taker, err := New(Options{
+			Leader: func() storage.NodeID { return "" }, Served: func() int64 { return 0 },
 			Self: "n2", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
 			Member: func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
 			Lost:   func(p *peerv1.HighWaterMark) bool { return p.GetIndex() < 36 },

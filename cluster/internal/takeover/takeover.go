@@ -6,6 +6,7 @@
 //
 //	takeover.go   the command, and a voter that gives up its vote
 //	claims.go     the claim, which exposes a take-over on both sides, or by a node that has lost data
+//	copies.go     a take-over on a copy of a machine
 //	transport.go  the answers for the absent voter
 //
 // This package is a shell.
@@ -70,10 +71,16 @@ type Options struct {
 	// Ask calls Join on another member.
 	Ask func(context.Context, storage.NodeID, *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error)
 
+	// Leader returns the leader with which this node is in contact, or "".
+	Leader func() storage.NodeID
+	// EndRecovery ends the recovery of the take-over in a term, if the absent members have the state of this
+	// node. It returns false if it must be called again.
+	EndRecovery func(ctx context.Context, term uint64, absent []string) bool
+
 	Leads   func() bool // according to Raft
 	InTouch func() bool
 	Serving func() bool
-	Served  func() int64 // when this node last had a quorum
+	Served  func() int64 // as in survival.Half
 	Now     func() time.Time
 	Demote  func(context.Context, storage.NodeID) error
 	// Open lets this node vote, although the absent members have not confirmed its data.
@@ -92,6 +99,8 @@ type Taker struct {
 	saved  atomic.Value                          // of string: the configuration that record covers
 	wake   chan struct{}                         // capacity 1
 	mu     sync.Mutex                            // held while record or armed change
+
+	dismissed atomic.Pointer[dismissal] // nil until a copy has called
 }
 
 // arming describes a running take-over.
@@ -348,7 +357,7 @@ func (t *Taker) Run(ctx context.Context) error {
 			}
 		}
 		now, saved := t.o.Configuration(), t.Saved()
-		if (!saved || t.record.Load().GetClaim() != nil) && t.review(!saved) {
+		if (!saved || t.record.Load().GetClaim() != nil) && t.review(!saved, t.overClaim(ctx)) {
 			t.saved.Store(now)
 		}
 	}
@@ -372,27 +381,45 @@ func (t *Taker) complete(ctx context.Context) {
 	}
 }
 
-// review ends the claim when the absent members have their votes again, and with renew it saves what is
-// committed. It reports whether the record is up to date.
-func (t *Taker) review(renew bool) bool {
+// overClaim returns this node's claim if all absent members have their votes again or are removed, and
+// otherwise nil. If none is removed, all have accepted the claim, so overClaim first ends its recovery.
+func (t *Taker) overClaim(ctx context.Context) *peerv1.TakeOverClaim {
+	t.mu.Lock() // Release changes the claim first, and then the voters.
+	claim, voters := t.record.Load().GetClaim(), t.o.Voters()
+	t.mu.Unlock()
+	if claim == nil || !t.o.InTouch() {
+		return nil
+	}
+	allBack := true
+	for _, word := range claim.GetAbsent() {
+		id := storage.NodeID(word)
+		if n, _ := t.o.Member(id); n.Removed {
+			allBack = false
+		} else if !voters[id] || !t.Admits(id) {
+			return nil
+		}
+	}
+	if allBack && claim.GetDoubt() != "" && !t.o.EndRecovery(ctx, claim.GetTerm(), claim.GetAbsent()) {
+		return nil
+	}
+	return claim
+}
+
+// review ends the claim if it is still the one that is over, and with renew it saves what is committed. It
+// reports whether the record is up to date.
+func (t *Taker) review(renew bool, over *peerv1.TakeOverClaim) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.running() {
 		return false
 	}
 	t.armed.Store(nil)
-	claim, voters := t.record.Load().GetClaim(), t.o.Voters()
-	over := claim != nil && t.o.InTouch()
-	for _, word := range claim.GetAbsent() {
-		id := storage.NodeID(word)
-		n, known := t.o.Member(id)
-		over = over && (known && n.Removed || voters[id] && t.Admits(id))
-	}
+	claim := t.record.Load().GetClaim()
 	if claim != nil {
 		t.o.Recheck()
 	}
 	index, settled := t.o.Committed(t.record.Load().GetCommitted())
-	if over && settled {
+	if claim != nil && claim == over && settled {
 		claim = nil
 	} else if !renew || !settled {
 		return settled

@@ -11,7 +11,10 @@ type Half struct {
 	Began         int64
 	// Unseen is true if the half could have accepted the claim of the other one, and has not.
 	Unseen bool
-	Served int64 // when it last had a quorum
+	// Served is when it last had a quorum. In a recovery, a quorum counts only from the first lease on.
+	Served int64
+	// Whole is true if the node has a quorum that it leads, or that the claiming member itself leads.
+	Whole bool
 }
 
 // Conflict reports whether each half has continued without the other. That is not so if one half has accepted
@@ -25,8 +28,14 @@ func (h Half) Conflict(other Half) bool {
 // outlasts reports whether h has begun a recovery after the other half last served, so that the recovery
 // covers all leases of that half.
 func (h Half) outlasts(other Half) bool {
-	return h.Careful && other.Served != 0 && other.Served < h.Began
+	return h.Careful && other.Served != 0 && max(other.Served, other.Began) < h.Began
 }
+
+// Unused reports whether h has begun a recovery, and has served no client since.
+func (h Half) Unused() bool { return h.Careful && h.Served != 0 && h.Served < h.Began }
+
+// isSpare reports whether only the other half has served since h took over.
+func (h Half) isSpare(other Half) bool { return h.Unused() && other.Served > h.Began }
 
 // Meeting is what a node does about a claim against it.
 type Meeting uint8
@@ -37,18 +46,26 @@ const (
 	Accept                  // the node follows the survivors
 	Outdone                 // it stops permanently, and keeps its entries
 	Split                   // both halves stop
+	Dismiss                 // the other half is a copy, and stops
+	Yield                   // this half is a copy, and stops
 )
 
 // Meet judges the claim of the other half against a node of h. open is true if that claim is from a take-over
 // and the node has not accepted it. lost is true if the node knows that the survivors lack entries.
 func (h Half) Meet(other Half, open, lost bool) Meeting {
 	switch conflict := h.Conflict(other); {
+	case conflict && other.isSpare(h):
+		return Dismiss
+	case conflict && h.isSpare(other):
+		return Yield
 	case conflict && other.outlasts(h):
 		return Outdone
 	case conflict && !h.outlasts(other):
 		return Split
 	case conflict, !open:
 		return Continue
+	case lost && (h.Whole || other.isSpare(h)):
+		return Dismiss
 	case lost:
 		return Outdone
 	}

@@ -278,6 +278,7 @@ type MeetReply struct {
 	Served        int64                  `protobuf:"varint,4,opt,name=served,proto3" json:"served,omitempty"`                                 // when it last had a quorum, in seconds since 1970
 	ServedThen    bool                   `protobuf:"varint,5,opt,name=served_then,json=servedThen,proto3" json:"served_then,omitempty"`       // it had a quorum when the caller's recovery began
 	SecondsSince  int64                  `protobuf:"varint,6,opt,name=seconds_since,json=secondsSince,proto3" json:"seconds_since,omitempty"` // for how long it has had a quorum since then
+	Unused        bool                   `protobuf:"varint,7,opt,name=unused,proto3" json:"unused,omitempty"`                                 // it has served no client since its take-over
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -352,6 +353,13 @@ func (x *MeetReply) GetSecondsSince() int64 {
 		return x.SecondsSince
 	}
 	return 0
+}
+
+func (x *MeetReply) GetUnused() bool {
+	if x != nil {
+		return x.Unused
+	}
+	return false
 }
 
 type AbstainRequest struct {
@@ -1448,6 +1456,7 @@ type Standing struct {
 	Accepted      []uint64               `protobuf:"fixed64,2,rep,packed,name=accepted,proto3" json:"accepted,omitempty"` // the IDs of the latest claims that cost this node no committed entry
 	Served        int64                  `protobuf:"varint,3,opt,name=served,proto3" json:"served,omitempty"`             // when it last had a quorum, in seconds since 1970
 	Halted        bool                   `protobuf:"varint,4,opt,name=halted,proto3" json:"halted,omitempty"`             // it serves no clients until an operator acts
+	Dismissed     uint64                 `protobuf:"fixed64,5,opt,name=dismissed,proto3" json:"dismissed,omitempty"`      // the ID of a claim that comes from a copy of a member; the copy must stop
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1508,6 +1517,13 @@ func (x *Standing) GetHalted() bool {
 		return x.Halted
 	}
 	return false
+}
+
+func (x *Standing) GetDismissed() uint64 {
+	if x != nil {
+		return x.Dismissed
+	}
+	return 0
 }
 
 // TakeOverClaim says that some voters have continued the cluster without the others.
@@ -1784,6 +1800,7 @@ type TakeOverRecord struct {
 	Accepted  []uint64               `protobuf:"fixed64,4,rep,packed,name=accepted,proto3" json:"accepted,omitempty"` // as in Standing
 	// outdone_by is the name of a member that has continued without entries that only this node has.
 	OutdoneBy     string `protobuf:"bytes,5,opt,name=outdone_by,json=outdoneBy,proto3" json:"outdone_by,omitempty"`
+	Copy          bool   `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"` // that member was serving when this node took over
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1851,6 +1868,13 @@ func (x *TakeOverRecord) GetOutdoneBy() string {
 		return x.OutdoneBy
 	}
 	return ""
+}
+
+func (x *TakeOverRecord) GetCopy() bool {
+	if x != nil {
+		return x.Copy
+	}
+	return false
 }
 
 type PrepareRequest struct {
@@ -4568,7 +4592,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\awarrant\x18\x02 \x01(\fR\awarrant\x12\x1f\n" +
 	"\vage_seconds\x18\x03 \x01(\x03R\n" +
 	"ageSeconds\x12\x16\n" +
-	"\x06knocks\x18\x04 \x01(\tR\x06knocks\"\xb8\x01\n" +
+	"\x06knocks\x18\x04 \x01(\tR\x06knocks\"\xd0\x01\n" +
 	"\tMeetReply\x12\x18\n" +
 	"\astopped\x18\x01 \x01(\bR\astopped\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n" +
@@ -4576,7 +4600,8 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x06served\x18\x04 \x01(\x03R\x06served\x12\x1f\n" +
 	"\vserved_then\x18\x05 \x01(\bR\n" +
 	"servedThen\x12#\n" +
-	"\rseconds_since\x18\x06 \x01(\x03R\fsecondsSince\"\x10\n" +
+	"\rseconds_since\x18\x06 \x01(\x03R\fsecondsSince\x12\x16\n" +
+	"\x06unused\x18\a \x01(\bR\x06unused\"\x10\n" +
 	"\x0eAbstainRequest\"\x0e\n" +
 	"\fAbstainReply\"\x98\x02\n" +
 	"\x06Member\x12\x0e\n" +
@@ -4684,12 +4709,13 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\vFaultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01B\t\n" +
-	"\a_leaves\"\x8b\x01\n" +
+	"\a_leaves\"\xa9\x01\n" +
 	"\bStanding\x123\n" +
 	"\x05claim\x18\x01 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x1a\n" +
 	"\baccepted\x18\x02 \x03(\x06R\baccepted\x12\x16\n" +
 	"\x06served\x18\x03 \x01(\x03R\x06served\x12\x16\n" +
-	"\x06halted\x18\x04 \x01(\bR\x06halted\"\xa2\x02\n" +
+	"\x06halted\x18\x04 \x01(\bR\x06halted\x12\x1c\n" +
+	"\tdismissed\x18\x05 \x01(\x06R\tdismissed\"\xa2\x02\n" +
 	"\rTakeOverClaim\x12\x16\n" +
 	"\x06absent\x18\x01 \x03(\tR\x06absent\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
@@ -4708,14 +4734,15 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06forget\x18\x02 \x01(\fR\x06forget\"&\n" +
 	"\fSourcesReply\x12\x16\n" +
-	"\x06report\x18\x01 \x01(\fR\x06report\"\xb4\x01\n" +
+	"\x06report\x18\x01 \x01(\fR\x06report\"\xc8\x01\n" +
 	"\x0eTakeOverRecord\x12\x1c\n" +
 	"\tcommitted\x18\x01 \x01(\x04R\tcommitted\x123\n" +
 	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x14\n" +
 	"\x05rival\x18\x03 \x01(\tR\x05rival\x12\x1a\n" +
 	"\baccepted\x18\x04 \x03(\x06R\baccepted\x12\x1d\n" +
 	"\n" +
-	"outdone_by\x18\x05 \x01(\tR\toutdoneBy\"*\n" +
+	"outdone_by\x18\x05 \x01(\tR\toutdoneBy\x12\x12\n" +
+	"\x04copy\x18\x06 \x01(\bR\x04copy\"*\n" +
 	"\x0ePrepareRequest\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\"\x0e\n" +
 	"\fPrepareReply\",\n" +

@@ -1,0 +1,139 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"port67/storage"
+)
+
+// renewal is a request that a recovering cluster grants.
+func renewal(i int) storage.Bind {
+	b := bind(i)
+	b.Mode = storage.Renewing
+	return b
+}
+
+// unplugged keeps a node that has not started from calling other nodes, until plug is called.
+func (m *member) unplugged() (plug func()) {
+	var plugged atomic.Bool
+	m.options.Via = func(_ context.Context, addr string) (string, error) {
+		if !plugged.Load() {
+			return "", errors.New("no network")
+		}
+		return addr, nil
+	}
+	return func() { plugged.Store(true) }
+}
+
+func (m *member) recovering() (yes bool) {
+	m.Read(func(v storage.View) { yes = v.Recovery() != 0 })
+	return yes
+}
+
+// A restore starts while the cluster is down, and reaches nobody until the cluster is back.
+func TestRevive_AnUnusedRestoreGivesWay(t *testing.T) {
+	t.Parallel()
+	old, spare := found(t), newMember(t, "spare")
+	backup := stateOf(t, old)
+	eventually(t, "a record of the quorum", func() bool { return old.former.Served() != 0 })
+	_ = old.kill()
+	pass(2 * time.Second)
+	if _, err := Revive(spare.dir, spare.info, nil, backup); err != nil {
+		t.Fatal(err)
+	}
+	plug := spare.unplugged()
+	spare.start()
+	spare.mustPropose(storage.EndRecovery{})
+	pass(2 * time.Second)
+	old.back()
+	old.mustPropose(bind(0))
+	plug()
+	spare.stopsBecause("has served no client")
+	eventually(t, "the alarm", func() bool { return old.Status().Successor != "" })
+	old.mustPropose(bind(1))
+	_, _ = old.kill(), spare.kill()
+	spare.back()
+	if spare.Serving() {
+		t.Error("the restore serves again after a restart")
+	}
+}
+
+// A take-over is practised on an image of one of two machines, and the image then gets a network.
+func TestTakeOver_ACopyStopsNobody(t *testing.T) {
+	t.Parallel()
+	for name, used := range map[string]bool{"unused": false, "with a client": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			all, spare := clusterOf(t, 2), newMember(t, "n1")
+			eventually(t, "a record of the quorum", func() bool { return all[0].former.Served() != 0 })
+			_ = all[0].kill()
+			if err := os.CopyFS(spare.dir, os.DirFS(all[0].dir)); err != nil {
+				t.Fatal(err)
+			}
+			all[0].back()
+			all[1].mustPropose(bind(0))
+			plug := spare.unplugged()
+			spare.start()
+			spare.takesOver()
+			if used {
+				spare.mustPropose(renewal(9))
+			}
+			pass(2 * time.Second)
+			plug()
+			spare.stopsBecause("taken over with outdated data")
+			eventually(t, "the alarm", func() bool { return all[1].Status().Successor != "" })
+			for i, m := range all {
+				m.mustPropose(bind(i + 1))
+				m.wantLeases(0, i+2)
+			}
+		})
+	}
+}
+
+// Both machines lose power, and one takes over. Only the other one can end the doubt.
+func TestTakeOver_TheRecoveryEndsWithTheDoubt(t *testing.T) {
+	t.Parallel()
+	for name, returns := range map[string]bool{"it returns": true, "it is removed": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			all := clusterOf(t, 2)
+			_, _ = all[0].kill(), all[1].kill()
+			all[0].back()
+			all[0].takesOver()
+			eventually(t, "a recovery", all[0].recovering)
+			if returns {
+				all[1].back()
+			} else {
+				eventually(t, "the removal", func() bool { return all[0].RemoveNode(patient(t), all[1].id) == nil })
+			}
+			eventually(t, "the end of the claim", func() bool { return all[0].taker.Claim() == nil })
+			all[0].wantRecovery(!returns)
+		})
+	}
+}
+
+// A removed node cannot verify the members after they have replaced their authority.
+func TestAuthority_P1_ARemovedNodeKnowsThatItIsOutdated(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 3)
+	removed := all[2]
+	_ = removed.kill()
+	eventually(t, "the removal", func() bool { return all[0].RemoveNode(patient(t), removed.id) == nil })
+	if err := all[0].AddAuthority(patient(t), false); err != nil {
+		t.Fatal(err)
+	}
+	if err := all[0].RetireAuthority(patient(t), false); err != nil {
+		t.Fatal(err)
+	}
+	_ = all[1].kill() // The remaining member has no quorum either.
+	removed.back()
+	eventually(t, "the finding", removed.former.Outdated)
+	if all[0].former.Outdated() {
+		t.Error("a member takes itself for outdated")
+	}
+}
