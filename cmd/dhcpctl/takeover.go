@@ -53,7 +53,8 @@ four. The absent nodes join again by themselves when they are back.
 If the survivors can prove that they have every lease, new clients are served at once.
 They cannot after a restart, or after a sign that the absent nodes have served alone.
 A recovery then begins, as after a restore: leases and reservations are served at once,
-and each pool opens when its unknown leases have ended. The command prints the time.
+and each pool opens when its unknown leases have ended, or when the absent nodes
+are back with their data. The command prints the time.
 
 It does no harm if the absent nodes are cut off and have no quorum. If they serve alone
 too, the two sides can give one address to two clients, and all nodes stop serving when

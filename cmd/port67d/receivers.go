@@ -21,7 +21,7 @@ import (
 // leader.
 func (n *node) newEventNotifier() *notify.Notifier {
 	return notify.New(notify.Options{
-		Leads: n.cluster.Leads, Reader: n.cluster, Proposer: n.cluster, Follow: n.cluster.HistoryFrom,
+		Leads: n.publishes, Reader: n.cluster, Proposer: n.cluster, Follow: n.cluster.HistoryFrom,
 		Teller: n.admin.Teller(), Observer: n.counts, Connect: n.connect, Log: n.log,
 	})
 }
@@ -102,4 +102,15 @@ func (n *node) askAlarms(ctx context.Context, id storage.NodeID) (admin.NodeRepo
 		report.Shared = append(report.Shared, seen)
 	}
 	return report, err
+}
+
+// publishes reports whether this node sends the cluster's events, DNS updates and NOTIFY messages. A restore
+// may be a drill, so it sends nothing before it has granted a lease (design/backups.md#drills).
+func (n *node) publishes() bool {
+	if !n.cluster.Leads() {
+		return false
+	}
+	var unused bool
+	n.cluster.Read(func(v storage.View) { unused = v.Unused() })
+	return !unused
 }

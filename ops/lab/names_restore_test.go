@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 	"github.com/insomniacslk/dhcp/dhcpv4"
@@ -69,6 +70,11 @@ func TestDNSUpdates_AfterARestore(t *testing.T) {
 	sh(fmt.Sprintf("%s init --node %s --restore port67.backup --identity backup.key", l.opts.Daemon, n1.NodeFile()))
 	must(n1.Start())
 	must(l.WaitServing(ctx, 1))
+	// So far, the restore may be a drill, so a lease that ends here keeps its name.
+	sh(fmt.Sprintf("dhcpctl lease delete %s --force --yes", c.addrs[1]))
+	sh("dhcpctl cluster status | grep 'DNS updates and events wait'")
+	<-time.After(3 * time.Second)
+	s.await(ctx, "10.67.0.53", "example.org", forward)
 	var here, gone []int
 	for n := range 100 {
 		if n%5 == 0 {
