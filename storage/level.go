@@ -89,7 +89,8 @@ var commandLevels = []levelRow{
 	kind[ForgetOldMembers](feature.Rivals, "the search for old nodes"),
 	when(feature.Rivals, "the search for old nodes", func(c RemoveNode) bool { return c.Sought }),
 
-	when(feature.Recoveries, "the return after a take-over", func(c EndRecovery) bool { return c.TookOver != 0 }),
+	when(feature.Recoveries, "the return after a take-over",
+		func(c EndRecovery) bool { return c.TookOver != 0 }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

@@ -11,8 +11,8 @@ import (
 type recoveryProgress struct {
 	// No client has got a lease since the restore, or since the take-over.
 	unusedRestore, unusedTakeOver bool
-	// onlyTakeOver is true if the pools were open at the last take-over, so that the return of the absent members
-	// ends the recovery. earlierDoubt is State.doubt at that time.
+	// onlyTakeOver is true if the pools were open at the last take-over, so that the return of the absent
+	// members ends the recovery. earlierDoubt is State.doubt at that time.
 	onlyTakeOver bool
 	earlierDoubt lease.Instant
 	// adoptsUntil is the time until which unknown leases may run, although an operator has ended the probes.

@@ -145,8 +145,8 @@ func (w *Watch) Found() (predecessor, successor string) {
 			"two clusters would give the same addresses to different clients"
 	}
 	if w.newer != "" {
-		successor = "the node at " + w.newer + " has a newer certificate authority, so this node was removed or has " +
-			"outdated data, and serves no reservations"
+		successor = "the node at " + w.newer + " has a newer certificate authority, so this node was removed " +
+			"or has outdated data, and serves no reservations"
 	}
 	return w.predecessor, successor
 }
@@ -328,8 +328,8 @@ func (w *Watch) Knocking(dial transport.Dialer) transport.Dialer {
 	}
 }
 
-// compareAuthority examines the certificate of a node of this cluster with which a handshake has failed. A new
-// authority signs only after all members trust it, so a node that does not trust it has missed changes.
+// compareAuthority examines the certificate of a node of this cluster with which a handshake has failed.
+// A new authority signs only after all members trust it, so a node that does not trust it has missed changes.
 func (w *Watch) compareAuthority(addr string, theirs *x509.Certificate) {
 	_, untrusted := w.o.Verify(theirs)
 	own, err := w.o.Certificate()

@@ -45,7 +45,8 @@ func (t *Taker) Copy() string {
 	if d == nil || time.Since(d.heard) > copyHeardFor {
 		return ""
 	}
-	return "a machine with outdated data of node " + d.name + " has taken over, although this cluster was serving"
+	return "a machine with outdated data of node " + d.name + " has taken over, although this cluster " +
+		"was serving"
 }
 
 // Unused reports whether this node has begun a recovery by a take-over, and has served no client since.
