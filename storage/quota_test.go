@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -211,7 +212,7 @@ func TestSetConfig_CountsWhatIsThere(t *testing.T) {
 // This test applies random commands, and checks each new binding against a scan of all leases. Two states
 // must end up equal: one is repeatedly restored from a snapshot, and one receives batches (P9, P14).
 func TestQuota_AgreesWithLookingAtAll_P9_P14(t *testing.T) {
-	for seed := range int64(4) {
+	for seed := range bulk.Size[int64](4, 1) {
 		r := rand.New(rand.NewSource(seed))
 		w := newWorld(t, quotaConfig(0))
 		other := w.restored()

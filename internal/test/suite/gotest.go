@@ -44,6 +44,7 @@ func (g goTest) run(ctx context.Context, log io.Writer) []result {
 		argv = slices.Insert(argv, 2, "-count=1")
 	}
 	if g.short {
+		argv[slices.Index(argv, "-p=4")] = "-p=6" // Samples compute little, so they mostly wait.
 		argv = slices.Insert(argv, 2, "-short")
 	}
 	cmd := g.command(ctx, argv)

@@ -23,6 +23,10 @@ var sampling = regexp.MustCompile(`port67/internal/test/bulk|pgregory\.net/rapid
 // raced matches the packages with bulk tests that make ci already plays whole under the race detector.
 var raced = regexp.MustCompile(`^port67/(client|cluster)$`)
 
+// slowDisk is the package whose tests wait longest for the disk. It starts first, so that no processor
+// idles at the end.
+const slowDisk = "port67/storage/disk"
+
 // unitPackages divides the packages that have tests between make test and make ci.
 type unitPackages struct {
 	quick []string // make test runs these with -short
@@ -34,7 +38,9 @@ func dividePackages(list string) (u unitPackages) {
 	for line := range strings.Lines(list) {
 		name, imports, _ := strings.Cut(line, " ")
 		isTool := tooling.MatchString(name) || migrating.MatchString(name)
-		if !isTool {
+		if name == slowDisk {
+			u.quick = append([]string{name}, u.quick...)
+		} else if !isTool {
 			u.quick = append(u.quick, name)
 		}
 		if isTool || sampling.MatchString(imports) && !raced.MatchString(name) {
