@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/storage/survival"
 	"port67/storage"
 )
 
@@ -98,21 +99,26 @@ func TestTakeOver_ACopyStopsNobody(t *testing.T) {
 // Both machines lose power, and one takes over. Only the other one can end the doubt.
 func TestTakeOver_TheRecoveryEndsWithTheDoubt(t *testing.T) {
 	t.Parallel()
-	for name, returns := range map[string]bool{"it returns": true, "it is removed": false} {
+	for name, c := range map[string]struct{ returns, closePools bool }{
+		"it returns": {returns: true}, "it is removed": {}, "the operator distrusts it": {true, true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			all := clusterOf(t, 2)
 			_, _ = all[0].kill(), all[1].kill()
 			all[0].back()
-			all[0].takesOver()
+			eventually(t, "the take-over", func() bool {
+				_, err := all[0].Continue(patient(t), survival.Wish{ClosePools: c.closePools})
+				return err == nil
+			})
 			eventually(t, "a recovery", all[0].recovering)
-			if returns {
+			if c.returns {
 				all[1].back()
 			} else {
 				eventually(t, "the removal", func() bool { return all[0].RemoveNode(patient(t), all[1].id) == nil })
 			}
 			eventually(t, "the end of the claim", func() bool { return all[0].taker.Claim() == nil })
-			all[0].wantRecovery(!returns)
+			all[0].wantRecovery(!c.returns || c.closePools)
 		})
 	}
 }

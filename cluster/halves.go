@@ -156,10 +156,10 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 			}
 			return n.Leader()
 		},
-		EndRecovery: n.endRecovery,
-		Doubt: func(claimed bool) string {
+		EndRecovery: n.endRecovery, ServedElsewhere: servedElsewhere,
+		Doubt: func(hasSign bool) string {
 			_, followed := n.clusterClock.LeaderBound()
-			return survival.Doubt(n.info.Name, followed, claimed || servedElsewhere != nil && servedElsewhere())
+			return survival.Doubt(n.info.Name, followed, hasSign)
 		},
 		Leads: func() bool {
 			library := n.raft.started.Load()

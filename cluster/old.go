@@ -47,6 +47,10 @@ func (n *Node) loadFormer(o Options, identity *trust.NodeIdentity) {
 		Verify: func(c *x509.Certificate) (trust.Identity, error) {
 			return identity.Verify([]*x509.Certificate{c}, x509.ExtKeyUsageServerAuth)
 		},
+		Backup: func() (cluster string, index uint64) {
+			n.replica.read(func(v storage.View) { cluster, index = v.Backup() })
+			return cluster, index
+		},
 		Split: func(rival string) { n.taker.Split(rival) },
 	})
 }
@@ -87,6 +91,7 @@ func (j *joinService) Meet(ctx context.Context, in *peerv1.MeetRequest) (*peerv1
 	n := j.n
 	reply := n.former.Meet(ctx, in)
 	reply.Stopped, reply.TookOver = reply.GetStopped() || n.taker.Stopped(), n.taker.Alone()
+	reply.LastIndex = n.raft.LastIndex()
 	reply.Unused = n.taker.Unused()
 	if n.InTouch() {
 		reply.Leader = string(n.Leader())

@@ -53,9 +53,13 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	s.predecessor.began, s.predecessor.tookOver = 0, 0
 	s.predecessor.addMembers(s)
 	s.predecessor.unjudged = cmp.Or(s.predecessor.unjudged, s.level)
+	if f.Node.Level >= feature.Recoveries {
+		s.predecessor.progress = recoveryProgress{
+			backupCluster: s.identity.clusterID, backupIndex: s.index, unusedRestore: true,
+		}
+	}
 	s.index, s.digestHistory = 1, digestHistory{}
 	s.raiseLevel(f.Node.Level)
-	s.predecessor.progress = recoveryProgress{unusedRestore: s.level >= feature.Recoveries}
 	s.recompile()
 	s.closePools(wall)
 	clock := s.useHindsight()

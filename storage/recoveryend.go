@@ -9,6 +9,9 @@ import (
 
 // recoveryProgress holds the facts that end a recovery and its precautions. It is zero below level 7.
 type recoveryProgress struct {
+	// The cluster and the log index of the last restored backup.
+	backupCluster string
+	backupIndex   uint64
 	// No client has got a lease since the restore, or since the take-over.
 	unusedRestore, unusedTakeOver bool
 	// onlyTakeOver is true if the pools were open at the last take-over, so that the return of the absent
@@ -24,6 +27,12 @@ type recoveryProgress struct {
 func (v View) Unused() bool {
 	p := &v.s.predecessor.progress
 	return p.unusedRestore || p.unusedTakeOver
+}
+
+// Backup returns the cluster ID and the log index of the state from which this cluster was restored.
+func (v View) Backup() (cluster string, index uint64) {
+	p := &v.s.predecessor.progress
+	return p.backupCluster, p.backupIndex
 }
 
 // noteUse is called for each lease that the log grants.
@@ -93,6 +102,8 @@ func (p recoveryProgress) append(b []byte) []byte {
 	if p == (recoveryProgress{}) {
 		return b
 	}
+	b = appendText(b, p.backupCluster)
+	b = binary.AppendUvarint(b, p.backupIndex)
 	b = appendBool(b, p.unusedRestore)
 	b = appendBool(b, p.unusedTakeOver)
 	b = appendBool(b, p.onlyTakeOver)
@@ -102,6 +113,7 @@ func (p recoveryProgress) append(b []byte) []byte {
 
 func parseRecoveryProgress(p *parser) recoveryProgress {
 	return recoveryProgress{
+		backupCluster: p.text(), backupIndex: p.uvarint(),
 		unusedRestore: p.bool(), unusedTakeOver: p.bool(), onlyTakeOver: p.bool(),
 		earlierDoubt: lease.Instant(p.varint()), adoptsUntil: lease.Instant(p.varint()),
 	}

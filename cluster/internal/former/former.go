@@ -59,6 +59,8 @@ type Options struct {
 	// Unused reports whether the cluster has granted no lease since its last recovery began, and whether a
 	// restore began it.
 	Unused func() (unused, restored bool)
+	// Backup is storage.View.Backup.
+	Backup func() (cluster string, index uint64)
 	// Certificate returns the certificate of this node.
 	Certificate func() (*tls.Certificate, error)
 	// Sought returns the old nodes, and the wall time at which the last recovery began, or 0.
@@ -189,8 +191,8 @@ func (w *Watch) search(ctx context.Context) {
 		}
 	}
 	answers := Seek(ctx, old, request, false, w.o.Via)
-	if w.isUnusedRestore() {
-		w.giveWay(ctx, answers)
+	if current := w.withBackup(answers); len(current) > 0 && w.isUnusedRestore() {
+		w.giveWay(ctx, current)
 	} else if request != nil && w.o.InTouch() && w.prevails(answers, began) {
 		answers = Seek(ctx, old, request, true, w.o.Via)
 	}
@@ -219,6 +221,15 @@ func (w *Watch) search(ctx context.Context) {
 func (w *Watch) isUnusedRestore() bool {
 	unused, restored := w.o.Unused()
 	return unused && restored
+}
+
+// withBackup omits the nodes that are known to have older data than the backup of this cluster.
+func (w *Watch) withBackup(answers []*Answer) []*Answer {
+	cluster, index := w.o.Backup()
+	return slices.DeleteFunc(slices.Clone(answers), func(a *Answer) bool {
+		last := a.Reply.GetLastIndex()
+		return a.ClusterID != cluster || last != 0 && last < index
+	})
 }
 
 // giveWay stops this node of an unused restore permanently if the old cluster has a quorum. The recovery does

@@ -46,6 +46,7 @@ func (t *Taker) Standing() *peerv1.Standing {
 	if s.GetClaim() != nil {
 		s.Served = t.o.Served()
 	}
+	s.Copy = t.record.Load().GetCopy()
 	if d := t.dismissed.Load(); d != nil {
 		s.Dismissed = d.claim
 	}
@@ -79,6 +80,8 @@ func (t *Taker) Admits(id storage.NodeID) bool {
 		return false
 	case !names(own, id):
 		return true
+	case !t.o.Serving(): // It may be an old image of the only voter, whose claim the member has once accepted.
+		return false
 	}
 	if n, _ := t.o.Member(id); n.Removed { // The peer port refuses it anyway.
 		return true
@@ -118,13 +121,14 @@ func (t *Taker) judge(id storage.NodeID, theirs *peerv1.Standing) survival.Meeti
 		return survival.Yield
 	case !names(claim, t.o.Self):
 		return survival.Continue
-	case t.isDismissed(claim):
+	case theirs.GetCopy(), t.isDismissed(claim):
 		return survival.Dismiss
 	}
 	mine, other := t.halves(id, t.Standing(), theirs)
 	leader := t.o.Leader()
 	mine.Served = t.o.Served()
 	mine.Whole = leader == t.o.Self || leader == id
+	mine.Running = t.o.Doubt(false) == ""
 	open := mine.Unseen && !claim.GetYielded()
 	follows := leader != "" && !mine.Whole // Such a node has marks from after the take-over.
 	return mine.Meet(other, open, open && !follows && t.knowsMore(claim))

@@ -23,7 +23,8 @@ func survivor(t *testing.T, earlier bool) *Taker {
 	}
 	taker, err := New(Options{
 		Leader: func() storage.NodeID { return "" }, Served: func() int64 { return 0 },
-		Self: "n1", Save: func([]byte) error { return nil },
+		Doubt: func(bool) string { return "" },
+		Self:  "n1", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
 		Member: func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
 		StandingOf: func(storage.NodeID) (*peerv1.Standing, bool, bool) {
 			return &peerv1.Standing{}, earlier, true
@@ -63,7 +64,8 @@ func TestMeet_P2_AReplacedClaim(t *testing.T) {
 		}
 		taker, err := New(Options{
 			Leader: func() storage.NodeID { return "" }, Served: func() int64 { return 0 },
-			Self: "n2", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
+			Doubt: func(bool) string { return "" },
+			Self:  "n2", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
 			Member: func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
 			Lost:   func(p *peerv1.HighWaterMark) bool { return p.GetIndex() < 36 },
 			Halt:   func(error) {}, Recheck: func() {},

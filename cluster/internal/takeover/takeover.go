@@ -59,9 +59,11 @@ type Options struct {
 	// Position returns this node's own position, and Lost reports whether a member was once ahead of a position.
 	Position func() *peerv1.HighWaterMark
 	Lost     func(*peerv1.HighWaterMark) bool
-	// Doubt returns why this node cannot prove that its log is current, or "". claimed is true if it has seen a
-	// claim against itself. Recovers reports whether the feature level lets a take-over begin a recovery.
-	Doubt    func(claimed bool) string
+	// Doubt is survival.Doubt for this node. ServedElsewhere reports whether clients have given a sign that
+	// other nodes serve alone, and may be nil.
+	Doubt           func(servedElsewhere bool) string
+	ServedElsewhere func() bool
+	// Recovers reports whether the feature level lets a take-over begin a recovery.
 	Recovers func() bool
 	// Member returns the record of a member, and Others the other members that are not removed.
 	Member func(storage.NodeID) (storage.Node, bool)
@@ -161,6 +163,7 @@ func (t *Taker) plan(ctx context.Context,
 	}
 	request := &peerv1.TakeOverRequest{Claim: t.newClaim()}
 	request.Claim.Positions, request.Claim.Doubt = []*peerv1.HighWaterMark{t.o.Position()}, t.Doubt()
+	request.Claim.Lasting = t.hasSign()
 	for i := range site.Members {
 		id := string(site.Members[i].Node.ID)
 		if site.Members[i].Voter {
@@ -200,9 +203,12 @@ func (t *Taker) newClaim() *peerv1.TakeOverClaim {
 }
 
 // Doubt returns why a take-over by this node would have to begin a recovery, or "".
-func (t *Taker) Doubt() string {
+func (t *Taker) Doubt() string { return t.o.Doubt(t.hasSign()) }
+
+// hasSign reports whether a claim or a client has shown that other nodes have served without this one.
+func (t *Taker) hasSign() bool {
 	name, _ := t.claimant()
-	return t.o.Doubt(name != "")
+	return name != "" || t.o.ServedElsewhere != nil && t.o.ServedElsewhere()
 }
 
 // TakeOver makes the running members continue without the absent members. Every running member must see the
@@ -219,6 +225,7 @@ func (t *Taker) TakeOver(ctx context.Context, wish survival.Wish) (survival.Cont
 	if why := out.Decide(wish, request.GetClaim().GetDoubt(), t.o.Recovers()); why != "" {
 		return survival.Continued{}, fmt.Errorf("%w: %s", storage.ErrRefused, why)
 	}
+	request.Claim.Lasting = request.GetClaim().GetLasting() || wish.ClosePools
 	if request.Claim.Doubt = out.Doubt; wish.ValidateOnly {
 		return out, nil
 	}
@@ -282,6 +289,7 @@ func (t *Taker) askAll(ctx context.Context, site *survival.Site, plan survival.T
 		c.Term, c.LogTerm = max(c.GetTerm(), theirs.GetTerm()), max(c.GetLogTerm(), theirs.GetLogTerm())
 		if validateOnly && site.Members[i].Node.ID != t.o.Self {
 			c.Doubt, c.Earlier = cmp.Or(c.GetDoubt(), theirs.GetDoubt()), cmp.Or(c.GetEarlier(), theirs.GetEarlier())
+			c.Lasting = c.GetLasting() || theirs.GetLasting()
 			for _, p := range theirs.GetPositions() {
 				if p.GetId() == string(site.Members[i].Node.ID) {
 					c.Positions = append(c.Positions, p)
@@ -390,16 +398,16 @@ func (t *Taker) overClaim(ctx context.Context) *peerv1.TakeOverClaim {
 	if claim == nil || !t.o.InTouch() {
 		return nil
 	}
-	allBack := true
+	ends := claim.GetDoubt() != "" && !claim.GetLasting()
 	for _, word := range claim.GetAbsent() {
 		id := storage.NodeID(word)
 		if n, _ := t.o.Member(id); n.Removed {
-			allBack = false
+			ends = false
 		} else if !voters[id] || !t.Admits(id) {
 			return nil
 		}
 	}
-	if allBack && claim.GetDoubt() != "" && !t.o.EndRecovery(ctx, claim.GetTerm(), claim.GetAbsent()) {
+	if ends && !t.o.EndRecovery(ctx, claim.GetTerm(), claim.GetAbsent()) {
 		return nil
 	}
 	return claim

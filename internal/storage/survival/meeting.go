@@ -15,6 +15,8 @@ type Half struct {
 	Served int64
 	// Whole is true if the node has a quorum that it leads, or that the claiming member itself leads.
 	Whole bool
+	// Running is true if the node has run since it last had a leader, so that it still renews leases.
+	Running bool
 }
 
 // Conflict reports whether each half has continued without the other. That is not so if one half has accepted
@@ -34,8 +36,10 @@ func (h Half) outlasts(other Half) bool {
 // Unused reports whether h has begun a recovery, and has served no client since.
 func (h Half) Unused() bool { return h.Careful && h.Served != 0 && h.Served < h.Began }
 
-// isSpare reports whether only the other half has served since h took over.
-func (h Half) isSpare(other Half) bool { return h.Unused() && other.Served > h.Began }
+// isSpare reports whether only the other half has served since either half continued alone.
+func (h Half) isSpare(other Half) bool {
+	return h.Unused() && other.Served > h.Began && (!other.Claims || h.Served <= other.Began)
+}
 
 // Meeting is what a node does about a claim against it.
 type Meeting uint8
@@ -64,7 +68,7 @@ func (h Half) Meet(other Half, open, lost bool) Meeting {
 		return Split
 	case conflict, !open:
 		return Continue
-	case lost && (h.Whole || other.isSpare(h)):
+	case lost && (h.Whole || h.Running && other.Unused() || other.isSpare(h)):
 		return Dismiss
 	case lost:
 		return Outdone

@@ -14,6 +14,8 @@ func TestMeet_P1(t *testing.T) {
 	unused, unusedLater := early, careful
 	unused.Served, unusedLater.Served = 100, 100
 	serving, whole := Half{Unseen: true, Served: 150}, Half{Unseen: true, Served: 200, Whole: true}
+	running, usedBefore := returns, unused
+	running.Running, usedBefore.Served = true, 130
 	for name, c := range map[string]struct {
 		own, other Half
 		open, lost bool
@@ -30,6 +32,8 @@ func TestMeet_P1(t *testing.T) {
 		"an unused copy meets the half that serves": {first, unused, true, true, Dismiss},
 		"the same, in the view of the copy":         {unused, first, true, false, Yield},
 		"an unused copy meets a node that served":   {serving, unused, true, true, Dismiss},
+		"it meets a node that still renews":         {running, unused, true, true, Dismiss},
+		"it has served alone before its recovery":   {first, usedBefore, true, true, Split},
 		"it meets a node that was off":              {returns, unused, true, true, Outdone},
 		"a used copy meets the whole cluster":       {whole, early, true, true, Dismiss},
 		"a paused node believes in its old quorum":  {whole, early, true, false, Accept},

@@ -279,6 +279,7 @@ type MeetReply struct {
 	ServedThen    bool                   `protobuf:"varint,5,opt,name=served_then,json=servedThen,proto3" json:"served_then,omitempty"`       // it had a quorum when the caller's recovery began
 	SecondsSince  int64                  `protobuf:"varint,6,opt,name=seconds_since,json=secondsSince,proto3" json:"seconds_since,omitempty"` // for how long it has had a quorum since then
 	Unused        bool                   `protobuf:"varint,7,opt,name=unused,proto3" json:"unused,omitempty"`                                 // it has served no client since its take-over
+	LastIndex     uint64                 `protobuf:"varint,8,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`          // the end of its log; 0 before release 0.7.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,6 +361,13 @@ func (x *MeetReply) GetUnused() bool {
 		return x.Unused
 	}
 	return false
+}
+
+func (x *MeetReply) GetLastIndex() uint64 {
+	if x != nil {
+		return x.LastIndex
+	}
+	return 0
 }
 
 type AbstainRequest struct {
@@ -1457,6 +1465,7 @@ type Standing struct {
 	Served        int64                  `protobuf:"varint,3,opt,name=served,proto3" json:"served,omitempty"`             // when it last had a quorum, in seconds since 1970
 	Halted        bool                   `protobuf:"varint,4,opt,name=halted,proto3" json:"halted,omitempty"`             // it serves no clients until an operator acts
 	Dismissed     uint64                 `protobuf:"fixed64,5,opt,name=dismissed,proto3" json:"dismissed,omitempty"`      // the ID of a claim that comes from a copy of a member; the copy must stop
+	Copy          bool                   `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"`                 // it has stopped as such a copy
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1526,18 +1535,28 @@ func (x *Standing) GetDismissed() uint64 {
 	return 0
 }
 
+func (x *Standing) GetCopy() bool {
+	if x != nil {
+		return x.Copy
+	}
+	return false
+}
+
 // TakeOverClaim says that some voters have continued the cluster without the others.
 type TakeOverClaim struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Absent        []string               `protobuf:"bytes,1,rep,name=absent,proto3" json:"absent,omitempty"`                   // the members that did not answer
-	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`                      // the highest term among the survivors before they continued
-	LogTerm       uint64                 `protobuf:"varint,3,opt,name=log_term,json=logTerm,proto3" json:"log_term,omitempty"` // the highest term of their last log entries at that time
-	Id            uint64                 `protobuf:"fixed64,4,opt,name=id,proto3" json:"id,omitempty"`                         // random; 0 before release 0.6.0
-	Positions     []*HighWaterMark       `protobuf:"bytes,5,rep,name=positions,proto3" json:"positions,omitempty"`             // of the running members before they continued
-	Doubt         string                 `protobuf:"bytes,6,opt,name=doubt,proto3" json:"doubt,omitempty"`                     // why their log may lack leases, so that a recovery begins; empty: it lacks none
-	Began         int64                  `protobuf:"varint,7,opt,name=began,proto3" json:"began,omitempty"`                    // seconds since 1970
-	Yielded       bool                   `protobuf:"varint,8,opt,name=yielded,proto3" json:"yielded,omitempty"`                // the absent member has given up its vote itself
-	Earlier       *TakeOverClaim         `protobuf:"bytes,9,opt,name=earlier,proto3" json:"earlier,omitempty"`                 // the claim that this one has replaced, for members that have yet to judge it
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Absent    []string               `protobuf:"bytes,1,rep,name=absent,proto3" json:"absent,omitempty"`                   // the members that did not answer
+	Term      uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`                      // the highest term among the survivors before they continued
+	LogTerm   uint64                 `protobuf:"varint,3,opt,name=log_term,json=logTerm,proto3" json:"log_term,omitempty"` // the highest term of their last log entries at that time
+	Id        uint64                 `protobuf:"fixed64,4,opt,name=id,proto3" json:"id,omitempty"`                         // random; 0 before release 0.6.0
+	Positions []*HighWaterMark       `protobuf:"bytes,5,rep,name=positions,proto3" json:"positions,omitempty"`             // of the running members before they continued
+	Doubt     string                 `protobuf:"bytes,6,opt,name=doubt,proto3" json:"doubt,omitempty"`                     // why their log may lack leases, so that a recovery begins; empty: it lacks none
+	Began     int64                  `protobuf:"varint,7,opt,name=began,proto3" json:"began,omitempty"`                    // seconds since 1970
+	Yielded   bool                   `protobuf:"varint,8,opt,name=yielded,proto3" json:"yielded,omitempty"`                // the absent member has given up its vote itself
+	Earlier   *TakeOverClaim         `protobuf:"bytes,9,opt,name=earlier,proto3" json:"earlier,omitempty"`                 // the claim that this one has replaced, for members that have yet to judge it
+	// lasting is true if a sign or the operator says that the absent members may have served alone. If they know
+	// nothing of that, their disks may be old, so their return does not end the recovery.
+	Lasting       bool `protobuf:"varint,10,opt,name=lasting,proto3" json:"lasting,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1633,6 +1652,13 @@ func (x *TakeOverClaim) GetEarlier() *TakeOverClaim {
 		return x.Earlier
 	}
 	return nil
+}
+
+func (x *TakeOverClaim) GetLasting() bool {
+	if x != nil {
+		return x.Lasting
+	}
+	return false
 }
 
 type TakeOverRequest struct {
@@ -4592,7 +4618,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\awarrant\x18\x02 \x01(\fR\awarrant\x12\x1f\n" +
 	"\vage_seconds\x18\x03 \x01(\x03R\n" +
 	"ageSeconds\x12\x16\n" +
-	"\x06knocks\x18\x04 \x01(\tR\x06knocks\"\xd0\x01\n" +
+	"\x06knocks\x18\x04 \x01(\tR\x06knocks\"\xef\x01\n" +
 	"\tMeetReply\x12\x18\n" +
 	"\astopped\x18\x01 \x01(\bR\astopped\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n" +
@@ -4601,7 +4627,9 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\vserved_then\x18\x05 \x01(\bR\n" +
 	"servedThen\x12#\n" +
 	"\rseconds_since\x18\x06 \x01(\x03R\fsecondsSince\x12\x16\n" +
-	"\x06unused\x18\a \x01(\bR\x06unused\"\x10\n" +
+	"\x06unused\x18\a \x01(\bR\x06unused\x12\x1d\n" +
+	"\n" +
+	"last_index\x18\b \x01(\x04R\tlastIndex\"\x10\n" +
 	"\x0eAbstainRequest\"\x0e\n" +
 	"\fAbstainReply\"\x98\x02\n" +
 	"\x06Member\x12\x0e\n" +
@@ -4709,13 +4737,14 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\vFaultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01B\t\n" +
-	"\a_leaves\"\xa9\x01\n" +
+	"\a_leaves\"\xbd\x01\n" +
 	"\bStanding\x123\n" +
 	"\x05claim\x18\x01 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x1a\n" +
 	"\baccepted\x18\x02 \x03(\x06R\baccepted\x12\x16\n" +
 	"\x06served\x18\x03 \x01(\x03R\x06served\x12\x16\n" +
 	"\x06halted\x18\x04 \x01(\bR\x06halted\x12\x1c\n" +
-	"\tdismissed\x18\x05 \x01(\x06R\tdismissed\"\xa2\x02\n" +
+	"\tdismissed\x18\x05 \x01(\x06R\tdismissed\x12\x12\n" +
+	"\x04copy\x18\x06 \x01(\bR\x04copy\"\xbc\x02\n" +
 	"\rTakeOverClaim\x12\x16\n" +
 	"\x06absent\x18\x01 \x03(\tR\x06absent\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
@@ -4725,7 +4754,9 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05doubt\x18\x06 \x01(\tR\x05doubt\x12\x14\n" +
 	"\x05began\x18\a \x01(\x03R\x05began\x12\x18\n" +
 	"\ayielded\x18\b \x01(\bR\ayielded\x127\n" +
-	"\aearlier\x18\t \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\aearlier\"\x83\x01\n" +
+	"\aearlier\x18\t \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\aearlier\x12\x18\n" +
+	"\alasting\x18\n" +
+	" \x01(\bR\alasting\"\x83\x01\n" +
 	"\x0fTakeOverRequest\x12\x16\n" +
 	"\x06voters\x18\x01 \x03(\tR\x06voters\x123\n" +
 	"\x05claim\x18\x02 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12#\n" +
