@@ -26,6 +26,9 @@ import (
 const (
 	reportMax = time.Second // timeout for one report and its reply
 	verifyMax = time.Second // timeout for one confirmation of leadership
+	// verifyAgain is the pause after a confirmation that has proved nothing. During a take-over, the library
+	// confirms without waiting for any node.
+	verifyAgain = 250 * time.Microsecond
 	// reportsApart is the time for which a report waits for the reports of the other nodes, which are sent at
 	// the same moments. One round of heartbeats then confirms the leadership for all of them.
 	reportsApart = 3 * time.Millisecond
@@ -279,6 +282,7 @@ func (r *reporter) leads() error {
 		if err != nil || r.raft.transport.LeadsSince(since, r.members.Voters()) {
 			return err
 		}
+		time.Sleep(verifyAgain)
 	}
 }
 
