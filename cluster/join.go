@@ -98,7 +98,7 @@ func callJoin(ctx context.Context, addr string, t trust.Token, in *peerv1.JoinRe
 	conns <- first
 	conn, err := grpc.NewClient("passthrough:///"+addr,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
 			select {
 			case c := <-conns:
 				return c, nil

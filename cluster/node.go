@@ -24,6 +24,7 @@ import (
 	"port67/cluster/members"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
+	"port67/internal/cluster/dial"
 	"port67/storage"
 	"port67/storage/disk"
 	"port67/storage/lease"
@@ -184,7 +185,7 @@ func Open(o Options) (n *Node, err error) {
 	if err := n.startRaft(listener, o); err != nil {
 		return nil, err
 	}
-	if err := n.refuseBesideOld(); err != nil {
+	if err := n.refuseBesideOld(dial.With(context.Background(), o.dial)); err != nil {
 		n.close(false)
 		undo = []func() error{listener.Close}
 		return nil, err

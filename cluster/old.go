@@ -37,7 +37,7 @@ func seekOld(ctx context.Context, old []storage.OldMember) error {
 // loadFormer creates the part of a node that looks for old nodes, and answers the calls of a successor.
 func (n *Node) loadFormer(o Options, identity *trust.NodeIdentity) {
 	n.former = former.New(former.Options{
-		Cluster: n.cluster, Folder: n.data.folder, Logger: n.perMinute, Now: n.Time, Via: o.Via,
+		Cluster: n.cluster, Folder: n.data.folder, Logger: n.perMinute, Now: n.Time, Via: o.dial,
 		InTouch: n.InTouch, Halt: n.halt, Sought: n.sought, Unused: n.unused, Barrier: n.Barrier,
 		Certificate: identity.Certificate,
 		IsMember: func(id storage.NodeID) bool {
@@ -110,12 +110,12 @@ func (n *Node) restoring() (yes, founded bool) {
 
 // refuseBesideOld returns an error if this node starts during a recovery, and the old cluster answers. A
 // starting node has applied only its snapshot, so fileRecovered shows whether the recovery has ended since.
-func (n *Node) refuseBesideOld() error {
+func (n *Node) refuseBesideOld(ctx context.Context) error {
 	if yes, _ := n.restoring(); !yes || n.data.folder.Has(fileRecovered) {
 		return nil
 	}
 	old, _ := n.sought()
-	if err := seekOld(context.Background(), old); err != nil {
+	if err := seekOld(ctx, old); err != nil {
 		return fmt.Errorf("data folder %s is restored from another cluster: %w. Stop every node of the old "+
 			"cluster permanently, move its data folder aside, and start this node again. To keep the old cluster "+
 			"instead, move this data folder aside", n.data.folder.Dir(), err)

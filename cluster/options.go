@@ -12,6 +12,7 @@ import (
 	"port67/cluster/ctime"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
+	"port67/internal/cluster/dial"
 	"port67/internal/condition"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -183,17 +184,23 @@ func (o Options) listen(network, address string) (net.Listener, error) {
 	return o.Listen(network, address)
 }
 
-// connect returns the function that connects to members.
-func (o Options) connect(dial transport.Dialer) transport.Dialer {
-	if o.Via == nil {
-		return dial
-	}
-	return func(ctx context.Context, addr, want, proto string) (net.Conn, error) {
-		addr, err := o.Via(ctx, addr)
-		if err != nil {
+// dial connects to the peer port at addr.
+func (o Options) dial(ctx context.Context, addr string) (conn net.Conn, err error) {
+	if o.Via != nil {
+		if addr, err = o.Via(ctx, addr); err != nil {
 			return nil, err
 		}
-		return dial(ctx, addr, want, proto)
+	}
+	if network, ok := o.Listener.(dial.Network); ok {
+		return network.DialPeer(ctx, addr)
+	}
+	return dial.Direct(ctx, addr)
+}
+
+// connect returns the function that connects to members.
+func (o Options) connect(next transport.Dialer) transport.Dialer {
+	return func(ctx context.Context, addr, want, proto string) (net.Conn, error) {
+		return next(dial.With(ctx, o.dial), addr, want, proto)
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"port67/internal/cluster/dial"
 )
 
 // The protocols of the peer port, distinguished by ALPN.
@@ -305,8 +307,7 @@ func DialToJoin(ctx context.Context, addr string, t Token) (net.Conn, error) {
 		InsecureSkipVerify: true, // VerifyConnection checks against the pin.
 		VerifyConnection:   func(s tls.ConnectionState) error { return t.verify(s.PeerCertificates) },
 	}
-	d := &tls.Dialer{NetDialer: &net.Dialer{Timeout: handshakeMax}, Config: config}
-	conn, err := d.DialContext(ctx, "tcp", addr)
+	conn, err := dial.TLS(ctx, addr, config)
 	if err != nil {
 		return nil, fmt.Errorf("join: %s: %w", addr, err)
 	}

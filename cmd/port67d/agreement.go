@@ -8,18 +8,13 @@ import (
 	"port67/cluster"
 	"port67/server"
 	"port67/server/admin"
-	"port67/server/answering"
-	"port67/server/exchange"
 	"port67/server/metrics"
-	"port67/storage"
 )
 
 // clusterAdapter adapts a cluster.Node to the interfaces of packages server and admin, which do not import
 // cluster.
 type clusterAdapter struct {
 	*cluster.Node
-	// heardBy receives the replies of other nodes to Ask.
-	heardBy func(from storage.NodeID, x answering.Exchange, heard bool)
 }
 
 // adminAddr returns the address at which other machines reach the admin port, or "" if the port is off. If
@@ -37,88 +32,12 @@ func adminAddr(s nodeSettings) string {
 	return net.JoinHostPort(host, port)
 }
 
-// Handled notifies the other nodes that this node has answered an exchange (server.Neighbours).
-func (a clusterAdapter) Handled(x answering.Exchange, offered netip.Addr) {
-	a.Tell(handled(x, offered))
-}
-
-// Ask asks other nodes whether they have received x (server.Notifier).
-func (a clusterAdapter) Ask(x answering.Exchange, nodes []storage.NodeID) {
-	a.AskHeard(handled(x, netip.Addr{}), nodes, func(from storage.NodeID, heard bool) { a.heardBy(from, x, heard) })
-}
-
-func handled(x answering.Exchange, offered netip.Addr) cluster.AnswerNotice {
-	h := cluster.AnswerNotice{Client: x.Client, XID: x.XID, Type: x.Kind.Number()}
-	if x.Relay.Is4() {
-		h.GIAddr = x.Relay.As4()
-	}
-	if offered.Is4() {
-		h.Offered = offered.As4()
-	}
-	return h
-}
-
-// onOffer returns the outstanding offers of s, for a node that has missed them.
-func onOffer(s *server.Server) (out []cluster.AnswerNotice) {
-	s.OnOffer(func(x answering.Exchange, offered netip.Addr) {
-		h := handled(x, offered)
-		h.Earlier = true
-		out = append(out, h)
-	})
-	return out
-}
-
-func exchangeOf(h cluster.AnswerNotice) (x answering.Exchange, offered netip.Addr) {
-	if h.Offered != [4]byte{} {
-		offered = netip.AddrFrom4(h.Offered)
-	}
-	return answering.Exchange{
-		Client: h.Client, XID: h.XID, Kind: answering.KindOf(h.Type), Relay: netip.AddrFrom4(h.GIAddr),
-	}, offered
-}
-
-// handledBy forwards another node's notice that it has answered an exchange.
-func (n *node) handledBy(from storage.NodeID, h cluster.AnswerNotice) {
-	x, offered := exchangeOf(h)
-	switch {
-	case h.Earlier:
-		n.server.OfferedElsewhere(x, offered)
-	case !n.rarp.HandledBy(x):
-		n.server.HandledBy(from, x, offered)
-	}
-}
-
-// load returns this node's load for the other nodes.
-func (n *node) load() cluster.Load {
-	l := n.server.Load()
-	return cluster.Load{Delay: l.Delay, Handover: uint8(l.Handover)}
-}
-
-// loadOf forwards the load of another node to the server.
-func (n *node) loadOf(from storage.NodeID, l cluster.Load) {
-	n.server.LoadOf(from, exchange.Load{Delay: l.Delay, Handover: answering.Handover(l.Handover)})
-}
-
 // standby implements listen.Standby with the server, which is built after the listener.
 type standby struct{ n *node }
 
 func (s standby) StandBy(in server.Datagram) bool  { return s.n.server.StandBy(in) }
 func (s standby) Sweep() ([]server.Datagram, bool) { return s.n.server.Sweep() }
 func (s standby) Busy() bool                       { return s.n.server.Busy() }
-
-// connected records that the connection from another node has been opened or closed.
-func (n *node) connected(from storage.NodeID, is bool) { n.server.Connected(from, is) }
-
-// hasHeard reports whether this node has received the message of an exchange.
-func (n *node) hasHeard(h cluster.AnswerNotice) bool {
-	x, _ := exchangeOf(h)
-	return n.server.Heard(x)
-}
-
-// heardBy forwards another node's reply on whether it has also received a message.
-func (n *node) heardBy(from storage.NodeID, x answering.Exchange, heard bool) {
-	n.server.HeardBy(from, x, heard)
-}
 
 // foreignServers converts the list of other DHCP servers to its admin API form.
 func foreignServers(list []server.ForeignServer) []admin.ForeignServer {

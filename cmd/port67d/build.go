@@ -17,6 +17,7 @@ import (
 	"port67/cluster"
 	"port67/cluster/leaselog"
 	"port67/internal/beat"
+	"port67/internal/cmd/wiring"
 	"port67/internal/condition"
 	"port67/internal/server/bootserver"
 	"port67/internal/server/hearing"
@@ -44,6 +45,7 @@ type node struct {
 	log       *slog.Logger
 	cluster   clusterAdapter
 	server    *server.Server
+	wires     wiring.Wires
 	seen      *lastMessages
 	sources   *hearing.Collector
 	rarp      *server.RARP
@@ -99,29 +101,25 @@ func (n *node) open() (err error) {
 	}
 	n.listenForBoot()
 	promoteAfter, _ := time.ParseDuration(voteAfter) // An empty text gives 0, which selects the default.
-	n.cluster.Node, err = cluster.Open(s.Virtual.adapt(breakable(cluster.Options{
+	n.cluster.Node, err = cluster.Open(s.Virtual.adapt(breakable(n.wires.Callbacks(cluster.Options{
 		Dir: s.Data, Node: info(s, n.listener.Addresses()), Logger: log, Observer: n.counts,
 		Listen: listenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
-		Busy: standby{n}.Busy, Load: n.load, OnLoad: n.loadOf, Answered: n.counts.Leases,
-		OnHandled: n.handledBy, OnConnected: n.connected, HasHeard: n.hasHeard, LastMessages: n.seen.answer,
-		OnOffer: func() []cluster.AnswerNotice { return onOffer(n.server) }, Alarms: n.ownAlarms,
-		Condition: n.holdingCondition,
-		Sources:   n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip, PromoteAfter: promoteAfter},
+		Answered: n.counts.Leases, LastMessages: n.seen.answer, Alarms: n.ownAlarms, Condition: n.holdingCondition,
+		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip, PromoteAfter: promoteAfter},
 		OnConfig: n.prepareConfig, Program: installedProgram(), Report: n.report,
-		ServedElsewhere: func() bool { return n.server.ServedElsewhere() },
-	})))
+	}))))
 	if err != nil {
 		return err
 	}
-	n.cluster.heardBy = n.heardBy
 	n.seen.open(n.cluster)
 	n.sources.Load()
 	n.server = n.newServer()
 	n.built.Store(n.server)
 	n.rarp = server.NewRARP(server.RARPOptions{
 		Self: n.cluster.Self(), Cluster: n.cluster.ClusterID(), Reader: n.cluster, Timekeeper: n.cluster,
-		Notifier: n.cluster, Sender: n.listener, Observer: n.counts, Clock: clock.System{}, Logger: log,
+		Notifier: &n.wires, Sender: n.listener, Observer: n.counts, Clock: clock.System{}, Logger: log,
 	})
+	n.wires = wiring.Wires{Node: n.cluster.Node, Server: n.server, RARP: n.rarp}
 	n.bulk = bulk.New(bulk.Options{
 		Server: leasequeryServer{n.server, n.cluster}, Addresses: n.listener.Reached, Observer: n.counts, Log: log,
 		Identity: n.cluster.identity,
@@ -224,7 +222,7 @@ func (n *node) newServer() *server.Server {
 	return server.New(server.Options{
 		Self: n.cluster.Self(), Cluster: n.cluster.ClusterID(),
 		Reader: n.cluster, Proposer: proposer, Timekeeper: n.cluster,
-		Notifier: n.cluster, Sender: sender, Sender6: sender, Turns: n.listener, Observer: n.counts,
+		Notifier: &n.wires, Sender: sender, Sender6: sender, Turns: n.listener, Observer: n.counts,
 		Clock: clock.System{}, Logger: n.log,
 		Changes: changeFeed{n.cluster.Changes(), n.cluster},
 		Prober:  n.listener, LastMessages: n.seen.store, Broadcasts: n.sources.Table, Boot: n.boot, Alone: n,

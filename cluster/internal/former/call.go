@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"port67/cluster/trust"
+	"port67/internal/cluster/dial"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -55,8 +56,8 @@ func (a *Answer) String() string {
 	return fmt.Sprintf("node %s of cluster %s answers at %s", a.Name, a.ClusterID, a.PeerAddr)
 }
 
-// via returns the address to dial for a peer address. A nil function changes nothing.
-type via = func(ctx context.Context, addr string) (string, error)
+// via connects to a peer address. A nil function leaves that to the context.
+type via = dial.Func
 
 // Seek calls all old nodes at once, and returns those whose certificate names their old cluster. An open port
 // proves nothing, because new nodes often reuse the old addresses. The authority is not checked, because it
@@ -94,22 +95,18 @@ func call(ctx context.Context, addr string, route via,
 ) *peerv1.MeetReply {
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
-	var err error
 	if route != nil {
-		if addr, err = route(ctx, addr); err != nil {
-			return nil
-		}
+		ctx = dial.With(ctx, route)
 	}
-	dialer := tls.Dialer{Config: &tls.Config{
+	conn, err := dial.TLS(ctx, addr, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{trust.ProtoJoin},
 		InsecureSkipVerify: true, // The callers verify the certificate wherever they rely on it.
-	}}
-	conn, err := dialer.DialContext(ctx, "tcp", addr)
+	})
 	if err != nil {
 		return nil
 	}
 	defer conn.Close()
-	cert := conn.(*tls.Conn).ConnectionState().PeerCertificates[0]
+	cert := conn.ConnectionState().PeerCertificates[0]
 	id, _ := trust.IdentityOf(cert)
 	if id.Role != trust.RoleNode {
 		return nil

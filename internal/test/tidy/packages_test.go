@@ -75,7 +75,8 @@ var table = []row{
 	},
 	{"cluster/ctime", spine, []string{"storage/lease"}, nil, ""},
 	{"cluster/policy", pure, []string{"storage", "storage/lease", "storage/membership"}, nil, ""},
-	{"cluster/trust", shell, []string{"internal/beat", "internal/certs"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
+	{"internal/cluster/dial", shell, nil, nil, ""},
+	{"cluster/trust", shell, []string{"internal/cluster/dial", "internal/beat", "internal/certs"}, []string{"golang.org/x/sys/unix"}, "certificates and tokens; independent of package cluster"},
 	{"internal/storage/standing", pure, []string{"storage/lease", "storage/reservation"}, nil, ""},
 	{"internal/storage/alone", pure, []string{"storage/config", "internal/storage/standing", "storage", "storage/lease"}, nil, ""},
 	{"internal/storage/consent", spine, []string{"storage", "storage/lease"}, nil, ""},
@@ -98,7 +99,7 @@ var table = []row{
 	{"internal/server/hearing/routes", shell, nil, []string{"github.com/vishvananda/netlink/...", "golang.org/x/sys/unix"}, "reads routes and neighbours from the kernel"},
 	{
 		"cluster/internal/former", shell,
-		[]string{"cluster/transport", "cluster/trust", "internal/beat", "proto/peer/v1", "storage", "storage/disk"},
+		[]string{"cluster/transport", "cluster/trust", "internal/cluster/dial", "internal/beat", "proto/peer/v1", "storage", "storage/disk"},
 		[]string{"google.golang.org/grpc/..."}, "calls nodes of another cluster",
 	},
 	{
@@ -301,12 +302,13 @@ var table = []row{
 	{"client/internal/dial", shell, nil, nil, ""},
 	{"client", shell, []string{"client/internal/dial", "internal/certs"}, []string{"google.golang.org/..."}, "for third-party Go programs"},
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
+	{"internal/cmd/wiring", shell, []string{"cluster", "server", "server/answering", "server/exchange", "storage"}, nil, ""},
 	{"cmd/port67d/internal/front", shell, []string{"server/admin"}, nil, ""},
 	{"cmd/port67d/internal/lines", shell, nil, nil, ""},
 	{"cmd/port67d/internal/site", shell, []string{"internal/beat", "internal/thousands", "ops/load", "ops/sandbox", "server/listen"}, nil, ""},
 	{
 		"cmd/port67d", shell,
-		[]string{"internal/memlimit", "internal/server/waiting", "internal/storage/alone", "client", "cluster/...", "internal/beat", "internal/server/bootserver", "internal/server/hearing/...", "internal/server/ports", "internal/server/tftp", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/...", "cmd/port67d/internal/..."},
+		[]string{"internal/memlimit", "internal/server/waiting", "internal/storage/alone", "client", "cluster/...", "internal/beat", "internal/server/bootserver", "internal/server/hearing/...", "internal/server/ports", "internal/server/tftp", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/...", "cmd/port67d/internal/...", "internal/cmd/wiring"},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
@@ -493,6 +495,7 @@ var table = []row{
 	{"internal/test/suite", machinery, []string{"internal/test/bulk", "internal/test/privilege"}, []string{"golang.org/x/sync/semaphore"}, "limits the number of concurrent tests"},
 	{"internal/test/bulk", machinery, nil, nil, ""},
 	{"internal/test/promise", machinery, nil, nil, ""},
+	{"internal/test/whole", machinery, nil, nil, ""},
 	{"internal/test/bubble", machinery, nil, nil, ""},
 	{"internal/test/tidy", machinery, nil, nil, ""},
 }
