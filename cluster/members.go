@@ -22,6 +22,7 @@ import (
 	"port67/cluster/trust"
 	"port67/internal/beat"
 	"port67/internal/feature"
+	"port67/internal/storage/drain"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/lease"
@@ -65,7 +66,7 @@ func (n *Node) CreateToken(ctx context.Context, validFor time.Duration) (string,
 
 // RemoveNode removes a member. It moves the node's buckets to the other nodes, removes the node from Raft's
 // configuration, and then marks its record as removed. It refuses if the live voters would not be a majority
-// of the remaining voters.
+// of the remaining voters. After the first step, the leader completes the removal even if the call fails.
 func (n *Node) RemoveNode(ctx context.Context, id storage.NodeID) error {
 	return n.peers.callLeader(ctx,
 		func() error { return n.memberChanges.removeHere(ctx, id) },
@@ -82,7 +83,12 @@ func (n *Node) Drain(ctx context.Context, id storage.NodeID, drained bool) error
 		return fmt.Errorf("%w: node %s is a witness: to let it serve clients, set witness: off in its node file, "+
 			"and restart it", storage.ErrRefused, node.Name)
 	}
-	r, err := n.Propose(ctx, storage.DrainNode{ID: id, Drained: drained})
+	return n.drainFor(ctx, drain.Operator, id, drained)
+}
+
+// drainFor is Drain for any cause.
+func (n *Node) drainFor(ctx context.Context, cause drain.Cause, id storage.NodeID, drained bool) error {
+	r, err := n.Propose(ctx, storage.DrainNode{ID: id, Drained: drained, Cause: cause})
 	if err != nil {
 		return err
 	}
@@ -117,38 +123,95 @@ func (n *Node) Leave(ctx context.Context) error {
 	if others == 0 {
 		return nil
 	}
-	if node, ok := n.members.Get(n.id); ok && !node.Drained {
-		if err := n.data.folder.WriteFile(fileDrained, nil); err != nil {
-			return err
-		}
-	}
-	if err := n.Drain(ctx, n.id, true); err != nil {
+	if err := n.drainForStop(ctx); err != nil {
 		return err
 	}
 	return n.abstain(ctx)
 }
 
-// endDrain ends the drain that Leave started before the last stop. A witness drains itself instead, for
-// feature levels that cannot store what it is.
+// drainForStop drains this node until its next start. Below feature.DrainCauses, fileDrained holds the cause.
+func (n *Node) drainForStop(ctx context.Context) error {
+	for n.restarts.undraining.Load() {
+		if !beat.Sleep(ctx, 10*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+	if max(n.replica.level(), n.data.folder.Format()) >= feature.DrainCauses {
+		return n.drainFor(ctx, drain.Stop, n.id, true)
+	}
+	limited, cancel := context.WithTimeout(ctx, commitMax)
+	defer cancel()
+	_ = n.Barrier(limited) // A node that cannot catch up must use the record that it has.
+	if node, ok := n.members.Get(n.id); ok && !node.Drained {
+		if err := n.data.folder.WriteFile(fileDrained, nil); err != nil {
+			return err
+		}
+	}
+	return n.Drain(ctx, n.id, true)
+}
+
+// endDrain is the goroutine that ends the drain of an earlier stop. It keeps watching, because that drain may
+// be committed after the start. A witness drains itself instead, for levels that cannot store what it is.
 func (n *Node) endDrain(ctx context.Context) error {
-	if !n.data.folder.Has(fileDrained) && !n.info.Witness {
-		return nil
-	}
-	for {
-		attempt, cancel := context.WithTimeout(ctx, commitMax)
-		r, err := n.Propose(attempt, storage.DrainNode{ID: n.id, Drained: n.info.Witness})
-		cancel()
-		if err == nil && r.Refusal == storage.Granted {
-			return n.data.folder.Remove(fileDrained)
+	for due := n.data.folder.Has(fileDrained) || n.info.Witness; due; {
+		if n.changeOwnDrain(ctx, drain.Operator, n.info.Witness) {
+			break
 		}
-		if !beat.Sleep(ctx, time.Second) {
-			return nil
+		due = beat.Sleep(ctx, time.Second)
+	}
+	for beat.Wait(ctx, n.timing.ReportInterval) {
+		if n.drainCause(n.id) == drain.Stop && n.InTouch() {
+			n.changeOwnDrain(ctx, drain.Stop, false)
 		}
 	}
+	return nil
+}
+
+// changeOwnDrain makes one attempt for endDrain, unless this node is stopping, and reports its success.
+func (n *Node) changeOwnDrain(ctx context.Context, cause drain.Cause, drained bool) bool {
+	n.restarts.undraining.Store(true)
+	defer n.restarts.undraining.Store(false)
+	if n.restarts.stopping.Load() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, commitMax)
+	defer cancel()
+	r, err := n.Propose(ctx, storage.DrainNode{ID: n.id, Drained: drained, Cause: cause})
+	if err != nil || r.Refusal != storage.Granted || n.Barrier(ctx) != nil {
+		return false
+	}
+	return n.data.folder.Remove(fileDrained) == nil
+}
+
+func (n *Node) drainCause(id storage.NodeID) (cause drain.Cause) {
+	n.Read(func(v storage.View) { cause = v.DrainCause(id) })
+	return cause
+}
+
+// completeRemovals is the goroutine in which the leader continues the removals that were interrupted.
+func (n *Node) completeRemovals(ctx context.Context) error {
+	for beat.Wait(ctx, time.Second) {
+		if !n.Leads() || !n.Serving() || n.memberChanges.removing.Load() > 0 {
+			continue
+		}
+		for _, m := range n.members.All() {
+			if n.drainCause(m.ID) != drain.Removal {
+				continue
+			}
+			limited, cancel := context.WithTimeout(ctx, 2*n.timing.ContactTimeout+2*commitMax)
+			err := n.memberChanges.removeHere(limited, m.ID)
+			cancel()
+			if errors.Is(err, storage.ErrRefused) {
+				n.perMinute.Warn("the removal of a node has begun, but cannot continue yet", "peer", m.Name,
+					"error", err, "remedy", "follow the error text")
+			}
+		}
+	}
+	return ctx.Err()
 }
 
 // memberChanges adds, replaces and removes members while this node leads. cluster/policy decides whether a
-// change is allowed. All fields except the last three are constant.
+// change is allowed. All fields except the last four are constant.
 type memberChanges struct {
 	*localNode
 	raft         *raftNode
@@ -168,6 +231,8 @@ type memberChanges struct {
 	abstained sync.Map
 	// hurried is true when a member gets its vote as soon as it has caught up.
 	hurried atomic.Bool
+	// removing counts the running calls of removeHere.
+	removing atomic.Int32
 }
 
 // waitDrained waits until id owns no buckets, or no other node may own any.
@@ -205,6 +270,8 @@ func (s *service) Remove(ctx context.Context, in *peerv1.RemoveRequest) (*peerv1
 // removeHere implements RemoveNode on the leader. If the leader itself is to be removed, it transfers
 // leadership, and the next leader removes it.
 func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error {
+	c.removing.Add(1)
+	defer c.removing.Add(-1)
 	node, ok := c.members.Get(id)
 	if !ok {
 		return fmt.Errorf("%w: node %s: no such member", storage.ErrRefused, id)
@@ -224,19 +291,25 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 	silent := time.Since(c.health.Peer(id).LastContact) >= c.timing.ContactTimeout
 	sought := silent && c.taker.Without(id) && !c.taker.Claim().GetYielded() &&
 		c.replica.level() >= feature.Rivals
-	if !silent {
-		if _, err := c.proposer.propose(ctx, storage.DrainNode{ID: id, Drained: true}); err != nil {
+	begin := storage.DrainNode{ID: id, Drained: true}
+	if c.replica.level() >= feature.DrainCauses {
+		begin.Cause = drain.Removal
+	}
+	if !silent || begin.Cause == drain.Removal {
+		if _, err := c.proposer.propose(ctx, begin); err != nil {
 			return err
 		}
-		drain, cancel := context.WithTimeout(ctx, 2*c.timing.ContactTimeout)
-		_ = c.waitDrained(drain, id) // Any buckets that remain are reassigned after the removal.
+	}
+	if !silent {
+		limited, cancel := context.WithTimeout(ctx, 2*c.timing.ContactTimeout)
+		_ = c.waitDrained(limited, id) // Any buckets that remain are reassigned after the removal.
 		cancel()
 	}
 	if err := waitFuture(ctx, c.raft.RemoveServer(raft.ServerID(id), 0, enqueueMax)); err != nil {
 		if leadershipMoved(err) {
 			return errNotLeader
 		}
-		if !errors.Is(err, errTimedOut) { // The node remains a member, so it gets buckets again.
+		if !errors.Is(err, errTimedOut) && begin.Cause != drain.Removal { // The node remains a member.
 			_, _ = c.proposer.propose(ctx, storage.DrainNode{ID: id, Drained: false})
 		}
 		return fmt.Errorf("node %s: %w", id, err)

@@ -343,7 +343,7 @@ func (n *Node) Run(ctx context.Context) error {
 	for _, f := range []func(context.Context) error{
 		n.port.Run, n.follow, n.proposer.run, n.proposer.extend, n.data.snapshotter.run, n.journal.Run,
 		n.reporter.verifier.run, n.reporter.run, n.fence.confirm, n.saveKnowledge, n.keepMembers,
-		n.certificates.keepRenewed, n.endDrain, n.rejoiner.run, n.data.watch, n.states.watch,
+		n.certificates.keepRenewed, n.endDrain, n.completeRemovals, n.rejoiner.run, n.data.watch, n.states.watch,
 		n.leadership.watchCommits, n.watchLeader, n.mesh.Run, n.taker.Run, n.former.Run, n.noteRecovered,
 		n.keepAlone, n.endWaits, n.awaitFatal,
 	} {

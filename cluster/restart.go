@@ -38,6 +38,8 @@ type restarts struct {
 	program  Program
 	stopping atomic.Bool
 	deciding sync.Mutex // held by the leader from its questions until the chosen node is stopping
+	// undraining is true while this node ends its last drain. The next drain waits, so that it comes later.
+	undraining atomic.Bool
 }
 
 // errEarlierRelease means that a node lacks the calls for restarts.

@@ -151,16 +151,6 @@ func (s *State) replaceNode(c ReplaceNode) Result {
 	return Result{}
 }
 
-func (s *State) drainNode(c DrainNode) Result {
-	i, known := s.findNode(c.ID)
-	if !known || s.nodes[i].Removed {
-		return refuse(NoSuchNode, "no member has the ID "+string(c.ID))
-	}
-	s.nodes[i].Drained = c.Drained || s.nodes[i].Witness
-	s.settled.changed()
-	return Result{}
-}
-
 // setBuckets assigns clients and free addresses to nodes.
 func (s *State) setBuckets(c SetBuckets) Result {
 	if c.Epoch != s.epoch+1 {

@@ -46,7 +46,7 @@ func TestFound(t *testing.T) {
 func TestNodes(t *testing.T) {
 	w := newWorld(t, nil)
 	w.must(PutNode{node(nodeB)})
-	w.must(DrainNode{nodeB, true})
+	w.must(DrainNode{ID: nodeB, Drained: true})
 	w.must(PutNode{node(nodeB, func(n *Node) { n.Version = "2" })})
 	if n, _ := w.view().Node(nodeB); !n.Drained || n.Version != "2" {
 		t.Errorf("changed to %+v; want it still drained", n)
@@ -54,11 +54,11 @@ func TestNodes(t *testing.T) {
 	w.want(Internal, PutNode{Node{}})
 	w.want(WrongLevel, PutNode{node("node-c", func(n *Node) { n.Level = 0 })})
 	w.want(NoSuchNode, RemoveNode{ID: "node-c"})
-	w.want(NoSuchNode, DrainNode{"node-c", true})
+	w.want(NoSuchNode, DrainNode{ID: "node-c", Drained: true})
 	w.must(RemoveNode{ID: nodeB})
 	w.must(RemoveNode{ID: nodeB})
 	w.want(NoSuchNode, PutNode{node(nodeB)})
-	w.want(NoSuchNode, DrainNode{nodeB, true})
+	w.want(NoSuchNode, DrainNode{ID: nodeB, Drained: true})
 	w.want(Internal, RemoveNode{ID: nodeA})
 	if id, ok := w.view().OwnerOfAddress(addr("192.0.2.1")); !ok || id != nodeB {
 		t.Errorf("192.0.2.1 belongs to %q: a removed node's identifier stays ours (HA-001)", id)
@@ -117,7 +117,7 @@ func TestReplaceNode(t *testing.T) {
 	w := newWorld(t, nil)
 	w.want(NoSuchNode, ReplaceNode{nodeB, b(nodeC)})
 	w.must(PutNode{b(nodeB)})
-	w.must(DrainNode{nodeB, true})
+	w.must(DrainNode{ID: nodeB, Drained: true})
 	w.want(Internal, ReplaceNode{nodeB, b(nodeA)})
 	w.want(Internal, ReplaceNode{nodeB, b("")})
 	w.want(WrongLevel, ReplaceNode{nodeB, Node{ID: nodeC, Name: "b"}})

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/netip"
 
+	"port67/internal/storage/drain"
 	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -243,6 +244,7 @@ type (
 	DrainNode struct {
 		ID      NodeID
 		Drained bool
+		Cause   drain.Cause // of the drain that begins or ends (level 7)
 	}
 
 	// AddToken adds a join token, which until Expires admits one node whose secret has the SHA-256 Hash.

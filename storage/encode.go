@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 
 	"port67/internal/feature"
 	"port67/storage/access"
@@ -86,52 +85,6 @@ func parseIdentity(s *State, p *parser) {
 		}
 	}
 	s.noteIdentity()
-}
-
-func writeNodes(s *State, b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(s.nodes)))
-	for i := range s.nodes {
-		n := &s.nodes[i]
-		b = appendText(b, n.ID)
-		b = appendText(b, n.Name)
-		b = appendText(b, n.PeerAddr)
-		b = appendText(b, n.AdminAddr)
-		b = binary.AppendUvarint(b, uint64(len(n.Addresses)))
-		for _, a := range n.Addresses {
-			b = appendText(b, a.AsSlice())
-		}
-		b = binary.AppendUvarint(b, uint64(n.Level))
-		b = appendText(b, n.Version)
-		b = appendBool(b, n.Drained)
-		b = appendBool(b, n.Removed)
-		b = appendText(b, n.Was)
-		b = binary.AppendVarint(b, int64(n.Replaced))
-	}
-	if slices.ContainsFunc(s.nodes, Node.placed) { // Otherwise the section is as in earlier releases.
-		for i := range s.nodes {
-			b = appendBool(appendText(b, s.nodes[i].Room), s.nodes[i].Witness)
-		}
-	}
-	return b
-}
-
-func parseNodes(s *State, p *parser) {
-	for range p.count() {
-		n := Node{ID: NodeID(p.text()), Name: p.text(), PeerAddr: p.text(), AdminAddr: p.text()}
-		for range p.count() {
-			n.Addresses = append(n.Addresses, p.addr())
-		}
-		n.Level, n.Version = p.uint32(), p.text()
-		n.Drained, n.Removed = p.bool(), p.bool()
-		n.Was, n.Replaced = NodeID(p.text()), lease.Instant(p.varint())
-		s.nodes = append(s.nodes, n)
-	}
-	if len(p.rest) > 0 {
-		for i := range s.nodes {
-			s.nodes[i].Room, s.nodes[i].Witness = p.text(), p.bool()
-		}
-	}
-	s.noteNodes()
 }
 
 func writeBuckets(s *State, b []byte) []byte {

@@ -81,7 +81,7 @@ func (s *State) Freeze() Frozen {
 			history:  s.history, // never changed in place
 			recovery: s.recovery, doubt: s.doubt, slowPools: s.slowPools, reassigned: s.reassigned,
 			waits: s.waits, dated: s.dated, predecessor: s.predecessor, sources: s.sources, ended: s.ended,
-			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(),
+			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(), drainCauses: s.drainCauses,
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,
 		},
 		clock:  s.appendMoving(binary.AppendUvarint(nil, s.index)),

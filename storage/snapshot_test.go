@@ -218,7 +218,7 @@ func TestFreeze_KeepsWhatWas_P14(t *testing.T) {
 	before, frozen := w.snapshot(), w.s.Freeze()
 	w.must(selecting(2, "10.67.0.13"))
 	w.must(PutNode{node(nodeB)})
-	w.must(DrainNode{nodeA, true})
+	w.must(DrainNode{ID: nodeA, Drained: true})
 	w.must(AddToken{[32]byte{1}, w.s.clock + 100})
 	w.must(UseToken{[32]byte{1}, node(nodeB)})
 	w.must(Decline{Addr: addr("10.67.0.13"), Key: client(2).Key})

@@ -34,6 +34,7 @@
 //	apply_source.go        inventories that own reservations
 //	apply_receiver.go      event receivers and their progress
 //	apply_cluster.go       nodes, buckets, tokens, levels
+//	drain.go               drained nodes, and the causes
 //	apply_authority.go     the replacement of the certificate authority
 //	recovery.go            the recovery after a restore from a backup
 //	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
@@ -43,6 +44,7 @@
 //	view.go                read-only access to the state; traces of address searches
 //	uncommitted.go         bookings in the last entries of a surviving node's log
 //	snapshot.go encode.go  serialization of the state
+//	encodenodes.go         serialization of the members
 //	fork.go                a private state that shares its data with a frozen one
 //	digest.go              comparison of states between nodes; consistency checks
 //
@@ -54,6 +56,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/drain"
 	"port67/internal/storage/standing"
 	"port67/storage/access"
 	"port67/storage/config"
@@ -144,6 +147,8 @@ type State struct {
 
 	// trace records address searches. It is nil except in a copy made by View.Traced.
 	trace *Trace
+
+	drainCauses map[NodeID]drain.Cause // of the nodes; never modified
 }
 
 // ownership holds the buckets of each node that owns any, and the members with and without buckets, sorted by

@@ -16,7 +16,7 @@ func TestWitness_IsAlwaysDrained(t *testing.T) {
 	}{
 		{PutNode{node(nodeB)}, false},
 		{PutNode{witness}, true},
-		{DrainNode{nodeB, false}, true},
+		{DrainNode{ID: nodeB, Drained: false}, true},
 		{PutNode{node(nodeB)}, false},
 		{PutNode{witness}, true},
 	} {

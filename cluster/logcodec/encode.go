@@ -138,7 +138,7 @@ func (e *encoder) clusterCommand(m *raftlogv1.Command, c storage.Command) {
 		}}
 	case storage.DrainNode:
 		m.Kind = &raftlogv1.Command_DrainNode{DrainNode: &raftlogv1.DrainNode{
-			Id: []byte(c.ID), Drained: c.Drained,
+			Id: []byte(c.ID), Drained: c.Drained, Cause: uint32(c.Cause),
 		}}
 	case storage.AddToken:
 		m.Kind = &raftlogv1.Command_AddToken{AddToken: &raftlogv1.AddToken{

@@ -114,6 +114,8 @@ const (
 	// Together lets a record apply in the subnet that contains its address, and makes the log validate the
 	// configuration together with the records.
 	Together = 7
+	// DrainCauses stores whether a node is drained by an operator, for a stop, or for its removal.
+	DrainCauses = 7
 	// AddedHosts keeps the reservations that commands and programs add: a record can have the settings of a
 	// host in Kea's API, and a reservation in the configuration can have the key keep.
 	AddedHosts = 7

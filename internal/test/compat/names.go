@@ -18,6 +18,9 @@ func newNames() map[string]string {
 		"port67/server/exchange.Peers.LastReport": "only Peers knows the answers of other nodes",
 		"port67/storage.View.DryRun":              "only the state can run the checks of Apply",
 
+		"port67/storage.DrainNode.Cause": "it is a field of a command in the log",
+		"port67/storage.View.DrainCause": "package cluster reads the state only through a View",
+
 		"port67/storage.Frozen.Fork":                   "only the state can share its parts",
 		"port67/storage/lease.Frozen.Fork":             "only the table can share its parts",
 		"port67/storage/configfile.Memory":             "only the decoder knows how it divides a text",

@@ -1,27 +1,5 @@
 package tidy
 
-// kind determines what a package is allowed to do. It is the last sentence of the package comment.
-type kind string
-
-const (
-	pure      kind = "This package is pure."              // few imports; no clock, goroutines, randomness or files
-	codec     kind = "This package is a codec."           // pure, plus one library for one format
-	spine     kind = "This package is a spine."           // connects pure packages to ports; no goroutines, sockets or files
-	shell     kind = "This package is a shell."           // does I/O; makes no decisions about addresses
-	machinery kind = "This package is test machinery."    // unrestricted; not imported by the product
-	former    kind = "Deprecated: Use"                    // an import path of an earlier release, with aliases only
-	generated kind = "generated from the files in proto/" // has no handwritten package comment
-)
-
-// row gives the kind of a package and its allowed imports.
-type row struct {
-	dir     string
-	kind    kind
-	ours    []string // folders; /... means all below
-	foreign []string // third-party modules and packages; /... means all below
-	why     string   // the reason for a library, or for a deviation from the kind
-}
-
 // table lists every package of the repository.
 var table = []row{
 	{"proto/admin/v1", generated, nil, []string{"google.golang.org/..."}, "the admin API"},
@@ -40,6 +18,7 @@ var table = []row{
 	{"storage/text", codec, nil, nil, "text files in the encodings that editors use"},
 	{"internal/storage/cells", codec, []string{"storage/text"}, []string{"golang.org/x/text/encoding/charmap"}, "the code page of Windows"},
 	{"storage/table", codec, []string{"internal/storage/cells", "storage/text"}, nil, "tables as spreadsheets save them"},
+	{"internal/storage/drain", pure, nil, nil, ""},
 	{"internal/storage/naming", pure, nil, nil, ""},
 	{"internal/storage/schema", codec, []string{"storage/config", "storage/option", "storage/option6"}, nil, "JSON Schema"},
 	{"internal/memlimit", shell, []string{"internal/beat"}, nil, ""},
@@ -49,7 +28,7 @@ var table = []row{
 	{"storage/access", pure, []string{"storage/lease"}, nil, ""},
 	{"storage/zone", pure, []string{"storage/internal/tree", "storage/lease"}, nil, ""},
 	{"storage/receiver", pure, []string{"storage/lease"}, nil, ""},
-	{"storage", pure, []string{"internal/storage/clue", "internal/storage/fit", "internal/storage/standing", "storage/access", "storage/config", "storage/lease", "storage/receiver", "storage/reservation", "storage/zone"}, nil, ""},
+	{"storage", pure, []string{"internal/storage/drain", "internal/storage/clue", "internal/storage/fit", "internal/storage/standing", "storage/access", "storage/config", "storage/lease", "storage/receiver", "storage/reservation", "storage/zone"}, nil, ""},
 	{"storage/storagetest", machinery, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/history", pure, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/membership", pure, []string{"storage", "storage/lease"}, nil, ""},
@@ -70,7 +49,7 @@ var table = []row{
 
 	{
 		"cluster/logcodec", codec,
-		[]string{"storage", "storage/access", "storage/config", "storage/lease", "storage/receiver", "storage/reservation", "storage/zone", "proto/raftlog/v1"},
+		[]string{"internal/storage/drain", "storage", "storage/access", "storage/config", "storage/lease", "storage/receiver", "storage/reservation", "storage/zone", "proto/raftlog/v1"},
 		[]string{"google.golang.org/protobuf/..."}, "the log is protobuf",
 	},
 	{"cluster/ctime", spine, []string{"storage/lease"}, nil, ""},
@@ -131,7 +110,7 @@ var table = []row{
 	{
 		"cluster", shell,
 		[]string{
-			"internal/storage/alone", "cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/former", "cluster/internal/mesh", "cluster/internal/takeover", "internal/cluster/...", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
+			"internal/storage/drain", "internal/storage/alone", "cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/former", "cluster/internal/mesh", "cluster/internal/takeover", "internal/cluster/...", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/storage/consent", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 			"storage/access", "storage/membership",
 		},

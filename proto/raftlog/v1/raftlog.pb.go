@@ -2581,6 +2581,7 @@ type DrainNode struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Drained       bool                   `protobuf:"varint,2,opt,name=drained,proto3" json:"drained,omitempty"`
+	Cause         uint32                 `protobuf:"varint,3,opt,name=cause,proto3" json:"cause,omitempty"` // 0: an operator; 1: a stop; 2: a removal
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2627,6 +2628,13 @@ func (x *DrainNode) GetDrained() bool {
 		return x.Drained
 	}
 	return false
+}
+
+func (x *DrainNode) GetCause() uint32 {
+	if x != nil {
+		return x.Cause
+	}
+	return 0
 }
 
 type AddToken struct {
@@ -5197,10 +5205,11 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04step\x18\x01 \x01(\rR\x04step\x12\x12\n" +
 	"\x04cert\x18\x02 \x01(\fR\x04cert\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12\x14\n" +
-	"\x05ready\x18\x04 \x03(\fR\x05ready\"5\n" +
+	"\x05ready\x18\x04 \x03(\fR\x05ready\"K\n" +
 	"\tDrainNode\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
-	"\adrained\x18\x02 \x01(\bR\adrained\"8\n" +
+	"\adrained\x18\x02 \x01(\bR\adrained\x12\x14\n" +
+	"\x05cause\x18\x03 \x01(\rR\x05cause\"8\n" +
 	"\bAddToken\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x03R\aexpires\"K\n" +

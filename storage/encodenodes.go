@@ -1,0 +1,66 @@
+package storage
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"port67/internal/storage/drain"
+	"port67/storage/lease"
+)
+
+func writeNodes(s *State, b []byte) []byte {
+	b = binary.AppendUvarint(b, uint64(len(s.nodes)))
+	for i := range s.nodes {
+		n := &s.nodes[i]
+		b = appendText(b, n.ID)
+		b = appendText(b, n.Name)
+		b = appendText(b, n.PeerAddr)
+		b = appendText(b, n.AdminAddr)
+		b = binary.AppendUvarint(b, uint64(len(n.Addresses)))
+		for _, a := range n.Addresses {
+			b = appendText(b, a.AsSlice())
+		}
+		b = binary.AppendUvarint(b, uint64(n.Level))
+		b = appendText(b, n.Version)
+		b = appendBool(b, n.Drained)
+		b = appendBool(b, n.Removed)
+		b = appendText(b, n.Was)
+		b = binary.AppendVarint(b, int64(n.Replaced))
+	}
+	causes := slices.ContainsFunc(s.nodes, func(n Node) bool { return s.drainCauses[n.ID] != 0 })
+	if causes || slices.ContainsFunc(s.nodes, Node.placed) { // Otherwise the section is as in earlier releases.
+		for i := range s.nodes {
+			b = appendBool(appendText(b, s.nodes[i].Room), s.nodes[i].Witness)
+		}
+	}
+	if causes {
+		for i := range s.nodes {
+			b = binary.AppendUvarint(b, uint64(s.drainCauses[s.nodes[i].ID]))
+		}
+	}
+	return b
+}
+
+func parseNodes(s *State, p *parser) {
+	for range p.count() {
+		n := Node{ID: NodeID(p.text()), Name: p.text(), PeerAddr: p.text(), AdminAddr: p.text()}
+		for range p.count() {
+			n.Addresses = append(n.Addresses, p.addr())
+		}
+		n.Level, n.Version = p.uint32(), p.text()
+		n.Drained, n.Removed = p.bool(), p.bool()
+		n.Was, n.Replaced = NodeID(p.text()), lease.Instant(p.varint())
+		s.nodes = append(s.nodes, n)
+	}
+	if len(p.rest) > 0 {
+		for i := range s.nodes {
+			s.nodes[i].Room, s.nodes[i].Witness = p.text(), p.bool()
+		}
+	}
+	if len(p.rest) > 0 {
+		for i := range s.nodes {
+			s.setDrainCause(s.nodes[i].ID, drain.Cause(p.uint32()))
+		}
+	}
+	s.noteNodes()
+}
