@@ -209,7 +209,7 @@ func seenByLeader(all []*peerv1.MemberHealth) []health.MemberHealth {
 // has restored it as many times, replication is stuck, so this node gives up its membership (G5).
 func (r *reporter) learnFromLeader(leader storage.NodeID, reply *peerv1.HealthReportReply) {
 	term := reply.GetTerm()
-	if leader != r.leader.current().id {
+	if leader != r.leader.current().id || term > r.raft.CurrentTerm() {
 		return // It may have taken over, and this node must judge that by its earlier marks.
 	}
 	r.fence.marks.Raise(leader, policy.LogPosition{Term: term, Index: reply.GetApplied(), Voted: term})
