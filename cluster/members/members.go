@@ -173,6 +173,9 @@ func (d *Directory) Learn(members []*peerv1.Member) (changed bool) {
 	for _, m := range members {
 		n := FromProto(m)
 		old, ok := d.told[n.ID]
+		if old.Removed { // A removal is permanent, but a member that has just started has yet to apply it.
+			continue
+		}
 		changed = changed || !ok || old.PeerAddr != n.PeerAddr || old.Removed != n.Removed
 		d.told[n.ID] = n
 	}

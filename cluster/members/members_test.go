@@ -157,3 +157,12 @@ func TestProto_BothWays(t *testing.T) {
 		t.Errorf("an address of one octet: %v", got.Addresses)
 	}
 }
+
+// A member that has just started tells its outdated state.
+func TestDirectory_RemovalIsPermanent(t *testing.T) {
+	d, _ := directory(t)
+	d.Learn(ListToProto([]storage.Node{node("n5", "10.0.0.5:1")}))
+	if !d.ToldRemoved("n5") {
+		t.Error("n5 is a member again, want it removed")
+	}
+}
