@@ -159,7 +159,7 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	k.handover = k.held && !k.own && (c.mayTakeOver(l) || c.selectsOffer(b.Mode, l))
 	k.free = !k.held || k.own || k.handover || givenBack(sub, l)
 	k.quarantined = k.held && l.Status == lease.Declined && !c.returns(sub, l)
-	k.awaited, k.grantee = c.awaited(b.Addr), k.own && c.isGrantee(l)
+	k.awaited, k.grantee = c.awaited(b.Addr), k.own && c.presents(l)
 	// Below level 3, a BOOTP client gets its address from the backup even if another client has it by now.
 	k.uncertain = (l.Reusable <= now || l.Restored != lease.NotRestored) &&
 		!c.certain(sub, b.Addr, k.length, l) && (b.Mode != BOOTP || c.s.level >= feature.RecoveryProbes)

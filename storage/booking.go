@@ -189,7 +189,7 @@ func (s *State) renewal(v renewalQuery) (told lease.Seconds, extend, ok bool, re
 		return 0, false, false, 0
 	}
 	q := s.renewingClient(v.client, sub.Link, l.Addr)
-	if !q.isGrantee(&l) || !q.holds(sub, &l) {
+	if !q.presents(&l) || !q.holds(sub, &l) {
 		return 0, false, false, 0
 	}
 	t := q.entitlementTo(sub, v.addr, l.Bits)
@@ -240,7 +240,7 @@ func (v View) RestOfBooking(c *Client, link string, named netip.Addr, asked leas
 	q := v.s.clientOn(c, on)
 	for _, l := range q.leases() {
 		sub, may := v.s.repeatable(&l, true)
-		if !may || !q.isGrantee(&l) || named.IsValid() && l.Addr != named || ok && l.Last <= r.Lease.Last {
+		if !may || !q.presents(&l) || named.IsValid() && l.Addr != named || ok && l.Last <= r.Lease.Last {
 			continue
 		}
 		e := q.entitlementTo(sub, l.Addr, l.Bits)

@@ -189,14 +189,14 @@ func (s *State) noteGrantee(l *lease.Lease, k *candidate, c *Client) {
 	if k.own {
 		l.Earlier = earlierFor(was, c)
 	}
-	if !wasGranted(was) || !isMachine(c, was.Machine(), was.Varies) {
+	if !wasGranted(was) || !standing.SameMachine(was.Machine(), c.machine(), was.Varies || c.Varies) {
 		s.regrants++
 	}
 }
 
 // earlierFor returns the earlier identities of l, a lease of the same client, once it is granted to c.
 func earlierFor(l *lease.Lease, c *Client) lease.Machines {
-	if !wasGranted(l) || isMachine(c, l.Machine(), l.Varies) {
+	if !wasGranted(l) || standing.SameMachine(l.Machine(), c.machine(), l.Varies || c.Varies) {
 		return l.Earlier
 	}
 	return l.Earlier.With(l.Machine())

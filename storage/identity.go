@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"port67/internal/feature"
+	"port67/internal/storage/standing"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -134,6 +135,9 @@ func (c *linkClient) reservedClass() string {
 // replaced the holder. sub is nil if the subnet was removed. Where clients are matched by hardware address,
 // that address either decides alone or must also be equal, except for a replacement at a place.
 func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
+	if c.isOtherCard(sub, l) {
+		return false
+	}
 	if c.ia {
 		return c.holdsIA(sub, l)
 	}
@@ -162,6 +166,22 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return ok && theirs.Is(mine) && (c.s.level < feature.Grantees || c.sharesReservation(sub.Link, &holder))
 }
 
+// isOtherCard reports whether the address of l is reserved for the device that has it, and the client sends
+// from another card, which that reservation does not match. An equal identifier then proves nothing, because
+// a clone has it too (design/clients.md#reservations).
+func (c *linkClient) isOtherCard(sub *config.CompiledSubnet, l *lease.Lease) bool {
+	if c.s.level < feature.ReservedCards || sub == nil || !standing.CardsDiffer(l.CHAddr, c.chaddr) {
+		return false
+	}
+	r, reserved := sub.ReservationAt(l.Addr)
+	if !reserved {
+		return false
+	}
+	holder := c.s.config.Shown(l.Client, l.Hardware(), "", nil)
+	theirs, _ := sub.Link.ReservationFor(&holder)
+	return r.Is(theirs) && !c.sharesReservation(sub.Link, &holder)
+}
+
 // sharesReservation reports whether the client and holder have one reservation on link, regardless of places
 // and classes. DeviceFor alone overlooks that a record, or a reservation in another subnet of the link, can
 // take precedence for one of them, such as a guest on the card of a reserved host.
@@ -171,12 +191,10 @@ func (c *linkClient) sharesReservation(link *config.Link, holder *config.ClientI
 	return mine.Is(theirs)
 }
 
-// isGrantee reports whether l was granted to the identity that the client presents. Unlike holds, it depends
-// on no setting, so it is also right in an outdated copy of the state. An unknown hardware address matches
-// any other (design/clients.md#outdated-settings).
-func (c *linkClient) isGrantee(l *lease.Lease) bool {
-	sameCard := l.CHAddr == c.chaddr || l.CHAddr == "" || c.chaddr == ""
-	return l.Client == c.key && sameCard || c.omitsIdentifier(l)
+// presents reports whether the client presents the identity in l.
+func (c *linkClient) presents(l *lease.Lease) bool {
+	self := lease.Machine{Client: c.key, CHAddr: c.chaddr}
+	return standing.SameMachine(l.Machine(), self, c.omitsIdentifier(l))
 }
 
 // mayBeAnothers reports whether, after a restore, another identity may use the address of l, a lease in sub,
@@ -189,7 +207,7 @@ func (c *linkClient) mayBeAnothers(sub *config.CompiledSubnet, l *lease.Lease) b
 		return false
 	case !isKept(sub, l) || l.FreeFrom() <= c.s.clock:
 		return c.hasRivals()
-	case c.isGrantee(l):
+	case c.presents(l):
 		return false
 	}
 	reserved, _, _ := c.promised()

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"port67/internal/storage/standing"
 	"port67/storage/lease"
 )
 
@@ -8,25 +9,19 @@ import (
 // reservation, and to the client that takes it over. The lease lists the earlier identities, so that the log
 // can tell when two machines use the address (design/clients.md#two-machines-on-one-address).
 
-// isMachine reports whether client c has the identity m. An unknown hardware address matches any other, and a
-// client that omits its identifier at times keeps its identity.
-func isMachine(c *Client, m lease.Machine, varies bool) bool {
-	if c.CHAddr != m.CHAddr {
-		return c.Key == m.Client && (c.CHAddr == "" || m.CHAddr == "")
-	}
-	return c.Key == m.Client || (varies || c.Varies) && c.Key.IsHardware() != m.Client.IsHardware()
-}
+// machine returns the identity that c presents.
+func (c *Client) machine() lease.Machine { return lease.Machine{Client: c.Key, CHAddr: c.CHAddr} }
 
 // changesMachine reports whether the log must learn that c uses l, a running lease of another identity.
 func (s *State) changesMachine(l *lease.Lease, c *Client) bool {
 	return s.level >= promiseLevel && l.Status == lease.Bound && l.Booked > s.clock &&
-		!isMachine(c, l.Machine(), l.Varies)
+		!standing.SameMachine(l.Machine(), c.machine(), l.Varies || c.Varies)
 }
 
 // hadBefore reports whether l was granted to c before it went to its holder.
 func hadBefore(l *lease.Lease, c *Client) bool {
 	for m := range l.Earlier.All() {
-		if isMachine(c, m, false) {
+		if standing.SameMachine(m, c.machine(), c.Varies) {
 			return true
 		}
 	}
@@ -45,7 +40,7 @@ func share(l *lease.Lease, rival lease.Machine) {
 func (s *State) noteRenewal(b *Bind) {
 	l, _ := s.leases.Get(b.Addr)
 	if s.changesMachine(&l, &b.Client) && hadBefore(&l, &b.Client) && !l.Firmware {
-		share(&l, lease.Machine{Client: b.Client.Key, CHAddr: b.Client.CHAddr})
+		share(&l, b.Client.machine())
 		s.leases.Put(l)
 	}
 }

@@ -143,7 +143,7 @@ func judgeAwaited(k *candidate) judgement {
 // judgeAwaited.
 func (c *linkClient) runsOut(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return l.Status == lease.Bound && l.Restored == lease.NotRestored && !c.bootp &&
-		c.s.clock.Until(l.Booked) >= PromiseMin && c.isGrantee(l) && c.holds(sub, l)
+		c.s.clock.Until(l.Booked) >= PromiseMin && c.presents(l) && c.holds(sub, l)
 }
 
 // awaitedWords is the reason why a client does not get such an address.

@@ -122,4 +122,6 @@ const (
 	// Recoveries lets a recovery end with its doubt, keeps the addresses of clients that renew after the pools
 	// have opened, and records whether a recovering cluster has granted a lease.
 	Recoveries = 7
+	// ReservedCards keeps the lease of a reserved address from another card that sends the holder's identifier.
+	ReservedCards = 7
 )

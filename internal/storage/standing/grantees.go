@@ -76,13 +76,26 @@ func (p Promise) Lists(identities []string) bool {
 	return slices.ContainsFunc(p.Device, func(id string) bool { return slices.Contains(identities, id) })
 }
 
+// CardsDiffer reports whether two hardware addresses are both known, and are not equal.
+func CardsDiffer(a, b string) bool { return a != b && a != "" && b != "" }
+
+// SameMachine reports whether a and b are one identity. It depends on no setting, so it is also right in an
+// outdated copy of the state. An unknown hardware address matches any other. varies means that the machine
+// omits its identifier at times (design/clients.md#outdated-settings).
+func SameMachine(a, b lease.Machine, varies bool) bool {
+	if a.Client == b.Client {
+		return !CardsDiffer(a.CHAddr, b.CHAddr)
+	}
+	return varies && a.CHAddr == b.CHAddr && a.Client.IsHardware() != b.Client.IsHardware()
+}
+
 // Grants reports whether m is a grantee of p, or is boot firmware that identifies itself only by the card of
-// a grantee. A grantee whose card is unknown may use any card.
+// a grantee. If the card of a grantee is known, m must show a card, because a card can select a reservation.
 func (p Promise) Grants(m lease.Machine, firmware bool) bool {
 	boots := firmware && m.CHAddr != "" && CardIn(m.Client) == m.CHAddr
 	return slices.ContainsFunc(p.Grantees, func(g lease.Machine) bool {
-		sameCard := g.CHAddr == m.CHAddr
-		return sameCard && boots || g.Client == m.Client && (sameCard || g.CHAddr == "")
+		hidesCard := m.CHAddr == "" && g.CHAddr != ""
+		return SameMachine(g, m, false) && !hidesCard || boots && g.CHAddr == m.CHAddr
 	})
 }
 

@@ -31,6 +31,14 @@ var aims = map[string]aim{
 		weights: &actionWeights{hurries: 50, sleeps: 75, forgets: 100},
 		set:     func(c *cluster) { c.trusting, c.swaps, c.clones = false, false, true },
 	},
+	"copies": {
+		faults:  []string{"lease copied", "lease copied", "lease copied", "reservation changed", "partition"},
+		weights: &actionWeights{renews: 30, hurries: 80, forgets: 90, leaves: 100},
+		devices: 3,
+		set: func(c *cluster) {
+			c.trusting, c.swaps, c.clones, c.copies, c.promises = false, false, true, true, c.w.oneIn(2)
+		},
+	},
 	"cards": {
 		faults:  []string{"partition", "reservation changed", "late applying", "restored from a backup"},
 		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 60, forgets: 100},

@@ -318,6 +318,7 @@ func (j *judge) compare(index int, a netip.Addr) {
 	j.book[a] = l
 	if l != old {
 		j.keptFirm(index, &old, &l)
+		j.keptForCard(index, &old, &l)
 		j.noticed(index, &old, &l)
 		j.noteVersion(index, &old, &l)
 	}
@@ -381,13 +382,6 @@ func rested(l *lease.Lease, now lease.Instant, b *config.Booking) bool {
 	span, share := int64(l.Booked-now), int64(l.Reusable-l.Booked)-int64(b.Grace)-int64(b.Pause)
 	e := int64(b.GracePermille)
 	return (span+share)*(2000-e) >= span*(2000+e)
-}
-
-// ofClone reports whether the device of l has a clone. The lease may not show which of the two devices a
-// reservation matched.
-func (j *judge) ofClone(l *lease.Lease) bool {
-	d, ok := j.c.byHW[l.CHAddr]
-	return ok && d.cloned
 }
 
 // reserved reports whether the address of l is reserved for another client.

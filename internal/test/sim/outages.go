@@ -22,6 +22,7 @@ var outages = []fault{
 	{"leader commits nothing", (*cluster).stickLeader},
 	{"node is left alone", (*cluster).strand},
 	{"promise moved", func(c *cluster) { c.operate(c.movePromise) }},
+	{"lease copied", (*cluster).copyLease},
 	{"clean stop", (*cluster).stopCleanly},
 }
 

@@ -27,6 +27,8 @@ type sharing struct {
 	blanks bool
 	// clones means that two devices are certain to send one identifier.
 	clones bool
+	// copies means that these two devices are on one link, and often have reservations.
+	copies bool
 	// uefi means that every DHCPv6 machine has a reserved address, and often boots from the network.
 	uefi bool
 	// cards means that reservations list the cards of several devices.

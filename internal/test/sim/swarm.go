@@ -148,7 +148,7 @@ func (c *cluster) config() *config.Config {
 		if (int(told)+i)%4 == 0 { // After a restore its pool waits longer than the others.
 			s.Lease = config.LeaseTimes{Default: new(3 * told), Max: new(3 * told)}
 		}
-		if c.w.oneIn(3) || c.swaps && c.w.oneIn(2) || c.cards {
+		if c.w.oneIn(3) || c.swaps && c.w.oneIn(2) || c.cards || c.copies {
 			s.Reservations = c.reservations(first, i > 0)
 		}
 		if c.strict && c.w.oneIn(16) {
@@ -401,7 +401,7 @@ func (c *cluster) makeDevice(i int, clone bool) {
 	case clone:
 		d.cid = c.devices[i-1].cid
 		d.cloned, c.devices[i-1].cloned = true, true
-	case c.w.oneIn(2):
+	case c.w.oneIn(2) || c.copies:
 		d.cid = clientID(i)
 	}
 	if d.blank = c.blanks && i%8 > 1 && d.cid != nil; d.blank {
@@ -416,7 +416,7 @@ func (c *cluster) makeDevice(i int, clone bool) {
 	if c.swaps {
 		d.site, d.spare = c.sites[1], i%2 == 1
 	}
-	if i > 0 && (c.grouped(i) || clone && c.regroups) {
+	if i > 0 && (c.grouped(i) || clone && (c.regroups || c.copies)) {
 		d.site = c.devices[i-1].site
 	}
 	c.devices = append(c.devices, d)
