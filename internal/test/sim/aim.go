@@ -21,6 +21,7 @@ type aim struct {
 }
 
 var aims = map[string]aim{
+	plainAim: {}, // Its story decides everything.
 	"settings": {
 		faults:  []string{"new configuration", "new configuration", "partition", "lease released by an operator"},
 		weights: &actionWeights{hurries: 50, sleeps: 55, forgets: 60, leaves: 100},

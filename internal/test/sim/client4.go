@@ -62,6 +62,7 @@ type actor struct {
 	site   *site
 	ppm    int64 // the rate error of its clock; positive is fast
 	absent bool  // it stays away permanently
+	only   *node // the only node that its messages reach; nil if they reach all
 	phase  phase
 	turn   int // incremented at each change, which cancels the actions scheduled earlier
 }
@@ -270,7 +271,7 @@ func (d *device) emit(m *dhcpv4.DHCPv4, unicast bool) {
 	if unicast {
 		for _, n := range d.c.nodes {
 			if n.addr == d.server {
-				d.c.carry(n, m.ToBytes(), src, n.addr)
+				d.carry(n, m.ToBytes(), src, n.addr)
 			}
 		}
 		return
@@ -278,7 +279,7 @@ func (d *device) emit(m *dhcpv4.DHCPv4, unicast bool) {
 	if !d.site.giaddr.IsValid() {
 		payload := m.ToBytes()
 		for _, n := range d.c.nodes {
-			d.c.carry(n, payload, src, netip.AddrFrom4([4]byte{255, 255, 255, 255}))
+			d.carry(n, payload, src, netip.AddrFrom4([4]byte{255, 255, 255, 255}))
 		}
 		return
 	}
@@ -287,18 +288,21 @@ func (d *device) emit(m *dhcpv4.DHCPv4, unicast bool) {
 	payload := m.ToBytes()
 	for _, i := range d.site.helpers {
 		n := d.c.nodes[i]
-		d.c.carry(n, payload, netip.AddrPortFrom(d.site.giaddr, 67), n.addr)
+		d.carry(n, payload, netip.AddrPortFrom(d.site.giaddr, 67), n.addr)
 	}
 }
 
 // carry delivers a datagram to a node.
-func (c *cluster) carry(n *node, payload []byte, src netip.AddrPort, dst netip.Addr) {
-	c.carryFrame(n, payload, src, dst, "")
+func (a *actor) carry(n *node, payload []byte, src netip.AddrPort, dst netip.Addr) {
+	a.carryFrame(n, payload, src, dst, "")
 }
 
 // carryFrame is carry for a frame whose source address the node can see.
-func (c *cluster) carryFrame(n *node, payload []byte, src netip.AddrPort, dst netip.Addr, hardware string) {
-	c.net.pass(outside, n.index, func() {
+func (a *actor) carryFrame(n *node, payload []byte, src netip.AddrPort, dst netip.Addr, hardware string) {
+	if a.only != nil && a.only != n {
+		return
+	}
+	a.c.net.pass(outside, n.index, func() {
 		in := n.ingress()
 		in.Src, in.Dst, in.Hardware = src, dst, hardware
 		n.hear(payload, in)
@@ -364,7 +368,7 @@ func (d *device) hear(m *dhcpv4.DHCPv4) {
 		d.take(addr, server, m)
 	case t == dhcpv4.MessageTypeNak && d.phase != selecting && !d.deaf:
 		d.c.w.note("d%-4d is denied %v", d.id, d.addr)
-		d.c.judge.gaveUp(d)
+		d.c.uses.gaveUp(d)
 		d.addr = netip.Addr{}
 		d.become(selecting)
 		d.later(d.c.w.between(time.Second, 10*time.Second), func() { d.restart(selecting) })
@@ -387,7 +391,7 @@ func (d *device) take(addr, server netip.Addr, m *dhcpv4.DHCPv4) {
 	d.until = from + span(told)
 	d.t1, d.t2 = from+span(m.IPAddressRenewalTime(told/2)), from+span(m.IPAddressRebindingTime(told/8*7))
 	d.c.w.note("d%-4d has %v for %v from %v", d.id, addr, told, server)
-	d.c.judge.held(d)
+	d.c.uses.held(d)
 	d.become(bound)
 	d.live()
 }
@@ -446,7 +450,7 @@ func (d *device) release() {
 		d.restart(rebinding)
 		return
 	}
-	d.c.judge.gaveUp(d)
+	d.c.uses.gaveUp(d)
 	d.become(off)
 	pause := time.Minute
 	if d.fleeting() {
@@ -461,7 +465,7 @@ func (d *device) decline() {
 	m.UpdateOption(dhcpv4.OptServerIdentifier(d.server.AsSlice()))
 	d.emit(m, false)
 	if !d.liar {
-		d.c.judge.gaveUp(d)
+		d.c.uses.gaveUp(d)
 	}
 	d.addr = netip.Addr{}
 	d.become(off)

@@ -77,7 +77,7 @@ func (a *ia) key() lease.Key {
 
 // forget drops all leases of the IA.
 func (a *ia) forget() {
-	a.m.c.judge.gaveUp6(a, netip.Prefix{})
+	a.m.c.uses.gaveUp6(a, netip.Prefix{})
 	a.has = nil
 }
 
@@ -253,7 +253,7 @@ func (m *machine) emit(out *dhcpv6.Message) {
 	if !m.site.giaddr.IsValid() {
 		payload := wrapped.ToBytes()
 		for _, n := range m.c.nodes {
-			m.c.carryFrame(n, payload, netip.AddrPortFrom(from, 546), netip.MustParseAddr("ff02::1:2"), m.frame())
+			m.carryFrame(n, payload, netip.AddrPortFrom(from, 546), netip.MustParseAddr("ff02::1:2"), m.frame())
 		}
 		return
 	}
@@ -264,7 +264,7 @@ func (m *machine) emit(out *dhcpv6.Message) {
 	}
 	payload := wrapped.ToBytes()
 	for _, i := range m.site.helpers {
-		m.c.carry(m.c.nodes[i], payload, netip.AddrPortFrom(from, 547), m.c.nodes[i].addr6())
+		m.carry(m.c.nodes[i], payload, netip.AddrPortFrom(from, 547), m.c.nodes[i].addr6())
 	}
 }
 
@@ -348,7 +348,7 @@ func (m *machine) take(server dhcpv6.DUID, answers []clients.IA) {
 		for _, l := range t.Leases {
 			a.has = slices.DeleteFunc(a.has, func(h heldLease) bool { return h.unit == l.Unit })
 			if l.Valid == 0 {
-				m.c.judge.gaveUp6(a, l.Unit)
+				m.c.uses.gaveUp6(a, l.Unit)
 				continue
 			}
 			h := heldLease{l.Unit, now + span(l.Valid)}
@@ -359,7 +359,7 @@ func (m *machine) take(server dhcpv6.DUID, answers []clients.IA) {
 			}
 			a.has, a.last = append(a.has, h), l.Unit
 			m.c.w.note("m%-4d has %v for %v", m.id, l.Unit, l.Valid)
-			m.c.judge.held6(a, h)
+			m.c.uses.held6(a, h)
 			m.t1, m.t2 = min(m.t1, now+span(t.T1)), min(m.t2, now+span(t.T2))
 		}
 	}

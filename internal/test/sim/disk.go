@@ -100,7 +100,9 @@ func (n *node) snapshot() {
 		n.c.judge.broken("snapshot of %s: %v", n.id, err)
 		return
 	}
-	n.c.judge.restored(string(n.id), n.state)
+	if n.judged() {
+		n.c.judge.restored(string(n.id), n.state)
+	}
 	n.saved = snapshotFile{n.applied, b.Bytes()}
 	n.durableIndex = max(n.durableIndex, n.applied) // The model keeps the records that a snapshot replaces.
 }

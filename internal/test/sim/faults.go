@@ -47,31 +47,20 @@ var kinds = []fault{
 		}
 	}},
 	{"stopped process", func(c *cluster) {
-		n := c.anyNode()
-		n.stopped = max(n.stopped, c.w.now+c.w.between(time.Millisecond, 40*time.Second))
+		c.anyNode().pauseFor(c.w.between(time.Millisecond, 40*time.Second))
 	}},
 	{"process stopped in an exchange", func(c *cluster) {
 		c.anyNode().plannedPause = c.w.between(time.Millisecond, 40*time.Second)
 	}},
 	{"machine that stands still", func(c *cluster) {
-		n := c.anyNode()
-		if !n.up {
-			return
+		if n := c.anyNode(); n.up {
+			n.standFor(c.w.between(0, c.stillMax-n.pausedFor))
 		}
-		d := c.w.between(0, c.stillMax-n.pausedFor)
-		n.pausedFor += d
-		n.stopped = max(n.stopped, c.w.now+d)
-		n.clocks.stand(true)
-		c.w.after(d, func() { n.clocks.stand(false) })
 	}},
 	{"machine that sleeps", func(c *cluster) {
-		n, d := c.anyNode(), c.w.between(time.Second, time.Minute)
-		if !n.up {
-			return
+		if n, d := c.anyNode(), c.w.between(time.Second, time.Minute); n.up {
+			n.sleepFor(d)
 		}
-		n.stopped = max(n.stopped, c.w.now+d)
-		n.clocks.sleep()
-		c.w.after(d, n.clocks.wake)
 	}},
 	{"wall clock steps", func(c *cluster) { c.anyNode().clocks.step(c.w.between(-time.Hour, time.Hour)) }},
 	{"partition", func(c *cluster) { c.partition(false) }},
@@ -327,6 +316,25 @@ func (c *cluster) blackout() {
 	for _, m := range c.machines {
 		m.later(lasts+c.w.between(20*time.Second, time.Minute), func() { m.restart(rebooting) })
 	}
+}
+
+// pauseFor stops the node's process for d.
+func (n *node) pauseFor(d time.Duration) { n.stopped = max(n.stopped, n.c.w.now+d) }
+
+// standFor stops the machine and all its clocks for d, but for at most stillMax in one life.
+func (n *node) standFor(d time.Duration) {
+	d = min(d, n.c.stillMax-n.pausedFor)
+	n.pausedFor += d
+	n.pauseFor(d)
+	n.clocks.stand(true)
+	n.c.w.after(d, func() { n.clocks.stand(false) })
+}
+
+// sleepFor suspends the machine for d.
+func (n *node) sleepFor(d time.Duration) {
+	n.pauseFor(d)
+	n.clocks.sleep()
+	n.c.w.after(d, n.clocks.wake)
 }
 
 // crashFor crashes the node, and starts it again after d.

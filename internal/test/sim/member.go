@@ -134,7 +134,9 @@ func (n *node) leaderRound() {
 	}
 	n.leads.lastRound = now
 	c := n.clusterView()
-	n.shareBuckets(c)
+	if now/leaderEvery%n.c.leisure() == 0 {
+		n.shareBuckets(c)
+	}
 	n.tick()
 	n.commitCheckpoint()
 	n.updateRecords()

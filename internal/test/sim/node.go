@@ -89,6 +89,9 @@ func (n *node) note(format string, args ...any) {
 	n.c.w.note("%-5s %s", n.id, fmt.Sprintf(format, args...))
 }
 
+// judged reports whether the full judge checks the node.
+func (n *node) judged() bool { return n.c.plain == nil && !n.astray }
+
 // later schedules do for this life of the node. The call is delayed while the process is paused.
 func (n *node) later(d time.Duration, do func()) {
 	life := n.life
@@ -144,6 +147,8 @@ func (n *node) start() {
 	exchanges, offers, talks := 0, 0, 0
 	if n.c.smallTables {
 		exchanges, offers, talks = 2, 2, 4
+	} else if n.c.plain != nil {
+		talks = plainMessages
 	}
 	interval, messages := n.c.balancing()
 	n.server = server.New(server.Options{
@@ -332,7 +337,7 @@ func (n *node) Send4(_ context.Context, payload []byte, _ answering.Dest) error 
 	if d == nil {
 		return nil
 	}
-	if !n.astray {
+	if n.judged() {
 		n.c.judge.told(n, d, m)
 	}
 	return n.dispatch(func() { d.hear(m) })
@@ -344,7 +349,7 @@ func (n *node) Send6(_ context.Context, payload []byte, to answering.Dest) error
 	if m == nil {
 		return nil
 	}
-	if !n.astray {
+	if n.judged() {
 		n.c.judge.answered(n, m, r)
 	}
 	return n.dispatch(func() { m.hear(r) })
@@ -365,7 +370,7 @@ func (n *node) dispatch(deliver func()) error {
 // reportHealth sends a report to the leader, or to all while there is none, as the product does.
 func (n *node) reportHealth() {
 	n.later(n.c.w.between(reportEvery/2, reportEvery), n.reportHealth)
-	if n.reviewClaim(); !n.astray {
+	if n.reviewClaim(); n.judged() {
 		n.c.judge.bounded(n)
 		n.c.judge.boundedAfterAdvance(n)
 	}

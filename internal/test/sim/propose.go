@@ -36,7 +36,9 @@ func (p *proposal) settle(r storage.Result, err error) {
 // Propose implements server.Proposer, with the same errors and retries as the product when there is no
 // leader, or the result is unknown.
 func (n *node) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
-	n.c.judge.timely(n)
+	if n.judged() {
+		n.c.judge.timely(n)
+	}
 	until, doubtful, own, asked := untilOf(ctx), false, n.verdicts, n.c.w.moment()
 	own.gauge.Asked(asked)
 	for n.c.w.now < until {
@@ -151,7 +153,7 @@ func (n *node) Extend(c storage.Extend) {
 
 // flushes proposes the extensions that Extend has collected. Those that cannot be committed are dropped.
 func (n *node) flushes() {
-	n.later(extendEvery, n.flushes)
+	n.later(extendEvery*n.c.leisure(), n.flushes)
 	for _, c := range n.extends {
 		n.submit(&proposal{command: c})
 	}

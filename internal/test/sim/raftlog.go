@@ -407,7 +407,10 @@ func (n *node) advance() {
 	index := sorted[(len(sorted)-1)/2]
 	// The library writes its own log before it sends anything.
 	if index > n.commit && index <= n.durableIndex && n.termAt(index) == n.term {
-		if n.c.judge.committedBy(n, index); n.c.judge.void {
+		if n.c.plain == nil {
+			n.c.judge.committedBy(n, index)
+		}
+		if n.c.judge.void {
 			return
 		}
 		n.commit = index
@@ -455,7 +458,7 @@ func (n *node) applyNext() {
 	results := n.state.Apply(uint64(index), entry)
 	n.lastTerm = r.term
 	n.noteAdvance(entry)
-	if n.astray = n.astray && !(index > n.c.judge.forkedAt && n.c.judge.follows(n.log, index)); !n.astray {
+	if n.astray = n.astray && !(index > n.c.judge.forkedAt && n.c.judge.follows(n.log, index)); n.judged() {
 		n.c.judge.appliedBy(n, index, results)
 	}
 	if f := n.flight; f != nil && f.index == index && r.term == n.term && n.leading {

@@ -13,6 +13,9 @@ const triesMax = 300
 // Shrink returns the verdict on a smaller world than that of v, which violates the same guarantee. The
 // smaller world has fewer faults, devices and nodes, and runs for a shorter time.
 func Shrink(v Verdict) Verdict {
+	if v.story != nil {
+		return shrinkStory(v)
+	}
 	s := shrinker{promise: v.promise(), left: triesMax, best: v}
 	for s.smaller = true; s.smaller; {
 		s.smaller = false
@@ -84,6 +87,10 @@ func (v *Verdict) promise() string {
 
 // Report describes a failed world: the violations, the command to replay it, its faults, and its last events.
 func (v *Verdict) Report() string {
+	if v.story != nil {
+		return fmt.Sprintf("%s\nsave this as internal/test/sim/testdata/NAME.story:\n%vwhat happened last:\n%s",
+			v.Failures[0], v.story, v.Tail)
+	}
 	var b strings.Builder
 	o := &v.World
 	fmt.Fprintf(&b, "%s\nreplay: %s\n", v.Failures[0], v.Replay())

@@ -5,7 +5,8 @@
 // The simulation runs the real product code: server.Serve4 and everything below it, the log codec, Apply,
 // snapshots and cluster time. An exchange is a coroutine. It is suspended when it calls a port, and the world
 // decides when it resumes or dies. Read world.go, node.go, raftlog.go and oracle.go in this order. swarm.go
-// varies the worlds, and faults.go, outages.go and restore.go inject the faults.
+// varies the worlds, and faults.go, outages.go and restore.go inject the faults. Plain worlds have their own
+// judge and faults: read plain.go, story.go and steps.go.
 //
 // This package is test machinery.
 package sim
@@ -14,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/netip"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -71,7 +73,8 @@ type Verdict struct {
 	// counts the exchanges of followers while the leader handed clients over.
 	StoodBy, DuringHandover int
 
-	injected int // the number of faults, including skipped faults
+	injected int    // the number of faults, including skipped faults
+	story    *story // of a plain world; otherwise nil
 }
 
 // Replay returns the command that runs the world again.
@@ -90,6 +93,8 @@ type cluster struct {
 	w          *world
 	net        *net4
 	judge      *judge
+	plain      *plainWorld // nil in other worlds
+	uses       addressUses // plain if there is one, otherwise judge
 	nodes      []*node
 	sites      []*site
 	devices    []*device
@@ -137,6 +142,14 @@ type cluster struct {
 	stillMax time.Duration
 }
 
+// addressUses is told when a client begins and stops to use an address.
+type addressUses interface {
+	held(*device)
+	gaveUp(*device)
+	held6(*ia, heldLease)
+	gaveUp6(*ia, netip.Prefix)
+}
+
 // actionWeights are the probabilities of a device's actions, as cumulative percentages.
 type actionWeights struct{ renews, hurries, sleeps, forgets, leaves, declines, moves int }
 
@@ -152,6 +165,9 @@ func Run(o Options) Verdict {
 
 // play runs a world. A panic of the product is reported like any other failure.
 func play(o Options, words bool) (v Verdict) {
+	if o.Aim == plainAim {
+		return drawStory(o.Seed).play(o, words)
+	}
 	c := build(o, words)
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -178,8 +194,13 @@ func play(o Options, words bool) (v Verdict) {
 	if !failed() {
 		c.judge.atRest(waiting, waiting6)
 	}
-	v = Verdict{
-		Seed: o.Seed, World: c.o, Schedule: c.faults.schedule, injected: c.faults.injected,
+	return c.finish()
+}
+
+// finish ends the world, and returns its verdict.
+func (c *cluster) finish() Verdict {
+	v := Verdict{
+		Seed: c.o.Seed, World: c.o, Schedule: c.faults.schedule, injected: c.faults.injected,
 		Failures: c.judge.failures, Trace: c.w.trace.sum, Tail: c.w.trace.tail(), ACKs: c.judge.acks,
 		StoodBy: c.judge.stoodBy, DuringHandover: c.judge.duringHandover,
 		Reuses: c.judge.reuses, Entries: len(c.judge.log), Faults: c.faults.counts, Outcomes: map[string]int{},
@@ -219,6 +240,7 @@ func (c *cluster) lag() time.Duration {
 type Tally struct {
 	Worlds, ACKs, Leases, Reuses, Entries int
 	StoodBy, DuringHandover               int
+	Plain, WithReuse                      int // numbers of worlds
 	Simmed, NodeTime                      time.Duration
 	Faults, Outcomes, Refusals, Excused   map[string]int
 }
@@ -226,6 +248,12 @@ type Tally struct {
 // Add adds the counts of a world.
 func (t *Tally) Add(v *Verdict) {
 	t.Worlds++
+	if v.story != nil {
+		t.Plain++
+	}
+	if v.Reuses > 0 {
+		t.WithReuse++
+	}
 	t.ACKs += v.ACKs
 	t.Leases += v.Leases
 	t.Reuses += v.Reuses
@@ -258,6 +286,7 @@ func (t *Tally) Print(w io.Writer) {
 	row("ACKs checked for duplicates", t.ACKs)
 	row("leases checked after an entry", t.Leases)
 	row("addresses reused by other clients", t.Reuses)
+	row("worlds with such an address", t.WithReuse)
 	row("messages left to another node", t.StoodBy)
 	row("followers' exchanges in a handover", t.DuringHandover)
 	fmt.Fprintln(w, "overlaps under an exception of safety.md")
@@ -273,7 +302,7 @@ func (t *Tally) Print(w io.Writer) {
 			row(name, part.count[name])
 		}
 	}
-	if missing := t.Missing(); len(missing) > 0 {
+	if missing := t.Missing(); len(missing) > 0 && t.Plain < t.Worlds {
 		fmt.Fprintln(w, "never seen")
 		for _, m := range missing {
 			fmt.Fprintf(w, "  %s\n", m)

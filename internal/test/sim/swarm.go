@@ -50,10 +50,11 @@ func build(o Options, words bool) *cluster {
 		c.net.slowest = min(c.net.slowest, time.Second) // Nodes cannot know how long a RELEASE was in transit.
 	}
 	c.judge = newJudge(c)
+	c.uses = c.judge
 	c.makeSites()
 	c.w.withOwnChance(chanceOfIPv6, c.makeMachines)
 	c.makeNodes()
-	c.found()
+	c.found(c.config())
 	c.makeDevices()
 	c.faults = newFaults(c)
 	if c.oneLink {
@@ -348,7 +349,7 @@ func (n *node) makeFounder(first record) {
 }
 
 // found commits the cluster's first entries, as the first node of a real cluster does.
-func (c *cluster) found() {
+func (c *cluster) found(first *config.Config) {
 	var members []storage.Command
 	for i, n := range c.nodes[:c.o.Nodes] {
 		if i == 0 {
@@ -359,10 +360,11 @@ func (c *cluster) found() {
 			members = append(members, storage.PutNode{Node: n.describe()})
 		}
 	}
-	members = append(members, storage.SetConfig{Config: c.config(), Author: "sim"})
+	members = append(members, storage.SetConfig{Config: first, Author: "sim"})
+	configured := func(n *node) bool { return n.up && storage.ViewOf(n.state).Revision() > 0 }
 	var begin func()
 	begin = func() {
-		if storage.ViewOf(c.judge.truth).Revision() > 0 {
+		if c.judge.view().Revision() > 0 || slices.ContainsFunc(c.nodes, configured) {
 			return
 		}
 		for _, n := range c.nodes {

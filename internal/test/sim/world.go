@@ -311,6 +311,8 @@ type net4 struct {
 	slowIn        int
 	// cut marks the blocked directions between endpoints. An endpoint is a node's index, or outside.
 	cut map[[2]int]bool
+	// blocks counts the steps of a story that keep each direction blocked.
+	blocks map[[2]int]int
 	// steady means that no message between nodes is lost, except during a partition.
 	steady bool
 	// calm is the time until which no message is lost or late.
