@@ -97,3 +97,13 @@ func TestTakeOver_P2(t *testing.T) {
 		}
 	}
 }
+
+func TestDoubt_P1(t *testing.T) {
+	for _, tt := range []struct{ followed, servedElsewhere, doubts bool }{
+		{true, false, false}, {false, false, true}, {true, true, true}, {false, true, true},
+	} {
+		if got := Doubt("A", tt.followed, tt.servedElsewhere); (got != "") != tt.doubts {
+			t.Errorf("got the doubt %q, want %+v", got, tt)
+		}
+	}
+}

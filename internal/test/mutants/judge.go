@@ -80,7 +80,7 @@ func (p *programs) judge(ctx context.Context, m mutant, seeds uint64) mutantResu
 	out, err := run.CombinedOutput()
 	f.took = time.Since(began)
 	var ended *exec.ExitError
-	failed := regexp.MustCompile(`--- FAIL: \w+_(P\d+|HA_\d+)`).FindSubmatch(out)
+	failed := regexp.MustCompile(`--- FAIL: \w+_([PG]\d+|HA_\d+)`).FindSubmatch(out)
 	switch {
 	case failed != nil:
 		f.broke, f.world = string(failed[1]), "tests"

@@ -74,24 +74,6 @@ var aims = map[string]aim{
 		faults:  []string{"lease deleted by force"},
 		weights: &actionWeights{renews: 30, hurries: 80, sleeps: 100},
 	},
-	"halves": {
-		faults: []string{
-			"half is lost", "half is lost", "half is lost", "crash", "partition", "snapshot", "node joins",
-			"clean stop", "node cannot be called",
-		},
-		nodes:   []int{2, 2, 3, 4, 4},
-		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 70, forgets: 95},
-	},
-	"forks": {
-		faults: []string{
-			"both halves are lost in turn", "both halves are lost in turn", "half returns from old images",
-			"half returns from old images", "clean stop", "snapshot", "reservation changed", "new configuration",
-		},
-		nodes:   []int{2, 2, 2, 4},
-		pool:    5,
-		pace:    40 * time.Second,
-		weights: &actionWeights{renews: 20, hurries: 40, sleeps: 60, forgets: 80, leaves: 90, moves: 100},
-	},
 	"leaders": {
 		faults:  []string{"leader commits nothing", "leader commits nothing", "partition", "crash", "clean stop"},
 		nodes:   []int{3, 3, 5},
@@ -123,17 +105,6 @@ var aims = map[string]aim{
 		},
 		pool:    2,
 		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 90, leaves: 95, declines: 100},
-		set:     servesAlone, devices: 3,
-	},
-	"alone-halves": {
-		faults: []string{
-			"half is lost", "both halves are lost in turn", "node is left alone", "promise moved", "promise moved",
-			"clean stop",
-		},
-		nodes:   []int{2, 2, 4},
-		pool:    2,
-		pace:    20 * time.Second,
-		weights: &actionWeights{renews: 10, hurries: 30, sleeps: 50, forgets: 100},
 		set:     servesAlone, devices: 3,
 	},
 	"alone-restores": {

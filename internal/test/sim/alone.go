@@ -173,7 +173,7 @@ func (c *cluster) strand() {
 		n = c.nodes[i]
 	}
 	cut := func() {
-		if c.divide(1 << n.index); !c.w.oneIn(3) {
+		if c.cutOff(n); !c.w.oneIn(3) {
 			c.step(0, 5*time.Second, func() { n.crashFor(c.w.between(0, 5*time.Second)) })
 		}
 		c.stranded, c.withIt = n, uint32(1+c.w.chance.IntN(1<<min(len(c.devices), 16)-2))
@@ -199,7 +199,7 @@ func (c *cluster) changeAround(n *node, cut func()) {
 	case 3: // A second node is left alone, with the reservations after a change.
 		cut()
 		at(4, change)
-		at(60, func() { c.divide(1 << ((n.index + 1) % c.o.Nodes)) })
+		at(60, func() { c.cutOff(c.nodes[(n.index+1)%c.o.Nodes]) })
 		return
 	case 4: // A reservation changes while the setting is off, so only a booking keeps its address.
 		toggle()

@@ -338,9 +338,9 @@ func (j *judge) left(n *node, x *exchange, l *lease.Lease) time.Duration {
 
 // clusterTime returns the leader's time or, without a leader, the clock of the committed state.
 func (j *judge) clusterTime() ctime.Millis {
-	latest, clock := j.latestTerm(), storage.ViewOf(j.truth).Clock()
+	latest, clock := j.c.latestTerm(), storage.ViewOf(j.truth).Clock()
 	for _, n := range j.c.nodes {
-		if n.up && n.ready && n.term == latest && !n.astray {
+		if n.up && n.ready && n.term == latest {
 			if at, _, ok := n.clusterClock.LeaderTime(clock); ok {
 				return at
 			}

@@ -18,9 +18,6 @@ type stored struct {
 	log          []record
 	durableIndex int
 	saved        snapshotFile
-	settled      int         // an index that the node knows to be committed, as in the file take-over
-	claim        *takeOver   // as in the same file; nil if there is none
-	agreed       []*takeOver // the claims of other nodes that it has accepted
 	// known are the members that the node learned of when it joined.
 	known conf
 	// positions are the high-water marks of the other nodes, savedPositions those on the disk (safety.md §6).
@@ -213,7 +210,7 @@ func (n *node) position() policy.LogPosition {
 // openFence lets the node vote and serve.
 func (n *node) openFence() {
 	n.fence.shut, n.heard = false, n.c.w.now
-	if n.setBack && (n.claim == nil || n.claim.served) {
+	if n.setBack {
 		n.c.judge.broken("P15: %s takes part, although its disk went back in time", n.id)
 	}
 	for _, to := range n.c.nodes {
@@ -232,5 +229,4 @@ func (n *node) wentBack(witness *node) {
 	n.crash()
 	n.retired = true
 	n.c.replace(n)
-	n.c.attend()
 }

@@ -162,11 +162,7 @@ func (j *judge) noteRisks(r *restore, v storage.View) {
 	j.withdrawProofs()
 	j.judging = r.started
 	configured := false
-	differing := j.log[r.known:]
-	if r.tookOver { // The survivors apply entries that the other half may never have got.
-		differing = slices.Concat(differing, r.doubted[min(max(r.known-r.sure, 0), len(r.doubted)):])
-	}
-	eachCommand(differing, func(_ record, c storage.Command) {
+	eachCommand(j.log[r.known:], func(_ record, c storage.Command) {
 		_, sets := c.(storage.SetConfig)
 		configured = configured || sets
 	})
@@ -229,7 +225,7 @@ func (j *judge) sharesCard(l *lease.Lease) bool {
 func (j *judge) covered(r *restore, v storage.View, l *lease.Lease) time.Duration {
 	configs := []*config.Config{v.Config().Config}
 	eachCommand(append(slices.Clip(j.log[r.applied:r.sure]), r.doubted...), func(_ record, c storage.Command) {
-		if set, ok := c.(storage.SetConfig); ok && set.Config != nil && !r.tookOver { // Survivors keep no others.
+		if set, ok := c.(storage.SetConfig); ok && set.Config != nil {
 			configs = append(configs, set.Config)
 		}
 	})

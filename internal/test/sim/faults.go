@@ -146,11 +146,6 @@ func newFaults(c *cluster) *faults {
 	if c.o.Aim != "" {
 		f.kinds = c.aimedFaults()
 	}
-	for _, n := range c.nodes {
-		if aims[c.o.Aim].nodes != nil { // A recovery needs clocks that agree (design/backups.md#conditions).
-			n.clocks.wall = wallStart + c.w.between(-3*time.Second, 3*time.Second)
-		}
-	}
 	if c.o.Restores {
 		f.kinds = append(f.kinds, slices.Repeat([]fault{{"restored from a backup", (*cluster).loseAll}},
 			1+len(f.kinds)/2)...)
@@ -186,7 +181,7 @@ func (f *faults) stop() {
 	c.net.heal()
 	c.net.lost, c.net.slowIn = 0, 0
 	for _, n := range c.nodes {
-		n.stopped, n.plannedPause, n.disk, n.space, n.closedUntil = 0, 0, 0, roomy, 0
+		n.stopped, n.plannedPause, n.disk, n.space = 0, 0, 0, roomy
 		n.clocks.wake()
 		if !n.up && n.member && (len(n.log) > 0 || n.known != (conf{})) {
 			n.start()

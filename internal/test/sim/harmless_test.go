@@ -1,7 +1,7 @@
 package sim
 
 // harmless lists the commands, fields and keys that the worlds need not play, with the reason why they cannot
-// affect who holds an address. A name includes the fields below it.
+// affect who holds an address, or where else they are played. A name includes the fields below it.
 var harmless = []struct{ why, names string }{
 	{
 		"accounts and their tokens decide who may send a command, not what the command does",
@@ -12,6 +12,7 @@ var harmless = []struct{ why, names string }{
 	{"the search for old nodes only reports, or stops those nodes", "ForgetOldMembers RemoveNode.Sought"},
 	{"a record's options only go into the reply", "ChangeReservations.Changes.Record.Options"},
 	{"its extras only go into the reply, or back to a program", "ChangeReservations.Changes.Record.Extras"},
+	{"only a take-over commits it, and internal/test/whole plays take-overs on real nodes", "BeginRecovery"},
 	{"certificates decide who is a node, not what a node does", "ChangeAuthority"},
 	{
 		"names in the DNS follow the leases",

@@ -107,9 +107,6 @@ func (n *node) exchangeVitals(to *node) {
 		}
 	})
 	n.send(to, func() {
-		if n.c.w.now < to.closedUntil {
-			return
-		}
 		to.verdicts.contacts[n.index].Asked(said, n.c.w.moment())
 		theirs := to.verdicts.said
 		to.send(n, func() {

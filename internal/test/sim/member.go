@@ -103,7 +103,7 @@ func (n *node) clusterView() *policy.Cluster {
 func (n *node) open() {
 	clear(n.reports)
 	n.clusterClock.StartLeading(n.term, storage.ViewOf(n.state).Clock(), n.lastTerm)
-	p := &proposal{command: n.firstCommand()}
+	p := &proposal{command: storage.ViewOf(n.state).FirstCommand(n.c.started.now(n.c.w))}
 	term := n.term
 	still := func() bool { return n.leading && n.term == term }
 	p.then = func() {
@@ -144,7 +144,6 @@ func (n *node) leaderRound() {
 		n.changeMembers(n.conf().without(n.c.indexOf(id)))
 	}
 	for _, id := range n.leads.promotions.Observe(c, uint64(n.applied), now.Milliseconds()) {
-		n.c.judge.promoted(n.c.nodes[n.c.indexOf(id)])
 		n.changeMembers(n.conf().with(n.c.indexOf(id), true))
 	}
 	n.leads.disksLow = c.MostDisksLow()
@@ -154,6 +153,14 @@ func (n *node) leaderRound() {
 	if v := storage.ViewOf(n.state); len(n.c.operations) > 0 && n.c.operations[0](n, v) {
 		n.c.operations = n.c.operations[1:]
 	}
+}
+
+// latestTerm returns the highest term of all nodes.
+func (c *cluster) latestTerm() (term uint64) {
+	for _, n := range c.nodes {
+		term = max(term, n.term)
+	}
+	return term
 }
 
 // indexOf returns the index of the node with an ID.

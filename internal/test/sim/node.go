@@ -54,7 +54,6 @@ type node struct {
 	member  bool   // it is or was a member
 	retired bool   // it never starts again
 	setBack bool   // its disk was rolled back to an older state
-	astray  bool   // the history has forked without it, so only the claims of its clients are checked
 	level   uint32 // the highest feature level that its release reads
 	space   space
 
@@ -69,9 +68,6 @@ type node struct {
 	disk         time.Duration // the additional latency of writes
 	written      time.Duration // when it last saved its high-water marks
 	lastSync     time.Duration // when its last exchange with a leader began
-
-	closedAt, closedUntil time.Duration         // the true times between which a firewall refuses calls to it
-	overheard             map[*device]overheard // the judge's record of this life
 
 	tasks   []*task                      // running exchanges, and some that have ended
 	waits   []*wait                      // the exchanges that wait for other nodes to answer first
@@ -90,7 +86,7 @@ func (n *node) note(format string, args ...any) {
 }
 
 // judged reports whether the full judge checks the node.
-func (n *node) judged() bool { return n.c.plain == nil && !n.astray }
+func (n *node) judged() bool { return n.c.plain == nil }
 
 // later schedules do for this life of the node. The call is delayed while the process is paused.
 func (n *node) later(d time.Duration, do func()) {
@@ -110,17 +106,11 @@ func (n *node) whenAwake(life int, do func()) {
 
 // send calls do at another node, if the message arrives and that node is running.
 func (n *node) send(to *node, do func()) {
-	life, in, claim := n.life, n.c.restores, n.claim
+	life, in := n.life, n.c.restores
 	n.c.net.pass(n.index, to.index, func() {
 		// A message may arrive after its sender has crashed, but a restored cluster does not accept it.
 		if (n.life == life || n.c.w.oneIn(2)) && n.c.restores == in {
-			to.whenAwake(to.life, func() {
-				// The sender holds a call back until its claim is accepted, so an older disk cannot release the call.
-				withheld := claim.names(to) && n.claim != claim && !slices.Contains(to.agreed, claim)
-				if (n.life == life || !withheld) && to.meets(n) {
-					do()
-				}
-			})
+			to.whenAwake(to.life, do)
 		}
 	})
 }
@@ -132,7 +122,7 @@ func (n *node) start() {
 	}
 	n.life++
 	n.fence = fence{shut: true, since: n.c.w.now, answered: map[storage.NodeID]bool{}}
-	n.born, n.overheard = n.c.w.now, map[*device]overheard{}
+	n.born = n.c.w.now
 	n.up, n.stopped, n.plannedPause, n.disk, n.pausedFor = true, 0, 0, 0, 0
 	n.raftNode = raftNode{
 		stored: n.stored, leader: nobody,
@@ -177,9 +167,6 @@ func (n *node) pauseIfPlanned() {
 	}
 }
 
-// refusesCalls reports whether the node receives no calls of Raft.
-func (n *node) refusesCalls() bool { return n.fence.shut || n.c.w.now < n.closedUntil }
-
 // crash stops the node at once.
 func (n *node) crash() {
 	n.note("dies")
@@ -199,7 +186,6 @@ func (n *node) hear(payload []byte, in answering.Ingress) {
 	if !n.up || n.c.outOfReach(n, payload) {
 		return
 	}
-	n.c.judge.overhears(n, payload)
 	heard := n.clocks.wallTime() // The kernel's time, which advances while the process is paused.
 	datagram, arrived := server.Datagram{Payload: payload, Heard: heard, Ingress: in}, n.c.w.now
 	if n.c.busy() {
@@ -370,12 +356,12 @@ func (n *node) dispatch(deliver func()) error {
 // reportHealth sends a report to the leader, or to all while there is none, as the product does.
 func (n *node) reportHealth() {
 	n.later(n.c.w.between(reportEvery/2, reportEvery), n.reportHealth)
-	if n.reviewClaim(); n.judged() {
+	if n.judged() {
 		n.c.judge.bounded(n)
 		n.c.judge.boundedAfterAdvance(n)
 	}
 	if n.c.w.now-n.written >= time.Second {
-		n.written, n.settled = n.c.w.now, max(n.settled, n.commit)
+		n.written = n.c.w.now
 		n.savePositions()
 	}
 	if n.fence.shut {

@@ -123,11 +123,7 @@ func (o *operator) Confirmed(context.Context) []storage.NodeID {
 
 // isolate cuts a node off from the other nodes. Clients still reach it.
 func (c *cluster) isolate(n *node) {
-	for i := range c.nodes {
-		if i != n.index {
-			c.net.sever(i, n.index, false)
-		}
-	}
+	c.cutOff(n)
 	c.healLater()
 }
 

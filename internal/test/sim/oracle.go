@@ -27,7 +27,6 @@ type judge struct {
 	failures                []string
 	breaches
 	excuses
-	forks
 
 	// truth is the state after all committed commands, applied one by one. The slices below have the entry,
 	// the digest after it, and the results of its commands, by log index.
@@ -103,7 +102,7 @@ func (j *judge) committed(log []record, known int) {
 			j.log = append(j.log, r)
 			j.happen(i+1, r)
 		case r.term != j.log[i].term || !bytes.Equal(r.data, j.log[i].data):
-			j.broken("model: entry %d committed twice and not the same", i+1)
+			j.broken("P2: entry %d committed twice and not the same", i+1)
 			return
 		}
 	}
@@ -176,13 +175,9 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 	j.steps++
 	_, judges := j.view().FirstCommand(0).(storage.Checkpoint)
 	r := j.truth.Apply(j.steps, storage.Entry{At: at, Commands: []storage.Command{c}})[0]
-	if _, begins := c.(storage.BeginRecovery); begins || judges { // revived or rewind has checked all leases.
-		j.rebook()
-	}
 	if first, _ := c.(storage.Checkpoint); judges {
+		j.rebook() // revived has checked all leases.
 		j.judgedAt(index, first.Wall)
-	} else if begin, ok := c.(storage.BeginRecovery); ok {
-		j.judgedAt(index, begin.Wall)
 	}
 	j.refused[r.Refusal]++
 	j.c.w.note("entry %d at %d: %T %+v: %v", index, at, c, c, r.Refusal)

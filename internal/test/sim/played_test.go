@@ -37,9 +37,6 @@ func TestWorlds_PlayEveryCommandAndSetting(t *testing.T) {
 	for ; worlds < playedWorlds && len(played.missing()) > 0; worlds++ {
 		// Small worlds with frequent faults are quick, and draw the same commands and settings as other worlds.
 		o := Options{Seed: uint64(worlds + 1), Nodes: 3, Devices: 6, Lasts: 3 * time.Minute}
-		if worlds%16 == 15 { // Only aimed worlds have take-overs.
-			o.Aim, o.Nodes = "forks", 2
-		}
 		o.faultPace, o.committed = 2*time.Second, played.command
 		if v := play(o, false); len(v.Failures) > 0 {
 			t.Errorf("world %d of the sample: %s", o.Seed, v.Failures[0])

@@ -26,7 +26,7 @@ func (j *judge) proofOf(r *restore, l *lease.Lease, latest lease.Instant) proof 
 	proven := read.firm && was.Booked > latest && was.Client == l.Client && was.Bits == l.Bits &&
 		(was.Status == lease.Bound || was.Status == lease.Released) && was.Restored != lease.Uncertain
 	proven = proven && (l.Addr.Is6() || j.servedAt(l.Addr, r.sure))
-	own := r.tookOver
+	own := false
 	eachCommand(r.doubted, func(_ record, c storage.Command) {
 		switch c.(type) {
 		case storage.SetConfig, storage.ChangeReservations: // The client's next grant may be revocable.

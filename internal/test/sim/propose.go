@@ -95,10 +95,6 @@ func (n *node) enqueue(p *proposal) {
 		at := len(n.queue) - n.c.w.chance.IntN(2)
 		n.queue = slices.Insert(n.queue, at, &proposal{command: n.c.revision(n)})
 	}
-	if do := n.c.beforeBinding; do != nil && policy.Binds(p.command) && !n.c.faults.over {
-		n.c.beforeBinding = nil
-		do()
-	}
 	n.pump()
 }
 

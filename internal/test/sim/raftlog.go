@@ -71,9 +71,7 @@ type raftNode struct {
 	heard     time.Duration // when it last heard from a leader, or granted a vote
 	patience  time.Duration // the current election timeout
 
-	votes   uint32 // the set of nodes that voted for it; 0 if it is not a candidate
-	standIn standIn
-	named   [32]*takeOver // by index, the last known claims of other nodes that name this node as absent
+	votes uint32 // the set of nodes that voted for it; 0 if it is not a candidate
 
 	// A leader's view of each node, by index: the next record to send, the last record that the node has, and
 	// the time of its last answer.
@@ -134,7 +132,7 @@ func (n *node) hasMajority(such func(i int) bool) bool {
 	for i := range n.c.nodes {
 		if conf.votes(i) {
 			all++
-			if i == n.index || n.standsFor(i) || such(i) {
+			if i == n.index || such(i) {
 				count++
 			}
 		}
@@ -160,7 +158,7 @@ func (n *node) campaign(transfer bool) {
 			n.becomeLeader() // It is the only voter.
 		}
 		for i, to := range n.c.nodes {
-			if to != n && n.term == term && n.conf().votes(i) && !n.standsFor(i) {
+			if to != n && n.term == term && n.conf().votes(i) {
 				n.send(to, func() { to.vote(n, term, lastIndex, lastTerm, transfer) })
 			}
 		}
@@ -172,7 +170,7 @@ func (n *node) vote(from *node, term uint64, lastIndex int, lastTerm uint64, tra
 	if !transfer && n.leader != nobody && n.leader != from.index && n.c.w.now-n.heard < patienceMin*n.c.pace {
 		return // The node has a leader, so it refuses to vote.
 	}
-	if conf := n.conf(); n.refusesCalls() || n.rejects(from) || len(n.log) > 0 && !conf.votes(from.index) {
+	if conf := n.conf(); n.fence.shut || n.rejects(from) || len(n.log) > 0 && !conf.votes(from.index) {
 		return
 	}
 	if term > n.term {
@@ -280,7 +278,7 @@ func (n *node) persist(index int, do func()) {
 
 // replicate sends node i the records that it lacks.
 func (n *node) replicate(i int) {
-	if !n.leading || i == n.index || !n.conf().has(i) || n.standsFor(i) {
+	if !n.leading || i == n.index || !n.conf().has(i) {
 		return
 	}
 	to, term, sent := n.c.nodes[i], n.term, n.c.w.now
@@ -332,7 +330,7 @@ func (n *node) receive(from *node, term uint64, prev int, prevTerm uint64, recor
 
 // acceptLeader handles any message from a leader. It returns false if that leader has been deposed.
 func (n *node) acceptLeader(from *node, term uint64) bool {
-	if n.refusesCalls() || n.rejects(from) {
+	if n.fence.shut || n.rejects(from) {
 		return false
 	}
 	if term < n.term {
@@ -396,9 +394,6 @@ func (n *node) advance() {
 	var room [32]int
 	sorted, conf := room[:0], n.conf()
 	for i, m := range n.match {
-		if n.standsFor(i) {
-			m = len(n.log)
-		}
 		if conf.votes(i) {
 			sorted = append(sorted, m)
 		}
@@ -407,11 +402,8 @@ func (n *node) advance() {
 	index := sorted[(len(sorted)-1)/2]
 	// The library writes its own log before it sends anything.
 	if index > n.commit && index <= n.durableIndex && n.termAt(index) == n.term {
-		if n.c.plain == nil {
-			n.c.judge.committedBy(n, index)
-		}
-		if n.c.judge.void {
-			return
+		if n.judged() {
+			n.c.judge.committed(n.log[:index], n.commit)
 		}
 		n.commit = index
 		n.apply()
@@ -458,7 +450,7 @@ func (n *node) applyNext() {
 	results := n.state.Apply(uint64(index), entry)
 	n.lastTerm = r.term
 	n.noteAdvance(entry)
-	if n.astray = n.astray && !(index > n.c.judge.forkedAt && n.c.judge.follows(n.log, index)); n.judged() {
+	if n.judged() {
 		n.c.judge.appliedBy(n, index, results)
 	}
 	if f := n.flight; f != nil && f.index == index && r.term == n.term && n.leading {

@@ -49,7 +49,6 @@ type restore struct {
 	doubted              []record
 	// prepared and started are the wall times of port67d init and of the first start.
 	prepared, started int64
-	tookOver          bool // the recovery follows a take-over
 }
 
 // loseAll takes a backup, and a while later destroys the data of all nodes. One node creates a new cluster
@@ -313,12 +312,12 @@ func (j *judge) revived(r *restore, first record) {
 	j.othersRefused(serving)
 	s := r.state
 	j.log, j.sums, j.results = []record{first}, [][32]byte{s.Digest()}, [][]storage.Result{nil}
-	j.restart(s, 1)
+	j.restart(s)
 }
 
-// restart makes s the truth, after the given number of entries.
-func (j *judge) restart(s *storage.State, steps uint64) {
-	j.truth, j.steps, j.ahead = s, steps, 1<<62
+// restart makes s the truth, after the first entry of a new log.
+func (j *judge) restart(s *storage.State) {
+	j.truth, j.steps, j.ahead = s, 1, 1<<62
 	j.rebook()
 	j.reserves, j.changes = reservedUnits(j.view()), nil
 	clear(j.versions)

@@ -123,8 +123,6 @@ type cluster struct {
 	doubtful bool
 	// configWithBinding means that the configuration changes just before or just after the next binding.
 	configWithBinding bool
-	// beforeBinding is called once, just before a leader proposes the next binding. It may be nil.
-	beforeBinding func()
 	// annexed means that one of the links sometimes has a second subnet.
 	annexed bool
 	// collects is the time for which clients collect OFFERs before they accept one (RFC 2131 §4.4.1).
@@ -134,7 +132,6 @@ type cluster struct {
 	// allLost means that all nodes have lost their data. restores counts the restores from a backup.
 	allLost  bool
 	restores int
-	attended bool        // the operator looks after the cluster, because a node has stopped permanently
 	started  wallReading // the clock of the first node when the last restored cluster started
 	// pace is the factor by which the nodes' heartbeats and elections are slowed down.
 	pace time.Duration
@@ -177,7 +174,7 @@ func play(o Options, words bool) (v Verdict) {
 			}
 		}
 	}()
-	failed := func() bool { return len(c.judge.failures) > 0 || c.judge.void }
+	failed := func() bool { return len(c.judge.failures) > 0 }
 	c.w.run(c.o.Lasts, failed)
 	c.faults.stop()
 	c.w.run(c.o.Lasts+settleFor/6, failed)

@@ -421,7 +421,7 @@ var table = []row{
 	{
 		"internal/test/sim", machinery,
 		[]string{
-			"internal/storage/alone", "cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/cluster/...", "internal/test/clients", "internal/storage/survival", "storage/membership", "internal/storage/consent",
+			"internal/storage/alone", "cluster/ctime", "cluster/health", "cluster/logcodec", "cluster/policy", "internal/cluster/...", "internal/test/clients", "internal/storage/consent",
 			"internal/test/promise", "internal/test/sim/source", "server",
 			"server/answering", "server/dhcp4", "server/outcome", "storage", "storage/config", "storage/lease", "storage/reservation",
 		}, []string{"github.com/insomniacslk/dhcp/..."}, "runs the product in virtual time, with its own log",
