@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -233,6 +234,9 @@ func (j *judge) covered(r *restore, v storage.View, l *lease.Lease) time.Duratio
 	reserved := slices.Collect(maps.Keys(reservedUnits(v)))
 	for _, pool := range v.Config().AllPools() {
 		for o := range v.Leases(netip.Addr{}) {
+			if v.Level() >= feature.Recoveries && o.Reusable <= v.Clock() {
+				continue
+			}
 			if pool.Range.Contains(l.Addr) && pool.Range.Contains(o.Addr) && o.Status == lease.Bound && !o.BOOTP &&
 				j.reserves[unitOf(&o)] == "" &&
 				!slices.ContainsFunc(reserved, func(p netip.Prefix) bool { return p.Addr() == o.Addr }) {
