@@ -82,6 +82,7 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	p.add("answered by", nameOr(st.GetNodeName(), st.GetNodeId()))
 	p.add("leader", fmt.Sprintf("%s, term %d", leader, st.GetTerm()))
 	p.add("quorum", st.GetQuorumMargin())
+	addAddressLoss(&p, st)
 	addLosses(&p, st)
 	if findings.IsPair(st) && st.GetHasQuorum() {
 		p.add("two nodes", findings.PairAdvice)

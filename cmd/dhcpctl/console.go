@@ -18,7 +18,10 @@ func (t *tool) consoleCommand() *cobra.Command {
 within ten minutes. Anybody who has the link can use it, so do not share it.
 
 Without ACCOUNT, the link is for the account named console, which is an administrator
-without a password. That account is created if it does not exist.`,
+without a password. That account is created if it does not exist.
+
+Without a quorum, nobody can log in to an account. Run the command as root on a node,
+without ACCOUNT: the link then opens a read-only view of that node for four hours.`,
 		Example: `  dhcpctl console
   dhcpctl console ada`,
 		Args: between(0, "ACCOUNT"),
@@ -33,7 +36,12 @@ without a password. That account is created if it does not exist.`,
 				return err
 			}
 			return t.show(resp, func(bool) error {
-				fmt.Fprintf(t.err, "Open this link. It logs you in as %s and works once, until %s:\n", resp.GetAccount(),
+				effect := "logs you in as " + resp.GetAccount()
+				if resp.GetReadOnly() {
+					fmt.Fprintln(t.err, "This node reaches no leader, so nobody can log in to an account.")
+					effect = "opens a read-only view of this node"
+				}
+				fmt.Fprintf(t.err, "Open this link. It %s and works once, until %s:\n", effect,
 					resp.GetExpireTime().AsTime().Local().Format(time.TimeOnly))
 				_, err := fmt.Fprintln(t.out, resp.GetUrl())
 				return err

@@ -24,7 +24,8 @@ func (t *tool) statusCommand() *cobra.Command {
 		Short: "Show whether anything is wrong, and what to do first",
 		Long: `Show the verdict of the nodes, the failures that the cluster survives, the number of
 devices with and without an address, and the problems with the most urgent first. The
-command works on any node, and without a quorum.
+command works on any node, and without a quorum. It then also shows when the first client
+can lose its address.
 
 A problem that follows from another problem is indented below it. -o wide shows all
 problems, each with its details and its remedy. It also shows what clients would notice
@@ -94,6 +95,7 @@ func (t *tool) printStatus(c *cobra.Command, st *adminv1.GetStatusResponse, wide
 	p.add("nodes", fmt.Sprintf("%d of %d running; leader: %s; answered by %s", runningNodes(st),
 		len(st.GetNodes()), cmp.Or(st.GetLeaderName(), "none known"), nameOr(st.GetNodeName(), st.GetNodeId())))
 	p.add("survives", st.GetQuorumMargin())
+	addAddressLoss(&p, st)
 	if wide {
 		addLosses(&p, st)
 	}
@@ -114,6 +116,17 @@ func (t *tool) printStatus(c *cobra.Command, st *adminv1.GetStatusResponse, wide
 	}
 	_, err := fmt.Fprintln(t.err, "\nEarlier problems: dhcpctl alarm history")
 	return err
+}
+
+// addAddressLoss adds the time at which the first client can lose its address, if the quorum is lost.
+func addAddressLoss(p *pairs, st *adminv1.GetStatusResponse) {
+	words := st.GetAddressLoss()
+	if at := st.GetAddressLossTime(); at != nil {
+		words = "from about " + clock(at) + "; " + words
+	}
+	if words != "" {
+		p.add("clients", "first loss of an address: "+words)
+	}
 }
 
 // deviceWords returns the numbers of dhcpctl device list. The status only counts leases, of which a device

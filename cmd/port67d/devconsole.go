@@ -33,7 +33,7 @@ func showConsole(ctx context.Context, socket string, out io.Writer) {
 	for {
 		resp, err := adminv1.NewAccessServiceClient(conn).CreateLoginLink(ctx, &adminv1.CreateLoginLinkRequest{},
 			grpc.WaitForReady(true))
-		if err == nil {
+		if err == nil && !resp.GetReadOnly() {
 			fmt.Fprintf(out, "Open the web console with this link, which works once within ten minutes:\n  %s\n", resp.GetUrl())
 			return
 		}

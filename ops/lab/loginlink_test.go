@@ -53,3 +53,55 @@ func TestLoginLink(t *testing.T) {
 	b.do("another node", chromedp.Navigate("https://"+forward(t, third, third.Addr+":6702")+"/"), chromedp.WaitVisible("nav a"))
 	b.see("Leases per second")
 }
+
+// TestLoginLink_WithoutQuorum follows the remedy of a failed login on the last of three nodes, before and after
+// a restart of that node. The view stays read-only when the quorum returns.
+//
+//lab:heavy
+func TestLoginLink_WithoutQuorum(t *testing.T) {
+	r := newBareRig(t, Options{Config: "lease: {default: 1h}\nsubnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.7-10.67.1.7]}]\n"})
+	addAdministrator(t, r.Lab, "ada", "correct horse")
+	r.bindUdhcpc(t, 3600)
+	o := r.at(3)
+	o.sees("dhcpctl lease list", `10\.67\.1\.7`)
+	r.must(r.Node(1).Kill())
+	r.must(r.Node(2).Kill())
+	b := newBrowser(t, func(any) {})
+	notice := func(text string) {
+		t.Helper()
+		b.do("the notice "+text, chromedp.WaitVisible(`//aside/p[contains(text(), "`+text+`")]`))
+	}
+	enter := func(name, loss string) {
+		t.Helper()
+		t.Log(o.sees("dhcpctl status", "first loss of an address: "+loss))
+		b.logIn(o.node, "ada", "correct horse")
+		b.see("run dhcpctl console as root")
+		b.picture(name + "-login")
+		link := o.finds(o.types("dhcpctl console"), `(#/link/\S+)`)
+		b.do("paste the link", chromedp.Evaluate[chromedp.Void](fmt.Sprintf("location.hash = %q", link)))
+		notice("This view is read-only")
+		notice("First loss of an address: " + loss)
+		b.see("The quorum is lost")
+		b.picture(name)
+	}
+	enter("no-quorum", "from about")
+	b.open("Leases")
+	b.see("10.67.1.7")
+	b.do("open the account's menu", click(`//*[@id="who"]//button`))
+	b.press("Log out")
+	b.do("log out", chromedp.WaitVisible(".login"))
+
+	r.must(o.node.Kill())
+	r.must(o.node.Start())
+	enter("no-quorum-restarted", "unknown")
+	notice("It has restarted")
+
+	r.must(r.Node(1).Start())
+	notice("The quorum is back")
+	b.open("Leases")
+	b.see("10.67.1.7")
+	b.picture("no-quorum-ended")
+	if trail := o.types("dhcpctl audit list -o json"); strings.Contains(trail, "CreateLoginLink") {
+		t.Errorf("the audit trail has a record of a view, want none:\n%s", trail)
+	}
+}

@@ -25,6 +25,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"port67/server/admin/gate"
+	"port67/server/admin/internal/accounts"
 	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/access"
@@ -160,6 +161,9 @@ func (s *Server) identifyByToken(c api.Caller, header string) (api.Caller, error
 		return c, &api.CallError{Code: codes.Unauthenticated,
 			Text: "authorization: the header must have the form Bearer TOKEN"}
 	}
+	if is, err := s.logins.IdentifyView(&c, hash); is {
+		return c, err
+	}
 	return s.identifyByHash(c, "token", hash)
 }
 
@@ -177,7 +181,7 @@ func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byt
 	if !ok && s.behind() {
 		return c, api.ErrReason(codes.Unavailable, api.ReasonNoQuorum,
 			what+": unknown to this node, which has not "+
-				"caught up with the cluster yet: try again, or ask another node")
+				"caught up with the cluster yet: try again, or ask another node; "+accounts.ViewRemedy)
 	}
 	if !ok || a.Disabled || a.Name == "" ||
 		t.Expires <= s.backend.Clock() {

@@ -108,7 +108,7 @@ func TestWatchEvents(t *testing.T) {
 	l.want("10.67.1.5 expired: laptop 02:67:00:00:00:05", "10.68.0.11 expired: camera 02:67:00:00:00:08")
 	c.Lose(storage.ErrNoLeader)
 	l.want("over: "+margin, "node n3: not responding",
-		"quorum: quorum lost: new clients get no address, and existing clients can renew until their booking ends")
+		"quorum: quorum lost: new clients get no address, and existing leases gradually expire")
 	c.Lose(nil)
 	l.want("over: node n3: not responding")
 }

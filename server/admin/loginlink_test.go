@@ -75,3 +75,61 @@ func TestLoginLink_AnyNode(t *testing.T) {
 		}
 	}
 }
+
+// Without a quorum, only the local socket gets a link. Its view reads, never writes, and leaves no log entry.
+func TestLoginLink_WithoutQuorum(t *testing.T) {
+	c := sample(t)
+	atLoopback(t, c, map[string]string{"n1": "127.0.0.1:1"})
+	conn := serve(t, c)
+	api := adminv1.NewAccessServiceClient(conn)
+	_, err := api.CreateAccount(deadline(t), &adminv1.CreateAccountRequest{
+		Account: &adminv1.Account{Name: "console", Role: adminv1.Role_ROLE_ADMINISTRATOR}, Password: password,
+	})
+	wantCode(t, err, codes.OK)
+	byPassword := &adminv1.LoginRequest{Name: "console", Password: password}
+	earlier, err := api.Login(deadline(t), byPassword)
+	wantCode(t, err, codes.OK)
+	index := c.Status().AppliedIndex
+
+	c.Lose(storage.ErrNoLeader)
+	_, login := api.Login(deadline(t), byPassword)
+	_, byToken := api.CreateLoginLink(bearing(t, earlier.GetToken()), &adminv1.CreateLoginLinkRequest{})
+	_, named := api.CreateLoginLink(deadline(t), &adminv1.CreateLoginLinkRequest{Account: "console"})
+	for _, err := range []error{login, byToken, named} {
+		if s := wantCode(t, err, codes.Unavailable); !strings.Contains(s.Message(), "dhcpctl console as root") {
+			t.Errorf("%v, want the remedy", err)
+		}
+	}
+	made, err := api.CreateLoginLink(deadline(t), &adminv1.CreateLoginLinkRequest{})
+	if err != nil || !made.GetReadOnly() {
+		t.Fatalf("%v, %v, want a read-only link", made, err)
+	}
+	_, link, _ := strings.Cut(made.GetUrl(), "/#/link/")
+	view, err := api.Login(deadline(t), &adminv1.LoginRequest{Link: link})
+	wantCode(t, err, codes.OK)
+	_, err = api.Login(deadline(t), &adminv1.LoginRequest{Link: link})
+	wantCode(t, err, codes.Unauthenticated)
+
+	ctx := bearing(t, view.GetToken())
+	leases := adminv1.NewLeaseServiceClient(conn)
+	for _, lost := range []error{storage.ErrNoLeader, nil} {
+		c.Lose(lost)
+		_, err = leases.ListLeases(ctx, &adminv1.ListLeasesRequest{Stale: true})
+		wantCode(t, err, codes.OK)
+		_, err = leases.ReleaseLease(ctx, &adminv1.ReleaseLeaseRequest{Address: "10.67.1.5"})
+		wantCode(t, err, codes.PermissionDenied)
+		_, err = api.CreateLoginLink(ctx, &adminv1.CreateLoginLinkRequest{})
+		wantCode(t, err, codes.PermissionDenied)
+		for name, want := range map[string]codes.Code{"": codes.InvalidArgument, "console": codes.PermissionDenied} {
+			_, err = api.SetPassword(ctx, &adminv1.SetPasswordRequest{Name: name, CurrentPassword: password, Password: password})
+			wantCode(t, err, want)
+		}
+	}
+	_, err = api.Logout(ctx, &adminv1.LogoutRequest{})
+	wantCode(t, err, codes.OK)
+	_, err = api.WhoAmI(ctx, &adminv1.WhoAmIRequest{})
+	wantCode(t, err, codes.Unauthenticated)
+	if got := c.Status().AppliedIndex; got != index {
+		t.Errorf("the log ends at %d, want %d", got, index)
+	}
+}

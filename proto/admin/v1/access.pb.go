@@ -795,9 +795,12 @@ func (x *CreateLoginLinkRequest) GetAccount() string {
 type CreateLoginLinkResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// url is the login link. The first browser that opens it is logged in.
-	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
-	ExpireTime    *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
-	Account       string                 `protobuf:"bytes,3,opt,name=account,proto3" json:"account,omitempty"`
+	Url        string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	ExpireTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
+	Account    string                 `protobuf:"bytes,3,opt,name=account,proto3" json:"account,omitempty"`
+	// read_only is true if the node has no quorum. The link then opens a view with the role viewer and without
+	// an account, only on this node.
+	ReadOnly      bool `protobuf:"varint,4,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -851,6 +854,13 @@ func (x *CreateLoginLinkResponse) GetAccount() string {
 		return x.Account
 	}
 	return ""
+}
+
+func (x *CreateLoginLinkResponse) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
 }
 
 type LoginResponse struct {
@@ -1027,7 +1037,8 @@ type WhoAmIResponse struct {
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Role    Role                   `protobuf:"varint,2,opt,name=role,proto3,enum=port67.admin.v1.Role" json:"role,omitempty"`
 	Subnets []string               `protobuf:"bytes,3,rep,name=subnets,proto3" json:"subnets,omitempty"`
-	// auth_method is the caller's authentication method: socket, certificate, login or token.
+	// auth_method is the caller's authentication method: socket, certificate, login, token, or view for a
+	// read-only link.
 	AuthMethod string `protobuf:"bytes,6,opt,name=auth_method,json=authMethod,proto3" json:"auth_method,omitempty"`
 	// way is the former name of auth_method.
 	Way string `protobuf:"bytes,4,opt,name=way,proto3" json:"way,omitempty"`
@@ -2178,12 +2189,13 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x12\n" +
 	"\x04link\x18\x03 \x01(\tR\x04link\"2\n" +
 	"\x16CreateLoginLinkRequest\x12\x18\n" +
-	"\aaccount\x18\x01 \x01(\tR\aaccount\"\x82\x01\n" +
+	"\aaccount\x18\x01 \x01(\tR\aaccount\"\x9f\x01\n" +
 	"\x17CreateLoginLinkResponse\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12;\n" +
 	"\vexpire_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"expireTime\x12\x18\n" +
-	"\aaccount\x18\x03 \x01(\tR\aaccount\"\x96\x01\n" +
+	"\aaccount\x18\x03 \x01(\tR\aaccount\x12\x1b\n" +
+	"\tread_only\x18\x04 \x01(\bR\breadOnly\"\x96\x01\n" +
 	"\rLoginResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12;\n" +
 	"\vexpire_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +

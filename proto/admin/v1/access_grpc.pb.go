@@ -48,7 +48,8 @@ type AccessServiceClient interface {
 	// caller must wait before trying again, and the wait grows with further failures.
 	Login(ctx context.Context, in *LoginRequest, opts ...grpc.CallOption) (*LoginResponse, error)
 	// CreateLoginLink returns a URL that logs a browser in once. Any node accepts the link, provided that the
-	// node that created it is reachable and has not restarted. The link expires after ten minutes.
+	// node that created it is reachable and has not restarted. The link expires after ten minutes. Without a
+	// quorum, a caller on the local socket that names no account gets a read-only link.
 	CreateLoginLink(ctx context.Context, in *CreateLoginLinkRequest, opts ...grpc.CallOption) (*CreateLoginLinkResponse, error)
 	// Logout revokes the login token with which the call was made.
 	Logout(ctx context.Context, in *LogoutRequest, opts ...grpc.CallOption) (*LogoutResponse, error)
@@ -259,7 +260,8 @@ type AccessServiceServer interface {
 	// caller must wait before trying again, and the wait grows with further failures.
 	Login(context.Context, *LoginRequest) (*LoginResponse, error)
 	// CreateLoginLink returns a URL that logs a browser in once. Any node accepts the link, provided that the
-	// node that created it is reachable and has not restarted. The link expires after ten minutes.
+	// node that created it is reachable and has not restarted. The link expires after ten minutes. Without a
+	// quorum, a caller on the local socket that names no account gets a read-only link.
 	CreateLoginLink(context.Context, *CreateLoginLinkRequest) (*CreateLoginLinkResponse, error)
 	// Logout revokes the login token with which the call was made.
 	Logout(context.Context, *LogoutRequest) (*LogoutResponse, error)

@@ -489,7 +489,14 @@ type GetStatusResponse struct {
 	// voters gives up its vote before it stops.
 	CleanStops []*Loss `protobuf:"bytes,53,rep,name=clean_stops,json=cleanStops,proto3" json:"clean_stops,omitempty"`
 	// served_alone is the number of reserved devices that the answering node serves now without a quorum.
-	ServedAlone   uint32 `protobuf:"varint,54,opt,name=served_alone,json=servedAlone,proto3" json:"served_alone,omitempty"`
+	ServedAlone uint32 `protobuf:"varint,54,opt,name=served_alone,json=servedAlone,proto3" json:"served_alone,omitempty"`
+	// address_loss_time is the estimated time from which running clients that reach only the answering node
+	// can lose their addresses. It may have passed. It is unset unless the quorum is lost, and if the time is
+	// unknown or no lease will expire.
+	AddressLossTime *timestamppb.Timestamp `protobuf:"bytes,55,opt,name=address_loss_time,json=addressLossTime,proto3" json:"address_loss_time,omitempty"`
+	// address_loss explains address_loss_time, or why that field is unset. It is set only while the quorum is
+	// lost.
+	AddressLoss   string `protobuf:"bytes,56,opt,name=address_loss,json=addressLoss,proto3" json:"address_loss,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -809,6 +816,20 @@ func (x *GetStatusResponse) GetServedAlone() uint32 {
 		return x.ServedAlone
 	}
 	return 0
+}
+
+func (x *GetStatusResponse) GetAddressLossTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.AddressLossTime
+	}
+	return nil
+}
+
+func (x *GetStatusResponse) GetAddressLoss() string {
+	if x != nil {
+		return x.AddressLoss
+	}
+	return ""
 }
 
 // DeviceCounts counts the devices that have an address, and those that lack one.
@@ -4597,7 +4618,7 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\x05apart\x18\x15 \x03(\tR\x05apartB\v\n" +
 	"\t_answered\"/\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
-	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xc1\r\n" +
+	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xac\x0e\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -4645,7 +4666,9 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\told_nodes\x184 \x03(\tR\boldNodes\x126\n" +
 	"\vclean_stops\x185 \x03(\v2\x15.port67.admin.v1.LossR\n" +
 	"cleanStops\x12!\n" +
-	"\fserved_alone\x186 \x01(\rR\vservedAloneB\x18\n" +
+	"\fserved_alone\x186 \x01(\rR\vservedAlone\x12F\n" +
+	"\x11address_loss_time\x187 \x01(\v2\x1a.google.protobuf.TimestampR\x0faddressLossTime\x12!\n" +
+	"\faddress_loss\x188 \x01(\tR\vaddressLossB\x18\n" +
 	"\x16_recovery_closed_pools\"b\n" +
 	"\fDeviceCounts\x12\x1b\n" +
 	"\twith_ipv4\x18\x01 \x01(\x04R\bwithIpv4\x12\x1b\n" +
@@ -5058,100 +5081,101 @@ var file_admin_v1_cluster_proto_depIdxs = []int32{
 	14, // 11: port67.admin.v1.GetStatusResponse.shared_addresses:type_name -> port67.admin.v1.SharedAddress
 	6,  // 12: port67.admin.v1.GetStatusResponse.losses:type_name -> port67.admin.v1.Loss
 	6,  // 13: port67.admin.v1.GetStatusResponse.clean_stops:type_name -> port67.admin.v1.Loss
-	9,  // 14: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
-	68, // 15: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
-	69, // 16: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
-	68, // 17: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
-	2,  // 18: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
-	2,  // 19: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
-	23, // 20: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
-	69, // 21: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
-	69, // 22: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
-	69, // 23: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
-	40, // 24: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
-	68, // 25: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
-	69, // 26: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
-	15, // 27: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
-	69, // 28: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
-	16, // 29: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
-	16, // 30: port67.admin.v1.ExamineNodeResponse.refused_values:type_name -> port67.admin.v1.Impairment
-	64, // 31: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
-	69, // 32: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
-	28, // 33: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
-	28, // 34: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	28, // 35: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
-	39, // 36: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
-	2,  // 37: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 38: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 39: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
-	2,  // 40: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
-	68, // 41: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
-	69, // 42: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
-	68, // 43: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
-	61, // 44: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
-	2,  // 45: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
-	66, // 46: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
-	68, // 47: port67.admin.v1.BootFolder.check_age:type_name -> google.protobuf.Duration
-	67, // 48: port67.admin.v1.BootFolder.contents:type_name -> port67.admin.v1.BootFolder.ContentsEntry
-	65, // 49: port67.admin.v1.BootFolder.refused:type_name -> port67.admin.v1.BootRefusal
-	65, // 50: port67.admin.v1.BootFolder.lacking:type_name -> port67.admin.v1.BootRefusal
-	3,  // 51: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
-	17, // 52: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
-	19, // 53: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
-	41, // 54: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
-	43, // 55: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
-	45, // 56: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
-	47, // 57: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
-	12, // 58: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
-	7,  // 59: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
-	10, // 60: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
-	49, // 61: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
-	26, // 62: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
-	29, // 63: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
-	31, // 64: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
-	33, // 65: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
-	51, // 66: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
-	53, // 67: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
-	55, // 68: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
-	57, // 69: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
-	59, // 70: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
-	62, // 71: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
-	35, // 72: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
-	21, // 73: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
-	24, // 74: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
-	37, // 75: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
-	71, // 76: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
-	4,  // 77: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
-	18, // 78: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
-	20, // 79: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
-	42, // 80: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
-	44, // 81: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
-	46, // 82: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
-	48, // 83: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
-	13, // 84: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
-	8,  // 85: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
-	11, // 86: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
-	50, // 87: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
-	27, // 88: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
-	30, // 89: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
-	32, // 90: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
-	34, // 91: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
-	52, // 92: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
-	54, // 93: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
-	56, // 94: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
-	58, // 95: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
-	60, // 96: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
-	63, // 97: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
-	36, // 98: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
-	22, // 99: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
-	25, // 100: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
-	38, // 101: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
-	72, // 102: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
-	77, // [77:103] is the sub-list for method output_type
-	51, // [51:77] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	69, // 14: port67.admin.v1.GetStatusResponse.address_loss_time:type_name -> google.protobuf.Timestamp
+	9,  // 15: port67.admin.v1.ListRelaysResponse.relays:type_name -> port67.admin.v1.Relay
+	68, // 16: port67.admin.v1.Relay.last_message:type_name -> google.protobuf.Duration
+	69, // 17: port67.admin.v1.Relay.confirm_time:type_name -> google.protobuf.Timestamp
+	68, // 18: port67.admin.v1.UnservedClients.age:type_name -> google.protobuf.Duration
+	2,  // 19: port67.admin.v1.ListNodesResponse.nodes:type_name -> port67.admin.v1.Node
+	2,  // 20: port67.admin.v1.GetNodeResponse.node:type_name -> port67.admin.v1.Node
+	23, // 21: port67.admin.v1.ListForeignServersResponse.servers:type_name -> port67.admin.v1.ForeignServer
+	69, // 22: port67.admin.v1.ForeignServer.first_seen:type_name -> google.protobuf.Timestamp
+	69, // 23: port67.admin.v1.ForeignServer.last_seen:type_name -> google.protobuf.Timestamp
+	69, // 24: port67.admin.v1.ExamineNodeResponse.time:type_name -> google.protobuf.Timestamp
+	40, // 25: port67.admin.v1.ExamineNodeResponse.interfaces:type_name -> port67.admin.v1.ServedInterface
+	68, // 26: port67.admin.v1.ExamineNodeResponse.sync_time:type_name -> google.protobuf.Duration
+	69, // 27: port67.admin.v1.ExamineNodeResponse.certificate_expire_time:type_name -> google.protobuf.Timestamp
+	15, // 28: port67.admin.v1.ExamineNodeResponse.unserved_clients:type_name -> port67.admin.v1.UnservedClients
+	69, // 29: port67.admin.v1.ExamineNodeResponse.site_certificate_expire_time:type_name -> google.protobuf.Timestamp
+	16, // 30: port67.admin.v1.ExamineNodeResponse.omitted_options:type_name -> port67.admin.v1.Impairment
+	16, // 31: port67.admin.v1.ExamineNodeResponse.refused_values:type_name -> port67.admin.v1.Impairment
+	64, // 32: port67.admin.v1.ExamineNodeResponse.boot:type_name -> port67.admin.v1.BootFolder
+	69, // 33: port67.admin.v1.RenewCertificateResponse.expire_time:type_name -> google.protobuf.Timestamp
+	28, // 34: port67.admin.v1.GetAuthoritiesResponse.authorities:type_name -> port67.admin.v1.Authority
+	28, // 35: port67.admin.v1.AddAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	28, // 36: port67.admin.v1.RetireAuthorityResponse.authorities:type_name -> port67.admin.v1.Authority
+	39, // 37: port67.admin.v1.GetTrafficResponse.traffic:type_name -> port67.admin.v1.Traffic
+	2,  // 38: port67.admin.v1.DrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 39: port67.admin.v1.UndrainNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 40: port67.admin.v1.RemoveNodeResponse.node:type_name -> port67.admin.v1.Node
+	2,  // 41: port67.admin.v1.TransferLeadershipResponse.leader:type_name -> port67.admin.v1.Node
+	68, // 42: port67.admin.v1.CreateTokenRequest.valid_for:type_name -> google.protobuf.Duration
+	69, // 43: port67.admin.v1.CreateTokenResponse.expire_time:type_name -> google.protobuf.Timestamp
+	68, // 44: port67.admin.v1.AdvanceTimeRequest.by:type_name -> google.protobuf.Duration
+	61, // 45: port67.admin.v1.ListProgramsResponse.programs:type_name -> port67.admin.v1.Program
+	2,  // 46: port67.admin.v1.RestartNodeResponse.node:type_name -> port67.admin.v1.Node
+	66, // 47: port67.admin.v1.BootFolder.digests:type_name -> port67.admin.v1.BootFolder.DigestsEntry
+	68, // 48: port67.admin.v1.BootFolder.check_age:type_name -> google.protobuf.Duration
+	67, // 49: port67.admin.v1.BootFolder.contents:type_name -> port67.admin.v1.BootFolder.ContentsEntry
+	65, // 50: port67.admin.v1.BootFolder.refused:type_name -> port67.admin.v1.BootRefusal
+	65, // 51: port67.admin.v1.BootFolder.lacking:type_name -> port67.admin.v1.BootRefusal
+	3,  // 52: port67.admin.v1.ClusterService.GetStatus:input_type -> port67.admin.v1.GetStatusRequest
+	17, // 53: port67.admin.v1.ClusterService.ListNodes:input_type -> port67.admin.v1.ListNodesRequest
+	19, // 54: port67.admin.v1.ClusterService.GetNode:input_type -> port67.admin.v1.GetNodeRequest
+	41, // 55: port67.admin.v1.ClusterService.DrainNode:input_type -> port67.admin.v1.DrainNodeRequest
+	43, // 56: port67.admin.v1.ClusterService.UndrainNode:input_type -> port67.admin.v1.UndrainNodeRequest
+	45, // 57: port67.admin.v1.ClusterService.RemoveNode:input_type -> port67.admin.v1.RemoveNodeRequest
+	47, // 58: port67.admin.v1.ClusterService.TransferLeadership:input_type -> port67.admin.v1.TransferLeadershipRequest
+	12, // 59: port67.admin.v1.ClusterService.TakeOver:input_type -> port67.admin.v1.TakeOverRequest
+	7,  // 60: port67.admin.v1.ClusterService.ListRelays:input_type -> port67.admin.v1.ListRelaysRequest
+	10, // 61: port67.admin.v1.ClusterService.ForgetRelay:input_type -> port67.admin.v1.ForgetRelayRequest
+	49, // 62: port67.admin.v1.ClusterService.CreateToken:input_type -> port67.admin.v1.CreateTokenRequest
+	26, // 63: port67.admin.v1.ClusterService.RenewCertificate:input_type -> port67.admin.v1.RenewCertificateRequest
+	29, // 64: port67.admin.v1.ClusterService.GetAuthorities:input_type -> port67.admin.v1.GetAuthoritiesRequest
+	31, // 65: port67.admin.v1.ClusterService.AddAuthority:input_type -> port67.admin.v1.AddAuthorityRequest
+	33, // 66: port67.admin.v1.ClusterService.RetireAuthority:input_type -> port67.admin.v1.RetireAuthorityRequest
+	51, // 67: port67.admin.v1.ClusterService.AdvanceTime:input_type -> port67.admin.v1.AdvanceTimeRequest
+	53, // 68: port67.admin.v1.ClusterService.EndRecovery:input_type -> port67.admin.v1.EndRecoveryRequest
+	55, // 69: port67.admin.v1.ClusterService.ForgetOldNodes:input_type -> port67.admin.v1.ForgetOldNodesRequest
+	57, // 70: port67.admin.v1.ClusterService.FinalizeUpgrade:input_type -> port67.admin.v1.FinalizeUpgradeRequest
+	59, // 71: port67.admin.v1.ClusterService.ListPrograms:input_type -> port67.admin.v1.ListProgramsRequest
+	62, // 72: port67.admin.v1.ClusterService.RestartNode:input_type -> port67.admin.v1.RestartNodeRequest
+	35, // 73: port67.admin.v1.ClusterService.CompareNodes:input_type -> port67.admin.v1.CompareNodesRequest
+	21, // 74: port67.admin.v1.ClusterService.ListForeignServers:input_type -> port67.admin.v1.ListForeignServersRequest
+	24, // 75: port67.admin.v1.ClusterService.ExamineNode:input_type -> port67.admin.v1.ExamineNodeRequest
+	37, // 76: port67.admin.v1.ClusterService.GetTraffic:input_type -> port67.admin.v1.GetTrafficRequest
+	71, // 77: port67.admin.v1.ClusterService.GetActivity:input_type -> port67.admin.v1.GetActivityRequest
+	4,  // 78: port67.admin.v1.ClusterService.GetStatus:output_type -> port67.admin.v1.GetStatusResponse
+	18, // 79: port67.admin.v1.ClusterService.ListNodes:output_type -> port67.admin.v1.ListNodesResponse
+	20, // 80: port67.admin.v1.ClusterService.GetNode:output_type -> port67.admin.v1.GetNodeResponse
+	42, // 81: port67.admin.v1.ClusterService.DrainNode:output_type -> port67.admin.v1.DrainNodeResponse
+	44, // 82: port67.admin.v1.ClusterService.UndrainNode:output_type -> port67.admin.v1.UndrainNodeResponse
+	46, // 83: port67.admin.v1.ClusterService.RemoveNode:output_type -> port67.admin.v1.RemoveNodeResponse
+	48, // 84: port67.admin.v1.ClusterService.TransferLeadership:output_type -> port67.admin.v1.TransferLeadershipResponse
+	13, // 85: port67.admin.v1.ClusterService.TakeOver:output_type -> port67.admin.v1.TakeOverResponse
+	8,  // 86: port67.admin.v1.ClusterService.ListRelays:output_type -> port67.admin.v1.ListRelaysResponse
+	11, // 87: port67.admin.v1.ClusterService.ForgetRelay:output_type -> port67.admin.v1.ForgetRelayResponse
+	50, // 88: port67.admin.v1.ClusterService.CreateToken:output_type -> port67.admin.v1.CreateTokenResponse
+	27, // 89: port67.admin.v1.ClusterService.RenewCertificate:output_type -> port67.admin.v1.RenewCertificateResponse
+	30, // 90: port67.admin.v1.ClusterService.GetAuthorities:output_type -> port67.admin.v1.GetAuthoritiesResponse
+	32, // 91: port67.admin.v1.ClusterService.AddAuthority:output_type -> port67.admin.v1.AddAuthorityResponse
+	34, // 92: port67.admin.v1.ClusterService.RetireAuthority:output_type -> port67.admin.v1.RetireAuthorityResponse
+	52, // 93: port67.admin.v1.ClusterService.AdvanceTime:output_type -> port67.admin.v1.AdvanceTimeResponse
+	54, // 94: port67.admin.v1.ClusterService.EndRecovery:output_type -> port67.admin.v1.EndRecoveryResponse
+	56, // 95: port67.admin.v1.ClusterService.ForgetOldNodes:output_type -> port67.admin.v1.ForgetOldNodesResponse
+	58, // 96: port67.admin.v1.ClusterService.FinalizeUpgrade:output_type -> port67.admin.v1.FinalizeUpgradeResponse
+	60, // 97: port67.admin.v1.ClusterService.ListPrograms:output_type -> port67.admin.v1.ListProgramsResponse
+	63, // 98: port67.admin.v1.ClusterService.RestartNode:output_type -> port67.admin.v1.RestartNodeResponse
+	36, // 99: port67.admin.v1.ClusterService.CompareNodes:output_type -> port67.admin.v1.CompareNodesResponse
+	22, // 100: port67.admin.v1.ClusterService.ListForeignServers:output_type -> port67.admin.v1.ListForeignServersResponse
+	25, // 101: port67.admin.v1.ClusterService.ExamineNode:output_type -> port67.admin.v1.ExamineNodeResponse
+	38, // 102: port67.admin.v1.ClusterService.GetTraffic:output_type -> port67.admin.v1.GetTrafficResponse
+	72, // 103: port67.admin.v1.ClusterService.GetActivity:output_type -> port67.admin.v1.GetActivityResponse
+	78, // [78:104] is the sub-list for method output_type
+	52, // [52:78] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_cluster_proto_init() }

@@ -16,7 +16,7 @@ const (
 
 // Link is a login link, which lets its holder log in to an account once.
 type Link struct {
-	Account string
+	Account string // empty for a read-only view
 	Maker   string // the user who created the link
 	Until   time.Time
 }

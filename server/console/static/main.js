@@ -17,6 +17,7 @@ import { map } from "./map.js";
 import { menu } from "./menu.js";
 import { names } from "./names.js";
 import { nodes } from "./nodes.js";
+import { noticeOf, showNotice } from "./notice.js";
 import { overview } from "./overview.js";
 import { alarmHistory } from "./history.js";
 import { reservations } from "./reservations.js";
@@ -93,6 +94,7 @@ function listen() {
   const lost = () => {
     margin.className = "bad";
     margin.textContent = "this node is not responding";
+    showNotice();
   };
   const resetTimer = () => {
     // A timer is needed because a node that loses power does not close the connection, and a browser does not reconnect after an error.
@@ -109,12 +111,13 @@ function listen() {
     margin.className = quorumClass(status);
     const [brief] = status.quorum_margin.split(/[:;,]/);
     if (margin.textContent !== brief) margin.textContent = brief;
+    showNotice(...noticeOf(status));
     dispatchEvent(new CustomEvent("cluster", { detail: status }));
     if (received++ % alarmsEvery === 0) get("/v1/alarms").then(({ alarms }) => showCritical(alarms)).catch(() => {}); // The status shows that the node is not responding.
   };
   source.onerror = () => {
     lost();
-    if (source.readyState === EventSource.CLOSED) get("/v1/whoami").catch(() => {}); // The login may have expired.
+    if (source.readyState === EventSource.CLOSED) get("/v1/whoami").catch((e) => e.status === 503 && showNotice(e.message)); // The login may have expired.
   };
 }
 
@@ -123,6 +126,7 @@ function login() {
   clearTimeout(watch);
   leave();
   header.hidden = true;
+  showNotice();
   document.title = "Log in · Port67";
   const place = el("div", {});
   const form = el("form.login", {}, el("h1", {}, "Port67"),
@@ -144,8 +148,9 @@ function login() {
 async function enter() {
   Object.assign(me, await get("/v1/whoami"));
   fill(header.querySelector("nav"), tabs.map(([title, [[path]]]) => el("a", { href: "#/" + path }, title)));
-  fill(document.querySelector("#who"), me.auth_method === "login"
-    ? menu(`the account ${me.name}`, () => [["Change password", () => ownPassword(login)], ["Log out", logOut]], [el("i", {}, [...me.name][0]), person(me.name)])
+  const actions = { login: [["Change password", () => ownPassword(login)], ["Log out", logOut]], view: [["Log out", logOut]] }[me.auth_method];
+  fill(document.querySelector("#who"), actions
+    ? menu(`the account ${me.name}`, () => actions, [el("i", {}, [...me.name][0]), person(me.name)])
     : el("span.faint", {}, person(me.name)));
   header.hidden = false;
   listen();
@@ -172,6 +177,7 @@ document.querySelector(".skip").addEventListener("click", (event) => {
   main.focus();
 });
 addEventListener("hashchange", () => {
+  if (location.hash.startsWith("#/link/")) return location.reload(); // A link was pasted into an open console.
   show();
   main.focus({ preventScroll: true });
 });

@@ -3,6 +3,7 @@ package accounts
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
@@ -35,6 +37,7 @@ type Logins struct {
 	passwords *gate.Passwords
 	throttle  *gate.Throttle
 	links     *gate.Links
+	views     *views
 	asks      chan struct{} // semaphore for links that are being checked at other nodes
 	now       func() time.Time
 	denied    func()
@@ -43,7 +46,8 @@ type Logins struct {
 // NewLogins returns the state of a node without logins. denied is called for each refused login.
 func NewLogins(now func() time.Time, denied func()) Logins {
 	return Logins{
-		gate.NewPasswords(), gate.NewThrottle(), gate.NewLinks(), make(chan struct{}, linkAsksMax), now, denied,
+		gate.NewPasswords(), gate.NewThrottle(), gate.NewLinks(), newViews(), make(chan struct{}, linkAsksMax),
+		now, denied,
 	}
 }
 
@@ -124,6 +128,9 @@ func (s *Service) Login(ctx context.Context, req *adminv1.LoginRequest) (*adminv
 		a, _ = book.Account(name)
 	})
 	if err := s.check(ctx, name, req.GetPassword(), a); err != nil {
+		if s.lacksAccounts() {
+			return nil, errNoLogin()
+		}
 		return nil, err
 	}
 	secret, t, err := s.begin(ctx, a, "")
@@ -133,12 +140,22 @@ func (s *Service) Login(ctx context.Context, req *adminv1.LoginRequest) (*adminv
 	return &adminv1.LoginResponse{Token: secret, ExpireTime: s.Wall(t.Expires), Account: accountOf(&a)}, nil
 }
 
+// lacksAccounts reports whether this node has restarted without a quorum, so that it may not know an account
+// or its password.
+func (s *Service) lacksAccounts() bool {
+	st := s.Cluster.Status()
+	return st.Leader == "" && st.Unapplied > 0
+}
+
 // begin creates a login and returns its secret and token. person names the account's user, and is empty for
 // the account's owner.
 func (s *Service) begin(ctx context.Context, a access.Account, person string) (string, access.Token, error) {
 	secret, t, err := s.addToken(ctx, access.Token{
 		Account: a.Name, Name: person, Role: a.Role, Session: true,
 	}, loginTime)
+	if errors.Is(err, storage.ErrNoLeader) {
+		return "", t, errNoLogin()
+	}
 	if err != nil {
 		return "", t, err
 	}
@@ -158,6 +175,9 @@ func (s *Service) Enter(ctx context.Context, person, name string) (string, error
 		book := v.Accounts()
 		a, _ = book.Account(name)
 	})
+	if s.Cluster.Status().LossesBearable < 0 {
+		return "", &signin.Refusal{Code: http.StatusServiceUnavailable, Text: errNoLogin().Error()}
+	}
 	if a.Name == "" || a.Disabled {
 		return "", &signin.Refusal{
 			Code: http.StatusForbidden,
@@ -190,6 +210,10 @@ func (s *Service) addCredential(ctx context.Context, t access.Token, hash [sha25
 // Logout revokes the login token of this call.
 func (s *Service) Logout(ctx context.Context, _ *adminv1.LogoutRequest) (*adminv1.LogoutResponse, error) {
 	c := api.CallerOf(ctx)
+	if c.Way == viewWay {
+		s.views.put(c.Token.Hash, view{})
+		return &adminv1.LogoutResponse{}, nil
+	}
 	if c.Token == nil || !c.Token.Session {
 		return nil, api.ErrState("STATE", c.Name,
 			"this call was not made with a login token, so there is no login to end")
@@ -208,7 +232,10 @@ func (s *Service) WhoAmI(ctx context.Context, _ *adminv1.WhoAmIRequest) (*adminv
 		Name: c.Name, Role: adminv1.Role(c.Role), Subnets: prose.Each(c.Subnets, netip.Prefix.String),
 		AuthMethod: c.Way, Way: c.Way,
 	}
-	if c.Token != nil {
+	if c.Way == viewWay {
+		v, _ := s.views.get(c.Token.Hash)
+		resp.ExpireTime = timestamppb.New(v.until)
+	} else if c.Token != nil {
 		resp.ExpireTime = s.Wall(c.Token.Expires)
 	}
 	return resp, nil

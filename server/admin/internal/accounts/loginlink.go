@@ -3,6 +3,7 @@ package accounts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -32,17 +33,20 @@ const (
 func (s *Service) CreateLoginLink(ctx context.Context, req *adminv1.CreateLoginLinkRequest,
 ) (*adminv1.CreateLoginLinkResponse, error) {
 	var address string
-	s.Cluster.Read(func(v storage.View) {
-		if n, ok := v.Node(s.Cluster.Self()); ok {
-			address = n.AdminAddr
+	for _, m := range s.Cluster.Status().Members { // The state of a restarted node may have no members yet.
+		if m.Node.ID == s.Cluster.Self() {
+			address = m.Node.AdminAddr
 		}
-	})
+	}
 	if address == "" {
 		return nil, api.ErrState("STATE", "console", "this node serves no web console: set admin.listen in its "+
 			"node file and restart it, or ask another node")
 	}
 	name := cmp.Or(req.GetAccount(), linkAccount)
 	book, err := s.book(ctx)
+	if errors.Is(err, storage.ErrNoLeader) {
+		return s.linkToView(ctx, req, address)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -60,15 +64,36 @@ func (s *Service) CreateLoginLink(ctx context.Context, req *adminv1.CreateLoginL
 	if err := s.Cluster.Act(ctx, "link that logs in once as "+name, func() error { return nil }); err != nil {
 		return nil, err
 	}
+	return s.addLink(ctx, address, name, linkMaker+string(s.Cluster.Self()))
+}
+
+// linkToView returns a link that opens a view. Only callers on the local socket get it, because this node may
+// have missed the revocation of a token or a certificate. The link does not name this node, so other nodes,
+// on which the view would not work, do not forward it.
+func (s *Service) linkToView(ctx context.Context, req *adminv1.CreateLoginLinkRequest, address string,
+) (*adminv1.CreateLoginLinkResponse, error) {
+	if api.CallerOf(ctx).Way != "socket" {
+		return nil, errNoLogin()
+	}
+	if req.GetAccount() != "" {
+		return nil, api.ErrReason(codes.Unavailable, api.ReasonNoQuorum, errNoLogin().Error()+
+			", and name no account")
+	}
+	api.NeedsNoRecord(ctx)
+	return s.addLink(ctx, address, "", "")
+}
+
+// addLink creates a link for the named account or, without a name, for a view. suffix follows the secret.
+func (s *Service) addLink(ctx context.Context, address, name, suffix string,
+) (*adminv1.CreateLoginLinkResponse, error) {
 	secret, link, ok := s.links.Add(s.now(), name, api.CallerOf(ctx).Name)
 	if !ok {
 		return nil, api.ErrReason(codes.ResourceExhausted, api.ReasonRefused,
 			"too many unused login links: use one, or wait until they expire")
 	}
 	return &adminv1.CreateLoginLinkResponse{
-		Url: "https://" + s.ConsoleAddress(address) + "/#/link/" + secret + linkMaker +
-			string(s.Cluster.Self()),
-		ExpireTime: timestamppb.New(link.Until), Account: name,
+		Url:        "https://" + s.ConsoleAddress(address) + "/#/link/" + secret + suffix,
+		ExpireTime: timestamppb.New(link.Until), Account: name, ReadOnly: name == "",
 	}, nil
 }
 
@@ -81,6 +106,9 @@ func (s *Service) follow(ctx context.Context, words string) (*adminv1.LoginRespo
 		}
 	}
 	link, ok := s.links.Use(s.now(), secret)
+	if ok && link.Account == "" {
+		return s.beginView(ctx, link), nil
+	}
 	var a access.Account
 	s.Cluster.Read(func(v storage.View) {
 		book := v.Accounts()
@@ -90,8 +118,8 @@ func (s *Service) follow(ctx context.Context, words string) (*adminv1.LoginRespo
 		s.denied()
 		s.Log.WarnContext(ctx, "admin login by link refused", "source", api.CallerOf(ctx).Source)
 		return nil, &api.CallError{Code: codes.Unauthenticated,
-			Text: "this link was already used or has expired, or " +
-				"its node was restarted: create a new link with dhcpctl console"}
+			Text: "this link was already used or has expired, its node was restarted, or it is for the " +
+				"read-only view of another node: create a new link with dhcpctl console"}
 	}
 	token, t, err := s.begin(ctx, a, link.Maker)
 	if err != nil {

@@ -56,6 +56,8 @@ type Service struct {
 
 	Certificates Certificates                     // may be nil
 	Site         func() (*tls.Certificate, error) // may be nil
+
+	expiry expiryCache
 }
 
 // GetStatus returns this node's view of the cluster. It needs no quorum.
@@ -106,6 +108,7 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	resp.UnservedClients = append(resp.UnservedClients, problems.UnservedClientsIn(reports)...)
 	resp.SharedAddresses = problems.GroupShared(s.Finder.SharedAddresses(reports))
 	resp.Recovery, resp.RecoveryEndTime, resp.RecoveryClosedPools = s.Recovery()
+	resp.AddressLossTime, resp.AddressLoss = s.addressLoss(&st)
 	if st.LossesBearable < 0 && s.WayBack != nil {
 		resp.RebuildCommands = s.WayBack()
 		resp.WayBack = resp.RebuildCommands

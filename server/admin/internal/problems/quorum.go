@@ -19,7 +19,7 @@ func quorumMargin(st api.ClusterStatus) string {
 	case n < 0 && st.Unapplied > 0:
 		return "quorum lost: this node serves no client"
 	case n < 0:
-		return "quorum lost: new clients get no address, and existing clients can renew until their booking ends"
+		return "quorum lost: new clients get no address, and existing leases gradually expire"
 	case st.Leader == "" && st.LeaderOfOthers != "":
 		return memberName(&st, st.LeaderOfOthers) + " leads, but this node cannot reach it"
 	case st.Leader == "" && len(st.Causes) > 0:
