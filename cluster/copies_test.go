@@ -143,3 +143,27 @@ func TestAuthority_P1_ARemovedNodeKnowsThatItIsOutdated(t *testing.T) {
 		t.Error("a member takes itself for outdated")
 	}
 }
+
+// An image that lacks leases of the backup must stop, even before the restored cluster has a client.
+func TestRevive_P1_StopsAnImageFromBeforeTheBackup(t *testing.T) {
+	t.Parallel()
+	old, m := found(t), newMember(t, "new")
+	eventually(t, "a record of the quorum", func() bool { return old.former.Served() != 0 })
+	setBack := old.image()
+	for i := range 100 {
+		old.mustPropose(bind(i))
+	}
+	backup := stateOf(t, old)
+	_ = old.kill()
+	pass(3 * time.Second)
+	if _, err := Revive(m.dir, m.info, nil, backup); err != nil {
+		t.Fatal(err)
+	}
+	m.start()
+	m.mustPropose(storage.Tick{})
+	pass(2 * time.Second)
+	setBack()
+	old.back()
+	old.stopsBecause("replaced by a restored one")
+	m.mustPropose(renewal(0))
+}
