@@ -73,7 +73,7 @@ func TestLoginLink_WithoutQuorum(t *testing.T) {
 	}
 	enter := func(name, loss string) {
 		t.Helper()
-		t.Log(o.sees("dhcpctl status", "first loss of an address: "+loss))
+		o.sees("dhcpctl status", "first loss of an address: "+loss)
 		b.logIn(o.node, "ada", "correct horse")
 		b.see("run dhcpctl console as root")
 		b.picture(name + "-login")
@@ -81,7 +81,7 @@ func TestLoginLink_WithoutQuorum(t *testing.T) {
 		b.do("paste the link", chromedp.Evaluate[chromedp.Void](fmt.Sprintf("location.hash = %q", link)))
 		notice("This view is read-only")
 		notice("First loss of an address: " + loss)
-		b.see("The quorum is lost")
+		b.see("As n3 sees it: quorum lost")
 		b.picture(name)
 	}
 	enter("no-quorum", "from about")

@@ -42,11 +42,11 @@ subnets:
 		firmware, restarted   bool
 		later, want           time.Duration
 	}{
-		{name: "renewed", want: 2 * time.Hour, words: "bookings end"},
-		{name: "perhaps renewed without the log", later: 80 * time.Minute, want: 2 * time.Hour},
+		{name: "renewed", want: 119 * time.Minute, words: "bookings end"},
+		{name: "perhaps renewed without the log", later: 80 * time.Minute, want: 119 * time.Minute},
 		{name: "departed", later: 100 * time.Minute, words: "none expected"},
-		{name: "firmware", firmware: true, want: time.Hour},
-		{name: "committed", settings: "renewals: committed", want: time.Hour, words: "renewals: committed"},
+		{name: "firmware", firmware: true, want: 59 * time.Minute},
+		{name: "committed", settings: "renewals: committed", want: 59 * time.Minute, words: "renewals: committed"},
 		{name: "served alone", settings: "    without-quorum: {reservations: on}", words: "none expected"},
 		{name: "restarted", restarted: true, words: "unknown"},
 	} {

@@ -132,7 +132,7 @@ const csv = () => ({
 });
 
 /** subnetTable shows the usage of subnets, with a link to the page of each. options are those of table, and actions, which returns the menu of a subnet. */
-export function subnetTable(list, none = "No subnet is configured yet.", { actions, ...options } = {}) {
+export function subnetTable(list, none = "This node knows no subnet yet.", { actions, ...options } = {}) {
   const words = (s) => [s.note, ...s.pools.flatMap((p) => [p.name, p.note])].join(" ");
   return dense(table("Subnets", ["Subnet", "Name", "Usage", "#In use", "#Free", "#=Declined", "-Forecast", "=Pools", ...actions ? [""] : []], list, none, { ...options, csv, words, cellsOf: (s) => [
     el("a.mono", { href: pageOfSubnet(s.prefix) }, s.prefix), [s.name && el("span", { title: s.note }, s.name), s.shared_network && el("span.faint", {}, ` ${s.shared_network}`)],
@@ -143,7 +143,7 @@ export function subnetTable(list, none = "No subnet is configured yet.", { actio
 }
 
 /** briefTable shows only the names and the usage of subnets. */
-export const briefTable = (size) => dense(table("Subnets", ["Name", "Usage", "#In use", "#-Free"], [], "No subnet is configured yet.", { size, cellsOf: (s) => [
+export const briefTable = (size) => dense(table("Subnets", ["Name", "Usage", "#In use", "#-Free"], [], "This node knows no subnet yet.", { size, cellsOf: (s) => [
   [el(s.name ? "a" : "a.mono", { href: pageOfSubnet(s.prefix) }, s.name || s.prefix), s.name && el("span.mono.faint", {}, " ", s.prefix)], use(s.usage), inUse(s), free(s.usage)] }));
 
 const inUse = (s) => el("a", { href: leasesOf(s.prefix), title: "Pool addresses that no other client can get. The list of leases also has past leases, and reserved addresses outside the pools." }, count(s.usage.used));

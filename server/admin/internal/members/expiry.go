@@ -54,7 +54,8 @@ func (s *Service) addressLoss(st *api.ClusterStatus) (*timestamppb.Timestamp, st
 			why = "with renewals: committed, this node renews no lease from a pool"
 		}
 	})
-	return s.Wall(first), why
+	// The node does not answer in the last minute of a booking, and some clients then give up early.
+	return s.Wall(first - lease.Instant(storage.PromiseMin)), why
 }
 
 // firstExpiry returns the earliest result of expiryOf in the state at index.
