@@ -70,6 +70,10 @@ func (n *Node) unused() (unused, restored bool) {
 	return unused, restored
 }
 
+// LeadsUnrivalled reports whether this node leads a cluster that may change the DNS. A drill must not,
+// because its leases end while their clients renew elsewhere (design/backups.md#drills).
+func (n *Node) LeadsUnrivalled() bool { return n.Leads() && n.former.Unrivalled() }
+
 // sought returns the old nodes that this node looks for, and when the last recovery began. It omits addresses
 // of members, which no other node can have.
 func (n *Node) sought() (old []storage.OldMember, began int64) {

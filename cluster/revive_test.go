@@ -179,6 +179,7 @@ func TestRevive_P1_StopsANodeThatWasOff(t *testing.T) {
 	old.back()
 	old.stopsBecause("replaced by a restored one")
 	eventually(t, "no alarm", func() bool { return m.Status().Predecessor == "" })
+	eventually(t, "DNS updates", m.LeadsUnrivalled)
 	_, _ = old.kill(), m.kill()
 	if old.back(); old.Serving() {
 		t.Error("the old node serves again after a restart")
@@ -210,6 +211,7 @@ func TestRevive_P1_NeverStopsAWorkingCluster(t *testing.T) {
 		return strings.Contains(m.Status().Predecessor, old.info.PeerListen) && old.Status().Successor != ""
 	})
 	old.mustPropose(bind(0))
+	eventually(t, "the end of DNS updates", func() bool { return !m.LeadsUnrivalled() })
 	m.mustPropose(storage.ForgetOldMembers{})
 	eventually(t, "the end of the search", func() bool { return m.Status().Predecessor == "" })
 }

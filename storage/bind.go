@@ -112,9 +112,9 @@ type candidate struct {
 	// reserved is another address on the link that is reserved and free for the client, which should move to it.
 	// It is zero if there is none.
 	reserved netip.Addr
-	// adoptable is set if a client that renews or rebinds without a known lease is trusted to have the address.
+	// adoptable is set if a rebinding client that has no known lease of the address is trusted to have it.
 	adoptable bool
-	promised  bool // the address is reserved and free for the client, which therefore needs no lease
+	promised  bool // the address is free, and reserved for the client or its own from before a recovery
 	carried   bool // the address is reserved for a place that its holder has left
 
 	lease  lease.Lease   // the lease of the address; the zero Lease if there is none
@@ -170,10 +170,10 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 		k.whyNotOpen = c.s.whyNotOpen(b.Addr)
 	}
 	switch {
+	case !k.uncertain && c.renewsLostLease(b, &k):
+		k.free, k.promised, k.quarantined = true, true, false
 	case b.Mode == InitReboot:
 		k.latest = latestAddress(leases)
-	case !k.uncertain && c.renewsLostLease(b, &k):
-		k.free, k.adoptable, k.quarantined = true, true, false
 	case b.Mode == Rebinding && b.Link != "" && !k.own:
 		// Adopt only if the client's link is known, and the cluster is authoritative for it (V4-163).
 		e := c.effective(k.entitlement)

@@ -84,17 +84,18 @@ func (s *State) endRecovery(c EndRecovery) Result {
 // that this cluster has promised to nobody. Such a client keeps its address after the pool has opened, too.
 func (c *linkClient) renewsLostLease(b *Bind, k *candidate) bool {
 	s, l := c.s, &k.lease
+	renews := b.Mode == Renewing || b.Mode == Rebinding
 	switch {
 	case s.level < feature.Recoveries, s.clock >= max(s.doubt, s.predecessor.progress.adoptsUntil):
 		return false
-	case b.Mode != Renewing && b.Mode != Rebinding, k.own, k.kept, !k.allowed:
+	case !renews && b.Mode != InitReboot, k.own, k.kept, !k.allowed:
 		return false
 	case l.Reusable > s.clock && l.Restored != lease.Uncertain:
 		return false
-	case k.quarantined: // The probe may have found this very client.
-		return l.Client == foundInUse && (l.CHAddr == "" || l.CHAddr == b.Client.CHAddr)
+	case k.quarantined && l.CHAddr != "": // A probe that has seen this card proves the use, even for a reboot.
+		return l.Client == foundInUse && l.CHAddr == b.Client.CHAddr
 	}
-	return true
+	return renews && (!k.quarantined || l.Client == foundInUse)
 }
 
 // append appends p for snapshots and digests; nothing if p is zero.

@@ -33,6 +33,9 @@ func TestEndRecovery_RunningClientsKeepTheirAddresses(t *testing.T) {
 		w.want(OutOfService, bindIn(Renewing, 6, "10.67.0.11")) // Another device has answered the probe.
 		w.want(OutOfService, selecting(5, "10.67.0.11"))
 		w.must(bindIn(Renewing, 5, "10.67.0.11"))
+		w.must(Conflict{Addr: addr("10.67.0.14"), CHAddr: client(9).CHAddr})
+		w.must(bindIn(InitReboot, 9, "10.67.0.14"))
+		w.want(UnknownClient, bindIn(InitReboot, 7, "10.67.0.13"))
 		w.must(bindIn(Renewing, 6, "10.67.0.12"))
 		w.must(bindIn(Rebinding, 7, "10.67.0.13"))
 		w.want(InUse, bindIn(Renewing, 8, "10.67.0.13"))

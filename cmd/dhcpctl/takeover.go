@@ -117,6 +117,7 @@ func takeOverResult(r *adminv1.TakeOverResponse) string {
 		cmp.Or(r.GetRecovery(), "each pool stays closed for about twice its lease time") + "\n" +
 		"recent changes of reservations or settings may be missing too: repeat them now, because a reserved " +
 		"address is served at once, and longer leases need a longer recovery\n" +
+		"if the only cause is a restart, start " + there + ": from feature level 7, that opens the pools\n" +
 		"if new clients cannot wait, run dhcpctl cluster recovery end --probe; a sleeping device may then lose " +
 		"its address"
 }

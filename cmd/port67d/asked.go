@@ -116,7 +116,7 @@ func (n *node) newNotifier() *dns.Notifier {
 	var recovers bool
 	var known []dns.Notice
 	return dns.NewNotifier(func() []dns.Notice {
-		if !n.publishes() {
+		if !n.cluster.LeadsUnrivalled() {
 			return nil
 		}
 		n.cluster.Read(func(v storage.View) {

@@ -17,7 +17,7 @@ func newUpdater() *client.Client { return client.New(client.Options{Signer: gss.
 // newWriter creates the writer that updates the zones on DNS servers while this node is the leader.
 func (n *node) newWriter() *writer.Writer {
 	return writer.New(writer.Options{
-		Node: n.cluster.Self(), Leads: n.publishes, Reader: n.cluster, Proposer: n.cluster,
+		Node: n.cluster.Self(), Leads: n.cluster.LeadsUnrivalled, Reader: n.cluster, Proposer: n.cluster,
 		Changes: n.cluster.Changes(), Updater: newUpdater(), Observer: n.counts, Log: n.log,
 	})
 }

@@ -104,13 +104,16 @@ func (n *node) askAlarms(ctx context.Context, id storage.NodeID) (admin.NodeRepo
 	return report, err
 }
 
-// publishes reports whether this node sends the cluster's events, DNS updates and NOTIFY messages. A restore
-// may be a drill, so it sends nothing before it has granted a lease (design/backups.md#drills).
+// publishes reports whether this node sends the cluster's events. A restore may be a drill, so it sends none
+// before it has granted a lease (design/backups.md#drills).
 func (n *node) publishes() bool {
 	if !n.cluster.Leads() {
 		return false
 	}
 	var unused bool
-	n.cluster.Read(func(v storage.View) { unused = v.Unused() })
+	n.cluster.Read(func(v storage.View) {
+		_, tookOver := v.LastRecovery()
+		unused = v.Unused() && !tookOver
+	})
 	return !unused
 }

@@ -45,6 +45,8 @@ type Answer struct {
 	Reply *peerv1.MeetReply // nil before release 0.6.0
 }
 
+func (a *Answer) hasQuorum() bool { return a.Reply.GetLeader() != "" }
+
 // verified reports whether the authority of the old cluster has signed the node's certificate.
 func (a *Answer) verified() bool {
 	ca, err := x509.ParseCertificate([]byte(a.CACert))

@@ -81,6 +81,7 @@ type Watch struct {
 	mu          sync.Mutex
 	service     service
 	superseded  bool
+	unrivalled  bool      // the last search began after the first lease, and found no old node with a quorum
 	predecessor string    // the old nodes that may serve clients
 	successor   string    // the address from which a successor has last called
 	called      time.Time // when it did
@@ -128,6 +129,15 @@ func (w *Watch) Served() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.service.served()
+}
+
+// Unrivalled reports whether this cluster is in use, and has since found no old cluster with a quorum.
+func (w *Watch) Unrivalled() bool {
+	unused, _ := w.o.Unused()
+	old, _ := w.o.Sought()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return !unused && (len(old) == 0 || w.unrivalled)
 }
 
 // Outdated reports whether the cluster has replaced its authority without this node. The evidence cannot be
@@ -190,9 +200,15 @@ func (w *Watch) search(ctx context.Context) {
 			request.AgeSeconds = max(1, w.o.Now().Unix()-began)
 		}
 	}
+	served := w.serves()
 	answers := Seek(ctx, old, request, false, w.o.Via)
 	if current := w.withBackup(answers); len(current) > 0 && w.isUnusedRestore() {
 		w.giveWay(ctx, current)
+		if w.o.InTouch() && w.prevails(answers, began) { // The first lease will stop these nodes.
+			answers = slices.DeleteFunc(answers, func(a *Answer) bool {
+				return a.Reply != nil && !a.hasQuorum() && a.verified()
+			})
+		}
 	} else if request != nil && w.o.InTouch() && w.prevails(answers, began) {
 		answers = Seek(ctx, old, request, true, w.o.Via)
 	}
@@ -216,6 +232,7 @@ func (w *Watch) search(ctx context.Context) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.predecessor = found
+	w.unrivalled = served && (found == "" || !slices.ContainsFunc(answers, (*Answer).hasQuorum))
 }
 
 func (w *Watch) isUnusedRestore() bool {
@@ -235,7 +252,7 @@ func (w *Watch) withBackup(answers []*Answer) []*Answer {
 // giveWay stops this node of an unused restore permanently if the old cluster has a quorum. The recovery does
 // not cover the leases that the old cluster grants now.
 func (w *Watch) giveWay(ctx context.Context, answers []*Answer) {
-	i := slices.IndexFunc(answers, func(a *Answer) bool { return a.Reply.GetLeader() != "" && a.verified() })
+	i := slices.IndexFunc(answers, func(a *Answer) bool { return a.hasQuorum() && a.verified() })
 	if i < 0 || !w.o.InTouch() {
 		return
 	}

@@ -237,9 +237,9 @@ func (t *Taker) haltIfStopped() {
 	case r.GetRival() != "":
 		t.o.Halt(fmt.Errorf("%w, this node and %s", ErrSplit, r.GetRival()))
 	case r.GetCopy():
-		t.o.Halt(fmt.Errorf("this node has taken over with outdated data, while the cluster of %s was serving: "+
-			"move the contents of its data folder aside. If the cluster needs this machine, remove the node there, "+
-			"and let it join again", r.GetOutdoneBy()))
+		t.o.Halt(fmt.Errorf("a copy of this node has taken over with outdated data, while the cluster of %s was "+
+			"serving: switch that copy off. If the original machine is lost, remove the node from the cluster, and "+
+			"let the copy join with an empty data folder", r.GetOutdoneBy()))
 	case r.GetOutdoneBy() != "":
 		t.o.Halt(fmt.Errorf("%s has taken over without leases that only this node has; they stay in its data "+
 			"folder. Follow \"A node has leases that the cluster lacks\" in docs/datacentre.md", r.GetOutdoneBy()))

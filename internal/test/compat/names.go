@@ -38,6 +38,7 @@ func newNames() map[string]string {
 		"port67/storage.View.Planned":               "only the state knows the promises",
 		"port67/storage.EndRecovery.TookOver":       "it is a field of a command in the log",
 		"port67/storage.View.Backup":                "package cluster reads it from the private state",
+		"port67/cluster.Node.LeadsUnrivalled":       "only the node knows the result of its search for old nodes",
 		"port67/storage.View.Unused":                "packages cluster and server read it from the private state",
 		"port67/storage/config.DroppedElements":     "it needs the private form in which Diff compares values",
 		"port67/storage/config.Compiled.Planned":    "it copies private indexes for package storage",

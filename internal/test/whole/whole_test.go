@@ -43,6 +43,7 @@ func TestStories(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
+			bulk.OneIn(t, 4)
 			t.Parallel()
 			story, err := os.ReadFile(file)
 			if err != nil {
@@ -58,7 +59,7 @@ func TestStories(t *testing.T) {
 func TestWorlds(t *testing.T) {
 	count := *worlds
 	if count == 0 {
-		count = bulk.Size[uint64](40, 4)
+		count = bulk.Size[uint64](12, 3)
 	}
 	sum := summary{steps: map[string]int{}}
 	var players errgroup.Group

@@ -26,14 +26,14 @@ func (s *Service) Recovery() (words string, end *timestamppb.Timestamp, closedPo
 	var until, doubt lease.Instant
 	var closed []string
 	var pools int
-	restored, waiting := "after a restore, ", ""
+	restored, held := "after a restore, ", "DNS updates and events"
 	s.Cluster.Read(func(v storage.View) {
 		until, doubt = v.Recovery(), v.Doubt()
 		if _, tookOver := v.LastRecovery(); tookOver {
-			restored = "after a take-over, "
+			restored, held = "after a take-over, ", "DNS updates"
 		}
 		if c := v.Config(); v.Unused() && c != nil && len(c.Config.Zones)+len(c.Config.Receivers) > 0 {
-			waiting = "; DNS updates and events wait until a client gets or renews a lease"
+			restored += held + " wait until a client gets or renews a lease; "
 		}
 		for _, p := range v.SlowPools() {
 			until = max(until, p.Until)
@@ -54,12 +54,11 @@ func (s *Service) Recovery() (words string, end *timestamppb.Timestamp, closedPo
 			closed = append(closed[:closedPoolsNamed], fmt.Sprintf("and %d more", n-closedPoolsNamed))
 		}
 		return fmt.Sprintf("%sclients keep their addresses, but new clients get none from %d of %d "+
-			"pools (%s)%s", restored, n, pools, strings.Join(closed, "; "), waiting), s.Wall(until), new(uint32(n))
+			"pools (%s)", restored, n, pools, strings.Join(closed, "; ")), s.Wall(until), new(uint32(n))
 	case until == 0 && doubt == 0:
 		return "", nil, nil
 	}
-	words = restored + "an address is probed before a new client gets it" + waiting
-	return words, s.Wall(max(until, doubt)), new(uint32)
+	return restored + "an address is probed before a new client gets it", s.Wall(max(until, doubt)), new(uint32)
 }
 
 // closedPoolWords names a pool that is closed to new clients, and says for how many minutes.
