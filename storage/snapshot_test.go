@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
+	"port67/internal/storage/drain"
 	"port67/internal/storage/standing"
 	"port67/storage/access"
 	"port67/storage/config"
@@ -97,6 +98,8 @@ func everything(t testing.TB) *State {
 	}
 	s.leases.SetCounted(addr("10.67.0.3"), true)
 	s.leases.Put(l)
+	s.setDrainCause(s.nodes[0].ID, drain.Stop)
+	s.settled.changed()
 	return s
 }
 
@@ -186,6 +189,7 @@ func TestDigest_SeesEveryField_P9(t *testing.T) {
 		"keys":         func(s *State) { s.zones.Keys[0].Secret[0]++ },
 		"trouble":      func(s *State) { s.zones.Troubles[0].Why = "" },
 		"leases":       func(s *State) { s.leases.Delete(addr("10.67.0.12")) },
+		"drainCauses":  func(s *State) { s.drainCauses = nil },
 		"reservations": func(s *State) { s.reservations.Delete(3) }, "predecessor": func(s *State) { s.predecessor.unjudged = 0 },
 		"given":     func(s *State) { s.reservations.Last++ },
 		"receivers": func(s *State) { s.receivers.Receivers[0].Dropped++ }, "sources": func(s *State) { s.sources[0].Status.Losses++ },
