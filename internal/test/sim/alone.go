@@ -173,7 +173,8 @@ func (c *cluster) strand() {
 		n = c.nodes[i]
 	}
 	cut := func() {
-		if c.cutOff(n); !c.w.oneIn(3) {
+		c.cutOff(n)
+		if !c.w.oneIn(3) {
 			c.step(0, 5*time.Second, func() { n.crashFor(c.w.between(0, 5*time.Second)) })
 		}
 		c.stranded, c.withIt = n, uint32(1+c.w.chance.IntN(1<<min(len(c.devices), 16)-2))

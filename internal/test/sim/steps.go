@@ -145,7 +145,8 @@ func (n *net4) blockFor(from, to int, d time.Duration) {
 	line := [2]int{from, to}
 	n.blocks[line]++
 	n.w.after(d, func() {
-		if n.blocks[line]--; n.blocks[line] == 0 {
+		n.blocks[line]--
+		if n.blocks[line] == 0 {
 			delete(n.cut, line)
 		}
 	})

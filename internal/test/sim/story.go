@@ -126,7 +126,8 @@ func (s *story) drawClient(w *world, who string, early, stays bool) {
 	const grid = 10 * time.Second // It makes clients ask at the same moment.
 	var at time.Duration
 	add := func(soonest, latest time.Duration, choices ...string) {
-		if at += w.between(soonest, latest).Round(grid); at < storyLasts {
+		at += w.between(soonest, latest).Round(grid)
+		if at < storyLasts {
 			s.steps = append(s.steps, step{at: at, who: who, does: pick(w, choices...)})
 		}
 	}
