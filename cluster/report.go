@@ -26,9 +26,9 @@ import (
 const (
 	reportMax = time.Second // timeout for one report and its reply
 	verifyMax = time.Second // timeout for one confirmation of leadership
-	// verifyAgain is the pause after a confirmation that has proved nothing. During a take-over, the library
-	// confirms without waiting for any node.
-	verifyAgain = 250 * time.Microsecond
+	// A confirmation that has proved nothing is repeated verifyAtOnce times without a pause, and then after
+	// verifyAgain. During a take-over, the library confirms without waiting for any node.
+	verifyAtOnce, verifyAgain = 3, 250 * time.Microsecond
 	// reportsApart is the time for which a report waits for the reports of the other nodes, which are sent at
 	// the same moments. One round of heartbeats then confirms the leadership for all of them.
 	reportsApart = 3 * time.Millisecond
@@ -275,6 +275,7 @@ func (r *reporter) verified(ctx context.Context, patience time.Duration,
 // not enough, because it also counts replies to earlier calls and replies from non-voters. The other nodes
 // may have elected a new leader by then.
 func (r *reporter) leads() error {
+	rounds := 0
 	since := time.Now()
 	r.raft.transport.Hurry()
 	for {
@@ -282,7 +283,10 @@ func (r *reporter) leads() error {
 		if err != nil || r.raft.transport.LeadsSince(since, r.members.Voters()) {
 			return err
 		}
-		time.Sleep(verifyAgain)
+		rounds++
+		if rounds > verifyAtOnce {
+			time.Sleep(verifyAgain)
+		}
 	}
 }
 
