@@ -13,6 +13,7 @@ var harmless = []struct{ why, names string }{
 	{"a record's options only go into the reply", "ChangeReservations.Changes.Record.Options"},
 	{"its extras only go into the reply, or back to a program", "ChangeReservations.Changes.Record.Extras"},
 	{"only a take-over commits it, and internal/test/whole plays take-overs on real nodes", "BeginRecovery"},
+	{"it only decides what ends a drain, which internal/test/whole plays on real nodes", "DrainNode.Cause"},
 	{"certificates decide who is a node, not what a node does", "ChangeAuthority"},
 	{
 		"names in the DNS follow the leases",
