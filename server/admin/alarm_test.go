@@ -217,3 +217,24 @@ func TestAlarms_DevicesWithoutQuorum(t *testing.T) {
 		}
 	}
 }
+
+// busyMachine delays every read of the state.
+type busyMachine struct{ *admintest.Cluster }
+
+func (c busyMachine) Read(f func(storage.View)) {
+	<-time.After(3 * time.Millisecond)
+	c.Cluster.Read(f)
+}
+
+func TestListAlarms_IsCurrentOnABusyMachine(t *testing.T) {
+	t.Parallel()
+	c := sample(t)
+	alarms := adminv1.NewAlarmServiceClient(serve(t, busyMachine{c}))
+	for _, trouble := range []string{"its disk is full", "its state is wrong"} {
+		c.Trouble("n3", trouble)
+		list, err := alarms.ListAlarms(deadline(t), &adminv1.ListAlarmsRequest{})
+		if got := list.String(); !strings.Contains(got, trouble) {
+			t.Errorf("got %s (%v), want an alarm with %q", got, err, trouble)
+		}
+	}
+}

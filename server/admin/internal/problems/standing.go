@@ -29,6 +29,8 @@ const (
 	idlePauseMax = 10 * time.Second
 	// askedScanShare is like scanShare for operators who ask.
 	askedScanShare = 10
+	// With fewer than cheapScan leases, a search takes long only if the machine has interrupted it.
+	cheapScan = 10_000
 )
 
 // Standing is the result of one evaluation of the alarms. It never changes.
@@ -120,7 +122,9 @@ func (fi *Finder) List() *adminv1.ListAlarmsResponse {
 // only if the search for full pools is expensive, and the quorum and the configuration are the same.
 func (fi *Finder) freshAlarms() *Standing {
 	st, last := fi.Cluster.Status(), fi.alarms.last()
-	if st.Revision != last.revision || st.LossesBearable != last.bearable {
+	var cheap bool
+	fi.Cluster.Read(func(v storage.View) { cheap = v.LeaseCount() < cheapScan })
+	if cheap || st.Revision != last.revision || st.LossesBearable != last.bearable {
 		fi.Reconsider()
 	}
 	return fi.alarmsWithin(min(FreshForOperators, askedScanShare*last.scan), FreshForOperators)
