@@ -94,3 +94,19 @@ func TestClone_StillOneClient(t *testing.T) {
 		})
 	}
 }
+
+// A node has seen both machines ask for the reserved address. Its evidence ends when the clone has moved.
+func TestClone_SharesNothingOnceItHasMoved(t *testing.T) {
+	w := newWorld(t, office(reserve(forCards(aTerms, 1))))
+	w.must(boots(twin(1)))
+	seen := SharedAddress{Addr: addr(aTerms), Until: w.view().Clock() + 100}
+	for i := range byte(2) {
+		seen.Machines[i].Client = twin(i + 1).Key
+		seen.Machines[i].CHAddr = twin(i + 1).CHAddr
+	}
+	before := w.view().StillShared(&seen, w.view().Clock())
+	w.must(Bind{Client: twin(2), Link: link, Addr: addr("10.67.0.11"), Mode: Selecting})
+	if after := w.view().StillShared(&seen, w.view().Clock()); !before || after {
+		t.Errorf("got shared %v before the move and %v afterwards, want true and false", before, after)
+	}
+}

@@ -88,8 +88,12 @@ func (v View) hasMoved(m, other *Sharer, shared *lease.Lease, link *config.Link)
 	if m.CHAddr == other.CHAddr || m.CHAddr == "" {
 		return false
 	}
-	candidates := v.s.leases.ByHardware(lease.HardwareKey(shared.HType, []byte(m.CHAddr)), m.Client.Kind())
+	hardware := lease.HardwareKey(shared.HType, []byte(m.CHAddr))
+	candidates := v.s.leases.ByHardware(hardware, m.Client.Kind())
 	byHardware := link.Identity.Match == config.MatchBoth || link.Identity.Match == config.MatchHardware
+	clone := linkClient{s: v.s, key: m.Client, hardware: hardware, chaddr: m.CHAddr}
+	home, _ := v.s.config.SubnetOf(shared.Addr)
+	byHardware = byHardware || clone.isOtherCard(home, shared)
 	for i := range candidates {
 		l := &candidates[i]
 		sub, ok := v.s.config.SubnetOf(l.Addr)
