@@ -192,7 +192,7 @@ func found(t *testing.T) *member { return foundWith(t, Options{}) }
 
 func foundWith(t *testing.T, o Options) *member {
 	t.Helper()
-	bulk.OneIn(t, 4) // A cluster runs against the real clock for seconds.
+	bulk.OneIn(t, 8) // A cluster runs against the real clock for seconds.
 	m := newMember(t, "n1")
 	m.options = o
 	if _, err := Found(m.dir, m.info, sample()); err != nil {

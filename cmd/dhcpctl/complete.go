@@ -78,7 +78,7 @@ func (t *tool) complete(c *cobra.Command) {
 		"family": cobra.FixedCompletions([]string{"ipv4", "ipv6"}, cobra.ShellCompDirectiveNoFileComp),
 		"kind":   cobra.FixedCompletions(eventKinds(), cobra.ShellCompDirectiveNoFileComp),
 	} {
-		if c.LocalNonPersistentFlags().Lookup(flag) != nil {
+		if c.Flags().Lookup(flag) != nil {
 			_ = c.RegisterFlagCompletionFunc(flag, ofFlag(f)) // It fails only for flags that do not exist.
 		}
 	}

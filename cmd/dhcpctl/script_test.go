@@ -22,6 +22,7 @@ import (
 
 	"port67/cluster/logcodec"
 	"port67/internal/test/book"
+	"port67/internal/test/bulk"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -98,6 +99,9 @@ func TestScripts(t *testing.T) {
 
 // setup starts a server for one script.
 func setup(env *testscript.Env) error {
+	if t := env.T().(testing.TB); !strings.Contains(t.Name(), "/import") { // These are the importers' sample.
+		bulk.OneIn(t, 3)
+	}
 	env.Setenv("USER", admintest.User())
 	socket := filepath.Join(env.WorkDir, "admin.sock")
 	cluster, stop, err := serve(socket)

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"filippo.io/age"
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/grpc/codes"
 
@@ -13,7 +14,6 @@ import (
 	"port67/server/admin"
 	"port67/storage"
 	"port67/storage/access"
-	"port67/storage/backup"
 )
 
 // Every change has an audit record, regardless of its outcome. Other calls have none.
@@ -87,14 +87,14 @@ func TestAudit_EveryChange(t *testing.T) {
 func TestAudit_StaleBackup(t *testing.T) {
 	cluster := sample(t)
 	conn := serve(t, cluster)
-	recipient, _, err := backup.Seal(password)
+	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, lost := range []error{nil, storage.ErrNoLeader} {
 		cluster.Lose(lost)
 		stream, err := adminv1.NewBackupServiceClient(conn).CreateBackup(deadline(t), &adminv1.CreateBackupRequest{
-			Recipients: []string{recipient}, Stale: true,
+			Recipients: []string{key.Recipient().String()}, Stale: true,
 		})
 		for err == nil {
 			_, err = stream.Recv()

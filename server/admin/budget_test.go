@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -18,6 +19,7 @@ import (
 )
 
 func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {
+	bulk.Postpone(t)
 	var memory atomic.Int64
 	memory.Store(1 << 40)
 	socket, ctx := filepath.Join(t.TempDir(), "s"), deadline(t)

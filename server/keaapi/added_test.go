@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"port67/internal/feature"
+	"port67/internal/test/bulk"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -89,6 +90,9 @@ func TestAddedHosts_SurviveAFile(t *testing.T) {
 	old, n := site(t, feature.AddedHosts-1), site(t, feature.AddedHosts)
 	records, others := addedHosts()
 	for i, host := range append(records, others...) {
+		if i%bulk.Size(1, 5) != 0 {
+			continue
+		}
 		both := func(command, fields string) {
 			t.Helper()
 			want, before := old.change(t, command, fields), n.revision()

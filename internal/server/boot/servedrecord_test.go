@@ -1,11 +1,13 @@
-package boot
+package boot_test
 
 import (
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 
+	"port67/internal/server/boot"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/reservation"
@@ -14,6 +16,8 @@ import (
 // The boot fields of a record open the boot files to its client, unless they name another server.
 func TestBootsByRecord_BootFields(t *testing.T) {
 	node, other := netip.MustParseAddr("10.67.0.2"), netip.MustParseAddr("10.67.0.9")
+	written, _ := configfile.Decode("", []byte("subnets: [{prefix: 10.67.0.0/24}]"))
+	conf, _ := config.Compile(written)
 	for _, c := range []struct {
 		next netip.Addr
 		file string
@@ -21,7 +25,9 @@ func TestBootsByRecord_BootFields(t *testing.T) {
 	}{{node, "", true}, {netip.Addr{}, "x.efi", true}, {other, "x.efi", false}, {netip.Addr{}, "", false}} {
 		r := &config.CompiledReservation{Record: 1, Reservation: new(config.Reservation)}
 		r.NextServer, r.BootFile = c.next, c.file
-		if got := bootsByRecord(r, func(a netip.Addr) bool { return a == node }); got != c.want {
+		machine := &config.Machine{Address: netip.MustParseAddr("10.67.0.7"), Node: node, Reservation: r}
+		answer := boot.For(conf, machine, "x.efi")
+		if got := !errors.Is(answer.Refusal, boot.ErrNotServed); got != c.want {
 			t.Errorf("%v %q: got %v, want %v", c.next, c.file, got, c.want)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -28,11 +29,6 @@ func (g goTest) part(name string) part { return part{name, g.run} }
 
 // run calls go test and returns one result for each top-level test.
 func (g goTest) run(ctx context.Context, log io.Writer) []result {
-	// No compiler runs next to tests with real clocks. A package that does not compile fails again below.
-	compile := g.command(ctx, computing(slices.Concat([]string{"go", "list", "-v", "-export", "-deps", "-test"},
-		g.flags, g.packages)...))
-	compile.Stderr = log
-	_ = compile.Run()
 	// Many tests wait for clocks and disks, so four run at a time. The linter includes go vet.
 	argv := slices.Concat([]string{"go", "test", "-json", "-vet=off", "-p=4", "-parallel=4", "-timeout=15m"},
 		g.flags, g.filter, g.packages)
@@ -44,13 +40,24 @@ func (g goTest) run(ctx context.Context, log io.Writer) []result {
 		argv = slices.Insert(argv, 2, "-count=1")
 	}
 	if g.short {
-		argv[slices.Index(argv, "-p=4")] = "-p=6" // Samples compute little, so they mostly wait.
-		argv = slices.Insert(argv, 2, "-short")
+		// Samples mostly wait, and the compiler and the linker use that time.
+		argv[slices.Index(argv, "-p=4")] = fmt.Sprint("-p=", max(6, runtime.GOMAXPROCS(0)))
+		argv = slices.Insert(argv, 2, "-short", "-toolexec=nice -n 19 env GOMAXPROCS=1")
+	} else {
+		g.compile(ctx, log)
 	}
 	cmd := g.command(ctx, argv)
 	events := &eventReader{call: g, log: log, running: map[testID]*strings.Builder{}}
 	cmd.Stdout, cmd.Stderr = events, events
 	return events.finish(cmd.Run())
+}
+
+// compile fills the build cache, so that no compiler runs next to tests with real clocks.
+func (g goTest) compile(ctx context.Context, log io.Writer) {
+	argv := slices.Concat([]string{"go", "list", "-v", "-export", "-deps", "-test"}, g.flags, g.packages)
+	cmd := g.command(ctx, computing(argv...))
+	cmd.Stderr = log
+	_ = cmd.Run() // A package that does not compile fails again in go test.
 }
 
 // command prepares a go command for the module and the flags of g.

@@ -1,4 +1,4 @@
-package rest
+package rest_test
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/proto/admin/v1/rest"
 )
 
 // routes returns the routes in openapi.json as METHOD PATH, keyed by the name of the call.
@@ -27,7 +28,7 @@ func routes(t *testing.T) map[string]string {
 			OperationID string `json:"operationId"`
 		}
 	}
-	if err := json.Unmarshal(OpenAPI, &doc); err != nil {
+	if err := json.Unmarshal(rest.OpenAPI, &doc); err != nil {
 		t.Fatal(err)
 	}
 	found := make(map[string]string)
@@ -65,7 +66,7 @@ func TestRegister_EveryRouteIsServed(t *testing.T) {
 	}
 	defer conn.Close()
 	mux := runtime.NewServeMux()
-	if err := Register(t.Context(), mux, conn); err != nil {
+	if err := rest.Register(t.Context(), mux, conn); err != nil {
 		t.Fatal(err)
 	}
 	for name, route := range routes(t) {
