@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"port67/internal/storage/drain"
 	"port67/internal/storage/survival"
 	"port67/storage"
 )
@@ -87,7 +89,7 @@ func TestTakeOver_ACopyStopsNobody(t *testing.T) {
 			pass(2 * time.Second)
 			plug()
 			spare.stopsBecause("taken over with outdated data")
-			eventually(t, "the alarm", func() bool { return all[1].Status().Successor != "" })
+			eventually(t, "the alarm", func() bool { return strings.Contains(all[1].Status().Successor, "at 127.") })
 			for i, m := range all {
 				m.mustPropose(bind(i + 1))
 				m.wantLeases(0, i+2)
@@ -166,4 +168,19 @@ func TestRevive_P1_StopsAnImageFromBeforeTheBackup(t *testing.T) {
 	old.back()
 	old.stopsBecause("replaced by a restored one")
 	m.mustPropose(renewal(0))
+}
+
+// The leader dies while it removes the other node, which is then the survivor.
+func TestTakeOver_CancelsTheRemovalOfTheSurvivor(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	for _, m := range all {
+		m.memberChanges.removing.Add(1) // Nobody completes the removal.
+	}
+	survivor := all[1]
+	survivor.mustPropose(storage.DrainNode{ID: survivor.id, Drained: true, Cause: drain.Removal})
+	eventually(t, "the drain", func() bool { return survivor.drainCause(survivor.id) == drain.Removal })
+	_ = all[0].kill()
+	survivor.takesOver()
+	eventually(t, "the end of the removal", func() bool { return survivor.drainCause(survivor.id) != drain.Removal })
 }

@@ -15,6 +15,7 @@ import (
 	"port67/cluster/internal/takeover"
 	"port67/internal/beat"
 	"port67/internal/feature"
+	"port67/internal/storage/drain"
 	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -30,7 +31,12 @@ func (n *Node) TakeOver(ctx context.Context, afterRestart, validateOnly bool,
 // Continue continues the cluster after exactly half of its voters have failed. It must never be called on
 // both halves while both run.
 func (n *Node) Continue(ctx context.Context, wish survival.Wish) (survival.Continued, error) {
-	return n.taker.TakeOver(ctx, wish)
+	continued, err := n.taker.TakeOver(ctx, wish)
+	if err == nil && !wish.ValidateOnly && n.Barrier(ctx) == nil && n.drainCause(n.id) == drain.Removal {
+		// The operator has chosen this node since. After an error, the status shows it as drained.
+		_ = n.drainFor(ctx, drain.Operator, n.id, false)
+	}
+	return continued, err
 }
 
 // abstain gives up this node's vote if it is one of two voters, so that the other keeps a quorum when this

@@ -47,27 +47,26 @@ func (n *Node) loadFormer(o Options, identity *trust.NodeIdentity) {
 		Verify: func(c *x509.Certificate) (trust.Identity, error) {
 			return identity.Verify([]*x509.Certificate{c}, x509.ExtKeyUsageServerAuth)
 		},
-		Backup: func() (cluster string, index uint64) {
-			n.replica.read(func(v storage.View) { cluster, index = v.Backup() })
-			return cluster, index
+		Backup: func() (cluster string, index uint64, unused bool) {
+			n.replica.read(func(v storage.View) { cluster, index, unused = v.Backup() })
+			return cluster, index, unused
 		},
 		Split: func(rival string) { n.taker.Split(rival) },
 	})
 }
 
 // unused is View.Unused. It is also true while the recovery of a take-over has yet to begin in this node's
-// state. restored is true if the last recovery is that of a restore.
-func (n *Node) unused() (unused, restored bool) {
+// state.
+func (n *Node) unused() (unused bool) {
 	var doubted uint64
 	if claim := n.taker.Claim(); claim.GetDoubt() != "" {
 		doubted = claim.GetTerm()
 	}
 	n.replica.read(func(v storage.View) {
 		_, due := v.AfterTakeOver(doubted, 0)
-		_, tookOver := v.LastRecovery()
-		unused, restored = due || v.Unused(), !due && !tookOver
+		unused = due || v.Unused()
 	})
-	return unused, restored
+	return unused
 }
 
 // LeadsUnrivalled reports whether this node leads a cluster that may change the DNS. A drill must not,

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"port67/cluster/health"
+	"port67/cluster/internal/former"
 	"port67/cluster/internal/mesh"
 	"port67/cluster/members"
 	"port67/cluster/policy"
@@ -253,7 +254,7 @@ func (n *Node) admit(id trust.Identity, proto string) error {
 // Check is part of peerv1.PeerServer.
 func (s *service) Check(ctx context.Context, in *peerv1.Vitals) (*peerv1.Vitals, error) {
 	from := callerOf(ctx)
-	if s.n.taker.Dismisses(from, in.GetStanding()) {
+	if s.n.taker.Dismisses(from, former.Caller(ctx), in.GetStanding()) {
 		from = "" // The measurements are not those of a member.
 	}
 	return s.n.mesh.Check(from, in), nil

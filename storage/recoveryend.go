@@ -29,10 +29,11 @@ func (v View) Unused() bool {
 	return p.unusedRestore || p.unusedTakeOver
 }
 
-// Backup returns the cluster ID and the log index of the state from which this cluster was restored.
-func (v View) Backup() (cluster string, index uint64) {
+// Backup returns the cluster ID and the log index of the state from which this cluster was restored, and
+// whether it has granted no lease since.
+func (v View) Backup() (cluster string, index uint64, unused bool) {
 	p := &v.s.predecessor.progress
-	return p.backupCluster, p.backupIndex
+	return p.backupCluster, p.backupIndex, p.unusedRestore
 }
 
 // noteUse is called for each lease that the log grants.

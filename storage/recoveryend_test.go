@@ -83,3 +83,13 @@ func TestUnused_EndsWithTheFirstLease(t *testing.T) {
 		t.Errorf("got unused %v before the renewal and %v afterwards, want true and false", before, after)
 	}
 }
+
+// Events wait for a client only after a restore, even if a take-over follows it.
+func TestBackup_UnusedIgnoresTakeOvers(t *testing.T) {
+	for want, w := range map[bool]*world{false: newWorld(t, office()), true: revived(t, newWorld(t, office()).snapshot())} {
+		w.must(BeginRecovery{Term: 5})
+		if _, _, got := w.view().Backup(); got != want {
+			t.Errorf("got an unused restore: %v, want %v", got, want)
+		}
+	}
+}

@@ -111,9 +111,6 @@ func (n *node) publishes() bool {
 		return false
 	}
 	var unused bool
-	n.cluster.Read(func(v storage.View) {
-		_, tookOver := v.LastRecovery()
-		unused = v.Unused() && !tookOver
-	})
+	n.cluster.Read(func(v storage.View) { _, _, unused = v.Backup() })
 	return !unused
 }

@@ -72,7 +72,7 @@ func TestDNSUpdates_AfterARestore(t *testing.T) {
 	must(l.WaitServing(ctx, 1))
 	// So far, the restore may be a drill, so a lease that ends here keeps its name.
 	sh(fmt.Sprintf("dhcpctl lease delete %s --force --yes", c.addrs[1]))
-	sh("dhcpctl cluster status | grep 'DNS updates and events wait'")
+	sh("dhcpctl cluster status | grep 'DNS updates wait'")
 	<-time.After(3 * time.Second)
 	s.await(ctx, "10.67.0.53", "example.org", forward)
 	var here, gone []int

@@ -28,6 +28,7 @@ import (
 	"port67/cluster/transport"
 	"port67/cluster/trust"
 	"port67/internal/beat"
+	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
@@ -39,8 +40,6 @@ const (
 	heardFor  = 5 * seekEvery
 	// knocksMax bounds the knocks that a node makes or answers at the same time.
 	knocksMax = 4
-	// brieflyMax is the service, in seconds, that old nodes can give before the search has met them.
-	brieflyMax = 10
 
 	fileServed     = "served"     // the periods with a quorum
 	fileSuperseded = "superseded" // the address of the cluster that has stopped this node
@@ -56,11 +55,10 @@ type Options struct {
 	Via     via
 	InTouch func() bool
 	Barrier func(context.Context) error
-	// Unused reports whether the cluster has granted no lease since its last recovery began, and whether a
-	// restore began it.
-	Unused func() (unused, restored bool)
+	// Unused reports whether the cluster has granted no lease since its last recovery began.
+	Unused func() bool
 	// Backup is storage.View.Backup.
-	Backup func() (cluster string, index uint64)
+	Backup func() (cluster string, index uint64, unused bool)
 	// Certificate returns the certificate of this node.
 	Certificate func() (*tls.Certificate, error)
 	// Sought returns the old nodes, and the wall time at which the last recovery began, or 0.
@@ -116,13 +114,7 @@ func (w *Watch) abandon(old string) {
 }
 
 // serves reports whether this node has a quorum in a cluster that is in use.
-func (w *Watch) serves() bool {
-	if !w.o.InTouch() {
-		return false
-	}
-	unused, _ := w.o.Unused()
-	return !unused
-}
+func (w *Watch) serves() bool { return w.o.InTouch() && !w.o.Unused() }
 
 // Served returns when serves was last true, in seconds since 1970, or 0 if that is unknown.
 func (w *Watch) Served() int64 {
@@ -133,7 +125,7 @@ func (w *Watch) Served() int64 {
 
 // Unrivalled reports whether this cluster is in use, and has since found no old cluster with a quorum.
 func (w *Watch) Unrivalled() bool {
-	unused, _ := w.o.Unused()
+	unused := w.o.Unused()
 	old, _ := w.o.Sought()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -202,22 +194,25 @@ func (w *Watch) search(ctx context.Context) {
 	}
 	served := w.serves()
 	answers := Seek(ctx, old, request, false, w.o.Via)
-	if current := w.withBackup(answers); len(current) > 0 && w.isUnusedRestore() {
-		w.giveWay(ctx, current)
-		if w.o.InTouch() && w.prevails(answers, began) { // The first lease will stop these nodes.
+	if request != nil && w.o.InTouch() {
+		switch w.succession(answers, began) {
+		case survival.Warn:
+		case survival.Replace:
+			answers = Seek(ctx, old, request, true, w.o.Via)
+		case survival.Await:
 			answers = slices.DeleteFunc(answers, func(a *Answer) bool {
 				return a.Reply != nil && !a.hasQuorum() && a.verified()
 			})
+		case survival.GiveWay:
+			w.giveWay(ctx, answers[slices.IndexFunc(answers, (*Answer).hasQuorum)])
 		}
-	} else if request != nil && w.o.InTouch() && w.prevails(answers, began) {
-		answers = Seek(ctx, old, request, true, w.o.Via)
 	}
 	var running []string
 	for _, a := range answers {
 		switch other := a.ClusterID != w.o.Cluster; {
 		case other && !a.Reply.GetStopped(), !other && request != nil && w.isRival(a, began):
 			running = append(running, a.String())
-		case other && a.Reply.GetSecondsSince() > brieflyMax:
+		case other && a.Reply.GetSecondsSince() > survival.BrieflyMax:
 			running = append(running, fmt.Sprintf("%v and has stopped itself, but only after it had served clients "+
 				"for %v beside this cluster", a, time.Duration(a.Reply.GetSecondsSince())*time.Second))
 		}
@@ -235,51 +230,36 @@ func (w *Watch) search(ctx context.Context) {
 	w.unrivalled = served && (found == "" || !slices.ContainsFunc(answers, (*Answer).hasQuorum))
 }
 
-func (w *Watch) isUnusedRestore() bool {
-	unused, restored := w.o.Unused()
-	return unused && restored
-}
-
-// withBackup omits the nodes that are known to have older data than the backup of this cluster.
-func (w *Watch) withBackup(answers []*Answer) []*Answer {
-	cluster, index := w.o.Backup()
-	return slices.DeleteFunc(slices.Clone(answers), func(a *Answer) bool {
+// succession returns what this cluster does about the nodes of other clusters among answers.
+func (w *Watch) succession(answers []*Answer, began int64) survival.Succession {
+	cluster, index, unused := w.o.Backup()
+	var old []survival.OldNode
+	for _, a := range answers {
+		if a.ClusterID == w.o.Cluster {
+			continue
+		}
 		last := a.Reply.GetLastIndex()
-		return a.ClusterID != cluster || last != 0 && last < index
-	})
-}
-
-// giveWay stops this node of an unused restore permanently if the old cluster has a quorum. The recovery does
-// not cover the leases that the old cluster grants now.
-func (w *Watch) giveWay(ctx context.Context, answers []*Answer) {
-	i := slices.IndexFunc(answers, func(a *Answer) bool { return a.hasQuorum() && a.verified() })
-	if i < 0 || !w.o.InTouch() {
-		return
+		old = append(old, survival.OldNode{
+			Current: a.ClusterID == cluster && (last == 0 || last >= index), Quorum: a.hasQuorum() && a.verified(),
+			Stopped: a.Reply.GetStopped(), ServedThen: a.Reply.GetServedThen(), Seconds: a.Reply.GetSecondsSince(),
+		})
 	}
-	ctx, cancel := context.WithTimeout(ctx, callMax)
-	defer cancel()
-	if w.o.Barrier(ctx) == nil && w.isUnusedRestore() {
-		w.abandon(answers[i].String())
-		_ = w.o.Folder.WriteFile(fileAbandoned, []byte(answers[i].String())) // Otherwise the next start repeats it.
-	}
-}
-
-// prevails reports whether this cluster may stop the old nodes that have answered. It may not if their
-// cluster was serving when the recovery began, or has served for about as long since then: this cluster is
-// then a rehearsal, or was abandoned.
-func (w *Watch) prevails(answers []*Answer, began int64) (found bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, a := range answers {
-		switch r := a.Reply; {
-		case a.ClusterID == w.o.Cluster, r.GetStopped():
-		case r.GetServedThen(), r.GetSecondsSince() > max(brieflyMax, w.service.secondsSince(began)*9/10):
-			return false
-		default:
-			found = true
-		}
+	return survival.Succeed(old, unused, w.service.secondsSince(began))
+}
+
+// giveWay stops this node of a restore permanently, if the leader confirms that the restore is unused.
+func (w *Watch) giveWay(ctx context.Context, to *Answer) {
+	ctx, cancel := context.WithTimeout(ctx, callMax)
+	defer cancel()
+	if w.o.Barrier(ctx) != nil {
+		return
 	}
-	return found
+	if _, _, unused := w.o.Backup(); unused {
+		w.abandon(to.String())
+		_ = w.o.Folder.WriteFile(fileAbandoned, []byte(to.String())) // Otherwise the next start repeats it.
+	}
 }
 
 // isRival reports whether a removed member has served clients that the recovery from began does not cover. If
@@ -308,8 +288,8 @@ func (w *Watch) Meet(ctx context.Context, in *peerv1.MeetRequest) *peerv1.MeetRe
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now, age := w.o.Now().Unix(), in.GetAgeSeconds()
-	if p, ok := peer.FromContext(ctx); ok && in.GetSought() == w.o.Cluster && !w.superseded {
-		w.successor, _, _ = net.SplitHostPort(p.Addr.String())
+	if in.GetSought() == w.o.Cluster && !w.superseded {
+		w.successor = Caller(ctx)
 		w.called = time.Now()
 		if age > 0 && w.service.missed(now, age) && w.warrants(in) {
 			w.halt(w.successor)
@@ -321,6 +301,14 @@ func (w *Watch) Meet(ctx context.Context, in *peerv1.MeetRequest) *peerv1.MeetRe
 		reply.ServedThen, reply.SecondsSince = w.service.covers(now, age), w.service.secondsSince(now-age)
 	}
 	return reply
+}
+
+// Caller returns the host from which a call has come, or "".
+func Caller(ctx context.Context) (host string) {
+	if p, ok := peer.FromContext(ctx); ok {
+		host, _, _ = net.SplitHostPort(p.Addr.String())
+	}
+	return host
 }
 
 func (w *Watch) warrants(in *peerv1.MeetRequest) bool {

@@ -143,7 +143,7 @@ func (t *Taker) Meet(id storage.NodeID, theirs *peerv1.Standing) {
 	case survival.Split:
 		t.Split(t.nameOf(id))
 	case survival.Dismiss:
-		t.dismiss(id, theirs)
+		t.dismiss(id, "", theirs)
 	case survival.Yield:
 		t.yield(id)
 	case survival.Continue:

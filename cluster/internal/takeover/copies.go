@@ -16,21 +16,22 @@ const copyHeardFor = 10 * time.Second
 type dismissal struct {
 	claim uint64
 	name  string
+	host  string // from which it has called; empty if it has answered at the member's address
 	heard time.Time
 }
 
 // Dismisses reports whether a standing comes from a copy of member id, and so says nothing about that member.
-// This node's own standing then tells the copy to stop.
-func (t *Taker) Dismisses(id storage.NodeID, theirs *peerv1.Standing) bool {
+// This node's own standing then tells the copy to stop. host is the caller's address.
+func (t *Taker) Dismisses(id storage.NodeID, host string, theirs *peerv1.Standing) bool {
 	if t.judge(id, theirs) != survival.Dismiss {
 		return false
 	}
-	t.dismiss(id, theirs)
+	t.dismiss(id, host, theirs)
 	return true
 }
 
-func (t *Taker) dismiss(id storage.NodeID, theirs *peerv1.Standing) {
-	t.dismissed.Store(&dismissal{theirs.GetClaim().GetId(), t.nameOf(id), time.Now()})
+func (t *Taker) dismiss(id storage.NodeID, host string, theirs *peerv1.Standing) {
+	t.dismissed.Store(&dismissal{theirs.GetClaim().GetId(), t.nameOf(id), host, time.Now()})
 }
 
 // isDismissed reports whether c is the claim of a copy.
@@ -45,8 +46,8 @@ func (t *Taker) Copy() string {
 	if d == nil || time.Since(d.heard) > copyHeardFor {
 		return ""
 	}
-	return "a machine with outdated data of node " + d.name + " has taken over, although this cluster " +
-		"was serving"
+	return "a machine at " + cmp.Or(d.host, "the address of "+d.name) + " has taken over with outdated " +
+		"data of node " + d.name + ", although this cluster was serving: keep this cluster"
 }
 
 // Unused reports whether this node has begun a recovery by a take-over, and has served no client since.

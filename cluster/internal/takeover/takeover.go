@@ -390,7 +390,8 @@ func (t *Taker) complete(ctx context.Context) {
 }
 
 // overClaim returns this node's claim if all absent members have their votes again or are removed, and
-// otherwise nil. If none is removed, all have accepted the claim, so overClaim first ends its recovery.
+// otherwise nil. If none is removed, all have accepted the claim, so overClaim first ends its recovery,
+// unless the claim is Lasting.
 func (t *Taker) overClaim(ctx context.Context) *peerv1.TakeOverClaim {
 	t.mu.Lock() // Release changes the claim first, and then the voters.
 	claim, voters := t.record.Load().GetClaim(), t.o.Voters()

@@ -78,7 +78,7 @@ var table = []row{
 	{"internal/server/hearing/routes", shell, nil, []string{"github.com/vishvananda/netlink/...", "golang.org/x/sys/unix"}, "reads routes and neighbours from the kernel"},
 	{
 		"cluster/internal/former", shell,
-		[]string{"cluster/transport", "cluster/trust", "internal/cluster/dial", "internal/beat", "proto/peer/v1", "storage", "storage/disk"},
+		[]string{"internal/storage/survival", "cluster/transport", "cluster/trust", "internal/cluster/dial", "internal/beat", "proto/peer/v1", "storage", "storage/disk"},
 		[]string{"google.golang.org/grpc/..."}, "calls nodes of another cluster",
 	},
 	{

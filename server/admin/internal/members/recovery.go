@@ -26,14 +26,14 @@ func (s *Service) Recovery() (words string, end *timestamppb.Timestamp, closedPo
 	var until, doubt lease.Instant
 	var closed []string
 	var pools int
-	restored, held := "after a restore, ", "DNS updates and events"
+	restored := "after a restore, "
 	s.Cluster.Read(func(v storage.View) {
 		until, doubt = v.Recovery(), v.Doubt()
 		if _, tookOver := v.LastRecovery(); tookOver {
-			restored, held = "after a take-over, ", "DNS updates"
+			restored = "after a take-over, "
 		}
-		if c := v.Config(); v.Unused() && c != nil && len(c.Config.Zones)+len(c.Config.Receivers) > 0 {
-			restored += held + " wait until a client gets or renews a lease; "
+		if held := heldOutputs(v); len(held) > 0 {
+			restored += strings.Join(held, " and ") + " wait until a client gets or renews a lease; "
 		}
 		for _, p := range v.SlowPools() {
 			until = max(until, p.Until)
@@ -59,6 +59,21 @@ func (s *Service) Recovery() (words string, end *timestamppb.Timestamp, closedPo
 		return "", nil, nil
 	}
 	return restored + "an address is probed before a new client gets it", s.Wall(max(until, doubt)), new(uint32)
+}
+
+// heldOutputs names the configured outputs that the cluster holds back, because it may be a drill.
+func heldOutputs(v storage.View) (held []string) {
+	c := v.Config()
+	if c == nil {
+		return nil
+	}
+	if v.Unused() && len(c.Config.Zones) > 0 {
+		held = append(held, "DNS updates")
+	}
+	if _, _, unused := v.Backup(); unused && len(c.Config.Receivers) > 0 {
+		held = append(held, "events")
+	}
+	return held
 }
 
 // closedPoolWords names a pool that is closed to new clients, and says for how many minutes.

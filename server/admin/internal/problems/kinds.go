@@ -119,7 +119,7 @@ var alarmKinds = [...]struct {
 		"operations/restore.md#the-old-cluster-is-still-running", PredecessorRemedy},
 	newCluster: {"new_cluster", stopsAll, "cluster", "Another cluster serves in place of this one",
 		"operations/restore.md#the-old-cluster-is-still-running",
-		"keep only one of the two clusters: stop every node of the other, and move its data folder aside"},
+		"keep the cluster that has the clients: stop every node of the other, and move its data folder aside"},
 	quorumLost: {"quorum_lost", stopsAll, "cluster", "The quorum is lost",
 		"operations/emergency.md#two-nodes-are-down", "start nodes until a majority is running"},
 	noLeader: {"no_leader", stopsAll, "cluster", "The cluster has no leader",
