@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"port67/internal/beat"
-	"port67/internal/test/bulk"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -192,7 +191,6 @@ func found(t *testing.T) *member { return foundWith(t, Options{}) }
 
 func foundWith(t *testing.T, o Options) *member {
 	t.Helper()
-	bulk.OneIn(t, 8) // A cluster runs against the real clock for seconds.
 	m := newMember(t, "n1")
 	m.options = o
 	if _, err := Found(m.dir, m.info, sample()); err != nil {

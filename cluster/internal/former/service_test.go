@@ -3,6 +3,7 @@ package former
 import (
 	"testing"
 
+	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
 )
 
@@ -21,6 +22,7 @@ func TestService_Missed(t *testing.T) {
 // A restored cluster that began at 1000 and has served for 60 s meets two old nodes.
 func TestWatch_Prevails(t *testing.T) {
 	w := Watch{o: Options{Cluster: "new"}, service: service{periods: []period{{1000, 1040}, {5000, 5020}}}}
+	w.o.Backup = func() (string, uint64, bool) { return "", 0, false }
 	for name, c := range map[string]struct {
 		second *peerv1.MeetReply
 		want   bool
@@ -31,7 +33,8 @@ func TestWatch_Prevails(t *testing.T) {
 		"a rehearsal during a restart":     {&peerv1.MeetReply{SecondsSince: 57}, false},
 		"a rehearsal during maintenance":   {&peerv1.MeetReply{ServedThen: true, SecondsSince: 20}, false},
 	} {
-		if got := w.prevails([]*Answer{{Reply: &peerv1.MeetReply{}}, {Reply: c.second}}, 1000); got != c.want {
+		answers := []*Answer{{Reply: &peerv1.MeetReply{}}, {Reply: c.second}}
+		if got := w.succession(answers, 1000) == survival.Replace; got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

@@ -8,10 +8,11 @@ import (
 	"strings"
 )
 
-// tooling matches the packages that check the repository, drive other tests, or hold the tables with which
-// the lab compares DHCP servers. No program contains them, and they need libraries of their own.
-var tooling = regexp.MustCompile(`^port67/(internal/test/(answers|book|compat|inputs|mutants|sites|suite|` +
-	`tidy)|ops/(bench|chaos|conformance|lab|takeover))(/|$)`)
+// tooling matches the packages that check the repository, drive other tests, generate load, simulate the site
+// of the demo, or hold the tables with which the lab compares DHCP servers. No node in service runs them.
+var tooling = regexp.MustCompile(`^port67/(internal/test/(answers|book|bubble|clients|compat|inputs|` +
+	`mutants|promise|sites|suite|tidy)|ops/(bench|chaos|conformance|lab|load|takeover)|` +
+	`cmd/port67d/internal/(front|lines|site))(/|$)`)
 
 // migrating matches the packages that read the files and captures of other DHCP servers. The scripts of
 // cmd/dhcpctl play a sample of each.
@@ -20,7 +21,8 @@ var migrating = regexp.MustCompile(`^port67/(storage/importer|server/expectation
 // sampling matches the imports with which tests do less under go test -short.
 var sampling = regexp.MustCompile(`port67/internal/test/bulk|pgregory\.net/rapid`)
 
-// raced matches the packages with bulk tests that make ci already plays whole under the race detector.
+// raced matches the packages that make ci plays whole under the race detector. In make test, the nodes of
+// internal/test/whole and the scripts of cmd/dhcpctl are their sample.
 var raced = regexp.MustCompile(`^port67/(client|cluster)$`)
 
 // slowDisk is the package whose tests wait longest for the disk. It starts first, so that no processor
@@ -37,13 +39,16 @@ type unitPackages struct {
 func dividePackages(list string) (u unitPackages) {
 	for line := range strings.Lines(list) {
 		name, imports, _ := strings.Cut(line, " ")
+		if raced.MatchString(name) {
+			continue
+		}
 		isTool := tooling.MatchString(name) || migrating.MatchString(name)
 		if name == slowDisk {
 			u.quick = append([]string{name}, u.quick...)
 		} else if !isTool {
 			u.quick = append(u.quick, name)
 		}
-		if isTool || sampling.MatchString(imports) && !raced.MatchString(name) {
+		if isTool || sampling.MatchString(imports) {
 			u.bulk = append(u.bulk, name)
 		}
 	}
@@ -72,7 +77,7 @@ func (s *suite) quickUnit() part {
 	})
 }
 
-// bulkUnit runs all unit tests that quickUnit omits or shortens.
+// bulkUnit runs all unit tests that quickUnit omits or shortens, except those of raced.
 func bulkUnit() part {
 	return unitPart("bulk", func(u unitPackages) goTest { return goTest{packages: u.bulk} })
 }
