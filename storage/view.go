@@ -171,6 +171,12 @@ func (v View) LeasesHaving(f lease.Facet, value string, from netip.Addr, limit i
 	return v.s.leases.Having(f, value, from, limit)
 }
 
+// BoundLeasesHaving is like LeasesHaving, but only for the Bound leases whose addresses are not free yet.
+// After a jump of the clock, it can include free addresses for a moment.
+func (v View) BoundLeasesHaving(f lease.Facet, value string, limit int) ([]lease.Lease, bool) {
+	return v.s.leases.BoundHaving(f, value, limit)
+}
+
 // SiftLeases continues a search for the leases that fit wanted: see lease.Table.Sift.
 func (v View) SiftLeases(found []lease.Lease, wanted clue.Set, from netip.Addr) ([]lease.Lease, netip.Addr) {
 	return v.s.leases.Sift(found, wanted, from)

@@ -66,6 +66,14 @@ func selectorOf(q *dhcp4.Query) (selector, bool) {
 	return found[0], true
 }
 
+// candidates is like leases, but may omit the leases that are not active.
+func (s *selector) candidates(view storage.View, limit int) ([]lease.Lease, bool) {
+	if s.facet != 0 {
+		return view.BoundLeasesHaving(s.facet, s.value, limit)
+	}
+	return s.leases(view, netip.Addr{}, limit)
+}
+
 // leases returns up to limit current and past leases that s selects, in ascending order starting at from. It
 // returns false if this node's index is not ready yet.
 func (s *selector) leases(view storage.View, from netip.Addr, limit int) ([]lease.Lease, bool) {

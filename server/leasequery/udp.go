@@ -16,7 +16,7 @@ import (
 const (
 	// relatedMax is the maximum number of a client's other addresses in one option.
 	relatedMax = 63
-	// foundMax is the maximum number of leases of one remote-id that are searched for the most recent one.
+	// foundMax is the maximum number of bound leases of one remote-id that are searched for the newest one.
 	foundMax = 4096
 	// The size limits of a reply, which are the same as for other replies (RFC 2132 §9.10).
 	sizeMin = 576
@@ -56,7 +56,7 @@ func Answer(view storage.View, q *dhcp4.Query, in *answering.Ingress, at Moment,
 	case !at.Fresh:
 		return m, to, outcome.OutOfTouch
 	}
-	found, ok := s.leases(view, netip.Addr{}, foundMax)
+	found, ok := s.candidates(view, foundMax)
 	if !ok {
 		return m, to, outcome.LeaseQueryNotReady
 	}

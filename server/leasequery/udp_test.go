@@ -13,6 +13,7 @@ import (
 	"port67/server/dhcp4"
 	"port67/server/outcome"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -173,5 +174,23 @@ func TestAnswer_NotIndexedYetAndNoIdentifier(t *testing.T) {
 	in.Dst, in.Local = netip.AddrFrom4([4]byte{255, 255, 255, 255}), netip.Addr{}
 	if _, _, why := Answer(w.view(), ask(dhcp4.LeaseQuery, byAddr("10.67.0.100")), in, w.moment()); why != outcome.NoIdentifier {
 		t.Errorf("without an address of its own: why %d, want %d", why, outcome.NoIdentifier)
+	}
+}
+
+func TestAnswer_AmongEndedLeases(t *testing.T) {
+	w, modem := newWorld(t), sub(2, "modem")
+	conf := *w.view().Config().Config
+	conf.Subnets = append([]config.Subnet{{Prefix: netip.MustParsePrefix("10.66.0.0/16")}}, conf.Subnets...)
+	w.must(storage.SetConfig{Expected: 1, Config: &conf})
+	a := ip("10.66.0.0")
+	for range foundMax {
+		a = a.Next()
+		former := storage.Client{Key: lease.ClientIDKey(a.AsSlice()), RelayInfo: modem}
+		w.must(storage.TakeLease{Client: former, Addr: a, Left: 60, Told: 60})
+	}
+	w.pass(100_000)
+	w.bind(client(1, "", modem), "10.68.0.10")
+	if got := w.answer(ask(dhcp4.LeaseQuery, with(82, modem))); !strings.HasPrefix(got, "ACTIVE 10.68.0.10") {
+		t.Errorf("got %s, want the active lease of 10.68.0.10", got)
 	}
 }

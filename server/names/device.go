@@ -62,7 +62,7 @@ func (s *Basis) otherProtocol(a netip.Addr, hostname string) (string, []*config.
 
 // candidates returns the leases that may claim a name with the given first label, by ascending address.
 func (s *Basis) candidates(v storage.View, label string) []lease.Lease {
-	all, _ := v.LeasesHaving(lease.ByName, label, netip.Addr{}, sameNameMax)
+	all, _ := v.BoundLeasesHaving(lease.ByName, label, sameNameMax)
 	keys := s.config.DevicesCalled(label)
 	if !s.devices || len(keys) == 0 {
 		return all
@@ -79,7 +79,7 @@ func AffectedBy(v storage.View, r *reservation.Record) (out []netip.Addr) {
 	if r.Hostname == "" {
 		return nil
 	}
-	all, _ := v.LeasesHaving(lease.ByName, config.FirstLabel(r.Hostname), netip.Addr{}, sameNameMax)
+	all, _ := v.BoundLeasesHaving(lease.ByName, config.FirstLabel(r.Hostname), sameNameMax)
 	for _, k := range config.FromRecord(r).DeviceKeys() {
 		all = append(all, v.LeasesOfDevice(k)...)
 	}

@@ -22,8 +22,8 @@ import (
 	"port67/storage/lease"
 )
 
-// sameNameMax is the maximum number of leases with the same name that are compared. If thousands of phones
-// use their model name, the name resolves to one of them.
+// sameNameMax is the maximum number of bound leases with the same name that are compared. If thousands of
+// phones use their model name, the name resolves to one of them.
 const sameNameMax = 1024
 
 // nameMax is the maximum length of a name without its trailing dot (RFC 1035 §2.3.4).
@@ -31,19 +31,16 @@ const nameMax = 253
 
 // Basis holds the data, other than the leases, from which names are derived. It is immutable and may be kept.
 type Basis struct {
-	config *config.Compiled
-	clock  lease.Instant
-	nodes  []storage.Node // without removed nodes
-	// recovers is true while the cluster recovers from a restore, and does not know which clients have
-	// renewed since the backup.
-	recovers bool
-	devices  bool // see storage.View.NamesDevices
+	config  *config.Compiled
+	clock   lease.Instant
+	nodes   []storage.Node // without removed nodes
+	devices bool           // see storage.View.NamesDevices
 }
 
 // BasisOf returns the current Basis.
 func BasisOf(v storage.View) *Basis {
 	nodes := slices.DeleteFunc(v.Nodes(), func(n storage.Node) bool { return n.Removed })
-	return &Basis{v.Config(), v.Clock(), nodes, v.Recovery() != 0, v.NamesDevices()}
+	return &Basis{v.Config(), v.Clock(), nodes, v.NamesDevices()}
 }
 
 // Nodes returns the members of the cluster. The caller must not modify them.
@@ -61,12 +58,8 @@ func (s *Basis) node(label string) (storage.Node, bool) {
 
 // counts reports whether l gives its client a name. The name lasts until another client can get the address,
 // unless the client wants no name. The serial numbers of the zones follow the same rule (storage/lease).
-//
-// A restore from a backup ends all bookings without a grace period. Their clients keep their names, because
-// they may still be present and no other client gets their addresses during the recovery.
 func (s *Basis) counts(l *lease.Lease) bool {
-	return l.Status == lease.Bound && l.Bits == 0 && !l.Unnamed &&
-		(s.clock < l.FreeFrom() || s.recovers && l.Booked == l.Reusable)
+	return l.Status == lease.Bound && l.Bits == 0 && !l.Unnamed && s.clock < l.FreeFrom()
 }
 
 // nameOf returns the name of address a, or "" if it has none. l is the lease of a.

@@ -58,7 +58,7 @@ func Expect(v storage.View, c storage.Client, keys ...lease.Key) *PendingName {
 	if p.hostname == "" {
 		return p
 	}
-	p.rivals, _ = v.LeasesHaving(lease.ByName, label, netip.Addr{}, rivalsMax)
+	p.rivals, _ = v.BoundLeasesHaving(lease.ByName, label, rivalsMax)
 	p.rivals = slices.DeleteFunc(p.rivals, func(l lease.Lease) bool { return !s.counts(&l) })
 	for _, domain := range v.Config().NameDomains() {
 		for _, r := range v.Config().ReservedName(label + "." + domain) {

@@ -112,3 +112,32 @@ func TestProspect_Refused(t *testing.T) {
 		}
 	}
 }
+
+// Ended leases do not hide the newer host that has taken a name.
+func TestProspect_AmongEndedLeases(t *testing.T) {
+	s := newSite(t)
+	for n := range byte(rivalsMax) {
+		s.bind(machine(1+n, "runner", false))
+	}
+	s.Pass(1000 * time.Hour)
+	s.bind(machine(100, "runner", false))
+	s.bind(machine(101, "runner", false))
+	if told, has := s.bind(machine(100, "runner", false)); told != "" || has != "" {
+		t.Errorf("the older host is told %q and has %q, want no name", told, has)
+	}
+}
+
+// A restore does not bring back the name of a lease that had already expired when it was imported.
+func TestOf_AnExpiredImportAfterARestore(t *testing.T) {
+	s := newSite(t)
+	c, a := machine(1, "scrapped", false)
+	if err := s.Must(storage.TakeLease{Client: c, Addr: a, Told: 3600}); err != nil {
+		t.Fatal(err)
+	}
+	s.Pass(1000 * time.Hour)
+	s.Apply(storage.Tick{})
+	s.State.Revive(storage.Found{ClusterID: "restored", Node: storagetest.Member("n1", "10.67.0.2")}, 0)
+	if got := Of(storage.ViewOf(s.State), a); got != "" {
+		t.Errorf("got %q, want no name", got)
+	}
+}

@@ -104,7 +104,7 @@ func (t *Table) checkFacets() []error {
 	var errs []error
 	entries := 0
 	for l := range t.All(netip.Addr{}) {
-		t.facets.each(&l, func(key uint64, a netip.Addr) {
+		t.facets.each(&l, t.sets(&l), func(key uint64, a netip.Addr) {
 			entries++
 			if !t.facets.has(key, a) {
 				errs = append(errs, fmt.Errorf("lease of %v: missing from the index of facets", a))

@@ -60,26 +60,39 @@ var hashSeed = maphash.MakeSeed()
 // it with the lease. Nothing that nodes store or exchange depends on the hash.
 func hashOf(f Facet, value string) uint64 { return maphash.String(hashSeed, value) + uint64(f) }
 
-// each calls do, a method of the index, with the entries of l.
-func (x *facets) each(l *Lease, do func(key uint64, a netip.Addr)) {
+// facetKey returns the index key of a value for the leases in the sets m. The name of a lease outside the set
+// bound has another key, so that a DNS query takes no longer after years of reusing a name. The other facets
+// are looked up too seldom to be worth moving their entries.
+func facetKey(f Facet, value string, m membership) uint64 {
+	if f == ByName && !m.in(bound) {
+		return ^hashOf(f, value)
+	}
+	return hashOf(f, value)
+}
+
+// each calls do, a method of the index, with the entries of l, which is in the sets m.
+func (x *facets) each(l *Lease, m membership, do func(key uint64, a netip.Addr)) {
 	for _, f := range x.kinds {
 		if value, ok := l.Facet(f); ok {
-			do(hashOf(f, value), l.Addr)
+			do(facetKey(f, value, m), l.Addr)
 		}
 	}
 }
 
-// put updates the index for l, which replaces old if had is set. A renewal that changes no facet costs
-// nothing.
-func (x *facets) put(old *Lease, had bool, l *Lease) {
-	if had {
-		if old.HType == l.HType && old.CHAddr == l.CHAddr && old.RelayInfo == l.RelayInfo &&
-			old.Hostname == l.Hostname {
-			return // The lease is indexed already, or Collect has not reached it yet.
+// put updates the index for l, which replaces old. was and is are their sets. A renewal that changes no facet
+// costs nothing.
+func (x *facets) put(old, l *Lease, was, is membership) {
+	switch {
+	case old.HType != l.HType || old.CHAddr != l.CHAddr || old.RelayInfo != l.RelayInfo ||
+		old.Hostname != l.Hostname:
+		x.each(old, was, x.remove)
+		x.each(l, is, x.add)
+	case was.in(bound) != is.in(bound) && slices.Contains(x.kinds, ByName):
+		if name, ok := l.Facet(ByName); ok {
+			x.remove(facetKey(ByName, name, was), l.Addr)
+			x.add(facetKey(ByName, name, is), l.Addr)
 		}
-		x.each(old, x.remove)
 	}
-	x.each(l, x.add)
 }
 
 // hasNames reports whether clients have names in the DNS.
@@ -162,7 +175,7 @@ func (t *Table) Collect(limit int) {
 			return
 		}
 		limit--
-		x.each(&l, x.add)
+		x.each(&l, t.sets(&l), x.add)
 	}
 	x.whole = true
 }
@@ -173,16 +186,34 @@ func (t *Table) Collecting() bool { return t.facets != nil && !t.facets.whole }
 // Having returns up to limit leases with that value of f, in ascending order from address from. ok is false
 // if f is not indexed or the index is incomplete.
 func (t *Table) Having(f Facet, value string, from netip.Addr, limit int) (found []Lease, ok bool) {
+	found, ok = t.having(f, value, known, from, limit)
+	if f == ByName { // See facetKey.
+		named, _ := t.having(f, value, bound, from, limit)
+		found = ascending(append(found, named...))
+	}
+	if limit >= 0 && len(found) > limit {
+		found = found[:limit]
+	}
+	return found, ok
+}
+
+// BoundHaving is like Having, but only for the Bound leases whose addresses Advance has not freed.
+func (t *Table) BoundHaving(f Facet, value string, limit int) (found []Lease, ok bool) {
+	return t.having(f, value, bound, netip.Addr{}, limit)
+}
+
+// having is Having for the leases that are in a set and have the key of that set.
+func (t *Table) having(f Facet, value string, set int, from netip.Addr, limit int) (found []Lease, ok bool) {
 	x := t.facets
 	if x == nil || !x.whole || !slices.Contains(x.kinds, f) {
 		return nil, false
 	}
-	for a := range x.of(hashOf(f, value), from) {
+	for a := range x.of(facetKey(f, value, 1<<set), from) {
 		if len(found) == limit {
 			break
 		}
 		l, _ := t.Get(a)
-		if v, _ := l.Facet(f); v == value {
+		if v, _ := l.Facet(f); v == value && t.sets(&l).in(set) {
 			found = append(found, l)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"math/rand"
 	"net/netip"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -56,6 +57,9 @@ func TestHaving_AgreesWithLookingAtAll(t *testing.T) {
 				table.IndexFacets(allFacets...)
 			case r.Intn(6) == 0:
 				table.Delete(a)
+			case r.Intn(20) == 0:
+				now += Instant(r.Intn(20))
+				table.Advance(now, r.Intn(30))
 			default:
 				table.Put(randomFacets(r, now))
 			}
@@ -105,6 +109,10 @@ func compareHaving(t *testing.T, table *Table, f Facet, value string) {
 	}
 	if diff := cmp.Diff(want, got, sameAddr); diff != "" {
 		t.Errorf("facet %d, value %q: want (-), got (+):\n%s", f, value, diff)
+	}
+	want = slices.DeleteFunc(want, func(l Lease) bool { return !table.sets(&l).in(bound) })
+	if got, _ = table.BoundHaving(f, value, len(want)); !slices.Equal(got, want) {
+		t.Errorf("facet %d, value %q: got the bound leases %v, want %v", f, value, got, want)
 	}
 }
 

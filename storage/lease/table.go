@@ -187,7 +187,7 @@ func (t *Table) put(l *Lease, record string) {
 	}
 	t.putHardware(&old, had, l)
 	if t.facets != nil {
-		t.facets.put(&old, had, l)
+		t.facets.put(&old, l, t.sets(&old), t.sets(l))
 	}
 	t.noteName(&old, l)
 	if t.counts.of != nil {
@@ -224,7 +224,7 @@ func (t *Table) Delete(a netip.Addr) {
 	t.unname(&old)
 	t.removeHardware(&old)
 	if t.facets != nil {
-		t.facets.each(&old, t.facets.remove)
+		t.facets.each(&old, t.sets(&old), t.facets.remove)
 	}
 	t.noteName(&old, &Lease{Addr: a})
 	t.counts.remove(&old)
@@ -316,6 +316,7 @@ func (t *Table) Advance(now Instant, limit int) {
 		t.due.remove(key, a)
 		if t.hasNames() {
 			l, _ := t.Get(a)
+			t.facets.put(&l, &l, t.sets(&l), 1<<known)
 			t.noteName(&l, &Lease{Addr: a})
 		}
 		t.leases.move(a, 1<<known)

@@ -56,6 +56,10 @@ func newNames() map[string]string {
 		"port67/storage.View.SiftLeases":  "the admin API reads the state only through a View",
 		"port67/storage/lease.Table.Sift": "only the table has the clues of its leases",
 
+		"port67/storage.View.BoundLeasesHaving":  "the server reads the state only through a View",
+		"port67/storage/lease.Table.BoundHaving": "only the table has the index of its leases",
+		"port67/server/admin/admintest.Old":      "it sets the private clock of the fake cluster",
+
 		"port67/cluster.MemberStatus.Condition":        typed,
 		"port67/cluster.MemberStatus.Findings":         typed,
 		"port67/cluster.Options.Condition":             typed,
