@@ -131,12 +131,21 @@ func (t *tool) subnetPrefixes(c *cobra.Command, _ string) ([]string, error) {
 	return words, err
 }
 
-// leaseAddresses lists addresses that have leases.
+// leaseAddresses lists addresses that have leases. If there are too many, it prefers the bound leases.
 func (t *tool) leaseAddresses(c *cobra.Command, begin string) ([]string, error) {
-	resp, err := call(t, c, completionTimeout, adminv1.NewLeaseServiceClient,
-		adminv1.LeaseServiceClient.ListLeases,
-		&adminv1.ListLeasesRequest{Search: begin, PageSize: completionsMax, Stale: true})
-	return prose.Each(resp.GetLeases(), (*adminv1.Lease).GetAddress), err
+	list := func(statuses ...adminv1.LeaseStatus) ([]string, error) {
+		resp, err := call(t, c, completionTimeout, adminv1.NewLeaseServiceClient,
+			adminv1.LeaseServiceClient.ListLeases,
+			&adminv1.ListLeasesRequest{Search: begin, Statuses: statuses, PageSize: completionsMax, Stale: true})
+		return prose.Each(resp.GetLeases(), (*adminv1.Lease).GetAddress), err
+	}
+	first, err := list()
+	if len(first) < completionsMax {
+		return first, err
+	}
+	bound, _ := list(adminv1.LeaseStatus_LEASE_STATUS_BOUND) // After an error, the first list is still useful.
+	others := slices.DeleteFunc(first, func(a string) bool { return slices.Contains(bound, a) })
+	return append(bound, others...)[:completionsMax], nil
 }
 
 // reservationKeys lists the addresses and hardware addresses that identify reservations.

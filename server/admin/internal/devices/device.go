@@ -76,14 +76,8 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 		found = partial
 	}
 	var g deviceIndex
-	for i := range found.leases {
-		g.add(leaseIdentifiers(&found.leases[i]))
-	}
-	for _, r := range found.reservations {
-		g.add(reservationIdentifiers(r.reservation))
-	}
-	for _, m := range found.messages {
-		g.add(messageIdentifiers(m))
+	for _, part := range found.byPriority(now.Now, devicesMax) {
+		g.addMatches(part)
 	}
 	if len(g.all) == 0 && wanted.client != (api.ClientSelector{}) {
 		g.add(wanted.identifiers())
@@ -285,6 +279,19 @@ func (g *deviceIndex) add(traits []deviceIdentifier) {
 			g.clues.Add(m.clue())
 			d.identifiers = append(d.identifiers, m)
 		}
+	}
+}
+
+// addMatches adds the devices that a search has found.
+func (g *deviceIndex) addMatches(found matches) {
+	for i := range found.leases {
+		g.add(leaseIdentifiers(&found.leases[i]))
+	}
+	for _, r := range found.reservations {
+		g.add(reservationIdentifiers(r.reservation))
+	}
+	for _, m := range found.messages {
+		g.add(messageIdentifiers(m))
 	}
 }
 

@@ -36,6 +36,7 @@ func (s *Service) findMessages(ctx context.Context, w *deviceQuery) (found match
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
 	list, _ := lastmessage.AskNodes(ctx, s.Backend, &q)
+	slices.SortStableFunc(list, func(a, b *lastmessage.Message) int { return b.Time.Compare(a.Time) })
 	for _, m := range list {
 		w.part.Learn(&m.Details)
 		if m.Client != "" {

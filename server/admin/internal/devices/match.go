@@ -1,7 +1,9 @@
 package devices
 
 import (
+	"cmp"
 	"context"
+	"iter"
 	"net/netip"
 	"slices"
 	"time"
@@ -18,12 +20,24 @@ import (
 
 // matches are the items that a device search finds.
 type matches struct {
-	leases       []lease.Lease
+	leases       []lease.Lease // as from bestLeases
 	reservations []scopedReservation
-	messages     []*lastmessage.Message
+	messages     []*lastmessage.Message // the newest first
 }
 
-func (m *matches) isEmpty() bool { return len(m.leases)+len(m.reservations)+len(m.messages) == 0 }
+func (m *matches) len() int { return len(m.leases) + len(m.reservations) + len(m.messages) }
+
+func (m *matches) isEmpty() bool { return m.len() == 0 }
+
+// byPriority divides m into the parts that fill a list of most devices, one after the other. If the list may
+// be too short, the ended leases come last, so that they displace no reserved device and no waiting device.
+func (m *matches) byPriority(now lease.Instant, most int) []matches {
+	i := slices.IndexFunc(m.leases, func(l lease.Lease) bool { return l.StatusAt(now) != lease.Bound })
+	if i < 0 || m.len() <= most {
+		return []matches{*m}
+	}
+	return []matches{{m.leases[:i], m.reservations, m.messages}, {leases: m.leases[i:]}}
+}
 
 // match searches the last messages, the leases and the reservations. Unless w.both is set, partial is empty
 // if there is an exact match.
@@ -129,7 +143,7 @@ func (w *deviceQuery) senders(heard []*lastmessage.Message) map[string]bool {
 	return named
 }
 
-// exactLeases returns the first leases that match exactly, or whose hardware address is in named.
+// exactLeases returns the best leases that match exactly, or whose hardware address is in named.
 func (s *Service) exactLeases(ctx context.Context, w *deviceQuery, named map[string]bool,
 ) (found []lease.Lease) {
 	if w.unit.Addr.IsValid() {
@@ -141,32 +155,54 @@ func (s *Service) exactLeases(ctx context.Context, w *deviceQuery, named map[str
 	for hardware := range named {
 		clues.Add(deviceIdentifier{byHardware, hardware}.clue())
 	}
-	for l := range s.sift(ctx, &clues) {
-		if w.matchesExactly(&l) || named[l.CHAddr] {
-			found = append(found, l)
-		}
-		if len(found) == w.most {
-			break
-		}
-	}
-	return found
+	return s.bestLeases(s.sift(ctx, &clues), w.most, func(l *lease.Lease) bool {
+		return w.matchesExactly(l) || named[l.CHAddr]
+	})
 }
 
-// partialLeases returns the first leases that match only partly. It may have to read all leases.
+// partialLeases returns the best leases that match only partly. It may have to read all leases.
 func (s *Service) partialLeases(ctx context.Context, w *deviceQuery, named map[string]bool,
 ) (found []lease.Lease) {
 	if w.client != (api.ClientSelector{}) {
 		return nil // A complete identifier must match exactly.
 	}
-	for l := range s.Walk(ctx, netip.Prefix{}, netip.Addr{}) {
-		if w.matchesPartly(&l) && !w.matchesExactly(&l) && !named[l.CHAddr] {
-			found = append(found, l)
+	return s.bestLeases(s.Walk(ctx, netip.Prefix{}, netip.Addr{}), w.most, func(l *lease.Lease) bool {
+		return w.matchesPartly(l) && !w.matchesExactly(l) && !named[l.CHAddr]
+	})
+}
+
+// bestLeases returns up to most of the wanted leases: the bound leases in their order, and then the other
+// leases, the most recent first.
+func (s *Service) bestLeases(all iter.Seq[lease.Lease], most int, wanted func(*lease.Lease) bool,
+) []lease.Lease {
+	now := s.Clock()
+	var bound, ended []lease.Lease
+	var l lease.Lease // A variable of the loop would be allocated for each lease.
+	for l = range all {
+		if !wanted(&l) {
+			continue
 		}
-		if len(found) == w.most {
+		if l.StatusAt(now) == lease.Bound {
+			bound = append(bound, l)
+		} else {
+			ended = append(ended, l)
+		}
+		if len(bound) == most {
 			break
 		}
+		if len(ended) == 2*most {
+			ended = mostRecent(ended, most)
+		}
 	}
-	return found
+	return append(bound, mostRecent(ended, most-len(bound))...)
+}
+
+// mostRecent sorts leases by their last use, the most recent first, and returns up to n of them.
+func mostRecent(all []lease.Lease, n int) []lease.Lease {
+	slices.SortFunc(all, func(a, b lease.Lease) int {
+		return cmp.Or(cmp.Compare(b.Last, a.Last), a.Addr.Compare(b.Addr))
+	})
+	return all[:min(len(all), n)]
 }
 
 // findReservations searches all reservations.

@@ -21,10 +21,17 @@ import (
 	"port67/storage/text"
 )
 
+// preference reports whether device d hides the other devices with a name.
+type preference func(r *roster, d *summary, name string) bool
+
+// isPresent is the preference for the devices that have an address, wait for one, or have a reservation.
+func isPresent(_ *roster, d *summary, _ string) bool {
+	return d.state != adminv1.DeviceState_DEVICE_STATE_INACTIVE || d.reserved
+}
+
 // find returns the device for each text: its key, one of its names, or its address. Only whole texts match,
-// because the caller may change the device. field names the texts in errors. With reservedFirst, the name
-// of a reservation hides the same name from a client.
-func (r *roster) find(field string, reservedFirst bool, texts ...string) ([]summary, error) {
+// because the caller may change the device. field names the texts in errors. prefer may be nil.
+func (r *roster) find(field string, prefer preference, texts ...string) ([]summary, error) {
 	found := make(map[string][]summary, len(texts))
 	for _, words := range texts {
 		found[normal(words)] = nil
@@ -48,8 +55,8 @@ func (r *roster) find(field string, reservedFirst bool, texts ...string) ([]summ
 	for _, words := range texts {
 		list := found[normal(words)]
 		if own := slices.DeleteFunc(slices.Clone(list), func(d summary) bool {
-			return !r.reservedAs(&d, words)
-		}); len(own) > 0 && reservedFirst {
+			return prefer == nil || !prefer(r, &d, words)
+		}); len(own) > 0 {
 			list = own
 		}
 		switch _, isHardware := api.ParseHardware(words); len(list) {
@@ -62,6 +69,7 @@ func (r *roster) find(field string, reservedFirst bool, texts ...string) ([]summ
 		case 1:
 			out = append(out, list[0])
 		default:
+			slices.SortStableFunc(list, func(a, b summary) int { return cmp.Compare(a.state, b.state) })
 			return nil, api.ErrField(field, "%.80q matches %d devices: use one of %s", words, len(list),
 				api.Candidates(list, func(d summary) string {
 					return cmp.Or(strings.Join(r.describe(&d).GetAddresses(), ", "), d.key())
@@ -90,13 +98,13 @@ func (r *roster) reservedAs(d *summary, name string) bool {
 }
 
 // named returns the device with a name, and the roster that has it.
-func (s *Service) named(ctx context.Context, field, name string, reservedFirst bool,
+func (s *Service) named(ctx context.Context, field, name string, prefer preference,
 ) (*roster, *summary, error) {
 	r, err := s.rosterFor(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	found, err := r.find(field, reservedFirst, name)
+	found, err := r.find(field, prefer, name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -141,12 +149,16 @@ func isName(words string) bool {
 }
 
 // resolveAddress replaces a name with the address of the device's lease. If the device has several leases,
-// only a call that reads may take the first.
+// only a call that reads may take the first. Likewise, only such a call ignores former devices of that name.
 func (s *Service) resolveAddress(ctx context.Context, address *string, reads bool) error {
 	if _, isHardware := api.ParseHardware(*address); !isName(*address) && !isHardware {
 		return nil
 	}
-	r, d, err := s.named(ctx, "address", *address, false)
+	var prefer preference
+	if reads {
+		prefer = isPresent
+	}
+	r, d, err := s.named(ctx, "address", *address, prefer)
 	if err != nil {
 		return err
 	}
@@ -186,7 +198,7 @@ func (s *Service) resolveKey(ctx context.Context, key, subnet *string) error {
 	if _, err := reservations.Match(*key); err == nil || !isName(*key) {
 		return nil
 	}
-	r, d, err := s.named(ctx, "key", *key, true)
+	r, d, err := s.named(ctx, "key", *key, (*roster).reservedAs)
 	if err != nil {
 		return err
 	}
@@ -244,7 +256,7 @@ func (s *Service) ReserveDevices(ctx context.Context, req *adminv1.ReserveDevice
 	if err != nil {
 		return nil, err
 	}
-	found, err := r.find("devices", false, req.GetDevices()...)
+	found, err := r.find("devices", nil, req.GetDevices()...)
 	if err != nil {
 		return nil, err
 	}

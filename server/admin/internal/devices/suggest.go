@@ -96,10 +96,7 @@ func (s *Service) candidates(ctx context.Context, now *configs.State, w *deviceQ
 			Name: cmp.Or(about[d].GetName(), name), Address: cmp.Or(about[d].GetAddress(), address),
 		}
 	}
-	for _, found := range []matches{exact, partial} {
-		slices.SortStableFunc(found.leases, func(a, b lease.Lease) int {
-			return cmp.Compare(leaseRank(&a, now.Now), leaseRank(&b, now.Now))
-		})
+	for _, found := range append(exact.byPriority(now.Now, most), partial.byPriority(now.Now, most)...) {
 		for _, l := range found.leases {
 			note(leaseIdentifiers(&l), leases.ReservationName(now.Compiled, &l), l.Hostname,
 				lease.UnitWords(l.Addr, l.Bits))
