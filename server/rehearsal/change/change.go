@@ -4,6 +4,7 @@
 //
 //	change.go   the inputs, the result, and the order in which clients are played
 //	client.go   the known clients, and the messages that stand for them
+//	gone.go     the remembered devices that have left the site
 //	harm.go     the leases that are lost, and the clients without a router
 //	alike.go    the holders for which two examples are played
 //	risk.go     the leases that a change may end, and whose clients were not played

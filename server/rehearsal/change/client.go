@@ -322,7 +322,7 @@ func (r *run) senders() []*client {
 // clients returns the newest message of each client, the oldest first, and fills r.devices. A request for
 // settings counts as a client of its own, so that it does not hide the request for a lease. So does firmware.
 func (r *run) clients() []*client {
-	v, senders := r.guide.View(), r.senders()
+	v, senders := r.guide.View(), r.withoutGone(r.senders())
 	r.names = make(map[string]*config.Link, len(r.devices))
 	r.entrances = rehearsal.NewEntrances(v.Config(), r.Config)
 	for i := range r.Served {

@@ -132,3 +132,17 @@ func TestRehearse_EachKindOfSender(t *testing.T) {
 		"0.63>0.64", "1 client: 0 keep, 1 gets another DNS server.",
 		"boards>cards", oneKeeps, "== 'loader'>in ['loader', 'other']", oneKeeps, "67.1.9>67.1.99", oneKeeps)
 }
+
+// After a week, only the devices with a lease or a reservation count. Their old messages are still played.
+func TestRehearse_DevicesThatHaveLeft(t *testing.T) {
+	s := newHall(t, `{hardware: "02:67:00:00:00:01", address: 10.67.0.77}`, "")
+	for n := range 3 {
+		s.boot(1+n, here, "\x3cloader")
+	}
+	s.send(4, "", discover, "\x37\x43", "\x3cloader")
+	s.pass(6 * 24 * time.Hour)
+	s.wantHeadlines("board.itb>x", "4 clients: 0 keep, 4 get another boot file.")
+	s.pass(2 * 24 * time.Hour)
+	s.boot(2, here)
+	s.wantHeadlines("board.itb>x", "2 clients: 0 keep, 2 get another boot file.")
+}

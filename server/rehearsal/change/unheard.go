@@ -125,32 +125,47 @@ func hostKeyOf(res *config.CompiledReservation) hostKey {
 	return hostKey{listed: res.Reservation}
 }
 
+// reservationOn returns the reservation of the client id, which has address a on a link, or nil.
+func (r *run) reservationOn(link *config.Link, id config.ClientIdentity, a netip.Addr,
+) *config.CompiledReservation {
+	if link == nil {
+		return nil
+	}
+	if res, ok := link.ReservationFor(&id); ok {
+		return res
+	}
+	if sub, ok := r.guide.View().Config().SubnetOf(a); ok { // Only the address shows the class of a client.
+		if res, ok := sub.ReservationAt(a); ok && len(res.Class) > 0 {
+			return res
+		}
+	}
+	return nil
+}
+
+// reservationOf returns the reservation of c, or nil.
+func (r *run) reservationOf(c *client) *config.CompiledReservation {
+	key, hardware := c.Client, lease.Key("")
+	if c.IsIPv6() {
+		key = lease.AddressesKey(1, []byte(key.DUID()))
+	}
+	if c.Hardware != "" {
+		hardware = lease.HardwareKey(1, []byte(c.Hardware))
+	}
+	id := r.guide.View().Config().Shown(key, hardware, cmp.Or(c.start, c).RelayInfo, nil)
+	return r.reservationOn(c.device.link, id, c.Leases[0].Addr)
+}
+
 // heard returns the reservations whose clients have a message or a lease, and so are counted already.
 func (r *run) heard(clients []*client) map[hostKey]bool {
 	v, heard := r.old.View(), map[hostKey]bool{}
-	conf := v.Config()
-	note := func(link *config.Link, id config.ClientIdentity, a netip.Addr) {
-		if link == nil {
-			return
-		}
-		if res, ok := link.ReservationFor(&id); ok {
+	note := func(res *config.CompiledReservation) {
+		if res != nil {
 			heard[hostKeyOf(res)] = true
-		} else if sub, ok := conf.SubnetOf(a); ok { // Only the address shows the class of a client.
-			if res, ok := sub.ReservationAt(a); ok && len(res.Class) > 0 {
-				heard[hostKeyOf(res)] = true
-			}
 		}
 	}
 	for _, c := range clients {
-		key, hardware := c.Client, lease.Key("")
-		if c.IsIPv6() {
-			key = lease.AddressesKey(1, []byte(key.DUID()))
-		}
-		if c.Hardware != "" {
-			hardware = lease.HardwareKey(1, []byte(c.Hardware))
-		}
 		if !c.informs {
-			note(c.device.link, conf.Shown(key, hardware, cmp.Or(c.start, c).RelayInfo, nil), c.Leases[0].Addr)
+			note(r.reservationOf(c))
 		}
 	}
 	for l := range v.Leases(netip.Addr{}) {
@@ -159,7 +174,7 @@ func (r *run) heard(clients []*client) map[hostKey]bool {
 		}
 		holder := r.holderOf(&l)
 		if d := r.devices[holder]; d == nil || !d.moved {
-			note(holder.link, conf.Holder(&l), l.Addr)
+			note(r.reservationOn(holder.link, v.Config().Holder(&l), l.Addr))
 		}
 	}
 	return heard
