@@ -27,6 +27,8 @@ const (
 	returnAfter = time.Second
 	// acceptedWithin is the time after an OFFER in which an ACK belongs to it.
 	acceptedWithin = 2 * time.Minute
+	// staleAfter is the age from which the message of a newcomer is forgotten before all other messages.
+	staleAfter = 7 * 24 * time.Hour
 )
 
 // The lists of messages, each from the oldest message to the newest. Their numbers are the indexes of the
@@ -208,12 +210,14 @@ func (s *Store) fill(compact []byte, now int64) (first int32) {
 // inUse returns the number of slots that are not free.
 func (s *Store) inUse() int { return s.used[newcomers] + s.used[regulars] + s.used[earlier] }
 
-// makeRoom forgets the oldest newcomer if newcomers have a quarter of the slots. Otherwise it forgets the
-// oldest regular client or, if that client's lease is still running at now, the oldest earlier message.
+// makeRoom forgets the oldest newcomer if it is stale, or if newcomers have a quarter of the slots. Otherwise
+// it forgets the oldest regular client or, if that client's lease is still running at now, the oldest earlier
+// message.
 func (s *Store) makeRoom(now int64) {
 	list, oldest := regulars, &s.slots[s.slots[regulars].newer]
+	stale := s.used[newcomers] > 0 && now-s.slots[s.slots[newcomers].newer].millis > staleAfter.Milliseconds()
 	switch {
-	case 4*s.used[newcomers] >= len(s.buckets) || s.used[regulars]+s.used[earlier] == 0:
+	case stale || 4*s.used[newcomers] >= len(s.buckets) || s.used[regulars]+s.used[earlier] == 0:
 		list = newcomers
 	case s.used[earlier] > 0 && (s.used[regulars] == 0 || (now-oldest.millis)/1000 < int64(oldest.leaseTime)):
 		s.remove(s.slots[earlier].newer)

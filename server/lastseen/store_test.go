@@ -297,3 +297,16 @@ func BenchmarkStore(b *testing.B) {
 		})
 	}
 }
+
+func TestStore_ForgetsStaleNewcomersFirst(t *testing.T) {
+	s := New(20)
+	record(s, discover(99))
+	for n := range uint32(20) {
+		m := leased(n)
+		m.Time = m.Time.AddDate(0, 1, 0)
+		record(s, m)
+	}
+	if has(s, 99) || !has(s, 0) {
+		t.Errorf("has last month's newcomer: %t, and the first holder: %t; want only the holder", has(s, 99), has(s, 0))
+	}
+}

@@ -289,14 +289,25 @@ func (b *batch) troubles(clock lease.Instant) []zone.Trouble {
 	return []zone.Trouble{now}
 }
 
+// formerTroubles returns the notes that clear the troubles of the zones that are no longer configured.
+func formerTroubles(v storage.View) (cleared []zone.Trouble) {
+	for _, t := range v.ZoneTroubles() {
+		if z, ok := v.Config().ZoneOf(t.Zone); !ok || z.Name != t.Zone {
+			cleared = append(cleared, zone.Trouble{Zone: t.Zone})
+		}
+	}
+	return cleared
+}
+
 // note commits the state of records and zones to the log. change is applied to the current record, because
 // another batch may have changed its forward or reverse half in the meantime. note fails if another node
 // leads.
 func (b *batch) note(ctx context.Context, change func(*work, *zone.Record), troubles []zone.Trouble) error {
 	b.noting.Lock()
 	defer b.noting.Unlock()
-	c := storage.NoteRecords{Term: b.term, Troubles: troubles}
+	c := storage.NoteRecords{Term: b.term}
 	b.opt.Reader.Read(func(v storage.View) {
+		c.Troubles = append(formerTroubles(v), troubles...)
 		for _, w := range b.works {
 			before := w.record
 			for _, r := range v.ZoneRecordsOf(w.record.Addr) {

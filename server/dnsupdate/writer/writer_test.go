@@ -289,3 +289,21 @@ func TestWriter_RefusedByBothZones(t *testing.T) {
 		}
 	})
 }
+
+func TestWriter_ClearsTheTroubleOfARemovedZone(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, long)
+		removed := []zone.Trouble{{Zone: "former.example.org", Why: "no answer"}}
+		if r := w.apply(storage.NoteRecords{Troubles: removed}); r.Refusal != storage.Granted {
+			t.Fatal(r.Detail)
+		}
+		defer w.run(1)()
+		w.bind(1, "laptop")
+		<-time.After(time.Minute)
+		w.Read(func(v storage.View) {
+			if got := v.ZoneTroubles(); len(got) > 0 {
+				t.Errorf("got %v, want no trouble", got)
+			}
+		})
+	})
+}
