@@ -26,6 +26,7 @@
 //	timeouts.go            changes to the timeouts of the running library
 //	rivals.go              candidates take turns, so that they do not split the vote
 //	lead.go                leaderLoop: the leader's periodic tasks
+//	dates.go               the leader's comparison of its clock with the calendar
 //	holders.go             the exchanges of buckets that keep or move service addresses
 //	condition.go           what this node knows about the condition of each member
 //	transfer.go            leadership: transfers leadership, and stops a leader that commits nothing

@@ -107,6 +107,10 @@ func (n *Node) startTerm(ctx context.Context) bool {
 	}
 	position := n.replica.position()
 	n.clusterClock.StartLeading(term, position.clock, position.term)
+	undated, behind := n.compareCalendar()
+	if behind > outageMin {
+		n.awaitNextSecond(ctx, position.clock)
+	}
 	var first storage.Command // A tick, unless a recovery begins.
 	doubted, wall := n.taker.Doubted(term), time.Now().Unix()
 	n.replica.read(func(v storage.View) {
@@ -115,7 +119,14 @@ func (n *Node) startTerm(ctx context.Context) bool {
 			first = v.FirstCommand(wall)
 		}
 	})
-	_, err := n.proposer.commitEntry(ctx, []storage.Command{first})
+	if n.raft.CurrentTerm() != term { // The leader's clock belongs to term.
+		return false
+	}
+	commands := []storage.Command{first}
+	if undated {
+		commands = append(commands, storage.Checkpoint{Wall: wall})
+	}
+	_, err := n.proposer.commitEntry(ctx, commands)
 	return err == nil && n.raft.CurrentTerm() == term
 }
 
@@ -156,6 +167,9 @@ func (l *leaderLoop) round(ctx context.Context) {
 		return
 	}
 	l.slowRound = now
+	if undated, _ := n.compareCalendar(); undated { // The wall clock was set, or has drifted.
+		l.propose(ctx, storage.Checkpoint{Wall: time.Now().Unix()})
+	}
 	l.updateRecords(ctx)
 	cluster, at := n.memberChanges.clusterView(l.listening), now.Sub(l.began).Milliseconds()
 	for _, id := range cluster.LeavingRaft() {

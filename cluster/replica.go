@@ -95,6 +95,7 @@ func (r *replica) Apply(l *raft.Log) any {
 	if consent.Advances(entry) {
 		r.onJump(storage.ViewOf(r.state).Clock())
 	}
+	r.journal.SetCalendar(storage.ViewOf(r.state).Calendar())
 	r.journal.Applied(l.Index, entry, results, storage.ViewOf(r.state).Clock())
 	if r.feed.Followed() {
 		r.touched = history.Touched(r.touched[:0], entry, results)
@@ -171,6 +172,7 @@ func (r *replica) Restore(from io.ReadCloser) error {
 		r.restored, r.restores = index, 0
 	}
 	r.restores++
+	r.journal.SetCalendar(storage.ViewOf(state).Calendar())
 	r.journal.Restored(storage.ViewOf(state).Index(), storage.ViewOf(state).Clock())
 	r.onJump(storage.ViewOf(state).Clock())
 	r.feed.Break()

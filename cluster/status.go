@@ -161,7 +161,7 @@ func (n *Node) Drained() bool {
 }
 
 // Wall converts an instant of cluster time to wall time, for display. It uses the instant's distance from
-// now, because cluster time has its own origin.
+// now, so the result is too late for an instant before an outage. storage.View.Calendar has those dates.
 func (n *Node) Wall(i lease.Instant) time.Time {
 	if i == lease.Never || i == 0 {
 		return time.Time{}

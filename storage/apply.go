@@ -198,7 +198,9 @@ func (s *State) dispatchCluster(c Command) Result {
 	case Checkpoint:
 		s.digestHistory.compare(c.Index, c.Digest)
 		s.notePredecessor(c.Wall)
+		s.refreshSerials(c.Wall)
 		s.noteWall(c.Wall)
+		s.noteDate(c.Wall)
 		return Result{}
 	}
 	return refuse(Internal, "unknown kind of command")
@@ -237,7 +239,10 @@ func (s *State) advanceTime(c AdvanceTime) Result {
 	if c.By == lease.Infinite {
 		return refuse(Internal, "cluster time cannot advance by an infinite duration")
 	}
+	from := s.clock
 	s.clock = min(s.clock.Add(c.By), clockMax)
+	s.calendar = s.calendar.Skip(from, s.clock)
+	s.settled.changed()
 	s.dated.advance(c.By)
 	s.prune()
 	s.expireLeases()

@@ -119,7 +119,7 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.noteWall(c.Wall)
 	s.leases.IndexFacets(facetsWanted(compiled)...)
 	if len(compiled.NameDomains()) > 0 {
-		s.serials.Begin(c.Wall)
+		s.raiseSerials(c.Wall, serialStep)
 	}
 	s.settled.changed()
 	return Result{}

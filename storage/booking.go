@@ -146,6 +146,9 @@ func (s *State) extend(c Extend) Result {
 	e := q.effective(t)
 	span := s.leaseTime(e, t, c.AskedLease)
 	l.Told, l.Last = min(span, s.clock.Until(l.Booked)), s.clock
+	if c.OnlyEvent {
+		return Result{Lease: l, Told: l.Told, Known: true}
+	}
 	if c.RelayInfo != "" {
 		l.RelayInfo = c.RelayInfo
 	}

@@ -103,6 +103,7 @@ type (
 		HType      uint8 // HType, CHAddr and XID are as in Client
 		CHAddr     string
 		XID        uint32
+		OnlyEvent  bool // the lease does not change; see View.NeedsEvent (level 7)
 	}
 
 	// Release marks a lease as released by its holder (RFC 2131 §4.3.4). It lowers no booking.
@@ -311,10 +312,11 @@ type (
 	SetLevel struct{ Level uint32 }
 
 	// Checkpoint carries the leader's Digest after Index, which every node compares with its own.
+	// If Index is 0, it carries only Wall.
 	Checkpoint struct {
 		Index  uint64
 		Digest [32]byte
-		Wall   int64 // the leader's wall time in seconds since 1970, for a restore (level 4); 0 if unknown
+		Wall   int64 // the leader's wall time in seconds since 1970 (level 4); 0 if unknown
 	}
 )
 

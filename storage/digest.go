@@ -156,6 +156,7 @@ func (s *State) appendSettled(b []byte) []byte {
 		b = appendText(b, section.name)
 		b = appendText(b, section.write(s, nil))
 	}
+	b = s.calendar.Append(b)
 	return s.identity.second.append(s.predecessor.append(b))
 }
 

@@ -92,6 +92,7 @@ var commandLevels = []levelRow{
 	when(feature.Recoveries, "the return after a take-over",
 		func(c EndRecovery) bool { return c.TookOver != 0 }),
 	when(feature.DrainCauses, "the cause of a drain", func(c DrainNode) bool { return c.Cause != 0 }),
+	when(feature.Dates, "a renewal that is only recorded", func(c Extend) bool { return c.OnlyEvent }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

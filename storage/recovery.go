@@ -60,6 +60,9 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	}
 	s.index, s.digestHistory = 1, digestHistory{}
 	s.raiseLevel(f.Node.Level)
+	if last, known := ViewOf(s).Wall(); known && s.calendar == nil { // The backup is from a lower level.
+		s.noteDate(last)
+	}
 	s.recompile()
 	s.closePools(wall)
 	clock := s.useHindsight()
@@ -86,7 +89,7 @@ func (s *State) closePools(wall int64) {
 	}
 	s.awaitLeases(s.config)
 	if len(s.config.NameDomains()) > 0 {
-		s.serials.Begin(wall)
+		s.raiseSerials(wall, serialStepRestored)
 	}
 }
 

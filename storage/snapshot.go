@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/calendar"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/receiver"
@@ -37,6 +38,7 @@ const (
 	receiversSection = "receivers" // event receivers and their keys
 	sourcesSection   = "sources"   // reservation sources and their keys
 	datedSection     = "wall"      // the wall time of a recent entry
+	calendarSection  = "calendar"  // the dates of past instants
 
 	predecessorSection = "predecessor" // the cluster from which this one was restored
 	authoritySection   = "authority"   // the second authority, during a replacement
@@ -81,7 +83,7 @@ func (s *State) Freeze() Frozen {
 			history:  s.history, // never changed in place
 			recovery: s.recovery, doubt: s.doubt, slowPools: s.slowPools, reassigned: s.reassigned,
 			waits: s.waits, dated: s.dated, predecessor: s.predecessor, sources: s.sources, ended: s.ended,
-			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(), drainCauses: s.drainCauses,
+			buckets: s.buckets, epoch: s.epoch, nodes: s.nodeList(), drainCauses: s.drainCauses, calendar: s.calendar,
 			tokens: slices.Clone(s.tokens), formers: slices.Clone(s.formers), access: s.access, trail: s.trail,
 		},
 		clock:  s.appendMoving(binary.AppendUvarint(nil, s.index)),
@@ -131,6 +133,9 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if b := appendEnded(nil, f.settled.ended); len(b) > 0 {
 		w.section(endedSection, b)
+	}
+	if b := f.settled.calendar.Append(nil); len(b) > 0 {
+		w.section(calendarSection, b)
 	}
 	w.section(endSection, f.digest[:])
 	return w.n, w.err
@@ -310,12 +315,14 @@ func (r *restorer) take(name string, payload []byte) error {
 		r.state.identity.second = secondAuthority{p.octets(), p.octets()}
 	case name == endedSection && r.settled == len(settled):
 		r.state.ended = p.ended()
+	case name == calendarSection && r.settled == len(settled):
+		r.state.calendar = calendar.Parse(p.varint)
 	case name == endSection && r.settled == len(settled):
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true
 	case slices.Contains([]string{
 		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
-		predecessorSection, authoritySection, sourcesSection, endedSection, endSection,
+		predecessorSection, authoritySection, sourcesSection, endedSection, calendarSection, endSection,
 	}, name) || known(name):
 		return errors.New("out of order")
 	default:

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
+	"port67/internal/storage/calendar"
 	"port67/internal/storage/drain"
 	"port67/internal/storage/standing"
 	"port67/storage/access"
@@ -85,6 +86,7 @@ func everything(t testing.TB) *State {
 		Since: 5, Until: lease.Never,
 	}})
 	s.serials.Begin(1_800_000_000)
+	s.calendar = s.calendar.Note(60, 1_800_000_000).Skip(61, 67)
 	s.serials.Changed(3)
 	s.leases.SetMoved(1_999_999, addr("10.67.0.2"))
 	var why string
@@ -148,7 +150,7 @@ func TestEverything_P14(t *testing.T) {
 			}
 			continue
 		}
-		opts := cmp.Options{cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, secondAuthority{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, recoveryProgress{}, zone.Serials{}, standing.Waits{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
+		opts := cmp.Options{cmp.Comparer(func(a, b *calendar.Calendar) bool { return reflect.DeepEqual(a, b) }), cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, secondAuthority{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, recoveryProgress{}, zone.Serials{}, standing.Waits{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
 		if diff := cmp.Diff(a.Interface(), b.Interface(), opts); diff != "" {
 			t.Errorf("field %s: written (-), restored (+):\n%s", name, diff)
 		}
@@ -171,6 +173,7 @@ func TestDigest_SeesEveryField_P9(t *testing.T) {
 		"ended": func(s *State) { s.setEnded(standing.Waits{}) },
 		"clock": func(s *State) { s.clock++ }, "dated": func(s *State) { s.dated.wall++ }, "waits": func(s *State) { s.waits[0].until++ },
 		"anomalies": func(s *State) { s.anomalies++ }, "level": func(s *State) { s.level++ },
+		"calendar": func(s *State) { s.calendar = s.calendar.Note(68, 1) },
 		"declines": func(s *State) { s.declines[0].at++ },
 		"identity": func(s *State) { s.identity.caKey[0]++ },
 		"revision": func(s *State) { s.revision++ }, "recovery": func(s *State) { s.recovery++ }, "doubt": func(s *State) { s.doubt++ }, "slowPools": func(s *State) { s.slowPools[0].Until-- },

@@ -41,6 +41,7 @@
 //	hindsight.go           what a restore has read besides the restored state
 //	recoveryend.go         the end of a recovery, and of its precautions
 //	predecessor.go         what a cluster keeps of the nodes that it has continued without
+//	dates.go               what follows wall time: the calendar, join tokens, serial numbers
 //	view.go                read-only access to the state; traces of address searches
 //	uncommitted.go         bookings in the last entries of a surviving node's log
 //	snapshot.go encode.go  serialization of the state
@@ -56,6 +57,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/calendar"
 	"port67/internal/storage/drain"
 	"port67/internal/storage/standing"
 	"port67/storage/access"
@@ -104,6 +106,8 @@ type State struct {
 	reassigned []netip.Addr
 	// predecessor describes the nodes that this cluster has continued without.
 	predecessor predecessor
+	// calendar holds the dates of past instants (level 7).
+	calendar *calendar.Calendar
 	// hindsight is empty except in a state that is being restored.
 	hindsight hindsight
 

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/netip"
 
+	"port67/internal/storage/calendar"
 	"port67/storage"
 	"port67/storage/disk"
 	"port67/storage/history"
@@ -26,7 +27,7 @@ func (j *Journal) Find(ctx context.Context, q history.Query) (history.Page, erro
 	if err := j.catchUp(); err != nil {
 		return history.Page{}, err
 	}
-	s := search{Query: q, seen: map[netip.Addr]bool{}}
+	s := search{Query: q, seen: map[netip.Addr]bool{}, calendar: j.calendar.Load()}
 	segments := j.store.Segments()
 	if n := len(segments); n > 0 {
 		s.page.Begin = segments[n-1].First.Wall
@@ -55,6 +56,8 @@ type search struct {
 	page history.Page
 	seen map[netip.Addr]bool
 	next disk.Stamp // of the oldest frame read so far
+
+	calendar *calendar.Calendar
 }
 
 // match is an event or a gap that belongs in the page.
@@ -140,7 +143,7 @@ func (s *search) frame(all []match, f disk.Frame) []match {
 		}
 		body = rest
 		if s.Match(&raw) {
-			all = append(all, match{entry: entryOf(&raw, at, f.Stamp)})
+			all = append(all, match{entry: entryOf(&raw, at, f.Stamp, s.calendar)})
 		}
 	}
 }

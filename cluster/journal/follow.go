@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"port67/internal/storage/calendar"
 	"port67/storage/disk"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -55,7 +56,7 @@ func (j *Journal) reader(at disk.Place, after history.Position) func() ([]histor
 			gap := false
 			reached, err := j.store.Read(at, func(f disk.Frame) {
 				gap = gap || f.Gap != nil && f.Index > after.Index
-				found = appendAfter(found, f, after)
+				found = appendAfter(found, f, after, j.calendar.Load())
 			})
 			switch {
 			case errors.Is(err, disk.ErrGone), errors.Is(err, disk.ErrDamaged):
@@ -74,7 +75,8 @@ func (j *Journal) reader(at disk.Place, after history.Position) func() ([]histor
 }
 
 // appendAfter appends the events of a frame that come after a position.
-func appendAfter(list []history.Entry, f disk.Frame, after history.Position) []history.Entry {
+func appendAfter(list []history.Entry, f disk.Frame, after history.Position, c *calendar.Calendar,
+) []history.Entry {
 	at := history.Position{Index: f.Index}
 	for body := f.Body; f.Index >= after.Index; at.Ordinal++ {
 		raw, rest, ok := history.Next(body)
@@ -83,15 +85,17 @@ func appendAfter(list []history.Entry, f disk.Frame, after history.Position) []h
 		}
 		body = rest
 		if after.Before(at) {
-			list = append(list, entryOf(&raw, at, f.Stamp))
+			list = append(list, entryOf(&raw, at, f.Stamp, c))
 		}
 	}
 	return list
 }
 
 // entryOf returns an event with its position and times.
-func entryOf(raw *history.Raw, at history.Position, s disk.Stamp) history.Entry {
-	return history.Entry{
+func entryOf(raw *history.Raw, at history.Position, s disk.Stamp, c *calendar.Calendar) history.Entry {
+	e := history.Entry{
 		Position: at, Event: raw.Event(), Clock: lease.Instant(s.Clock), Wall: s.Wall, Reckoned: s.Reckoned,
 	}
+	e.Start = c.SeenFrom(e.Start, e.Clock, e.Wall)
+	return e
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"port67/internal/beat"
+	"port67/internal/storage/calendar"
 	"port67/storage"
 	"port67/storage/disk"
 	"port67/storage/history"
@@ -61,6 +62,8 @@ type Journal struct {
 	// present is the cluster time at the last comparison, or 0 if unknown.
 	present atomic.Int64
 	lost    uint64 // the count that was last logged
+
+	calendar atomic.Pointer[calendar.Calendar]
 }
 
 // Open opens the journal of a data folder.
@@ -73,6 +76,13 @@ func Open(o Options) (*Journal, error) {
 		return nil, err
 	}
 	return &Journal{opt: o, store: store, turn: make(chan struct{}, 1), last: store.Last()}, nil
+}
+
+// SetCalendar passes the calendar of the state. Call it before Applied and Restored.
+func (j *Journal) SetCalendar(c *calendar.Calendar) {
+	if j != nil {
+		j.calendar.Store(c)
+	}
 }
 
 // Applied adds the changes that an entry has made to leases. results are those of its commands, clock is
@@ -154,8 +164,8 @@ func (j *Journal) stamp(index uint64, clock lease.Instant) disk.Stamp {
 
 // wall returns the wall time of an entry. The age of a recently committed entry is the current cluster time
 // minus the entry's time. But an entry that was in the log when this node started may be older than an outage
-// of the whole cluster, during which cluster time stood still. Its wall time is estimated from the last known
-// wall time and the difference of the entries' clocks, and may be too early.
+// of the whole cluster, during which cluster time stood still. Its wall time is from the calendar. Without a
+// calendar, it is estimated from the last known wall time and the entries' clocks, and may be too early.
 func (j *Journal) wall(index uint64, clock lease.Instant, last disk.Stamp) (seconds int64, reckoned bool) {
 	now := j.opt.Now().Unix()
 	if j.present.Load() == 0 { // The time may be known before the first comparison is due.
@@ -163,7 +173,10 @@ func (j *Journal) wall(index uint64, clock lease.Instant, last disk.Stamp) (seco
 	}
 	present := j.present.Load()
 	old := index <= j.opt.Old || present == 0
+	dates := j.calendar.Load()
 	switch late := present - int64(clock); {
+	case dates != nil && (old || late > lateMin): // The leader's clock must not disorder the journal.
+		return min(now, max(last.Wall, dates.Wall(clock))), true
 	case old && last.Wall != 0:
 		return min(now, last.Wall+max(0, int64(clock)-last.Clock)), true
 	case present == 0:

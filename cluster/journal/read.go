@@ -3,6 +3,7 @@ package journal
 import (
 	"errors"
 
+	"port67/internal/storage/calendar"
 	"port67/storage/disk"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -41,7 +42,8 @@ func (j *Journal) After(p Place) (records []Record, next Place, err error) {
 		next.place, whole = j.store.Seek(p.Last.Index)
 		next.found, next.missed = true, !whole && p.Last.Index != 0
 	}
-	at, err := j.store.Read(next.place, func(f disk.Frame) { records = next.take(records, f) })
+	dates := j.calendar.Load()
+	at, err := j.store.Read(next.place, func(f disk.Frame) { records = next.take(records, f, dates) })
 	switch {
 	case errors.Is(err, disk.ErrGone):
 		next.found = false
@@ -56,14 +58,14 @@ func (j *Journal) After(p Place) (records []Record, next Place, err error) {
 }
 
 // take adds the events of a frame after p, and moves p to its end.
-func (p *Place) take(records []Record, f disk.Frame) []Record {
+func (p *Place) take(records []Record, f disk.Frame, c *calendar.Calendar) []Record {
 	if f.Index < p.Last.Index {
 		return records
 	}
 	if f.Gap != nil || p.missed {
 		records = p.gap(records, f)
 	}
-	for _, e := range appendAfter(nil, f, p.Last) {
+	for _, e := range appendAfter(nil, f, p.Last, c) {
 		records = append(records, Record{Entry: e})
 		p.Last = e.Position
 	}

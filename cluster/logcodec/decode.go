@@ -107,7 +107,7 @@ func (d *decoder) clientCommand(m *raftlogv1.Command) storage.Command {
 		return storage.Extend{
 			Addr: a, Bits: bits, Key: lease.Key(c.Key), AskedLease: lease.Seconds(c.AskedLease),
 			Classes: words(c.Classes), RelayInfo: string(c.RelayInfo),
-			HType: d.octet("htype", c.Htype), CHAddr: string(c.Chaddr), XID: c.Xid,
+			HType: d.octet("htype", c.Htype), CHAddr: string(c.Chaddr), XID: c.Xid, OnlyEvent: c.OnlyEvent,
 		}
 	case *raftlogv1.Command_Release:
 		c := k.Release

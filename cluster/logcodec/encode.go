@@ -57,7 +57,7 @@ func (e *encoder) clientCommand(m *raftlogv1.Command, c storage.Command) {
 		m.Kind = &raftlogv1.Command_Extend{Extend: &raftlogv1.Extend{
 			Addr: e.unit(c.Addr, c.Bits), Key: []byte(c.Key), AskedLease: uint32(c.AskedLease),
 			Classes: list(c.Classes), RelayInfo: []byte(c.RelayInfo),
-			Htype: uint32(c.HType), Chaddr: []byte(c.CHAddr), Xid: c.XID,
+			Htype: uint32(c.HType), Chaddr: []byte(c.CHAddr), Xid: c.XID, OnlyEvent: c.OnlyEvent,
 		}}
 	case storage.Release:
 		m.Kind = &raftlogv1.Command_Release{Release: &raftlogv1.Release{

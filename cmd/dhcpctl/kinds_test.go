@@ -21,6 +21,7 @@ import (
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/gate"
 	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/access"
@@ -38,6 +39,7 @@ type troubled struct {
 	options admin.Options
 	status  func(*admin.ClusterStatus)
 	ago     time.Duration // the age of every instant in the state
+	token   string        // a program uses it as soon as the node runs
 }
 
 func newTroubled(t *testing.T) *troubled {
@@ -331,6 +333,13 @@ func causesInState() map[string]cause {
 		},
 		"authority_unfinished": func(c *troubled) {
 			c.must(storage.ChangeAuthority{Step: storage.AuthorityAdded, Cert: []byte("next"), Key: []byte("key")})
+		},
+		"credential_expires": func(c *troubled) {
+			t := access.Token{Account: "robot", Role: access.Viewer}
+			c.token, t.Hash = gate.NewToken()
+			c.Read(func(v storage.View) { t.Expires = v.Clock() + 30*86400 })
+			c.must(storage.PutAccount{Account: access.Account{Name: "robot", Role: access.Viewer}}, storage.AddAPIToken{Token: t})
+			c.Advance(25 * 24 * time.Hour)
 		},
 		"backup_overdue": func(c *troubled) {
 			c.Advance(25 * time.Hour)

@@ -17,6 +17,10 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+
 	"port67/internal/server/hearing"
 	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
@@ -36,7 +40,23 @@ type views struct {
 
 func (c *troubled) views() *views {
 	c.options.Cluster, c.options.Socket = c, filepath.Join(c.t.TempDir(), "s")
-	return &views{c.t, admintest.Serve(c.t, c.options), c.options.Socket}
+	v := &views{c.t, admintest.Serve(c.t, c.options), c.options.Socket}
+	if c.token != "" {
+		v.callWith(c.token)
+	}
+	return v
+}
+
+func (v *views) callWith(token string) {
+	conn, err := grpc.NewClient("unix:"+v.socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	defer conn.Close()
+	ctx := metadata.AppendToOutgoingContext(v.t.Context(), "authorization", "Bearer "+token)
+	if _, err := adminv1.NewAccessServiceClient(conn).WhoAmI(ctx, &adminv1.WhoAmIRequest{}); err != nil {
+		v.t.Fatal(err)
+	}
 }
 
 // run runs dhcpctl without an examination of this machine, and returns its output and its exit code.

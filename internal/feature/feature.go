@@ -124,4 +124,6 @@ const (
 	Recoveries = 7
 	// ReservedCards keeps the lease of a reserved address from another card that sends the holder's identifier.
 	ReservedCards = 7
+	// Dates keeps the wall times of past instants, and limits the steps of the zones' serial numbers.
+	Dates = 7
 )

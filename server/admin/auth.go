@@ -183,13 +183,14 @@ func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byt
 			what+": unknown to this node, which has not "+
 				"caught up with the cluster yet: try again, or ask another node; "+accounts.ViewRemedy)
 	}
-	if !ok || a.Disabled || a.Name == "" ||
-		t.Expires <= s.backend.Clock() {
+	left := s.backend.TimeLeft(&t)
+	if !ok || a.Disabled || a.Name == "" || left == 0 {
 		return c, &api.CallError{
 			Code: codes.Unauthenticated,
 			Text: what + ": unknown, revoked or expired: log in again, or get a new one",
 		}
 	}
+	s.finder.NoteToken(&t, left)
 	c.Name, c.Account, c.Role, c.Subnets, c.Token = a.Name, a.Name, min(a.Role, t.Role), a.Subnets, &t
 	c.Way = what
 	if t.Session {
@@ -222,6 +223,7 @@ func (s *Server) identifyByCertificate(c api.Caller, cert *x509.Certificate) (ap
 	if role == roleAccount {
 		return s.identifyByHash(c, "certificate", sha256.Sum256(cert.Raw))
 	}
+	s.finder.NoteAdminCertificate(cert)
 	c.Way, c.Role, c.Name = "certificate", access.Administrator, name
 	var a access.Account
 	var known bool

@@ -34,6 +34,18 @@ func TestRenewal_InsideTheBookingWithoutTheLog(t *testing.T) {
 	}
 }
 
+func TestRenewal_AfterAnOutageHasAnEvent(t *testing.T) {
+	w, q, in := renewalScene(t)
+	w.raise(storage.Level)
+	w.must(storage.Checkpoint{Wall: 1000})
+	w.advance(60)
+	w.must(storage.Checkpoint{Wall: 90_000})
+	a := w.exchange(q, in)
+	if e := a.d.Answer.Extend; a.d.Proposal.Command != nil || a.result.Told != 3600 || e == nil || !e.OnlyEvent {
+		t.Errorf("got %v later %+v, want the usual ACK, and an event", a, e)
+	}
+}
+
 func TestRenewal_P1_NeverMoreThanIsBooked(t *testing.T) {
 	w, q, in := renewalScene(t)
 	w.advance(4500)

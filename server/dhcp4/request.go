@@ -236,9 +236,10 @@ func (c *chooser) renewal(client *storage.Client) (answer Answer, enough bool) {
 		answer.Result.Told = remaining
 		return answer, false
 	}
-	if extend || c.news() {
+	extend = extend || c.news()
+	if extend || c.view.NeedsEvent(c.named, c.self.Upper.Add(told)) {
 		answer.Extend = &storage.Extend{
-			Addr: c.named, Key: c.Key, AskedLease: c.query.asked(), Classes: c.Classes,
+			Addr: c.named, Key: c.Key, AskedLease: c.query.asked(), Classes: c.Classes, OnlyEvent: !extend,
 			RelayInfo: c.query.relayInfo(), HType: client.HType, CHAddr: client.CHAddr, XID: client.XID,
 		}
 	}

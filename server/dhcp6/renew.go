@@ -127,10 +127,10 @@ func (c *chooser) renewal(a *Answer) (enough bool) {
 		}
 		a.Results = append(a.Results, r)
 		enough = enough && !c.renames(&client, l)
-		if ok && extend {
+		if ok && (extend || c.view.NeedsEvent(l.Addr, c.self.Upper.Add(told))) {
 			a.Extend = append(a.Extend, storage.Extend{
 				Addr: l.Addr, Bits: l.Bits, Key: a.Key, Classes: c.Classes, RelayInfo: c.relayInfo,
-				HType: c.htype, CHAddr: c.hardware,
+				HType: c.htype, CHAddr: c.hardware, OnlyEvent: !extend,
 			})
 		}
 	}

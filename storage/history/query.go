@@ -68,7 +68,8 @@ func (q *Query) isClient(client []byte) bool {
 		bytes.HasSuffix(client, []byte(wanted[1:])) && lease.Key(client).Is(q.Client)
 }
 
-// Entry is an event with its position in the log and its times.
+// Entry is an event with its position in the log and its times. The distances of Start and Booked from Clock
+// are in wall time, so after an outage Start is earlier than in the lease.
 type Entry struct {
 	Position
 	Event

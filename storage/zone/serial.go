@@ -62,6 +62,9 @@ func (s *Serials) Of(subnet int) uint64 { return s.of[subnet%serialsMax] }
 // Last returns the number of the last change, 0 if clients have no names.
 func (s *Serials) Last() uint64 { return s.last }
 
+// Wall returns the wall time that the last number stands for, in seconds since 1970.
+func (s *Serials) Wall() int64 { return int64(s.last / perSecond) }
+
 // Append appends the encoding of s to b. It appends nothing if clients have no names.
 func (s *Serials) Append(b []byte) []byte {
 	if s.last == 0 {

@@ -6,13 +6,17 @@ import (
 	"strings"
 )
 
+// The reasons that several names share.
+const (
+	typed    = "it carries the condition of a member, next to the text of earlier releases"
+	table    = "package cmd/port67d passes the waiting devices from the server to the admin API"
+	embedded = "it comes from an embedded type in this list"
+)
+
 // newNames lists the exported names that this release adds outside client, proto and the internal folders,
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
-	const typed = "it carries the condition of a member, next to the text of earlier releases"
-	const table = "package cmd/port67d passes the waiting devices from the server to the admin API"
-	const embedded = "it comes from an embedded type in this list"
 	return map[string]string{
 		"port67/server/metrics.Options.Node":      "package cmd/port67d knows the name of the node",
 		"port67/server/exchange.Peers.LastReport": "only Peers knows the answers of other nodes",
@@ -20,6 +24,12 @@ func newNames() map[string]string {
 
 		"port67/storage.DrainNode.Cause": "it is a field of a command in the log",
 		"port67/storage.View.DrainCause": "package cluster reads the state only through a View",
+
+		"port67/storage.View.Calendar":               "other packages read the state only through a View",
+		"port67/storage.View.NeedsEvent":             "other packages read the state only through a View",
+		"port67/storage.Extend.OnlyEvent":            "it is a field of a command in the log",
+		"port67/storage/zone.Serials.Wall":           "package storage limits the steps by the feature level",
+		"port67/cluster/journal.Journal.SetCalendar": "package cluster owns the state",
 
 		"port67/storage.Frozen.Fork":                   "only the state can share its parts",
 		"port67/storage/lease.Frozen.Fork":             "only the table can share its parts",

@@ -1181,6 +1181,7 @@ type Extend struct {
 	Htype         uint32                 `protobuf:"varint,6,opt,name=htype,proto3" json:"htype,omitempty"`
 	Chaddr        []byte                 `protobuf:"bytes,7,opt,name=chaddr,proto3" json:"chaddr,omitempty"`
 	Xid           uint32                 `protobuf:"varint,8,opt,name=xid,proto3" json:"xid,omitempty"`
+	OnlyEvent     bool                   `protobuf:"varint,9,opt,name=only_event,json=onlyEvent,proto3" json:"only_event,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1269,6 +1270,13 @@ func (x *Extend) GetXid() uint32 {
 		return x.Xid
 	}
 	return 0
+}
+
+func (x *Extend) GetOnlyEvent() bool {
+	if x != nil {
+		return x.OnlyEvent
+	}
+	return false
 }
 
 type Release struct {
@@ -5099,7 +5107,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04addr\x18\x03 \x01(\fR\x04addr\x12\x12\n" +
 	"\x04mode\x18\x04 \x01(\rR\x04mode\x12\x1f\n" +
 	"\vasked_lease\x18\x05 \x01(\rR\n" +
-	"askedLease\"\xc8\x01\n" +
+	"askedLease\"\xe7\x01\n" +
 	"\x06Extend\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1f\n" +
@@ -5110,7 +5118,9 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"relay_info\x18\x05 \x01(\fR\trelayInfo\x12\x14\n" +
 	"\x05htype\x18\x06 \x01(\rR\x05htype\x12\x16\n" +
 	"\x06chaddr\x18\a \x01(\fR\x06chaddr\x12\x10\n" +
-	"\x03xid\x18\b \x01(\rR\x03xid\"\x99\x01\n" +
+	"\x03xid\x18\b \x01(\rR\x03xid\x12\x1d\n" +
+	"\n" +
+	"only_event\x18\t \x01(\bR\tonlyEvent\"\x99\x01\n" +
 	"\aRelease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +

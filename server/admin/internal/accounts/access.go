@@ -236,7 +236,7 @@ func (s *Service) WhoAmI(ctx context.Context, _ *adminv1.WhoAmIRequest) (*adminv
 		v, _ := s.views.get(c.Token.Hash)
 		resp.ExpireTime = timestamppb.New(v.until)
 	} else if c.Token != nil {
-		resp.ExpireTime = s.Wall(c.Token.Expires)
+		resp.ExpireTime = s.Deadline(c.Token.Created, c.Token.Expires)
 	}
 	return resp, nil
 }

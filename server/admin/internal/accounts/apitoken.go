@@ -22,7 +22,7 @@ import (
 func (s *Service) tokenOf(t *access.Token) *adminv1.APIToken {
 	return &adminv1.APIToken{
 		Id: t.ID(), Account: t.Account, Name: t.Name, Role: adminv1.Role(t.Role), Login: t.Session,
-		CreateTime: s.Wall(t.Created), ExpireTime: s.Wall(t.Expires),
+		CreateTime: s.Wall(t.Created), ExpireTime: s.Deadline(t.Created, t.Expires),
 	}
 }
 

@@ -96,7 +96,7 @@ func (s *Service) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditRecor
 	if r.Outcome != storage.Granted.String() || !strings.HasPrefix(r.Method, "ReservationService/") {
 		return resp, nil
 	}
-	reckoned := s.Cluster.Wall(r.At).Unix()
+	reckoned := s.Date(r.At).Unix()
 	q := history.Query{
 		Reservations: true, Limit: storage.ReservationChangesMax,
 		Since: min(r.Wall, reckoned) - journalSlack, Until: max(r.Wall, reckoned) + journalSlack,

@@ -11,14 +11,12 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/internal/search"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
-	"port67/storage/lease"
 	"port67/storage/text"
 )
 
@@ -97,14 +95,6 @@ func (b Backend) NoteChange(ctx context.Context, subject, what string) {
 		r.subject.Store(subject)
 	}
 	b.Log.InfoContext(ctx, "administrator's change", "author", AuthorOf(ctx), "what", what, "subject", subject)
-}
-
-// Wall converts an instant to wall time. It returns nil if the instant is unset or Never.
-func (b Backend) Wall(i lease.Instant) *timestamppb.Timestamp {
-	if i == 0 || i == lease.Never {
-		return nil
-	}
-	return timestamppb.New(b.Cluster.Wall(i).Truncate(time.Second))
 }
 
 // PageSize returns the effective page size for the requested size n.

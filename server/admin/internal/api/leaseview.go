@@ -100,7 +100,7 @@ func (b Backend) LeaseOf(l *lease.Lease, conf *config.Compiled, now lease.Instan
 		Hostname:        l.Hostname,
 		StartTime:       b.Wall(l.Start),
 		LastTime:        b.Wall(l.Last),
-		EndTime:         b.Wall(loggedEnd(l)),
+		EndTime:         b.Deadline(l.Last, loggedEnd(l)),
 		BookedTime:      b.Wall(l.Booked),
 		ReusableTime:    b.Wall(l.FreeFrom()),
 		Permanent:       l.Booked == lease.Never,

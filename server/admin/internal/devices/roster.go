@@ -164,6 +164,7 @@ func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 		client lease.Key
 	}
 	epoch := s.Cluster.Wall(r.now.Now).Unix() - int64(r.now.Now)
+	dates, dated := s.Calendar()
 	full, empty := make(chan []held, 1), make(chan []held, 3)
 	for range cap(empty) {
 		empty <- nil
@@ -173,6 +174,9 @@ func (s *Service) addLeases(r *roster, leases iter.Seq[lease.Lease]) {
 		batch := <-empty
 		for l := range leases {
 			t := trace{addr: l.Addr, bits: l.Bits, id: l.CHAddr, name: l.Hostname, seen: epoch + int64(l.Last)}
+			if l.Last < dated {
+				t.seen = dates.Wall(l.Last)
+			}
 			switch status := l.StatusAt(r.now.Now); {
 			case status == lease.Declined || l.Client == "":
 				continue

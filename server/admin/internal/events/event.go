@@ -323,11 +323,14 @@ func (s *Service) lapsed(ctx context.Context, f *api.LeaseFilter, after, until l
 
 // expired returns the end of a booking as an event.
 func (s *Service) expired(l *lease.Lease) history.Entry {
+	dates, _ := s.Calendar()
+	wall := s.Date(l.Booked).Unix()
+	start := dates.SeenFrom(l.Start, l.Booked, wall)
 	return history.Entry{
-		Clock: l.Booked, Wall: s.Cluster.Wall(l.Booked).Unix(),
+		Clock: l.Booked, Wall: wall,
 		Event: history.Event{
 			What: history.Expired, Addr: l.Addr, Bits: l.Bits, Client: l.Client, HType: l.HType, CHAddr: l.CHAddr,
-			Hostname: l.Hostname, RelayInfo: l.RelayInfo, Told: l.Told, Start: l.Start, Booked: l.Booked,
+			Hostname: l.Hostname, RelayInfo: l.RelayInfo, Told: l.Told, Start: start, Booked: l.Booked,
 		},
 	}
 }

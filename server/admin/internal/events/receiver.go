@@ -67,7 +67,7 @@ func (s *Service) ListReceivers(ctx context.Context, req *adminv1.ListReceiversR
 	})
 	for i, r := range resp.Receivers {
 		if noted[i].Since != 0 {
-			r.TroubleTime = timestamppb.New(s.Cluster.Wall(noted[i].Since))
+			r.TroubleTime = timestamppb.New(s.Date(noted[i].Since))
 		}
 		r.WaitingTime = s.waitingFor(wishes[i], noted[i].Place)
 	}

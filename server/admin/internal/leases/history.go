@@ -44,7 +44,7 @@ func (s *Service) ListLeaseHistory(ctx context.Context, req *adminv1.ListLeaseHi
 	}
 	if req.GetAt() != nil {
 		for i := range page.Events {
-			resp.Holdings = append(resp.Holdings, holdingOf(&page.Events[i], q.Until, page.Gaps))
+			resp.Holdings = append(resp.Holdings, s.holdingOf(&page.Events[i], q.Until, page.Gaps))
 		}
 		resp.MoreHoldings = page.More
 		return resp, nil
@@ -131,11 +131,15 @@ func EventOf(e *history.Entry) *adminv1.LeaseEvent {
 }
 
 // holdingOf derives the holder of an address at a given time from the last event before that time.
-func holdingOf(e *history.Entry, at int64, gaps []history.Gap) *adminv1.LeaseHolding {
+func (s *Service) holdingOf(e *history.Entry, at int64, gaps []history.Gap) *adminv1.LeaseHolding {
 	out := &adminv1.LeaseHolding{Event: EventOf(e)}
 	switch e.What {
 	case history.Bound, history.Renewed:
 		out.UntilTime = out.Event.GetBookedTime()
+		dates, _ := s.Calendar()
+		if paused := dates.Paused(e.Clock, e.Booked); paused > 0 { // An outage has prolonged the booking.
+			out.UntilTime = api.TimeOf(wallOf(e, e.Booked) + paused)
+		}
 		out.Held = out.Event.GetPermanent() || at < out.UntilTime.GetSeconds()
 	case history.Released, history.Declined, history.Deleted:
 		out.UntilTime = out.Event.GetTime()

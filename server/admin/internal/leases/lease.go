@@ -131,7 +131,7 @@ func (s *Service) journalStart(ctx context.Context, l *lease.Lease) (wall int64)
 	ctx, cancel := context.WithTimeout(ctx, JournalTimeout)
 	defer cancel()
 	page, err := s.Journal.History(ctx, history.Query{
-		Addr: l.Addr, Since: s.Cluster.Wall(l.Start).Add(-outageMax).Unix(), Limit: api.PageSizeMax,
+		Addr: l.Addr, Since: s.Date(l.Start).Add(-outageMax).Unix(), Limit: api.PageSizeMax,
 	})
 	if err != nil {
 		return 0

@@ -170,7 +170,8 @@ func failedDeliveries(c api.Cluster) (out []Impairment) {
 
 // ageOf returns the time since an instant, or 0 if the instant is unknown.
 func ageOf(c api.Cluster, since lease.Instant) time.Duration {
-	if wall := c.Wall(since); !wall.IsZero() {
+	b := api.Backend{Cluster: api.AuditedCluster{Cluster: c}}
+	if wall := b.Date(since); !wall.IsZero() {
 		return time.Since(wall)
 	}
 	return 0

@@ -85,6 +85,7 @@ const (
 	reservationsHomeless
 	portClosed
 	backupOverdue
+	credentialExpires
 	unknownLink
 	relayRefused
 	noOpenPool
@@ -221,6 +222,8 @@ var alarmKinds = [...]struct {
 	backupOverdue: {"backup_overdue", weakens, "backups", "Backups have stopped",
 		"operations/backup.md#scheduled-backups",
 		"check the job that runs dhcpctl backup create: systemctl status port67-backup.service"},
+	credentialExpires: {"credential_expires", weakens, "certificates", "The NAME expires soon",
+		"operations/access.md#expiry", "create accounts for the users of admin.crt, then mute this alarm"},
 	unknownLink: {"unknown_link", sparesDevices, "clients", "No subnet for the devices behind NAME",
 		"operations/relays.md", "add a subnet for the link"},
 	relayRefused: {"relay_refused", sparesDevices, "clients", "Relay agent NAME is not accepted",

@@ -204,6 +204,7 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 	fi.addQuarantines(s.alarms)
 	fi.addRecordFaults(s.alarms)
 	fi.addBackups(s.alarms, &st)
+	fi.addCredentials(s.alarms)
 	s.scan = time.Since(began)
 	if !due && s.hasNewSince(last) { // Another node may have seen the alarm earlier.
 		fi.askPeers(&st)
