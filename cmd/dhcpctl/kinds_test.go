@@ -42,8 +42,10 @@ type troubled struct {
 	token   string        // a program uses it as soon as the node runs
 }
 
-func newTroubled(t *testing.T) *troubled {
-	c, err := admintest.Sample()
+func newTroubled(t *testing.T) *troubled { return troubledFrom(t, admintest.Sample) }
+
+func troubledFrom(t *testing.T, site func() (*admintest.Cluster, error)) *troubled {
+	c, err := site()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -62,8 +62,9 @@ func (v *views) callWith(token string) {
 // run runs dhcpctl without an examination of this machine, and returns its output and its exit code.
 func (v *views) run(args ...string) (string, int) {
 	var out strings.Builder
-	code := run(append(args, "--socket", v.socket), terminal{
-		in: strings.NewReader(""), out: &out, err: v.t.Output(), getenv: func(string) string { return "" }, notLinux: true,
+	env := map[string]string{"DHCPCTL_SOCKET": v.socket}
+	code := run(args, terminal{
+		in: strings.NewReader(""), out: &out, err: v.t.Output(), getenv: func(k string) string { return env[k] }, notLinux: true,
 	})
 	return out.String(), code
 }
@@ -165,7 +166,9 @@ func (v *views) agree() {
 }
 
 // Each kind of alarm is raised by its cause, and all views agree about it, before and after it is muted.
-func TestViews_AgreeOnEveryKind(t *testing.T) {
+func TestViews_AgreeOnEveryKind(t *testing.T) { agreeOnEveryKind(t, admintest.Sample) }
+
+func agreeOnEveryKind(t *testing.T, site func() (*admintest.Cluster, error)) {
 	page, err := os.ReadFile("../../docs/alarms.md") // A test of package problems compares it with the table.
 	if err != nil {
 		t.Fatal(err)
@@ -181,7 +184,7 @@ func TestViews_AgreeOnEveryKind(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			bulk.OneIn(t, 10)
 			t.Parallel()
-			c := newTroubled(t)
+			c := troubledFrom(t, site)
 			cause(c)
 			v := c.views()
 			a := v.await(kind)

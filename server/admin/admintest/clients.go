@@ -35,7 +35,7 @@ func (c *Cluster) Receive(name string, at time.Time, from string, payload []byte
 	var node storage.Node
 	c.Read(func(v storage.View) {
 		for _, n := range v.Nodes() {
-			if n.Name == name {
+			if n.Name == name && !n.Removed {
 				node = n
 			}
 		}

@@ -201,6 +201,7 @@ func (c *Cluster) Restore() storage.Result {
 	found.CACert, found.CAKey = v.CA()
 	found.Node, _ = v.Node(Self)
 	found.Node.Level = storage.Level
+	c.seen.Clear() // A backup has no last messages.
 	return c.state.Revive(found, 0)
 }
 

@@ -52,8 +52,10 @@ func Client(n uint8, hostname string) storage.Client {
 //	10.67.1.6   released  client 6, phone
 //	10.67.1.7   declined  client 7
 //	10.68.0.11  bound     client 8, camera, behind a relay: circuit ge-0/0/1, remote 0a0b
-func Sample() (*Cluster, error) {
-	c := New()
+func Sample() (*Cluster, error) { return withSample(New()) }
+
+// withSample gives c the sample configuration and leases.
+func withSample(c *Cluster) (*Cluster, error) {
 	conf, err := Parse(Source)
 	if err != nil {
 		return nil, err
