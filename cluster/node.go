@@ -64,6 +64,7 @@ type Node struct {
 	*localNode // this node's identity, and whether it serves clients
 	data       *dataFolder
 	journal    *journal.Journal // nil if this node keeps no lease history
+	journalErr error            // why the journal could not be opened
 	restarts   restarts
 
 	raft         *raftNode

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -188,6 +189,7 @@ func (n *Node) openJournal(most int64) {
 		},
 	})
 	if err != nil {
+		n.journalErr = fmt.Errorf("%w; the node tries again at its next start", err)
 		n.logger.Warn("this node cannot keep a lease history, so dhcpctl history shows nothing",
 			"folder", n.data.folder.Dir(), "error", err,
 			"remedy", "check the free space and the owner of the folder, then restart port67d")
@@ -319,6 +321,9 @@ func (n *Node) HistoryAfter(p journal.Place) ([]journal.Record, journal.Place, e
 
 // HistoryLost returns the number of entries that this node's journal has dropped since the start.
 func (n *Node) HistoryLost() uint64 { return n.journal.Lost() }
+
+// HistoryErr returns the reason why this node cannot write its lease history, or nil. It does not block.
+func (n *Node) HistoryErr() error { return cmp.Or(n.journalErr, n.journal.Err()) }
 
 // DiskTight reports whether the disk has so little free space that optional files must not grow.
 func (n *Node) DiskTight() bool { return n.data.space.room() != disk.RoomEnough }

@@ -259,6 +259,14 @@ func (j *Journal) Lost() uint64 {
 	return j.store.Lost()
 }
 
+// Err returns the reason why events cannot be written, or nil. It does not block.
+func (j *Journal) Err() error {
+	if j == nil {
+		return nil
+	}
+	return j.store.Err()
+}
+
 // Close writes the waiting events and closes the journal.
 func (j *Journal) Close() error {
 	if j == nil {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"port67/cluster/journal"
+	"port67/internal/output"
 	"port67/storage/history"
 )
 
@@ -55,6 +56,8 @@ type Log struct {
 	said  string       // the last error that was logged; empty after a success
 	done  atomic.Int64 // when the whole journal was last written, ns since 1970
 	alone aloneLines
+
+	health output.Health
 }
 
 // New returns a Log that writes while Run runs.
@@ -71,6 +74,9 @@ func New(o Options) *Log {
 func (l *Log) Behind() time.Duration {
 	return max(0, l.opt.Now().Sub(time.Unix(0, l.done.Load())))
 }
+
+// Err returns the reason why the log is not written, or nil. It does not block.
+func (l *Log) Err() error { return l.health.Err() }
 
 // Run writes until ctx is done, and then one last time.
 func (l *Log) Run(ctx context.Context) error {
@@ -101,6 +107,7 @@ func (l *Log) Run(ctx context.Context) error {
 
 // round writes the new events, and logs when writing starts or stops failing.
 func (l *Log) round() {
+	l.health.Begin()
 	l.sweep()
 	all, err := l.write()
 	if now := l.opt.Now().UTC(); all && err == nil && l.files.outdated(now) { // No new line has closed the file.
@@ -108,6 +115,7 @@ func (l *Log) round() {
 			l.files.close()
 		}
 	}
+	l.health.End(err)
 	switch {
 	case err != nil && err.Error() != l.said:
 		l.opt.Logger.Warn("lease log not written; port67d retries every second, and nothing is lost while the "+

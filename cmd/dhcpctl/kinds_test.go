@@ -239,6 +239,11 @@ func causes() map[string]cause {
 			c.options.ClosedPorts = ports.New(slog.New(slog.DiscardHandler), nil)
 			c.options.ClosedPorts.Note("kea.listen", errors.New("in use"))
 		},
+		"output_failing": func(c *troubled) {
+			c.options.Outputs = func() map[string]error {
+				return map[string]error{"lease log": errors.New("read-only file system"), "traces": nil}
+			}
+		},
 		"option_omitted": func(c *troubled) {
 			c.options.Omissions = func() []server.Omission { return []server.Omission{{Code: 43, Replies: 1, Size: 576}} }
 		},

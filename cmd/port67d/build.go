@@ -63,16 +63,16 @@ type node struct {
 	// built is server, for the replay of the log, which begins during build.
 	built atomic.Pointer[server.Server]
 
-	logDropped func() uint64 // counts the lines that log has lost
-	holding    atomic.Value  // of condition.Member: whether this node should have service addresses
+	logQueue *logQueue    // of log
+	holding  atomic.Value // of condition.Member: whether this node should have service addresses
 }
 
 // build creates the components of a node from the bottom up. The client sockets come first, because a port in
 // use is the most common error, and nothing has to be undone at that point. Then come the cluster node with
 // its data folder, the server that connects the two, and the interfaces for operators. Nothing runs yet, so
 // no callback is called during build.
-func build(s nodeSettings, log *slog.Logger, logDropped func() uint64) (*node, error) {
-	n := &node{settings: s, log: log, logDropped: logDropped}
+func build(s nodeSettings, log *slog.Logger, queue *logQueue) (*node, error) {
+	n := &node{settings: s, log: log, logQueue: queue}
 	if err := n.open(); err != nil {
 		n.close()
 		return nil, err
@@ -154,7 +154,7 @@ func (n *node) openForOperators(messages *tap.Tap) (err error) {
 		Foreign: func() []admin.ForeignServer { return foreignServers(n.server.ForeignServers()) },
 		AskNode: n.askAlarms, SeenShared: n.server.SeenShared, Sources: n.sources, Continue: n.cluster.Continue,
 		AskReport: n.cluster.AskReport, Work: n.work, Omissions: n.server.Omissions, Boot: n.boot,
-		Memory: filepath.Join(s.Data, memoryFile), WaitingDevices: n.server.WaitingDevices,
+		Memory: filepath.Join(s.Data, memoryFile), WaitingDevices: n.server.WaitingDevices, Outputs: n.outputs,
 	})
 	if err == nil && s.MetricsListen != "" {
 		n.pages = gate.Bound(n.closed.Listen("metrics.listen", s.MetricsListen))
@@ -243,7 +243,7 @@ func (n *node) newLeaseLog() *leaselog.Log {
 	}
 	return leaselog.New(leaselog.Options{
 		Folder: s.LeaseLog, Size: s.LeaseLogSize, Keep: s.LeaseLogDays, Node: s.Name,
-		Cluster: n.cluster.ClusterID(), After: n.cluster.HistoryAfter, Logger: n.log,
+		Cluster: n.cluster.ClusterID(), After: n.eventsForLeaseLog, Logger: n.log,
 	})
 }
 
@@ -378,7 +378,7 @@ func (n *node) probeAhead(ctx context.Context) error {
 // stats returns this node's statistics for the metrics.
 func (n *node) stats() metrics.Stats {
 	s := n.cluster.stats()
-	s.LogDropped = n.logDropped()
+	s.LogDropped = n.logQueue.dropped.Load()
 	if n.tracer != nil {
 		s.SpansDropped = n.tracer.Dropped()
 	}

@@ -260,7 +260,7 @@ nodes still form a quorum. A second signal stops the node at once.`,
 				return err
 			}
 		}
-		return serve(cmd.Context(), s, log, queue.dropped.Load)
+		return serve(cmd.Context(), s, log, queue)
 	}
 	return cmd
 }

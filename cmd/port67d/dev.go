@@ -85,7 +85,7 @@ func serveSample(cmd *cobra.Command, s nodeSettings, sample, served string) (err
 		defer close(told)
 		showConsole(ctx, s.AdminSocket, cmd.OutOrStdout())
 	}()
-	err = serve(cmd.Context(), s, log, queue.dropped.Load)
+	err = serve(cmd.Context(), s, log, queue)
 	stop()
 	select {
 	case <-told:

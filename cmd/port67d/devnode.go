@@ -91,7 +91,7 @@ func (d *devNode) start(ctx context.Context) error {
 
 // build builds the node, and connects it.
 func (d *devNode) build() (*node, error) {
-	n, err := build(d.settings, d.log, func() uint64 { return 0 })
+	n, err := build(d.settings, d.log, new(logQueue))
 	if err != nil {
 		d.disconnect()
 		return nil, err

@@ -12,6 +12,7 @@
 //	program.go                  the installed program: its checks before a restart
 //	log.go                      the log, and its queue
 //	lastmessages.go             the last messages of clients: their file, and calls to other nodes
+//	outputs.go                  optional outputs: their failures, and the space for the lease log
 //	ready.go notify.go          readiness: /readyz, the ready file and systemd
 //	found.go await.go           creating a cluster; waiting for the data folder
 //	container.go                the addresses of hosts in manifests

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/internal/memlimit"
+	"port67/internal/output"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/lastseen"
 	"port67/storage"
@@ -65,11 +66,11 @@ type lastMessages struct {
 	path    string
 	log     *slog.Logger
 	cluster messageCluster
+	health  output.Health // of the file
 
 	// Only open and save use these fields.
-	saved  uint64 // the changes of store that are in the file
-	size   int64  // of the file, in bytes
-	failed bool   // the last attempt to write the file has failed
+	saved uint64 // the changes of store that are in the file
+	size  int64  // of the file, in bytes
 }
 
 func newLastMessages(s nodeSettings, log *slog.Logger) *lastMessages {
@@ -129,14 +130,15 @@ func (l *lastMessages) save() {
 	if changes == l.saved || l.cluster.DiskTight() {
 		return
 	}
+	l.health.Begin()
 	err := l.write()
 	if err == nil {
 		l.saved = changes
-	} else if !l.failed {
+	}
+	if l.health.End(err) {
 		l.log.Warn("the last messages of clients cannot be saved, so a restart loses them; leases are not affected",
 			"error", err, "remedy", "check the free space and the owner of the data folder")
 	}
-	l.failed = err != nil
 }
 
 // write replaces the file. It does not sync the file, because the syncs of the Raft log would have to wait.

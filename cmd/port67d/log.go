@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	"go.opentelemetry.io/otel"
 	"google.golang.org/grpc/grpclog"
+
+	"port67/internal/output"
 )
 
 const (
@@ -68,6 +70,7 @@ type logQueue struct {
 	direct  slog.Handler  // writes to out, for the line that reports dropped lines
 	dropped atomic.Uint64 // lines that were dropped, or that out has refused
 	told    uint64        // the part of dropped that was reported; only drain uses it
+	health  output.Health
 
 	mu      sync.Mutex
 	lines   [][]byte
@@ -103,12 +106,16 @@ func (q *logQueue) drain() {
 			r := slog.NewRecord(time.Now(), slog.LevelWarn, "log lines were dropped, because the reader of the "+
 				"log did not accept them; clients are not affected", 0)
 			r.Add("lines", dropped-q.told, "remedy", "check journald, or the log driver of the container")
+			q.health.Begin()
 			if q.direct.Handle(context.Background(), r) == nil {
 				q.told = dropped
 			}
 		}
 		for _, line := range lines {
-			if _, err := q.out.Write(line); err != nil {
+			q.health.Begin()
+			_, err := q.out.Write(line)
+			q.health.End(err)
+			if err != nil {
 				q.dropped.Add(1)
 			}
 		}

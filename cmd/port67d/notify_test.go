@@ -40,7 +40,7 @@ func TestNode_Stuck(t *testing.T) {
 	if _, err := createCluster(s, "", nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	n, err := build(s, slog.New(slog.DiscardHandler), nil)
+	n, err := build(s, slog.New(slog.DiscardHandler), new(logQueue))
 	if err != nil {
 		t.Fatal(err)
 	}

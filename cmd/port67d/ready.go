@@ -13,6 +13,7 @@ import (
 
 	"port67/internal/beat"
 	"port67/internal/condition"
+	"port67/internal/output"
 )
 
 const (
@@ -33,6 +34,7 @@ type readiness struct {
 
 	stopping atomic.Bool
 	showing  sync.Mutex
+	health   output.Health // of the file
 }
 
 // withInterfaces adds a finding to c if interfaces are named, and none of them is served. A node that lacks
@@ -87,17 +89,12 @@ func (r *readiness) stop() error {
 
 // run keeps the ready file up to date until ctx is canceled.
 func (r *readiness) run(ctx context.Context) error {
-	told := ""
 	for {
-		trouble := ""
-		if err := r.show(); err != nil {
-			trouble = err.Error()
-		}
-		if trouble != told && trouble != "" {
+		r.health.Begin()
+		if err := r.show(); r.health.End(err) {
 			r.log.Warn("ready file could not be updated; routing daemons use the old state", "error",
-				trouble, "remedy", "check the owner of its folder, or set another ready-file in the node file")
+				err, "remedy", "check the owner of its folder, or set another ready-file in the node file")
 		}
-		told = trouble
 		select {
 		case <-ctx.Done():
 			return r.stop()

@@ -23,8 +23,8 @@ const heapUnused = 40 << 20
 const ballastFrom = 400 << 20
 
 // serve builds the node that s describes, and runs it until it stops. A node that has rejoined as a new
-// member is rebuilt in the same process, as after a restart. logDropped counts the lines that log has lost.
-func serve(ctx context.Context, s nodeSettings, log *slog.Logger, logDropped func() uint64) error {
+// member is rebuilt in the same process, as after a restart. log writes to queue.
+func serve(ctx context.Context, s nodeSettings, log *slog.Logger, queue *logQueue) error {
 	signals := stopSignals()
 	defer signal.Stop(signals)
 	watching, stop := context.WithCancel(ctx)
@@ -38,7 +38,7 @@ func serve(ctx context.Context, s nodeSettings, log *slog.Logger, logDropped fun
 		touchHeap()
 	}
 	for {
-		n, err := build(s, log, logDropped)
+		n, err := build(s, log, queue)
 		if err != nil {
 			return err
 		}

@@ -51,6 +51,7 @@ func TestLeaseLog(t *testing.T) {
 	if !strings.Contains(n.Log(), "lease log not written") {
 		t.Error("the node's log does not say that the lease log is not written")
 	}
+	r.at(1).sees("dhcpctl alarm list -o json", `not written: .*no space left`)
 	r.holding(r.load.Add(load.Group{Clients: 100}), 100)
 	r.must(syscall.Mount("port67", folder, "tmpfs", syscall.MS_REMOUNT, "size=16m"))
 	r.must(n.Kill())
@@ -68,6 +69,34 @@ func TestLeaseLog(t *testing.T) {
 			t.Fatalf("%s is said to have been bound %d times, want once", address, bound[address])
 		}
 	}
+}
+
+// While the disk of the data folder is filling up, a lease log on that disk pauses, and later catches up. A
+// lease log on another disk continues.
+func TestLeaseLog_LeavesSpaceForLeases(t *testing.T) {
+	r := newRig(t, Options{Nodes: 1, DataSize: "200m"}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1)}})
+	n, o := r.Node(1), r.at(1)
+	plain := readFile(t, n.NodeFile())
+	logTo := func(folder string) (count string) {
+		r.must(n.Terminate(t.Context()))
+		r.must(os.WriteFile(n.NodeFile(), []byte(plain+"lease-log: {folder: "+folder+"}\n"), 0o600))
+		r.restart(1)
+		r.holding(r.load.Add(load.Group{Clients: 20}), 20)
+		return "cat " + folder + `/*.log | grep -c '"kind":"bound"'`
+	}
+	o.sees("ls "+n.Data(), "reserve")
+	var space syscall.Statfs_t
+	r.must(syscall.Statfs(n.Data(), &space))
+	filler := filepath.Join(n.Data(), "filler")
+	o.types(fmt.Sprintf("fallocate -l %d %s", int64(space.Bavail)*space.Bsize-27<<20, filler))
+	o.sees(logTo(filepath.Join(n.Dir, "elsewhere")), `^20\b`)
+
+	count := logTo(filepath.Join(n.Data(), "lease-log"))
+	o.sees("dhcpctl alarm list -o json", `not written: .*paused`)
+	o.sees(count, `^0\b`)
+	r.must(os.Remove(filler))
+	o.sees(count, `^40\b`)
+	o.sees("dhcpctl alarm list | grep -c 'lease log'", `^0\b`)
 }
 
 // boundIn counts the bindings of each address in a lease log.

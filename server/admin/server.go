@@ -125,6 +125,8 @@ type Options struct {
 	// ClosedPorts holds the optional parts that cannot open their ports. If it is set, Other is such a part.
 	// Listen never is, because a node that nobody can manage should not start unnoticed.
 	ClosedPorts *ports.Closed
+	// Outputs returns the result of the last write of each optional output, by name. It may be nil.
+	Outputs func() map[string]error
 	// Omissions returns the options that did not fit into replies of this node. It may be nil.
 	Omissions func() []server.Omission
 	// Exchanges returns this node's exchange counters since it started. It may be nil.
@@ -211,7 +213,7 @@ func NewServer(opt Options) (*Server, error) {
 	s.finder = &problems.Finder{
 		Backend: s.backend, Sources: opt.Sources, AskNode: opt.AskNode, Foreign: opt.Foreign,
 		Identity: opt.Identity, Exchanges: opt.Exchanges, SeenShared: opt.SeenShared, Unserved: opt.Unserved,
-		UnservedClients: opt.UnservedClients, Omissions: opt.Omissions, Boot: opt.Boot,
+		UnservedClients: opt.UnservedClients, Omissions: opt.Omissions, Boot: opt.Boot, Outputs: opt.Outputs,
 		Serves: opt.Explainer != nil, ClosedPorts: opt.ClosedPorts, WaitingDevices: opt.WaitingDevices,
 	}
 	if opt.Listen != "" {

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	sdk "go.opentelemetry.io/otel/sdk/trace"
+
+	"port67/internal/output"
 )
 
 // waitingMax is the maximum number of spans that wait for the collector.
@@ -16,6 +18,7 @@ type backlog struct {
 	sdk.SpanProcessor
 	waiting atomic.Int64
 	dropped atomic.Uint64
+	health  output.Health
 }
 
 func newBacklog(to sdk.SpanExporter) *backlog {
@@ -43,6 +46,7 @@ type countingExporter struct {
 // ExportSpans is part of sdk.SpanExporter.
 func (e countingExporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) error {
 	err := e.SpanExporter.ExportSpans(ctx, spans)
+	e.backlog.health.End(err)
 	e.backlog.waiting.Add(-int64(len(spans)))
 	if err != nil {
 		e.backlog.dropped.Add(uint64(len(spans)))

@@ -68,6 +68,9 @@ func New(ctx context.Context, o Options) (*Tracer, error) {
 // Dropped returns the number of spans that the collector did not accept in time.
 func (t *Tracer) Dropped() uint64 { return t.backlog.dropped.Load() }
 
+// Err returns the reason why the collector did not get the last spans, or nil.
+func (t *Tracer) Err() error { return t.backlog.health.Err() }
+
 // Run waits until ctx ends, and then flushes the remaining spans.
 func (t *Tracer) Run(ctx context.Context) error {
 	<-ctx.Done()

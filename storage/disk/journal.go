@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"port67/internal/output"
 )
 
 const (
@@ -44,9 +46,10 @@ const (
 // Append buffers a frame in memory, and Flush writes it. A frame whose index is not above the last index is
 // ignored, so that a log can be replayed.
 type Journal struct {
-	dir   string
-	limit int64
-	wake  chan struct{}
+	dir    string
+	limit  int64
+	wake   chan struct{}
+	health output.Health
 
 	mu      sync.Mutex
 	last    Stamp // of the last frame that was appended or lost

@@ -33,7 +33,9 @@ func (j *Journal) Flush(durable bool) error {
 	if room == RoomNone {
 		err = errNoRoom
 	} else {
+		j.health.Begin()
 		err = j.write(batch, room)
+		j.health.End(err)
 	}
 	if err == nil {
 		j.written = newest
@@ -42,6 +44,9 @@ func (j *Journal) Flush(durable bool) error {
 	j.forget(frames, gaps)
 	return fmt.Errorf("journal: %w", err)
 }
+
+// Err returns the reason why the last write has failed, or nil. With RoomNone, no write is attempted.
+func (j *Journal) Err() error { return j.health.Err() }
 
 func (j *Journal) sync(durable bool) error {
 	if !durable || j.file == nil {

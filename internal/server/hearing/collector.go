@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"port67/internal/beat"
+	"port67/internal/output"
 	"port67/internal/storage/survival"
 	"port67/storage"
 	"port67/storage/membership"
@@ -46,7 +47,7 @@ type Collector struct {
 	DiskTight func() bool
 
 	wake   chan struct{} // capacity 1; signals that another node has fetched the reports
-	failed bool          // the last attempt to write the file has failed
+	health output.Health // of the file
 
 	comparison atomic.Pointer[Comparison]
 	alert      atomic.Bool // this node has findings, or clients of a shared address ask it again
@@ -151,6 +152,9 @@ func (c *Collector) ask(ctx context.Context, id storage.NodeID, forget netip.Add
 	return r
 }
 
+// Err returns the reason why the file cannot be written, or nil.
+func (c *Collector) Err() error { return c.health.Err() }
+
 // Load reads the file, and must be called first. A missing or damaged file does not keep a node from
 // starting.
 func (c *Collector) Load() {
@@ -205,6 +209,7 @@ func (c *Collector) save(now time.Time) int {
 	if count == 0 || c.DiskTight() {
 		return 0
 	}
+	c.health.Begin()
 	b, err := json.Marshal(content)
 	if err == nil {
 		err = os.WriteFile(c.Path+".new", b, 0o600)
@@ -212,9 +217,8 @@ func (c *Collector) save(now time.Time) int {
 	if err == nil {
 		err = os.Rename(c.Path+".new", c.Path)
 	}
-	if err != nil && !c.failed {
+	if c.health.End(err) {
 		c.Log.Info("the list of relay agents cannot be saved; leases are not affected", "error", err)
 	}
-	c.failed = err != nil
 	return count
 }

@@ -62,6 +62,13 @@ func newNames() map[string]string {
 		"port67/server/admin.NodeReport.Waiting":                 table,
 		"port67/server/admin.Options.WaitingDevices":             table,
 
+		"port67/cluster.Node.HistoryErr":      "a failed write becomes an alarm",
+		"port67/cluster/journal.Journal.Err":  "a failed write becomes an alarm",
+		"port67/cluster/leaselog.Log.Err":     "a failed write becomes an alarm",
+		"port67/server/admin.Options.Outputs": "a failed write becomes an alarm",
+		"port67/server/traces.Tracer.Err":     "a failed write becomes an alarm",
+		"port67/storage/disk.Journal.Err":     "a failed write becomes an alarm",
+
 		"port67/cluster.Node.ProposeAll":  "the admin API imports leases with it",
 		"port67/storage.View.SiftLeases":  "the admin API reads the state only through a View",
 		"port67/storage/lease.Table.Sift": "only the table has the clues of its leases",

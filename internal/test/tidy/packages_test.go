@@ -40,7 +40,7 @@ var table = []row{
 		[]string{"github.com/goccy/go-yaml/..."}, "YAML with positions",
 	},
 	{
-		"storage/disk", shell, nil,
+		"storage/disk", shell, []string{"internal/output"},
 		[]string{
 			"github.com/hashicorp/raft/...", "github.com/hashicorp/raft-boltdb/v2", "github.com/hashicorp/go-hclog",
 			"github.com/hashicorp/raft-wal/...", "go.etcd.io/bbolt/...", "golang.org/x/sys/unix",
@@ -75,7 +75,7 @@ var table = []row{
 	{"internal/server/tftp", shell, []string{"internal/server/hearing/routes", "internal/server/ports"}, []string{"golang.org/x/sys/unix"}, "the address that was asked, and the MTU"},
 	{"internal/server/results", spine, []string{"internal/recent", "server/answering"}, nil, "a table under a mutex; times are arguments"},
 	{"internal/server/waiting", spine, []string{"internal/server/results", "internal/server/turn", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "storage", "storage/config", "storage/lease", "storage/shortage"}, nil, "a table under a mutex"},
-	{"internal/server/hearing", shell, []string{"internal/beat", "internal/server/results", "internal/storage/survival", "server/answering", "storage", "storage/config", "storage/membership"}, nil, ""},
+	{"internal/server/hearing", shell, []string{"internal/output", "internal/beat", "internal/server/results", "internal/storage/survival", "server/answering", "storage", "storage/config", "storage/membership"}, nil, ""},
 	{"internal/server/hearing/routes", shell, nil, []string{"github.com/vishvananda/netlink/...", "golang.org/x/sys/unix"}, "reads routes and neighbours from the kernel"},
 	{
 		"cluster/internal/former", shell,
@@ -106,7 +106,7 @@ var table = []row{
 	{"cluster/journal", shell, []string{"internal/storage/calendar", "internal/beat", "storage", "storage/disk", "storage/history", "storage/lease"}, nil, ""},
 	{
 		"cluster/leaselog", shell,
-		[]string{"cluster/journal", "storage/config", "storage/history", "storage/lease"}, nil, "",
+		[]string{"internal/output", "cluster/journal", "storage/config", "storage/history", "storage/lease"}, nil, "",
 	},
 	{
 		"cluster", shell,
@@ -226,7 +226,7 @@ var table = []row{
 	{"server/admin/gate", shell, []string{"internal/recent", "internal/server/ports", "proto/admin/v1", "storage/access"}, []string{"golang.org/x/crypto/argon2"}, "password hashing"},
 	{"server/admin", shell, []string{"internal/memlimit", "internal/server/waiting", "internal/beat", "internal/storage/survival", "internal/certs", "internal/server/ports", "server/reservationapi", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/gate", "server/admin/inprocess", "server/admin/signin", "server/tap", "storage", "storage/access", "storage/config", "storage/history", "storage/lease", "storage/receiver", "storage/zone", "server/admin/internal/..."}, []string{"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/accounts", shell, []string{"internal/recent", "server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/gate", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/reservations", "server/admin/signin", "storage", "storage/access", "storage/history", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
-	{"server/admin/internal/memory", shell, []string{"internal/beat", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/protobuf/..."}, "the notes are messages"},
+	{"server/admin/internal/memory", shell, []string{"internal/storage/diskspace", "internal/output", "internal/beat", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/protobuf/..."}, "the notes are messages"},
 	{"server/admin/internal/activity", shell, []string{"server/admin/internal/memory", "internal/beat", "proto/admin/v1", "proto/peer/v1", "storage", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/api", shell, []string{"internal/storage/calendar", "internal/memlimit", "internal/feature", "internal/server/boot", "storage/reservation", "internal/storage/alone", "server/internal/search", "client", "internal/certs", "internal/storage/consent", "proto/admin/v1", "server", "server/answering", "server/explanation", "server/lastseen", "server/reservationapi", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/membership", "storage/reservation", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/backups", shell, []string{"internal/memlimit", "server/admin/internal/memory", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/problems", "storage", "storage/backup", "storage/lease"}, []string{"google.golang.org/..."}, "gRPC"},
@@ -275,7 +275,7 @@ var table = []row{
 		[]string{"github.com/prometheus/client_golang/..."}, "metrics",
 	},
 	{
-		"server/traces", shell, []string{"server", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/wire4", "server/wire6", "storage"},
+		"server/traces", shell, []string{"internal/output", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/outcome", "server/wire4", "server/wire6", "storage"},
 		[]string{"go.opentelemetry.io/...", "google.golang.org/grpc/..."}, "wraps ports of the spine",
 	},
 
@@ -288,7 +288,7 @@ var table = []row{
 	{"cmd/port67d/internal/site", shell, []string{"internal/beat", "internal/thousands", "ops/load", "ops/sandbox", "server/listen"}, nil, ""},
 	{
 		"cmd/port67d", shell,
-		[]string{"internal/memlimit", "internal/server/waiting", "internal/storage/alone", "client", "cluster/...", "internal/beat", "internal/server/bootserver", "internal/server/hearing/...", "internal/server/ports", "internal/server/tftp", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/...", "cmd/port67d/internal/...", "internal/cmd/wiring"},
+		[]string{"internal/storage/diskspace", "internal/output", "internal/memlimit", "internal/server/waiting", "internal/storage/alone", "client", "cluster/...", "internal/beat", "internal/server/bootserver", "internal/server/hearing/...", "internal/server/ports", "internal/server/tftp", "internal/origin", "internal/progress", "internal/shellword", "internal/synopsis", "storage/importer/...", "ops/sandbox", "proto/...", "server/...", "storage/...", "cmd/port67d/internal/...", "internal/cmd/wiring"},
 		[]string{
 			"github.com/goccy/go-yaml/...", "github.com/spf13/cobra/...", "github.com/spf13/pflag",
 			"golang.org/x/sync/errgroup", "golang.org/x/sys/unix", "google.golang.org/...", "github.com/prometheus/client_golang/...",
@@ -459,6 +459,7 @@ var table = []row{
 	{"internal/feature", pure, nil, nil, ""},
 	{"internal/thousands", pure, nil, nil, ""},
 	{"internal/condition", pure, nil, nil, ""},
+	{"internal/output", shell, nil, nil, ""},
 	{"internal/prose", pure, nil, nil, ""},
 	{"internal/recent", pure, nil, nil, ""},
 	{"internal/warnings", spine, []string{"internal/recent"}, nil, "the time of each last warning, under a mutex"},

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"port67/internal/beat"
+	"port67/internal/storage/diskspace"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -23,13 +24,15 @@ const (
 	pageMax = 512 << 10
 )
 
-// Run saves and copies notes until ctx ends.
+// Run saves and copies notes until ctx ends. It saves nothing while optional files must not grow.
 func (s *Store) Run(ctx context.Context) error {
 	for round := 0; beat.Sleep(ctx, savePause); round++ {
 		if round%copyEvery == 0 {
 			s.Exchange(ctx)
 		}
-		_ = s.Save() // Save logs its error.
+		if d := s.Cluster.Status().Disk; !diskspace.Tight(d.Free, d.Total) {
+			_ = s.Save() // Save logs its error.
+		}
 	}
 	return nil
 }

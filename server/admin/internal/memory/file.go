@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/proto"
+
+	"port67/internal/output"
 )
 
 const (
@@ -26,7 +28,7 @@ type noteFile struct {
 	position int64 // of the last change that the file has
 	// room is the number of bytes that may still be appended. If it is not positive, the file is rewritten.
 	room   int
-	failed bool
+	health output.Health
 }
 
 // Load reads the file. It skips damaged parts, and the other nodes supply what they have.
@@ -83,21 +85,25 @@ func (s *Store) Save() error {
 		b = append(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(body)), body...)
 	}
 	var err error
+	f.health.Begin()
 	if whole {
 		f.room, err = len(b)+growthMax, replace(s.Path, b)
 	} else {
 		f.room, err = f.room-len(b), write(s.Path, os.O_APPEND, b)
 	}
-	if err == nil {
-		f.position, f.failed = position, false
-		return nil
-	}
-	if !f.failed {
+	if f.health.End(err) {
 		s.Log.Warn("the history of alarms cannot be saved; leases are not affected", "error", err)
 	}
-	f.room, f.failed = 0, true
-	return err
+	if err != nil {
+		f.room = 0
+		return err
+	}
+	f.position = position
+	return nil
 }
+
+// Err returns the reason why the file cannot be written, or nil.
+func (s *Store) Err() error { return s.file.health.Err() }
 
 // replace gives the file a new content, so that a crash leaves either the old content or the new.
 func replace(path string, b []byte) error {

@@ -44,6 +44,7 @@ type Finder struct {
 	SeenShared      func() []storage.SharedAddress
 	Unserved        func() map[string]string
 	ClosedPorts     *ports.Closed
+	Outputs         func() map[string]error
 	Omissions       func() []server.Omission
 	UnservedClients func() []server.UnservedClients
 	WaitingDevices  func() []waiting.Device

@@ -84,6 +84,7 @@ const (
 	scriptRefused
 	reservationsHomeless
 	portClosed
+	outputFailing
 	backupOverdue
 	credentialExpires
 	unknownLink
@@ -219,6 +220,9 @@ var alarmKinds = [...]struct {
 		"configure a subnet for them, or delete them"},
 	portClosed: {"port_closed", weakens, "cluster", "The port for NAME cannot be opened",
 		"operations/install.md#the-node-file", ports.Remedy + "; the node keeps trying"},
+	outputFailing: {"output_failing", weakens, "cluster", "The NAME cannot be written",
+		"operations/capacity.md#optional-outputs",
+		"free some space, let the user of port67d write there, or correct the node file"},
 	backupOverdue: {"backup_overdue", weakens, "backups", "Backups have stopped",
 		"operations/backup.md#scheduled-backups",
 		"check the job that runs dhcpctl backup create: systemctl status port67-backup.service"},

@@ -45,6 +45,7 @@ func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) rai
 	}
 	fi.addForeign(alarms, self)
 	fi.addDisk(alarms, st, self)
+	fi.addOutputs(alarms, self)
 	if fi.Describe != nil {
 		x := fi.Describe()
 		fi.addInterfaces(alarms, st, x)
@@ -54,6 +55,22 @@ func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) rai
 		a.SeenBy = []string{self}
 	}
 	return alarms
+}
+
+// addOutputs adds an alarm for each optional output that this node cannot write.
+func (fi *Finder) addOutputs(alarms raised, self string) {
+	if fi.Outputs == nil {
+		return
+	}
+	all := map[string]error{"history of alarms": fi.Memory.Err()}
+	maps.Copy(all, fi.Outputs())
+	for name, err := range all {
+		if err != nil {
+			alarms.add(outputFailing.of(name+" of node "+self, &Alarm{
+				Subject: name + " of " + self, Text: "not written: " + err.Error(), Node: self,
+			}))
+		}
+	}
 }
 
 // addForeign adds the other DHCP servers whose replies this node has seen. addUnserved adds the servers that
