@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 )
@@ -85,14 +87,9 @@ With --recipient, a second timer creates an incremental backup every minute.`,
 // backupUnits returns the names and contents of the units for full backups. If there are recipients, it adds
 // the units for incremental backups.
 func (t *tool) backupUnits(s *encryptionFlags, dir, at string, keep int) ([][2]string, error) {
-	// The unit needs this working directory for relative paths in flags, and User= to find saved contexts.
-	here, err := os.Getwd()
-	if err != nil {
-		return nil, err
-	}
-	service := "[Unit]\nDescription=%s of the Port67 cluster\nAfter=port67.service\n\n" +
-		"[Service]\nType=oneshot\nUser=root\nWorkingDirectory=" + strings.ReplaceAll(here, "%", "%%%%") +
-		"\nExecStart=%s\n"
+	// The unit needs User= to find saved contexts.
+	const service = "[Unit]\nDescription=%s of the Port67 cluster\nAfter=port67.service\n\n" +
+		"[Service]\nType=oneshot\nUser=root\nExecStart=%s\n"
 	const timer = "[Unit]\nDescription=%s of the Port67 cluster\n\n[Timer]\nOnCalendar=%s\n\n" +
 		"[Install]\nWantedBy=timers.target\n"
 	whole, err := t.scheduled(s, "--directory", dir, "--keep", strconv.Itoa(keep))
@@ -142,6 +139,9 @@ func (t *tool) scheduled(s *encryptionFlags, flags ...string) (string, error) {
 	if s.passphrase != "" {
 		args = append(args, "--passphrase-file", s.passphrase)
 	}
+	if err := makePathsAbsolute(args); err != nil {
+		return "", err
+	}
 	for i, a := range args {
 		a = strings.NewReplacer("%", "%%", "$", "$$").Replace(a)
 		if strings.ContainsAny(a, " \t\"'\\;") {
@@ -150,4 +150,21 @@ func (t *tool) scheduled(s *encryptionFlags, flags ...string) (string, error) {
 		args[i] = a
 	}
 	return strings.Join(args, " "), nil
+}
+
+// makePathsAbsolute changes the paths in a command line, because the current folder may be gone when the
+// command runs.
+func makePathsAbsolute(args []string) error {
+	flags := []string{"--ca", "--cert", "--key", "--token-file", "--socket", "--directory", "--passphrase-file"}
+	for i := 1; i < len(args); i++ {
+		if !slices.Contains(flags, args[i-1]) || filepath.IsAbs(args[i]) {
+			continue
+		}
+		here, err := syscall.Getwd() // Unlike os.Getwd, it has no symbolic links, so ".." keeps its meaning.
+		if err != nil {
+			return fmt.Errorf("%s %s: current folder: %w: use an absolute path", args[i-1], args[i], err)
+		}
+		args[i] = filepath.Join(here, args[i])
+	}
+	return nil
 }

@@ -115,9 +115,11 @@ func TestEmergency_Systemd(t *testing.T) {
 		before[c.Addr.String()] = client
 	}
 
-	t.Log("Backups are scheduled.")
+	t.Log("Backups are scheduled, from a folder that is then removed.")
 	recipient := o.finds(o.types("age-keygen -o key"), `(age1\w+)`)
-	o.types(indented(o.types("dhcpctl backup schedule --recipient "+recipient), 2))
+	next := o.types("mkdir gone && cd gone && dhcpctl backup schedule --recipient " + recipient)
+	o.types("rmdir gone")
+	o.types(indented(next, 2))
 	o.sees("systemctl list-timers", `(?s)port67-\S+\.timer.*port67-\S+\.timer`)
 	backup := o.sees("ls /var/backups/port67/*", `(/\S+\.backup)`)
 	o.types("dhcpctl backup verify --identity key " + backup)
