@@ -300,12 +300,7 @@ does not hold.`,
 				fmt.Fprintf(out, "warning: %s\n", w)
 			}
 			if err == nil {
-				_, unusable := newSiteCertificate(&s, slog.New(slog.DiscardHandler)).current()
-				warnings, taken := checkPorts(&s)
-				for _, w := range warnings {
-					fmt.Fprintf(out, "warning: %s; the node would serve DHCP without this part\n", w)
-				}
-				err = errors.Join(checkHost(s), unusable, taken)
+				err = checkStart(out, s)
 			}
 			if wrong = append(wrong, err); err == nil {
 				fmt.Fprintf(out, "%s: good\n", node.Value)
@@ -331,6 +326,20 @@ does not hold.`,
 		return cmp.Or(errors.Join(wrong...), expect.unmet)
 	}
 	return cmd
+}
+
+// checkStart returns the reasons why the node s would not start on this host, and prints warnings.
+func checkStart(out io.Writer, s nodeSettings) error {
+	_, unusable := newSiteCertificate(&s, slog.New(slog.DiscardHandler)).current()
+	warnings, taken := checkPorts(&s)
+	for _, w := range warnings {
+		fmt.Fprintf(out, "warning: %s%s\n", w, withoutPart)
+	}
+	warnings, denied := checkPaths(&s)
+	for _, w := range warnings {
+		fmt.Fprintf(out, "warning: %s\n", w)
+	}
+	return errors.Join(checkHost(s), unusable, taken, denied)
 }
 
 // servedHere returns the interfaces of this host on which s serves clients.

@@ -23,6 +23,7 @@
 //	witness.go                  the settings for rooms and witnesses; the listener of a witness
 //	tcp.go                      TCP listeners on addresses that the host may not have yet
 //	ports.go                    the check whether other programs have the ports
+//	paths.go unit.go            the check whether the node, under its systemd unit, can use its paths
 //	sources.go                  which relay agents and links the nodes receive
 //	dev.go sample.go            port67d dev, and its configuration for a real link
 //	devconsole.go               the link to the console that port67d dev prints for a real link

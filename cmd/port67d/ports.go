@@ -19,10 +19,7 @@ import (
 // warnings for the ports of optional parts.
 func checkPorts(s *nodeSettings) (warnings []string, err error) {
 	// A running node has the same ports. So an unknown process counts only if this one can recognise that node.
-	parent := fmt.Sprint("/proc/", os.Getppid())
-	name, _ := os.ReadFile(parent + "/comm")
-	_, hidden := os.Readlink(parent + "/exe")
-	restart := isNode(holder.Holder{Process: string(name)}) && hidden == nil
+	restart := startedByNode()
 	taken := func(key, port string, holders []holder.Holder) string {
 		if len(holders) == 0 || slices.ContainsFunc(holders, func(h holder.Holder) bool {
 			return isNode(h) || h.Process == holder.Unknown && !restart
@@ -47,6 +44,16 @@ func checkPorts(s *nodeSettings) (warnings []string, err error) {
 		}
 	}
 	return slices.DeleteFunc(warnings, func(text string) bool { return text == "" }), err
+}
+
+// startedByNode reports whether a running node has started this process, before its restart.
+func startedByNode() bool {
+	parent := fmt.Sprint("/proc/", os.Getppid())
+	name, _ := os.ReadFile(parent + "/comm")
+	_, hidden := os.Readlink(parent + "/exe")
+	line, _ := os.ReadFile(parent + "/cmdline")
+	runs := slices.Contains(strings.Split(string(line), "\x00"), "run")
+	return isNode(holder.Holder{Process: string(name)}) && runs && hidden == nil
 }
 
 func isNode(h holder.Holder) bool { return strings.HasPrefix(h.Process, "port67d") }

@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"net"
 	"net/http"
 	"os"
@@ -179,7 +180,7 @@ func TestNewServer_Refused(t *testing.T) {
 }
 
 // If the process may not change the socket's group (root with restricted capabilities, or any other user),
-// the error names the missing capability.
+// the socket gets an access control list. If that fails too, the error names the missing capability.
 func TestNewServer_GroupNotPermitted(t *testing.T) {
 	runtime.LockOSThread() // Never unlocked, so the thread with reduced rights ends with the test.
 	head := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
@@ -192,7 +193,19 @@ func TestNewServer_GroupNotPermitted(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "admin.sock")
-	_, err := admin.NewServer(admin.Options{Socket: path, SocketGroup: "64321"})
+	s, err := admin.NewServer(admin.Options{Cluster: sample(t), Socket: path, SocketGroup: "64321"})
+	if !errors.Is(err, unix.EOPNOTSUPP) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		const entry = "\x08\x00\x06\x00\x41\xfb\x00\x00" // group:64321:rw-
+		list := make([]byte, 64)
+		if _, err := unix.Getxattr(path, "system.posix_acl_access", list); !strings.Contains(string(list), entry) {
+			t.Errorf("got the list %x, %v, want the entry %x", list, err, entry)
+		}
+		return
+	}
 	for _, want := range []string{path, "group 64321", "CAP_CHOWN", "leave the group out"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

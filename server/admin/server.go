@@ -281,10 +281,7 @@ func (s *Server) openSocket() error {
 	if err = os.Chmod(path, mode); err != nil {
 		err = fmt.Errorf("admin socket %s: %w", path, err)
 	} else if s.group >= 0 {
-		if err = os.Chown(path, -1, s.group); err != nil {
-			err = fmt.Errorf("admin socket %s: group %s: %w: run with CAP_CHOWN, or as a member of the group, "+
-				"or leave the group out", path, s.opt.SocketGroup, err)
-		}
+		err = s.admitGroup()
 	}
 	if err != nil {
 		return errors.Join(err, l.Close())
