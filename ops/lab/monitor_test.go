@@ -88,7 +88,7 @@ func panels(t *testing.T) (queries []string) {
 	if err := json.Unmarshal(text, &board); err != nil {
 		t.Fatal(err)
 	}
-	filled := strings.NewReplacer("$job", "port67", "$__rate_interval", "10s")
+	filled := strings.NewReplacer("$job", "port67", "$cluster", ".*", "$__rate_interval", "10s")
 	for _, panel := range board.Panels {
 		for _, target := range panel.Targets {
 			queries = append(queries, filled.Replace(target.Expr))

@@ -5,6 +5,8 @@
 #       static_configs: [{targets: ["n1.example.org:6703", "n2.example.org:6703", "n3.example.org:6703"]}]
 #   rule_files: [alerts.yaml]
 #
+# If the job has several clusters, give the targets of each cluster the label cluster, as in labels: {cluster: east}.
+#
 # The first group repeats the verdict of the nodes: its alerts have the labels kind and severity of dhcpctl alarm list,
 # and a muted alarm fires none. The second group has what only a view from outside, or over time, can tell.
 groups:
@@ -13,26 +15,36 @@ groups:
       # A node that is cut off believes that the quorum is lost, so it counts only if no node has a quorum.
       - record: job:port67_problems:max
         expr: >-
-          max by (job, kind, severity) (port67_problems{muted="false"} unless on (job, instance)
-          (port67_raft_failure_tolerance < 0 and on (job) max by (job) (port67_raft_failure_tolerance) >= 0))
+          max by (job, cluster, kind, severity) (port67_problems{muted="false"} unless on (job, cluster, instance)
+          (port67_raft_failure_tolerance < 0 and on (job, cluster) max by (job, cluster) (port67_raft_failure_tolerance) >= 0))
 
       # The same problems with the labels of their target and object. The nodes learn of the end of an alarm at
       # different times, so the last labels stay for a moment. Nodes before release 0.7.0 export no details.
       - record: instance:port67_problems:details
         expr: >-
-          (port67_problem_details or on (job, kind, severity) last_over_time(port67_problem_details[2m]))
-          and on (job, kind, severity) job:port67_problems:max
-          or on (job, kind, severity) job:port67_problems:max
+          (port67_problem_details or on (job, cluster, kind, severity) last_over_time(port67_problem_details[2m]))
+          and on (job, cluster, kind, severity) job:port67_problems:max
+          or on (job, cluster, kind, severity) job:port67_problems:max
 
       # One series for each alarm, so that a standing alarm does not hide a second one of its kind.
       - record: subject:port67_problems:max
         expr: >-
-          max by (job, kind, severity, subject) (instance:port67_problems:details unless on (job, instance)
-          (port67_raft_failure_tolerance < 0 and on (job) max by (job) (port67_raft_failure_tolerance) >= 0))
-          or on (job, kind, severity) job:port67_problems:max
+          max by (job, cluster, kind, severity, subject) (instance:port67_problems:details unless on (job, cluster, instance)
+          (port67_raft_failure_tolerance < 0 and on (job, cluster) max by (job, cluster) (port67_raft_failure_tolerance) >= 0))
+          or on (job, cluster, kind, severity) job:port67_problems:max
+
+      # Targets that have the same labels, and are enough for a whole cluster. With them, the two most urgent alerts
+      # work even if another label than cluster tells the clusters apart.
+      - record: targets:port67:count
+        expr: >-
+          count without (instance) (up{job="port67"}) >= 3 unless count without (instance) (up{job="port67"})
+          < on (job, cluster) group_left () max by (job, cluster) (port67_raft_voters)
 
       - alert: Port67QuorumLost
-        expr: job:port67_problems:max{kind=~"quorum_lost|no_leader|log_unapplied"}
+        expr: >-
+          max without (instance, muted) (port67_problems{kind=~"quorum_lost|no_leader|log_unapplied", muted="false"})
+          and ignoring (kind, severity) (targets:port67:count and max without (instance) (port67_raft_failure_tolerance) < 0)
+          or on (job, cluster, kind) job:port67_problems:max{kind=~"quorum_lost|no_leader|log_unapplied"}
         for: 30s
         annotations:
           summary: The quorum is lost
@@ -67,25 +79,25 @@ groups:
       # reason is the outcome of the clients' recent messages, or exhausted if no client has asked.
       - alert: Port67PoolExhausted
         expr: >-
-          subject:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job) group_left (reason)
-          group by (job, reason) (increase(port67_allocation_failures_total{reason="exhausted"}[5m]) > 0)
-          or subject:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job) group_left (reason)
-          group by (job, reason) (increase(port67_allocation_failures_total{reason="exhausted_told"}[5m]) > 0)
-          or on (job, kind)
+          subject:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job, cluster) group_left (reason)
+          group by (job, cluster, reason) (increase(port67_allocation_failures_total{reason="exhausted"}[5m]) > 0)
+          or subject:port67_problems:max{kind=~"subnet_full|pool_full"} * on (job, cluster) group_left (reason)
+          group by (job, cluster, reason) (increase(port67_allocation_failures_total{reason="exhausted_told"}[5m]) > 0)
+          or on (job, cluster, kind)
           label_replace(subject:port67_problems:max{kind=~"subnet_full|pool_full"}, "reason", "exhausted", "", "")
         annotations: {summary: "A pool is full{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67ClientsUnserved
         expr: >-
-          max by (job, kind, severity, subject, outcome)
+          max by (job, cluster, kind, severity, subject, outcome)
           (instance:port67_problems:details{kind=~"offers_lost|link_unserved|unknown_link|relay_refused"})
-          or subject:port67_problems:max{kind="foreign_server"} * on (job) group_left (outcome)
-          group by (job, outcome) (port67_unserved_links{outcome="other_server"} > 0)
+          or subject:port67_problems:max{kind="foreign_server"} * on (job, cluster) group_left (outcome)
+          group by (job, cluster, outcome) (port67_unserved_links{outcome="other_server"} > 0)
         for: 2m
         annotations: {summary: "Clients of a link get no address{{ with $labels.outcome }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67ForeignServer
-        expr: max by (job, kind, severity, subject, interface) (instance:port67_problems:details{kind="foreign_server"})
+        expr: max by (job, cluster, kind, severity, subject, interface) (instance:port67_problems:details{kind="foreign_server"})
         annotations: {summary: "Another DHCP server answers{{ with $labels.interface }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67SharedAddress
@@ -138,7 +150,7 @@ groups:
         annotations: {summary: "Reservations do not follow their inventory{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67NamesNotWritten
-        expr: max by (job, kind, severity, zone) (instance:port67_problems:details{kind="zone_failing"})
+        expr: max by (job, cluster, kind, severity, zone) (instance:port67_problems:details{kind="zone_failing"})
         annotations: {summary: "Client names are not written to a zone{{ with $labels.zone }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67DiskFillsUp
@@ -147,7 +159,7 @@ groups:
         annotations: {summary: "The disk of a node is filling up{{ with $labels.instance }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67EventsNotSent
-        expr: max by (job, kind, severity, receiver) (instance:port67_problems:details{kind="receiver_failing"})
+        expr: max by (job, cluster, kind, severity, receiver) (instance:port67_problems:details{kind="receiver_failing"})
         annotations: {summary: "A receiver is not getting events{{ with $labels.receiver }}: {{ . }}{{ end }}", description: *status}
 
       - alert: Port67CertificateEnds
@@ -157,7 +169,7 @@ groups:
 
       # Every other kind, including those of later releases.
       - alert: Port67Problem
-        expr: subject:port67_problems:max{severity!="notice"} unless on (job, kind) ALERTS{alertname!="Port67Problem"}
+        expr: subject:port67_problems:max{severity!="notice"} unless on (job, cluster, kind) ALERTS{alertname!="Port67Problem"}
         for: 1m
         annotations: {summary: "The nodes report the problem {{ $labels.kind }}{{ with $labels.subject }}: {{ . }}{{ end }}", description: *status}
 
@@ -165,8 +177,8 @@ groups:
     rules:
       - alert: Port67NodeDown
         expr: >-
-          up{job="port67"} == 0 unless on (job) count by (job) (up{job="port67"} == 0) <=
-          max by (job) (port67_problems{kind="node_not_responding", muted="true"})
+          up{job="port67"} == 0 unless on (job, cluster) count by (job, cluster) (up{job="port67"} == 0) <=
+          max by (job, cluster) (port67_problems{kind="node_not_responding", muted="true"})
         for: 2m
         labels: {severity: warning, kind: node_not_responding}
         annotations:
@@ -176,7 +188,9 @@ groups:
             on the node. If port67d does not start, read its log.
 
       - alert: Port67AllDown
-        expr: sum by (job) (up{job="port67"}) == 0
+        expr: >-
+          sum without (instance) (up{job="port67"}) == 0 and targets:port67:count
+          or on (job, cluster) sum by (job, cluster) (up{job="port67"}) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -185,8 +199,18 @@ groups:
             No client is served, unless the nodes are running and Prometheus cannot reach them. Start port67d. If it
             does not start, read its log.
 
+      - alert: Port67ClustersMixed
+        expr: sum by (job, cluster) (port67_raft_leader) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The alerts cannot tell several clusters apart
+          description: >-
+            A healthy cluster can hide the problems of another cluster. Give the targets of each cluster their own value
+            of the label cluster, and scrape each node only once.
+
       - alert: Port67CutOff
-        expr: port67_raft_failure_tolerance < 0 unless on (job) max by (job) (port67_raft_failure_tolerance) < 0
+        expr: port67_raft_failure_tolerance < 0 unless on (job, cluster) max by (job, cluster) (port67_raft_failure_tolerance) < 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -196,7 +220,7 @@ groups:
             network between the nodes.
 
       - alert: Port67Diverged
-        expr: max by (job) (port67_state_diverged) == 1
+        expr: max by (job, cluster) (port67_state_diverged) == 1
         labels: {severity: warning}
         annotations:
           summary: Replicated state differs between nodes
@@ -207,8 +231,8 @@ groups:
 
       - alert: Port67PoolNearlyFull
         expr: >-
-          max by (job, subnet, pool) (port67_pool_used_addresses) /
-          max by (job, subnet, pool) (port67_pool_addresses > 0) > 0.9
+          max by (job, cluster, subnet, pool) (port67_pool_used_addresses) /
+          max by (job, cluster, subnet, pool) (port67_pool_addresses > 0) > 0.9
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -218,7 +242,7 @@ groups:
             pool, or shorten the lease time. dhcpctl subnet list estimates when the subnet will be full.
 
       - alert: Port67EventsLost
-        expr: sum by (job, receiver) (increase(port67_receiver_events_total{result=~"refused|lost"}[15m])) > 0
+        expr: sum by (job, cluster, receiver) (increase(port67_receiver_events_total{result=~"refused|lost"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "Events for the receiver {{ $labels.receiver }} were lost"
@@ -228,8 +252,8 @@ groups:
 
       - alert: Port67Overloaded
         expr: >-
-          sum by (instance) (rate(port67_packets_total{outcome="overloaded"}[5m])) > 1 or
-          sum by (instance) (rate(port67_socket_overflows_total[5m])) > 1
+          sum without (type, outcome) (rate(port67_packets_total{outcome="overloaded"}[5m])) > 1 or
+          rate(port67_socket_overflows_total[5m]) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -239,7 +263,7 @@ groups:
             suitable rate under the key limits in the configuration.
 
       - alert: Port67NotSent
-        expr: sum by (instance) (rate(port67_packets_total{outcome="send_failed"}[5m])) > 0.1
+        expr: sum without (type, outcome) (rate(port67_packets_total{outcome="send_failed"}[5m])) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -250,7 +274,7 @@ groups:
 
       - alert: Port67SlowAnswers
         expr: >-
-          histogram_quantile(0.95, sum by (instance, le)
+          histogram_quantile(0.95, sum without (type)
           (rate(port67_exchange_seconds_bucket{type=~"discover|request"}[10m]))) > 1
         for: 10m
         labels: {severity: warning}
@@ -261,7 +285,7 @@ groups:
             disk and load, and the network between the nodes.
 
       - alert: Port67SlowDisk
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(port67_raft_fsync_seconds_bucket[10m]))) > 0.1
+        expr: histogram_quantile(0.99, rate(port67_raft_fsync_seconds_bucket[10m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -272,7 +296,7 @@ groups:
 
       # Each change is counted twice (leader lost, new leader), and an upgrade of three nodes may cause three changes.
       - alert: Port67LeaderUnsteady
-        expr: max by (job) (increase(port67_raft_leader_changes_total[15m])) > 8
+        expr: max by (job, cluster) (increase(port67_raft_leader_changes_total[15m])) > 8
         labels: {severity: warning}
         annotations:
           summary: The leader changes too often
@@ -280,7 +304,7 @@ groups:
             New clients have to wait during each election. Check the nodes' disks and the network between the nodes.
 
       - alert: Port67Behind
-        expr: max by (job) (port67_raft_lag_entries) > 8192
+        expr: max by (job, cluster) (port67_raft_lag_entries) > 8192
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -290,7 +314,7 @@ groups:
             and restart it.
 
       - alert: Port67Anomaly
-        expr: max by (job) (increase(port67_anomalies_total[10m])) > 0
+        expr: max by (job, cluster) (increase(port67_anomalies_total[10m])) > 0
         labels: {severity: warning}
         annotations:
           summary: The Raft log contains an invalid command
@@ -299,7 +323,7 @@ groups:
             of all nodes.
 
       - alert: Port67Panicked
-        expr: sum by (instance) (increase(port67_packets_total{outcome="panicked"}[10m])) > 0
+        expr: sum without (type, outcome) (increase(port67_packets_total{outcome="panicked"}[10m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} panicked while handling a message"

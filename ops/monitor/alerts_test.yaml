@@ -253,102 +253,153 @@ tests:
   - name: every alert keeps its labels
     interval: 1m
     input_series:
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="no_leader", severity="critical", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="commits_stalled", severity="critical", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="old_cluster", severity="critical", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="no_configuration", severity="critical", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="no_configuration", severity="critical"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="disk_full", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="disk_full", severity="warning"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="link_deserted", severity="critical", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="pool_full", severity="critical", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="relay_refused", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="relay_refused", severity="warning", outcome="unknown_relay"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="foreign_server", severity="critical", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="foreign_server", severity="critical", interface="eth0"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="address_shared", severity="critical", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="recovery_running", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="no_margin", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="calls_fail", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="offers_untaken", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="offers_untaken", severity="warning"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="link_at_risk", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="room_at_risk", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="interface_unserved", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="interface_unserved", severity="warning", interface="eth2"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="boot_files_missing", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="boot_files_missing", severity="warning"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="source_stale", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="zone_failing", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="zone_failing", severity="warning", zone="example.org"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="receiver_failing", severity="notice", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="receiver_failing", severity="notice", receiver="siem"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="certificate_expires", severity="notice", muted="false"}', values: 1x70}
-      - {series: 'port67_problem_details{job="port67", instance="n1", site="east", kind="certificate_expires", severity="notice"}', values: 1x70}
-      - {series: 'port67_problems{job="port67", instance="n1", site="east", kind="port_closed", severity="warning", muted="false"}', values: 1x70}
-      - {series: 'port67_allocation_failures_total{job="port67", instance="n1", site="east", reason="exhausted"}', values: 0+1x70}
-      - {series: 'port67_allocation_failures_total{job="port67", instance="n1", site="east", reason="exhausted_told"}', values: 0+1x70}
-      - {series: 'port67_unserved_links{job="port67", instance="n1", site="east", outcome="other_server"}', values: 1x70}
-      - {series: 'up{job="port67", instance="n1", site="east"}', values: 0x70}
-      - {series: 'port67_raft_failure_tolerance{job="port67", instance="n1", site="east"}', values: 0x70}
-      - {series: 'port67_state_diverged{job="port67", instance="n1", site="east"}', values: 1x70}
-      - {series: 'port67_pool_used_addresses{job="port67", instance="n1", site="east", subnet="10.67.0.0/16", pool="a"}', values: 95x70}
-      - {series: 'port67_pool_addresses{job="port67", instance="n1", site="east", subnet="10.67.0.0/16", pool="a"}', values: 100x70}
-      - {series: 'port67_receiver_events_total{job="port67", instance="n1", site="east", receiver="siem", result="lost"}', values: 0+1x70}
-      - {series: 'port67_packets_total{job="port67", instance="n1", site="east", outcome="overloaded"}', values: 0+600x70}
-      - {series: 'port67_packets_total{job="port67", instance="n1", site="east", outcome="send_failed"}', values: 0+60x70}
-      - {series: 'port67_packets_total{job="port67", instance="n1", site="east", outcome="panicked"}', values: 0+1x70}
-      - {series: 'port67_exchange_seconds_bucket{job="port67", instance="n1", site="east", type="request", le="2.5"}', values: 0+1x70}
-      - {series: 'port67_exchange_seconds_bucket{job="port67", instance="n1", site="east", type="request", le="+Inf"}', values: 0+9x70}
-      - {series: 'port67_raft_fsync_seconds_bucket{job="port67", instance="n1", site="east", le="0.5"}', values: 0+1x70}
-      - {series: 'port67_raft_fsync_seconds_bucket{job="port67", instance="n1", site="east", le="+Inf"}', values: 0+9x70}
-      - {series: 'port67_raft_leader_changes_total{job="port67", instance="n1", site="east"}', values: 0+1x70}
-      - {series: 'port67_raft_lag_entries{job="port67", instance="n1", site="east"}', values: 9000x70}
-      - {series: 'port67_anomalies_total{job="port67", instance="n1", site="east"}', values: 0+1x70}
-      - {series: 'port67_lease_log_behind_seconds{job="port67", instance="n1", site="east"}', values: 90x70}
-      - {series: 'port67_raft_failure_tolerance{job="port67", instance="n2", site="west"}', values: -1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="no_leader", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="commits_stalled", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="old_cluster", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="no_configuration", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="no_configuration", severity="critical"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="disk_full", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="disk_full", severity="warning"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="link_deserted", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="pool_full", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="relay_refused", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="relay_refused", severity="warning", outcome="unknown_relay"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="foreign_server", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="foreign_server", severity="critical", interface="eth0"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="address_shared", severity="critical", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="recovery_running", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="no_margin", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="calls_fail", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="offers_untaken", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="offers_untaken", severity="warning"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="link_at_risk", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="room_at_risk", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="interface_unserved", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="interface_unserved", severity="warning", interface="eth2"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="boot_files_missing", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="boot_files_missing", severity="warning"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="source_stale", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="zone_failing", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="zone_failing", severity="warning", zone="example.org"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="receiver_failing", severity="notice", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="receiver_failing", severity="notice", receiver="siem"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="certificate_expires", severity="notice", muted="false"}', values: 1x70}
+      - {series: 'port67_problem_details{job="port67", cluster="a", instance="n1", site="east", kind="certificate_expires", severity="notice"}', values: 1x70}
+      - {series: 'port67_problems{job="port67", cluster="a", instance="n1", site="east", kind="port_closed", severity="warning", muted="false"}', values: 1x70}
+      - {series: 'port67_allocation_failures_total{job="port67", cluster="a", instance="n1", site="east", reason="exhausted"}', values: 0+1x70}
+      - {series: 'port67_allocation_failures_total{job="port67", cluster="a", instance="n1", site="east", reason="exhausted_told"}', values: 0+1x70}
+      - {series: 'port67_unserved_links{job="port67", cluster="a", instance="n1", site="east", outcome="other_server"}', values: 1x70}
+      - {series: 'up{job="port67", cluster="a", instance="n1", site="east"}', values: 0x70}
+      - {series: 'port67_raft_failure_tolerance{job="port67", cluster="a", instance="n1", site="east"}', values: 0x70}
+      - {series: 'port67_state_diverged{job="port67", cluster="a", instance="n1", site="east"}', values: 1x70}
+      - {series: 'port67_pool_used_addresses{job="port67", cluster="a", instance="n1", site="east", subnet="10.67.0.0/16", pool="a"}', values: 95x70}
+      - {series: 'port67_pool_addresses{job="port67", cluster="a", instance="n1", site="east", subnet="10.67.0.0/16", pool="a"}', values: 100x70}
+      - {series: 'port67_receiver_events_total{job="port67", cluster="a", instance="n1", site="east", receiver="siem", result="lost"}', values: 0+1x70}
+      - {series: 'port67_packets_total{job="port67", cluster="a", instance="n1", site="east", outcome="overloaded"}', values: 0+600x70}
+      - {series: 'port67_packets_total{job="port67", cluster="a", instance="n1", site="east", outcome="send_failed"}', values: 0+60x70}
+      - {series: 'port67_packets_total{job="port67", cluster="a", instance="n1", site="east", outcome="panicked"}', values: 0+1x70}
+      - {series: 'port67_exchange_seconds_bucket{job="port67", cluster="a", instance="n1", site="east", type="request", le="2.5"}', values: 0+1x70}
+      - {series: 'port67_exchange_seconds_bucket{job="port67", cluster="a", instance="n1", site="east", type="request", le="+Inf"}', values: 0+9x70}
+      - {series: 'port67_raft_fsync_seconds_bucket{job="port67", cluster="a", instance="n1", site="east", le="0.5"}', values: 0+1x70}
+      - {series: 'port67_raft_fsync_seconds_bucket{job="port67", cluster="a", instance="n1", site="east", le="+Inf"}', values: 0+9x70}
+      - {series: 'port67_raft_leader_changes_total{job="port67", cluster="a", instance="n1", site="east"}', values: 0+1x70}
+      - {series: 'port67_raft_lag_entries{job="port67", cluster="a", instance="n1", site="east"}', values: 9000x70}
+      - {series: 'port67_anomalies_total{job="port67", cluster="a", instance="n1", site="east"}', values: 0+1x70}
+      - {series: 'port67_lease_log_behind_seconds{job="port67", cluster="a", instance="n1", site="east"}', values: 90x70}
+      - {series: 'port67_raft_failure_tolerance{job="port67", cluster="a", instance="n2", site="west"}', values: -1x70}
+      - {series: 'port67_raft_leader{job="port67", cluster="a", instance="n1"}', values: 1x70}
+      - {series: 'port67_raft_leader{job="port67", cluster="a", instance="n2"}', values: 1x70}
     promql_expr_test:
       - eval_time: 65m
         expr: count without (alertstate) (ALERTS{alertstate="firing"})
         exp_samples:
-          - {labels: '{alertname="Port67QuorumLost", job="port67", kind="no_leader", severity="critical"}', value: 1}
-          - {labels: '{alertname="Port67CommitsNothing", job="port67", kind="commits_stalled", severity="critical"}', value: 1}
-          - {labels: '{alertname="Port67OldCluster", job="port67", kind="old_cluster", severity="critical"}', value: 1}
-          - {labels: '{alertname="Port67NoConfig", job="port67", kind="no_configuration", severity="critical", instance="n1", site="east"}', value: 1}
-          - {labels: '{alertname="Port67DiskFillsUp", job="port67", kind="disk_full", severity="warning", instance="n1", site="east"}', value: 1}
-          - {labels: '{alertname="Port67SubnetDeserted", job="port67", kind="link_deserted", severity="critical"}', value: 1}
-          - {labels: '{alertname="Port67PoolExhausted", job="port67", kind="pool_full", severity="critical", reason="exhausted"}', value: 1}
-          - {labels: '{alertname="Port67ClientsUnserved", job="port67", kind="relay_refused", severity="warning", outcome="unknown_relay"}', value: 1}
-          - {labels: '{alertname="Port67ForeignServer", job="port67", kind="foreign_server", severity="critical", interface="eth0"}', value: 1}
-          - {labels: '{alertname="Port67SharedAddress", job="port67", kind="address_shared", severity="critical"}', value: 1}
-          - {labels: '{alertname="Port67Recovers", job="port67", kind="recovery_running", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67NoMargin", job="port67", kind="no_margin", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67CallsFail", job="port67", kind="calls_fail", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67OffersUntaken", job="port67", kind="offers_untaken", severity="warning", instance="n1", site="east"}', value: 1}
-          - {labels: '{alertname="Port67SubnetDependsOnOneNode", job="port67", kind="link_at_risk", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67RoomHasTooManyVotes", job="port67", kind="room_at_risk", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67InterfaceUnserved", job="port67", kind="interface_unserved", severity="warning", instance="n1", site="east", interface="eth2"}', value: 1}
-          - {labels: '{alertname="Port67BootFilesMissing", job="port67", kind="boot_files_missing", severity="warning", instance="n1", site="east"}', value: 1}
-          - {labels: '{alertname="Port67SourceStale", job="port67", kind="source_stale", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67NamesNotWritten", job="port67", kind="zone_failing", severity="warning", zone="example.org"}', value: 1}
-          - {labels: '{alertname="Port67EventsNotSent", job="port67", kind="receiver_failing", severity="notice", receiver="siem"}', value: 1}
-          - {labels: '{alertname="Port67CertificateEnds", job="port67", kind="certificate_expires", severity="notice", instance="n1", site="east"}', value: 1}
-          - {labels: '{alertname="Port67Problem", job="port67", kind="port_closed", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67DiskFull", job="port67", kind="disk_full", severity="critical", instance="n1", site="east"}', value: 1}
-          - {labels: '{alertname="Port67PoolExhausted", job="port67", kind="pool_full", severity="critical", reason="exhausted_told"}', value: 1}
-          - {labels: '{alertname="Port67ClientsUnserved", job="port67", kind="foreign_server", severity="critical", outcome="other_server"}', value: 1}
-          - {labels: '{alertname="Port67NodeDown", job="port67", instance="n1", site="east", kind="node_not_responding", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67AllDown", job="port67", severity="critical"}', value: 1}
-          - {labels: '{alertname="Port67CutOff", job="port67", instance="n2", site="west", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67PoolNearlyFull", job="port67", severity="warning", subnet="10.67.0.0/16", pool="a"}', value: 1}
-          - {labels: '{alertname="Port67EventsLost", job="port67", severity="warning", receiver="siem"}', value: 1}
-          - {labels: '{alertname="Port67LeaseLogNotWritten", job="port67", instance="n1", site="east", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67Diverged", job="port67", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67LeaderUnsteady", job="port67", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67Behind", job="port67", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67Anomaly", job="port67", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67Overloaded", instance="n1", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67NotSent", instance="n1", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67SlowAnswers", instance="n1", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67SlowDisk", instance="n1", severity="warning"}', value: 1}
-          - {labels: '{alertname="Port67Panicked", instance="n1", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67QuorumLost", job="port67", cluster="a", kind="no_leader", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67CommitsNothing", job="port67", cluster="a", kind="commits_stalled", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67OldCluster", job="port67", cluster="a", kind="old_cluster", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67NoConfig", job="port67", cluster="a", kind="no_configuration", severity="critical", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67DiskFillsUp", job="port67", cluster="a", kind="disk_full", severity="warning", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67SubnetDeserted", job="port67", cluster="a", kind="link_deserted", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67PoolExhausted", job="port67", cluster="a", kind="pool_full", severity="critical", reason="exhausted"}', value: 1}
+          - {labels: '{alertname="Port67ClientsUnserved", job="port67", cluster="a", kind="relay_refused", severity="warning", outcome="unknown_relay"}', value: 1}
+          - {labels: '{alertname="Port67ForeignServer", job="port67", cluster="a", kind="foreign_server", severity="critical", interface="eth0"}', value: 1}
+          - {labels: '{alertname="Port67SharedAddress", job="port67", cluster="a", kind="address_shared", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67Recovers", job="port67", cluster="a", kind="recovery_running", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67NoMargin", job="port67", cluster="a", kind="no_margin", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67CallsFail", job="port67", cluster="a", kind="calls_fail", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67OffersUntaken", job="port67", cluster="a", kind="offers_untaken", severity="warning", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67SubnetDependsOnOneNode", job="port67", cluster="a", kind="link_at_risk", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67RoomHasTooManyVotes", job="port67", cluster="a", kind="room_at_risk", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67InterfaceUnserved", job="port67", cluster="a", kind="interface_unserved", severity="warning", instance="n1", site="east", interface="eth2"}', value: 1}
+          - {labels: '{alertname="Port67BootFilesMissing", job="port67", cluster="a", kind="boot_files_missing", severity="warning", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67SourceStale", job="port67", cluster="a", kind="source_stale", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67NamesNotWritten", job="port67", cluster="a", kind="zone_failing", severity="warning", zone="example.org"}', value: 1}
+          - {labels: '{alertname="Port67EventsNotSent", job="port67", cluster="a", kind="receiver_failing", severity="notice", receiver="siem"}', value: 1}
+          - {labels: '{alertname="Port67CertificateEnds", job="port67", cluster="a", kind="certificate_expires", severity="notice", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67Problem", job="port67", cluster="a", kind="port_closed", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67DiskFull", job="port67", cluster="a", kind="disk_full", severity="critical", instance="n1", site="east"}', value: 1}
+          - {labels: '{alertname="Port67PoolExhausted", job="port67", cluster="a", kind="pool_full", severity="critical", reason="exhausted_told"}', value: 1}
+          - {labels: '{alertname="Port67ClientsUnserved", job="port67", cluster="a", kind="foreign_server", severity="critical", outcome="other_server"}', value: 1}
+          - {labels: '{alertname="Port67NodeDown", job="port67", cluster="a", instance="n1", site="east", kind="node_not_responding", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67AllDown", job="port67", cluster="a", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67CutOff", job="port67", cluster="a", instance="n2", site="west", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67PoolNearlyFull", job="port67", cluster="a", severity="warning", subnet="10.67.0.0/16", pool="a"}', value: 1}
+          - {labels: '{alertname="Port67EventsLost", job="port67", cluster="a", severity="warning", receiver="siem"}', value: 1}
+          - {labels: '{alertname="Port67LeaseLogNotWritten", job="port67", cluster="a", instance="n1", site="east", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Diverged", job="port67", cluster="a", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67LeaderUnsteady", job="port67", cluster="a", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Behind", job="port67", cluster="a", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Anomaly", job="port67", cluster="a", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Overloaded", job="port67", cluster="a", instance="n1", site="east", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67NotSent", job="port67", cluster="a", instance="n1", site="east", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67SlowAnswers", job="port67", cluster="a", instance="n1", site="east", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67SlowDisk", job="port67", cluster="a", instance="n1", site="east", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67Panicked", job="port67", cluster="a", instance="n1", site="east", severity="warning"}', value: 1}
+          - {labels: '{alertname="Port67ClustersMixed", job="port67", cluster="a", severity="warning"}', value: 1}
+  - name: a healthy cluster hides nothing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="port67", instance="a1", cluster="a"}', values: 1x9}
+      - {series: 'port67_raft_failure_tolerance{job="port67", instance="a1", cluster="a"}', values: 1x9}
+      - {series: 'port67_raft_voters{job="port67", instance="a1", cluster="a"}', values: 3x9}
+      - {series: 'port67_raft_failure_tolerance{job="port67", instance="b1", cluster="b"}', values: -1x9}
+      - {series: 'port67_problems{job="port67", instance="b1", cluster="b", kind="quorum_lost", severity="critical", muted="false"}', values: 1x9}
+      - {series: 'up{job="port67", instance="b1", cluster="b"}', values: 1x9}
+      - {series: 'up{job="port67", instance="c1", cluster="c"}', values: 0x9}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count without (alertstate) (ALERTS{alertstate="firing", severity="critical"})
+        exp_samples:
+          - {labels: '{alertname="Port67QuorumLost", job="port67", cluster="b", kind="quorum_lost", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67AllDown", job="port67", cluster="c", severity="critical"}', value: 1}
+  - name: clusters differ only in another label
+    interval: 1m
+    input_series:
+      - {series: 'up{job="port67", instance="a1", site="a"}', values: 1x9}
+      - {series: 'port67_raft_failure_tolerance{job="port67", instance="a1", site="a"}', values: 1x9}
+      - {series: 'port67_raft_voters{job="port67", instance="a1", site="a"}', values: 3x9}
+      - {series: 'port67_raft_failure_tolerance{job="port67", instance="b1", site="b"}', values: -1x9}
+      - {series: 'port67_problems{job="port67", instance="b1", site="b", kind="quorum_lost", severity="critical", muted="false"}', values: 1x9}
+      - {series: 'up{job="port67", instance="b1", site="b"}', values: 1x9}
+      - {series: 'up{job="port67", instance="b2", site="b"}', values: 0x9}
+      - {series: 'up{job="port67", instance="b3", site="b"}', values: 0x9}
+      - {series: 'up{job="port67", instance="c1", site="c"}', values: 0x9}
+      - {series: 'up{job="port67", instance="c2", site="c"}', values: 0x9}
+      - {series: 'up{job="port67", instance="c3", site="c"}', values: 0x9}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count without (alertstate) (ALERTS{alertstate="firing", severity="critical"})
+        exp_samples:
+          - {labels: '{alertname="Port67QuorumLost", job="port67", site="b", kind="quorum_lost", severity="critical"}', value: 1}
+          - {labels: '{alertname="Port67AllDown", job="port67", site="c", severity="critical"}', value: 1}
+  - name: a room with three of seven nodes is not a cluster
+    interval: 1m
+    input_series:
+      - {series: 'up{job="port67", instance="a1", site="a"}', values: 1x9}
+      - {series: 'port67_raft_voters{job="port67", instance="a1", site="a"}', values: 7x9}
+      - {series: 'up{job="port67", instance="b1", site="b"}', values: 0x9}
+      - {series: 'up{job="port67", instance="b2", site="b"}', values: 0x9}
+      - {series: 'up{job="port67", instance="b3", site="b"}', values: 0x9}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count without (alertstate) (ALERTS{alertstate="firing", severity="critical"})
+        exp_samples: []

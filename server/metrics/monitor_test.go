@@ -26,7 +26,7 @@ func TestMonitor_UsesExistingMetrics(t *testing.T) {
 		for _, l := range f.GetMetric()[0].GetLabel() {
 			labels[f.GetName()] = append(labels[f.GetName()], l.GetName())
 		}
-		labels[f.GetName()] = append(labels[f.GetName()], "instance", "job", "le")
+		labels[f.GetName()] = append(labels[f.GetName()], "instance", "job", "cluster", "le")
 	}
 	used := regexp.MustCompile(`port67_[a-z0-9_]+(\{[^}]*\})?`)
 	label := regexp.MustCompile(`([a-z_]+)(=~|!=|!~|=)`)

@@ -101,3 +101,13 @@ func TestAlerts_LabelsArePinned(t *testing.T) {
 		}
 	}
 }
+
+// A rule that groups or matches series without the label cluster lets one cluster hide another.
+func TestAlerts_KeepClustersApart(t *testing.T) {
+	rules := load(t).text(t, "ops/monitor/alerts.yaml")
+	for _, labels := range regexp.MustCompile(`\b(by|on)\s+\([^)]*\)`).FindAllString(rules, -1) {
+		if !strings.Contains(labels, "(job, cluster") {
+			t.Errorf("alerts.yaml: %s: begin the list with job and cluster", labels)
+		}
+	}
+}
