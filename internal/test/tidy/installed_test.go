@@ -106,3 +106,15 @@ func allMessages(t *testing.T) map[string]string {
 	}
 	return texts
 }
+
+// The manifest keeps the choices of design/cluster.md#updates-in-kubernetes, and Prometheus can reach the pods.
+func TestKubernetes_Choices(t *testing.T) {
+	manifest := load(t).text(t, "ops/deploy/kubernetes/port67.yaml")
+	for _, want := range []string{
+		"podManagementPolicy: Parallel", "updateStrategy: {type: OnDelete", `PORT67_METRICS_LISTEN, value: ":6703"`,
+	} {
+		if !strings.Contains(manifest, want) {
+			t.Errorf("port67.yaml lacks %s", want)
+		}
+	}
+}

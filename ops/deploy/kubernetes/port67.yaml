@@ -10,9 +10,11 @@ spec:
   serviceName: port67
   selector:
     matchLabels: {app.kubernetes.io/name: port67}
-  # After all pods have stopped, no pod is ready until a second pod runs. Updates still go one pod at a time.
+  # After all pods have stopped, no pod is ready until a second pod runs.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # With Parallel, a rolling update deletes a healthy pod while another pod is down, which ends the quorum.
+  # docs/operations/containers.md shows how to update. null removes a value that Kubernetes may have stored.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   minReadySeconds: 10
   template:
     metadata:
@@ -49,13 +51,14 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
             - {name: PORT67_PEER_LISTEN, value: "$(ADDRESS):6701"}
             - {name: PORT67_ADMIN_LISTEN, value: "$(ADDRESS):6702"}
-            - {name: PORT67_METRICS_LISTEN, value: "127.0.0.1:6703"}
+            - {name: PORT67_METRICS_LISTEN, value: ":6703"}
             # The parent folder belongs to the machine's root user, and a node must own its data folder.
             - {name: PORT67_DATA, value: /var/lib/port67/node}
           ports: # On the host network, these ports keep two nodes from running on the same machine.
             - {name: dhcp, containerPort: 67, hostPort: 67, protocol: UDP}
             - {name: peer, containerPort: 6701, hostPort: 6701}
             - {name: admin, containerPort: 6702, hostPort: 6702}
+            - {name: metrics, containerPort: 6703, hostPort: 6703}
           # The node waits until it creates or joins a cluster. A restart after a day of waiting does no
           # harm.
           startupProbe:
@@ -96,7 +99,8 @@ metadata: {name: port67}
 spec:
   clusterIP: None
   selector: {app.kubernetes.io/name: port67}
-  ports: [{name: peer, port: 6701}]
+  publishNotReadyAddresses: true # Prometheus must also find the nodes that have lost their quorum.
+  ports: [{name: peer, port: 6701}, {name: metrics, port: 6703}]
 ---
 # Draining a machine waits until the other nodes serve clients.
 apiVersion: policy/v1
