@@ -3,12 +3,9 @@ package hearing
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"net/netip"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -28,8 +25,6 @@ const (
 	// newsPause is the minimum time between two fetches for evidence of a fault. A Record needs as long to sum
 	// up.
 	newsPause = 500 * time.Millisecond
-	// savePause is the time per source for which a node waits before it writes its file again.
-	savePause = 10 * time.Millisecond
 	askMax    = time.Second
 )
 
@@ -47,6 +42,7 @@ type Collector struct {
 	DiskTight func() bool
 
 	wake   chan struct{} // capacity 1; signals that another node has fetched the reports
+	file   lastWrite
 	health output.Health // of the file
 
 	comparison atomic.Pointer[Comparison]
@@ -152,29 +148,8 @@ func (c *Collector) ask(ctx context.Context, id storage.NodeID, forget netip.Add
 	return r
 }
 
-// Err returns the reason why the file cannot be written, or nil.
-func (c *Collector) Err() error { return c.health.Err() }
-
-// Load reads the file, and must be called first. A missing or damaged file does not keep a node from
-// starting.
-func (c *Collector) Load() {
-	c.wake = make(chan struct{}, 1)
-	var old saved
-	b, err := os.ReadFile(c.Path)
-	if err == nil {
-		err = json.Unmarshal(b, &old)
-	}
-	if err == nil {
-		c.Table.restore(&old)
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		c.Log.Info("the list of relay agents is lost, and is learned again; leases are not affected",
-			"file", c.Path, "error", err)
-	}
-}
-
 // Run fetches the reports and writes the file until ctx is done, and then does both once more.
 func (c *Collector) Run(ctx context.Context) error {
-	var due time.Time
 	for last := false; !last; {
 		maxAge, every := askSoon, askEvery
 		if c.alert.Load() {
@@ -191,34 +166,7 @@ func (c *Collector) Run(ctx context.Context) error {
 		}
 		st := c.Status()
 		c.Reports(&st, maxAge)
-		if now := time.Now(); last || now.After(due) {
-			due = now.Add(time.Duration(c.save(now)) * savePause)
-		}
+		c.save(time.Now(), last)
 	}
 	return nil
-}
-
-// save writes the file, and returns the number of sources. It does not sync, because the log would have to
-// wait.
-func (c *Collector) save(now time.Time) int {
-	content := saved{c.Table.list(time.Time{}, now), c.Table.misses(now), c.Table.forgottenAgents(now)}
-	count := len(content.Entries) + len(content.Missed) + len(content.Forgotten)
-	if count == 0 {
-		_ = os.Remove(c.Path) // It exists only if all sources were forgotten.
-	}
-	if count == 0 || c.DiskTight() {
-		return 0
-	}
-	c.health.Begin()
-	b, err := json.Marshal(content)
-	if err == nil {
-		err = os.WriteFile(c.Path+".new", b, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(c.Path+".new", c.Path)
-	}
-	if c.health.End(err) {
-		c.Log.Info("the list of relay agents cannot be saved; leases are not affected", "error", err)
-	}
-	return count
 }

@@ -88,7 +88,7 @@ func (s *scene) restart(t *testing.T, i int) {
 		Table: s.tables[i], Path: filepath.Join(t.TempDir(), "file"), Log: slog.New(slog.DiscardHandler),
 		DiskTight: func() bool { return false },
 	}
-	k.save(s.now)
+	k.save(s.now, true)
 	s.now = s.now.Add(2 * time.Second)
 	k.Table = NewTable(s.tables[i].config, s.now)
 	k.Load()

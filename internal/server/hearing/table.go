@@ -3,7 +3,8 @@
 //
 //	table.go      what this node has received
 //	report.go     the same for other nodes, with the links and the faults of this moment
-//	collector.go  the file of the table, and the reports of the other nodes
+//	collector.go  the reports of the other nodes
+//	file.go       the file of the table
 //	segments.go   the comparison of the reports
 //	results.go    what the clients show about each node
 //	condition.go  whether this node should have shared addresses

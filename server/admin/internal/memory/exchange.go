@@ -31,7 +31,7 @@ func (s *Store) Run(ctx context.Context) error {
 			s.Exchange(ctx)
 		}
 		if d := s.Cluster.Status().Disk; !diskspace.Tight(d.Free, d.Total) {
-			_ = s.Save() // Save logs its error.
+			_ = s.save(false) // It logs its error.
 		}
 	}
 	return nil

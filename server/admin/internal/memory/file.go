@@ -26,6 +26,7 @@ const (
 type noteFile struct {
 	mu       sync.Mutex
 	position int64 // of the last change that the file has
+	synced   int64 // the position at the last sync
 	// room is the number of bytes that may still be appended. If it is not positive, the file is rewritten.
 	room   int
 	health output.Health
@@ -61,13 +62,18 @@ func decode(b []byte) (notes []*Note, skipped int) {
 }
 
 // Save makes all notes durable. After a failure, the next call writes the whole file again.
-func (s *Store) Save() error {
+func (s *Store) Save() error { return s.save(true) }
+
+// save is Save if durable is true. Otherwise it does not sync for notes that were only extended, as some are
+// every few seconds. The kernel writes those within about half a minute.
+func (s *Store) save(durable bool) error {
 	f := &s.file
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	whole, from := f.room <= 0, f.position
 	s.mu.Lock()
-	changed := s.position > from
+	durable = durable || s.news > f.synced
+	changed := s.position > from || durable && from > f.synced
 	if changed && whole {
 		now := time.Now().UnixMilli()
 		s.remove(func(n *Note) bool { return expired(n, now) })
@@ -89,7 +95,7 @@ func (s *Store) Save() error {
 	if whole {
 		f.room, err = len(b)+growthMax, replace(s.Path, b)
 	} else {
-		f.room, err = f.room-len(b), write(s.Path, os.O_APPEND, b)
+		f.room, err = f.room-len(b), write(s.Path, os.O_APPEND, b, durable)
 	}
 	if f.health.End(err) {
 		s.Log.Warn("the history of alarms cannot be saved; leases are not affected", "error", err)
@@ -99,6 +105,9 @@ func (s *Store) Save() error {
 		return err
 	}
 	f.position = position
+	if durable {
+		f.synced = position
+	}
 	return nil
 }
 
@@ -108,7 +117,7 @@ func (s *Store) Err() error { return s.file.health.Err() }
 // replace gives the file a new content, so that a crash leaves either the old content or the new.
 func replace(path string, b []byte) error {
 	next := path + ".new"
-	if err := write(next, os.O_CREATE|os.O_TRUNC, b); err != nil {
+	if err := write(next, os.O_CREATE|os.O_TRUNC, b, true); err != nil {
 		_ = os.Remove(next) // It would take space from the log.
 		return err
 	}
@@ -122,11 +131,14 @@ func replace(path string, b []byte) error {
 	return errors.Join(folder.Sync(), folder.Close())
 }
 
-func write(path string, flags int, b []byte) error {
+func write(path string, flags int, b []byte, durable bool) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|flags, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(b)
-	return errors.Join(err, f.Sync(), f.Close())
+	if err == nil && durable {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
 }

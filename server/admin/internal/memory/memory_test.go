@@ -143,3 +143,20 @@ func TestExchange_CopiesInPagesAndAfterRestarts(t *testing.T) {
 		t.Errorf("%v; the nodes have %v and %v", err, self.List("after"), other.List(""))
 	}
 }
+
+func TestSave_SyncsNoMereExtension(t *testing.T) {
+	s, now := open(filepath.Join(t.TempDir(), "memory")), time.Now().UnixMilli()
+	for i, step := range []struct {
+		end           int64
+		durable, want bool
+	}{{now, false, true}, {now + 1, false, false}, {now + 1, true, true}} {
+		s.Add(&Note{Key: "running", Start: now, End: step.end, Keep: Keep.Milliseconds()})
+		if err := s.save(step.durable); err != nil {
+			t.Fatal(err)
+		}
+		synced, stored := s.file.synced == s.position, open(s.Path).List("")[0].GetEnd()
+		if synced != step.want || stored != step.end {
+			t.Errorf("step %d: got synced %v and the end %d, want %v and %d", i, synced, stored, step.want, step.end)
+		}
+	}
+}

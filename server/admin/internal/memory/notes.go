@@ -61,6 +61,7 @@ type Store struct {
 	notes    map[string][]stored // by key, in the order of time
 	count    int
 	position int64
+	news     int64 // the position of the last change that has not merely extended a note
 	dropped  uint64
 	life     int64
 	peers    map[storage.NodeID]*peerv1.ReportReply // the last reply of each node, without its notes
@@ -98,6 +99,9 @@ func (s *Store) add(n *Note) {
 		return // Otherwise two nodes would copy the note from each other forever.
 	}
 	s.position++
+	if to == from || n.GetWeight() != list[from].GetWeight() || len(n.GetSpans()) != len(list[from].GetSpans()) {
+		s.news = s.position
+	}
 	s.count += 1 - (to - from)
 	s.notes[n.GetKey()] = slices.Replace(list, from, to, stored{n, s.position})
 }
