@@ -2,6 +2,7 @@ package main
 
 import (
 	"go/types"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -17,6 +18,13 @@ const (
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
+	names := namesForTheState()
+	maps.Copy(names, namesForTheNode())
+	return names
+}
+
+// namesForTheState is the part of newNames that reads and changes the replicated state.
+func namesForTheState() map[string]string {
 	return map[string]string{
 		"port67/server/metrics.Options.Node":      "package cmd/port67d knows the name of the node",
 		"port67/server/exchange.Peers.LastReport": "only Peers knows the answers of other nodes",
@@ -56,7 +64,12 @@ func newNames() map[string]string {
 
 		"port67/storage/config.Reservation.Keep":   "it is a key of the configuration",
 		"port67/storage/reservation.Record.Extras": "package config converts the stored settings of a record",
+	}
+}
 
+// namesForTheNode is the part of newNames that connects the parts of a node.
+func namesForTheNode() map[string]string {
+	return map[string]string{
 		"port67/server/admin/admintest.Explainer.WaitingDevices": table,
 		"port67/server.Server.WaitingDevices":                    table,
 		"port67/server/admin.NodeReport.Waiting":                 table,
