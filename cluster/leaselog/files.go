@@ -158,6 +158,18 @@ func (f *files) close() {
 	}
 }
 
+// closeIfGone closes the file if somebody has removed or moved it, so that the log continues in a new file.
+func (f *files) closeIfGone() {
+	if !f.isOpen() {
+		return
+	}
+	open, _ := f.file.Stat() // After an error, the files count as different, and open reports the cause.
+	named, _ := os.Stat(filepath.Join(f.dir, current))
+	if !os.SameFile(open, named) {
+		f.close()
+	}
+}
+
 // finish gives leases.log its final name, creates the next one for lines of time t, and removes old files.
 func (f *files) finish(t, now time.Time) error {
 	if err := f.sync(); err != nil {

@@ -147,6 +147,7 @@ func (l *Log) sweep() {
 // write writes up to roundMax pieces and makes them durable. It reports whether that was the end of the
 // journal.
 func (l *Log) write() (all bool, err error) {
+	l.files.closeIfGone()
 	if !l.files.isOpen() {
 		last, err := l.files.open()
 		if err != nil {

@@ -358,3 +358,17 @@ func TestNoteAlone_AGapReplacesWhatDoesNotFit(t *testing.T) {
 		t.Errorf("got %d lines that begin with %+v, want a gap and the newer half", len(all), all[0])
 	}
 }
+
+func TestRound_ContinuesAfterTheFolderWasRemoved(t *testing.T) {
+	w := newWorld(t)
+	l := w.start()
+	defer l.files.close()
+	w.happen(7, history.Bound)
+	l.round()
+	if err := os.RemoveAll(w.dir); err != nil {
+		t.Fatal(err)
+	}
+	w.happen(8, history.Bound)
+	l.round()
+	w.want("leases.log: 8.0")
+}
