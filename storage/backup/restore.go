@@ -150,7 +150,7 @@ func (r *reader) replay(a *Archive, content *bufio.Reader, w *RestoreOptions) er
 			continue
 		}
 		r.last = index
-		if over = over || cut && time.Unix(a.Zero+int64(e.At), 0).After(w.Until); over {
+		if over = over || cut && r.dateOf(a, e).After(w.Until); over {
 			r.State.Foresee(e)
 			continue
 		}
@@ -181,4 +181,21 @@ func nextEntry(from *bufio.Reader) (index uint64, entry []byte, err error) {
 		err = errCutOff
 	}
 	return index, entry, err
+}
+
+// dateOf returns the wall time of e, the next entry. a.Zero is right only after the last outage in a.
+func (r *reader) dateOf(a *Archive, e storage.Entry) time.Time {
+	dates := storage.ViewOf(r.State).Calendar()
+	if dates == nil {
+		return time.Unix(a.Zero+int64(e.At), 0)
+	}
+	for _, c := range e.Commands {
+		if p, ok := c.(storage.Checkpoint); ok {
+			dates = dates.Note(e.At, p.Wall)
+		}
+	}
+	if dates.Behind(e.At, a.Zero+int64(e.At)) == 0 { // Zero is more precise.
+		return time.Unix(a.Zero+int64(e.At), 0)
+	}
+	return time.Unix(dates.Wall(e.At), 0)
 }

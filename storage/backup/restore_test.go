@@ -31,6 +31,7 @@ type past struct {
 	entries   map[uint64]storage.Entry
 	digests   map[uint64][32]byte
 	ends      uint64 // where the last file ends
+	missed    int64  // the seconds of an outage that is still to come
 }
 
 func newPast(t *testing.T) *past {
@@ -80,7 +81,7 @@ func (p *past) do(commands ...storage.Command) {
 
 // wall returns the time after an entry and before the next one.
 func (p *past) wall(index uint64) time.Time {
-	return time.Unix(genesis+int64(p.entries[index].At)+5, 0).UTC()
+	return time.Unix(genesis+int64(p.entries[index].At)+5-p.missed, 0).UTC()
 }
 
 // save writes a full backup, or the changes since the last file, and returns the file's name.
@@ -239,4 +240,19 @@ func TestPrune_KeepsWhatGoesOnFromTheOldest(t *testing.T) {
 	if err != nil || len(ends) != 2 || ends[0].After == 0 || ends[1].After != 0 || ends[0].Index < ends[1].Index {
 		t.Errorf("the newest are %+v, %v", ends, err)
 	}
+}
+
+// The cluster was off for an hour between two backups. The changes from before that hour keep their times.
+func TestRestore_UntilAMomentBeforeAnOutage(t *testing.T) {
+	p := newPast(t)
+	p.missed = 3600
+	p.do(storage.Checkpoint{Wall: genesis + int64(p.At) + 10 - p.missed})
+	first := p.save(true)
+	p.do(bind(2))
+	index, until := p.Index, p.wall(p.Index)
+	p.do(bind(3))
+	p.missed = 0
+	p.do(storage.Checkpoint{Wall: genesis + int64(p.At) + 10})
+	p.save(false)
+	p.want(first, until, index)
 }
