@@ -2,6 +2,7 @@ package problems
 
 import (
 	"crypto/x509"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	lifetimeMin = 7 * 24 * time.Hour
 	// useStep is the precision of a note, so a credential causes one write per day.
 	useStep = 24 * time.Hour
+	// useMax is the longest time for which one call counts. It covers a monthly job.
+	useMax = 31 * 24 * time.Hour
 )
 
 // warningTime returns how long before its expiry a credential raises an alarm.
@@ -44,9 +47,9 @@ func (fi *Finder) NoteAdminCertificate(cert *x509.Certificate) {
 	fi.noteUse(adminPrefix+end.UTC().Format(time.RFC3339), end.Sub(cert.NotBefore), time.Until(end))
 }
 
-// noteUse lets a credential count as in use for a tenth of its lifetime, if its alarm is due by then.
+// noteUse lets a credential count as in use for a third of its lifetime, if its alarm is due by then.
 func (fi *Finder) noteUse(key string, lifetime, left time.Duration) {
-	keep := lifetime/10 + useStep
+	keep := min(lifetime/3, useMax) + useStep
 	if lifetime < lifetimeMin || left > warningTime(lifetime)+keep {
 		return
 	}
@@ -61,8 +64,7 @@ func (fi *Finder) addCredentials(alarms raised) {
 	for _, t := range fi.usedTokens() {
 		if left := fi.TimeLeft(&t); left > 0 && left < warningTime(lifetimeOf(&t)) {
 			alarms.add(expiring("token "+t.ID()+" of "+t.Account, fi.Deadline(t.Created, t.Expires).AsTime(),
-				"give the program a new token (dhcpctl user token add "+t.Account+") or certificate, then run "+
-					"dhcpctl user token revoke "+t.ID()))
+				replacement(&t)))
 		}
 	}
 	for text := range fi.inUse(adminPrefix) {
@@ -71,6 +73,18 @@ func (fi *Finder) addCredentials(alarms raised) {
 			alarms.add(expiring("certificate admin.crt", end, ""))
 		}
 	}
+}
+
+// replacement returns the advice for a token that expires. The new token gets no higher role.
+func replacement(t *access.Token) string {
+	next := "a new certificate"
+	if t.Authority == [len(t.Authority)]byte{} {
+		next = "a new token (dhcpctl user token add " + t.Account + " --role " + t.Role.String() + ")"
+	}
+	if t.Name != "" {
+		next = strconv.Quote(t.Name) + " " + next
+	}
+	return "give the program " + next + ", then run dhcpctl user token revoke " + t.ID()
 }
 
 // inUse returns the keys of the notes with a prefix that still count, without the prefix.

@@ -2,10 +2,12 @@ package problems
 
 import (
 	"crypto/x509"
+	"strings"
 	"testing"
 	"time"
 
 	"port67/server/admin/internal/memory"
+	"port67/storage/access"
 )
 
 func TestAdminCertificate_InUse(t *testing.T) {
@@ -17,5 +19,18 @@ func TestAdminCertificate_InUse(t *testing.T) {
 		if len(alarms) != want {
 			t.Errorf("%d days left: got %v, want %d alarms", daysLeft, alarms, want)
 		}
+	}
+}
+
+func TestToken_OfAMonthlyJob(t *testing.T) {
+	fi := &Finder{Memory: &memory.Store{}}
+	token := &access.Token{Account: "robot", Name: "report", Role: access.Viewer, Expires: 90 * 86400}
+	fi.NoteToken(token, 29*24*time.Hour)
+	if len(fi.inUse(tokenPrefix)) != 1 {
+		t.Error("a call 29 days before the expiry does not count")
+	}
+	const want = `"report" a new token (dhcpctl user token add robot --role viewer)`
+	if got := replacement(token); !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

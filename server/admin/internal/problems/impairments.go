@@ -170,7 +170,11 @@ func failedDeliveries(c api.Cluster) (out []Impairment) {
 
 // ageOf returns the time since an instant, or 0 if the instant is unknown.
 func ageOf(c api.Cluster, since lease.Instant) time.Duration {
-	b := api.Backend{Cluster: api.AuditedCluster{Cluster: c}}
+	audited, ok := c.(api.AuditedCluster) // A second wrapper would hide the clock of the node.
+	if !ok {
+		audited.Cluster = c
+	}
+	b := api.Backend{Cluster: audited}
 	if wall := b.Date(since); !wall.IsZero() {
 		return time.Since(wall)
 	}
