@@ -21,14 +21,14 @@ const (
 
 // lastWrite describes the last attempt to write the file.
 type lastWrite struct {
-	at      time.Time
-	sources int
-	sum     [sha256.Size]byte
+	at    time.Time
+	sizes [3]int // of the lists in saved
+	sum   [sha256.Size]byte
 }
 
 // within reports whether less than a pause for each source has passed since the attempt.
 func (w *lastWrite) within(pause time.Duration, now time.Time) bool {
-	return now.Sub(w.at) < time.Duration(w.sources)*pause
+	return now.Sub(w.at) < time.Duration(w.sizes[0]+w.sizes[1]+w.sizes[2])*pause
 }
 
 // Load reads the file, and must be called first. A missing or damaged file does not keep a node from
@@ -55,17 +55,17 @@ func (c *Collector) save(now time.Time, last bool) {
 		return
 	}
 	content := saved{c.Table.list(time.Time{}, now), c.Table.misses(now), c.Table.forgottenAgents(now)}
-	// A forgotten agent counts twice, so that it does not merely take the place of its entry.
-	count := len(content.Entries) + len(content.Missed) + 2*len(content.Forgotten)
-	if count == 0 {
+	sizes := [3]int{len(content.Entries), len(content.Missed), len(content.Forgotten)}
+	if sizes == [3]int{} {
+		c.health.End(nil)
 		_ = os.Remove(c.Path) // It exists only if all sources were forgotten.
 		return
 	}
-	if c.DiskTight() || !last && count == c.file.sources && c.file.within(renewPause, now) {
+	if c.DiskTight() || !last && sizes == c.file.sizes && c.file.within(renewPause, now) {
 		return
 	}
 	b := content.encode()
-	next := lastWrite{at: now, sources: count, sum: sha256.Sum256(b)}
+	next := lastWrite{at: now, sizes: sizes, sum: sha256.Sum256(b)}
 	if next.sum != c.file.sum || c.Err() != nil {
 		c.write(b)
 	}
