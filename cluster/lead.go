@@ -108,7 +108,7 @@ func (n *Node) startTerm(ctx context.Context) bool {
 	position := n.replica.position()
 	n.clusterClock.StartLeading(term, position.clock, position.term)
 	undated, behind := n.compareCalendar()
-	if behind > outageMin {
+	if max(behind, -behind) > outageMin {
 		n.awaitNextSecond(ctx, position.clock)
 	}
 	var first storage.Command // A tick, unless a recovery begins.
