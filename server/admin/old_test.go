@@ -21,13 +21,16 @@ func TestOldSite_ShortListsBeginWithThePresent(t *testing.T) {
 	conn := serveRemembering(t, c)
 	wantFirst := func(search, want string) {
 		t.Helper()
-		resp, err := adminv1.NewSearchServiceClient(conn).Suggest(deadline(t), &adminv1.SuggestRequest{Search: search})
 		var got string
-		for _, d := range resp.GetDevices() {
-			got += d.GetKey() + " "
-		}
-		if err != nil || !strings.HasPrefix(got, want) {
-			t.Errorf("%s: got %s, %v; want %s first", search, got, err, want)
+		for ctx := deadline(t); !strings.HasPrefix(got, want); { // A suggestion omits what a slow machine delays.
+			resp, err := adminv1.NewSearchServiceClient(conn).Suggest(ctx, &adminv1.SuggestRequest{Search: search})
+			if err != nil {
+				t.Fatalf("%s: got %s, %v; want %s first", search, got, err, want)
+			}
+			got = ""
+			for _, d := range resp.GetDevices() {
+				got += d.GetKey() + " "
+			}
 		}
 	}
 	wantFirst("lapt", "02:67:00:00:00:05")

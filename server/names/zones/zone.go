@@ -122,8 +122,8 @@ func (z *zone) soa(v storage.View) *dnsmessage.SOAResource {
 }
 
 // serial returns the serial number, which increases exactly when a name changes
-// (design/dns.md#serial-numbers). It also increases at the end of the recovery after a restore, which removes
-// the names of clients that have not been seen since.
+// (design/dns.md#serial-numbers). It also increases at the end of the recovery after a restore, as on
+// nodes of earlier releases.
 func (z *zone) serial(v storage.View) uint32 {
 	var highest uint64
 	for _, sub := range v.Config().Subnets() {
