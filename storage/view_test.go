@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -17,7 +18,7 @@ import (
 // TestOutlook_IsWhatApplySays: after any history, the outlook for a command of a client or a probe equals the
 // Result of applying it, and computing the outlook changes nothing.
 func TestOutlook_IsWhatApplySays(t *testing.T) {
-	for seed := range int64(20) {
+	for seed := range bulk.Size[int64](20, 4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := rand.New(rand.NewSource(seed))
 			w := newWorld(t, office())

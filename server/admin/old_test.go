@@ -7,11 +7,13 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 )
 
 func TestOldSite_ShortListsBeginWithThePresent(t *testing.T) {
+	bulk.Postpone(t)
 	c, err := admintest.Old()
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"port67/internal/test/bulk"
 )
 
 // The calendar agrees with package time, which a pure package may not use, on the first and last second of
@@ -19,7 +21,7 @@ func TestMoment_AgreesWithTheLibrary(t *testing.T) {
 			t.Fatalf("%s is %d, %v; want %d", want, m, err, secs)
 		}
 	}
-	for day := int64(1); day < 400*366; day++ {
+	for day := int64(1); day < 400*366; day += bulk.Size[int64](1, 11) {
 		check(day * daySecs)
 		check(day*daySecs - 1)
 	}

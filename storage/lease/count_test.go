@@ -4,6 +4,8 @@ import (
 	"math/rand"
 	"net/netip"
 	"testing"
+
+	"port67/internal/test/bulk"
 )
 
 // byColour counts a lease by its host name, and by its status.
@@ -17,7 +19,7 @@ func byColour(l *Lease, to []CountKey) []CountKey {
 // TestCount_AgreesWithLookingAtAll applies random operations to a Table that starts counting midway, and
 // compares its counts with a scan of the leases that it has reached.
 func TestCount_AgreesWithLookingAtAll(t *testing.T) {
-	for seed := range int64(6) {
+	for seed := range bulk.Size[int64](6, 1) {
 		r := rand.New(rand.NewSource(seed))
 		table, now := NewTable(), Genesis
 		for step := range 1500 {
