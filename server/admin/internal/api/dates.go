@@ -33,26 +33,46 @@ func (b Backend) Calendar() (c *calendar.Calendar, end lease.Instant) {
 }
 
 // Date converts an instant to wall time. It must not be called while the state is locked.
-func (b Backend) Date(i lease.Instant) time.Time {
-	if c, end := b.Calendar(); i > 0 && i < end {
-		return time.Unix(c.Wall(i), 0)
-	}
-	return b.Cluster.Wall(i)
-}
+func (b Backend) Date(i lease.Instant) time.Time { return b.dates().date(i) }
 
 // Wall is Date for the API. It returns nil if the instant is unset or Never.
-func (b Backend) Wall(i lease.Instant) *timestamppb.Timestamp {
-	if i == 0 || i == lease.Never {
-		return nil
-	}
-	return timestamppb.New(b.Date(i).Truncate(time.Second))
-}
+func (b Backend) Wall(i lease.Instant) *timestamppb.Timestamp { return b.dates().wall(i) }
 
 // Deadline is Wall for the end of a duration that continues during an outage, such as a client's lease time.
 func (b Backend) Deadline(start, end lease.Instant) *timestamppb.Timestamp {
-	out := b.Wall(end)
-	if c, dated := b.Calendar(); out != nil && start < dated {
-		out.Seconds = min(out.GetSeconds(), c.Wall(start)+int64(end-start))
+	return b.dates().deadline(start, end)
+}
+
+// dates converts several instants with one result of Backend.Calendar.
+type dates struct {
+	cluster  Cluster
+	calendar *calendar.Calendar
+	end      lease.Instant
+}
+
+func (b Backend) dates() dates {
+	c, end := b.Calendar()
+	return dates{b.Cluster.Cluster, c, end}
+}
+
+func (d dates) date(i lease.Instant) time.Time {
+	if i > 0 && i < d.end {
+		return time.Unix(d.calendar.Wall(i), 0)
+	}
+	return d.cluster.Wall(i)
+}
+
+func (d dates) wall(i lease.Instant) *timestamppb.Timestamp {
+	if i == 0 || i == lease.Never {
+		return nil
+	}
+	return timestamppb.New(d.date(i).Truncate(time.Second))
+}
+
+func (d dates) deadline(start, end lease.Instant) *timestamppb.Timestamp {
+	out := d.wall(end)
+	if out != nil && start < d.end {
+		out.Seconds = min(out.GetSeconds(), d.calendar.Wall(start)+int64(end-start))
 	}
 	return out
 }

@@ -92,17 +92,18 @@ func (b Backend) EstimateClock(clock lease.Instant) lease.Instant {
 // LeaseOf converts a lease for the API. conf may be nil.
 func (b Backend) LeaseOf(l *lease.Lease, conf *config.Compiled, now lease.Instant) *adminv1.Lease {
 	circuit, remote := lease.RelayIDs(l.RelayInfo)
+	d := b.dates()
 	out := &adminv1.Lease{
 		Address:         lease.UnitWords(l.Addr, l.Bits),
 		Status:          adminv1.LeaseStatus(l.StatusAt(now)),
 		Client:          l.Client.String(),
 		HardwareAddress: config.FormatHardware([]byte(l.CHAddr)),
 		Hostname:        l.Hostname,
-		StartTime:       b.Wall(l.Start),
-		LastTime:        b.Wall(l.Last),
-		EndTime:         b.Deadline(l.Last, loggedEnd(l)),
-		BookedTime:      b.Wall(l.Booked),
-		ReusableTime:    b.Wall(l.FreeFrom()),
+		StartTime:       d.wall(l.Start),
+		LastTime:        d.wall(l.Last),
+		EndTime:         d.deadline(l.Last, loggedEnd(l)),
+		BookedTime:      d.wall(l.Booked),
+		ReusableTime:    d.wall(l.FreeFrom()),
 		Permanent:       l.Booked == lease.Never,
 		FromBackup:      l.Restored != lease.NotRestored && l.Status == lease.Bound && l.FreeFrom() > now,
 		CircuitId:       circuit,
