@@ -163,7 +163,8 @@ func (t *Taker) plan(ctx context.Context,
 	}
 	request := &peerv1.TakeOverRequest{Claim: t.newClaim()}
 	request.Claim.Positions, request.Claim.Doubt = []*peerv1.HighWaterMark{t.o.Position()}, t.Doubt()
-	request.Claim.Lasting = t.hasSign()
+	claimant, _ := t.claimant()
+	request.Claim.Lasting = claimant != "" // A sign from clients is only a guess.
 	for i := range site.Members {
 		id := string(site.Members[i].Node.ID)
 		if site.Members[i].Voter {

@@ -1554,7 +1554,7 @@ type TakeOverClaim struct {
 	Began     int64                  `protobuf:"varint,7,opt,name=began,proto3" json:"began,omitempty"`                    // seconds since 1970
 	Yielded   bool                   `protobuf:"varint,8,opt,name=yielded,proto3" json:"yielded,omitempty"`                // the absent member has given up its vote itself
 	Earlier   *TakeOverClaim         `protobuf:"bytes,9,opt,name=earlier,proto3" json:"earlier,omitempty"`                 // the claim that this one has replaced, for members that have yet to judge it
-	// lasting is true if a sign or the operator says that the absent members may have served alone. If they know
+	// lasting is true if a claim or the operator says that the absent members may have served alone. If they know
 	// nothing of that, their disks may be old, so their return does not end the recovery.
 	Lasting       bool `protobuf:"varint,10,opt,name=lasting,proto3" json:"lasting,omitempty"`
 	unknownFields protoimpl.UnknownFields
