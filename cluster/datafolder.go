@@ -241,7 +241,7 @@ func (s *spaceMonitor) room() disk.Room {
 	switch {
 	case s.isLow():
 		return disk.RoomNone
-	case diskspace.Tight(s.last.Free, s.last.Total):
+	case diskspace.Scarce(s.last.Free, s.last.Total):
 		return disk.RoomTight
 	}
 	return disk.RoomEnough

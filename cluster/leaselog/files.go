@@ -33,6 +33,8 @@ type files struct {
 	day  string    // of the lines in file, such as 2026-12-18
 	end  time.Time // time of the last line
 	done string    // the name of the file that was finished last
+
+	synced bool // nothing has been written to file since its last sync
 }
 
 func (f *files) isOpen() bool { return f.file != nil }
@@ -144,12 +146,24 @@ func (f *files) finalName() (string, error) {
 }
 
 func (f *files) write(b []byte) error {
+	if len(b) == 0 {
+		return nil
+	}
 	n, err := f.file.Write(b)
 	f.size += int64(n)
+	f.synced = false
 	return err
 }
 
-func (f *files) sync() error { return f.file.Sync() }
+// sync makes the new lines durable. Without new lines it does nothing, because each sync wakes the disk.
+func (f *files) sync() error {
+	if f.synced {
+		return nil
+	}
+	err := f.file.Sync()
+	f.synced = err == nil
+	return err
+}
 
 func (f *files) close() {
 	if f.file != nil {

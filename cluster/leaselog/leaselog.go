@@ -53,7 +53,6 @@ type Log struct {
 	place journal.Place
 	buf   bytes.Buffer
 	swept time.Time    // the hour in which expired files were last removed
-	said  string       // the last error that was logged; empty after a success
 	done  atomic.Int64 // when the whole journal was last written, ns since 1970
 	alone aloneLines
 
@@ -107,6 +106,7 @@ func (l *Log) Run(ctx context.Context) error {
 
 // round writes the new events, and logs when writing starts or stops failing.
 func (l *Log) round() {
+	previous := l.health.Err()
 	l.health.Begin()
 	l.sweep()
 	all, err := l.write()
@@ -117,14 +117,12 @@ func (l *Log) round() {
 	}
 	l.health.End(err)
 	switch {
-	case err != nil && err.Error() != l.said:
+	case err != nil && (previous == nil || previous.Error() != err.Error()):
 		l.opt.Logger.Warn("lease log not written; port67d retries every second, and nothing is lost while the "+
 			"node's history still has the events", "folder", l.opt.Folder, "error", err,
 			"remedy", "free some space, or set another lease-log.folder in the node file")
-		l.said = err.Error()
-	case err == nil && l.said != "":
+	case err == nil && previous != nil:
 		l.opt.Logger.Info("lease log is being written again")
-		l.said = ""
 	}
 	if all {
 		l.done.Store(l.opt.Now().UnixNano())

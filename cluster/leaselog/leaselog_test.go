@@ -225,15 +225,15 @@ func TestTrouble(t *testing.T) {
 	l := w.start()
 	w.now = w.now.Add(time.Minute)
 	l.round()
-	if got := l.Behind(); got != time.Minute || l.said == "" {
-		t.Errorf("behind by %v after a minute, operators were told %q", got, l.said)
+	if got := l.Behind(); got != time.Minute || l.Err() == nil {
+		t.Errorf("behind by %v after a minute, operators were told %q", got, l.Err())
 	}
 	if err := os.Remove(w.dir); err != nil {
 		t.Fatal(err)
 	}
 	l.round()
-	if got := l.Behind(); got != 0 || l.said != "" {
-		t.Errorf("behind by %v, operators were told %q last", got, l.said)
+	if got := l.Behind(); got != 0 || l.Err() != nil {
+		t.Errorf("behind by %v, operators were told %q last", got, l.Err())
 	}
 	w.want("leases.log: 7.0")
 
@@ -245,8 +245,8 @@ func TestTrouble(t *testing.T) {
 	l = w.start()
 	l.round()
 	text, err := os.ReadFile(path)
-	if err != nil || string(text) != "dear diary\n" || !strings.Contains(l.said, "move the file away") {
-		t.Errorf("%q, %v; operators were told %q", text, err, l.said)
+	if err != nil || string(text) != "dear diary\n" || !strings.Contains(fmt.Sprint(l.Err()), "move the file") {
+		t.Errorf("%q, %v; operators were told %q", text, err, l.Err())
 	}
 }
 

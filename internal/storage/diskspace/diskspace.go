@@ -1,5 +1,5 @@
 // Package diskspace has the thresholds for the free space of a data folder (safety.md G4). Tight and Low
-// are the thresholds of the warnings, and only Exhausted stops new leases.
+// are the thresholds of the warnings, Scarce stops optional files, and only Exhausted stops new leases.
 //
 // This package is pure.
 package diskspace
@@ -19,6 +19,13 @@ func Tight(free, total uint64) bool { return below(free, total, tightPercent) }
 // Low reports whether a disk is nearly full.
 func Low(free, total uint64) bool {
 	return total > 0 && (below(free, total, lowPercent) || free < Floor)
+}
+
+// Scarce reports whether optional files must stop growing. A small disk is exhausted as soon as it is low, so
+// they stop earlier there.
+func Scarce(free, total uint64) bool {
+	const little = 2 << 30 // Needed for about six million leases
+	return Low(free, total) || Tight(free, total) && free < little
 }
 
 // Exhausted reports whether a disk has too little free space for new leases: it is low, and has less than the

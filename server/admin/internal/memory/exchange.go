@@ -26,11 +26,14 @@ const (
 
 // Run saves and copies notes until ctx ends. It saves nothing while optional files must not grow.
 func (s *Store) Run(ctx context.Context) error {
+	scarce := false
 	for round := 0; beat.Sleep(ctx, savePause); round++ {
 		if round%copyEvery == 0 {
 			s.Exchange(ctx)
+			disk := s.Cluster.Status().Disk
+			scarce = diskspace.Scarce(disk.Free, disk.Total)
 		}
-		if d := s.Cluster.Status().Disk; !diskspace.Tight(d.Free, d.Total) {
+		if !scarce {
 			_ = s.save(false) // It logs its error.
 		}
 	}
