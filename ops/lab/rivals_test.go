@@ -26,7 +26,8 @@ func (r *rig) getNothing(when string) {
 	}
 }
 
-// rejoinsAfterItStopped follows "A node has leases that the cluster lacks" in docs/datacentre.md.
+// rejoinsAfterItStopped follows "A node has leases that the cluster lacks" in
+// docs/operations/two-machines.md.
 func (o operator) rejoinsAfterItStopped(serving operator) {
 	o.t.Helper()
 	o.must(o.node.Start())

@@ -25,7 +25,8 @@ func checkPowerCut(f *Facts, r *Report) {
 	}
 	if len(waiting) > 0 {
 		r.Add(OK, "", "the reserved devices in %s wait for a quorum after a power cut; to let the first node "+
-			"serve them, set without-quorum: {reservations: on} there (docs/datacentre.md)", someSubnets(waiting))
+			"serve them, set without-quorum: {reservations: on} there (docs/operations/power-cut.md)",
+			someSubnets(waiting))
 	}
 	if len(served) > 0 {
 		r.Add(OK, "", "after a power cut, the first node serves the reserved devices in %s; a new machine may "+

@@ -16,10 +16,10 @@ func WayBack(s *adminv1.GetStatusResponse) string {
 	switch doubt := s.GetTakeOverDoubt(); {
 	case s.GetCanTakeOver() && doubt != "":
 		return takeOver + "Leases may be missing here, so new clients will have to wait: " + doubt +
-			". See docs/datacentre.md."
+			". See docs/operations/two-machines.md."
 	case s.GetCanTakeOver():
 		return takeOver + "That loses no lease, provided that nobody has taken over on the other side, or will. " +
-			"See docs/datacentre.md."
+			"See docs/operations/two-machines.md."
 	}
 	if len(s.GetWayBack()) == 0 {
 		return ""

@@ -248,7 +248,7 @@ var groupKeys = []Key{
 	{
 		Name: "without-quorum",
 		Text: "What a node serves while it has no quorum, besides the rest of each booking. See " +
-			"docs/datacentre.md.",
+			"docs/operations/power-cut.md.",
 	},
 	{
 		Name: "bootp", Source: "RFC 951",

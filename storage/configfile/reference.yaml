@@ -632,7 +632,7 @@ subnets:
     # and `lowest` assigns a pool's lower addresses first. Default: spread.
     allocation: spread
 
-    # What a node serves while it has no quorum, besides the rest of each booking. See docs/datacentre.md.
+    # What a node serves while it has no quorum, besides the rest of each booking. See docs/operations/power-cut.md.
     #
     # reservations: Let a node without a quorum give reserved devices their addresses, even after a restart. The
     #   price: if you change or remove such a reservation, its address goes to another device only after every node

@@ -242,6 +242,7 @@ func (t *Taker) haltIfStopped() {
 			"let the copy join with an empty data folder", r.GetOutdoneBy()))
 	case r.GetOutdoneBy() != "":
 		t.o.Halt(fmt.Errorf("%s has taken over without leases that only this node has; they stay in its data "+
-			"folder. Follow \"A node has leases that the cluster lacks\" in docs/datacentre.md", r.GetOutdoneBy()))
+			"folder. Follow \"A node has leases that the cluster lacks\" in docs/operations/two-machines.md",
+			r.GetOutdoneBy()))
 	}
 }

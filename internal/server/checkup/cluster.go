@@ -49,7 +49,7 @@ func NodeRemedy(n *adminv1.Node, hasQuorum bool) string {
 		return "if the node falls behind again after a restart, check its disk and the network"
 	case n.GetSplit():
 		return "an address may be in use twice: stop the nodes of one side, and restore the cluster from the " +
-			"other side, as described under \"Both sides have taken over\" in docs/datacentre.md"
+			"other side, as described under \"Both sides have taken over\" in docs/operations/two-machines.md"
 	}
 	return "read the log of " + n.GetName()
 }

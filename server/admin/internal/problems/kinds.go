@@ -115,7 +115,8 @@ var alarmKinds = [...]struct {
 	area, title, page, remedy string
 }{
 	bothTookOver: {"both_took_over", stopsAll, "cluster",
-		"Both sides have taken over, so node NAME has stopped", "datacentre.md#both-sides-have-taken-over",
+		"Both sides have taken over, so node NAME has stopped",
+		"operations/two-machines.md#both-sides-have-taken-over",
 		"stop one side, and restore the cluster from the other"},
 	oldCluster: {"old_cluster", stopsAll, "cluster", "The old cluster is still running",
 		"operations/restore.md#the-old-cluster-is-still-running", PredecessorRemedy},
@@ -158,7 +159,8 @@ var alarmKinds = [...]struct {
 		"Another device uses the reserved address NAME", "operations/conflicts.md#addresses-in-use",
 		"find the other device"},
 	addressesWait: {"addresses_wait", weakens, "cluster", "Reserved addresses wait for NAME",
-		"datacentre.md#starting-from-a-power-cut", "start that node; if it is lost, switch it off and remove it"},
+		"operations/power-cut.md#reserved-devices-without-a-quorum",
+		"start that node; if it is lost, switch it off and remove it"},
 	nodeNotResponding: {"node_not_responding", weakens, "cluster", "Node NAME is not responding",
 		"operations/emergency.md#one-node-is-down", "start the node, or check the network between the nodes"},
 	nodeTrouble: {"node_trouble", weakens, "cluster", "Node NAME does not serve normally",
