@@ -10,5 +10,5 @@ import "embed"
 // Manual contains the pages, by their paths below this folder.
 //
 //go:embed operations/*.md alarms.md api.md configuration.md datacentre.md dhcpctl.md glossary.md metrics.md
-//go:embed options.md outcomes.md performance.md port67d.md safety.md security.md
+//go:embed limits.md options.md outcomes.md overview.md performance.md port67d.md safety.md security.md
 var Manual embed.FS
