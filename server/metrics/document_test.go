@@ -26,7 +26,7 @@ func TestDocument_IsUpToDate(t *testing.T) {
 		"is not drained. Otherwise it answers 503 with the reason. `/healthz` answers 200 as " +
 		"long as the process runs,\n" +
 		"because a node exits by itself after a fatal error.\n\n" +
-		"Alerts and a dashboard are in `ops/monitor`: see [diagnosis.md](operations/diagnosis.md).\n\n" +
+		"Alerts and a dashboard are in `ops/monitor`: see [monitoring.md](operations/monitoring.md).\n\n" +
 		"| metric | kind | labels | meaning |\n| --- | --- | --- | --- |\n")
 	for _, f := range families {
 		if !strings.HasPrefix(f.GetName(), namespace) {

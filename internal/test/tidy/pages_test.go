@@ -75,17 +75,26 @@ func TestPages_LinksLeadSomewhere(t *testing.T) {
 // designFolder is the folder of the design pages.
 const designFolder = "../../../docs/design"
 
-// The index of the design pages links to every page.
 func TestPages_DesignPagesAreInTheIndex(t *testing.T) {
+	checkIndex(t, designFolder)
+}
+
+func TestPages_TaskPagesAreInTheIndex(t *testing.T) {
+	checkIndex(t, "../../../docs/operations")
+}
+
+// checkIndex checks that the README.md of a folder links to every page in the folder.
+func checkIndex(t *testing.T, folder string) {
+	t.Helper()
 	all := pages(t)
-	index, ok := all[filepath.Join(designFolder, "README.md")]
+	index, ok := all[filepath.Join(folder, "README.md")]
 	if !ok {
-		t.Fatal("docs/design/README.md is missing")
+		t.Fatalf("%s/README.md is missing", folder)
 	}
 	for name := range all {
 		file := filepath.Base(name)
-		if filepath.Dir(name) == designFolder && file != "README.md" && !strings.Contains(index, "]("+file+")") {
-			t.Errorf("docs/design/README.md: no row for %s: add one with the subjects of the page", file)
+		if filepath.Dir(name) == folder && file != "README.md" && !strings.Contains(index, "]("+file+")") {
+			t.Errorf("%s/README.md: no row for %s: add one with the subjects of the page", folder, file)
 		}
 	}
 }
