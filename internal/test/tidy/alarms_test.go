@@ -38,7 +38,8 @@ func TestAlarms_Document(t *testing.T) {
 		t.Fatalf("docs/alarms.md: the heading %q is missing", heading)
 	}
 	var b strings.Builder
-	b.WriteString(handwritten + heading + "\n[monitoring.md](operations/monitoring.md#alerts-and-dashboards) explains how to " +
+	b.WriteString(handwritten + heading +
+		"\n[monitoring.md](operations/monitoring.md#alerts-and-dashboards) explains how to " +
 		"set up these alerts. This section is generated from\n`ops/monitor/alerts.yaml` by `make docs`.\n\nThese alerts read the metric `port67_problems`, " +
 		"and have the kind and the severity of their alarm as labels. A muted alarm fires no alert.\n" +
 		"An alert about a node also has the labels of that node's target, such as `instance`. The labels `interface`, " +
