@@ -158,6 +158,7 @@ func (s *Server) commitPending(ctx context.Context) error {
 			s.memory.Add(&memory.Note{
 				Key: n.GetKey(), Start: n.GetStart(), End: n.GetEnd(), Keep: n.GetKeep(), Rank: 1,
 			})
+			_ = s.memory.Save() // Save logs its error.
 		}
 	}
 	return nil

@@ -19,6 +19,8 @@ const (
 	headerLen = 8
 	// growthMax is the number of bytes by which the file may exceed twice the size at its last rewrite.
 	growthMax = 256 << 10
+	// extendPause is the interval at which notes that were only extended are written.
+	extendPause = 20 * time.Second
 )
 
 // noteFile is the state of the file. Changed notes are appended, because a later version of a note absorbs
@@ -27,6 +29,7 @@ type noteFile struct {
 	mu       sync.Mutex
 	position int64 // of the last change that the file has
 	synced   int64 // the position at the last sync
+	written  time.Time
 	// room is the number of bytes that may still be appended. If it is not positive, the file is rewritten.
 	room   int
 	health output.Health
@@ -64,8 +67,8 @@ func decode(b []byte) (notes []*Note, skipped int) {
 // Save makes all notes durable. After a failure, the next call writes the whole file again.
 func (s *Store) Save() error { return s.save(true) }
 
-// save is Save if durable is true. Otherwise it does not sync for notes that were only extended, as some are
-// every few seconds. The kernel writes those within about half a minute.
+// save is Save if durable is true. Otherwise it delays notes that were only extended, as some are every few
+// seconds, and does not sync for them.
 func (s *Store) save(durable bool) error {
 	f := &s.file
 	f.mu.Lock()
@@ -73,7 +76,8 @@ func (s *Store) save(durable bool) error {
 	whole, from := f.room <= 0, f.position
 	s.mu.Lock()
 	durable = durable || s.news > f.synced
-	changed := s.position > from || durable && from > f.synced
+	due := durable || time.Since(f.written) >= extendPause
+	changed := due && s.position > from || durable && from > f.synced
 	if changed && whole {
 		now := time.Now().UnixMilli()
 		s.remove(func(n *Note) bool { return expired(n, now) })
@@ -105,6 +109,7 @@ func (s *Store) save(durable bool) error {
 		return err
 	}
 	f.position = position
+	f.written = time.Now()
 	if durable {
 		f.synced = position
 	}

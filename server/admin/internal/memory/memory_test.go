@@ -150,6 +150,7 @@ func TestSave_SyncsNoMereExtension(t *testing.T) {
 		end           int64
 		durable, want bool
 	}{{now, false, true}, {now + 1, false, false}, {now + 1, true, true}} {
+		s.file.written = time.Time{}
 		s.Add(&Note{Key: "running", Start: now, End: step.end, Keep: Keep.Milliseconds()})
 		if err := s.save(step.durable); err != nil {
 			t.Fatal(err)
@@ -157,6 +158,27 @@ func TestSave_SyncsNoMereExtension(t *testing.T) {
 		synced, stored := s.file.synced == s.position, open(s.Path).List("")[0].GetEnd()
 		if synced != step.want || stored != step.end {
 			t.Errorf("step %d: got synced %v and the end %d, want %v and %d", i, synced, stored, step.want, step.end)
+		}
+	}
+}
+
+func TestFile_ExtendedNotesWaitAndNewNotesDoNot(t *testing.T) {
+	s, now := open(filepath.Join(t.TempDir(), "memory")), time.Now().UnixMilli()
+	for _, step := range []struct {
+		key        string
+		end, want  int64 // of the note "a": as added, and in the file
+		sinceWrite time.Duration
+	}{
+		{"a", 1, 1, 0}, {"a", 2, 1, -time.Hour}, {"a", 3, 3, extendPause}, {"a", 4, 3, -time.Hour},
+		{"b", 4, 4, -time.Hour},
+	} {
+		s.file.written = time.Now().Add(-step.sinceWrite)
+		s.Add(&Note{Key: step.key, Start: now, End: now + step.end, Keep: Keep.Milliseconds()})
+		if err := s.save(false); err != nil {
+			t.Fatal(err)
+		}
+		if got := open(s.Path).List("a")[0].GetEnd() - now; got != step.want {
+			t.Errorf("%+v: the file has the end %d", step, got)
 		}
 	}
 }

@@ -21,8 +21,8 @@ import (
 const (
 	// flapTime is the time within which an alarm that returns stays in the same entry of the history.
 	flapTime = time.Hour
-	// noteEvery is the interval at which the notes of lasting facts are renewed. A crash loses that much of
-	// their end. Nodes count as running without a break if less than runningReach lies between their notes.
+	// noteEvery is the interval at which the notes of lasting facts are renewed. Nodes count as running
+	// without a break if less than runningReach lies between their notes.
 	noteEvery    = 10 * time.Second
 	runningReach = 45 * time.Second
 	// settleTime is the time that a node needs to find the other nodes, and the time that an election may take.
