@@ -21,6 +21,7 @@ const noteClicks = `(() => {
 
 // beginWalk is a script that moves the focus to the start of the page's content, and watches where it goes.
 // A live page may draw a control again, or move it, so a control is recognised by its place or by its markup.
+// It may also drop a control, such as the oldest event.
 const beginWalk = `(() => {
   const main = document.querySelector("main");
   const controls = "a[href], button, input, select, textarea, summary, [tabindex]";
@@ -50,7 +51,8 @@ const beginWalk = `(() => {
     over.abort();
     if (!walk.ended) faults.add("the focus stays in the page, at " + describe(document.activeElement));
     for (const [place, markup, words] of wanted) {
-      if (!reached.has(place) && !reached.has(markup)) faults.add("Tab does not reach " + words);
+      const missed = !reached.has(place) && !reached.has(markup);
+      if (missed && main.innerHTML.includes(markup)) faults.add("Tab does not reach " + words);
     }
     return [...faults].slice(0, 5);
   };
