@@ -91,5 +91,5 @@ func TestRecipe_KeaDefaults(t *testing.T) {
 	check(c.renewsWithoutIdentifier("03"), "ACK NAK")
 	apply("identity:")
 	check(c.renewsWithoutIdentifier("04"), "ACK ACK")
-	o.sees("dhcpctl alarm list", "critical .*"+c.bind("04"))
+	o.sees("dhcpctl alarm list", "warning .*"+c.bind("04"))
 }

@@ -333,8 +333,8 @@ const keaMatch = "a device that sends a client identifier in only some of its me
 	"Kea and two clients here"
 
 // keaMatchTodo is the remedy for keaMatch.
-const keaMatchTodo = "for Kea's behavior, set identity: {match: cid-then-mac}, but only if no hosts " +
-	"share a hardware address"
+const keaMatchTodo = "if no hosts share a hardware address, set identity: {match: cid-then-mac}, or " +
+	"{match: mac} if devices renew without their identifier"
 
 // matchClientID translates whether Kea uses client identifiers. within is set for a level inside a link,
 // which must match clients in the same way as the link.

@@ -253,11 +253,23 @@ func addShared(alarms raised, list []SharedAddress) {
 	}
 }
 
-// sharedSeverity returns the severity of an alarm about shared addresses. Clones are only a guess, because a
-// laptop that alternates between docks sends the same messages.
+// sharedSeverity returns the severity of an alarm about shared addresses.
 func sharedSeverity(list ...*SharedAddress) adminv1.AlarmSeverity {
-	if slices.ContainsFunc(list, func(s *SharedAddress) bool { return !s.Clones() }) {
+	if slices.ContainsFunc(list, func(s *SharedAddress) bool { return !s.mayBeOneDevice() }) {
 		return critical
 	}
 	return warning
+}
+
+// mayBeOneDevice reports whether a single device could have sent the same messages: a laptop that alternates
+// between docks, or a device that sends the usual identifier of its card in only some messages.
+func (s *SharedAddress) mayBeOneDevice() bool {
+	first, second := s.Machines[0].Client, s.Machines[1].Client
+	return s.Clones() || isUsualIdentifier(first, second) || isUsualIdentifier(second, first)
+}
+
+// isUsualIdentifier reports whether id consists of the type and the address of card (RFC 2132 §9.14).
+func isUsualIdentifier(id, card lease.Key) bool {
+	htype, addr, ok := card.Hardware()
+	return ok && id == lease.ClientIDKey(append([]byte{htype}, addr...))
 }
