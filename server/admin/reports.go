@@ -8,6 +8,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/admin/internal/activity"
+	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/members"
 	"port67/server/admin/internal/memory"
 	"port67/server/admin/internal/problems"
@@ -90,7 +91,9 @@ const (
 )
 
 // Impairments returns the impairments of the cluster and of the local node.
-func Impairments(c Cluster, e Exchanges) []Impairment { return problems.Impairments(c, e) }
+func Impairments(c Cluster, e Exchanges) []Impairment {
+	return problems.Impairments(api.Backend{Cluster: api.AuditedCluster{Cluster: c}}, e)
+}
 
 // CountImpairments counts impairments by kind. Kinds that do not occur have the count 0.
 func CountImpairments(list []Impairment) map[string]int { return problems.CountImpairments(list) }

@@ -16,7 +16,7 @@ import (
 // why its reservation is missing or out of date. It does not quote rows of other devices.
 func (s *Service) sourceAdvice(d *device, conf *config.Compiled) []string {
 	var rows, doubts []string
-	for _, r := range problems.SourceReports(s.Cluster) {
+	for _, r := range problems.SourceReports(s.Backend) {
 		name, status := r.Source.Name, &r.State.Status
 		row, known := s.Records.RefusedRow(name, status, func(cells *config.Reservation) bool {
 			return d.isIdentifiedBy(reservationIdentifiers(cells))

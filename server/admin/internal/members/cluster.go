@@ -94,7 +94,7 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 		resp.CleanStops = ahead.CleanStops()
 	}
 	resp.QuorumMargin, resp.Unserved = problems.MarginWith(&st, resp.Losses), s.unservedInterfaces()
-	resp.Impairments = problems.ImpairmentsOf(slices.Concat(problems.Impairments(s.Cluster, e),
+	resp.Impairments = problems.ImpairmentsOf(slices.Concat(problems.Impairments(s.Backend, e),
 		ahead.Impairments(), s.Finder.BootImpairments()))
 	resp.UnservedClients = problems.UnservedClientsOf(s.Finder.UnservedReports())
 	var reports map[storage.NodeID]*problems.NodeReport

@@ -49,7 +49,7 @@ func (fi *Finder) sharedAlarms(st *api.ClusterStatus, outlook *Outlook, standing
 	if fi.Exchanges != nil {
 		e.Listener = fi.Exchanges().Listener
 	}
-	for _, i := range append(Impairments(fi.Cluster, e), outlook.Impairments()...) {
+	for _, i := range append(Impairments(fi.Backend, e), outlook.Impairments()...) {
 		a := i.alarm
 		if kindOf(a) == callsFail && kindOf(alarms["node "+a.GetNode()]) == nodeNotResponding {
 			continue // A frozen node is one problem.

@@ -69,7 +69,8 @@ func impaired(kind string, a *Alarm) Impairment {
 }
 
 // Impairments returns the impairments of the cluster and of the local node.
-func Impairments(c api.Cluster, e Exchanges) []Impairment {
+func Impairments(b api.Backend, e Exchanges) []Impairment {
+	c := b.Cluster
 	st := c.Status()
 	out := partialFailures(st.Causes)
 	// A lost quorum is reported elsewhere, and so is a node that is cut off from a leader that may be working.
@@ -123,7 +124,7 @@ func Impairments(c api.Cluster, e Exchanges) []Impairment {
 			out = append(out, contestedAddresses(v.Config().Subnets(), st.Members, contested)...)
 		}
 	})
-	return slices.Concat(out, failedDeliveries(c), staleSources(c), waitingAddresses(c, &st))
+	return slices.Concat(out, failedDeliveries(b), staleSources(b), waitingAddresses(c, &st))
 }
 
 func apartFromLeader(st *api.ClusterStatus) bool {
@@ -133,10 +134,10 @@ func apartFromLeader(st *api.ClusterStatus) bool {
 }
 
 // failedDeliveries describes the zones and the receivers that have not been reached for some time.
-func failedDeliveries(c api.Cluster) (out []Impairment) {
+func failedDeliveries(b api.Backend) (out []Impairment) {
 	var troubles []zone.Trouble
 	var receivers []receiver.Receiver
-	c.Read(func(v storage.View) {
+	b.Cluster.Read(func(v storage.View) {
 		receivers = v.Receivers()
 		if v.Config() != nil {
 			troubles = slices.DeleteFunc(v.ZoneTroubles(), func(t zone.Trouble) bool {
@@ -146,10 +147,10 @@ func failedDeliveries(c api.Cluster) (out []Impairment) {
 		}
 	})
 	for _, t := range troubles {
-		if time.Since(c.Wall(t.Since)) > zoneTroubleMin {
+		if time.Since(b.Cluster.Wall(t.Since)) > zoneTroubleMin {
 			out = append(out, impaired(ImpairedZone, zoneFailing.of(t.Zone, &Alarm{
 				Subject: "zone " + t.Zone, Text: "names cannot be written to the zone: " + t.Why, Zone: t.Zone,
-				Age: knownAge(ageOf(c, t.Since)),
+				Age: knownAge(ageOf(b, t.Since)),
 			})))
 		}
 	}
@@ -158,10 +159,10 @@ func failedDeliveries(c api.Cluster) (out []Impairment) {
 		if r.Stopped { // Nothing is sent to it until it is resumed.
 			remedy = "to send events again, run dhcpctl receiver resume "
 		}
-		if r.Why != "" && (r.Stopped || time.Since(c.Wall(r.Since)) > zoneTroubleMin) {
+		if r.Why != "" && (r.Stopped || time.Since(b.Cluster.Wall(r.Since)) > zoneTroubleMin) {
 			out = append(out, impaired(ImpairedReceiver, receiverFailing.of(r.Name, &Alarm{
 				Subject: "receiver " + r.Name, Text: "it gets no events: " + r.Why, Remedy: remedy + r.Name,
-				Receiver: r.Name, Age: knownAge(ageOf(c, r.Since)),
+				Receiver: r.Name, Age: knownAge(ageOf(b, r.Since)),
 			})))
 		}
 	}
@@ -169,12 +170,7 @@ func failedDeliveries(c api.Cluster) (out []Impairment) {
 }
 
 // ageOf returns the time since an instant, or 0 if the instant is unknown.
-func ageOf(c api.Cluster, since lease.Instant) time.Duration {
-	audited, ok := c.(api.AuditedCluster) // A second wrapper would hide the clock of the node.
-	if !ok {
-		audited.Cluster = c
-	}
-	b := api.Backend{Cluster: audited}
+func ageOf(b api.Backend, since lease.Instant) time.Duration {
 	if wall := b.Date(since); !wall.IsZero() {
 		return time.Since(wall)
 	}

@@ -23,8 +23,8 @@ type SourceReport struct {
 }
 
 // SourceReports returns a report for each source, in the order of the configuration.
-func SourceReports(c api.Cluster) (out []SourceReport) {
-	c.Read(func(v storage.View) {
+func SourceReports(b api.Backend) (out []SourceReport) {
+	b.Cluster.Read(func(v storage.View) {
 		for i := 0; v.Config() != nil && i < len(v.Config().Config.Sources); i++ {
 			s := &v.Config().Config.Sources[i]
 			out = append(out, SourceReport{Source: s, State: v.Source(s.Name)})
@@ -38,8 +38,8 @@ func SourceReports(c api.Cluster) (out []SourceReport) {
 			check = "dhcpctl import csv FILE --source " + name
 			accept = check + " --apply --accept " + st.Digest
 		}
-		r.age, r.patience = ageOf(c, r.State.Since), zoneTroubleMin
-		switch late := ageOf(c, r.State.Updated) - time.Duration(r.Source.Every)*time.Second; {
+		r.age, r.patience = ageOf(b, r.State.Since), zoneTroubleMin
+		switch late := ageOf(b, r.State.Updated) - time.Duration(r.Source.Every)*time.Second; {
 		case r.State.Paused:
 			r.Trouble, r.Remedy, r.patience = "the source is paused", "dhcpctl source resume "+name, pauseMax
 		case IsUnfinished(st.Trouble):
@@ -79,8 +79,8 @@ func UnfinishedRemedy(source string) string {
 }
 
 // staleSources describes the sources whose records have not followed the inventory for some time.
-func staleSources(c api.Cluster) (out []Impairment) {
-	for _, r := range SourceReports(c) {
+func staleSources(b api.Backend) (out []Impairment) {
+	for _, r := range SourceReports(b) {
 		if r.Trouble != "" && r.age >= r.patience {
 			out = append(out, impaired(impairedSource, sourceStale.of(r.Source.Name, &Alarm{
 				Subject: "source " + r.Source.Name, Text: r.Trouble, Remedy: r.Remedy, Age: knownAge(r.age),

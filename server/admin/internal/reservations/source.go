@@ -35,7 +35,7 @@ func (s *Sources) ListSources(ctx context.Context, req *adminv1.ListSourcesReque
 		return nil, err
 	}
 	resp := &adminv1.ListSourcesResponse{}
-	for _, one := range problems.SourceReports(s.Records.Cluster) {
+	for _, one := range problems.SourceReports(s.Records.Backend) {
 		st, at := &one.State.Status, sourceView{Source: one.Source, state: one.State}
 		out := &adminv1.Source{
 			Name: at.Name, Url: at.URL, Paused: at.state.Paused, Authorized: at.key().Authorization != "",
