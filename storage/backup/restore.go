@@ -150,7 +150,8 @@ func (r *reader) replay(a *Archive, content *bufio.Reader, w *RestoreOptions) er
 			continue
 		}
 		r.last = index
-		if over = over || cut && r.dateOf(a, e).After(w.Until); over {
+		over = over || cut && r.dateOf(a, e).After(w.Until)
+		if over {
 			r.State.Foresee(e)
 			continue
 		}
