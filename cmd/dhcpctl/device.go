@@ -27,21 +27,24 @@ address, the output begins with both machines and the remedy.
 
 NAME is a host name, the name as the device has sent it, an address, a hardware address
 in any notation, a client identifier, a DUID, a circuit ID or a remote ID, or a part of
-one. If several devices match, they are listed. If NAME is also a command, put -- first.
+one. If several devices match, they are listed. But if they match exactly, and only one
+of them has an address, waits for one, or has a reservation, that device is shown.
+If NAME is also a command, put -- first.
 The command needs no quorum. It fails if no device matches.`,
 		Example: "  dhcpctl device printer\n  dhcpctl device 02:67:00:00:00:09\n  dhcpctl device 10.67.1.5 -o json",
 		Args:    exactly("NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
-			resp, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient,
-				adminv1.DeviceServiceClient.FindDevices, &adminv1.FindDevicesRequest{Search: args[0]})
+			resp, err := t.findDevices(c, args[0])
 			if err != nil {
 				return err
 			}
-			if len(resp.GetDevices()) == 0 {
-				return fmt.Errorf("device %s: no lease, reservation or remembered message matches: give the "+
-					"hardware address of the device, as on its label", args[0])
-			}
 			return t.show(resp, func(wide bool) error {
+				if key := resp.GetPresentKey(); key != "" {
+					fmt.Fprintln(t.err, "former devices also match: -o json includes them")
+					if resp, err = t.findDevices(c, key); err != nil {
+						return err
+					}
+				}
 				t.sharedLines(resp.GetDevices(), args[0])
 				if len(resp.GetDevices()) > 1 {
 					return t.deviceChoice(resp)
@@ -52,6 +55,17 @@ The command needs no quorum. It fails if no device matches.`,
 	}
 	c.AddCommand(t.deviceList(), t.deviceReserve())
 	return c
+}
+
+// findDevices returns the devices that match a text. It fails if there are none.
+func (t *tool) findDevices(c *cobra.Command, text string) (*adminv1.FindDevicesResponse, error) {
+	resp, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient,
+		adminv1.DeviceServiceClient.FindDevices, &adminv1.FindDevicesRequest{Search: text})
+	if err == nil && len(resp.GetDevices()) == 0 {
+		return nil, fmt.Errorf("device %s: no lease, reservation or remembered message matches: give the "+
+			"hardware address of the device, as on its label", text)
+	}
+	return resp, err
 }
 
 // sharedLines prints each address that one of the devices shares with another machine, and the remedy. The
@@ -92,7 +106,7 @@ func (t *tool) deviceChoice(resp *adminv1.FindDevicesResponse) error {
 	}
 	err := table.print(t.out, t.format == "wide")
 	if resp.GetMore() {
-		fmt.Fprintln(t.err, "more devices match: give a longer part of the name")
+		fmt.Fprintln(t.err, "more devices match: give a more specific text, such as a hardware address")
 	}
 	fmt.Fprintln(t.err, "to see one device, repeat the command with its value in the column DEVICE")
 	return err

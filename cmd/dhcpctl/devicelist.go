@@ -34,7 +34,10 @@ func (t *tool) deviceList() *cobra.Command {
   never seen       it has a reservation, but no node knows a message from it
 
 MANUFACTURER comes from the IEEE's registry. A hardware address that is marked (random)
-has no manufacturer, and may change. The command needs no quorum.`,
+has no manufacturer, and may change. The command needs no quorum.
+
+If --limit cuts the table short, and some devices are inactive, the default order is
+by state. In JSON and YAML, the default order is always by name.`,
 		Example: "  dhcpctl device list --state without-address\n" +
 			"  dhcpctl device list --subnet 10.67.0.0/16 --sort last-time --reverse",
 		Args: exactly(),
@@ -58,11 +61,7 @@ has no manufacturer, and may change. The command needs no quorum.`,
 			if c.Flag("random").Changed {
 				req.RandomHardware = proto.Bool(random)
 			}
-			all, err := t.allDevices(c, req, limit)
-			if err != nil {
-				return err
-			}
-			return t.show(all, func(wide bool) error { return t.deviceTable(all, wide) })
+			return t.showDevices(c, req, limit)
 		},
 	}
 	f := c.Flags()
@@ -75,6 +74,25 @@ has no manufacturer, and may change. The command needs no quorum.`,
 	f.Bool("reverse", false, "reverse the order")
 	f.IntVar(&limit, "limit", 0, "show at most this many devices (default all)")
 	return c
+}
+
+// showDevices prints up to limit devices. Inactive devices displace no running device from a table, unless
+// the user has chosen the order.
+func (t *tool) showDevices(c *cobra.Command, req *adminv1.ListDevicesRequest, limit int) error {
+	all, err := t.allDevices(c, req, limit)
+	if err != nil {
+		return err
+	}
+	return t.show(all, func(wide bool) error {
+		chosen := c.Flag("sort").Changed || c.Flag("reverse").Changed
+		if !chosen && all.GetNextPageToken() != "" && all.GetTotals().GetInactive() > 0 {
+			req.OrderBy, req.PageToken = "state", ""
+			if all, err = t.allDevices(c, req, limit); err != nil {
+				return err
+			}
+		}
+		return t.deviceTable(all, wide)
+	})
 }
 
 // allDevices fetches all pages of a list, up to limit devices; 0 means no limit.

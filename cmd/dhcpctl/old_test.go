@@ -18,7 +18,7 @@ import (
 	"port67/storage/access"
 )
 
-const namedSource = "ddns: {domain: example.org}\n" + admintest.Source
+const namedSource = "ddns: {domain: example.org}\n" + admintest.Source + admintest.Source6
 
 // answersOf returns the answers of a site about its present, before and after a restore. Each begins with its
 // question.
@@ -43,6 +43,10 @@ func answersOf(t *testing.T, site func() (*admintest.Cluster, error)) (all []str
 			{"device camera -o json", firstKey}, {"device printer -o json", firstKey},
 			{"__complete lease show 10.6", `10\.68\.0\.11`},
 			{"lease show laptop", whole}, {"lease show camera", whole}, {"lease list --status bound", whole},
+			{"device laptop", whole}, {"device camera", whole}, {"device printer", whole},
+			{"device list --limit 2", whole}, {"lease history laptop", whole}, {"lease history camera", whole},
+			{"lease release laptop --dry-run", whole}, {"lease delete camera --force --dry-run", whole},
+			{"device reserve laptop camera --dry-run", whole},
 			{"name list", whole}, {"subnet list", whole}, {"node list", whole}, {"config diff EDITED", whole},
 			{"status", whole}, {"alarm list", whole}, {"check pools", whole},
 		} {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
@@ -39,12 +40,63 @@ func TestOldSite_ShortListsBeginWithThePresent(t *testing.T) {
 	wantFirst("printer", "02:67:00:00:00:01")
 	wantFirst("camera", "02:67:00:00:00:08 02:67:00:00:00:31")
 
+	c.Apply(admintest.Bind(admintest.Client(0x32, "laptop"), "10.67.0.0/16", "10.67.1.50"))
 	_, err = adminv1.NewLeaseServiceClient(conn).DeleteLease(deadline(t), &adminv1.DeleteLeaseRequest{Address: "laptop"})
-	if got := wantCode(t, err, codes.InvalidArgument).Message(); !strings.Contains(got, "one of 10.67.1.5") {
-		t.Errorf("got %s, want the running laptop as the first candidate", got)
+	if got := wantCode(t, err, codes.InvalidArgument).Message(); !strings.Contains(got, "one of 10.67.1.5, 10.67.1.50") {
+		t.Errorf("got %s, want the running laptops as the first candidates", got)
 	}
 
 	c.Advance(24 * time.Hour) // No laptop has a lease now, and the most recent one comes first.
 	conn = serve(t, c)
 	wantFirst("laptop", "02:67:00:00:00:05")
+}
+
+func TestReusedName_MeansTheOnlyPresentDevice(t *testing.T) {
+	bind := func(c *admintest.Cluster, n uint8, name, addr string) {
+		c.Apply(admintest.Bind(admintest.Client(n, name), "10.68.0.0/24", addr))
+	}
+	for name, test := range map[string]struct {
+		today func(*admintest.Cluster)
+		want  string // the key of the device, or "" for a refusal
+	}{
+		"none runs": {func(*admintest.Cluster) {}, ""},
+		"one runs":  {func(c *admintest.Cluster) { bind(c, 0x42, "laptop", "10.68.0.15") }, "02:67:00:00:00:42"},
+		"two run": {func(c *admintest.Cluster) {
+			bind(c, 0x42, "laptop", "10.68.0.15")
+			bind(c, 0x43, "laptop", "10.68.0.16")
+		}, ""},
+		"one runs and one waits": {func(c *admintest.Cluster) {
+			bind(c, 0x42, "laptop", "10.68.0.15")
+			c.Receive("n3", time.Now(), "10.99.0.1", admintest.Relayed(0x43, "10.99.0.1", "\x35\x01", "\x0claptop"))
+		}, ""},
+		"one runs under a new name": {func(c *admintest.Cluster) { bind(c, 5, "kiosk", "10.68.0.15") }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, lead := dated(t)
+			bind(c, 0x41, "laptop", "10.68.0.14")
+			yesterday := lead()
+			c.Advance(24 * time.Hour)
+			test.today(c)
+			conn, ctx := serveRemembering(t, c), deadline(t)
+			devices, leases := adminv1.NewDeviceServiceClient(conn), adminv1.NewLeaseServiceClient(conn)
+			found, err := devices.FindDevices(ctx, &adminv1.FindDevicesRequest{Search: "laptop"})
+			if len(found.GetDevices()) < 2 || found.GetPresentKey() != test.want {
+				t.Errorf("got %v, %v; want all devices, and the key %q", found, err, test.want)
+			}
+			history := func(name string, at *timestamppb.Timestamp) error {
+				return second(leases.ListLeaseHistory(ctx, &adminv1.ListLeaseHistoryRequest{Client: name, At: at}))
+			}
+			wantCode(t, history("lapt", nil), codes.InvalidArgument)
+			wantCode(t, history("laptop", timestamppb.New(yesterday)), codes.InvalidArgument)
+			for i, err := range []error{
+				history("laptop", nil), history("laptop", timestamppb.New(lead())),
+				second(devices.ReserveDevices(ctx, &adminv1.ReserveDevicesRequest{Devices: []string{"laptop"}, ValidateOnly: true})),
+				second(leases.ReleaseLease(ctx, &adminv1.ReleaseLeaseRequest{Address: "laptop"})),
+			} {
+				if (err == nil) != (test.want != "") {
+					t.Errorf("call %d: got %v, want the device %q", i, err, test.want)
+				}
+			}
+		})
+	}
 }

@@ -146,7 +146,10 @@ type FindDevicesResponse struct {
 	// more is true if additional devices match.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	// missing_nodes lists the nodes whose last messages are missing, each with the reason, as in "n2 is not responding".
-	MissingNodes  []string `protobuf:"bytes,3,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
+	MissingNodes []string `protobuf:"bytes,3,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
+	// present_key is set if several devices have exactly the name or identifier, but only one of them has an address,
+	// waits for one, or has a reservation. It is the key of that device.
+	PresentKey    string `protobuf:"bytes,4,opt,name=present_key,json=presentKey,proto3" json:"present_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -200,6 +203,13 @@ func (x *FindDevicesResponse) GetMissingNodes() []string {
 		return x.MissingNodes
 	}
 	return nil
+}
+
+func (x *FindDevicesResponse) GetPresentKey() string {
+	if x != nil {
+		return x.PresentKey
+	}
+	return ""
 }
 
 // Device contains the IPv4 and IPv6 leases and reservations of one device. Leases and reservations belong to
@@ -1308,11 +1318,13 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\x15admin/v1/device.proto\x12\x0fport67.admin.v1\x1a\x16admin/v1/capture.proto\x1a\x16admin/v1/cluster.proto\x1a\x16admin/v1/explain.proto\x1a\x14admin/v1/lease.proto\x1a\x1aadmin/v1/reservation.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"@\n" +
 	"\x12FindDevicesRequest\x12\x16\n" +
 	"\x06search\x18\x01 \x01(\tR\x06search\x12\x12\n" +
-	"\x04link\x18\x02 \x01(\tR\x04link\"\x81\x01\n" +
+	"\x04link\x18\x02 \x01(\tR\x04link\"\xa2\x01\n" +
 	"\x13FindDevicesResponse\x121\n" +
 	"\adevices\x18\x01 \x03(\v2\x17.port67.admin.v1.DeviceR\adevices\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12#\n" +
-	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\"\x92\x06\n" +
+	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\x12\x1f\n" +
+	"\vpresent_key\x18\x04 \x01(\tR\n" +
+	"presentKey\"\x92\x06\n" +
 	"\x06Device\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bhostname\x18\x02 \x01(\tR\bhostname\x12)\n" +

@@ -24,6 +24,7 @@ const (
 // the present must be those of Sample. The past has left:
 //
 //   - 1,200 ended leases named laptop, at lower addresses, in a subnet that no longer exists;
+//   - an ended IPv6 address and prefix of 40 of these machines;
 //   - an ended lease for every address of the pools, with the names of the sample's devices;
 //   - a full table of last messages on n1, from relay agents that no longer exist;
 //   - a full audit trail and a full list of revisions;
@@ -53,7 +54,7 @@ func currentMember(i int) storage.PutNode {
 func (c *Cluster) live(period int) error {
 	router := fmt.Sprint("10.67.9.", 1+period)
 	source := strings.Replace(Source, "[10.67.0.1]", "["+router+"]", 1) +
-		"  - {prefix: 10.66.0.0/16, pools: [10.66.0.1-10.66.99.99]}\n"
+		"  - {prefix: 10.66.0.0/16, pools: [10.66.0.1-10.66.99.99]}\n" + Source6
 	conf, err := Parse(source)
 	if err != nil {
 		return err
@@ -71,6 +72,13 @@ func (c *Cluster) live(period int) error {
 		hw := []byte{0x06, 0x67, 0, 0, byte(period), byte(n)}
 		who := storage.Client{Key: lease.HardwareKey(1, hw), HType: 1, CHAddr: string(hw), Hostname: "laptop"}
 		commands = append(commands, Bind(who, "10.66.0.0/16", fmt.Sprintf("10.66.%d.%d", period, 1+n)))
+		if n == 0 {
+			duid := append([]byte{0, 3, 0, 1}, hw...)
+			who.Key = lease.AddressesKey(1, duid)
+			commands = append(commands, Bind6(who, fmt.Sprintf("2001:db8:67::1:%x/128", period)))
+			who.Key = lease.PrefixesKey(1, duid)
+			commands = append(commands, Bind6(who, fmt.Sprintf("2001:db8:1001:%x00::/56", period)))
+		}
 	}
 	third := currentMember(3)
 	third.Node.ID = storage.NodeID(fmt.Sprint("former-", period))

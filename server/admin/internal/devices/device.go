@@ -72,6 +72,7 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 		asked <- s.Finder.SharedAddresses(s.Finder.AskNode.All(ctx, &st))
 	}()
 	found, partial := s.match(ctx, &now, wanted)
+	present := found.present(now.Now)
 	if found.isEmpty() {
 		found = partial
 	}
@@ -102,6 +103,9 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 		}
 		d.out.Name = cmp.Or(d.out.GetName(), d.out.GetSentName(), d.out.GetHostname())
 		resp.Devices = append(resp.Devices, d.out)
+	}
+	if d := g.only(present); d != nil && len(g.all) > 1 && !wanted.unit.Addr.IsValid() {
+		resp.PresentKey = d.out.GetKey()
 	}
 	if len(g.all) == 1 {
 		d, link := g.all[0], req.GetLink()

@@ -15,7 +15,7 @@ type Shortcut struct{ Got, Want string }
 // the number of leases in the excerpt.
 func (s *Service) Resolved(ctx context.Context, name string) (_ Shortcut, leases int) {
 	describe := func(r *roster) string {
-		found, err := r.find("name", nil, name)
+		found, err := r.find("name", (*roster).presentAs, name)
 		if err != nil {
 			return err.Error()
 		}

@@ -24,13 +24,8 @@ import (
 // preference reports whether device d hides the other devices with a name.
 type preference func(r *roster, d *summary, name string) bool
 
-// isPresent is the preference for the devices that have an address, wait for one, or have a reservation.
-func isPresent(_ *roster, d *summary, _ string) bool {
-	return d.state != adminv1.DeviceState_DEVICE_STATE_INACTIVE || d.reserved
-}
-
 // find returns the device for each text: its key, one of its names, or its address. Only whole texts match,
-// because the caller may change the device. field names the texts in errors. prefer may be nil.
+// because the caller may change the device. field names the texts in errors.
 func (r *roster) find(field string, prefer preference, texts ...string) ([]summary, error) {
 	found := make(map[string][]summary, len(texts))
 	for _, words := range texts {
@@ -55,7 +50,7 @@ func (r *roster) find(field string, prefer preference, texts ...string) ([]summa
 	for _, words := range texts {
 		list := found[normal(words)]
 		if own := slices.DeleteFunc(slices.Clone(list), func(d summary) bool {
-			return prefer == nil || !prefer(r, &d, words)
+			return !prefer(r, &d, words)
 		}); len(own) > 0 {
 			list = own
 		}
@@ -149,16 +144,12 @@ func isName(words string) bool {
 }
 
 // resolveAddress replaces a name with the address of the device's lease. If the device has several leases,
-// only a call that reads may take the first. Likewise, only such a call ignores former devices of that name.
+// only a call that reads may take the first.
 func (s *Service) resolveAddress(ctx context.Context, address *string, reads bool) error {
 	if _, isHardware := api.ParseHardware(*address); !isName(*address) && !isHardware {
 		return nil
 	}
-	var prefer preference
-	if reads {
-		prefer = isPresent
-	}
-	r, d, err := s.named(ctx, "address", *address, prefer)
+	r, d, err := s.named(ctx, "address", *address, (*roster).presentAs)
 	if err != nil {
 		return err
 	}
@@ -256,7 +247,7 @@ func (s *Service) ReserveDevices(ctx context.Context, req *adminv1.ReserveDevice
 	if err != nil {
 		return nil, err
 	}
-	found, err := r.find("devices", nil, req.GetDevices()...)
+	found, err := r.find("devices", (*roster).presentAs, req.GetDevices()...)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -21,6 +23,7 @@ import (
 const (
 	suggestedDevicesMax = 8
 	suggestedSubnetsMax = 4
+	itemsPerDevice      = 4 // A device can have several leases.
 	// suggestTimeout is the maximum time for which suggestions wait for the last messages of other nodes.
 	suggestTimeout = 500 * time.Millisecond
 )
@@ -46,15 +49,19 @@ func (s Suggestions) Suggest(ctx context.Context, req *adminv1.SuggestRequest,
 		return nil, err
 	}
 	wanted.both, wanted.timeout = true, suggestTimeout
+	wanted.most = suggestedDevicesMax * itemsPerDevice
+	exact, partial := s.Devices.match(ctx, &now, wanted)
 	return &adminv1.SuggestResponse{
-		Devices: s.Devices.candidates(ctx, &now, wanted, suggestedDevicesMax),
+		Devices: s.Devices.candidates(ctx, &now, exact, partial, suggestedDevicesMax),
 		Subnets: suggestedSubnets(now.Compiled, wanted),
 	}, ctx.Err()
 }
 
 // Identify returns the key of the only device that matches a text, or "" if no device matches. If several
-// devices match, the error lists them for field.
-func (s *Service) Identify(ctx context.Context, field, words string) (string, error) {
+// devices match, the error lists them for field. A present device that matches exactly hides the former
+// devices, unless the caller asks about a time before its lease. at is that time, or nil.
+func (s *Service) Identify(ctx context.Context, field, words string, at *timestamppb.Timestamp,
+) (string, error) {
 	wanted, err := parseDeviceQuery(words)
 	if err != nil {
 		return "", nil //nolint:nilerr // An empty text matches no device.
@@ -63,7 +70,15 @@ func (s *Service) Identify(ctx context.Context, field, words string) (string, er
 	if err != nil {
 		return "", err
 	}
-	switch found := s.candidates(ctx, &now, wanted, api.CandidatesMax+1); len(found) {
+	const most = api.CandidatesMax + 1
+	wanted.most = most * itemsPerDevice
+	exact, partial := s.match(ctx, &now, wanted)
+	found := s.candidates(ctx, &now, exact, partial, most)
+	present := exact.present(now.Now)
+	if len(found) > 1 && !present.isEmpty() && (at == nil || s.begunBy(present.leases, at.AsTime())) {
+		found = s.candidates(ctx, &now, present, matches{}, most)
+	}
+	switch len(found) {
 	case 0:
 		return "", ctx.Err()
 	case 1:
@@ -77,11 +92,8 @@ func (s *Service) Identify(ctx context.Context, field, words string) (string, er
 }
 
 // candidates returns the first devices that match, without their details.
-func (s *Service) candidates(ctx context.Context, now *configs.State, w *deviceQuery, most int,
+func (s *Service) candidates(ctx context.Context, now *configs.State, exact, partial matches, most int,
 ) (out []*adminv1.SuggestedDevice) {
-	const itemsPerDevice = 4 // A device can have several leases.
-	w.most = most * itemsPerDevice
-	exact, partial := s.match(ctx, now, w)
 	var g deviceIndex
 	about := map[*device]*adminv1.SuggestedDevice{}
 	var holders []lastseen.Holder

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	"port67/internal/storage/consent"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
@@ -24,8 +26,9 @@ type Service struct {
 	Stopping <-chan struct{}
 	Watches  chan struct{}
 	Recaller Recaller
-	// Identify returns the key of the only device that matches a text, or "" if no device matches.
-	Identify func(ctx context.Context, field, words string) (string, error)
+	// Identify returns the key of the only device that matches a text, or "" if no device matches. at is the
+	// time that the caller asks about, or nil.
+	Identify func(ctx context.Context, field, words string, at *timestamppb.Timestamp) (string, error)
 }
 
 // reading returns s for one call. A stale call reads the state from which this node serves.
