@@ -126,3 +126,20 @@ func TestHistory_RepeatsPushOutNoOtherRevision(t *testing.T) {
 		})
 	}
 }
+
+func TestPrepare_RevokesClientCertificates(t *testing.T) {
+	w := newWorld(t, office())
+	w.must(PutAccount{Account: access.Account{Name: "ada", Role: access.Viewer}})
+	for i := range byte(2) {
+		w.must(AddAPIToken{access.Token{
+			Hash: [32]byte{i}, Authority: [32]byte{i}, Account: "ada", Role: access.Viewer, Expires: w.s.clock + day,
+		}})
+	}
+	first := node("new")
+	first.Level = Level
+	w.s.Prepare(Found{ClusterID: "restored", Node: first}, noon)
+	book := w.restored().view().Accounts()
+	if got := book.Tokens(); len(got) != 1 || got[0].Hash[0] != 0 {
+		t.Errorf("got %v, want only the token", got)
+	}
+}

@@ -70,6 +70,7 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	s.identity = identity{
 		clusterID: f.ClusterID, caCert: bytes.Clone(f.CACert), caKey: bytes.Clone(f.CAKey), uuid: s.known6.duid[2:],
 	}
+	s.revokeCertificates()
 	s.receivers.Restart(s.receiverStart())
 	s.receiversDigest.changed()
 	s.noteIdentity()
@@ -80,6 +81,16 @@ func (s *State) Prepare(f Found, wall int64) Result {
 		s.predecessor = predecessor{}
 	}
 	return s.putNode(f.Node)
+}
+
+// revokeCertificates removes all client certificates, because they are valid only for the old cluster.
+func (s *State) revokeCertificates() {
+	for _, t := range s.access.Tokens() {
+		if t.Authority != [len(t.Authority)]byte{} {
+			s.access.Revoke(t.Hash)
+		}
+	}
+	s.accessDigest.changed()
 }
 
 // closePools begins a recovery under the current configuration.
