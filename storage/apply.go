@@ -227,7 +227,11 @@ func (s *State) prune() {
 	}
 	s.declines = s.declines[n:]
 	s.pruneTokens()
-	if s.access.Prune(s.clock) {
+	pruneAccess := s.access.Prune
+	if s.level >= feature.ExpiredTokens {
+		pruneAccess = s.access.PruneLate
+	}
+	if pruneAccess(s.clock) {
 		s.accessDigest.changed()
 	}
 	s.pruneFormers()

@@ -4,7 +4,9 @@ import (
 	"testing"
 
 	"port67/internal/feature"
+	"port67/storage/access"
 	"port67/storage/config"
+	"port67/storage/lease"
 )
 
 func TestDates_Outage(t *testing.T) {
@@ -63,5 +65,24 @@ func TestSerial_RFC1982_3_2_NeverGoesBackwards(t *testing.T) {
 	w.must(SetConfig{Expected: w.s.revision, Config: conf, Wall: wall + 5*365*day})
 	if after := uint32(w.view().LastSerial()); int32(after-before) <= 0 {
 		t.Errorf("serial number %d after %d", after, before)
+	}
+}
+
+func TestDates_ExpiredTokensStayForTheirAlarm(t *testing.T) {
+	for level, kept := range map[uint32]int{feature.ExpiredTokens - 1: 0, feature.ExpiredTokens: 1} {
+		w := newWorldAt(t, level, office())
+		w.must(PutAccount{Account: access.Account{Name: "ada", Role: access.Viewer}})
+		for i, valid := range []lease.Instant{day, 8 * day} {
+			w.must(AddAPIToken{access.Token{
+				Hash: [32]byte{byte(i)}, Account: "ada", Role: access.Viewer, Expires: w.s.clock + valid,
+			}})
+		}
+		for _, want := range []int{kept, 0} {
+			w.after(12*day, Tick{})
+			w = w.restored()
+			if got := w.s.access.Tokens(); len(got) != want {
+				t.Errorf("level %d: got %v, want %d tokens", level, got, want)
+			}
+		}
 	}
 }

@@ -126,4 +126,6 @@ const (
 	ReservedCards = 7
 	// Dates keeps the wall times of past instants, and limits the steps of the zones' serial numbers.
 	Dates = 7
+	// ExpiredTokens keeps the tokens of programs for some time after their expiry.
+	ExpiredTokens = 7
 )

@@ -184,13 +184,15 @@ func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byt
 				"caught up with the cluster yet: try again, or ask another node; "+accounts.ViewRemedy)
 	}
 	left := s.backend.TimeLeft(&t)
+	if ok { // A call with an expired token also shows that the token is in use.
+		s.finder.NoteToken(&t, left)
+	}
 	if !ok || a.Disabled || a.Name == "" || left == 0 {
 		return c, &api.CallError{
 			Code: codes.Unauthenticated,
 			Text: what + ": unknown, revoked or expired: log in again, or get a new one",
 		}
 	}
-	s.finder.NoteToken(&t, left)
 	c.Name, c.Account, c.Role, c.Subnets, c.Token = a.Name, a.Name, min(a.Role, t.Role), a.Subnets, &t
 	c.Way = what
 	if t.Session {

@@ -121,3 +121,26 @@ func TestExpiry_OnlyTokensInUseRaiseAnAlarm(t *testing.T) {
 		t.Errorf("got %q, want only the token %s", got, id)
 	}
 }
+
+func TestExpiry_AlarmOutlastsTheToken(t *testing.T) {
+	c, _ := dated(t)
+	conn, ctx := serve(t, c), deadline(t)
+	root := adminv1.NewAccessServiceClient(conn)
+	staff(t, root, "robot", adminv1.Role_ROLE_VIEWER)
+	made := tokenFor(t, root, 240*time.Hour)
+	c.Advance(241 * time.Hour)
+	wantCode(t, second(root.WhoAmI(bearing(t, made.GetToken()), &adminv1.WhoAmIRequest{})), codes.Unauthenticated)
+	for got := ""; !strings.Contains(got, "is in use, but expired on"); <-time.After(20 * time.Millisecond) {
+		list, err := adminv1.NewAlarmServiceClient(conn).ListAlarms(ctx, &adminv1.ListAlarmsRequest{})
+		if err != nil {
+			t.Fatalf("got %s, %v; want an alarm about the expired token", got, err)
+		}
+		got = list.String()
+	}
+	if list, err := root.ListAPITokens(ctx, &adminv1.ListAPITokensRequest{}); err != nil || len(list.GetApiTokens()) > 0 {
+		t.Errorf("got %v, %v; want no tokens", list, err)
+	}
+	if _, err := root.RevokeAPIToken(ctx, &adminv1.RevokeAPITokenRequest{Id: made.GetApiToken().GetId()}); err != nil {
+		t.Errorf("the remedy of the alarm: %v", err)
+	}
+}

@@ -14,6 +14,9 @@ const (
 	tokensMax   = 4096
 	// sessionsMax is the maximum number of sessions per account. A further login ends the oldest session.
 	sessionsMax = 32
+	// PruneLate keeps a token for keptExpired seconds after its expiry if it was valid for at least
+	// keptLifetime seconds. A token with a shorter lifetime raises no alarm.
+	keptExpired, keptLifetime = 14 * 86400, 7 * 86400
 )
 
 // Book holds all accounts and tokens. Its slices are never changed in place, so a copy of a Book is not
@@ -23,6 +26,8 @@ type Book struct {
 	tokens   []Token   // sorted by Hash
 	// first is the earliest expiry of a token, or Never if there are no tokens.
 	first lease.Instant
+	// firstLate is like first, for the results of keptUntil.
+	firstLate lease.Instant
 }
 
 // NewBook returns a Book that takes ownership of accounts, sorted by name, and tokens, sorted by hash.
@@ -33,9 +38,10 @@ func NewBook(accounts []Account, tokens []Token) Book {
 }
 
 func (b *Book) setTokens(tokens []Token) {
-	b.tokens, b.first = tokens, lease.Never
+	b.tokens, b.first, b.firstLate = tokens, lease.Never, lease.Never
 	for i := range tokens {
 		b.first = min(b.first, tokens[i].Expires)
+		b.firstLate = min(b.firstLate, keptUntil(&tokens[i]))
 	}
 }
 
@@ -153,13 +159,16 @@ func (b *Book) Add(now lease.Instant, t Token) string {
 		return "the name of a token must be text of at most 64 bytes"
 	case t.Expires <= now || t.Expires == lease.Never:
 		return "the token has already expired, or has no expiry time"
-	case len(b.tokens) >= tokensMax:
+	case len(b.tokens) >= tokensMax && b.first > now:
 		return "there are too many tokens: revoke some"
+	}
+	if len(b.tokens) >= tokensMax {
+		b.Prune(now)
 	}
 	if t.Session {
 		b.endOldest(t.Account)
-		i, _ = b.findToken(t.Hash)
 	}
+	i, _ = b.findToken(t.Hash)
 	b.setTokens(slices.Insert(slices.Clone(b.tokens), i, t))
 	return ""
 }
@@ -203,4 +212,22 @@ func (b *Book) Prune(now lease.Instant) bool {
 	}
 	b.end(func(t *Token) bool { return t.Expires <= now })
 	return true
+}
+
+// PruneLate is like Prune, but keeps the expired token of a program for some time, so that an alarm can name
+// the token until it is revoked.
+func (b *Book) PruneLate(now lease.Instant) bool {
+	if b.firstLate > now {
+		return false
+	}
+	b.end(func(t *Token) bool { return keptUntil(t) <= now })
+	return true
+}
+
+// keptUntil returns the instant at which PruneLate removes t.
+func keptUntil(t *Token) lease.Instant {
+	if t.Session || t.Expires-t.Created < keptLifetime {
+		return t.Expires
+	}
+	return t.Expires.Add(keptExpired)
 }

@@ -36,6 +36,7 @@ func namesForTheState() map[string]string {
 		"port67/storage.View.Calendar":               "other packages read the state only through a View",
 		"port67/storage.View.NeedsEvent":             "other packages read the state only through a View",
 		"port67/storage.Extend.OnlyEvent":            "it is a field of a command in the log",
+		"port67/storage/access.Book.PruneLate":       "package storage chooses it by the feature level",
 		"port67/storage/zone.Serials.Wall":           "package storage limits the steps by the feature level",
 		"port67/cluster/journal.Journal.SetCalendar": "package cluster owns the state",
 

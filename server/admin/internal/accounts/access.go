@@ -390,7 +390,7 @@ func (s *Service) DeleteAccount(ctx context.Context, req *adminv1.DeleteAccountR
 	s.Cluster.Read(func(v storage.View) {
 		book := v.Accounts()
 		for _, t := range book.Tokens() {
-			if t.Account == a.Name {
+			if t.Account == a.Name && t.Expires > v.Clock() {
 				resp.Tokens++
 			}
 		}

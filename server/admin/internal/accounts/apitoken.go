@@ -95,7 +95,8 @@ func (s *Service) ListAPITokens(ctx context.Context, req *adminv1.ListAPITokensR
 	if err != nil {
 		return nil, err
 	}
-	tokens := book.Tokens()
+	now := s.Clock()
+	tokens := slices.DeleteFunc(book.Tokens(), func(t access.Token) bool { return t.Expires <= now })
 	slices.SortStableFunc(tokens, func(x, y access.Token) int {
 		return cmp.Or(strings.Compare(x.Account, y.Account), int(x.Created-y.Created))
 	})

@@ -59,26 +59,35 @@ func (fi *Finder) noteUse(key string, lifetime, left time.Duration) {
 	fi.Memory.Add(n)
 }
 
-// addCredentials adds the alarms about tokens and client certificates that are in use and expire soon.
+// addCredentials adds the alarms about tokens and client certificates that are in use, and that expire soon
+// or have expired recently.
 func (fi *Finder) addCredentials(alarms raised) {
 	for _, t := range fi.usedTokens() {
-		if left := fi.TimeLeft(&t); left > 0 && left < warningTime(lifetimeOf(&t)) {
-			alarms.add(expiring("token "+t.ID()+" of "+t.Account, fi.Deadline(t.Created, t.Expires).AsTime(),
-				replacement(&t)))
+		if left := fi.TimeLeft(&t); left < warningTime(lifetimeOf(&t)) {
+			alarms.add(expiring(credentialName(&t), fi.Deadline(t.Created, t.Expires).AsTime(), left, replacement(&t)))
 		}
 	}
 	for text := range fi.inUse(adminPrefix) {
 		end, err := time.Parse(time.RFC3339, text)
-		if left := time.Until(end); err == nil && left > 0 && left < checkup.CertificateLeft {
-			alarms.add(expiring("certificate admin.crt", end, ""))
+		if left := time.Until(end); err == nil && left.Abs() < checkup.CertificateLeft {
+			alarms.add(expiring("certificate admin.crt", end, left, ""))
 		}
 	}
+}
+
+func isCertificate(t *access.Token) bool { return t.Authority != [len(t.Authority)]byte{} }
+
+func credentialName(t *access.Token) string {
+	if isCertificate(t) {
+		return "certificate " + t.ID() + " of " + t.Account
+	}
+	return "token " + t.ID() + " of " + t.Account
 }
 
 // replacement returns the advice for a token that expires. The new token gets no higher role.
 func replacement(t *access.Token) string {
 	next := "a new certificate"
-	if t.Authority == [len(t.Authority)]byte{} {
+	if !isCertificate(t) {
 		next = "a new token (dhcpctl user token add " + t.Account + " --role " + t.Role.String() + ")"
 	}
 	if t.Name != "" {
@@ -114,8 +123,12 @@ func (fi *Finder) usedTokens() (out []access.Token) {
 	return out
 }
 
-func expiring(subject string, end time.Time, remedy string) *Alarm {
+func expiring(subject string, end time.Time, left time.Duration, remedy string) *Alarm {
+	text := "is in use, and expires on "
+	if left <= 0 {
+		text = "is in use, but expired on "
+	}
 	return credentialExpires.of(subject, &Alarm{
-		Subject: subject, Text: "is in use, and expires on " + end.UTC().Format(time.DateOnly), Remedy: remedy,
+		Subject: subject, Text: text + end.UTC().Format(time.DateOnly), Remedy: remedy,
 	})
 }

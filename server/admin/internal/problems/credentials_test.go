@@ -11,7 +11,7 @@ import (
 )
 
 func TestAdminCertificate_InUse(t *testing.T) {
-	for daysLeft, want := range map[int]int{300: 0, 20: 0, 10: 1, -1: 0} {
+	for daysLeft, want := range map[int]int{300: 0, 20: 0, 10: 1, -1: 1, -15: 0} {
 		fi, alarms := &Finder{Memory: &memory.Store{}}, raised{}
 		end := time.Now().AddDate(0, 0, daysLeft)
 		fi.NoteAdminCertificate(&x509.Certificate{NotBefore: end.AddDate(-1, 0, 0), NotAfter: end})
@@ -31,6 +31,13 @@ func TestToken_OfAMonthlyJob(t *testing.T) {
 	}
 	const want = `"report" a new token (dhcpctl user token add robot --role viewer)`
 	if got := replacement(token); !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestCertificate_IsNotCalledAToken(t *testing.T) {
+	cert := &access.Token{Account: "robot", Authority: [32]byte{1}}
+	if got, want := credentialName(cert), "certificate "+cert.ID()+" of robot"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

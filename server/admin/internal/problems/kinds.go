@@ -228,7 +228,7 @@ var alarmKinds = [...]struct {
 	backupOverdue: {"backup_overdue", weakens, "backups", "Backups have stopped",
 		"operations/backup.md#scheduled-backups",
 		"check the job that runs dhcpctl backup create: systemctl status port67-backup.service"},
-	credentialExpires: {"credential_expires", weakens, "certificates", "The NAME expires soon",
+	credentialExpires: {"credential_expires", weakens, "certificates", "The NAME must be replaced",
 		"operations/access.md#expiry", "create accounts for the users of admin.crt, then mute this alarm"},
 	unknownLink: {"unknown_link", sparesDevices, "clients", "No subnet for the devices behind NAME",
 		"operations/relays.md", "add a subnet for the link"},
