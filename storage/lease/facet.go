@@ -60,11 +60,10 @@ var hashSeed = maphash.MakeSeed()
 // it with the lease. Nothing that nodes store or exchange depends on the hash.
 func hashOf(f Facet, value string) uint64 { return maphash.String(hashSeed, value) + uint64(f) }
 
-// facetKey returns the index key of a value for the leases in the sets m. The name of a lease outside the set
-// bound has another key, so that a DNS query takes no longer after years of reusing a name. The other facets
-// are looked up too seldom to be worth moving their entries.
+// facetKey returns the index key of a value for the leases in the sets m. A lease outside the set bound has
+// another key, so that a DNS query or a leasequery takes no longer after years of reusing a value.
 func facetKey(f Facet, value string, m membership) uint64 {
-	if f == ByName && !m.in(bound) {
+	if !m.in(bound) {
 		return ^hashOf(f, value)
 	}
 	return hashOf(f, value)
@@ -82,16 +81,10 @@ func (x *facets) each(l *Lease, m membership, do func(key uint64, a netip.Addr))
 // put updates the index for l, which replaces old. was and is are their sets. A renewal that changes no facet
 // costs nothing.
 func (x *facets) put(old, l *Lease, was, is membership) {
-	switch {
-	case old.HType != l.HType || old.CHAddr != l.CHAddr || old.RelayInfo != l.RelayInfo ||
-		old.Hostname != l.Hostname:
+	if old.HType != l.HType || old.CHAddr != l.CHAddr || old.RelayInfo != l.RelayInfo ||
+		old.Hostname != l.Hostname || was.in(bound) != is.in(bound) {
 		x.each(old, was, x.remove)
 		x.each(l, is, x.add)
-	case was.in(bound) != is.in(bound) && slices.Contains(x.kinds, ByName):
-		if name, ok := l.Facet(ByName); ok {
-			x.remove(facetKey(ByName, name, was), l.Addr)
-			x.add(facetKey(ByName, name, is), l.Addr)
-		}
 	}
 }
 
@@ -187,10 +180,8 @@ func (t *Table) Collecting() bool { return t.facets != nil && !t.facets.whole }
 // if f is not indexed or the index is incomplete.
 func (t *Table) Having(f Facet, value string, from netip.Addr, limit int) (found []Lease, ok bool) {
 	found, ok = t.having(f, value, known, from, limit)
-	if f == ByName { // See facetKey.
-		named, _ := t.having(f, value, bound, from, limit)
-		found = ascending(append(found, named...))
-	}
+	running, _ := t.having(f, value, bound, from, limit) // See facetKey.
+	found = ascending(append(found, running...))
 	if limit >= 0 && len(found) > limit {
 		found = found[:limit]
 	}

@@ -219,3 +219,31 @@ func BenchmarkAdvance(b *testing.B) {
 	b.ResetTimer()
 	t.Advance(Genesis, b.N)
 }
+
+// BenchmarkEnded measures the end of 100,000 leases, and a lookup of a value that 1,000 of them have.
+func BenchmarkEnded(b *testing.B) {
+	const n = 100_000
+	t := big(n, true)
+	b.Run("Advance", func(b *testing.B) {
+		for b.Loop() {
+			b.StopTimer()
+			fresh := big(n, true)
+			b.StartTimer()
+			fresh.Advance(Genesis+9999, n)
+		}
+	})
+	t.Advance(Genesis+9999, n)
+	b.Run("BoundHaving", func(b *testing.B) {
+		for b.Loop() {
+			t.BoundHaving(ByRelayID, "relay07", 10)
+		}
+	})
+}
+
+func TestBoundHaving_ReadsNoEndedLease(t *testing.T) {
+	table := big(10, true)
+	table.Advance(Genesis+9999, 10)
+	for a := range table.facets.of(facetKey(ByRemoteID, "remote0007", 1<<bound), netip.Addr{}) {
+		t.Errorf("the ended lease of %v is indexed with the bound leases", a)
+	}
+}

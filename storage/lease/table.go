@@ -314,7 +314,7 @@ func (t *Table) Advance(now Instant, limit int) {
 			return
 		}
 		t.due.remove(key, a)
-		if t.hasNames() {
+		if t.facets != nil {
 			l, _ := t.Get(a)
 			t.facets.put(&l, &l, t.sets(&l), 1<<known)
 			t.noteName(&l, &Lease{Addr: a})
