@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/storage/standing"
 	"port67/internal/thousands"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
@@ -264,12 +265,6 @@ func sharedSeverity(list ...*SharedAddress) adminv1.AlarmSeverity {
 // mayBeOneDevice reports whether a single device could have sent the same messages: a laptop that alternates
 // between docks, or a device that sends the usual identifier of its card in only some messages.
 func (s *SharedAddress) mayBeOneDevice() bool {
-	first, second := s.Machines[0].Client, s.Machines[1].Client
-	return s.Clones() || isUsualIdentifier(first, second) || isUsualIdentifier(second, first)
-}
-
-// isUsualIdentifier reports whether id consists of the type and the address of card (RFC 2132 §9.14).
-func isUsualIdentifier(id, card lease.Key) bool {
-	htype, addr, ok := card.Hardware()
-	return ok && id == lease.ClientIDKey(append([]byte{htype}, addr...))
+	card := standing.CardIn(s.Machines[0].Client)
+	return s.Clones() || card != "" && card == standing.CardIn(s.Machines[1].Client)
 }
