@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -224,7 +225,11 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 			Remedy: "If the client needs the old name, reserve that host name, and set ddns.domain for its subnet.",
 		}
 	}
-	return s.configuredCause(o, d)
+	c := s.configuredCause(o, d)
+	if d.code == 1 && !o.After.IPv6 && c.Remedy == d.keepValue() { // A mask must not contradict its subnet.
+		c.Remedy = "If the client needs the old mask, correct the prefix of its subnet."
+	}
+	return c
 }
 
 // configuredCause returns why a setting differs that the configuration can set.
@@ -234,6 +239,11 @@ func (s *Stage) configuredCause(o *Observation, d *Difference) Cause {
 	sub := cmp.Or(s.subnetOf(o.After), x.Trace.Subnet)
 	if sub != nil {
 		c.Subnet = sub.Home().Prefix
+	}
+	if asked := decisiveRequest(o, x); asked != 0 && d.What == WhatLeaseTime {
+		c.Why = "The client asks for " + config.FormatSeconds(asked) + ", so lease.default does not apply."
+		c.Remedy = "To keep the old lease time, use it as " + limitFor(o, asked) + "."
+		return c
 	}
 	var line explanation.OptionLine
 	code := cmp.Or(d.code, map[string]uint16{WhatServerName: 66, WhatBootFile: 67}[d.What])
@@ -284,6 +294,31 @@ func (s *Stage) configuredCause(o *Observation, d *Difference) Cause {
 		c.Remedy = d.withhold(o.After, x.Trace.Effective)
 	}
 	return c
+}
+
+// decisiveRequest returns the lease time that a DHCPv4 client has asked for, if the request explains the new
+// answer, and otherwise 0.
+func decisiveRequest(o *Observation, x *explanation.Explanation) lease.Seconds {
+	if o.After.IPv6 || x.Trace.Effective == nil {
+		return 0
+	}
+	data, _ := x.Query.Options.Get(51)
+	if len(data) != 4 {
+		return 0
+	}
+	asked := lease.Seconds(binary.BigEndian.Uint32(data))
+	if x.Trace.Effective.LeaseTime(asked) != o.After.LeaseTime {
+		return 0
+	}
+	return asked
+}
+
+// limitFor returns the key that turns a requested lease time into the old answer.
+func limitFor(o *Observation, asked lease.Seconds) string {
+	if was := o.Before.LeaseTime; was > asked || was == asked && o.After.LeaseTime > asked {
+		return "lease.min"
+	}
+	return "lease.max"
 }
 
 // withhold returns the remedy for an additional setting of an answer. The remedy concerns only the clients

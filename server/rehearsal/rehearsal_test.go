@@ -277,3 +277,25 @@ func TestCompare_TemporaryAddresses(t *testing.T) {
 		}
 	}
 }
+
+// The client asks for 30 minutes, so lease.default has no effect on it.
+func TestCompare_RemedyNamesTheKeyThatDecides(t *testing.T) {
+	const subnet, rapid = "prefix: 10.67.0.0/24", ", rapid-commit: on" // Only a grant has a binding lease time.
+	for _, c := range []struct{ before, after, want string }{
+		{subnet + ", lease: {min: 1h}", subnet, "as lease.min."},
+		{subnet + ", lease: {default: 10m, max: 10m}", subnet, "as lease.max."},
+		{subnet, subnet + ", lease: {min: 1h}", "as lease.min."},
+		{subnet, subnet + ", lease: {default: 10m, max: 10m}", "as lease.max."},
+		{"prefix: 10.67.0.0/23", subnet, "correct the prefix of its subnet."},
+	} {
+		hardware := []byte{2, 0x67, 0, 0, 0, 1}
+		old := stageOf(t, nil, subnet, c.before+rapid)
+		m := old.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
+			netip.MustParseAddr("10.67.0.12"))
+		m.Payload = append(ask.Append4(m.Payload[:len(m.Payload)-1], 51, []byte{0, 0, 7, 8}), 80, 0, 255)
+		before := old.Play(&m)
+		if got := findings(stageOf(t, nil, subnet, c.after+rapid), &m, &before); !strings.HasSuffix(got, c.want) {
+			t.Errorf("from %s to %s: got %q, want %q", c.before, c.after, got, c.want)
+		}
+	}
+}
