@@ -121,3 +121,41 @@ func TestDiffConfig_NeedsTheRoleThatMaySeeClients(t *testing.T) {
 		t.Errorf("a rehearsal shows clients to %+v, but their last messages need %+v", diff, devices)
 	}
 }
+
+// The device calls itself "android", and then loses its pool.
+func TestDiffConfig_NamesADeviceLikeItsReservation(t *testing.T) {
+	for want, inFile := range map[string]string{
+		"Till, hall 2": "",
+		"till":         "{hardware: 02:67:00:00:00:34, hostname: till}",
+		"android":      "{hardware: 02:67:00:00:00:35, hostname: other}",
+	} {
+		c := sample(t)
+		raise(c)
+		conn := serveRemembering(t, c)
+		service := adminv1.NewConfigServiceClient(conn)
+		if inFile == "" {
+			addRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{
+				Subnet: "10.68.0.0/24", Hardware: []string{"02:67:00:00:00:34"}, Hostname: "till", Name: want,
+			})
+		}
+		source := admintest.Source + "    reservations: [" + inFile + "]\n"
+		if _, err := service.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: source}); err != nil {
+			t.Fatal(err)
+		}
+		c.Receive("n1", c.Wall(lease.Genesis), "10.68.0.1", admintest.Relayed(0x34, "10.68.0.1", "\x35\x03",
+			"\x0candroid", "\x32\x0a\x44\x00\x0f", "\x36\x0a\x43\x00\x02"))
+		resp, err := service.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{
+			Source: strings.Replace(source, "10.68.0.19", "10.68.0.14", 1), Rehearse: true,
+		})
+		groups := resp.GetRehearsal().GetGroups()
+		if err != nil || len(groups) != 1 || len(resp.GetStranded()) != 1 {
+			t.Fatal(resp, err)
+		}
+		if got := groups[0].GetExampleHostname(); got != want {
+			t.Errorf("the example: got %q, want %q", got, want)
+		}
+		if got := resp.GetStranded()[0].GetLease().GetDeviceName(); got != want {
+			t.Errorf("the lease: got %q, want %q", got, want)
+		}
+	}
+}

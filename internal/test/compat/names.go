@@ -47,6 +47,8 @@ func namesForTheState() map[string]string {
 		"port67/server/rehearsal.Tally.Alike":          "package change counts clients that it does not play",
 		"port67/server/rehearsal/change.Result.AtRisk": "the admin API reports it",
 
+		"port67/server/rehearsal/change.Result.ReservedNames": "the admin API reports it",
+
 		"port67/ops/migration.Result.AddLike":            embedded,
 		"port67/ops/migration.Result.Alike":              embedded,
 		"port67/server/rehearsal/change.Result.AddLike":  embedded,

@@ -88,7 +88,7 @@ const warnings = (diff) => diff.warnings.length > 0 && [el("h2.warn", {}, "Warni
 /** @param {Diff} diff */
 const stranded = ({ stranded: list, stranded_count: total }) => list.length > 0 && [el("h2.bad", {}, "Clients that would lose their address"),
   table("Stranded leases", ["Address", "Client", "Reason"], list.map(({ lease, reason }) => [
-    el("a.mono", { href: pageOf(lease.address) }, lease.address), lease.hostname || lease.hardware_address, reason]), "",
+    el("a.mono", { href: pageOf(lease.address) }, lease.address), lease.device_name || lease.hardware_address, reason]), "",
   { size: 10, summary: () => list.length < Number(total) && `only the first of ${count(total)} clients` })];
 
 /** @type {Record<string, string>} */

@@ -92,7 +92,7 @@ function difference({ rows, columns, remarks, added, changed, unchanged, refused
     remarks.map((text) => el("p.faint", {}, text)),
     left.length > 0 && el("p.faint", {}, "Columns that are left out: " + left.join(", ")),
     all.length > 0 && table("Rows", ["#Row", "Result", "Reservation", "Change or reason"], all, "", { cellsOf: (row) => [
-      row.row, result(row), [row.reservation.address || row.reservation.prefix, row.reservation.hostname || row.reservation.name].filter(Boolean).join(" "),
+      row.row, result(row), [row.reservation.address || row.reservation.prefix, row.reservation.name || row.reservation.hostname].filter(Boolean).join(" "),
       [...row.problems.map((p) => el("div", {}, (p.column && p.column + ": ") + p.text)),
         ...row.changes.map((c) => el("div", {}, `${word(c.field, "")}: ${c.before || "none"} → ${c.after || "none"}`))],
     ] }),

@@ -80,6 +80,8 @@ type Result struct {
 	Unshown []Value
 	// Hostnames has the names that the examples of the groups have sent.
 	Hostnames map[*rehearsal.Group]string
+	// ReservedNames has the names of the current reservations of those examples.
+	ReservedNames map[*rehearsal.Group]string
 	// Classes has, for small groups, a class that all clients of the group are in under the current
 	// configuration.
 	Classes map[*rehearsal.Group]string
@@ -464,13 +466,15 @@ func (r *run) named(groups []*rehearsal.Group) map[string]*client {
 	return named
 }
 
-// describeGroups finds the host name of each example, and the common class of each small group.
+// describeGroups finds the names of each example, and the common class of each small group.
 func (r *run) describeGroups() {
 	groups, _ := r.result.Groups()
 	r.result.Hostnames, r.result.Classes = map[*rehearsal.Group]string{}, map[*rehearsal.Group]string{}
+	r.result.ReservedNames = map[*rehearsal.Group]string{}
 	left, named := classifiedMax, r.named(groups)
 	for _, g := range groups {
 		r.result.Hostnames[g] = named[g.Example].Hostname
+		r.result.ReservedNames[g] = r.reservedName(named[g.Example])
 		g.Example, _, _ = strings.Cut(g.Example, onAnotherLink)
 		if len(g.Clients) > left {
 			continue

@@ -10,6 +10,7 @@ import (
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // host is a reservation of the current configuration, or a record.
@@ -153,6 +154,19 @@ func (r *run) reservationOf(c *client) *config.CompiledReservation {
 	}
 	id := r.guide.View().Config().Shown(key, hardware, cmp.Or(c.start, c).RelayInfo, nil)
 	return r.reservationOn(c.device.link, id, c.Leases[0].Addr)
+}
+
+// reservedName returns the name of the reservation of c, as the list of leases shows it, or "".
+func (r *run) reservedName(c *client) (name string) {
+	if res := r.reservationOf(c); res != nil {
+		return cmp.Or(res.Name, res.Hostname)
+	}
+	if c.IsIPv6() && c.Hardware != "" { // Most machines are reserved only for IPv4.
+		for _, record := range r.guide.View().Reservations().Having(reservation.HardwareIdentity(c.Hardware)) {
+			name = cmp.Or(name, record.Name, record.Hostname)
+		}
+	}
+	return name
 }
 
 // heard returns the reservations whose clients have a message or a lease, and so are counted already.

@@ -29,7 +29,7 @@ func (l *RecordList) Add(r *reservation.Record) {
 	if !r.Address.IsValid() {
 		name = strings.Join(config.FromRecord(r).Names(), " ")
 	}
-	if called := cmp.Or(r.Hostname, r.Name); called != "" {
+	if called := cmp.Or(r.Name, r.Hostname); called != "" {
 		name += fmt.Sprintf(" %q", called)
 	}
 	l.names = append(l.names, name)

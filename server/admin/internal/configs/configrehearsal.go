@@ -18,6 +18,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/lastmessage"
+	"port67/server/admin/internal/leases"
 	"port67/server/internal/touched"
 	"port67/server/lastseen"
 	"port67/server/rehearsal"
@@ -75,13 +76,18 @@ func (s *Service) forecast(ctx context.Context, now *State, next *config.Compile
 	for _, within := range touched.Prefixes(now.Compiled, next, losers) {
 		s.addStranded(resp, s.Walk(ctx, within, netip.Addr{}), now, next, played)
 	}
+	var listed []*adminv1.Lease
+	for _, stranded := range resp.GetStranded() {
+		listed = append(listed, stranded.GetLease())
+	}
+	leases.AddHeard(ctx, s.Backend, listed)
 }
 
 // addStranded adds those of the leases to resp whose clients cannot keep their addresses.
-func (s *Service) addStranded(resp *adminv1.DiffConfigResponse, leases iter.Seq[lease.Lease], now *State,
+func (s *Service) addStranded(resp *adminv1.DiffConfigResponse, all iter.Seq[lease.Lease], now *State,
 	next *config.Compiled, played *change.Result,
 ) {
-	for l := range leases {
+	for l := range all {
 		cause, wasPlayed := played.Holders[l.Addr]
 		if wasPlayed && cause == nil || l.StatusAt(now.Now) != lease.Bound {
 			continue
@@ -95,6 +101,7 @@ func (s *Service) addStranded(resp *adminv1.DiffConfigResponse, leases iter.Seq[
 		}
 		if resp.StrandedCount++; len(resp.Stranded) < strandedMax {
 			out := s.LeaseOf(&l, now.Compiled, now.Now)
+			out.ReservationName = leases.CurrentName(s.Backend, &l)
 			resp.Stranded = append(resp.Stranded, &adminv1.StrandedLease{Lease: out, Reason: why})
 		}
 	}
@@ -171,14 +178,14 @@ func (s *Service) rehearse(ctx context.Context, old, next *config.Config) (*chan
 	o.At = s.Cluster.Wall(clock)
 	result, err := change.Rehearse(o)
 	if err == nil {
-		s.nameExamples(result, o.Messages)
+		nameExamples(result, o.Messages)
 	}
 	return result, missing, cmp.Or(err, shortage)
 }
 
-// nameExamples gives the examples of the groups the names that lists show: that of a record, or else the name
-// as the client has sent it.
-func (s *Service) nameExamples(r *change.Result, messages []change.Message) {
+// nameExamples gives the examples of the groups the names that lists show: that of a reservation, or else the
+// name as the client has sent it.
+func nameExamples(r *change.Result, messages []change.Message) {
 	groups, _ := r.Groups()
 	names := map[string]string{}
 	for _, g := range groups[:min(len(groups), groupsMax)] {
@@ -196,13 +203,10 @@ func (s *Service) nameExamples(r *change.Result, messages []change.Message) {
 			}
 		}
 	}
-	s.Cluster.Read(func(v storage.View) {
-		for _, g := range groups[:min(len(groups), groupsMax)] {
-			card, _ := api.ParseHardware(g.Example)
-			reserved := api.RecordedName(v.Reservations(), string(card))
-			r.Hostnames[g] = cmp.Or(reserved, names[string(card)], r.Hostnames[g])
-		}
-	})
+	for _, g := range groups[:min(len(groups), groupsMax)] {
+		card, _ := api.ParseHardware(g.Example)
+		r.Hostnames[g] = cmp.Or(r.ReservedNames[g], names[string(card)], r.Hostnames[g])
+	}
 }
 
 // networkTurns lets a node with one processor receive messages during a long computation. Go looks at the

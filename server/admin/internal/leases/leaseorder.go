@@ -57,6 +57,12 @@ func ReservationName(conf *config.Compiled, l *lease.Lease) string {
 	return reservationNames{conf: conf}.of(l)
 }
 
+// CurrentName returns the name of the current reservation of a lease's client, as lists show it.
+func CurrentName(b api.Backend, l *lease.Lease) (name string) {
+	b.Cluster.Read(func(v storage.View) { name = reservationNames{v.Config(), v.Reservations()}.of(l) })
+	return name
+}
+
 // leaseOrders lists the values of order_by, for error messages.
 const leaseOrders = "address, status, name, hardware_address, subnet, circuit_id, last_time, end_time or " +
 	"booked_time"
