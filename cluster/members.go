@@ -254,7 +254,7 @@ func (c *memberChanges) waitDrained(ctx context.Context, id storage.NodeID) erro
 			return nil
 		}
 		if !beat.Sleep(ctx, 20*time.Millisecond) {
-			return fmt.Errorf("node %s: drained, but it still owns buckets: no other node was ready to take them", id)
+			return fmt.Errorf("node %s: drained, but it still has clients: no other node was ready to take them", id)
 		}
 	}
 }

@@ -68,7 +68,7 @@ func (n *Node) askProgram(ctx context.Context, id storage.NodeID, in *peerv1.Pro
 	case status.Code(err) == codes.Unimplemented:
 		return nil, errEarlierRelease
 	case err != nil:
-		return nil, errors.New("not responding; start it, or remove it if it does not come back")
+		return nil, errors.New("not responding; unless it is restarting, start it or remove it")
 	}
 	return reply, nil
 }

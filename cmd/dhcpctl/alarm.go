@@ -37,7 +37,7 @@ func (t *tool) alarmList() *cobra.Command {
   notice    at most a few devices are affected, which the configuration does not provide for
   muted     an operator has muted the alarm, so it does not count for the verdict
 
-DEVICES is the number of devices that have asked in vain, or - if it is unknown. An AGE
+DEVICES is the number of devices that have got no address, or - if it is unknown. An AGE
 with > means that the problem already existed when the nodes started.`,
 		Example: "  dhcpctl alarm list\n  dhcpctl alarm list -o wide", Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -57,14 +57,14 @@ func (t *tool) printAlarms(list *adminv1.ListAlarmsResponse, wide bool) error {
 	}}
 	for _, a := range list.GetAlarms() {
 		table.add(severityWord(a), a.GetTitle(), devicesOf(a), alarmAge(a), a.GetKind(),
-			a.GetSubject()+": "+a.GetText(), a.GetRemedy(), orNone(a.GetCause()))
+			alarmText(a), a.GetRemedy(), orNone(a.GetCause()))
 	}
 	if err := t.list(&table, wide, "no alarms"); err != nil {
 		return err
 	}
 	var below pairs
 	if all := list.GetAlarms(); len(all) > 0 && !wide && all[0].GetMute() == nil {
-		below.add("first", all[0].GetSubject()+": "+all[0].GetText())
+		below.add("first", alarmText(all[0]))
 		below.add("remedy", all[0].GetRemedy())
 	}
 	for _, m := range list.GetMutes() {
@@ -74,6 +74,14 @@ func (t *tool) printAlarms(list *adminv1.ListAlarmsResponse, wide bool) error {
 		fmt.Fprintln(t.out)
 	}
 	return below.print(t.out)
+}
+
+// alarmText returns the subject of an alarm and its text. The text about a lost quorum names its subject.
+func alarmText(a *adminv1.Alarm) string {
+	if a.GetKind() == "quorum_lost" {
+		return a.GetText()
+	}
+	return a.GetSubject() + ": " + a.GetText()
 }
 
 // severityWord returns the severity that the node has given an alarm, or "muted".
@@ -115,5 +123,5 @@ func (t *tool) bootAlarms(c *cobra.Command) ([]*adminv1.Alarm, error) {
 }
 
 func alarmWithRemedy(a *adminv1.Alarm) string {
-	return cmp.Or(a.GetDetails(), a.GetSubject()+": "+a.GetText()) + ": " + a.GetRemedy()
+	return cmp.Or(a.GetDetails(), alarmText(a)) + ": " + a.GetRemedy()
 }

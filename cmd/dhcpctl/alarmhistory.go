@@ -19,8 +19,8 @@ func (t *tool) alarmHistory() *cobra.Command {
 for 90 days, including the times without a quorum. The command needs no quorum.
 
 An alarm that returned within an hour is one entry. TIMES counts its beginnings, and FOR is
-the total time for which it was active. DEVICES is the highest number of devices that asked
-in vain. SEEN BY names the nodes that found the problem.`,
+the total time for which it was active. DEVICES is the highest number of devices that got
+no address. SEEN BY names the nodes that found the problem.`,
 		Example: "  dhcpctl alarm history\n  dhcpctl alarm history --since 18:00 -o wide", Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			req, all := &adminv1.ListAlarmHistoryRequest{PageSize: 2000}, &adminv1.ListAlarmHistoryResponse{}
@@ -59,7 +59,7 @@ func (t *tool) printAlarmHistory(all *adminv1.ListAlarmHistoryResponse, wide boo
 			ended, lasted = none, none
 		}
 		table.add(clock(a.GetStartTime()), ended, lasted, e.GetCount(), severityWord(a), a.GetTitle(), devicesOf(a),
-			orNone(strings.Join(a.GetSeenBy(), ",")), a.GetKind(), a.GetSubject()+": "+a.GetText())
+			orNone(strings.Join(a.GetSeenBy(), ",")), a.GetKind(), alarmText(a))
 	}
 	if n := all.GetDropped(); n > 0 {
 		fmt.Fprintf(t.err, "warning: the history was full, so %d old entries of low severity were dropped\n", n)

@@ -191,10 +191,9 @@ func (t *tool) configDiff() *cobra.Command {
 		Use:   "diff FILE",
 		Short: "Show what a file would change",
 		Long: `Show the effects of applying the file: the settings that it would change, the changes by
-other people that it would undo, and the leases that it would strand. The client of a
-stranded lease cannot keep its address.
+other people that it would undo, and the clients that would lose their addresses.
 
-The node also plays the last message of every known client against the file, and shows
+The node also checks the last message of every known client against the file, and shows
 which clients would get another address, other settings or no address, and why.`,
 		Example: "  dhcpctl config diff dhcp.yaml",
 		Args:    exactly("FILE"),
@@ -303,8 +302,8 @@ func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d
 		}
 		why = append(why, byOthers(others)+" would be undone")
 	}
-	if n := d.GetStrandedCount(); n > 0 {
-		why = append(why, count(n, "lease")+" would be stranded")
+	if d.GetStrandedCount() > 0 {
+		why = append(why, strandedWords(d))
 	}
 	why = append(why, d.GetConflicts()...)
 	if incomplete(d.GetRehearsal()) {
@@ -322,7 +321,7 @@ func (t *tool) configApply() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "apply FILE",
 		Short: "Apply a configuration file on all nodes",
-		Long: `Apply a configuration file on all nodes at once, and show the same forecast as dhcpctl
+		Long: `Apply a configuration file on all nodes at once, and show the same preview as dhcpctl
 config diff. dhcpctl asks for confirmation if a client may lose its address, or if the
 file would undo changes that others have made since it was written. In a script, add
 --yes to confirm. A script undoes changes by others with a warning, unless you add
@@ -390,10 +389,10 @@ func (t *tool) configRollback() *cobra.Command {
 		Use:   "rollback REVISION",
 		Short: "Apply an earlier revision again",
 		Long: `Apply an earlier revision again, as a new revision, and show what it changes. dhcpctl
-asks for confirmation if the rollback may strand leases, or undo changes that others
-have made since that revision. In a script, add --yes to confirm. A script undoes
-changes by others with a warning, unless you add --protect. dhcpctl config history lists
-the revisions.
+asks for confirmation if a client may lose its address, or if the rollback would undo
+changes that others have made since that revision. In a script, add --yes to confirm. A
+script undoes changes by others with a warning, unless you add --protect. dhcpctl config
+history lists the revisions.
 
 A rollback does not change or restore reservations outside the configuration file.`,
 		Example: "  dhcpctl config history\n  dhcpctl config rollback 3",

@@ -25,12 +25,18 @@ func incomplete(r *adminv1.Rehearsal) bool {
 	})
 }
 
+// strandedWords counts the clients that cannot keep their addresses, once for each address.
+func strandedWords(d *adminv1.DiffConfigResponse) string {
+	return rehearsal.Counted(int(d.GetStrandedCount()), "client would lose its address",
+		"clients would lose their addresses")
+}
+
 // strandedForPeople prints the leases whose clients cannot keep their addresses.
 func strandedForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
 	if d.GetStrandedCount() == 0 {
 		return
 	}
-	fmt.Fprintf(w, "\n%s would be stranded:\n", count(d.GetStrandedCount(), "lease"))
+	fmt.Fprintf(w, "\n%s:\n", strandedWords(d))
 	for i, s := range d.GetStranded() {
 		if i == strandedShown {
 			fmt.Fprintf(w, "  and %d more; -o json lists all\n", d.GetStrandedCount()-strandedShown)
@@ -44,7 +50,7 @@ func strandedForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
 // affectedForPeople prints which clients would notice a change. It prints nothing if no client is known.
 func affectedForPeople(w io.Writer, r *adminv1.Rehearsal) {
 	if r.GetFailure() != "" {
-		fmt.Fprintf(w, "\nno client was played: %s\n", r.GetFailure())
+		fmt.Fprintf(w, "\nno client was checked: %s\n", r.GetFailure())
 	}
 	if r.GetClientCount()+r.GetUnservedCount() == 0 && len(r.GetNotPlayed())+len(r.GetMissingNodes()) == 0 {
 		return

@@ -26,7 +26,7 @@ func TestConfigDiff_ShowsTheClientsThatWouldNotice(t *testing.T) {
 	const want = `
 \d clients: 1 keeps its address and settings, 1 gets an address for the first time(?:, \d could not be checked)?\.
 1 client gets no address under either configuration\.
-(?:.* not played: .*\n)?Node n3 runs an earlier release, so its messages are missing\.
+(?:.* not checked: .*\n)?Node n3 runs an earlier release, so its messages are missing\.
 
 1 client gets an address for the first time \(class toys\)
   example: 02:67:00:00:00:23 \(robot\) gets 10\.71\.0\.\d+ instead of none
@@ -56,7 +56,7 @@ func TestConfigApply_AsksIfUncheckedClientsMayBeDenied(t *testing.T) {
 	if err := os.WriteFile(file, []byte(strings.Replace(deviceSite, "deny: [toys]", "deny: [toys, pxe]", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantMatch(t, "a script", ctl(exitUsage, "config", "apply", file), `(?s)may be stranded.*add --yes`)
+	wantMatch(t, "a script", ctl(exitUsage, "config", "apply", file), `(?s)may lose \d+ address.*add --yes`)
 	ctl(0, "config", "apply", file, "--yes")
 }
 

@@ -49,7 +49,7 @@ func (t *tool) rehearseCommand() *cobra.Command {
 migration from Kea, ISC dhcpd, dnsmasq or Windows. The command needs no cluster and no
 root, and sends nothing.
 
-It imports the old server's files, plays the clients' messages of the capture, and
+It imports the old server's files, replays the clients' messages of the capture, and
 compares each answer with the old server's answer. Differences are grouped by cause,
 each with an example, the place in the old configuration, and the remedy. -o wide also
 lists the clients of each group, and the harmless differences.

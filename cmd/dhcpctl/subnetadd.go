@@ -14,7 +14,7 @@ func (t *tool) subnetAdd() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add NETWORK",
 		Short: "Add a subnet",
-		Long: `Add a subnet to the configuration, and show the same forecast as dhcpctl config apply.
+		Long: `Add a subnet to the configuration, and show the same preview as dhcpctl config apply.
 The rest of the text stays as it is. Without --pool, only reserved devices get an address.`,
 		Example: "  dhcpctl subnet add 10.70.0.0/24 --name Annex --pool 10.70.0.100-10.70.0.199 --router 10.70.0.1",
 		Args:    exactly("NETWORK"),

@@ -99,7 +99,7 @@ func takeOverQuestion(r *adminv1.TakeOverResponse) string {
 		prose.List(r.GetAbsent(), "and"))
 	if r.GetDoubt() == "" {
 		return question + "That is safe only if nobody has run this command on " + absent + " since the " +
-			"failure, or will. If you cannot rule out the past, answer no, and use --close-pools. Are you sure?"
+			"failure, or will. If somebody may have run it, answer no, and use --close-pools. Are you sure?"
 	}
 	return question + "Leases may be missing here, because " + r.GetDoubt() + ". So new clients get no " +
 		"address from a pool for about twice its lease time. That is safe if the clock here is right, and " +
@@ -144,10 +144,10 @@ lists them. Run this command when their data folders are wiped or destroyed.`,
 			}
 			old := prose.List(resp.GetOldNodes(), "and")
 			if old == "" {
-				return t.report(resp, "the cluster looks for no old node")
+				return t.report(resp, "there are no old nodes to forget")
 			}
-			if err = t.confirm(c, "Is the old data of %s wiped? A dark machine may still have it.", old); err == nil &&
-				!t.dryRun {
+			err = t.confirm(c, "Is the old data of %s wiped? A machine that is switched off may still have it.", old)
+			if err == nil && !t.dryRun {
 				resp, err = forget(false)
 			}
 			if err != nil {

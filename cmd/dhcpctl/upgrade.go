@@ -169,7 +169,8 @@ The command shows what it is waiting for. It fails after the duration given with
 // steadiness holds the conditions under which the next node may be stopped.
 type steadiness struct {
 	steady, within time.Duration
-	allowOutage    bool // of subnets that depend on one node
+	allowOutage    bool   // of subnets that depend on one node
+	restarting     string // the ID of the node that this command is restarting
 	// more returns further obstacles. So does veto, which is expensive, and is therefore asked only when the
 	// wait would end. Both may be nil.
 	more, veto func(*adminv1.GetStatusResponse) []string
@@ -192,7 +193,7 @@ func (t *tool) awaitSteady(ctx context.Context, c *cobra.Command, s steadiness,
 	var term uint64
 	said, vetoed := "", false
 	for {
-		st, obstacles, err := t.obstacles(c, s.allowOutage)
+		st, obstacles, err := t.obstacles(c, &s)
 		switch code := status.Code(err); {
 		case code == codes.Unavailable, code == codes.DeadlineExceeded:
 			obstacles = []string{"no node answers"}
@@ -231,12 +232,12 @@ func (t *tool) awaitSteady(ctx context.Context, c *cobra.Command, s steadiness,
 }
 
 // obstacles returns the reasons why no node should be stopped now, each with its remedy.
-func (t *tool) obstacles(c *cobra.Command, allowOutage bool) (*adminv1.GetStatusResponse, []string, error) {
+func (t *tool) obstacles(c *cobra.Command, s *steadiness) (*adminv1.GetStatusResponse, []string, error) {
 	st, err := t.status(c)
 	if err != nil {
 		return nil, nil, err
 	}
-	out := obstaclesIn(st, allowOutage)
+	out := s.obstaclesIn(st)
 	same, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.CompareNodes, &adminv1.CompareNodesRequest{})
 	// Release 0.1.0 lacks CompareNodes. It compares states every 30 s, and reports differences in the status.
@@ -250,7 +251,7 @@ func (t *tool) obstacles(c *cobra.Command, allowOutage bool) (*adminv1.GetStatus
 }
 
 // obstaclesIn returns the obstacles that the status of one node shows.
-func obstaclesIn(st *adminv1.GetStatusResponse, allowOutage bool) []string {
+func (s *steadiness) obstaclesIn(st *adminv1.GetStatusResponse) []string {
 	var out []string
 	if !st.GetHasQuorum() {
 		out = append(out, st.GetQuorumMargin())
@@ -258,6 +259,8 @@ func obstaclesIn(st *adminv1.GetStatusResponse, allowOutage bool) []string {
 	for _, n := range st.GetNodes() {
 		name := n.GetName()
 		switch {
+		case !n.GetAlive() && n.GetId() == s.restarting:
+			out = append(out, "node "+name+": not responding yet after its restart")
 		case !n.GetAlive():
 			out = append(out, "node "+name+": not responding; start it, or remove it if it does not come back")
 		case !checkup.Sound(n):
@@ -274,10 +277,10 @@ func obstaclesIn(st *adminv1.GetStatusResponse, allowOutage bool) []string {
 		}
 	}
 	if len(out) == 0 && len(st.GetCleanStops()) > 0 {
-		return obstaclesOfLosses(st.GetCleanStops(), allowOutage)
+		return obstaclesOfLosses(st.GetCleanStops(), s.allowOutage)
 	}
 	if len(out) == 0 && st.GetLossesBearable() > 0 {
-		out = obstaclesOfLosses(st.GetLosses(), allowOutage)
+		out = obstaclesOfLosses(st.GetLosses(), s.allowOutage)
 	}
 	// Nodes of earlier releases send the failure tolerance only under its former name.
 	if len(out) == 0 && st.GetLossesBearable() < 1 {

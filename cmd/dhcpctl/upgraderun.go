@@ -120,7 +120,7 @@ func (r *rollout) run(ctx context.Context) error {
 		// On the way back, the waits would find this out only after the first restart.
 		return fmt.Errorf(pairAdvice, strings.Join(prose.Each(left, (*adminv1.Node).GetName), " "))
 	case r.dryRun:
-		why := obstaclesIn(st, r.allowOutage)
+		why := r.obstaclesIn(st)
 		if len(why) == 0 {
 			why = r.leaderRefusal(st)
 		}
@@ -239,6 +239,7 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 	}
 	r.warnOfOutage(st, name)
 	fmt.Fprintf(r.err, "%s: restarting\n", name)
+	r.restarting = n.GetId()
 	st, err = r.await(ctx, func(st *adminv1.GetStatusResponse) []string {
 		if slices.ContainsFunc(r.outdated(st), func(o *adminv1.Node) bool { return o.GetId() == n.GetId() }) {
 			return []string{"node " + name + " does not run " + version + " yet"}
@@ -249,6 +250,7 @@ func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetS
 		return nil, fmt.Errorf("stopped after the restart of node %s: %w\nRead the log of %[1]s. To go back, "+
 			"install %[3]s on all nodes, wait until %[1]s runs, and repeat this command", name, err, n.GetVersion())
 	}
+	r.restarting = ""
 	fmt.Fprintf(r.err, "%s: restarted, runs %s; steady for %s\n", name, version, shortSpan(r.steady))
 	return st, r.stillBoots(name, lacked)
 }
@@ -293,7 +295,7 @@ func (t *tool) nodeRestart() *cobra.Command {
 	r, all := &rollout{tool: t, restarted: map[string]bool{}}, false
 	r.c = &cobra.Command{
 		Use:   "restart [NODE]",
-		Short: "Restart a node if the cluster can spare it, or all nodes in turn",
+		Short: "Restart a node if the cluster can spare it, or all nodes one by one",
 		Long: `Restart a node: it hands over its clients and exits, and systemd starts the installed
 program. The command is refused if that program does not accept the node file, if another
 node is not responding or stopping, or if the quorum needs it. It does not wait for the node.

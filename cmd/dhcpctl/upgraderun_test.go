@@ -25,6 +25,7 @@ type upgradable struct {
 	adminv1.UnimplementedAlarmServiceServer
 	lacksFiles string // the node that refuses its boot files with v2
 	hangs      string // the node that never finishes stopping
+	staysDown  string // the node that does not respond after its restart
 	pair       bool   // n3 does not exist
 	running    uint32 // the level of a pair's running release; 0 stands for 7
 	level      uint32 // of v2; 0 stands for 5
@@ -44,6 +45,7 @@ func (u *upgradable) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adm
 		n := &adminv1.Node{Id: name, Name: name, Alive: true, Buckets: 1, Version: "v1"}
 		if slices.Contains(u.restarted, name) {
 			n.Version = "v2"
+			n.Alive = name != u.staysDown
 		}
 		st.Nodes = append(st.Nodes, n)
 	}
@@ -111,6 +113,7 @@ func TestUpgradeRun(t *testing.T) {
 			&upgradable{tolerance: 1, restarted: []string{"n2"}}, 0, "n2 n2 n3 n1", "all nodes were restarted",
 		},
 		{"the last node never stops", "node restart --all --steady 0s --within 2s", &upgradable{tolerance: 1, hangs: "n1"}, 1, "n2 n3 n1", "n1 is stopping"},
+		{"a restarting node needs no start", upgrade + brief, &upgradable{tolerance: 1, staysDown: "n2"}, 1, "n2", "waiting: node n2: not responding yet after its restart\n"},
 		{"a pair cannot go back to 0.5.0", upgrade, &upgradable{pair: true}, 1, "", "no node was restarted|for node in n2 n1;"},
 		{"its dry run says so", upgrade + " --dry-run", &upgradable{pair: true}, 1, "", "for node in n2 n1;"},
 		{"so does restart --all", "node restart --all --steady 0s", &upgradable{pair: true}, 1, "", "for node in n2 n1;"},

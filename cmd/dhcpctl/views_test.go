@@ -231,9 +231,9 @@ func TestViews_CountDevicesAndNotLeases(t *testing.T) {
 func TestViews_EvidenceIsADetail(t *testing.T) {
 	v := newTroubled(t).views()
 	for _, tt := range []struct{ command, detail string }{
-		{"status", "not confirmed: no new client has got an address yet"},
+		{"status", "no new client has got an address yet"},
 		{"status", "n1, n2 or n3: clients notice nothing"},
-		{"check cluster", "not confirmed: no new client has got an address yet"},
+		{"check cluster", "no new client has got an address yet"},
 	} {
 		brief, _ := v.run(strings.Fields(tt.command)...)
 		wide, _ := v.run(strings.Fields(tt.command + " -o wide")...)

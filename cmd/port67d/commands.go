@@ -180,8 +180,8 @@ the output of dhcpctl cluster token.`,
 		if err := join(cmd.Context(), s, addr, secret); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s can join the cluster. Next:\n  %s\n  dhcpctl%s cluster "+
-			"status\n",
+		_, err = fmt.Fprintf(cmd.OutOrStdout(),
+			"%s is set up, and joins the cluster when you start it. Next:\n  %s\n  dhcpctl%s cluster status\n",
 			s.Name, nextStart(s, commandLine(cmd, "run"), firstCommand), socketFlag(s))
 		return err
 	}

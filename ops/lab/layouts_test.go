@@ -133,7 +133,7 @@ func (r *layout) loseEach() {
 func TestLayout_OneRoom(t *testing.T) {
 	r := newLayout(t, "", "", "")
 	r.served("one room", servedWithin)
-	r.says(1, "check cluster -o wide", `^DHCP OK - 3 nodes, can lose 1 more node[^;]*; confirmed by a new client`)
+	r.says(1, "check cluster -o wide", `^DHCP OK - 3 nodes, can lose 1 more node[^;]*; a new client got an address`)
 	r.helpers(2, 2)               // as after two nodes were replaced
 	<-time.After(2 * time.Second) // The nodes count the messages of each second together.
 	r.served("one helper address", servedWithin)

@@ -59,9 +59,9 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 	p, b := startPrometheus(t, l), newBrowser(t, func(any) {})
 	b.logIn(l.Node(1), "ada", "correct horse")
 	b.see("No alarms")
-	b.until(`!/not (proven|confirmed)/.test(text("main"))`)
+	b.until(`!/not known yet whether|no new client/i.test(text("main"))`)
 	b.open("Nodes")
-	b.see("The service is not confirmed")
+	b.see("No new client")
 	b.open("Overview")
 	says(1, `^OK: no problem is known`, "status")
 

@@ -324,7 +324,7 @@ func (r *resultRig) compareForecast(s *sickSite, tally *resultTally) {
 	r.pass(10 * time.Second) // The last clients prove an answer by their silence.
 	v := r.verdict(1)
 	if s.defect == noDefect {
-		if len(v.Problems.Alarms) > 0 || !strings.HasPrefix(v.Problems.Confirmation, "confirmed by") {
+		if len(v.Problems.Alarms) > 0 || !strings.HasPrefix(v.Problems.Confirmation, "a new client got an address") {
 			r.t.Errorf("site %+v is healthy, but the verdict is %+v", *s, v.Problems)
 		}
 		tally.healthy.Add(1)

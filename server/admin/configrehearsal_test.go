@@ -47,6 +47,9 @@ func TestDiffConfig_PlaysTheMessagesOfAllNodes(t *testing.T) {
 	if got != want {
 		t.Errorf("got  %swant %s", got, want)
 	}
+	if g.GetRemedy() != "" {
+		t.Errorf("got the remedy %q, want none for an intended value", g.GetRemedy())
+	}
 	for _, req := range []*adminv1.DiffConfigRequest{
 		{Source: otherDomain().GetSource()}, {Source: admintest.Source, Rehearse: true},
 	} {

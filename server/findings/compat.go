@@ -82,7 +82,8 @@ func judgeCluster(s *adminv1.GetStatusResponse, r *Report) {
 		}
 	}
 	if onlyProbes(s) {
-		r.Add(Warning, "nothing: all pools are open, and the probes end by themselves", "%s", s.GetRecovery())
+		r.Add(Warning, "no action is needed, because all pools are open and the probes end by themselves",
+			"%s", s.GetRecovery())
 	} else if s.GetRecovery() != "" {
 		r.Add(Warning, "wait until the recovery ends. An earlier end risks an address conflict for a sleeping "+
 			"device whose lease was not restored. If new clients cannot wait: dhcpctl cluster recovery end --probe",

@@ -73,7 +73,7 @@ var outcomes = [...]entry{
 			"had.", "",
 	},
 	HandledElsewhere: {
-		"handled_elsewhere", "Another node answered before it was this node's turn, or the client chose the " +
+		"handled_elsewhere", "Another node answered first, or the client chose the " +
 			"offer that came through another relay agent.", "This is normal.",
 	},
 	OtherServer: {

@@ -146,7 +146,8 @@ func (c *contest) addGuesses(found *Comparison) {
 		case g.Shared == g.Service:
 			found.Holding = found.Holding.With(condition.Doubted, "")
 		default:
-			why := "the clients of " + g.Link.Name + " ask this node in vain, so other nodes are tried for a minute"
+			why := "the clients of " + g.Link.Name + " get no address from this node, " +
+				"so other nodes are tried for a minute"
 			found.Routing = found.Routing.With(condition.Withdrawn, why)
 		}
 	}

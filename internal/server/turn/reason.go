@@ -20,7 +20,7 @@ func (r Reason) String() string {
 	return map[Reason]string{
 		Private:      "the message was sent to this node only",
 		IsFirst:      "it is the first node for this client",
-		Waited:       "it has waited for its turn",
+		Waited:       "it has already waited for the other nodes",
 		Repeated:     "the client has been asking without an answer, so every node answers",
 		OthersSilent: "the nodes before it do not answer, or do not receive the client's messages",
 		Behind:       "the nodes before it reported no answer in time, or did not receive the message",

@@ -74,7 +74,7 @@ type ListAlarmsResponse struct {
 	Mutes []*AlarmMute `protobuf:"bytes,4,rep,name=mutes,proto3" json:"mutes,omitempty"`
 	// confirm_time is the last time at which a new client got an address and stopped asking. It is unset if none has.
 	ConfirmTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=confirm_time,json=confirmTime,proto3" json:"confirm_time,omitempty"`
-	// confirmation says that in words, such as "not confirmed for 3 h".
+	// confirmation says that in words, such as "a new client got an address 3 min ago".
 	Confirmation  string `protobuf:"bytes,6,opt,name=confirmation,proto3" json:"confirmation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -50,6 +50,6 @@ function cellsOf({ alarm: a, end_time: end, count, duration }) {
     moment ? "" : el("span.tight", { "data-sort": end ?? "now" }, end ? when(end, true) : "active"),
     moment ? "" : el("span.tight", { "data-sort": parseFloat(duration) }, span(duration)), count,
     el("span", { class: colours[severityOf(a)] ?? "faint" }, severityOf(a)),
-    [a.title, el("div.faint", {}, `${a.subject}: ${a.text}`)], a.device_count ?? "", a.seen_by.join(", "),
+    [a.title, el("div.faint", {}, a.kind === "quorum_lost" ? a.text : `${a.subject}: ${a.text}`)], a.device_count ?? "", a.seen_by.join(", "),
   ];
 }

@@ -1,6 +1,7 @@
 // The list of nodes, the page of one node, and the dialogs that drain, remove and add nodes.
 import { alarmList } from "./alarms.js";
 import { get, may, post, remove } from "./api.js";
+import { capitalised } from "./doctor.js";
 import { ask, count, el, facts, fill, many, problem, quorumClass, repeat, span, when, word } from "./dom.js";
 import { pageOfNode } from "./links.js";
 import { menu } from "./menu.js";
@@ -27,7 +28,7 @@ export async function nodes(place, id, _, left) {
     fill(unproven, status.losses.filter((l) => l.node && l.unproven_subnets.length > 0).map((l) => el("p", {}, `If ${l.node} fails: ${l.text}.`)));
     list.show(status);
   });
-  await repeat(confirmationEvery, left, async () => fill(confirmation, `The service is ${(await get("/v1/alarms")).confirmation}.`));
+  await repeat(confirmationEvery, left, async () => fill(confirmation, capitalised((await get("/v1/alarms")).confirmation) + "."));
 }
 
 /** stateOfNode returns the condition of a node: its colour, a short word, and the word or the cause. */

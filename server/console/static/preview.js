@@ -46,7 +46,7 @@ export function preview({ title, request, diff, action, apply, note, lines, grav
   const informed = async (/** @type {{comment: string}} */ values) => {
     const shown = harms;
     await done;
-    if (harms && !shown) throw new Error("The forecast has just arrived, and clients may lose their addresses. Read it, and confirm again.");
+    if (harms && !shown) throw new Error("The check of the clients has just finished, and clients may lose their addresses. Read the result, and confirm again.");
     return apply(values);
   };
   return ask(title, el("div.preview", {}, verdict, note, action && field("comment", { maxlength: 200 }, "Comment"),
@@ -87,7 +87,7 @@ const warnings = (diff) => diff.warnings.length > 0 && [el("h2.warn", {}, "Warni
 
 /** @param {Diff} diff */
 const stranded = ({ stranded: list, stranded_count: total }) => list.length > 0 && [el("h2.bad", {}, "Clients that would lose their address"),
-  table("Stranded leases", ["Address", "Client", "Reason"], list.map(({ lease, reason }) => [
+  table("Addresses that clients would lose", ["Address", "Client", "Reason"], list.map(({ lease, reason }) => [
     el("a.mono", { href: pageOf(lease.address) }, lease.address), lease.device_name || lease.hardware_address, reason]), "",
   { size: 10, summary: () => list.length < Number(total) && `only the first of ${count(total)} clients` })];
 

@@ -30,7 +30,7 @@ export function rehearsal(request, diff, played) {
 const failed = (why) => ({ failure: why.replace(/\.$/, ""), groups: [], missing_nodes: [] });
 
 function affected(r) {
-  if (r.failure) return el("p.warn", {}, `No client was played: ${r.failure}.`);
+  if (r.failure) return el("p.warn", {}, `No client was checked: ${r.failure}.`);
   const unserved = Number(r.unserved_count);
   const more = Number(r.group_count) - r.groups.length;
   const notes = [

@@ -87,3 +87,7 @@
       "subnet 2001:db8:67::/64: is removed together with its reservations (2), so their clients lose their reserved addresses: to keep
       the reservations, move them to another subnet"
     /out/warnings/3: (absent)
+
+- why: A value that the operator has changed needs no remedy.
+  questions: [dhcpctl config diff dhcp.yaml -o json]
+  right: {/out/rehearsal/groups/0/remedy: '""'}

@@ -4,7 +4,7 @@
 
 - why: Sentences for people may be reworded. Kea's texts are not masked, because programs match them.
   question: '^(dhcpctl|[A-Z]+) '
-  path: '/(text|finding|summary|details|DETAILS|message|description|remedy|outcome_(meaning|remedy)|boot_story|level_outlook|labelled/problem(#\d)?)$'
+  path: '/(text|finding|summary|details|DETAILS|message|description|remedy|outcome_(meaning|remedy)|boot_story|confirmation|level_outlook|labelled/problem(#\d)?)$'
   part: '(?s)^\S+ \S+ \S+ .+'
 
 # The upgrade itself
@@ -25,7 +25,7 @@
 - why: Ages grow with the clock.
   path: '/(age|check_age|last_message|uptime|reload|cluster_clock|SEEN|LAST MESSAGE|entries/[^/]+/duration)$|^/port67_cluster_time_seconds'
 - why: These sentences contain an age.
-  path: '/(confirmation|LAST-MESSAGE)$'
+  path: '/LAST-MESSAGE$'
   part: '\d+ (s|min) ago'
 - why: Leasequery and keep-expiry report the remaining time.
   question: '^dhcp4 (query|bulk|(request|bind) .. giaddr=10.70.2.1)'

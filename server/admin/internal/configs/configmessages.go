@@ -39,7 +39,7 @@ func (s *Service) messages(ctx context.Context) (all []change.Message, missing [
 				all[at] = received
 			}
 		}
-		if err := memlimit.Reserve(ctx, "the rehearsal", int64(len(all)-known)*bytesPerMessage); err != nil {
+		if err := memlimit.Reserve(ctx, "the preview", int64(len(all)-known)*bytesPerMessage); err != nil {
 			return nil, nil, err
 		}
 		memlimit.Economize(ctx)

@@ -41,7 +41,7 @@ const (
 	memoryCheckEvery = 256
 )
 
-var errRehearsalsBusy = errors.New("this node is busy with other rehearsals; try again, or use another node")
+var errRehearsalsBusy = errors.New("this node is busy with other previews; try again, or use another node")
 
 // forecast adds to resp which clients would notice next, and which of them would lose their addresses
 // (design/admin.md#rehearsing-a-change). A rehearsal that fails does not fail the call, because the leases
@@ -150,7 +150,7 @@ func (s *Service) rehearse(ctx context.Context, old, next *config.Config) (*chan
 	} else if ctx.Err() != nil {
 		return nil, nil, errRehearsalsBusy
 	}
-	if err := memlimit.Reserve(ctx, "the rehearsal", s.rehearsalMemory(old, next, len(messages))); err != nil {
+	if err := memlimit.Reserve(ctx, "the preview", s.rehearsalMemory(old, next, len(messages))); err != nil {
 		return nil, nil, err
 	}
 	memlimit.Economize(ctx)
@@ -169,7 +169,7 @@ func (s *Service) rehearse(ctx context.Context, old, next *config.Config) (*chan
 		turns.give()
 		batches++
 		if batches%memoryCheckEvery == 0 { // The estimate may have been too low.
-			shortage = memlimit.Reserve(ctx, "the rehearsal", 0)
+			shortage = memlimit.Reserve(ctx, "the preview", 0)
 		}
 		return ctx.Err() == nil && shortage == nil
 	}
@@ -246,32 +246,35 @@ func rehearsalOf(r *change.Result) *adminv1.Rehearsal {
 			After: valid(g.After), Example: g.Example, ExampleHostname: valid(r.Hostnames[g]), Cause: g.Keyword,
 			Why: valid(g.Why), Remedy: valid(g.Remedy), ClientClass: r.Classes[g],
 		}
+		if g.Keyword == rehearsal.CauseOtherValue { // The operator has just written that value.
+			one.Remedy = ""
+		}
 		if g.Subnet.IsValid() {
 			one.Subnet = g.Subnet.String()
 		}
 		out.Groups = append(out.Groups, one)
 	}
 	for reason, words := range [len(r.NotPlayed)]struct{ keyword, why string }{
-		change.NoMessage: {"no_message", "the lease is known, but no node has supplied the request for it"},
+		change.NoMessage: {"no_message", "a lease exists, but the last DHCP message is not available"},
 		change.IncompleteMessage: {
 			"incomplete_message", "the last message, such as a RELEASE, lacks the options that classes test",
 		},
 		change.UnknownLink: {
 			"unknown_link", "the last message reached another node, on an interface without a subnet",
 		},
-		change.Stopped: {"time_limit", "the rehearsal has reached its time limit of " + rehearsalTime.String()},
+		change.Stopped: {"time_limit", "the preview has reached its time limit of " + rehearsalTime.String()},
 	} {
 		if n := r.NotPlayed[reason]; n > 0 {
 			out.NotPlayed = append(out.NotPlayed, &adminv1.UnplayedClients{
 				Reason: words.keyword, ClientCount: uint64(n),
-				Text: rehearsal.Counted(n, "client was", "clients were") + " not played: " + words.why + ".",
+				Text: rehearsal.Counted(n, "client was", "clients were") + " not checked: " + words.why + ".",
 			})
 		}
 	}
 	if n := r.AtRisk; n > 0 {
 		out.NotPlayed = append(out.NotPlayed, &adminv1.UnplayedClients{
 			Reason: "address_at_risk",
-			Text: rehearsal.Counted(n, "lease", "leases") + " of clients that were not played may be stranded, " +
+			Text: "Clients that were not checked may lose " + rehearsal.Counted(n, "address", "addresses") + ", " +
 				"because the change restricts classes, relay agents or interfaces.",
 		})
 	}
@@ -285,7 +288,7 @@ func rehearsalOf(r *change.Result) *adminv1.Rehearsal {
 	for _, v := range r.Unshown[:min(len(r.Unshown), valuesMax)] {
 		out.NotPlayed = append(out.NotPlayed, &adminv1.UnplayedClients{
 			Reason: "unshown_value",
-			Text:   valid("No remembered message gets this changed value: " + v.String() + "."),
+			Text:   valid("This changed value was not checked, because no known client gets it: " + v.String() + "."),
 		})
 	}
 	return out
@@ -294,7 +297,7 @@ func rehearsalOf(r *change.Result) *adminv1.Rehearsal {
 // gapsOf returns the reasons why a diff may lack stranded leases, for a caller that does not get r.
 func gapsOf(r *adminv1.Rehearsal) (warnings []string) {
 	if r.GetFailure() != "" {
-		return []string{"no client was played: " + r.GetFailure()}
+		return []string{"no client was checked: " + r.GetFailure()}
 	}
 	for _, n := range r.GetNotPlayed() {
 		if n.GetReason() == "time_limit" || n.GetReason() == "address_at_risk" {

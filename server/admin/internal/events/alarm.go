@@ -108,9 +108,9 @@ func pick[T interface {
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1:
-		return none, api.ErrField("alarm", "%q is ambiguous: give one of the subjects %s", name, subjects(found))
+		return none, api.ErrField("alarm", "%q is ambiguous: give one of %s", name, subjects(found))
 	case len(all) == 0:
 		return none, api.ErrNotFound("alarm", name, "not found: no alarm is "+state)
 	}
-	return none, api.ErrNotFound("alarm", name, "not "+state+": give one of the subjects "+subjects(all))
+	return none, api.ErrNotFound("alarm", name, "not "+state+": give one of "+subjects(all))
 }

@@ -157,7 +157,7 @@ func (o *Outlook) Loss(lost survival.Set) (l *adminv1.Loss, harmless bool) {
 		l.Text = "clients may get no answer, because the replies of the other nodes seem to be lost in " +
 			some(sortedOnce(unheeded))
 	case len(unheard) > 0:
-		l.Text = "not proven yet that another node receives the broadcasts of " + some(sortedOnce(unheard))
+		l.Text = "not known yet whether another node receives the broadcasts of " + some(sortedOnce(unheard))
 	case len(l.GetUnprovenSubnets()) > 0:
 		l.Text = "clients should notice nothing, but no other node has served a client yet in " +
 			some(l.GetUnprovenSubnets())
@@ -376,7 +376,7 @@ func (o *Outlook) remedyFor(g *hearing.Segment, deaf survival.Set) string {
 		steps = append(steps, "connect "+names+" to the link, or add a relay agent there")
 	}
 	if g.Measured&deaf != 0 {
-		steps = append(steps, "the next new client that reaches a repaired node ends its fault")
+		steps = append(steps, "a node counts as repaired when it has served a new client")
 	}
 	if len(g.Relays) > 0 && time.Since(time.UnixMilli(g.Last)) > time.Minute {
 		steps = append(steps, "if the agent is gone: dhcpctl relay forget "+g.Relays[0].String())

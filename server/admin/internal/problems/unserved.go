@@ -124,7 +124,8 @@ func (r *unservedReport) describeClosedPools(v storage.View) {
 	if r.lacksPrefixPool() {
 		r.reason = "it wants a delegated prefix, but the link has no prefix pool"
 		r.remedy = "if routers on the link should get prefixes, add a pool such as " + PrefixPoolExample +
-			". Otherwise nothing: some phones and home automation hubs ask for a prefix, and work without one"
+			". Otherwise no action is needed: some phones and home automation hubs " +
+			"ask for a prefix, and work without one"
 		return
 	}
 	if r.Shortage.Pools == 0 {

@@ -35,11 +35,11 @@ func confirmation(at time.Time) string {
 	age := max(0, time.Since(at))
 	switch {
 	case at.IsZero():
-		return "not confirmed: no new client has got an address yet"
+		return "no new client has got an address yet"
 	case age > results.Memory*time.Millisecond:
-		return "not confirmed for " + lastmessage.AgeWords(age)
+		return "no new client is known to have got an address for " + lastmessage.AgeWords(age)
 	}
-	return "confirmed by a new client " + lastmessage.AgeWords(age) + " ago"
+	return "a new client got an address " + lastmessage.AgeWords(age) + " ago"
 }
 
 // MarginWith completes the description of the quorum with the failures that clients would notice.

@@ -54,12 +54,12 @@ func (s *Service) foresee(c transition) (warnings []string) {
 			own.Addr, c.now.Address))
 	}
 	if taken.Addr.IsValid() {
-		until := "it is deleted"
+		until := "that lease is deleted"
 		if at := s.Cluster.Wall(taken.FreeFrom()); !at.IsZero() {
 			until = at.UTC().Format(time.DateTime) + " UTC"
 		}
-		warnings = append(warnings, fmt.Sprintf("%s has %v now, and will lose it; its lease keeps the address "+
-			"from the reserved device until %s", holderWords(&taken), taken.Addr, until))
+		warnings = append(warnings, fmt.Sprintf("%s has %v now, and will lose it; the reserved device cannot "+
+			"get the address until %s", holderWords(&taken), taken.Addr, until))
 	}
 	if ended > 0 {
 		warnings = append(warnings, s.WaitWarnings(map[netip.Addr]lease.Seconds{c.was.Address: ended})...)
