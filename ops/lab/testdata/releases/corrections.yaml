@@ -66,7 +66,7 @@
 - why: The API lists that client in the same way.
   questions: ["GET /v1/devices:list"]
   right:
-    /out/devices/41/state: '"DEVICE_STATE_WITHOUT_ADDRESS"'
+    /out/devices/42/state: '"DEVICE_STATE_WITHOUT_ADDRESS"'
     /out/totals/inactive: '"6"'
     /out/totals/without_address: '"7"'
 - why: The status counts the devices of that list, whatever has refused them.

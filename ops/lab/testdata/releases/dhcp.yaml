@@ -178,6 +178,8 @@ subnets:
 
 reservations:
   - {hardware: "02:67:00:00:00:06", hostname: badge-reader}
+  # The next client sometimes gets the address that this one releases. Previews would then omit an unreserved device.
+  - {duid: "00:03:00:01:02:67:00:00:00:64", hostname: blade}
 reservation-identifiers: [class, circuit-id, remote-id, relay-id, hardware, client-id]
 reservations-global: on
 reservations-in-subnet: on
