@@ -161,8 +161,14 @@ func (l *leaderLoop) round(ctx context.Context) {
 		return
 	}
 	l.shareBuckets(ctx)
-	l.tick(ctx, now)
-	l.commitCheckpoint(ctx, now)
+	tick := l.tickDue(now)
+	if tick {
+		l.ticked = now
+	}
+	checked := l.commitCheckpoint(ctx, now, tick)
+	if tick && !checked { // A checkpoint advances the clock, too.
+		l.propose(ctx, storage.Tick{})
+	}
 	if now.Sub(l.slowRound) < min(time.Second, n.timing.PromoteAfter/2) {
 		return
 	}
@@ -214,40 +220,43 @@ func (l *leaderLoop) shareBuckets(ctx context.Context) {
 	}
 }
 
-// tick advances the state's clock in an idle cluster.
-func (l *leaderLoop) tick(ctx context.Context, now time.Time) {
+// tickDue reports whether an idle cluster needs an entry that advances the state's clock.
+func (l *leaderLoop) tickDue(now time.Time) bool {
 	position := l.n.replica.position()
 	at, _, ok := l.n.clusterClock.LeaderTime(position.clock)
 	if !ok || now.Sub(l.ticked) < time.Second || at.Floor() <= position.clock {
-		return
+		return false
 	}
 	var next lease.Instant
 	var some bool
 	l.n.replica.read(func(v storage.View) { next, some = v.NextDue() })
 	idle := l.n.gauge.Progress(now).Idle.Milliseconds()
-	if policy.TickDue(position.clock, at.Floor(), next, some, idle) {
-		l.ticked = now
-		l.propose(ctx, storage.Tick{})
-	}
+	return policy.TickDue(position.clock, at.Floor(), next, some, idle)
 }
 
 // commitCheckpoint commits the digest of this leader's state when a checkpoint is due, so that all nodes can
 // compare it with their own digests (G14). Then it asks the other nodes for their digests, because the
-// checkpoint cannot show the leader that its own state is wrong.
-func (l *leaderLoop) commitCheckpoint(ctx context.Context, now time.Time) {
+// checkpoint cannot show the leader that its own state is wrong. It reports whether it has committed one.
+// A due tick counts as an entry, so that an idle node writes one entry instead of two.
+func (l *leaderLoop) commitCheckpoint(ctx context.Context, now time.Time, tick bool) bool {
 	n := l.n
 	var checkpoint storage.Checkpoint
 	var changes uint64
 	n.replica.read(func(v storage.View) { checkpoint, changes = v.Checkpoint(now.Unix()), alone.Changes(v) })
 	index := checkpoint.Index
 	since, interval := now.Sub(l.checked).Milliseconds(), n.timing.Checkpoint.Milliseconds()
-	due := changes != l.proven || policy.CheckpointDue(index-min(index, l.checkpoint), since, interval)
+	entries := index - min(index, l.checkpoint)
+	if tick {
+		entries++
+	}
+	due := changes != l.proven || policy.CheckpointDue(entries, since, interval)
 	if !due || !l.propose(ctx, checkpoint) {
-		return
+		return false
 	}
 	// Do not count the checkpoint's own entry, or an idle cluster would commit checkpoints endlessly.
 	l.checked, l.checkpoint, l.proven = now, n.replica.position().index, changes
 	n.states.compare(ctx, index)
+	return true
 }
 
 // updateRecords commits a new record for each member, including this node, whose report about itself differs

@@ -19,8 +19,9 @@ const (
 	headerLen = 8
 	// growthMax is the number of bytes by which the file may exceed twice the size at its last rewrite.
 	growthMax = 256 << 10
-	// extendPause is the interval at which notes that were only extended are written.
-	extendPause = 20 * time.Second
+	// extendPause is the maximum delay of notes that were only extended. They are usually written earlier,
+	// together with the new note of each minute.
+	extendPause = time.Minute + 5*time.Second
 )
 
 // noteFile is the state of the file. Changed notes are appended, because a later version of a note absorbs
@@ -28,7 +29,6 @@ const (
 type noteFile struct {
 	mu       sync.Mutex
 	position int64 // of the last change that the file has
-	synced   int64 // the position at the last sync
 	written  time.Time
 	// room is the number of bytes that may still be appended. If it is not positive, the file is rewritten.
 	room   int
@@ -67,17 +67,16 @@ func decode(b []byte) (notes []*Note, skipped int) {
 // Save makes all notes durable. After a failure, the next call writes the whole file again.
 func (s *Store) Save() error { return s.save(true) }
 
-// save is Save if durable is true. Otherwise it delays notes that were only extended, as some are every few
-// seconds, and does not sync for them.
-func (s *Store) save(durable bool) error {
+// save is Save if all is true. Otherwise it delays notes that were only extended, as some are every few
+// seconds.
+func (s *Store) save(all bool) error {
 	f := &s.file
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	whole, from := f.room <= 0, f.position
 	s.mu.Lock()
-	durable = durable || s.news > f.synced
-	due := durable || time.Since(f.written) >= extendPause
-	changed := due && s.position > from || durable && from > f.synced
+	due := all || s.news > from || time.Since(f.written) >= extendPause
+	changed := due && s.position > from
 	if changed && whole {
 		now := time.Now().UnixMilli()
 		s.remove(func(n *Note) bool { return expired(n, now) })
@@ -99,7 +98,7 @@ func (s *Store) save(durable bool) error {
 	if whole {
 		f.room, err = len(b)+growthMax, replace(s.Path, b)
 	} else {
-		f.room, err = f.room-len(b), write(s.Path, os.O_APPEND, b, durable)
+		f.room, err = f.room-len(b), write(s.Path, os.O_APPEND, b)
 	}
 	if f.health.End(err) {
 		s.Log.Warn("the history of alarms cannot be saved; leases are not affected", "error", err)
@@ -110,9 +109,6 @@ func (s *Store) save(durable bool) error {
 	}
 	f.position = position
 	f.written = time.Now()
-	if durable {
-		f.synced = position
-	}
 	return nil
 }
 
@@ -122,7 +118,7 @@ func (s *Store) Err() error { return s.file.health.Err() }
 // replace gives the file a new content, so that a crash leaves either the old content or the new.
 func replace(path string, b []byte) error {
 	next := path + ".new"
-	if err := write(next, os.O_CREATE|os.O_TRUNC, b, true); err != nil {
+	if err := write(next, os.O_CREATE|os.O_TRUNC, b); err != nil {
 		_ = os.Remove(next) // It would take space from the log.
 		return err
 	}
@@ -136,13 +132,13 @@ func replace(path string, b []byte) error {
 	return errors.Join(folder.Sync(), folder.Close())
 }
 
-func write(path string, flags int, b []byte, durable bool) error {
+func write(path string, flags int, b []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|flags, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(b)
-	if err == nil && durable {
+	if err == nil {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())

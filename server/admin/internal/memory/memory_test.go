@@ -144,24 +144,6 @@ func TestExchange_CopiesInPagesAndAfterRestarts(t *testing.T) {
 	}
 }
 
-func TestSave_SyncsNoMereExtension(t *testing.T) {
-	s, now := open(filepath.Join(t.TempDir(), "memory")), time.Now().UnixMilli()
-	for i, step := range []struct {
-		end           int64
-		durable, want bool
-	}{{now, false, true}, {now + 1, false, false}, {now + 1, true, true}} {
-		s.file.written = time.Time{}
-		s.Add(&Note{Key: "running", Start: now, End: step.end, Keep: Keep.Milliseconds()})
-		if err := s.save(step.durable); err != nil {
-			t.Fatal(err)
-		}
-		synced, stored := s.file.synced == s.position, open(s.Path).List("")[0].GetEnd()
-		if synced != step.want || stored != step.end {
-			t.Errorf("step %d: got synced %v and the end %d, want %v and %d", i, synced, stored, step.want, step.end)
-		}
-	}
-}
-
 func TestFile_ExtendedNotesWaitAndNewNotesDoNot(t *testing.T) {
 	s, now := open(filepath.Join(t.TempDir(), "memory")), time.Now().UnixMilli()
 	for _, step := range []struct {
@@ -180,5 +162,9 @@ func TestFile_ExtendedNotesWaitAndNewNotesDoNot(t *testing.T) {
 		if got := open(s.Path).List("a")[0].GetEnd() - now; got != step.want {
 			t.Errorf("%+v: the file has the end %d", step, got)
 		}
+	}
+	s.Add(&Note{Key: "a", Start: now, End: now + 5, Keep: Keep.Milliseconds()})
+	if err := s.Save(); err != nil || open(s.Path).List("a")[0].GetEnd() != now+5 {
+		t.Errorf("Save has not written an extended note: %v", err)
 	}
 }
