@@ -208,3 +208,28 @@ func TestDiffConfig_ClassesThatBeginAlike(t *testing.T) {
 		t.Errorf("got %v, %v, want %q", list, err, want)
 	}
 }
+
+// A job goes on editing the file that it has applied with an earlier release. A revision without a mark is
+// no file once all nodes mark files.
+func TestApplyConfig_FileOfAnEarlierRelease(t *testing.T) {
+	finalized, _ := dated(t)
+	for c, want := range map[*admintest.Cluster]codes.Code{sample(t): codes.OK, finalized: codes.FailedPrecondition} {
+		file := admintest.Source + theirSubnet + "    pools: [10.69.0.10-10.69.0.19]\n"
+		conf, err := admintest.Parse(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		client := adminv1.NewConfigServiceClient(serve(t, c))
+		_, err = client.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{
+			Source: "# Revision 1 of the configuration\n" + admintest.Source + "# an edit\n",
+		})
+		wantCode(t, err, codes.OK)
+		var author string
+		c.Read(func(v storage.View) { author = v.History()[1].Author })
+		c.Apply(storage.SetConfig{Expected: 2, Config: conf, Source: file, Author: author})
+		_, err = client.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{
+			Source: strings.Replace(file, "10.69.0.19", "10.69.0.99", 1), Protect: true,
+		})
+		wantCode(t, err, want)
+	}
+}

@@ -47,6 +47,14 @@ func (c *Calendar) periodOf(i lease.Instant) period {
 // Wall returns the wall time of an instant. c must not be nil.
 func (c *Calendar) Wall(i lease.Instant) int64 { return c.periodOf(i).wallOf(i) }
 
+// Began returns the instant of the first date, or Never if c is nil.
+func (c *Calendar) Began() lease.Instant {
+	if c == nil {
+		return lease.Never
+	}
+	return c.periods[0].from
+}
+
 // SteadySince returns the instant since which cluster time has passed like wall time, or 0 if it always has.
 func (c *Calendar) SteadySince() lease.Instant {
 	if c == nil || len(c.periods) == 1 {

@@ -133,6 +133,8 @@ type State struct {
 	Now      lease.Instant
 	level    uint32
 	room     *historyRoom
+	// marksSince is the instant from which every file has fileMark. It is the start of feature level 7.
+	marksSince lease.Instant
 }
 
 // pinDefaults gives a new configuration the defaults of this release, if the cluster's feature level has
@@ -152,6 +154,7 @@ func Current(ctx context.Context, b api.Backend, stale bool) (State, error) {
 			p.Config = p.Compiled.Config
 		}
 		p.History = v.History()
+		p.marksSince = v.Calendar().Began()
 	})
 	if h, ok := RevisionIn(p.History, p.Revision); ok {
 		p.Source = sourceOf(&h)

@@ -54,6 +54,28 @@ func (p *State) filesOf(author string) (revisions []uint64) {
 	return revisions
 }
 
+// lastFile returns the revision on which the next file of an account is based, or 0 if that is unknown.
+// Releases before 0.7.0 have not marked files. So until the account has applied one, the most similar
+// revision counts as in those releases, provided that the account may have stored it with such a release.
+func (p *State) lastFile(source, author string) uint64 {
+	var texts []string
+	for _, h := range p.History {
+		texts = append(texts, sourceOf(&h))
+	}
+	nearest := configfile.Nearest(source, texts)
+	if nearest < 0 {
+		return 0
+	}
+	var last uint64
+	if files := p.filesOf(author); len(files) > 0 {
+		last = files[len(files)-1]
+	}
+	if h := p.History[nearest]; last <= 1 && h.Author == author && h.At < p.marksSince {
+		return h.Revision
+	}
+	return last
+}
+
 // baseOf returns the revision on which a text is based. expected is the revision that the caller has seen, if
 // any.
 func baseOf(now *State, next *Next, expected *uint64, caller string) base {
@@ -68,15 +90,7 @@ func baseOf(now *State, next *Next, expected *uint64, caller string) base {
 	case expected != nil:
 		revision = *expected
 	default:
-		var texts []string
-		for _, h := range now.History {
-			texts = append(texts, sourceOf(&h))
-		}
-		related := configfile.Nearest(next.Source, texts) >= 0
-		if files := now.filesOf(caller); related && len(files) > 0 {
-			revision = files[len(files)-1]
-		}
-		out := now.remembered(revision)
+		out := now.remembered(now.lastFile(next.Source, caller))
 		out.unnamed = true
 		return out
 	}
