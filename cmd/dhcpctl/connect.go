@@ -133,10 +133,14 @@ func (l *link) to(n *adminv1.Node) (*link, error) {
 			"its node file",
 			n.GetName())
 	}
+	return l.at(n.GetAdminAddress()), nil
+}
+
+// at returns a link to one address, with the same certificate or token.
+func (l *link) at(server string) *link {
 	return &link{
-		servers: []string{n.GetAdminAddress()}, cert: l.cert, key: l.key, ca: l.ca, token: l.token,
-		context: l.context,
-	}, nil
+		servers: []string{server}, cert: l.cert, key: l.key, ca: l.ca, token: l.token, context: l.context,
+	}
 }
 
 // call invokes an API method on a node, and connects first if necessary. The timeout is --timeout, or def if
@@ -289,6 +293,7 @@ func (l *link) describeError(err error) string {
 	switch {
 	case !ok:
 		return err.Error()
+	case len(s.Details()) > 0: // A node has answered.
 	case s.Code() == codes.Unavailable, s.Code() == codes.DeadlineExceeded:
 		return l.unreachable(s)
 	}

@@ -17,6 +17,7 @@ import (
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/tap"
+	"port67/storage"
 )
 
 // serveTLS runs a server that presents the given certificate, and returns its address.
@@ -174,5 +175,25 @@ func TestServer_Token(t *testing.T) {
 			t.Fatal(err)
 		}
 		dhcpctl(c.exit, "node", "list", "--token-file", file)
+	}
+}
+
+func TestCheck_AsksANodeWithAQuorum(t *testing.T) {
+	authority := admintest.NewAuthority(t)
+	node := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
+	cert, key, ca := authority.Files(t, authority.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
+	minority, err := admintest.Sample()
+	if err != nil {
+		t.Fatal(err)
+	}
+	minority.Lose(storage.ErrNoLeader)
+	cutOff := serveNode(t, authority, node, minority, nil)
+	for other, critical := range map[string]bool{serveTLS(t, authority, node): false, "127.0.0.1:1": true} {
+		var out bytes.Buffer
+		run([]string{"check", "cluster", "--server", cutOff + "," + other, "--cert", cert, "--key", key, "--ca", ca},
+			terminal{in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" }})
+		if strings.HasPrefix(out.String(), "DHCP CRITICAL") != critical || !strings.Contains(out.String(), " | ") {
+			t.Errorf("with %s: got %s, want critical: %t", other, &out, critical)
+		}
 	}
 }

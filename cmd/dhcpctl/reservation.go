@@ -371,6 +371,10 @@ value clears a field. --label replaces all labels, and --option all options.
 			if rarp := resp.GetReservation().GetRarp(); rarp && moves || !rarp && c.Flags().Changed("rarp") {
 				t.warn([]string{rarpWarning})
 			}
+			if resp.GetReservation().GetNumber() == 0 {
+				fmt.Fprintln(t.err, "note: this reservation is in the configuration file; if you keep a copy of "+
+					"that file, change the copy too")
+			}
 			return t.report(resp, "reservation %s updated%s", reservationName(resp.GetReservation()),
 				e.revisionWords(c, resp.GetReservation(), resp.GetRevision()))
 		},

@@ -135,11 +135,11 @@ func (t *tool) deviceWords(c *cobra.Command, d *adminv1.DeviceCounts) string {
 	list, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient, adminv1.DeviceServiceClient.ListDevices,
 		&adminv1.ListDevicesRequest{PageSize: 1})
 	if err != nil {
-		return fmt.Sprintf("%s leases; %s without an address in the last 10 minutes",
+		return fmt.Sprintf("%s leases; %s waiting for an address",
 			thousands.Format(int(d.GetWithIpv4()+d.GetWithIpv6())), thousands.Format(int(d.GetWaiting())))
 	}
 	totals := list.GetTotals()
-	return fmt.Sprintf("%s with an address; %s without one in the last 10 minutes",
+	return fmt.Sprintf("%s with an address; %s waiting for one",
 		thousands.Format(int(totals.GetWithAddress())), thousands.Format(int(totals.GetWithoutAddress())))
 }
 

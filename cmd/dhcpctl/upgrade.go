@@ -282,7 +282,9 @@ func (s *steadiness) obstaclesIn(st *adminv1.GetStatusResponse) []string {
 	if len(out) == 0 && st.GetLossesBearable() > 0 {
 		out = obstaclesOfLosses(st.GetLosses(), s.allowOutage)
 	}
-	// Nodes of earlier releases send the failure tolerance only under its former name.
+	if len(out) == 0 && st.GetLossesBearable() < 1 && len(st.GetNodes()) > 2 {
+		out = append(out, "the cluster cannot tolerate the loss of a node yet; if this lasts, see dhcpctl status")
+	}
 	if len(out) == 0 && st.GetLossesBearable() < 1 {
 		out = append(out, "the cluster cannot tolerate the loss of a node: new clients get no address while one "+
 			"is stopped; add more nodes, or upgrade at a quiet time without this check")

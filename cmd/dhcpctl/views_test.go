@@ -209,7 +209,7 @@ func TestViews_OfAHealthyCluster(t *testing.T) {
 
 nodes     3 of 3 running; leader: n1; answered by n1
 survives  can lose 1 more node
-devices   2 with an address; 0 without one in the last 10 minutes
+devices   2 with an address; 0 waiting for one
 `
 	if got != want || code != 0 {
 		t.Errorf("exit code %d:\n%swant:\n%s", code, got, want)

@@ -182,7 +182,7 @@ func TestEmergency_OneClusterManyFaults(t *testing.T) {
 	t.Log("A node was left drained.")
 	n1.types("dhcpctl node drain n2")
 	undrain := n2.sees(readyz, `; (dhcpctl node undrain.*) gives`)
-	n1.sees("dhcpctl doctor", `n2 is drained: run `+undrain+`, `)
+	n1.sees("dhcpctl doctor", `n2 is drained: unless it is restarting, run `+undrain+`, `)
 	n1.types(undrain)
 	r.must(r.WaitVoters(t.Context(), 1, 3))
 

@@ -68,7 +68,7 @@ func TestOutage_AndTheMorningAfter(t *testing.T) {
 	must(errors.Join(l.Node(2).Kill(), l.Node(3).Kill()))
 	client := startClient(t, l, addHost(t, l, "", LAN, ""), Udhcpc, 3600)
 	defer client.End()
-	says(1, `(?s)^CRITICAL.*1 without one.*critical +The quorum is lost \(1 device`, "status")
+	says(1, `(?s)^CRITICAL.*1 waiting for one.*critical +The quorum is lost \(1 device`, "status")
 	says(1, `^DHCP CRITICAL - the quorum is lost`, "check", "cluster")
 	p.shows(t, `ALERTS{alertname="Port67QuorumLost", kind="quorum_lost", severity="critical"}`, true)
 	b.until(`text(".alarm-list .critical").includes("The quorum is lost") && document.querySelector(".plot .mark.critical")`)

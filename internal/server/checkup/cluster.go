@@ -104,8 +104,8 @@ func Summary(s *adminv1.GetStatusResponse) string {
 func drainedHint(s *adminv1.GetStatusResponse) (hint string) {
 	for _, n := range s.GetNodes() {
 		if n.GetDrained() && !n.GetWitness() {
-			hint += "; " + n.GetName() + " is drained: run dhcpctl node undrain " + n.GetName() + ", or set " +
-				"witness: on in its node file if it is only there to vote"
+			hint += "; " + n.GetName() + " is drained: unless it is restarting, run dhcpctl node undrain " +
+				n.GetName() + ", or set witness: on in its node file if it is only there to vote"
 		}
 	}
 	return hint

@@ -34,7 +34,7 @@ const graphs = [
   { title: "Leases per second", format: amount, floor: 2, lines: [{ name: "granted or renewed", of: (list) => mean(list.map((p) => p.leases)) }] },
   { title: "Waiting time for an answer", format: (ms) => (ms < 1000 ? amount(ms) + " ms" : amount(ms / 1000) + " s"), floor: 10,
     lines: [{ name: "mean", of: (list) => mean(list.map((p) => p.mean)) }, { name: "longest", of: (list) => most(list.map((p) => p.longest)) }] },
-  { title: "Devices without an address", href: "#/devices?state=without_address", format: amount, floor: 2, lines: [{ name: "that a node heard in 10 min", of: (list) => most(list.map((p) => p.waiting)) }] },
+  { title: "Devices without an address", href: "#/devices?state=without_address", format: amount, floor: 2, lines: [{ name: "waiting now", of: (list) => most(list.map((p) => p.waiting)) }] },
 ];
 
 /**
