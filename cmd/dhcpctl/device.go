@@ -96,7 +96,15 @@ func (t *tool) lastMessageLine(m *adminv1.LastMessage) {
 // deviceChoice lists the devices that match a search.
 func (t *tool) deviceChoice(resp *adminv1.FindDevicesResponse) error {
 	table := columns{names: []string{"DEVICE", "HOSTNAME", "ADDRESSES", "LAST-MESSAGE", "+NAME"}}
+	var leased, others []*adminv1.Device
 	for _, d := range resp.GetDevices() {
+		if len(boundLeases(d)) > 0 {
+			leased = append(leased, d)
+		} else {
+			others = append(others, d)
+		}
+	}
+	for _, d := range slices.Concat(leased, others) {
 		var addresses []string
 		for _, l := range boundLeases(d) {
 			addresses = append(addresses, l.GetAddress())

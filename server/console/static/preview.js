@@ -13,7 +13,7 @@ import { table } from "./table.js";
  * @property {{path: string, text: string, author: string, revision: string}[]} overwritten
  * @property {string[]} warnings
  * @property {string[]} [conflicts]
- * @property {{lease: {address: string, hostname: string, hardware_address: string}, reason: string}[]} stranded
+ * @property {{lease: {address: string, device_name: string, hardware_address: string}, reason: string}[]} stranded
  * @property {string} stranded_count
  */
 
