@@ -69,9 +69,12 @@ func (s *story) play(o Options, words bool) (v Verdict) {
 		v.Failures = append(v.Failures, p.judge.Failures...)
 		v.Entries = len(c.nodes[0].log)
 	}()
+	earlier := map[time.Duration]uint64{} // Steps at the same time must not get the same random numbers.
 	for _, one := range s.steps {
 		end = max(end, one.at+one.lasts)
-		c.w.withOwnChance(chanceOfFaults+uint64(one.at), func() { c.w.after(one.at, func() { p.take(one) }) })
+		source := chanceOfFaults + uint64(one.at) + earlier[one.at]
+		earlier[one.at]++
+		c.w.withOwnChance(source, func() { c.w.after(one.at, func() { p.take(one) }) })
 	}
 	c.w.after(end, c.faults.stop)
 	c.w.after(end+recoverWithin, p.checkService)
