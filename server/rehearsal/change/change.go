@@ -91,6 +91,8 @@ type Result struct {
 	// Unrouted has a relay agent for each subnet whose relayed clients would no longer get a router, or would
 	// get their first address without one.
 	Unrouted map[netip.Prefix]netip.Addr
+
+	former int // devices that count although their leases have ended
 }
 
 // Headline returns the first line of a report. It also counts what could not be checked.
@@ -98,6 +100,10 @@ func (r *Result) Headline() string {
 	var sentences []string
 	if all, _ := r.Clients(); all+r.Unchecked > 0 {
 		sentences = append(sentences, r.Tally.Headline())
+		if r.former > 0 {
+			sentences = append(sentences, "This includes "+
+				rehearsal.Counted(r.former, "device whose lease has", "devices whose leases have")+" ended.")
+		}
 	}
 	if n := len(r.Unshown); n > 0 {
 		sentences = append(sentences, rehearsal.Counted(n, "changed value", "changed values")+

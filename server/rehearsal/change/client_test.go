@@ -141,8 +141,8 @@ func TestRehearse_DevicesThatHaveLeft(t *testing.T) {
 	}
 	s.send(4, "", discover, "\x37\x43", "\x3cloader")
 	s.pass(6 * 24 * time.Hour)
-	s.wantHeadlines("board.itb>x", "4 clients: 0 keep, 4 get another boot file.")
+	s.wantHeadlines("board.itb>x", "4 clients: 0 keep, 4 get another boot file. This includes 3 devices whose leases have ended.")
 	s.pass(2 * 24 * time.Hour)
 	s.boot(2, here)
-	s.wantHeadlines("board.itb>x", "2 clients: 0 keep, 2 get another boot file.")
+	s.wantHeadlines("board.itb>x", "2 clients: 0 keep, 2 get another boot file. This includes 1 device whose lease has ended.")
 }

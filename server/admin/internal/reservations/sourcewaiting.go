@@ -35,7 +35,7 @@ func (s *Service) waitingDevices(source string) (lines []string) {
 	}
 	for _, l := range first {
 		r, _ := book.At(l.Addr)
-		until, why := "permanently", "booked for "+cmp.Or(lease.HardwareWords([]byte(l.CHAddr)), l.Client.String())
+		until, why := "permanently", "kept for "+cmp.Or(lease.HardwareWords([]byte(l.CHAddr)), l.Client.String())
 		if l.FreeFrom() != lease.Never {
 			until = "until " + s.Wall(l.FreeFrom()).AsTime().Format(time.DateTime) + " UTC"
 		}
@@ -43,7 +43,7 @@ func (s *Service) waitingDevices(source string) (lines []string) {
 			why = "declined"
 		}
 		lines = append(lines, fmt.Sprintf("%s waits for %v, which is %s %s: see dhcpctl device %[2]v",
-			cmp.Or(r.Hostname, oneLine(r.Name, problemLen), "a device"), l.Addr, why, until))
+			cmp.Or(oneLine(r.Name, problemLen), r.Hostname, "a device"), l.Addr, why, until))
 	}
 	if count > len(first) {
 		lines = append(lines, fmt.Sprintf("and %d more devices wait for their addresses", count-len(first)))
