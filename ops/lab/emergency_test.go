@@ -120,7 +120,7 @@ func TestEmergency_PowerCut(t *testing.T) {
 	n2.sees("dhcpctl doctor", `cannot wait: `+regexp.QuoteMeta(end)+`\n`)
 	n2.sees(showFile(t, "docs/operations/emergency.md"), regexp.QuoteMeta(end))
 	n2.types(end)
-	n2.sees("dhcpctl doctor", `is probed.*\n.*→ nothing`)
+	n2.sees("dhcpctl doctor", `is probed.*\n.*→ no action is needed`)
 	r.bound(r.load.Add(load.Group{Clients: 20, Rate: 20}), 20)
 	after := r.claims()
 	for client, c := range before {
