@@ -122,6 +122,7 @@ func TestDemo(t *testing.T) {
 
 	b.pressByKeyboard("Plant faults")
 	b.until(`text(".survival").includes("1 critical alarm") && text("#critical").includes("1")`)
+	b.see("10 devices get no address.") // The alarm begins with fewer.
 	b.pressByKeyboard("10 devices get no address.")
 	b.until(`document.querySelectorAll(".devices tbody tr").length === 10 && text(".devices").includes("no free address")`)
 	b.open("Overview")
