@@ -45,6 +45,8 @@ func (c *Cluster) Receive(name string, at time.Time, from string, payload []byte
 		Self: node.ID, Cluster: ClusterID, Reader: c, Proposer: ports, Timekeeper: timekeeper{c}, Notifier: ports,
 		Sender: ports, Sender6: ports, Observer: ports, Clock: ports, Logger: slog.New(slog.DiscardHandler),
 		LastMessages: c.storeOf(node.ID),
+		// The server gets one message, and tables of the usual size would take megabytes.
+		WatchedMax: 64, OffersMax: 64, MessagesMax: 64, ExchangesMax: 64,
 	})
 	in := server.Datagram{Payload: payload, Heard: at, Ingress: answering.Ingress{
 		Interface: "eth0", Src: netip.AddrPortFrom(netip.MustParseAddr(from), 67), Dst: node.Addresses[0],
