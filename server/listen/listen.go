@@ -149,6 +149,7 @@ type Listener struct {
 	alone     bool                 // the last call was HoldAlone
 	claims    map[netip.Addr]claim // only Hold uses it
 	contested atomic.Pointer[map[netip.Addr]string]
+	held      atomic.Pointer[map[netip.Addr]bool] // the service addresses that Hold assigns
 
 	holdings  map[netip.Addr]*serviceAddress // only Hold uses it
 	reading   sync.Mutex                     // serializes dispatch, and guards the senders

@@ -107,6 +107,7 @@ func (l *Listener) hold(wanted []netip.Addr) error {
 	l.noteExpired()
 	var errs []error
 	isWanted := setOf(wanted)
+	l.held.Store(&isWanted)
 	for _, a := range slices.SortedFunc(maps.Keys(l.holdings), netip.Addr.Compare) {
 		if !isWanted[a] {
 			errs = append(errs, l.drop(a))
@@ -116,6 +117,13 @@ func (l *Listener) hold(wanted []netip.Addr) error {
 		errs = append(errs, l.keep(a))
 	}
 	return errors.Join(errs...)
+}
+
+// holds reports whether this machine has the service address a. The table of interfaces shows a new address
+// only after the first requests have arrived.
+func (l *Listener) holds(a netip.Addr) bool {
+	held := l.held.Load()
+	return held != nil && (*held)[a]
 }
 
 // noteExpired lets no arrival count for a while if an address may have expired, as during a pause of the

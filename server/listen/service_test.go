@@ -182,3 +182,18 @@ func TestHold_ARPSuppression(t *testing.T) {
 		})
 	}
 }
+
+// Clients that have waited for a failover ask before the node has read its interfaces again.
+func TestHold_TheFirstRequestKeepsItsDestination(t *testing.T) {
+	w := newWorld(t)
+	l, calls := w.listener(Options{})
+	l.links.mu.Lock() // The table of interfaces stays as it is.
+	defer l.links.mu.Unlock()
+	to := netip.MustParseAddrPort("10.67.0.67:67")
+	w.must(l.Hold([]netip.Addr{to.Addr()}))
+	_, err := w.conn.WriteToUDPAddrPort(w.discover(1)[headersLen:], to)
+	w.must(err)
+	if got := next(t, calls, "a unicast").in.Ingress.Dst; got != to.Addr() {
+		t.Errorf("got the destination %v, want %v", got, to.Addr())
+	}
+}

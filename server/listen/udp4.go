@@ -192,11 +192,12 @@ func (l *Listener) describe(p *packet, m *ipv4.Message, overflows *uint32) (drop
 	t := l.links.now()
 	ingress, ok := t.byIndex[arrival.ifIndex]
 	src, isUDP := m.Addr.(*net.UDPAddr)
-	if !ok || !isUDP || !ingress.served && (!ingress.uplink || !t.local[arrival.dst]) {
+	local := t.local[arrival.dst] || l.holds(arrival.dst)
+	if !ok || !isUDP || !ingress.served && (!ingress.uplink || !local) {
 		l.unlisted.note(t, arrival.ifIndex, arrival.dst)
 		return DropNotServed
 	}
-	if !t.local[arrival.dst] {
+	if !local {
 		arrival.dst = limitedBroadcast() // Some relays send to the broadcast address of our subnet.
 	}
 	from := src.AddrPort()
