@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"port67/internal/cluster/gauge"
+	"port67/internal/cluster/leading"
 	"port67/internal/prose"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -116,8 +117,10 @@ func (m *Mesh) Causes() (out []membership.Cause) {
 			}
 		}
 		if !runs(all, to.ID) {
-			delete(callers, peerv1.CallFault_CALL_FAULT_UNREACHABLE)
 			delete(callers, peerv1.CallFault_CALL_FAULT_LOSS)
+		}
+		if !runs(all, to.ID) || m.hasResumed(to.ID) {
+			delete(callers, peerv1.CallFault_CALL_FAULT_UNREACHABLE)
 			delete(callers, peerv1.CallFault_CALL_FAULT_UNSPECIFIED)
 		}
 		for _, fault := range slices.Sorted(maps.Keys(callers)) {
@@ -138,6 +141,13 @@ func (m *Mesh) Causes() (out []membership.Cause) {
 		}
 	}
 	return out
+}
+
+// hasResumed reports whether a member has been back for so short a time that failed calls to it prove
+// nothing. The other members first have to connect again, and then to tell this node.
+func (m *Mesh) hasResumed(id storage.NodeID) bool {
+	p := m.peers[id]
+	return p != nil && time.Since(p.Resumed) < lasting+leading.Fresh
 }
 
 // diskOf describes the disk of a node if it is slow, or was hanging when the node fell silent.

@@ -45,9 +45,11 @@ type world struct {
 	witness, drained, unfit storage.NodeID
 	old                     storage.NodeID // runs a release without measurements
 	// cut reports whether the line between n1 and n2 is down at a time since the start; nil: never.
-	cut   func(at time.Duration) bool
-	moves bool          // a handover changes the leader
-	lasts time.Duration // 0: two minutes
+	cut func(at time.Duration) bool
+	// restarts is true if n3 makes no calls from second 10 to 11.5, and the others cannot connect to it until 15.
+	restarts bool
+	moves    bool          // a handover changes the leader
+	lasts    time.Duration // 0: two minutes
 }
 
 // trial is a running world.
@@ -93,6 +95,9 @@ func (c caller) Check(_ context.Context, v *peerv1.Vitals, _ ...grpc.CallOption)
 }
 
 func (t *trial) fails(from, to storage.NodeID) bool {
+	if down := time.Since(t.began).Seconds() - 10; t.restarts && down >= 0 {
+		return from == "n3" && down < 1.5 || to == "n3" && down < 5
+	}
 	return slices.Contains(t.blocked, fmt.Sprint(from, "→", to)) ||
 		from != "n3" && to != "n3" && t.cut != nil && t.cut(time.Since(t.began))
 }
@@ -361,3 +366,13 @@ func TestCauses_OnEveryNode(t *testing.T) {
 
 // pass lets virtual time pass.
 func pass(d time.Duration) { <-time.After(d) }
+
+func TestCauses_AQuickRestartBlamesNoFirewall(t *testing.T) {
+	for lasts := 12 * time.Second; lasts < 18*time.Second; lasts += round {
+		bubble.Test(t, func(t *testing.T) {
+			if got := play(world{restarts: true, lasts: lasts}).nodes["n1"].Causes(); len(got) > 0 {
+				t.Errorf("after %v: got %v, want no cause", lasts, got)
+			}
+		})
+	}
+}

@@ -58,6 +58,7 @@ type Contact struct {
 	// Called is this node's last successful call, and CalledBy the last call from the member.
 	Called, CalledBy time.Time
 	Since            time.Time     // since when there is contact in some direction
+	Resumed          time.Time     // the last contact that followed a missed call, as after a quick restart
 	FailingSince     time.Time     // zero if the last call succeeded
 	RoundTrip        time.Duration // the usual one
 }
@@ -112,6 +113,9 @@ func (c *Contact) Asked(said *Vitals, now time.Time) {
 func (c *Contact) hear(said *Vitals, now time.Time) {
 	if now.Sub(c.Heard()) > Lasting {
 		c.Since = now
+	}
+	if now.Sub(c.Heard()) > Fresh {
+		c.Resumed = now
 	}
 	c.Said = said
 }
