@@ -86,7 +86,7 @@ func (s *State) Prepare(f Found, wall int64) Result {
 // revokeCertificates removes all client certificates, because they are valid only for the old cluster.
 func (s *State) revokeCertificates() {
 	for _, t := range s.access.Tokens() {
-		if t.Authority != [len(t.Authority)]byte{} {
+		if t.IsCertificate() {
 			s.access.Revoke(t.Hash)
 		}
 	}

@@ -108,6 +108,9 @@ type Token struct {
 	Authority [32]byte
 }
 
+// IsCertificate reports whether t is known to be a client certificate.
+func (t *Token) IsCertificate() bool { return t.Authority != [len(t.Authority)]byte{} }
+
 // ID returns an identifier of the token that does not reveal its secret.
 func (t *Token) ID() string { return hex.EncodeToString(t.Hash[:idLen]) }
 

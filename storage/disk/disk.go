@@ -417,51 +417,6 @@ func (f *Folder) Dir() string { return f.dir }
 // Path returns the path of the named file in the folder.
 func (f *Folder) Path(name string) string { return filepath.Join(f.dir, name) }
 
-// ReadFile reads one of the small files.
-func (f *Folder) ReadFile(name string) ([]byte, error) {
-	b, err := os.ReadFile(f.Path(name))
-	if err != nil {
-		return nil, fmt.Errorf("data folder: %w", err)
-	}
-	return b, nil
-}
-
-// WriteFile atomically writes one of the small files, readable only by the owner. The content is durable when
-// WriteFile returns.
-func (f *Folder) WriteFile(name string, content []byte) error {
-	f.made(name)
-	temp, err := os.CreateTemp(f.dir, name+".new-*")
-	if err != nil {
-		return fmt.Errorf("data folder: %w", err)
-	}
-	err = writeSynced(temp, content)
-	if err == nil {
-		err = os.Rename(temp.Name(), f.Path(name))
-	}
-	if err == nil {
-		err = f.sync()
-	}
-	if err != nil {
-		_ = os.Remove(temp.Name())
-		return fmt.Errorf("data folder: %s: %w", name, err)
-	}
-	return nil
-}
-
-// Remove removes one of the small files. A missing file is not an error.
-func (f *Folder) Remove(name string) error {
-	if err := os.Remove(f.Path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("data folder: %w", err)
-	}
-	return f.sync()
-}
-
-// Has reports whether the folder contains the named file.
-func (f *Folder) Has(name string) bool {
-	_, err := os.Stat(f.Path(name))
-	return err == nil
-}
-
 func (f *Folder) sync() error { return syncDir(f.dir) }
 
 func syncDir(dir string) error {

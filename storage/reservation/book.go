@@ -1,6 +1,7 @@
 package reservation
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"hash/maphash"
@@ -187,6 +188,17 @@ func (b *Book) Get(number uint64) (Record, bool) {
 // Having returns the records with the given identity, sorted by number. Each link has at most one.
 func (b *Book) Having(identity string) []Record {
 	return b.having(identity, func(r *Record) bool { return slices.Contains(r.Identities(), identity) })
+}
+
+// NameOfCard returns the name that a record on any link gives to a network card, or "".
+func (b *Book) NameOfCard(card string) (name string) {
+	if card == "" || !b.Any() {
+		return ""
+	}
+	for _, r := range b.Having(HardwareIdentity(card)) {
+		name = cmp.Or(name, r.Name, r.Hostname)
+	}
+	return name
 }
 
 // Called returns the records whose host name matches up to the first dot, sorted by number.

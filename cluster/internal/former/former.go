@@ -174,7 +174,7 @@ func (w *Watch) Run(ctx context.Context) error {
 		content := w.service.note(quorum, w.o.Now().Unix(), !more)
 		w.mu.Unlock()
 		if content != nil {
-			_ = w.saveService(content) // Other parts report a disk that fails.
+			_ = w.o.Folder.UpdateFile(fileServed, content) // Other parts report a disk that fails.
 		}
 	}
 	return ctx.Err()

@@ -2,8 +2,6 @@ package former
 
 import (
 	"encoding/json"
-	"errors"
-	"os"
 	"slices"
 	"time"
 )
@@ -74,27 +72,4 @@ func (s *service) secondsSince(at int64) (seconds int64) {
 		seconds += max(0, p.To-max(p.From, at))
 	}
 	return seconds
-}
-
-// saveService stores the result of service.note. Usually only a few digits at the end have changed, and they
-// are overwritten, because replacing a file costs two commits of the file system's journal.
-func (w *Watch) saveService(content []byte) error {
-	old, _ := w.o.Folder.ReadFile(fileServed) // After an error, the file is replaced.
-	if !differsInLastSector(old, content) {
-		return w.o.Folder.WriteFile(fileServed, content)
-	}
-	file, err := os.OpenFile(w.o.Folder.Path(fileServed), os.O_WRONLY|os.O_SYNC, 0)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(content)
-	return errors.Join(err, file.Close())
-}
-
-// differsInLastSector reports whether next can overwrite old so that a crash leaves one of them. A disk
-// writes each sector whole or not at all.
-func differsInLastSector(old, next []byte) bool {
-	const sector = 512
-	last := len(next) / sector * sector
-	return len(old) == len(next) && slices.Equal(old[:last], next[:last])
 }

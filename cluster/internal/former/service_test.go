@@ -39,17 +39,3 @@ func TestWatch_Prevails(t *testing.T) {
 		}
 	}
 }
-
-func TestDiffersInLastSector(t *testing.T) {
-	const size = 520
-	for at, want := range map[int]bool{0: false, 511: false, 512: true, 519: true} {
-		next := make([]byte, size)
-		next[at] = 1
-		if got := differsInLastSector(make([]byte, size), next); got != want {
-			t.Errorf("a change at byte %d: got %t, want %t", at, got, want)
-		}
-	}
-	if differsInLastSector(nil, []byte("[]")) {
-		t.Error("a missing file counts as one that can be overwritten")
-	}
-}

@@ -65,6 +65,9 @@ func namesForTheState() map[string]string {
 		"port67/storage/config.Compiled.Planned":    "it copies private indexes for package storage",
 		"port67/storage/config.Compiled.SubnetsFor": "it shares a private rule with the look-ups",
 
+		"port67/storage/access.Token.IsCertificate":  "a restore and the alarms share the rule",
+		"port67/storage/reservation.Book.NameOfCard": "previews and lists share the rule",
+
 		"port67/storage/config.Reservation.Keep":   "it is a key of the configuration",
 		"port67/storage/reservation.Record.Extras": "package config converts the stored settings of a record",
 	}
@@ -84,6 +87,8 @@ func namesForTheNode() map[string]string {
 		"port67/server/admin.Options.Outputs": "a failed write becomes an alarm",
 		"port67/server/traces.Tracer.Err":     "a failed write becomes an alarm",
 		"port67/storage/disk.Journal.Err":     "a failed write becomes an alarm",
+
+		"port67/storage/disk.Folder.UpdateFile": "only package disk writes into the data folder",
 
 		"port67/cluster.Node.ProposeAll":  "the admin API imports leases with it",
 		"port67/storage.View.SiftLeases":  "the admin API reads the state only through a View",

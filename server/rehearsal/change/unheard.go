@@ -10,7 +10,6 @@ import (
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // host is a reservation of the current configuration, or a record.
@@ -157,16 +156,14 @@ func (r *run) reservationOf(c *client) *config.CompiledReservation {
 }
 
 // reservedName returns the name of the reservation of c, as the list of leases shows it, or "".
-func (r *run) reservedName(c *client) (name string) {
+func (r *run) reservedName(c *client) string {
 	if res := r.reservationOf(c); res != nil {
 		return cmp.Or(res.Name, res.Hostname)
 	}
-	if c.IsIPv6() && c.Hardware != "" { // Most machines are reserved only for IPv4.
-		for _, record := range r.guide.View().Reservations().Having(reservation.HardwareIdentity(c.Hardware)) {
-			name = cmp.Or(name, record.Name, record.Hostname)
-		}
+	if c.IsIPv6() { // Most machines are reserved only for IPv4.
+		return r.guide.View().Reservations().NameOfCard(c.Hardware)
 	}
-	return name
+	return ""
 }
 
 // heard returns the reservations whose clients have a message or a lease, and so are counted already.

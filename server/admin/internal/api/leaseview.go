@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"iter"
@@ -15,7 +14,6 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
-	"port67/storage/reservation"
 )
 
 // Ethernet is the hardware type of Ethernet (RFC 1700, ARP parameters).
@@ -149,15 +147,4 @@ func loggedEnd(l *lease.Lease) lease.Instant {
 		return l.Last
 	}
 	return 0
-}
-
-// RecordedName returns the name that a record on any link gives to a network card, or "".
-func RecordedName(records *reservation.Book, card string) (name string) {
-	if card == "" || !records.Any() {
-		return ""
-	}
-	for _, r := range records.Having(reservation.HardwareIdentity(card)) {
-		name = cmp.Or(name, r.Name, r.Hostname)
-	}
-	return name
 }

@@ -49,7 +49,7 @@ func (n reservationNames) of(l *lease.Lease) string {
 	} else if n.records == nil || l.Addr.Is4() {
 		return ""
 	}
-	return api.RecordedName(n.records, l.CHAddr) // Most machines are reserved only for IPv4.
+	return n.records.NameOfCard(l.CHAddr) // Most machines are reserved only for IPv4.
 }
 
 // ReservationName returns the name of the reservation of a lease's client. conf may be nil.

@@ -75,10 +75,8 @@ func (fi *Finder) addCredentials(alarms raised) {
 	}
 }
 
-func isCertificate(t *access.Token) bool { return t.Authority != [len(t.Authority)]byte{} }
-
 func credentialName(t *access.Token) string {
-	if isCertificate(t) {
+	if t.IsCertificate() {
 		return "certificate " + t.ID() + " of " + t.Account
 	}
 	return "token " + t.ID() + " of " + t.Account
@@ -87,7 +85,7 @@ func credentialName(t *access.Token) string {
 // replacement returns the advice for a token that expires. The new token gets no higher role.
 func replacement(t *access.Token) string {
 	next := "a new certificate"
-	if !isCertificate(t) {
+	if !t.IsCertificate() {
 		next = "a new token (dhcpctl user token add " + t.Account + " --role " + t.Role.String() + ")"
 	}
 	if t.Name != "" {
