@@ -45,7 +45,7 @@ func answersOf(t *testing.T, site func() (*admintest.Cluster, error)) (all []str
 			{"lease show laptop", whole}, {"lease show camera", whole}, {"lease list --status bound", whole},
 			{"device laptop", whole}, {"device camera", whole}, {"device printer", whole},
 			{"device list --limit 2", whole}, {"lease history laptop", whole}, {"lease history camera", whole},
-			{"lease release laptop --dry-run", whole}, {"lease delete camera --force --dry-run", whole},
+			{"lease release laptop --dry-run", whole},
 			{"device reserve laptop camera --dry-run", whole},
 			{"name list", whole}, {"subnet list", whole}, {"node list", whole}, {"config diff EDITED", whole},
 			{"status", whole}, {"alarm list", whole}, {"check pools", whole},

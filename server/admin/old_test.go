@@ -88,6 +88,10 @@ func TestReusedName_MeansTheOnlyPresentDevice(t *testing.T) {
 			}
 			wantCode(t, history("lapt", nil), codes.InvalidArgument)
 			wantCode(t, history("laptop", timestamppb.New(yesterday)), codes.InvalidArgument)
+			since := &adminv1.ListLeaseHistoryRequest{Client: "laptop", Since: timestamppb.New(yesterday)}
+			wantCode(t, second(leases.ListLeaseHistory(ctx, since)), codes.InvalidArgument)
+			deletion := &adminv1.DeleteLeaseRequest{Address: "laptop", Force: true}
+			wantCode(t, second(leases.DeleteLease(ctx, deletion)), codes.InvalidArgument)
 			for i, err := range []error{
 				history("laptop", nil), history("laptop", timestamppb.New(lead())),
 				second(devices.ReserveDevices(ctx, &adminv1.ReserveDevicesRequest{Devices: []string{"laptop"}, ValidateOnly: true})),

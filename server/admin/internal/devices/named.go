@@ -24,6 +24,8 @@ import (
 // preference reports whether device d hides the other devices with a name.
 type preference func(r *roster, d *summary, name string) bool
 
+func noPreference(*roster, *summary, string) bool { return false }
+
 // find returns the device for each text: its key, one of its names, or its address. Only whole texts match,
 // because the caller may change the device. field names the texts in errors.
 func (r *roster) find(field string, prefer preference, texts ...string) ([]summary, error) {
@@ -119,11 +121,11 @@ func (s *Service) ResolveCall(ctx context.Context, req any, _ *grpc.UnaryServerI
 func (s *Service) resolve(ctx context.Context, req any) error {
 	switch req := req.(type) {
 	case *adminv1.GetLeaseRequest:
-		return s.resolveAddress(ctx, &req.Address, true)
+		return s.resolveAddress(ctx, &req.Address, (*roster).presentAs, true)
 	case *adminv1.ReleaseLeaseRequest:
-		return s.resolveAddress(ctx, &req.Address, false)
-	case *adminv1.DeleteLeaseRequest:
-		return s.resolveAddress(ctx, &req.Address, false)
+		return s.resolveAddress(ctx, &req.Address, (*roster).presentAs, false)
+	case *adminv1.DeleteLeaseRequest: // The caller may well mean a former device.
+		return s.resolveAddress(ctx, &req.Address, noPreference, false)
 	case *adminv1.UpdateReservationRequest:
 		return s.resolveKey(ctx, &req.Key, &req.Subnet)
 	case *adminv1.DeleteReservationRequest:
@@ -145,11 +147,11 @@ func isName(words string) bool {
 
 // resolveAddress replaces a name with the address of the device's lease. If the device has several leases,
 // only a call that reads may take the first.
-func (s *Service) resolveAddress(ctx context.Context, address *string, reads bool) error {
+func (s *Service) resolveAddress(ctx context.Context, address *string, prefer preference, reads bool) error {
 	if _, isHardware := api.ParseHardware(*address); !isName(*address) && !isHardware {
 		return nil
 	}
-	r, d, err := s.named(ctx, "address", *address, (*roster).presentAs)
+	r, d, err := s.named(ctx, "address", *address, prefer)
 	if err != nil {
 		return err
 	}

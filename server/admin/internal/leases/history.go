@@ -19,7 +19,7 @@ const holdingsMax = 5000
 func (s *Service) ListLeaseHistory(ctx context.Context, req *adminv1.ListLeaseHistoryRequest,
 ) (*adminv1.ListLeaseHistoryResponse, error) {
 	if _, whole := api.ParseWholeClient(req.GetClient()); !whole && req.GetAddress() == "" {
-		key, err := s.Identify(ctx, "client", req.GetClient(), req.GetAt())
+		key, err := s.Identify(ctx, "client", req.GetClient(), cmp.Or(req.GetAt(), req.GetSince()))
 		if err != nil {
 			return nil, err
 		}
