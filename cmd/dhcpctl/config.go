@@ -235,48 +235,6 @@ func (t *tool) diffForPeople(w io.Writer, d *adminv1.DiffConfigResponse) error {
 	return nil
 }
 
-// overwrittenForPeople prints the changes by other people that the new configuration would undo.
-func overwrittenForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
-	all := d.GetOverwritten()
-	if len(all) == 0 {
-		return
-	}
-	if r := d.GetBaseRevision(); r != 0 {
-		fmt.Fprintf(w, "\n%s since revision %d would be undone:\n", byOthers(all), r)
-	} else {
-		fmt.Fprintf(w, "\nnot based on any stored revision; %s would be undone:\n", byOthers(all))
-	}
-	for i, o := range all {
-		if i == strandedShown {
-			fmt.Fprintf(w, "  and %d more; -o json lists all\n", len(all)-strandedShown)
-			break
-		}
-		fmt.Fprintf(w, "  %s: %s", o.GetPath(), o.GetText())
-		if o.GetRevision() != 0 {
-			fmt.Fprintf(w, " (%s, revision %d)", orNone(o.GetAuthor()), o.GetRevision())
-		}
-		fmt.Fprintln(w)
-	}
-}
-
-// byOthers returns a phrase such as "2 changes by others".
-func byOthers(all []*adminv1.Overwritten) string {
-	return count(uint64(len(all)), "change") + " by others"
-}
-
-// protectFlag adds --protect. Commands without this flag always protect changes by others.
-func protectFlag(c *cobra.Command) {
-	c.Flags().Bool("protect", false, "without a terminal, fail if changes by others would be undone")
-}
-
-// protects reports whether a script has asked not to undo changes by others: with --protect, or with a text
-// that names its base revision. Scripts that were written for release 0.1.0 do neither.
-func protects(c *cobra.Command, asked *adminv1.DiffConfigRequest) bool {
-	on, err := c.Flags().GetBool("protect")
-	_, _, said := configfile.CutHeading(asked.GetSource())
-	return on || err != nil || said && asked.GetRollbackRevision() == 0
-}
-
 // confirmDiff shows a diff, and asks for confirmation if it may strand leases, or undoes changes by others.
 func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d *adminv1.DiffConfigResponse,
 ) error {
@@ -285,22 +243,9 @@ func (t *tool) confirmDiff(c *cobra.Command, asked *adminv1.DiffConfigRequest, d
 			return err
 		}
 	}
-	var why []string
-	unasked := !t.interactive && !t.yes
-	if others := d.GetOverwritten(); len(others) > 0 && unasked && !protects(c, asked) {
-		if !t.dryRun {
-			fmt.Fprintf(t.err, "warning: undoing %s; to fail instead, add --protect\n", byOthers(others))
-		}
-	} else if len(others) > 0 {
-		if unasked {
-			remedy := "merge the changes into the file (see dhcpctl config show), or add --yes"
-			if _, _, said := configfile.CutHeading(asked.GetSource()); said && asked.GetRollbackRevision() == 0 {
-				remedy += "; if you apply this same file repeatedly, remove its first line, which names a revision"
-			}
-			return fmt.Errorf("%s: %s would be undone, starting with %s: %s", asked.GetName(), byOthers(others),
-				others[0].GetPath(), remedy)
-		}
-		why = append(why, byOthers(others)+" would be undone")
+	why, err := t.judgeOverwritten(c, asked, d)
+	if err != nil {
+		return err
 	}
 	if d.GetStrandedCount() > 0 {
 		why = append(why, strandedWords(d))

@@ -81,6 +81,7 @@ already at that level, so scripts can repeat it.`,
 					"the API are stored outside the configuration file. config show does not list these reservations, "+
 					"and config rollback does not restore them. For an inventory, use dhcpctl reservation list.")
 			}
+			t.warn(resp.GetWarnings())
 			err = t.confirm(c, "Raise the feature level from %d to %d? This cannot be undone.",
 				resp.GetPreviousLevel(), resp.GetLevel())
 			if err != nil {
@@ -247,7 +248,10 @@ func (t *tool) obstacles(c *cobra.Command, s *steadiness) (*adminv1.GetStatusRes
 	if same.GetDiverged() {
 		return nil, nil, errors.New("do not upgrade more nodes: " + strings.Join(same.GetDifferences(), "; "))
 	}
-	return st, append(out, same.GetDifferences()...), nil
+	if len(out) > 0 { // A node that is down or starting is also behind.
+		return st, out, nil
+	}
+	return st, same.GetDifferences(), nil
 }
 
 // obstaclesIn returns the obstacles that the status of one node shows.
@@ -276,20 +280,18 @@ func (s *steadiness) obstaclesIn(st *adminv1.GetStatusResponse) []string {
 			out = append(out, fmt.Sprintf("node %s: %d log entries behind", name, n.GetLag()))
 		}
 	}
-	if len(out) == 0 && len(st.GetCleanStops()) > 0 {
+	switch {
+	case len(out) > 0:
+		return out
+	case len(st.GetCleanStops()) > 0:
 		return obstaclesOfLosses(st.GetCleanStops(), s.allowOutage)
+	case st.GetLossesBearable() > 0:
+		return obstaclesOfLosses(st.GetLosses(), s.allowOutage)
+	case len(st.GetNodes()) > 2:
+		return []string{"the cluster cannot tolerate the loss of a node yet; if this lasts, see dhcpctl status"}
 	}
-	if len(out) == 0 && st.GetLossesBearable() > 0 {
-		out = obstaclesOfLosses(st.GetLosses(), s.allowOutage)
-	}
-	if len(out) == 0 && st.GetLossesBearable() < 1 && len(st.GetNodes()) > 2 {
-		out = append(out, "the cluster cannot tolerate the loss of a node yet; if this lasts, see dhcpctl status")
-	}
-	if len(out) == 0 && st.GetLossesBearable() < 1 {
-		out = append(out, "the cluster cannot tolerate the loss of a node: new clients get no address while one "+
-			"is stopped; add more nodes, or upgrade at a quiet time without this check")
-	}
-	return out
+	return []string{"the cluster cannot tolerate the loss of a node: new clients get no address while one " +
+		"is stopped; add more nodes, or upgrade at a quiet time without this check"}
 }
 
 // obstaclesOfLosses names the nodes whose restart clients would notice. allowOutage excuses a node on which

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/reservations"
@@ -148,5 +149,24 @@ func TestChange_OwnOptionsOfARecord(t *testing.T) {
 		if strings.Count(got, "its own mask or router") != 2 {
 			t.Errorf("%s: got %s, want a warning before the change, and a finding afterwards", name, got)
 		}
+	}
+}
+
+func TestFinalize_NamesTheReservationsThatWorkAgain(t *testing.T) {
+	older := sample(t)
+	raiseToLevel(t, older, feature.Together-1)
+	r := sourceRigOf(t, older, "")
+	r.change(officeWith("10.67.2.0/24"))
+	r.must("", "5=a 200=b")
+	r.change(officeWith("10.67.2.0/25"))
+	r.must("", "6=c")
+	for _, m := range older.Status().Members {
+		m.Node.Level = feature.Together
+		older.Apply(storage.PutNode{Node: m.Node})
+	}
+	resp, err := adminv1.NewClusterServiceClient(r.conn).FinalizeUpgrade(deadline(t),
+		&adminv1.FinalizeUpgradeRequest{ValidateOnly: true})
+	if got := resp.GetWarnings(); len(got) != 1 || !strings.Contains(got[0], ": 10.67.2.5;") {
+		t.Errorf("got %q, %v, want a warning about 10.67.2.5 alone", got, err)
 	}
 }

@@ -4072,6 +4072,8 @@ type FinalizeUpgradeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	PreviousLevel uint32                 `protobuf:"varint,1,opt,name=previous_level,json=previousLevel,proto3" json:"previous_level,omitempty"`
 	Level         uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
+	// warnings describe what clients will notice at the new level.
+	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4118,6 +4120,13 @@ func (x *FinalizeUpgradeResponse) GetLevel() uint32 {
 		return x.Level
 	}
 	return 0
+}
+
+func (x *FinalizeUpgradeResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 type ListProgramsRequest struct {
@@ -4891,10 +4900,11 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\told_nodes\x18\x01 \x03(\tR\boldNodes\"S\n" +
 	"\x16FinalizeUpgradeRequest\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12#\n" +
-	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"V\n" +
+	"\rvalidate_only\x18\x02 \x01(\bR\fvalidateOnly\"r\n" +
 	"\x17FinalizeUpgradeResponse\x12%\n" +
 	"\x0eprevious_level\x18\x01 \x01(\rR\rpreviousLevel\x12\x14\n" +
-	"\x05level\x18\x02 \x01(\rR\x05level\"\x15\n" +
+	"\x05level\x18\x02 \x01(\rR\x05level\x12\x1a\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"\x15\n" +
 	"\x13ListProgramsRequest\"L\n" +
 	"\x14ListProgramsResponse\x124\n" +
 	"\bprograms\x18\x01 \x03(\v2\x18.port67.admin.v1.ProgramR\bprograms\"\x89\x01\n" +

@@ -196,8 +196,10 @@ type Overwritten struct {
 	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
 	// revision and author identify the other user's change. Both are unset if the revision cannot be
 	// determined.
-	Revision      uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
-	Author        string `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
+	Revision uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	Author   string `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
+	// outside_file is true for reservations outside the file that would lose their effect, whoever added them.
+	OutsideFile   bool `protobuf:"varint,6,opt,name=outside_file,json=outsideFile,proto3" json:"outside_file,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -265,6 +267,13 @@ func (x *Overwritten) GetAuthor() string {
 		return x.Author
 	}
 	return ""
+}
+
+func (x *Overwritten) GetOutsideFile() bool {
+	if x != nil {
+		return x.OutsideFile
+	}
+	return false
 }
 
 // StrandedLease is a bound lease whose client cannot keep its address, according to the rehearsal. A client
@@ -1393,13 +1402,14 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\x06Change\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\tR\x04text\"}\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"\xa0\x01\n" +
 	"\vOverwritten\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x04R\brevision\x12\x16\n" +
-	"\x06author\x18\x05 \x01(\tR\x06author\"U\n" +
+	"\x06author\x18\x05 \x01(\tR\x06author\x12!\n" +
+	"\foutside_file\x18\x06 \x01(\bR\voutsideFile\"U\n" +
 	"\rStrandedLease\x12,\n" +
 	"\x05lease\x18\x01 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xf1\x02\n" +

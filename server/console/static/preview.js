@@ -10,7 +10,7 @@ import { table } from "./table.js";
  * @property {string} revision
  * @property {string} base_revision
  * @property {{kind: string, path: string, text: string}[]} changes
- * @property {{path: string, text: string, author: string, revision: string}[]} overwritten
+ * @property {{path: string, text: string, author: string, revision: string, outside_file?: boolean}[]} overwritten
  * @property {string[]} warnings
  * @property {string[]} [conflicts]
  * @property {{lease: {address: string, device_name: string, hardware_address: string}, reason: string}[]} stranded
@@ -67,7 +67,8 @@ function judge(verdict, diff, played) {
   const refused = played?.groups.filter((g) => g.what === "address" && !g.after).reduce((n, g) => n + Number(g.client_count), 0) ?? 0;
   const harm = [refused > lost ? `${many(refused, "client")} would get no address` : lost && `${many(lost, "client")} would lose ${lost === 1 ? "its" : "their"} address`,
     ...(diff.conflicts ?? []),
-    diff.overwritten.length && `${many(diff.overwritten.length, "change")} by other users would be undone`].filter(Boolean);
+    diff.overwritten.some((o) => o.outside_file) && "reservations outside the file would lose their effect",
+    byOthers(diff).length && `${many(byOthers(diff).length, "change")} by other users would be undone`].filter(Boolean);
   const doubt = diff.warnings.length > 0 || unsure || Boolean(played?.not_played?.length) || Number(played?.affected_count) > 0;
   verdict.className = "verdict " + (harm.length ? "is-bad" : doubt ? "is-warn" : played ? "is-good" : "");
   const size = !diff.changes.length ? "No errors, and no changes" : many(diff.changes.length, "change") + (diff.warnings.length ? ` with ${many(diff.warnings.length, "warning")}` : "");
@@ -78,9 +79,12 @@ function judge(verdict, diff, played) {
 }
 
 /** @param {Diff} diff */
-const undone = ({ overwritten, base_revision: base }) => overwritten.length > 0 && [
-  el("h2.bad", {}, Number(base) ? `Changes by other users since revision ${base}` : "Changes by other users; this text is not based on a known revision"),
-  table("Changes that would be undone", ["Where", "Details", "User", "#Revision"], overwritten.map((o) => [o.path, o.text, o.author || "unknown", Number(o.revision) || ""]))];
+const byOthers = (diff) => diff.overwritten.filter((o) => !o.outside_file);
+
+/** @param {Diff} diff */
+const undone = (diff) => byOthers(diff).length > 0 && [
+  el("h2.bad", {}, Number(diff.base_revision) ? `Changes by other users since revision ${diff.base_revision}` : "Changes by other users; this text is not based on a known revision"),
+  table("Changes that would be undone", ["Where", "Details", "User", "#Revision"], byOthers(diff).map((o) => [o.path, o.text, o.author || "unknown", Number(o.revision) || ""]))];
 
 /** @param {Diff} diff */
 const warnings = (diff) => diff.warnings.length > 0 && [el("h2.warn", {}, "Warnings"), el("ul", {}, diff.warnings.map((w) => el("li", {}, w)))];

@@ -340,7 +340,12 @@ func touches(changes []config.Change, at *config.Step) bool {
 // errOverwrites returns the error for a text that would undo other users' changes. Its details list them all.
 func errOverwrites(name string, from base, list []*adminv1.Overwritten) error {
 	why := "not based on a stored revision, so it would undo"
-	if from.revision != 0 {
+	remedy := "merge these changes into the text"
+	switch {
+	case list[0].GetOutsideFile():
+		why = "it would disable reservations"
+		remedy = "correct the text, delete these reservations"
+	case from.revision != 0:
 		why = fmt.Sprintf("based on revision %d, so it would undo later changes by others", from.revision)
 	}
 	failed := &errdetails.PreconditionFailure{}
@@ -355,8 +360,8 @@ func errOverwrites(name string, from base, list []*adminv1.Overwritten) error {
 	}
 	return &api.CallError{
 		Code: codes.FailedPrecondition, Details: []protoadapt.MessageV1{failed},
-		Text: fmt.Sprintf("%s: %s: %s%s: merge these changes into the text, or set overwrite (dhcpctl: --yes)",
-			name, why, overwrittenWords(list[0]), more),
+		Text: fmt.Sprintf("%s: %s: %s%s: %s, or set overwrite (dhcpctl: --yes)",
+			name, why, overwrittenWords(list[0]), more, remedy),
 	}
 }
 

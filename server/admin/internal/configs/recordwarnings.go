@@ -92,7 +92,7 @@ func (p *planned) findLosses() {
 	}
 }
 
-// overwritten returns the losses of records as changes by others, if next is a file. Its author may not know
+// overwritten returns the losses of records that protect covers, if next is a file. Its author may not know
 // what commands and programs have added.
 func (p *planned) overwritten(next *Next) (out []*adminv1.Overwritten) {
 	if !next.isFile || p.level < feature.AddedHosts {
@@ -102,7 +102,7 @@ func (p *planned) overwritten(next *Next) (out []*adminv1.Overwritten) {
 		if p.lost[loss].Count > 0 {
 			out = append(out, &adminv1.Overwritten{
 				Kind: string(config.Removed), Path: "reservation " + p.lost[loss].String(),
-				Text: "outside the file, and would have no effect",
+				Text: "outside the file, and would have no effect", OutsideFile: true,
 			})
 		}
 	}
