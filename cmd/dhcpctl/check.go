@@ -92,7 +92,7 @@ func (t *tool) check(c *cobra.Command, run func(*cobra.Command) (checkResult, er
 			return t.printResult(unknownResult(err))
 		}
 		out := attempt(c)
-		if out.level == levelCritical && t.switchToMajority(c.Context()) {
+		if (out.level == levelCritical || out.level == levelUnknown) && t.switchToMajority(c.Context()) {
 			out = attempt(c)
 		}
 		return t.printResult(out)

@@ -371,10 +371,7 @@ value clears a field. --label replaces all labels, and --option all options.
 			if rarp := resp.GetReservation().GetRarp(); rarp && moves || !rarp && c.Flags().Changed("rarp") {
 				t.warn([]string{rarpWarning})
 			}
-			if resp.GetReservation().GetNumber() == 0 {
-				fmt.Fprintln(t.err, "note: this reservation is in the configuration file; if you keep a copy of "+
-					"that file, change the copy too")
-			}
+			t.remindOfFile(resp.GetReservation())
 			return t.report(resp, "reservation %s updated%s", reservationName(resp.GetReservation()),
 				e.revisionWords(c, resp.GetReservation(), resp.GetRevision()))
 		},
@@ -428,6 +425,7 @@ only if the address is in a pool that the client may use.
 					return err
 				}
 			}
+			t.remindOfFile(resp.GetReservation())
 			return t.report(resp, "reservation %s deleted%s", reservationName(resp.GetReservation()),
 				e.revisionWords(c, resp.GetReservation(), resp.GetRevision()))
 		},
@@ -436,4 +434,12 @@ only if the address is in a pool that the client may use.
 		"subnet of the reservation; required if KEY matches in several subnets")
 	e.flags(c.Flags())
 	return t.asks(c)
+}
+
+// remindOfFile prints a note if the next config apply could undo a change of r.
+func (t *tool) remindOfFile(r *adminv1.Reservation) {
+	if r.GetNumber() == 0 {
+		fmt.Fprintln(t.err, "note: this reservation comes from the configuration file; if you keep a copy of "+
+			"that file, change the copy too")
+	}
 }

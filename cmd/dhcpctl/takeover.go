@@ -102,7 +102,7 @@ func takeOverQuestion(r *adminv1.TakeOverResponse) string {
 			"failure, or will. If somebody may have run it, answer no, and use --close-pools. Are you sure?"
 	}
 	return question + "Leases may be missing here, because " + r.GetDoubt() + ". So new clients get no " +
-		"address from a pool for about twice its lease time. That is safe if the clock here is right, and " +
+		"address from a pool for about twice its longest lease. That is safe if the clock here is right, and " +
 		absent + " does not serve alone from now on. If the disk here is from an older time, " + absent + " may " +
 		"be doing so without any command, so switch it off if you cannot check it. Are you sure?"
 }
@@ -114,7 +114,7 @@ func takeOverResult(r *adminv1.TakeOverResponse) string {
 	}
 	return "the cluster continues with " + here + ", and without " + there + "\n" +
 		"leases may be missing, because " + r.GetDoubt() + "\n" +
-		cmp.Or(r.GetRecovery(), "each pool stays closed for about twice its lease time") + "\n" +
+		cmp.Or(r.GetRecovery(), "each pool stays closed for about twice its longest lease") + "\n" +
 		"recent changes of reservations or settings may be missing too: repeat them now, because a reserved " +
 		"address is served at once, and longer leases need a longer recovery\n" +
 		"if the only cause is a restart, start " + there + ": from feature level 7, that opens the pools\n" +

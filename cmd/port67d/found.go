@@ -53,8 +53,9 @@ const (
 // startLine returns the command that starts the node. It uses systemd if the unit is installed and the node
 // needs neither flags nor another data folder, because the unit supports neither.
 func startLine(s nodeSettings, run string, units ...string) string {
+	plain := strings.TrimSuffix(run, " --node "+defaultNodeFile) == "port67d run"
 	for _, unit := range units {
-		if _, err := os.Stat(unit); err == nil && run == "port67d run" && s.Data == defaultData {
+		if _, err := os.Stat(unit); err == nil && plain && s.Data == defaultData {
 			return "systemctl enable --now port67"
 		}
 	}
@@ -97,6 +98,7 @@ func printCreated(cmd *cobra.Command, s nodeSettings, f cluster.FoundResult, con
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), `%s is the first node of the new cluster %s.
 To use dhcpctl from other hosts, copy the certificate and key of the first administrator:
 %s and %s.
+These hosts also need ca.crt from the same folder.
 On this host, root needs no certificate.
 Next:
   %s

@@ -14,6 +14,7 @@ func TestStartLine(t *testing.T) {
 	unit := writeFile(t, "port67.service", "")
 	for _, c := range []struct{ data, run, unit, want string }{
 		{defaultData, "port67d run", unit, "systemctl enable --now port67"},
+		{defaultData, "port67d run --node " + defaultNodeFile, unit, "systemctl enable --now port67"},
 		{"/srv/port67", "port67d run", unit, "port67d run"},
 		{defaultData, "port67d run", filepath.Join(t.TempDir(), "absent"), "port67d run"},
 		{defaultData, "port67d run --node n.yaml", unit, "port67d run --node n.yaml"},
