@@ -141,7 +141,7 @@ func (s *State) extend(c Extend) Result {
 		return refuse(NotInPool, s.whyNotOpen(c.Addr))
 	}
 	if a, ok := q.reservedAddress(c.Addr); ok && t.pool != nil {
-		return refuse(Moved, "the client's address is now "+a.String())
+		return refuse(Moved, movedTo+a.String())
 	}
 	e := q.effective(t)
 	span := s.leaseTime(e, t, c.AskedLease)

@@ -10,7 +10,7 @@
 //	command.go joint.go    commands and their results; several commands for one message
 //	level.go               the feature level that each command needs
 //	apply.go               Apply: one log entry, command by command
-//	bind.go                whether a client gets the address that it requests
+//	bind.go judge.go       whether a client gets the address that it requests
 //	identity.go entitle.go a client's identity and leases; the addresses that it is entitled to
 //	choose.go              the choice of an address for a client
 //	booking.go quota.go    the length of a booking; limits on the number of leases

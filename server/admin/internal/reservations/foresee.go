@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"port67/internal/feature"
 	"port67/internal/storage/fit"
 	"port67/server/admin/internal/api"
 	"port67/server/reservationapi"
@@ -50,8 +51,12 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		warnings = c.strayRouters(v.Config())
 	})
 	if own.Addr.IsValid() && c.now != nil && c.now.Address.IsValid() && c.now.Address != own.Addr {
-		warnings = append(warnings, fmt.Sprintf("%s has %v now, and gets %v at its next renewal", holderWords(&own),
-			own.Addr, c.now.Address))
+		when := "when it renews or restarts"
+		if s.level() < feature.ReservedMoves {
+			when = "by the end of its booking"
+		}
+		warnings = append(warnings, fmt.Sprintf("%s has %v now, and gets %v %s", holderWords(&own),
+			own.Addr, c.now.Address, when))
 	}
 	if taken.Addr.IsValid() {
 		until := "that lease is deleted"
