@@ -275,7 +275,7 @@ groups:
       - alert: Port67SlowAnswers
         expr: >-
           histogram_quantile(0.95, sum without (type)
-          (rate(port67_exchange_seconds_bucket{type=~"discover|request"}[10m]))) > 1
+          (rate(port67_exchange_seconds_bucket{type=~"discover|request"}[5m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -285,7 +285,7 @@ groups:
             disk and load, and the network between the nodes.
 
       - alert: Port67SlowDisk
-        expr: histogram_quantile(0.99, rate(port67_raft_fsync_seconds_bucket[10m])) > 0.1
+        expr: histogram_quantile(0.99, rate(port67_raft_fsync_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:

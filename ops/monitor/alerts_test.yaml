@@ -41,6 +41,14 @@ tests:
     alert_rule_test:
       - {eval_time: 10m, alertname: Port67LeaderUnsteady}
       - {eval_time: 12m, alertname: Port67LeaderUnsteady}
+  - name: a quiet site was slow for three minutes
+    interval: 1m
+    input_series:
+      - {series: 'port67_exchange_seconds_bucket{job="port67", instance="n1", type="request", le="0.5"}', values: 0+1x20}
+      - {series: 'port67_exchange_seconds_bucket{job="port67", instance="n1", type="request", le="2.5"}', values: 0+1x20}
+      - {series: 'port67_exchange_seconds_bucket{job="port67", instance="n1", type="request", le="+Inf"}', values: 0+9x3 28+1x16}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: Port67SlowAnswers}
   - name: one node is cut off
     interval: 1m
     input_series:
