@@ -291,6 +291,7 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, r *adminv1.Reservation)
 		return err
 	}
 	t.warn(resp.GetWarnings())
+	t.remindOfFile(resp.GetReservation())
 	words := e.revisionWords(c, resp.GetReservation(), resp.GetRevision())
 	if e.comment != "" { // Scripts read the revision here, because a comment selects the file below level 7.
 		words = fmt.Sprintf(", revision %d", resp.GetRevision())
@@ -438,8 +439,8 @@ only if the address is in a pool that the client may use.
 
 // remindOfFile prints a note if the next config apply could undo a change of r.
 func (t *tool) remindOfFile(r *adminv1.Reservation) {
-	if r.GetNumber() == 0 {
-		fmt.Fprintln(t.err, "note: this reservation comes from the configuration file; if you keep a copy of "+
+	if r.GetNumber() == 0 && !t.dryRun {
+		fmt.Fprintln(t.err, "note: this change is made in the configuration file; if you keep a copy of "+
 			"that file, change the copy too")
 	}
 }

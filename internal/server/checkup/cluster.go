@@ -85,7 +85,8 @@ func Versions(nodes []*adminv1.Node) (versions []string) {
 func Upgrade(nodes []*adminv1.Node, level, common uint32) []Fault {
 	switch versions := Versions(nodes); {
 	case len(versions) > 1:
-		return []Fault{warning("finish the upgrade: install the same release on every node", "the nodes run %s",
+		return []Fault{warning("finish the upgrade: install the same release on every node, and restart the "+
+			"nodes that do not run it yet", "the nodes run %s",
 			strings.Join(versions, ", "))}
 	case common > level:
 		return []Fault{warning(

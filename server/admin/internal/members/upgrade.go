@@ -59,7 +59,7 @@ func (r levelSupport) outlook(level uint32) string {
 	case r.common == r.most:
 		return fmt.Sprintf("this is the highest level that the nodes support: %d", r.most)
 	}
-	return fmt.Sprintf("held back at level %d of %d by %s: install the release of the other nodes there, or "+
+	return fmt.Sprintf("held back at level %d of %d by %s: start the release of the other nodes there, or "+
 		"remove nodes that are lost", r.common, r.most, r.behind)
 }
 
