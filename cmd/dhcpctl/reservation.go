@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/internal/feature"
 	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
@@ -291,7 +292,9 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, r *adminv1.Reservation)
 		return err
 	}
 	t.warn(resp.GetWarnings())
-	t.remindOfFile(resp.GetReservation())
+	if resp.GetReservation().GetNumber() == 0 && !t.keepsAddedHosts(c) {
+		t.remindOfFile(resp.GetReservation())
+	}
 	words := e.revisionWords(c, resp.GetReservation(), resp.GetRevision())
 	if e.comment != "" { // Scripts read the revision here, because a comment selects the file below level 7.
 		words = fmt.Sprintf(", revision %d", resp.GetRevision())
@@ -443,4 +446,10 @@ func (t *tool) remindOfFile(r *adminv1.Reservation) {
 		fmt.Fprintln(t.err, "note: this change is made in the configuration file; if you keep a copy of "+
 			"that file, change the copy too")
 	}
+}
+
+// keepsAddedHosts reports whether config apply is known to keep reservations that commands add to the file.
+func (t *tool) keepsAddedHosts(c *cobra.Command) bool {
+	st, err := t.status(c)
+	return err == nil && st.GetLevel() >= feature.AddedHosts
 }
