@@ -197,3 +197,21 @@ func TestCheck_AsksANodeWithAQuorum(t *testing.T) {
 		}
 	}
 }
+
+// A starting node has no configuration yet, so it cannot tell how full the pools are.
+func TestCheck_SkipsAStartingNode(t *testing.T) {
+	authority := admintest.NewAuthority(t)
+	node := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
+	cert, key, ca := authority.Files(t, authority.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
+	empty := admintest.New()
+	empty.Lose(storage.ErrNoLeader)
+	starting := serveNode(t, authority, node, empty, nil)
+	for other, want := range map[string]string{serveTLS(t, authority, node): "OK", "127.0.0.1:1": "UNKNOWN"} {
+		var out bytes.Buffer
+		run([]string{"check", "pools", "--server", starting + "," + other, "--cert", cert, "--key", key, "--ca", ca},
+			terminal{in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" }})
+		if !strings.HasPrefix(out.String(), "DHCP "+want) {
+			t.Errorf("with %s: got %s, want %s", other, &out, want)
+		}
+	}
+}
