@@ -127,7 +127,16 @@ func (s *Service) revivedRecords(level uint32) (warnings []string) {
 		current = v.Config()
 		records = v.Reservations().Copy()
 	})
-	if current == nil || !records.Any() {
+	if current == nil {
+		return nil
+	}
+	var disabled []reservation.Record
+	for r := range records.From(reservation.Cursor{}) {
+		if len(current.SubnetsFor(&r)) == 0 {
+			disabled = append(disabled, r)
+		}
+	}
+	if len(disabled) == 0 { // Compiling a large configuration takes seconds.
 		return nil
 	}
 	next, faults := config.Compile(current.Config)
@@ -136,8 +145,8 @@ func (s *Service) revivedRecords(level uint32) (warnings []string) {
 	}
 	next.AsOf(level)
 	var revived api.RecordList
-	for r := range records.From(reservation.Cursor{}) {
-		if len(current.SubnetsFor(&r)) == 0 && len(next.SubnetsFor(&r)) > 0 {
+	for _, r := range disabled {
+		if len(next.SubnetsFor(&r)) > 0 {
 			revived.Add(&r)
 		}
 	}
