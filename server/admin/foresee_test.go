@@ -50,7 +50,8 @@ func addRecord(t *testing.T, api adminv1.ReservationServiceClient, r *adminv1.Re
 }
 
 func TestReservation_WarnsOfWhatClientsNotice(t *testing.T) {
-	api := adminv1.NewReservationServiceClient(serveRemembering(t, latest(t)))
+	c := latest(t)
+	api := adminv1.NewReservationServiceClient(serveRemembering(t, c))
 	own := addRecord(t, api, &adminv1.Reservation{Address: "10.68.0.11", Hardware: []string{"02:67:00:00:00:08"}})
 	if len(own) > 0 {
 		t.Errorf("a device's own address: got %q, want no warning", own)
@@ -59,11 +60,17 @@ func TestReservation_WarnsOfWhatClientsNotice(t *testing.T) {
 		Address: "10.67.1.5", Hardware: []string{"02:67:00:00:00:77"},
 		Options: []*adminv1.Option{{Name: "routers", Value: "10.99.9.9"}},
 	}), nil, "02:67:00:00:00:05 has 10.67.1.5 now, and will lose it", "10.99.9.9 lies outside 10.67.0.0/16")
-	moved, err := api.UpdateReservation(deadline(t), &adminv1.UpdateReservationRequest{
-		Key: "10.68.0.11", Reservation: &adminv1.Reservation{Address: "10.68.0.99"}, ValidateOnly: true,
-		UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"address"}},
-	})
-	wantWords(t, moved.GetWarnings(), err, "has 10.68.0.11 now, and gets 10.68.0.99")
+	move := func(address, when string) {
+		t.Helper()
+		moved, err := api.UpdateReservation(deadline(t), &adminv1.UpdateReservationRequest{
+			Key: "10.68.0.11", Reservation: &adminv1.Reservation{Address: address}, ValidateOnly: true,
+			UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"address"}},
+		})
+		wantWords(t, moved.GetWarnings(), err, "has 10.68.0.11 now, and gets "+address+" "+when)
+	}
+	move("10.68.0.99", "when it restarts")
+	c.Apply(admintest.Bind(admintest.Client(0x35, "guest"), "10.68.0.0/24", "10.68.0.16"))
+	move("10.68.0.16", "only when that address is free")
 }
 
 func TestDeviceName_AClientCannotTakeOrBlockAReservation(t *testing.T) {

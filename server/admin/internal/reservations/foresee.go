@@ -51,8 +51,10 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		warnings = c.strayRouters(v.Config())
 	})
 	if own.Addr.IsValid() && c.now != nil && c.now.Address.IsValid() && c.now.Address != own.Addr {
-		when := "when it renews or restarts"
-		if s.level() < feature.ReservedMoves {
+		when := "when it restarts, or by the end of its lease"
+		if taken.Addr.IsValid() || waits > 0 {
+			when = "only when that address is free"
+		} else if s.level() < feature.ReservedMoves {
 			when = "by the end of its booking"
 		}
 		warnings = append(warnings, fmt.Sprintf("%s has %v now, and gets %v %s", holderWords(&own),
