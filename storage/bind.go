@@ -182,9 +182,7 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	if !k.free && !k.uncertain {
 		return k // Another client has the address, so the remaining checks are not needed.
 	}
-	// A DHCPv6 client gets its new address next to the address that it must leave.
-	leaves := k.own && !k.allowed && !c.ia && c.s.level >= feature.ReservedMoves
-	if leaves || k.allowed && k.pool != nil {
+	if c.mayMove(sub, &k) {
 		if a, ok := c.reservedAddress(b.Addr); ok {
 			k.reserved = a
 		}
@@ -193,6 +191,20 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 	k.tooMany = !(k.own && k.held) && c.crowded(k.entitlement, leases)
 	k.overLimit = c.overLimit(k.entitlement, l, known)
 	return k
+}
+
+// mayMove reports whether the client must give up the candidate if another address is reserved and free for
+// it (V4-158).
+func (c *linkClient) mayMove(sub *config.CompiledSubnet, k *candidate) bool {
+	fromPool := k.allowed && k.pool != nil
+	// A DHCPv6 client gets its new address next to the address that it must leave.
+	if c.ia || c.s.level < feature.ReservedMoves {
+		return fromPool && !k.awaited
+	}
+	if r, ok := sub.ReservationAt(k.addr); ok && len(r.Hardware) == 0 {
+		return fromPool // The reservation may be the client's own, if this message lacks its place or identifier.
+	}
+	return fromPool || k.own && !k.allowed
 }
 
 // crowded reports whether the client, with these leases on the link, has reached the limit of addresses per

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"port67/internal/feature"
+	"port67/storage/config"
 )
 
 func TestBind_V4_158_AReservationGetsAnotherAddress(t *testing.T) {
@@ -33,5 +34,40 @@ func TestBind_V4_158_AReservationGetsAnotherAddress(t *testing.T) {
 				t.Errorf("%s, mode %v: the former booking ends at %d, want %d", name, mode, l.Booked, booked)
 			}
 		}
+	}
+}
+
+func TestBind_V4_158_TheFormerAddressWasServedWithoutAQuorum(t *testing.T) {
+	const inPool, outsidePool, next = "10.67.0.13", "10.67.0.100", "10.67.0.101"
+	withoutQuorum := func(c *config.Config) { c.Subnets[0].WithoutQuorum.Reservations = true }
+	for level, want := range map[uint32]Refusal{feature.ReservedMoves - 1: Granted, feature.ReservedMoves: Moved} {
+		for _, former := range []string{inPool, outsidePool} {
+			w := newWorldAt(t, level, office(withoutQuorum, printer(former)))
+			w.must(selecting(1, former))
+			then(withoutQuorum, printer(next))(w)
+			if got := w.do(bindIn(InitReboot, 1, former)).Refusal; got != want {
+				t.Errorf("level %d, %s: got %v, want %v", level, former, got, want)
+			}
+			w.must(selecting(1, next))
+			if got := w.do(selecting(2, former)).Refusal; got != InUse {
+				t.Errorf("level %d, %s: another client got %v, want %v", level, former, got, InUse)
+			}
+		}
+	}
+}
+
+func TestBind_V4_158_TheFormerAddressGoesToAnotherCard(t *testing.T) {
+	const former, next = "10.67.0.100", "10.67.0.101"
+	w := newWorldAt(t, feature.ReservedMoves, office(printer(former)))
+	w.must(selecting(1, former))
+	then(printer(next), func(c *config.Config) {
+		successor := config.Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}, Address: addr(former)}
+		c.Subnets[0].Reservations = append(c.Subnets[0].Reservations, successor)
+	})(w)
+	if got := w.do(bindIn(Renewing, 1, former)).Refusal; got != Moved {
+		t.Errorf("the former device got %v, want %v", got, Moved)
+	}
+	if got := w.do(selecting(2, former)).Refusal; got != InUse {
+		t.Errorf("its successor got %v, want %v, because the NAK may be lost", got, InUse)
 	}
 }

@@ -128,11 +128,13 @@ func (c *linkClient) awaited(a netip.Addr) bool {
 }
 
 // judgeAwaited decides about an address that waits for another device. Its holder keeps the rest of its
-// booking, and gets no NAK (P13).
+// booking, and gets no NAK unless another address is reserved and free for it (P13).
 func judgeAwaited(k *candidate) judgement {
 	switch {
 	case !k.own || !k.held:
 		return judgement{refusal: InUse, detail: awaitedWords}
+	case k.reserved.IsValid() && !k.uncertain: // V4-158
+		return judgement{refusal: Moved, detail: movedTo + k.reserved.String()}
 	case k.grantee && k.lease.Status == lease.Bound && k.booked >= PromiseMin && !k.uncertain:
 		return judgement{runsOut: true}
 	}

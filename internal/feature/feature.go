@@ -128,6 +128,6 @@ const (
 	Dates = 7
 	// ExpiredTokens keeps the tokens of programs for some time after their expiry.
 	ExpiredTokens = 7
-	// ReservedMoves sends a DHCPv4 client to its reserved address also if its present address is in no pool.
+	// ReservedMoves sends a DHCPv4 client to its reserved address also from an address that it must leave.
 	ReservedMoves = 7
 )

@@ -117,3 +117,28 @@ func TestReservation_ClassMakesKnown(t *testing.T) {
 		}
 	}
 }
+
+// The port's reservation has precedence over the card's, but one of two relay agents does not name the port.
+func TestRequest_ACopyWithoutThePortDoesNotMoveTheDevice(t *testing.T) {
+	const agent, ofPort, ofCard = "10.68.0.1", "10.68.0.50", "10.68.0.51"
+	w := newWorld(t, testConfig())
+	w.raise(storage.Level)
+	w.reconfigure(func(c *config.Config) {
+		c.Subnets[1].Reservations = []config.Reservation{
+			{CircuitID: [][]byte{[]byte("a")}, Address: ip(ofPort)},
+			{Hardware: [][]byte{mac(1)}, Address: ip(ofCard)},
+		}
+	})
+	address := with(optRequestedAddress, ofPort)
+	server := with(optServerID, addrN1)
+	if got := w.exchange(atCircuit(Request, 1, "a", address, server), relayed(agent)); got.msg.Type != ACK {
+		t.Fatalf("with the port: got %v, want an ACK", got)
+	}
+	for i := range 2 { // The first copy removes the port from the lease.
+		w.advance(4)
+		got := w.exchange(query(Request, 1, address, server).from(agent, ""), relayed(agent))
+		if got.msg.Type != ACK {
+			t.Errorf("copy %d without the port: got %v, want an ACK", i+1, got)
+		}
+	}
+}
