@@ -274,7 +274,7 @@ func (s *steadiness) obstaclesIn(st *adminv1.GetStatusResponse) []string {
 		case findings.Spare(st, n) && n.GetLag() <= lagMax:
 		case n.GetDrained() && !findings.Spare(st, n):
 			out = append(out, "node "+name+": drained; give it clients again with dhcpctl node undrain "+name)
-		case n.GetBuckets() == 0 && !n.GetDrained():
+		case n.GetBuckets() == 0 && !n.GetDrained() && st.GetHasQuorum(): // A starting node sees no buckets.
 			out = append(out, "node "+name+": has no clients yet")
 		case n.GetLag() > lagMax:
 			out = append(out, fmt.Sprintf("node %s: %d log entries behind", name, n.GetLag()))
