@@ -59,7 +59,7 @@ func TestReservation_WarnsOfWhatClientsNotice(t *testing.T) {
 	wantWords(t, addRecord(t, api, &adminv1.Reservation{
 		Address: "10.67.1.5", Hardware: []string{"02:67:00:00:00:77"},
 		Options: []*adminv1.Option{{Name: "routers", Value: "10.99.9.9"}},
-	}), nil, "02:67:00:00:00:05 has 10.67.1.5 now, and will lose it", "10.99.9.9 lies outside 10.67.0.0/16")
+	}), nil, "02:67:00:00:00:05 has a lease for 10.67.1.5, and will lose it", "10.99.9.9 lies outside 10.67.0.0/16")
 	move := func(address, when string) {
 		t.Helper()
 		moved, err := api.UpdateReservation(deadline(t), &adminv1.UpdateReservationRequest{

@@ -130,8 +130,8 @@ func (s *Stage) entitlementCause(c *Cause, o *Observation, sub *config.CompiledS
 	case reserved && s.awaitsReserved(o, sub.Link, a):
 		c.Keyword = CauseReserved
 		c.Why = "The client has a reservation for another address, which is not free yet."
-		c.Remedy = "To swap addresses, move one device at a time through a free address. Or switch both devices " +
-			"off, apply the change, and then run dhcpctl lease delete ADDRESS --force for each."
+		c.Remedy = "To swap addresses, switch both devices off, apply the change, and then run " +
+			"dhcpctl lease delete ADDRESS --force for each."
 	case reserved:
 		c.Keyword = CauseReservedOther
 		c.Why = "The address is reserved, and the reservation does not match the client."

@@ -99,8 +99,8 @@ func adviseOn(m *lastmessage.Message, x *adminv1.ExplainResponse, conf *config.C
 		return "The device has an address that it did not get from the cluster. If it should get a lease, " +
 			"configure it to obtain its address by DHCP."
 	case outcome.Denied:
-		return "The device starts over by itself, and asks for another address. If it is refused repeatedly, " +
-			"look for a second device with the same identifier."
+		return "The device starts over by itself, and asks for another address. If new addresses are refused " +
+			"too, look for a second device with the same identifier."
 	case outcome.Exhausted, outcome.ExhaustedTold, outcome.NoOpenPool, outcome.NoOpenPoolTold, outcome.Filtered,
 		outcome.UnknownLink, outcome.UnknownRelay, outcome.UntrustedRelay, outcome.OverLimit, outcome.NoConfig,
 		outcome.Recovering, outcome.RecoveringTold:

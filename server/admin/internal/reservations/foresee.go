@@ -65,8 +65,8 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		if at := s.Cluster.Wall(taken.FreeFrom()); !at.IsZero() {
 			until = at.UTC().Format(time.DateTime) + " UTC"
 		}
-		warnings = append(warnings, fmt.Sprintf("%s has %v now, and will lose it; the reserved device cannot "+
-			"get the address until %s", holderWords(&taken), taken.Addr, until))
+		warnings = append(warnings, fmt.Sprintf("%s has a lease for %v, and will lose it; the reserved device "+
+			"cannot get the address until %s", holderWords(&taken), taken.Addr, until))
 	}
 	if ended > 0 {
 		warnings = append(warnings, s.WaitWarnings(map[netip.Addr]lease.Seconds{c.was.Address: ended})...)
