@@ -83,13 +83,14 @@ func (l *LostData) Error() string {
 
 // Confirm asks the other members for their marks of this node, and opens the fence when policy.Startup allows
 // it. Members that have not answered within timeout may be dead; Confirm keeps asking them after the fence is
-// open. It returns nil when all have answered, LostData if a mark is ahead of this node, or the error of ctx.
+// open. It returns nil when the fence is open and all have answered, LostData if a mark is ahead of this
+// node, or the error of ctx.
 func (f *Fence) Confirm(ctx context.Context, node Node, timeout time.Duration) error {
 	c := &confirmation{fence: f, node: node, timeout: timeout, answered: map[storage.NodeID]bool{}}
 	began := time.Now()
 	for {
 		silent := c.openIfConfirmed(time.Since(began) >= timeout)
-		if len(silent) == 0 {
+		if len(silent) == 0 && f.IsOpen() { // The answers may name a voter that this node cannot ask yet.
 			return nil
 		}
 		if err := c.askAll(ctx, silent); err != nil {

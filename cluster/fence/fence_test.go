@@ -67,6 +67,7 @@ func three(answers map[storage.NodeID]reply) *fake {
 func TestConfirm_WhenItOpens_P15(t *testing.T) {
 	seen := Answer{Mark: policy.LogPosition{Term: 3, Index: 50, Voted: 3}}
 	later := Answer{LogEnd: policy.LogPosition{Term: 9, Index: 90}, Voters: ids("n1", "n2")}
+	grown := Answer{LogEnd: later.LogEnd, Voters: ids("n1", "n2", "n3", "n4")}
 	for _, c := range []struct {
 		name   string
 		node   *fake
@@ -78,6 +79,7 @@ func TestConfirm_WhenItOpens_P15(t *testing.T) {
 		{"one is dead", three(map[storage.NodeID]reply{"n2": {0, seen}}), timeout + 2*askEvery, timeout - time.Millisecond},
 		{"all others are dead", three(nil), 0, time.Hour},
 		{"the silent one has no vote any more", three(map[storage.NodeID]reply{"n2": {0, later}}), time.Millisecond, 0},
+		{"a new voter is unknown", three(map[storage.NodeID]reply{"n2": {0, grown}, "n3": {0, grown}}), timeout + 2*askEvery, timeout - time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
