@@ -75,7 +75,7 @@ func (b Backend) Barrier(ctx context.Context) error {
 
 // Propose submits a command to the cluster. A refusal is returned as an error that names subject.
 func (b Backend) Propose(ctx context.Context, subject string, c storage.Command) (storage.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, ChangeTime)
+	ctx, cancel := context.WithTimeout(ctx, timeoutOf(c))
 	defer cancel()
 	r, err := b.Cluster.Propose(ctx, audited(ctx, subject, c))
 	if err != nil {
@@ -86,6 +86,14 @@ func (b Backend) Propose(ctx context.Context, subject string, c storage.Command)
 	}
 	b.NoteChange(ctx, subject, strings.TrimPrefix(fmt.Sprintf("%T", c), "storage."))
 	return r, nil
+}
+
+// timeoutOf returns the timeout of a change. It grows with the size of a configuration, because all nodes
+// compile a configuration before it is proposed.
+func timeoutOf(c storage.Command) time.Duration {
+	const eachMiB = 5 * time.Second
+	set, _ := storage.Bare(c).(storage.SetConfig)
+	return ChangeTime + time.Duration(len(set.Source)>>20)*eachMiB
 }
 
 // NoteChange logs a change made by an administrator. If the call writes no audit record itself, its record
