@@ -184,3 +184,26 @@ func TestTakeOver_CancelsTheRemovalOfTheSurvivor(t *testing.T) {
 	survivor.takesOver()
 	eventually(t, "the end of the removal", func() bool { return survivor.drainCause(survivor.id) != drain.Removal })
 }
+
+// A returning node can get cluster time from the survivor before it sees the claim. That does not make it a
+// node that has been serving, so it does not stop the survivor as a copy.
+func TestTakeOver_AReturningNodeHasNotBeenServing(t *testing.T) {
+	t.Parallel()
+	all := clusterOf(t, 2)
+	survivor, returning := all[0], all[1]
+	eventually(t, "a record of the quorum", func() bool { return survivor.former.Served() != 0 })
+	setBack := survivor.image()
+	returning.mustPropose(bind(0))
+	pass(time.Second) // The marks follow the next report.
+	_, _ = returning.kill(), survivor.kill()
+	setBack()
+	survivor.back()
+	survivor.takesOver()
+	term := survivor.raft.CurrentTerm()
+	_ = survivor.kill() // This fixes the order in which time and claim arrive.
+	returning.back()
+	returning.clusterClock.ObserveLeader(term, 1, returning.machineClock.Now())
+	survivor.back()
+	returning.stopsBecause("n1 has taken over without leases")
+	survivor.mustPropose(renewal(1))
+}

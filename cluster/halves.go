@@ -163,10 +163,7 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 			return n.Leader()
 		},
 		EndRecovery: n.endRecovery, ServedElsewhere: servedElsewhere,
-		Doubt: func(hasSign bool) string {
-			_, followed := n.clusterClock.LeaderBound()
-			return survival.Doubt(n.info.Name, followed, hasSign)
-		},
+		Doubt: func(hasSign bool) string { return survival.Doubt(n.info.Name, n.hasFollowed(), hasSign) },
 		Leads: func() bool {
 			library := n.raft.started.Load()
 			return library != nil && library.State() == raft.Leader
@@ -184,6 +181,14 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 			"error", err, "remedy", "check the disk")
 	}
 	return nil
+}
+
+// hasFollowed reports whether this process has had a leader, and its clocks have run steadily since. Cluster
+// time alone does not show that, because a leader also gives it to a node that has yet to judge its claim.
+func (n *Node) hasFollowed() bool {
+	_, hasTime := n.clusterClock.LeaderBound()
+	hadLeader := !n.leader.current().since.IsZero()
+	return hasTime && hadLeader
 }
 
 // judgedMembers returns the members for a take-over. It first waits until this node has called them for long
