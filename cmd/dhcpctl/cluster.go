@@ -65,6 +65,12 @@ func (t *tool) status(c *cobra.Command) (*adminv1.GetStatusResponse, error) {
 		&adminv1.GetStatusRequest{})
 }
 
+// hasLevel reports whether the cluster is known to have reached a feature level.
+func (t *tool) hasLevel(c *cobra.Command, level uint32) bool {
+	st, err := t.status(c)
+	return err == nil && st.GetLevel() >= level
+}
+
 // statusForPeople prints the cluster status in human-readable form.
 func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	leader := "none known"

@@ -351,7 +351,7 @@ A rollback does not change or restore reservations outside the configuration fil
 			if err != nil {
 				return err
 			}
-			if st, err := t.status(c); err == nil && st.GetLevel() >= recordsLevel {
+			if t.hasLevel(c, recordsLevel) {
 				fmt.Fprintln(t.err, "note: a rollback does not change or restore reservations outside the "+
 					"configuration file; dhcpctl reservation list shows all reservations")
 			}

@@ -178,40 +178,45 @@ func TestServer_Token(t *testing.T) {
 	}
 }
 
-func TestCheck_AsksANodeWithAQuorum(t *testing.T) {
+// checkWithoutQuorum runs a check on two nodes, of which the first has no leader. It returns the output
+// when the second node is healthy, and when it is down.
+func checkWithoutQuorum(t *testing.T, check string, first *admintest.Cluster) (withHealthy, alone string) {
+	t.Helper()
 	authority := admintest.NewAuthority(t)
 	node := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
 	cert, key, ca := authority.Files(t, authority.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
+	first.Lose(storage.ErrNoLeader)
+	cutOff := serveNode(t, authority, node, first, nil)
+	with := func(second string) string {
+		var out bytes.Buffer
+		run([]string{"check", check, "--server", cutOff + "," + second, "--cert", cert, "--key", key, "--ca", ca},
+			terminal{in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" }})
+		return out.String()
+	}
+	return with(serveTLS(t, authority, node)), with("127.0.0.1:1")
+}
+
+func TestCheck_AsksANodeWithAQuorum(t *testing.T) {
 	minority, err := admintest.Sample()
 	if err != nil {
 		t.Fatal(err)
 	}
-	minority.Lose(storage.ErrNoLeader)
-	cutOff := serveNode(t, authority, node, minority, nil)
-	for other, critical := range map[string]bool{serveTLS(t, authority, node): false, "127.0.0.1:1": true} {
-		var out bytes.Buffer
-		run([]string{"check", "cluster", "--server", cutOff + "," + other, "--cert", cert, "--key", key, "--ca", ca},
-			terminal{in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" }})
-		if strings.HasPrefix(out.String(), "DHCP CRITICAL") != critical || !strings.Contains(out.String(), " | ") {
-			t.Errorf("with %s: got %s, want critical: %t", other, &out, critical)
-		}
+	withHealthy, alone := checkWithoutQuorum(t, "cluster", minority)
+	if strings.HasPrefix(withHealthy, "DHCP CRITICAL") || !strings.Contains(withHealthy, " | ") {
+		t.Errorf("with a healthy node: got %s, want figures, and not CRITICAL", withHealthy)
+	}
+	if !strings.HasPrefix(alone, "DHCP CRITICAL") || !strings.Contains(alone, " | ") {
+		t.Errorf("alone: got %s, want CRITICAL with figures", alone)
 	}
 }
 
 // A starting node has no configuration yet, so it cannot tell how full the pools are.
 func TestCheck_SkipsAStartingNode(t *testing.T) {
-	authority := admintest.NewAuthority(t)
-	node := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
-	cert, key, ca := authority.Files(t, authority.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
-	empty := admintest.New()
-	empty.Lose(storage.ErrNoLeader)
-	starting := serveNode(t, authority, node, empty, nil)
-	for other, want := range map[string]string{serveTLS(t, authority, node): "OK", "127.0.0.1:1": "UNKNOWN"} {
-		var out bytes.Buffer
-		run([]string{"check", "pools", "--server", starting + "," + other, "--cert", cert, "--key", key, "--ca", ca},
-			terminal{in: strings.NewReader(""), out: &out, err: &out, getenv: func(string) string { return "" }})
-		if !strings.HasPrefix(out.String(), "DHCP "+want) {
-			t.Errorf("with %s: got %s, want %s", other, &out, want)
-		}
+	withHealthy, alone := checkWithoutQuorum(t, "pools", admintest.New())
+	if !strings.HasPrefix(withHealthy, "DHCP OK") {
+		t.Errorf("with a healthy node: got %s, want OK", withHealthy)
+	}
+	if !strings.HasPrefix(alone, "DHCP UNKNOWN") {
+		t.Errorf("alone: got %s, want UNKNOWN", alone)
 	}
 }

@@ -292,7 +292,7 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, r *adminv1.Reservation)
 		return err
 	}
 	t.warn(resp.GetWarnings())
-	if resp.GetReservation().GetNumber() == 0 && !t.keepsAddedHosts(c) {
+	if resp.GetReservation().GetNumber() == 0 && !t.dryRun && !t.hasLevel(c, feature.AddedHosts) {
 		t.remindOfFile(resp.GetReservation())
 	}
 	words := e.revisionWords(c, resp.GetReservation(), resp.GetRevision())
@@ -446,10 +446,4 @@ func (t *tool) remindOfFile(r *adminv1.Reservation) {
 		fmt.Fprintln(t.err, "note: this change is made in the configuration file; if you keep a copy of "+
 			"that file, change the copy too")
 	}
-}
-
-// keepsAddedHosts reports whether config apply is known to keep reservations that commands add to the file.
-func (t *tool) keepsAddedHosts(c *cobra.Command) bool {
-	st, err := t.status(c)
-	return err == nil && st.GetLevel() >= feature.AddedHosts
 }
