@@ -25,7 +25,7 @@ func quorumMargin(st api.ClusterStatus) string {
 	case st.Leader == "" && len(st.Causes) > 0:
 		return "this node has no leader, although a majority is running"
 	case st.Leader == "":
-		return "no leader: the nodes are electing one"
+		return "no leader is known here yet: this node has just started, or the nodes are electing one"
 	case n == 0:
 		return "can lose no more nodes" + learnerWords(st)
 	case n == 1:
