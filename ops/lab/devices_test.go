@@ -63,7 +63,7 @@ func TestDevices(t *testing.T) {
 	b.choose(strings.TrimSpace(address), "Change")
 	b.fill("hardware", "02:67:00:00:99:99")
 	b.press("Change")
-	b.until(`text("dialog [role=alert]").includes(", and will lose it")`)
+	b.until(`/has a lease for [0-9.]+, and will lose it/.test(text("dialog [role=alert]"))`)
 	b.picture("reservation-warning")
 	b.press("Change")
 	b.see("02:67:00:00:99:99")
