@@ -194,7 +194,7 @@ func TestTakeOver_AReturningNodeHasNotBeenServing(t *testing.T) {
 	eventually(t, "a record of the quorum", func() bool { return survivor.former.Served() != 0 })
 	setBack := survivor.image()
 	returning.mustPropose(bind(0))
-	pass(time.Second) // The marks follow the next report.
+	returning.awaitMarkOf(survivor)
 	_, _ = returning.kill(), survivor.kill()
 	setBack()
 	survivor.back()
@@ -205,5 +205,7 @@ func TestTakeOver_AReturningNodeHasNotBeenServing(t *testing.T) {
 	returning.clusterClock.ObserveLeader(term, 1, returning.machineClock.Now())
 	survivor.back()
 	returning.stopsBecause("n1 has taken over without leases")
-	survivor.mustPropose(renewal(1))
+	if r := survivor.mustPropose(renewal(1)); r.Refusal != storage.Granted || !survivor.Serving() {
+		t.Errorf("got the refusal %q and the trouble %q, want a survivor that renews", r.Detail, survivor.trouble())
+	}
 }

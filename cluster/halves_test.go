@@ -104,6 +104,16 @@ func (m *member) image() (setBack func()) {
 	}
 }
 
+// awaitMarkOf waits until m knows that the other node has all commands so far.
+func (m *member) awaitMarkOf(other *member) {
+	m.t.Helper()
+	if err := m.Barrier(patient(m.t)); err != nil {
+		m.t.Fatal(err)
+	}
+	index := m.replica.position().index
+	eventually(m.t, "a mark of "+other.info.Name, func() bool { return m.fence.marks.Get(other.id).Index >= index })
+}
+
 func (m *member) back() {
 	m.t.Helper()
 	m.relisten()
@@ -179,7 +189,7 @@ func TestTakeOver_P1_FromAnImage(t *testing.T) {
 	all := clusterOf(t, 2)
 	setBack := all[0].image()
 	all[1].mustPropose(bind(0))
-	pass(time.Second) // The marks follow the next report.
+	all[1].awaitMarkOf(all[0])
 	_, _ = all[1].kill(), all[0].kill()
 	setBack()
 	all[0].back()
@@ -233,9 +243,10 @@ func TestTakeOver_BothSides(t *testing.T) {
 				}
 			}
 			_ = all[1].kill()
+			stopped := time.Now().Unix()
 			all[0].back()
-			pass(2 * time.Second)
 			all[0].mustPropose(bind(2))
+			eventually(t, "a record of the quorum", func() bool { return all[0].former.Served() > stopped })
 			all[1].back()
 			all[1].stopsBecause("both sides")
 			all[0].stopsBecause("taken over")
@@ -258,7 +269,7 @@ func TestTakeOver_BesideANodeThatHasLostData(t *testing.T) {
 	all := clusterOf(t, 2)
 	setBack := all[1].image()
 	all[0].mustPropose(bind(0))
-	pass(time.Second)
+	all[0].awaitMarkOf(all[1])
 	_ = all[1].kill()
 	setBack()
 	all[1].back()
@@ -314,7 +325,7 @@ func TestLeave_P1_ImageOfTheOnlyVoter(t *testing.T) {
 	all[1].back()
 	whole(t, all)
 	all[1].mustPropose(bind(0))
-	pass(time.Second) // The marks follow the next report.
+	all[1].awaitMarkOf(all[0])
 	_, _ = all[1].kill(), all[0].kill()
 	setBack()
 	all[0].back()
