@@ -231,12 +231,12 @@ func (e *entry) hasLived(v storage.View, leases []lease.Lease) bool {
 	})
 }
 
-// hasLostSubnet reports whether the device cannot renew a running lease, because its subnet has been removed.
-// The state shows the cause and its repair, so the device need not ask again.
-func (e *entry) hasLostSubnet(v storage.View, leases []lease.Lease) bool {
-	return e.renewsWithoutLink() && slices.ContainsFunc(leases, func(l lease.Lease) bool {
-		_, covered := v.Config().SubnetOf(l.Addr)
-		return !covered && e.wants(&l) && l.StatusAt(v.Clock()) == lease.Bound
+// HasLostSubnet reports whether one of the relevant leases of a device lies outside all subnets. conf
+// may be nil.
+func HasLostSubnet(conf *config.Compiled, leases []lease.Lease, relevant func(lease.Lease) bool) bool {
+	return conf != nil && slices.ContainsFunc(leases, func(l lease.Lease) bool {
+		_, covered := conf.SubnetOf(l.Addr)
+		return !covered && relevant(l)
 	})
 }
 
@@ -250,8 +250,9 @@ func (e *entry) judge(v storage.View, leases []lease.Lease, now time.Time) (_ We
 	if class == clusterwide || v.Config() == nil {
 		return 0, true
 	}
-	if e.hasLostSubnet(v, leases) {
-		return Resident, true
+	running := func(l lease.Lease) bool { return e.wants(&l) && l.StatusAt(v.Clock()) == lease.Bound }
+	if e.renewsWithoutLink() && HasLostSubnet(v.Config(), leases, running) {
+		return Resident, true // The state shows the cause and its repair, so the device need not ask again.
 	}
 	lived := e.hasLived(v, leases)
 	if e.last.step == renews && (!lived || now.Sub(e.last.time) >= Memory) {

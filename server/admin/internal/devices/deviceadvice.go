@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/lastmessage"
 	"port67/server/admin/internal/problems"
@@ -42,9 +43,10 @@ func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Co
 			continue
 		}
 		text := adviseOn(m, would[m.IsIPv6()], conf, bound[m.IsIPv6()])
-		if m.Outcome == outcome.UnknownLink && d.hasLostSubnet(m, conf) {
-			text = "The subnet of its lease has been removed. If that was a mistake, restore the subnet; dhcpctl " +
-				"audit list shows the recent changes. Otherwise the device needs a new subnet on its link."
+		sameVersion := func(l lease.Lease) bool { return l.Bits == 0 && l.Addr.Is6() == m.IsIPv6() }
+		if m.Outcome == outcome.UnknownLink && waiting.HasLostSubnet(conf, d.has, sameVersion) {
+			text = "The subnet of its lease has been removed: " + problems.LostSubnetRemedy +
+				". Otherwise the device needs a new subnet on its link."
 		}
 		switch {
 		case text == "", d.blocked[m.IsIPv6()] && m.Outcome.LacksAddress():
@@ -63,14 +65,6 @@ func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Co
 		}
 	}
 	return advice
-}
-
-// hasLostSubnet reports whether no subnet contains an address that the device has in the IP version of m.
-func (d *device) hasLostSubnet(m *lastmessage.Message, conf *config.Compiled) bool {
-	return conf != nil && slices.ContainsFunc(d.has, func(l lease.Lease) bool {
-		_, covered := conf.SubnetOf(l.Addr)
-		return !covered && l.Bits == 0 && l.Addr.Is6() == m.IsIPv6()
-	})
 }
 
 // adviseOn returns what to do about the last message of a device, or "". bound is true if the device has a

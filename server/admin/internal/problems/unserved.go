@@ -24,6 +24,10 @@ import (
 const foreignRemedy = "find the device with that address on the clients' link or in the relay agent's " +
 	"list of servers, and turn its DHCP server off; if it is legitimate, add it to known-servers"
 
+// LostSubnetRemedy says what to do about a device whose subnet has been removed.
+const LostSubnetRemedy = "if that was a mistake, restore the subnet; " +
+	"dhcpctl audit list shows the recent changes"
+
 // unservedReport describes the clients that get no address for one cause.
 type unservedReport struct {
 	*server.UnservedClients
@@ -75,7 +79,7 @@ func (r *unservedReport) describe(v storage.View) {
 	case outcome.UnknownLink:
 		if !u.Addr.IsValid() {
 			r.reason = "the subnet of its lease has been removed"
-			r.remedy = "if that was a mistake, restore the subnet; dhcpctl audit list shows the recent changes"
+			r.remedy = LostSubnetRemedy
 			return
 		}
 		r.reason = "no subnet contains " + u.Addr.String()
