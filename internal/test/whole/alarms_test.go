@@ -19,17 +19,21 @@ const steadyFor = 15 * time.Second
 // expect waits until a check holds for the running nodes among machines, and keeps holding for steadyFor.
 func expect(machines []*machine, check func(context.Context, *process) error) error {
 	began := time.Now()
-	for failed := began; time.Since(failed) <= steadyFor; pass(2 * time.Second) {
+	var holdsSince time.Time
+	for {
 		err := checkAll(machines, check)
-		if err == nil {
-			continue
-		}
-		failed = time.Now()
-		if failed.Sub(began) >= patience {
+		switch {
+		case err != nil && time.Since(began) >= patience:
 			return err
+		case err != nil:
+			holdsSince = time.Time{}
+		case holdsSince.IsZero():
+			holdsSince = time.Now()
+		case time.Since(holdsSince) >= steadyFor:
+			return nil
 		}
+		pass(2 * time.Second)
 	}
-	return nil
 }
 
 func checkAll(machines []*machine, check func(context.Context, *process) error) error {
