@@ -845,7 +845,8 @@ type CreateReservationResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Reservation *Reservation           `protobuf:"bytes,1,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// revision is the revision of the configuration after the call. For a record, the call creates a revision
-	// only if the request has a comment and no settings. If only that step fails, revision is 0.
+	// only if the request has a comment and no settings. If only that step fails, revision is 0. It is also 0
+	// if the request has old_device_gone, and an earlier call has stored the same reservation.
 	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	// file_reason says why the reservation is in the configuration file, such as "the request has a comment".
 	// It is empty for a record.
