@@ -3,10 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
@@ -20,8 +23,8 @@ devices may use one address. --yes does not imply the statement.`
 
 // familiesHelp explains when an update applies to both IP versions of a device.
 const familiesHelp = `An --address in another subnet moves only this reservation there. A new --hardware also
-applies to the reservation of the same card in the other IP version, unless you give
---subnet, or KEY is an address and you do not give --old-device-gone.
+applies to the reservation of the same card in the other IP version, if KEY matches both
+reservations or you give --old-device-gone. With --subnet, only one reservation changes.
 
 --old-device-gone also works without another change. It frees the address in the other
 IP version too if the same old card holds it. After a reinstallation with a new DUID,
@@ -88,6 +91,24 @@ func stated[R interface {
 		return none, err
 	}
 	return change(t.dryRun)
+}
+
+// updateMatching sends an update. A key that matches a reservation in each IP version is refused as
+// ambiguous, and only then means both. So a script can change the two reservations one after the other.
+func (t *tool) updateMatching(c *cobra.Command, req *adminv1.UpdateReservationRequest,
+) (*adminv1.UpdateReservationResponse, error) {
+	send := func() (*adminv1.UpdateReservationResponse, error) {
+		return call(t, c, waitEdit, adminv1.NewReservationServiceClient,
+			adminv1.ReservationServiceClient.UpdateReservation, req)
+	}
+	address, _ := netip.ParseAddr(strings.TrimSpace(req.GetKey()))
+	mayBeAmbiguous := !address.IsValid() && req.GetSubnet() == "" && !req.GetBothFamilies()
+	resp, err := send()
+	if !mayBeAmbiguous || status.Code(err) != codes.InvalidArgument {
+		return resp, err
+	}
+	req.BothFamilies = true
+	return send()
 }
 
 // offQuestion asks for the statement that frees an address without some nodes.

@@ -120,6 +120,16 @@ func TestOldDevice_BothFamilies(t *testing.T) {
 	}
 }
 
+// A script may change the two reservations of a card one after the other.
+func TestReservationUpdate_ChangesOnlyWhatItsKeyMatches(t *testing.T) {
+	r := newRack(t, "")
+	r.says(0, "reservation add --address 2001:db8:72::21 --hardware @21 --hostname db6", "added")
+	r.says(0, "reservation update db --hardware @22", "2001:db8:72::21 stays reserved for the old card")
+	r.says(0, "reservation update @21 --hardware @22 --hostname db", "2001:db8:72::21 for @22 updated")
+	r.says(0, "reservation update db --hardware @23", "(for @23 updated.*){2}")
+	r.says(0, "reservation update @23 --hardware @24", "(for @24 updated.*){2}")
+}
+
 // The statement is about the former device of a reservation, so the operator may not know of a pool client.
 func TestOldDevice_SparesAPoolClientUnlessItsAddressIsNamed(t *testing.T) {
 	r := newRack(t, "")

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -268,7 +267,7 @@ If another client currently has the address, the reservation usually takes effec
 when that client's booking ends. Without --address and --hostname, the cluster chooses
 an unused address from the pools of --subnet, and the output shows the address. The
 cluster does not choose addresses for reservations that are written to the configuration
-file.`,
+file. With --comment, it chooses one only if you give --address next.`,
 		Example: "  dhcpctl reservation add --subnet 10.67.0.0/16 --hardware 02:67:00:00:00:01 --name Printer\n" +
 			"  dhcpctl reservation add --address 10.67.0.100 --hardware 02:67:00:00:00:01\n" +
 			"  dhcpctl reservation add --address 10.67.0.105 --circuit-id 0004000a --remote-id text:switch-7\n" +
@@ -383,11 +382,10 @@ value clears a field. --label replaces all labels, and --option all options.
 			}
 			dropEmpty(r)
 			t.markTexts(c, r)
-			address, _ := netip.ParseAddr(strings.TrimSpace(args[0]))
 			return t.updateReservation(c, &e, old, &adminv1.UpdateReservationRequest{
 				Key: args[0], Subnet: r.GetSubnet(), Reservation: r, UpdateMask: &fieldmaskpb.FieldMask{Paths: paths},
 				Comment: e.comment, OldDeviceGone: old.gone, WithoutNodes: old.without,
-				BothFamilies: r.GetSubnet() == "" && (old.gone || !address.IsValid()),
+				BothFamilies: r.GetSubnet() == "" && old.gone,
 			})
 		},
 	}
@@ -407,8 +405,7 @@ func (t *tool) updateReservation(c *cobra.Command, e *edit, old oldDevice,
 		if dry == t.dryRun { // A refusal may have to write a new revision, which a dry run cannot.
 			req.ExpectedRevision = e.revision(c)
 		}
-		return call(t, c, waitEdit, adminv1.NewReservationServiceClient,
-			adminv1.ReservationServiceClient.UpdateReservation, req)
+		return t.updateMatching(c, req)
 	})
 	if err != nil {
 		return err
