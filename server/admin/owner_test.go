@@ -126,3 +126,16 @@ func TestOwner_AManagedRecord(t *testing.T) {
 		})
 	}
 }
+
+func TestOwner_ASourceNamesTheProgram(t *testing.T) {
+	r := newSourceRig(t, "{name: a}")
+	host := &adminv1.Reservation{Address: "10.67.2.5", Hardware: []string{"02:67:00:00:01:0a"}, Note: "till"}
+	_, err := r.records.ChangeReservations(deadline(t), &adminv1.ChangeReservationsRequest{
+		Changes: []*adminv1.ReservationChange{{Reservation: host, Managed: true}},
+	})
+	wantCode(t, err, codes.OK)
+	const want = "a program manages the reservation"
+	if got := rowsOf(r.must("a", "5=a")); !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

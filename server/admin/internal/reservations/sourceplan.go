@@ -233,10 +233,15 @@ func (p *sheetPlan) whyRefused(r *sheetRow, why string) string {
 	if p.source == nil || r.old == 0 {
 		return why
 	}
-	if old, now := p.oldOf(r), r.planned(); storage.OwnerOf(p.conf, old) == "" && !old.SameContent(now) {
-		return why + "; they differ in " + prose.Commas(p.changesTo(old, now), (*adminv1.FieldChange).GetField)
+	old, now := p.oldOf(r), r.planned()
+	if storage.OwnerOf(p.conf, old) != "" || old.SameContent(now) {
+		return why
 	}
-	return why
+	if isProgramHost(old) {
+		why = fmt.Sprintf("a program manages the reservation for %s: remove the row, or make both equal",
+			displayName(old))
+	}
+	return why + "; they differ in " + prose.Commas(p.changesTo(old, now), (*adminv1.FieldChange).GetField)
 }
 
 // status returns the status of the source after the changes of resp.
