@@ -203,7 +203,7 @@ var periodKeys = []Entry[Period]{
 	{
 		Key: Key{Name: "until", Text: "The date and time, including a time zone, until which clients can " +
 			"get addresses here. After that time, existing clients can keep their addresses until their " +
-			"bookings end."},
+			"bookings end. A client that restarts moves earlier, if it can get another address."},
 		field: plain(moments, func(p *Period) *Moment { return &p.Until }),
 	},
 }

@@ -590,7 +590,8 @@ nak-denied: off
 # from: The date and time, including a time zone, from which clients can get addresses here. The answering node
 #   checks it against its own system clock.
 # until: The date and time, including a time zone, until which clients can get addresses here. After that time,
-#   existing clients can keep their addresses until their bookings end.
+#   existing clients can keep their addresses until their bookings end. A client that restarts moves earlier, if it
+#   can get another address.
 # reservations-global, reservations-in-subnet: See the top-level keys.
 shared-networks:
   - name: floor-3
