@@ -250,10 +250,9 @@ func TestTakeOver_BothSides(t *testing.T) {
 			all[1].back()
 			all[1].stopsBecause("both sides")
 			all[0].stopsBecause("taken over")
-			// While n2 replays its log, its status has only the members of the entries applied so far.
-			eventually(t, "a member that is marked as split", func() bool {
-				return slices.ContainsFunc(all[1].Status().Members, func(s MemberStatus) bool { return s.Split })
-			})
+			if !slices.ContainsFunc(all[1].Status().Members, func(s MemberStatus) bool { return s.Split }) {
+				t.Error("no member of the status is marked as split")
+			}
 			for i, m := range all {
 				m.hasOnDisk(i)
 			}

@@ -59,7 +59,7 @@ func (n *Node) Status() Status {
 	})
 	stored := min(n.data.lastAtStart, n.raft.LastIndex())
 	s.Unapplied = stored - min(stored, n.raft.AppliedIndex())
-	if s.Unapplied > 0 || s.AppliedIndex == 0 {
+	if s.AppliedIndex < stored || s.AppliedIndex == 0 { // Unapplied omits entries that Raft has only queued.
 		nodes = n.withUnapplied(nodes)
 	}
 	voters := n.fence.voters()
