@@ -23,8 +23,9 @@ devices may use one address. --yes does not imply the statement.`
 
 // familiesHelp explains when an update applies to both IP versions of a device.
 const familiesHelp = `An --address in another subnet moves only this reservation there. A new --hardware also
-applies to the reservation of the same card in the other IP version, if KEY matches both
-reservations or you give --old-device-gone. With --subnet, only one reservation changes.
+applies to the reservation of the same card in the other IP version, if KEY is the name of
+both reservations or you give --old-device-gone. The card as KEY also changes both, unless
+only one of them is in the configuration file. With --subnet, only one reservation changes.
 
 --old-device-gone also works without another change. It frees the address in the other
 IP version too if the same old card holds it. After a reinstallation with a new DUID,

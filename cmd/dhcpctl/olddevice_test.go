@@ -130,6 +130,17 @@ func TestReservationUpdate_ChangesOnlyWhatItsKeyMatches(t *testing.T) {
 	r.says(0, "reservation update @23 --hardware @24", "(for @24 updated.*){2}")
 }
 
+// A card finds a record before a line of the file, so a script may run the same command for each of them.
+func TestReservationUpdate_OneRecordAndOneLineOfTheFile(t *testing.T) {
+	r := newRack(t, "")
+	configure(t, r.c, deviceSite+withCards(`  - {prefix: 10.72.0.0/24, name: rack, pools: [10.72.0.100-10.72.0.199]}
+  - {prefix: "2001:db8:72::/64", reservations: [{address: "2001:db8:72::21", hardware: "@21", hostname: db}]}`))
+	r.says(0, "reservation update @21 --hardware @22", "2001:db8:72::21 stays reserved for the old card")
+	r.says(0, "reservation update @21 --hardware @22", "2001:db8:72::21 for @22 updated")
+	r.says(0, "reservation update db --hardware @23", "(for @23 updated.*){2}")
+	r.says(0, "reservation update @23 --hardware @24 --old-device-gone", "(for @24 updated.*){2}")
+}
+
 // The statement is about the former device of a reservation, so the operator may not know of a pool client.
 func TestOldDevice_SparesAPoolClientUnlessItsAddressIsNamed(t *testing.T) {
 	r := newRack(t, "")
