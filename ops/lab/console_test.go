@@ -422,6 +422,8 @@ func TestConsole(t *testing.T) {
 	b.until(`text(".alarm-list").includes("Node ` + l.Node(victim).Name + ` is not responding")`)
 	b.picture("failure")
 
+	b.leavesDuringASearch("Events")
+	b.leavesDuringASearch("Leases")
 	b.open("Events")
 	b.see("not responding")
 	b.see("revision 3 in force")

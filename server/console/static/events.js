@@ -2,6 +2,7 @@
 import { follow, get, query } from "./api.js";
 import { el, fill, person, problem, when, word } from "./dom.js";
 import { foldFilters } from "./fold.js";
+import { afterInput, remember } from "./search.js";
 import { dense, table } from "./table.js";
 
 const kinds = [["", "everything"], ["LEASE", "leases"], ["NODE", "nodes"], ["CONFIG", "configuration"], ["ALARM", "alarms"]];
@@ -79,19 +80,13 @@ export async function events(place, _, parameters, left) {
     }
   };
   const anew = () => {
-    const wanted = Object.fromEntries(new FormData(form));
-    history.replaceState(null, "", "#/events" + query(wanted));
+    remember("events", form);
     fill(found);
     [rows, list] = [[], null];
     after = String(Math.max(0, parseInt(after) - before));
     listen();
   };
-  let timer;
-  form.addEventListener("input", () => {
-    clearTimeout(timer);
-    timer = setTimeout(anew, 300);
-  });
-  form.addEventListener("submit", (event) => event.preventDefault());
+  afterInput(form, left, anew);
   listen();
 }
 

@@ -21,13 +21,27 @@ export async function search(place, form, left, page, list) {
     const shown = await list(wanted, look).catch(problem);
     if (mine === latest && !left.aborted) fill(found, shown);
   };
-  let timer;
+  afterInput(form, left, look);
+  await look();
+}
+
+/**
+ * afterInput calls look when the input into a form pauses, unless the user has left the page.
+ * @param {HTMLElement} form
+ * @param {AbortSignal} left
+ * @param {() => unknown} look
+ */
+export function afterInput(form, left, look) {
+  const path = () => location.hash.split("?")[0];
+  let timer = 0;
   form.addEventListener("input", () => {
+    const typedAt = path();
     clearTimeout(timer);
-    timer = setTimeout(look, pause);
+    timer = setTimeout(() => {
+      if (!left.aborted && path() === typedAt) look(); // A click changes the URL a moment before left is aborted.
+    }, pause);
   });
   form.addEventListener("submit", (event) => event.preventDefault());
-  await look();
 }
 
 /** remember writes the data of a form into the URL, and returns the data. */
