@@ -12,6 +12,16 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+// lateChangesScript holds back the request for the changes of the revisions until releaseChanges is called.
+const lateChangesScript = `(() => {
+  const original = window.fetch;
+  const released = new Promise((resolve) => { window.releaseChanges = resolve; });
+  window.fetch = async (url, options) => {
+    if (url.includes("changes=true")) await released;
+    return original(url, options);
+  };
+})()`
+
 // TestLoginLink simulates a user behind a load balancer. The login link is opened on a different node than
 // the one that created it, and the session stays valid on the other nodes after the creating node fails. The
 // test also checks that the history lists the changes of an import.
@@ -42,9 +52,12 @@ func TestLoginLink(t *testing.T) {
 
 	b := newBrowser(t, func(any) {})
 	b.openLink(l.Node(maker%3+1), link)
+	b.do("delay the changes", chromedp.Evaluate[chromedp.Void](lateChangesScript))
 	b.open("Configuration")
 	b.see("printer-6 and 3 more")
 	b.do("show all", click(`//summary[text()="Show all"]`))
+	b.do("let the changes arrive", chromedp.Evaluate[chromedp.Void]("releaseChanges()"))
+	b.see("subnet 10.68.0.0/24 added")
 	b.see("10.67.9.108 printer-9 created")
 	b.picture("history")
 

@@ -91,9 +91,10 @@ export async function configuration(place) {
     inForce = revisions[0]?.revision;
     const { records } = await known("/v1/audit", { search: "reservation", page_size: 500 });
     const changed = records.filter((r) => r.outcome === "granted" && changesRecords(r));
-    fill(past, historyOf(revisions, changed, actions, inForce));
+    const between = rowsBetween(revisions, changed); // Both tables use these rows, so what the user has opened stays open.
+    fill(past, historyOf(revisions, between, actions, inForce));
     known("/v1/config/revisions", { changes: true }).then((told) => { // Computing the changes can be slow.
-      if (told.revisions[0]?.revision === inForce) fill(past, historyOf(told.revisions, changed, actions, inForce));
+      if (told.revisions[0]?.revision === inForce) fill(past, historyOf(told.revisions, between, actions, inForce));
     }, () => {});
   };
   const actions = {
@@ -170,21 +171,31 @@ function others({ number, method }) {
 const together = 3; // reservation changes that a row shows; the rest are collapsed
 
 /** historyOf lists the revisions and the reservation changes between them, newest first. */
-function historyOf(revisions, changed, { show, rollBack }, inForce) {
-  const rows = revisions.map((r) => ({ time: r.create_time, cells: [
+function historyOf(revisions, between, { show, rollBack }, inForce) {
+  const rows = revisions.map((r) => [
     r.revision, ago(r.create_time), person(r.author),
     r.changes.length > 0 && [r.changes.map((words) => el("div", {}, words)), r.change_count > r.changes.length && el("div.faint", {}, `and ${count(r.change_count - r.changes.length)} more`)],
     r.comment,
     el("span.tight", {}, el("button.plain", { onclick: show(r) }, "Show"),
       rollBack && r.revision !== inForce && el("button.plain", { onclick: rollBack(r) }, "Roll back")),
-  ] }));
-  const times = rows.map((r) => Date.parse(r.time));
-  const meanwhile = Map.groupBy(changed, (c) => times.filter((t) => t > Date.parse(c.time)).length); // keyed by the number of newer revisions
-  return table("History", ["#Revision", "Time", "Author", "Changes", "-Comment", ""], [...rows, null].flatMap((row, i) => {
-    const list = meanwhile.get(i) ?? [];
+  ]);
+  return table("History", ["#Revision", "Time", "Author", "Changes", "-Comment", ""], [...rows, null].flatMap((row, i) => [between.get(i), row].filter(Boolean)));
+}
+
+/**
+ * rowsBetween returns the rows for the reservation changes between the revisions, keyed by the number of newer revisions.
+ * @param {{create_time: string}[]} revisions
+ * @param {{number: string, method: string, time: string, author: string, description: string}[]} changed
+ */
+function rowsBetween(revisions, changed) {
+  const times = revisions.map((r) => Date.parse(r.create_time));
+  const groups = Map.groupBy(changed, (c) => times.filter((t) => t > Date.parse(c.time)).length);
+  const rows = new Map();
+  for (const [newer, list] of groups) {
     const lines = list.map((c) => el("div", {}, c.description, list.length > 1 && el("span.faint", {}, " ", person(c.author), ", ", when(c.time)), others(c)));
-    return [list.length > 0 && ["", ago(list[0].time), [...new Set(list.map((c) => c.author))].map((a, i) => [i ? ", " : "", person(a)]),
-      [lines.slice(0, together), list.length > together && el("details", {}, el("summary", {}, `${count(list.length - together)} more`), lines.slice(together))], "", ""],
-    row?.cells].filter(Boolean);
-  }));
+    const authors = [...new Set(list.map((c) => c.author))].map((a, i) => [i ? ", " : "", person(a)]);
+    const rest = list.length > together && el("details", {}, el("summary", {}, `${count(list.length - together)} more`), lines.slice(together));
+    rows.set(newer, ["", ago(list[0].time), authors, [lines.slice(0, together), rest], "", ""]);
+  }
+  return rows;
 }
