@@ -10,18 +10,7 @@ import (
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
-	return map[string]string{
-		"port67/server/rehearsal/change.Options.Commands":       "it is an input of the released Rehearse",
-		"port67/cluster.Node.DiskNeeded":                        "port67d pauses the lease log by this size",
-		"port67/storage/config.Identity.OldDeviceGone":          "it is a key of the configuration",
-		"port67/storage/config.EffectiveIdentity.OldDeviceGone": "it is the inherited value of that key",
-		"port67/storage/lease.Lease.Reserved":                   "it is a stored field of a lease",
-		"port67/storage.View.Replaced":                          "only the state knows the reservations",
-
-		"port67/storage.View.Passes":              "advice must follow the rules of Apply",
-		"port67/storage/config.LeaseTimes.Single": "encoding/json stores only exported fields",
-		"port67/server/exchange.Peers.Previous":   "package turn reads a private table of Peers",
-	}
+	return map[string]string{}
 }
 
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }

@@ -134,7 +134,7 @@ subnets:
     rapid-commit: on
     adopt-unknown: on
     nak-offlink-renew: on
-    identity: {match: cid-then-mac, firmware-handover: on, one-lease-per-client: on}
+    identity: {match: cid-then-mac, firmware-handover: on, one-lease-per-client: on, old-device-gone: on}
     options: {routers: 10.70.1.1}
     pools: [10.70.1.100-10.70.1.199]
     reservations:
@@ -161,7 +161,7 @@ subnets:
 
   - {prefix: 10.70.3.0/24, classes: [phones], no-boot-file: on, pools: [10.70.3.10-10.70.3.99]}
   - {prefix: 10.70.4.0/24, ipv6-only: on, options: {v6-only-preferred: 1800}, from: 2020-01-01T00:00:00Z, until: 2099-01-01T00:00:00Z, pools: [10.70.4.10-10.70.4.99]}
-  - {prefix: 10.70.5.0/29, name: too small, early-reuse: on, reservations-global: off, reservations-in-subnet: off, pools: [10.70.5.2]}
+  - {prefix: 10.70.5.0/29, name: too small, lease: 2h, early-reuse: on, reservations-global: off, reservations-in-subnet: off, pools: [10.70.5.2]}
   # Probes run in the background, so their results would depend on timing.
   - {prefix: 10.70.6.0/24, min-secs: 10s, probe: {icmp: off, arp: off, timeout: 50ms}, pools: [10.70.6.10-10.70.6.99]}
 

@@ -37,10 +37,6 @@
   question: '^GET /v1/audit:export'
   path: '^/out/10$'
   optional: true
-- why: Only 0.7.0 imports the row of stale.csv. A correction would also apply to the same question before the import.
-  question: '^GET /v1/names$'
-  path: '^/out/names/10\.67\.2\.51$'
-  optional: true
 
 # The clock
 - why: Kea's lifetime of a stored lease includes the time for which the copy was stopped.
