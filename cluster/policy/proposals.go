@@ -25,11 +25,12 @@ func Idempotent(c storage.Command) bool {
 }
 
 // Binds reports whether c may give an address to a client that does not have it. Such commands are refused
-// first when disks fill up (safety.md G4).
+// first when disks fill up (safety.md G4). A DHCPv6 renewal does not count, although it also asks for a
+// replacement of each lease and for its empty IAs, because a Batch is committed whole or not at all.
 func Binds(c storage.Command) bool {
 	switch c := storage.Bare(c).(type) {
 	case storage.Batch:
-		return slices.ContainsFunc(c.Commands, Binds)
+		return slices.ContainsFunc(c.Commands, Binds) && !slices.ContainsFunc(c.Commands, renews)
 	case storage.Offer:
 		return true
 	case storage.Bind:
@@ -39,6 +40,11 @@ func Binds(c storage.Command) bool {
 		}
 	}
 	return false
+}
+
+func renews(c storage.Command) bool {
+	b, ok := c.(storage.Bind)
+	return ok && (b.Mode == storage.Renewing || b.Mode == storage.Rebinding)
 }
 
 // Routine reports whether c is proposed automatically. Such commands are refused when a disk is full, so
