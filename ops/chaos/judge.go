@@ -59,6 +59,10 @@ func (s *experiment) settle(ctx context.Context) error {
 			return err
 		}
 	}
+	movedOn := func(context.Context) error { return allServed(s.load.Checker().Denials()) }
+	if err := lab.Poll(ctx, "an address after each NAK at a boot", patience, movedOn); err != nil {
+		return err
+	}
 	if err := lab.Poll(ctx, "DHCPv6", patience, s.crowd6.settled); err != nil {
 		return err
 	}
@@ -112,7 +116,7 @@ func (s *experiment) look(ctx context.Context) {
 }
 
 // wrongDenials omits the NAKs to clients that boot with an address which a configuration may have taken away
-// (safety.md P13).
+// (safety.md P13). At the end of the run, allServed judges those.
 func wrongDenials(all []load.Denial) (wrong []load.Denial) {
 	for _, d := range all {
 		if !moves(d.Addr) || !strings.HasPrefix(d.Asked, "INIT-REBOOT") {
@@ -120,6 +124,16 @@ func wrongDenials(all []load.Denial) (wrong []load.Denial) {
 		}
 	}
 	return wrong
+}
+
+// allServed returns an error if a client has got no lease since it was denied its address.
+func allServed(denials []load.Denial) error {
+	for _, d := range denials {
+		if !d.Served {
+			return fmt.Errorf("P13: %v, and the client has got no other address", d)
+		}
+	}
+	return nil
 }
 
 // wasBroken reports whether a fault was active, or had just been repaired, at a moment of the load's time.

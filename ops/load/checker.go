@@ -27,6 +27,7 @@ type Checker struct {
 	claims     map[netip.Addr][]Claim
 	violations []Violation
 	denials    []Denial
+	unserved   map[string][]int // by client, the indexes of its denials since its last lease
 	complaints []Complaint
 	offers     map[netip.Addr][]offer
 	raced      int
@@ -71,6 +72,8 @@ type Denial struct {
 	Why   string
 	XID   uint32
 	Asked string
+	// Served is set once the client has got a lease again.
+	Served bool
 }
 
 // String describes the denial.
@@ -90,6 +93,10 @@ func (k *Checker) Hold(c Claim) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.acks++
+	for _, i := range k.unserved[c.Client] {
+		k.denials[i].Served = true
+	}
+	delete(k.unserved, c.Client)
 	now := c.From
 	list := k.claims[c.Addr]
 	kept := list[:0]
@@ -124,6 +131,10 @@ func (k *Checker) Give(addr netip.Addr, client string, at time.Duration) {
 func (k *Checker) Deny(d Denial) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.unserved == nil {
+		k.unserved = map[string][]int{}
+	}
+	k.unserved[d.Client] = append(k.unserved[d.Client], len(k.denials))
 	k.denials = append(k.denials, d)
 }
 

@@ -10,7 +10,9 @@ import (
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
-	return map[string]string{}
+	return map[string]string{
+		"port67/ops/load.Denial.Served": "only the checker sees every ACK, and package chaos judges",
+	}
 }
 
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }
