@@ -64,6 +64,11 @@ func (j *Judge) Unserved(now time.Duration, client string) {
 	j.fail(now, "unserved: %s gets no address after the faults", client)
 }
 
+// Stranded records that a client was denied its running lease at a boot, and has got no other address.
+func (j *Judge) Stranded(now time.Duration, client string) {
+	j.fail(now, "lost: %s is denied its address at a boot, and gets no other", client)
+}
+
 func (j *Judge) find(client string, address netip.Prefix) *hold {
 	i := slices.IndexFunc(j.holds, func(h hold) bool { return h.client == client && h.address == address })
 	if i < 0 {

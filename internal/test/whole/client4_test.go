@@ -32,6 +32,7 @@ func (c *client) selectOffer(fields ...dhcpv4.Modifier) *dhcpv4.DHCPv4 {
 	if offer == nil {
 		return nil
 	}
+	c.noteArrival(givenIn(offer))
 	fields = append(fields, dhcpv4.WithTransactionID(offer.TransactionID),
 		dhcpv4.WithOption(dhcpv4.OptRequestedIPAddress(offer.YourIPAddr)),
 		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(offer.ServerIdentifier())))
@@ -69,15 +70,21 @@ func (c *client) release() {
 
 // accept applies the answer to a REQUEST, which is nil if none has arrived.
 func (c *client) accept(r *dhcpv4.DHCPv4) {
+	if r != nil && r.MessageType() == dhcpv4.MessageTypeAck {
+		c.noteArrival(givenIn(r))
+	}
 	switch {
 	case r == nil, c.missesReply:
 	case r.MessageType() == dhcpv4.MessageTypeNak:
 		c.denied(*c.last.Load())
 	default:
 		c.server = netip.AddrFrom4([4]byte(r.ServerIdentifier().To4()))
-		given := netip.AddrFrom4([4]byte(r.YourIPAddr.To4()))
-		c.granted(netip.PrefixFrom(given, 32), r.IPAddressLeaseTime(0))
+		c.granted(givenIn(r), r.IPAddressLeaseTime(0))
 	}
+}
+
+func givenIn(r *dhcpv4.DHCPv4) netip.Prefix {
+	return netip.PrefixFrom(netip.AddrFrom4([4]byte(r.YourIPAddr.To4())), 32)
 }
 
 // message returns a message of the client. Every third client sends an identifier.
@@ -94,6 +101,9 @@ func (c *client) broadcast(kind dhcpv4.MessageType, fields ...dhcpv4.Modifier) *
 	relay := netip.AddrFrom4([4]byte{10, c.link, 0, 1})
 	m := c.message(kind, fields...)
 	m.GatewayIPAddr, m.HopCount = relay.AsSlice(), 1
+	if port := c.currentPort(); port != "" {
+		m.UpdateOption(dhcpv4.OptRelayAgentInfo(dhcpv4.OptGeneric(dhcpv4.AgentCircuitIDSubOption, []byte(port))))
+	}
 	return c.ask(netip.AddrPortFrom(relay, 67), c.only, m)
 }
 

@@ -29,8 +29,8 @@ func (w *world) reply6(payload []byte) {
 	}
 }
 
+// solicit starts the client again. Its system keeps each address until the valid lifetime ends.
 func (c *client) solicit() {
-	c.leaveAll()
 	if offer := c.ask6(dhcpv6.MessageTypeSolicit, nil); offer != nil {
 		c.serverID = offer.Options.ServerID()
 		c.accept6(c.ask6(dhcpv6.MessageTypeRequest, lifetimes(offer)))
@@ -47,8 +47,14 @@ func (c *client) confirm() {
 	c.boots = true
 	c.denied(last)
 	c.boots = false
-	c.solicit()
+	if !c.sentAway {
+		c.solicit()
+	}
 }
+
+func (c *client) renew6() { c.accept6(c.ask6(dhcpv6.MessageTypeRenew, c.leases)) }
+
+func (c *client) rebind6() { c.accept6(c.ask6(dhcpv6.MessageTypeRebind, c.leases)) }
 
 func (c *client) release6() {
 	released := maps.Clone(c.leases)
@@ -73,6 +79,17 @@ func (c *client) accept6(r *dhcpv6.Message) {
 			c.granted(a, valid)
 		}
 	}
+	for _, ia := range r.Options.IANA() {
+		for _, a := range ia.Options.Addresses() {
+			if a.PreferredLifetime > 0 { // The others are deprecated.
+				c.last.Store(new(addressIn(a)))
+			}
+		}
+	}
+}
+
+func addressIn(a *dhcpv6.OptIAAddress) netip.Prefix {
+	return netip.PrefixFrom(netip.AddrFrom16([16]byte(a.IPv6Addr)), 128)
 }
 
 // lifetimes returns the valid lifetimes of all addresses and prefixes in a reply.
@@ -80,7 +97,7 @@ func lifetimes(m *dhcpv6.Message) map[netip.Prefix]time.Duration {
 	out := map[netip.Prefix]time.Duration{}
 	for _, ia := range m.Options.IANA() {
 		for _, a := range ia.Options.Addresses() {
-			out[netip.PrefixFrom(netip.AddrFrom16([16]byte(a.IPv6Addr)), 128)] = a.ValidLifetime
+			out[addressIn(a)] = a.ValidLifetime
 		}
 	}
 	for _, ia := range m.Options.IAPD() {
@@ -102,8 +119,13 @@ func (c *client) message6(kind dhcpv6.MessageType, named map[netip.Prefix]time.D
 		}
 	}
 	duid := &dhcpv6.DUIDLL{HWType: iana.HWTypeEthernet, LinkLayerAddr: c.card}
-	m, _ := dhcpv6.NewMessage(dhcpv6.WithClientID(duid), dhcpv6.WithOption(addresses), dhcpv6.WithOption(prefixes))
+	m, _ := dhcpv6.NewMessage(dhcpv6.WithClientID(duid))
 	m.MessageType = kind
+	if kind == dhcpv6.MessageTypeInformationRequest {
+		return m
+	}
+	m.AddOption(addresses)
+	m.AddOption(prefixes)
 	if kind != dhcpv6.MessageTypeSolicit && kind != dhcpv6.MessageTypeRebind && kind != dhcpv6.MessageTypeConfirm {
 		m.AddOption(dhcpv6.OptServerID(c.serverID))
 	}
@@ -113,12 +135,16 @@ func (c *client) message6(kind dhcpv6.MessageType, named map[netip.Prefix]time.D
 // ask6 sends a message up to twice, and returns the first answer or nil. It never renews an expired lease.
 func (c *client) ask6(kind dhcpv6.MessageType, named map[netip.Prefix]time.Duration) *dhcpv6.Message {
 	m := c.message6(kind, named)
-	relay, peer := officeAddr(true, 1), net.IP{0xfe, 0x80, 14: c.card[4], 15: c.card[5]}
+	relay := netip.MustParseAddr(fmt.Sprintf("2001:db8:%d::1", c.link))
+	peer := net.IP{0xfe, 0x80, 14: c.card[4], 15: c.card[5]}
 	expiresSoon := c.bound() && c.remaining() <= replyWait
 	for try := range 2 {
 		m.UpdateOption(dhcpv6.OptElapsedTime(time.Duration(try) * replyWait))
 		forward, _ := dhcpv6.EncapsulateRelay(m, dhcpv6.MessageTypeRelayForward, relay.AsSlice(), peer)
 		forward.AddOption(dhcpv6.OptClientLinkLayerAddress(iana.HWTypeEthernet, c.card))
+		if port := c.currentPort(); port != "" {
+			forward.AddOption(dhcpv6.OptInterfaceID([]byte(port)))
+		}
 		c.w.send(netip.AddrPortFrom(relay, 547), c.only, forward.ToBytes())
 		if r := c.await6(m); r != nil || expiresSoon {
 			return r
@@ -133,9 +159,13 @@ func (c *client) await6(m *dhcpv6.Message) *dhcpv6.Message {
 	for {
 		select {
 		case r := <-c.replies6:
-			if r.TransactionID == m.TransactionID {
-				return r
+			if r.TransactionID != m.TransactionID {
+				continue
 			}
+			for a := range lifetimes(r) {
+				c.noteArrival(a)
+			}
+			return r
 		case <-timeout:
 			return nil
 		}

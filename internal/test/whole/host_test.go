@@ -13,6 +13,7 @@ import (
 	"port67/ops/sandbox"
 	"port67/server"
 	"port67/server/answering"
+	"port67/server/dhcp4"
 	"port67/server/listen"
 	"port67/server/outcome"
 	"port67/storage/disk"
@@ -48,8 +49,15 @@ func (p *process) adapt(o cluster.Options) cluster.Options {
 	o.Node.Level = p.m.w.level
 	o.Timing = cluster.Timing{PromoteAfter: 3 * time.Second, DiskTest: -1}
 	o.LogLimits.Entries = 64
-	o.Space = func() (disk.Space, error) { return disk.Space{Free: 1 << 36, Total: 1 << 37}, nil }
+	o.Space = p.m.space
 	return o
+}
+
+func (m *machine) space() (disk.Space, error) {
+	if m.diskFull.Load() {
+		return disk.Space{Free: 6 << 20, Total: 1 << 37}, nil
+	}
+	return disk.Space{Free: 1 << 36, Total: 1 << 37}, nil
 }
 
 func (p *process) listenForOperators(_, address string) (net.Listener, error) {
@@ -103,6 +111,16 @@ func (l *link) Send6(_ context.Context, payload []byte, _ answering.Dest) error 
 		l.m.w.reply6(payload)
 	}
 	return nil
+}
+
+// Probe finds the squatters. The other devices answer no probes.
+func (l *link) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
+	answers := make([]server.ProbeAnswer, len(targets))
+	for i, target := range targets {
+		_, inUse := l.m.w.squatters.Load(target.Addr)
+		answers[i] = server.ProbeAnswer{Asked: true, InUse: inUse}
+	}
+	return answers, nil
 }
 
 func (l *link) Addresses6() []netip.Addr { return []netip.Addr{l.m.address6()} }

@@ -2,11 +2,13 @@ package whole
 
 import (
 	"fmt"
+	"math/bits"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
+	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/lease"
@@ -23,6 +25,9 @@ const (
 	officeLink = 3
 	// quiet has the longest lease time of the office, and never changes. It is for the tenants.
 	quiet = 4
+	// tight is like quiet, but its pools are so small that a newcomer is booked only for its lease time. So the
+	// first renewal needs the log.
+	tight = 5
 )
 
 // The top level has a short lease time, because the default would prolong a recovery.
@@ -37,7 +42,7 @@ subnets:
 
 const (
 	firstHost, hosts = 10, 24 // the last octets of all pools and reservations in the office
-	residents        = 9
+	residents        = 11
 	residents4       = 6 // the other residents use DHCPv6
 )
 
@@ -50,6 +55,8 @@ type plan struct {
 	hasFactor   bool // booking.factor is written, so bookings do not depend on the stay
 	residents   [residents]*client
 	reserved    [residents]int // the last octet, or 0
+	// replugged are the devices that have left the port of a resident, and still run.
+	replugged [residents]*client
 }
 
 // allows reports whether p entitles a resident, or a visitor with the number -1, to an address.
@@ -61,8 +68,48 @@ func (p *plan) allows(resident int, a netip.Addr) bool {
 	return p.first <= host && host <= p.last
 }
 
+// waits reports whether a resident lacks its reserved address.
+func (p *plan) waits(resident int) bool {
+	c := p.residents[resident]
+	return p.reserved[resident] != 0 && c.address() != officeAddr(c.six, p.reserved[resident])
+}
+
+// prefer returns the next resident from first on that meets a condition, or else first.
+func prefer(first int, condition func(resident int) bool) int {
+	for i := range residents {
+		if next := (first + i) % residents; condition(next) {
+			return next
+		}
+	}
+	return first
+}
+
 // inFile reports whether the reservation of a resident is in the configuration. Otherwise it is a record.
 func inFile(resident int) bool { return resident%2 == 1 }
+
+// portOf returns the switch port for which the address of a resident is reserved. It returns "" if the address
+// is reserved for the card.
+func portOf(resident int) string {
+	if resident == residents4-2 || resident >= residents-2 {
+		return fmt.Sprint("port", resident)
+	}
+	return ""
+}
+
+// reservation returns the reservation of a resident.
+func (p *plan) reservation(resident int) *adminv1.Reservation {
+	c := p.residents[resident]
+	r := &adminv1.Reservation{
+		Address:  officeAddr(c.six, p.reserved[resident]).String(),
+		Hostname: fmt.Sprint("resident", resident),
+	}
+	if c.port == "" {
+		r.Hardware = []string{c.card.String()}
+	} else {
+		r.CircuitId = []string{"text:" + c.port}
+	}
+	return r
+}
 
 func officeAddr(six bool, host int) netip.Addr {
 	if six {
@@ -88,7 +135,8 @@ func (w *world) config(p plan) (*config.Config, string) {
 	if w.office != nil {
 		source += p.subnetText(false)
 		source += p.subnetText(true)
-		source += fmt.Sprintf(subnetText, "10.4.0.0/24", seconds(w.office.lease), "10.4.0.10-10.4.0.250", "")
+		source += tenantSubnets(quiet, 250, w.office.lease)
+		source += tenantSubnets(tight, 18, w.office.lease)
 	}
 	source += fmt.Sprintf(subnetText, "10.1.0.0/24", "10s", "10.1.0.10-10.1.0.21", "")
 	source += fmt.Sprintf(subnetText, "10.2.0.0/24", w.lease, "10.2.0.10-10.2.0.99", "")
@@ -105,6 +153,16 @@ func (w *world) config(p plan) (*config.Config, string) {
 	return c, source
 }
 
+// tenantSubnets returns both subnets of a link, with pools from 10 to last, and at least half as many prefixes.
+func tenantSubnets(link, last int, lease time.Duration) string {
+	pool4 := fmt.Sprintf("10.%d.0.10-10.%[1]d.0.%d", link, last)
+	pool6 := fmt.Sprintf(`"2001:db8:%d::a-2001:db8:%[1]d::%x"`, link, last)
+	length := 48 + bits.Len(uint(last-firstHost)) - 1
+	prefixes := fmt.Sprintf(`{range: "2001:db8:%d000::/48", length: %d}`, link, length)
+	return fmt.Sprintf(subnetText, fmt.Sprintf("10.%d.0.0/24", link), seconds(lease), pool4, "") +
+		fmt.Sprintf(subnetText, fmt.Sprintf("2001:db8:%d::/64", link), seconds(lease), pool6+", "+prefixes, "")
+}
+
 func seconds(d time.Duration) string { return fmt.Sprintf("%ds", d/time.Second) }
 
 func (p *plan) subnetText(six bool) string {
@@ -115,9 +173,17 @@ func (p *plan) subnetText(six bool) string {
 	var reservations []string
 	for i, c := range p.residents {
 		if p.reserved[i] != 0 && inFile(i) && c.six == six {
-			address := officeAddr(six, p.reserved[i])
-			reservations = append(reservations, fmt.Sprintf(`{hardware: %q, address: %q}`, c.card, address))
+			reservations = append(reservations, fileEntry(p.reservation(i)))
 		}
 	}
 	return fmt.Sprintf(subnetText, p.subnet(six), seconds(p.lease), pools, strings.Join(reservations, ", "))
+}
+
+// fileEntry returns r as an entry of the configuration file.
+func fileEntry(r *adminv1.Reservation) string {
+	identifier := fmt.Sprintf("hardware: %q", r.GetHardware())
+	if len(r.GetCircuitId()) > 0 {
+		identifier = fmt.Sprintf("circuit-id: %q", r.GetCircuitId())
+	}
+	return fmt.Sprintf("{%s, address: %q, hostname: %s}", identifier, r.GetAddress(), r.GetHostname())
 }
