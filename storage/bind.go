@@ -321,6 +321,8 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 			l.FirmUntil = now.Add(provisionalTime)
 		}
 		s.raise(&l, span, k.pool)
+	} else if s.leavesReservation(k.subnet, &k.lease, &l) {
+		l.Reserved = false
 	}
 	l.Told = min(span, now.Until(l.Booked))
 	s.leases.Put(l)

@@ -1,8 +1,11 @@
 package storage
 
 import (
+	"net/netip"
+
 	"port67/internal/feature"
-	"port67/internal/storage/fit"
+	"port67/internal/storage/statement"
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -26,6 +29,45 @@ func (s *State) markStoredLeases() {
 	}
 }
 
+// leavesReservation reports whether a grant in sub takes the holder out of the reservation of its address,
+// because the holder shows another place or class. before and after are its lease. The address has not passed
+// to another device then, so the holder must not count as the former device.
+func (s *State) leavesReservation(sub *config.CompiledSubnet, before, after *lease.Lease) bool {
+	r, reserved := sub.ReservationAt(after.Addr)
+	if !reserved || s.level < feature.LeftPlaces {
+		return false
+	}
+	return statement.Lists(s.config, r.Reservation, before) && !statement.Lists(s.config, r.Reservation, after)
+}
+
+// unmarkLeftPlaces removes the marks of the leases whose holders may have left their reserved places, on the
+// way to feature.LeftPlaces.
+func (s *State) unmarkLeftPlaces() {
+	if s.config == nil {
+		return
+	}
+	var marked []lease.Lease
+	for l := range ViewOf(s).Leases(netip.Addr{}) {
+		if l.Reserved && l.Reusable > s.clock && s.mayHaveLeft(&l) {
+			marked = append(marked, l)
+		}
+	}
+	for _, l := range marked {
+		l.Reserved = false
+		s.leases.Put(l)
+	}
+}
+
+func (s *State) mayHaveLeft(l *lease.Lease) bool {
+	sub, ok := s.config.SubnetOf(l.Addr)
+	if !ok {
+		return false
+	}
+	r, reserved := sub.ReservationAt(l.Addr)
+	return reserved && statement.MayHaveLeft(s.level, r.Reservation, l) &&
+		!statement.Lists(s.config, r.Reservation, l)
+}
+
 // Replaced reports whether identity.old-device-gone says that the holder of l is gone: the holder got the
 // address by a reservation, and still blocks it, but the address is now reserved for another device.
 func (v View) Replaced(l *lease.Lease) bool {
@@ -35,7 +77,6 @@ func (v View) Replaced(l *lease.Lease) bool {
 	}
 	sub, _ := v.s.config.SubnetOf(l.Addr)
 	r, _ := sub.ReservationAt(l.Addr)
-	// A reservation that still matches the holder has not passed on, even if another one takes precedence.
-	listed := fit.NamesHolder(v.s.config, r.Reservation, l) || r.Shows(new(v.s.config.Holder(l)))
-	return sub.Link.Identity.OldDeviceGone && !listed
+	gone := statement.Statement{Form: statement.BySetting, Now: r.Reservation}
+	return sub.Link.Identity.OldDeviceGone && gone.Covers(v, l)
 }

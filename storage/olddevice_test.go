@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"fmt"
+	"net/netip"
 	"testing"
 
 	"port67/internal/feature"
@@ -99,5 +101,103 @@ func TestBind_V4_146_ABootingHolderMovesOn(t *testing.T) {
 				t.Errorf("booked until %d, want the old booking until %d", got.Booked, before.Booked)
 			}
 		})
+	}
+}
+
+// placeCases are the three kinds of leases, each reserved for a port and for a class.
+func placeCases() map[string]placeCase {
+	prefix := netip.MustParsePrefix("2001:db8:100:500::/56")
+	kinds := map[string]placeCase{
+		"IPv4":   {client: client(1), link: link, unit: config.Reservation{Address: addr("10.67.0.5")}},
+		"IPv6":   {client: host(1), link: "2001:db8::/64", unit: config.Reservation{Address: addr("2001:db8::5")}},
+		"prefix": {client: router(1), link: "2001:db8::/64", unit: config.Reservation{Prefix: prefix}},
+	}
+	all := map[string]placeCase{}
+	for name, c := range kinds {
+		all[name+" at a port"] = c
+		c.byClass = true
+		all[name+" in a class"] = c
+	}
+	return all
+}
+
+type placeCase struct {
+	client  Client
+	link    string
+	unit    config.Reservation
+	byClass bool
+}
+
+// site reserves the address or prefix for a place.
+func (c placeCase) site(place string) *config.Config {
+	r := c.unit
+	if c.byClass {
+		r.Class = []string{place}
+	} else {
+		r.CircuitID = texts(place)
+	}
+	site := office(oldDeviceGone)
+	site.Classes = []config.Class{{Name: "a", Test: "true"}, {Name: "b", Test: "true"}}
+	prefixes := poolOf(netip.MustParsePrefix("2001:db8:100::/48"))
+	prefixes.Length = 56
+	site.Subnets = append(site.Subnets, config.Subnet{
+		Prefix: netip.MustParsePrefix("2001:db8::/64"), Pools: []config.Pool{*prefixes},
+	})
+	subnet := &site.Subnets[1]
+	if r.Address.Is4() {
+		subnet = &site.Subnets[0]
+	}
+	subnet.Reservations = []config.Reservation{r}
+	return site
+}
+
+// bind is a message of the client from a place. An IPv4 client that has left its port shows no port at all,
+// because it would get a NAK otherwise.
+func (c placeCase) bind(mode Mode, place string) Bind {
+	b := Bind{Client: c.client, Link: c.link, Addr: c.unit.Address, Mode: mode}
+	if c.unit.Prefix.IsValid() {
+		b.Addr = c.unit.Prefix.Addr()
+		b.Bits = uint8(c.unit.Prefix.Bits())
+	}
+	switch {
+	case c.byClass:
+		b.Client.Classes = []string{place}
+		b.Client.RelayInfo = portInfo("trunk", "")
+	case mode == Selecting || b.Addr.Is6():
+		b.Client.RelayInfo = portInfo(place, "")
+	default:
+		b.Mode = InitReboot
+	}
+	return b
+}
+
+func TestReplaced_P6_AHolderThatLeavesItsPlaceIsNotGone(t *testing.T) {
+	for name, c := range placeCases() {
+		for _, level := range []uint32{feature.LeftPlaces - 1, Level} {
+			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {
+				w := newWorldAt(t, level, c.site("a"))
+				w.must(c.bind(Selecting, "a"))
+				a := w.must(c.bind(Rebinding, "b")).Lease.Addr.String()
+				if w.view().Replaced(new(w.lease(a))) {
+					t.Error("got a replaced device, although no reservation has changed")
+				}
+				w.must(PutNode{Node: Node{ID: nodeA, Name: "a", Level: Level}})
+				w.must(SetLevel{Level: Level})
+				if w.view().Replaced(new(w.lease(a))) {
+					t.Error("got a replaced device after the level was raised")
+				}
+			})
+		}
+	}
+}
+
+func TestReplaced_AnAddressPassesToAnotherPlace(t *testing.T) {
+	for name, c := range placeCases() {
+		w := newWorld(t, c.site("a"))
+		a := w.must(c.bind(Selecting, "a")).Lease.Addr.String()
+		w.must(SetConfig{Expected: 1, Config: c.site("b")})
+		if !w.view().Replaced(new(w.lease(a))) {
+			t.Errorf("%s: got no replaced device", name)
+		}
 	}
 }

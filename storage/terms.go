@@ -78,6 +78,9 @@ func (s *State) raiseLevel(level uint32) {
 	if s.level < feature.OldDevices && level >= feature.OldDevices {
 		s.markStoredLeases()
 	}
+	if s.level < feature.LeftPlaces && level >= feature.LeftPlaces {
+		s.unmarkLeftPlaces()
+	}
 	migrates := s.level < promiseLevel && level >= promiseLevel && s.config != nil
 	s.level = level
 	if !migrates {

@@ -15,6 +15,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/storage/lease"
 )
 
 // rack is a cluster in which card 21 has 10.72.0.21, which is reserved under the name db.
@@ -160,6 +161,93 @@ func TestOldDevice_SparesAPoolClientUnlessItsAddressIsNamed(t *testing.T) {
 	r.binds(0x52, "10.72.0.102")
 	r.says(0, "reservation add --address 10.72.0.102 --hardware @52 --hostname web", "added")
 	r.says(0, "reservation update web --hardware @53 --old-device-gone", "of @52 deleted")
+}
+
+// family has the addresses of a test in one IP version.
+type family struct{ link, first, second string }
+
+func bothFamilies() []family {
+	return []family{
+		{"10.72.0.0/24", "10.72.0.31", "10.72.0.32"},
+		{"2001:db8:72::/64", "2001:db8:72::31", "2001:db8:72::32"},
+	}
+}
+
+// takes is binds for either IP version.
+func (r rack) takes(card uint8, f family, address string) {
+	r.t.Helper()
+	b := admintest.Bind(admintest.Client(card, ""), f.link, address).(storage.Bind)
+	if b.Addr.Is6() {
+		b.Client.Key = lease.AddressesKey(1, append([]byte{0, 3, 0, 1}, b.Client.CHAddr...))
+	}
+	if got := r.c.Apply(b)[0]; got.Refusal != storage.Granted {
+		r.t.Fatalf("card %x does not get %s: %s", card, address, got.Detail)
+	}
+}
+
+// The old card of web has never had its address, because a third machine still runs with it.
+func TestOldDevice_P5_ANewCardSparesAThirdMachine(t *testing.T) {
+	for _, f := range bothFamilies() {
+		for _, ending := range []string{"delete " + f.first + " --yes", "update " + f.first + " --address " + f.second} {
+			r := newRack(t, "")
+			r.says(0, "reservation add --hardware @50 --address "+f.first, "added")
+			r.takes(0x50, f, f.first)
+			r.says(0, "reservation "+ending, "deleted|updated")
+			r.says(0, "reservation add --hardware @30 --hostname web --address "+f.first, "booked for @50")
+			spares := func(command string) {
+				t.Helper()
+				r.says(0, command+" --old-device-gone --yes", "booked for @50.*update "+f.first+" --old-device-gone")
+				r.says(0, "lease show "+f.first, "@50")
+			}
+			for range 2 { // A script may repeat its command.
+				spares("reservation update web --hardware @31")
+			}
+			spares(r.table(f.first+",@32,web\n") + " --apply")
+			if strings.HasPrefix(ending, "update") { // Its own reservation shows that it is another device.
+				spares("reservation update web")
+			}
+			r.says(0, "lease release "+f.first, "released") // That does not stop the machine.
+			spares("reservation update web --hardware @33")
+			r.says(0, "reservation update "+f.first+" --old-device-gone", "of @50 deleted")
+		}
+	}
+}
+
+// A running server takes new addresses in both IP versions, and its former addresses pass to web.
+func TestOldDevice_P1_AMovedServerKeepsItsOldIPv6Address(t *testing.T) {
+	four, six := bothFamilies()[0], bothFamilies()[1]
+	for _, statement := range []string{"reservation update " + four.first, "reservation update web", "a table"} {
+		r := newRack(t, "")
+		for _, f := range bothFamilies() {
+			r.says(0, "reservation add --hardware @50 --address "+f.first, "added")
+			r.takes(0x50, f, f.first)
+			r.says(0, "reservation update "+f.first+" --address "+f.second, "updated")
+			r.takes(0x50, f, f.second)
+		}
+		if statement == "a table" {
+			statement = r.table(four.first+",@30,web\n"+six.first+",@30,web\n") + " --apply"
+		} else {
+			r.says(0, "reservation add --hardware @30 --hostname web --address "+four.first, "is off or has taken its new address, run")
+			r.says(0, "reservation add --hardware @30 --hostname web --address "+six.first, "if that device is off, run")
+		}
+		for range 2 {
+			r.says(0, statement+" --old-device-gone --yes", "update "+six.first+" --old-device-gone")
+		}
+		r.takes(0x30, four, four.first)
+		r.says(0, "lease show "+six.first, "@50")
+		r.says(0, "reservation update "+six.first+" --old-device-gone", "of @50 deleted")
+	}
+}
+
+// The operator has changed the card without the statement, and makes it afterwards.
+func TestOldDevice_TheNameFreesTheAddressOfTheFormerCard(t *testing.T) {
+	for _, f := range bothFamilies() {
+		r := newRack(t, "")
+		r.says(0, "reservation add --hardware @30 --hostname web --address "+f.first, "added")
+		r.takes(0x30, f, f.first)
+		r.says(0, "reservation update web --hardware @31", "booked for @30")
+		r.says(0, "reservation update web --old-device-gone", "of @30 deleted")
+	}
 }
 
 func TestOldDevice_SparesAPoolClientInTheOtherFamily(t *testing.T) {

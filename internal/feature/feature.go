@@ -148,3 +148,9 @@ const (
 	// OldDevices adds the key identity.old-device-gone, and marks the leases that a reservation has granted.
 	OldDevices = 8
 )
+
+// Level 9.
+const (
+	// LeftPlaces removes the mark of a reserved lease if its holder leaves the reserved place or class.
+	LeftPlaces = 9
+)

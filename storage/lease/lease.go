@@ -111,7 +111,7 @@ type Lease struct {
 	// as another client uses the same hardware address.
 	Firmware bool
 	// Reserved is set if a reservation, not a pool, entitled Client to the address when its booking was last
-	// raised (feature level 8).
+	// raised (feature level 8). It is cleared if Client leaves the reserved place or class (feature level 9).
 	Reserved bool
 	// Varies is set if the client omits its identifier, Client, from some messages. The lease then also belongs
 	// to a client that has this hardware address and no identifier.

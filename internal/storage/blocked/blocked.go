@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/internal/storage/fit"
 	"port67/internal/storage/standing"
+	"port67/internal/storage/statement"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -42,16 +42,9 @@ type Block struct {
 // Deletable reports whether a forced deletion of the lease is the remedy.
 func (k *Block) Deletable() bool { return k.Cause == Booked || k.Cause == BeingFreed }
 
-// ByPoolClient reports whether a running client of a pool blocks the address of was, a reservation before its
-// change. That client is not the device of was, so the operator may not know of it.
-func (k *Block) ByPoolClient(v storage.View, was *config.Reservation) bool {
-	sub, ok := v.Config().SubnetOf(k.Addr)
-	if !ok || !k.Bound || k.Own || k.Lease.Reserved || was.Address != k.Addr {
-		return false
-	}
-	_, inPool := sub.PoolOf(k.Addr)
-	marked := v.Level() >= feature.OldDevices // Below that level, no lease has the mark Reserved.
-	return (marked || inPool) && !lists(v.Config(), was, &k.Lease)
+// CoveredBy reports whether a statement frees the address.
+func (k *Block) CoveredBy(v storage.View, s statement.Statement) bool {
+	return k.Deletable() && s.Covers(v, &k.Lease)
 }
 
 // Finder finds blocked addresses for the duration of one call. The zero Finder is ready.
@@ -117,6 +110,7 @@ func (k *Block) judge(v storage.View, sub *config.CompiledSubnet, r *config.Rese
 	if l.Status == lease.Declined && passes && v.Level() >= feature.Declines {
 		until = l.Withheld // The booking only keeps the address from other clients.
 	}
+	bySetting := statement.Statement{Form: statement.BySetting, Now: r}
 	switch {
 	case until <= v.Clock():
 		return
@@ -124,7 +118,7 @@ func (k *Block) judge(v storage.View, sub *config.CompiledSubnet, r *config.Rese
 		k.Cause = Declined
 	case passes:
 		return
-	case sub.Link.Identity.OldDeviceGone && l.Reserved && !lists(v.Config(), r, l):
+	case sub.Link.Identity.OldDeviceGone && bySetting.Covers(v, l):
 		k.Cause = BeingFreed
 	default:
 		k.Cause = Booked
@@ -158,17 +152,7 @@ func matches(v storage.View, sub *config.CompiledSubnet, r *config.Reservation, 
 // lists reports whether r names the holder of l, or its place. A lease does not store all classes of its
 // holder, so a reservation for a class may name any holder.
 func lists(c *config.Compiled, r *config.Reservation, l *lease.Lease) bool {
-	shows := func(values [][]byte, code uint8) bool {
-		value, _ := lease.RelayOption(l.RelayInfo, code)
-		return len(values) == 0 || slices.ContainsFunc(values, func(v []byte) bool { return string(v) == value })
-	}
-	atPlace := isForPlace(r) && shows(r.CircuitID, lease.SubOptionCircuitID) &&
-		shows(r.RemoteID, lease.SubOptionRemoteID) && shows(r.RelayID, lease.SubOptionRelayID)
-	return atPlace || len(r.Class) > 0 || fit.NamesHolder(c, r, l)
-}
-
-func isForPlace(r *config.Reservation) bool {
-	return len(r.CircuitID)+len(r.RemoteID)+len(r.RelayID) > 0
+	return len(r.Class) > 0 || statement.Lists(c, r, l)
 }
 
 // succeeds reports whether the client of p seems to have replaced the holder of l, given that one reservation
@@ -186,7 +170,7 @@ func (f *Finder) otherLeases(v storage.View, link *config.Link, r *config.Reserv
 	for _, key := range r.DeviceKeys() {
 		out = append(out, v.LeasesOfDevice(key)...)
 	}
-	if isForPlace(r) && l.StatusAt(v.Clock()) != lease.Bound || len(r.Hardware) > 0 && l.CHAddr == "" {
+	if statement.IsForPlace(r) && l.StatusAt(v.Clock()) != lease.Bound || len(r.Hardware) > 0 && l.CHAddr == "" {
 		out = append(out, f.straysOn(v, link)[r.Address]...)
 	}
 	return slices.DeleteFunc(out, func(p lease.Lease) bool {

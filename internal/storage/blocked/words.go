@@ -50,9 +50,12 @@ func (k *Block) Remedy() string {
 		return fmt.Sprintf("find the other device that uses %v, then put the address back into service: "+
 			"dhcpctl lease clear-declined %v", k.Addr, k.Addr)
 	}
-	gone := "that device is off, was replaced or has taken its new address"
-	if k.onOneCard() {
+	gone := "that device is off or has taken its new address"
+	switch {
+	case k.onOneCard():
 		gone = "that system has stopped"
+	case k.Addr.Is6(): // A DHCPv6 client keeps its old address next to the new one.
+		gone = "that device is off"
 	}
 	command := FreeingCommand(k.Addr)
 	if k.ByHand {

@@ -745,9 +745,10 @@ type CreateReservationRequest struct {
 	// feature level 7, and an account that is not restricted to subnets. No table or source can take such a record.
 	Settings string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
 	// old_device_gone states that the device for which the address is still booked no longer uses it: the device
-	// is off, was replaced or reinstalled, or has taken its new address. Its lease is then deleted as by force in
-	// DeleteLeaseRequest, which needs the same rights and members. These are checked before anything is changed.
-	// If the deletion fails nevertheless, the error says how to finish.
+	// is off or was reinstalled. For an IPv4 address, it is enough that the device has taken its new address. Its
+	// lease is then deleted as by force in DeleteLeaseRequest, which needs the same rights and members. These are
+	// checked before anything is changed. If the deletion fails nevertheless, the error says how to finish. If the
+	// statement may be about another device than the holder, the lease stays, and a warning names the holder.
 	OldDeviceGone bool `protobuf:"varint,200,opt,name=old_device_gone,json=oldDeviceGone,proto3" json:"old_device_gone,omitempty"`
 	// without_nodes is as in DeleteLeaseRequest. It needs old_device_gone.
 	WithoutNodes  []string `protobuf:"bytes,201,rep,name=without_nodes,json=withoutNodes,proto3" json:"without_nodes,omitempty"`
@@ -951,9 +952,8 @@ type UpdateReservationRequest struct {
 	// settings, if set, replaces all settings, as in CreateReservationRequest.
 	Settings string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
 	// old_device_gone and without_nodes are as in CreateReservationRequest. With old_device_gone, update_mask
-	// may be empty. The call then only frees the address, even if a source owns the record. If a running pool
-	// client already blocks the address, its lease is deleted only if key is that address and update_mask is
-	// empty.
+	// may be empty. The call then only frees the address, even if a source owns the record. If key is that
+	// address, the statement covers any holder. With a new card, it covers only the old card.
 	OldDeviceGone bool     `protobuf:"varint,200,opt,name=old_device_gone,json=oldDeviceGone,proto3" json:"old_device_gone,omitempty"`
 	WithoutNodes  []string `protobuf:"bytes,201,rep,name=without_nodes,json=withoutNodes,proto3" json:"without_nodes,omitempty"`
 	// both_families applies a change of hardware, and old_device_gone, also to the device's reservation in the
@@ -1429,8 +1429,8 @@ type ImportReservationsRequest struct {
 	// an ErrorInfo with the reason COLUMNS, whose metadata has proposals for this field, one entry per line.
 	Columns []string `protobuf:"bytes,182,rep,name=columns,proto3" json:"columns,omitempty"`
 	// old_device_gone and without_nodes are as in CreateReservationRequest. They apply only to rows that add a
-	// reservation, or give one another address or device, so a repeated call frees nothing. A row that keeps its
-	// address does not take it from a running pool client.
+	// reservation, or give one another address or device, so a repeated call frees nothing. A row with a new
+	// card covers only the old card.
 	OldDeviceGone bool     `protobuf:"varint,200,opt,name=old_device_gone,json=oldDeviceGone,proto3" json:"old_device_gone,omitempty"`
 	WithoutNodes  []string `protobuf:"bytes,201,rep,name=without_nodes,json=withoutNodes,proto3" json:"without_nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields

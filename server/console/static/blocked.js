@@ -17,6 +17,9 @@ import { pageOf } from "./links.js";
  * @property {boolean} holder_bound
  */
 
+const meaning = "the old device is off or was reinstalled. For an IPv4 address, it is enough that the device has taken its new address. " +
+  "A DHCPv6 client keeps its old address next to the new one. If the statement is wrong, two devices may use the same address.";
+
 /** @param {Blocked} b */
 const isBooked = (b) => b.cause === "BLOCK_CAUSE_BOOKED";
 
@@ -58,7 +61,7 @@ function withoutNodes() {
 
 /** goneFields creates the check boxes of the statement. They are never checked in advance. */
 export const goneFields = () => el("div.whole.gone", {}, checkBox("old_device_gone", "true", "The old device is gone: free its address now"),
-  el("span.hint", {}, "The old device is off, was replaced or reinstalled, or has taken its new address. Otherwise two devices may use the same address."), withoutNodes());
+  el("span.hint", {}, capitalised(meaning)), withoutNodes());
 
 /**
  * statementOf returns the fields of a request for the form data of goneFields.
@@ -91,7 +94,7 @@ export function freeButton(blocked, again) {
   const onclick = async () => {
     await ask(`Free ${booked.map((b) => b.address).join(" and ")}?`, [booked.map((b) => el("p", {}, reasonOf(b))),
       cautions(booked, {}).map((text) => el("p.warn", {}, capitalised(text) + ".")),
-      el("p", {}, "Confirm that the old device is off, was replaced or reinstalled, or has taken its new address. Otherwise two devices may use the same address."),
+      el("p", {}, `Confirm that ${meaning}`),
       el("p", {}, "Then restart the reserved device."), withoutNodes()], "Free", free, true);
     again(); // Even a failed attempt may have freed one of several addresses.
   };

@@ -201,6 +201,9 @@ export async function change(r, again) {
     const body = bodyOf({ ...values, subnet: "" });
     if (JSON.stringify(body.options) === JSON.stringify(optionsFrom(optionsIn(r)))) delete body.options; // The file keeps its text.
     newCard = String(body.hardware) !== String(r.hardware);
+    // With an identifier in the request, "The old device is gone" would be about the identifier that it replaces.
+    if (!newCard) delete body.hardware;
+    if (String(body.client_id) === String(r.client_id)) delete body.client_id;
     const answer = await put(r, body, { validate_only: dry || null, both_families: newCard || values.old_device_gone, ...statementOf(values) });
     now = answer.reservation;
     effects = effectsOf(r, answer);

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"port67/internal/storage/statement"
 	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/config"
@@ -58,10 +59,11 @@ func (p *planned) newBlock(v storage.View, finder *api.Blocks, r *config.Reserva
 		return api.Block{}
 	}
 	k := finder.Of(v, r)
+	bySetting := statement.Statement{Form: statement.BySetting, Now: r}
 	switch gone := after.Link.Identity.OldDeviceGone; { // Of knows only the setting that is in force.
 	case k.Cause == api.BeingFreed && !gone:
 		k.Cause = api.Booked
-	case k.Cause == api.Booked && gone && k.Lease.Reserved && !k.Own:
+	case k.Cause == api.Booked && gone && k.CoveredBy(v, bySetting):
 		k.Cause = api.BeingFreed
 	}
 	return k

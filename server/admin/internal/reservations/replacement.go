@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/storage/statement"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/lastmessage"
@@ -29,7 +30,13 @@ func (s *Service) CreateReservation(ctx context.Context, req *adminv1.CreateRese
 		if err != nil {
 			return nil, err
 		}
-		blocks = append(blocks, s.blockOf(ctx, planned.GetReservation(), true))
+		added, err := s.claimBetween(ctx, nil, planned.GetReservation(), statement.ByIdentifier)
+		if err != nil {
+			return nil, err
+		}
+		if s.frees(&added) {
+			blocks = append(blocks, added.block)
+		}
 	}
 	st, err := s.checkStatement(ctx, req, blocks)
 	if err != nil {
@@ -80,7 +87,7 @@ func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateRese
 		return nil, err
 	}
 	was := s.beforeReplacement(ctx, req)
-	blocks, spared, err := s.statedBlocks(ctx, req, steps, was, byAddress)
+	blocks, spared, err := s.statedBlocks(ctx, req, steps, byAddress)
 	if err != nil {
 		return nil, err
 	}
@@ -211,7 +218,7 @@ func (s *Service) refusedSystem(ctx context.Context, r *config.Reservation) (hea
 }
 
 // noteBlock sets the field blocked of r, a result of st, and returns the warning about it. r may be nil.
-func (s *Service) noteBlock(ctx context.Context, st *statement, r *adminv1.Reservation) []string {
+func (s *Service) noteBlock(ctx context.Context, st *deletions, r *adminv1.Reservation) []string {
 	k := s.blockOf(ctx, r, false)
 	covered := slices.ContainsFunc(st.blocks, func(o api.Block) bool { return o.Addr == k.Addr })
 	if k.Cause == api.NotBlocked || covered && st.req.GetValidateOnly() {

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/statement"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -46,22 +47,17 @@ func (s *Service) blockLines(blocks []api.Block, named bool) (lines []string) {
 // applies reports whether the reservation of a row is in force after the import.
 func (r *sheetRow) applies() bool { return !r.waits && r.result != refused && !r.removes() }
 
-// reassigns reports whether a row adds a reservation, or gives one another address or device. A row that only
-// adds or only removes identifiers keeps its device.
-func (p *sheetPlan) reassigns(r *sheetRow) bool {
-	if r.result == unchanged {
-		return false
+// statementOf returns the statement about the old device of a row.
+func (p *sheetPlan) statementOf(r *sheetRow) statement.Statement {
+	return statement.Statement{
+		Form: statement.ByRow,
+		Was:  config.FromRecord(p.oldOf(r)),
+		Now:  config.FromRecord(r.planned()),
 	}
-	was, now := config.FromRecord(p.oldOf(r)), config.FromRecord(r.planned())
-	exceeds := func(a, b []string) bool {
-		return slices.ContainsFunc(a, func(name string) bool { return !slices.Contains(b, name) })
-	}
-	return was.Address != now.Address || exceeds(was.Names(), now.Names()) && exceeds(now.Names(), was.Names())
 }
 
 // blocks returns what keeps the devices of the rows from their addresses after the import. stated are the
-// blocks that the statement covers, if gone is set. A holder that its row still matches may be a running host
-// with a guest on its card, so it needs a statement of its own. So does a running pool client.
+// blocks that the statement covers, if gone is set.
 func (p *sheetPlan) blocks(gone bool) (stated, others []api.Block) {
 	var finder api.Blocks
 	var own config.Reservation
@@ -79,8 +75,7 @@ func (p *sheetPlan) blocks(gone bool) (stated, others []api.Block) {
 					k = finder.Of(v, &own)
 				}
 				switch {
-				case gone && k.Deletable() && !k.Own && p.reassigns(r) &&
-					!k.ByPoolClient(v, config.FromRecord(p.oldOf(r))):
+				case gone && k.Deletable() && r.result != unchanged && k.CoveredBy(v, p.statementOf(r)):
 					stated = append(stated, k)
 				case k.Cause != api.NotBlocked:
 					others = append(others, k)

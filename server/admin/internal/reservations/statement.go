@@ -21,8 +21,8 @@ type stating interface {
 	GetValidateOnly() bool
 }
 
-// statement holds the forced deletions that follow a change of reservations.
-type statement struct {
+// deletions holds the forced deletions that follow a change of reservations.
+type deletions struct {
 	api.Deletion
 	req     stating
 	members consent.Cluster
@@ -31,7 +31,7 @@ type statement struct {
 
 // checkStatement returns the deletions that req asks for, or the reason why one would be refused. It is
 // called before the change, with the blocks of the planned reservations.
-func (s *Service) checkStatement(ctx context.Context, req stating, blocks []api.Block) (*statement, error) {
+func (s *Service) checkStatement(ctx context.Context, req stating, blocks []api.Block) (*deletions, error) {
 	if !req.GetOldDeviceGone() && len(req.GetWithoutNodes()) > 0 {
 		return nil, api.ErrField("without_nodes", "applies only together with old_device_gone")
 	}
@@ -39,7 +39,7 @@ func (s *Service) checkStatement(ctx context.Context, req stating, blocks []api.
 	if err != nil {
 		return nil, err
 	}
-	st := &statement{Deletion: deletion, req: req}
+	st := &deletions{Deletion: deletion, req: req}
 	for _, k := range blocks {
 		if !req.GetOldDeviceGone() || !k.Deletable() {
 			continue
@@ -58,7 +58,7 @@ func (s *Service) checkStatement(ctx context.Context, req stating, blocks []api.
 
 // carryOut deletes the leases after the change, unless the request is a dry run. It returns nil if the
 // request makes no statement.
-func (st *statement) carryOut(ctx context.Context) (freed *adminv1.FreedAddresses, err error) {
+func (st *deletions) carryOut(ctx context.Context) (freed *adminv1.FreedAddresses, err error) {
 	if st.req.GetOldDeviceGone() {
 		freed = &adminv1.FreedAddresses{}
 	}
@@ -88,7 +88,7 @@ func prefixed(err error, words string) error {
 }
 
 // deleteLeases is consent.Delete for the leases that still block, with one confirmation of the members.
-func (st *statement) deleteLeases(ctx context.Context) error {
+func (st *deletions) deleteLeases(ctx context.Context) error {
 	if err := st.awaitConfirmedWaits(ctx); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (t tolerant) Propose(ctx context.Context, c storage.Command) (storage.Resul
 
 // awaitConfirmedWaits returns when this node has applied the change, and the leader has confirmed the waits
 // of without-quorum that the change has begun. A deletion ends only confirmed waits.
-func (st *statement) awaitConfirmedWaits(ctx context.Context) error {
+func (st *deletions) awaitConfirmedWaits(ctx context.Context) error {
 	const pause = 100 * time.Millisecond
 	isOpen := func(k api.Block) (open bool) {
 		st.Read(func(v storage.View) {

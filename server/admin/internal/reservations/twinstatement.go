@@ -5,13 +5,12 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/storage/fit"
+	"port67/internal/storage/statement"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
-	"port67/storage/lease"
 )
 
 type givenKey struct{}
@@ -31,66 +30,105 @@ func namesAddress(ctx context.Context, req *adminv1.UpdateReservationRequest) bo
 	return err == nil
 }
 
-// statedBlocks returns the blocks of the steps that the statement of req covers. The statement is about one
-// device, so a block in the other IP version is spared if its holder may be another device. A running pool
-// client is spared unless the request is about its address.
+// formOf returns the form of the statement in req.
+func formOf(req *adminv1.UpdateReservationRequest, byAddress bool) statement.Form {
+	paths := req.GetUpdateMask().GetPaths()
+	switch {
+	case byAddress && len(paths) == 0:
+		return statement.ByAddress
+	case slices.Contains(paths, "hardware"), slices.Contains(paths, "client_id"):
+		return statement.ByIdentifier
+	}
+	return statement.ByReservation
+}
+
+// claim is a statement about one reservation, and the block of its address.
+type claim struct {
+	statement.Statement
+	block api.Block
+}
+
+// claimOf returns the claim of one step of an update.
+func (s *Service) claimOf(ctx context.Context, step *adminv1.UpdateReservationRequest, form statement.Form,
+) (c claim, err error) {
+	planned, err := s.tryUpdate(ctx, step)
+	if err != nil {
+		return c, err
+	}
+	stored, _, err := s.lookUp(ctx, step.GetKey(), step.GetSubnet())
+	if err != nil {
+		return c, err
+	}
+	return s.claimBetween(ctx, stored, planned, form)
+}
+
+// claimBetween returns the claim of a request that changes stored, which may be nil, into planned.
+func (s *Service) claimBetween(ctx context.Context, stored, planned *adminv1.Reservation, form statement.Form,
+) (c claim, err error) {
+	c.Form = form
+	c.Was = &config.Reservation{}
+	if stored != nil {
+		was, err := parseReservation(stored)
+		if err != nil {
+			return c, err
+		}
+		c.Was = &was.Reservation
+	}
+	now, err := parseReservation(planned)
+	if err != nil {
+		return c, err
+	}
+	c.Now = &now.Reservation
+	c.block = s.blockOf(ctx, planned, true)
+	return c, nil
+}
+
+// frees reports whether the statement of c covers its block.
+func (s *Service) frees(c *claim) (covered bool) {
+	s.Cluster.Read(func(v storage.View) { covered = c.block.CoveredBy(v, c.Statement) })
+	return covered
+}
+
+// statedBlocks returns the blocks of the steps that the statement of req covers. spared is the block in the
+// other IP version if the statement does not cover it.
 func (s *Service) statedBlocks(ctx context.Context, req *adminv1.UpdateReservationRequest,
-	steps []*adminv1.UpdateReservationRequest, was *config.Reservation, byAddress bool,
+	steps []*adminv1.UpdateReservationRequest, byAddress bool,
 ) (blocks []api.Block, spared api.Block, err error) {
 	if !req.GetOldDeviceGone() {
 		return nil, spared, nil
 	}
-	var named, twin api.Block
-	var oldCards [][]byte
-	for _, step := range steps {
-		planned, err := s.tryUpdate(ctx, step)
-		if err != nil {
-			return nil, spared, err
-		}
-		if step != req {
-			twin = s.blockOf(ctx, planned, true)
-			continue
-		}
-		named = s.blockOf(ctx, planned, true)
-		oldCards = lacking(was.Hardware, validCells(planned).Hardware)
+	named, err := s.claimOf(ctx, req, formOf(req, byAddress))
+	if err != nil {
+		return nil, spared, err
 	}
+	if s.frees(&named) {
+		blocks = append(blocks, named.block)
+	}
+	i := slices.IndexFunc(steps, func(step *adminv1.UpdateReservationRequest) bool { return step != req })
+	if i < 0 {
+		return blocks, spared, nil
+	}
+	twin, err := s.claimOf(ctx, steps[i], statement.ByReservation)
+	if err != nil {
+		return nil, spared, err
+	}
+	oldCards := lacking(named.Was.Hardware, named.Now.Hardware)
 	alone := len(req.GetUpdateMask().GetPaths()) == 0
-	if named.Deletable() && (byAddress && alone || !s.byPoolClient(&named)) {
-		blocks = append(blocks, named)
-	}
-	conf, _ := s.inForce()
-	holdsTwin := func(card []byte) bool { return heldBy(conf, &twin.Lease, string(card)) }
-	var covered bool
 	switch {
-	case !twin.Deletable(), byAddress && twin.Own, s.byPoolClient(&twin):
-	case !byAddress && named.Cause == api.NotBlocked && alone:
-		covered = true // The caller can mean no other holder.
-	case slices.ContainsFunc(oldCards, holdsTwin):
-		covered = true
+	case byAddress && twin.block.Own:
+		return blocks, twin.block, nil
+	case len(oldCards) > 0:
+		twin.Form = statement.ByIdentifier
+		twin.Was = &config.Reservation{Hardware: oldCards}
+		twin.Now = &config.Reservation{}
 	case len(blocks) > 0:
-		covered = heldBy(conf, &twin.Lease, named.Lease.CHAddr) || heldBy(conf, &named.Lease, twin.Lease.CHAddr)
+		twin.Form = statement.ByOtherVersion
+		twin.Gone = &named.block.Lease
+	case byAddress || !alone || named.block.Cause != api.NotBlocked: // The caller may mean another holder.
+		return blocks, twin.block, nil
 	}
-	if covered {
-		return append(blocks, twin), spared, nil
+	if !s.frees(&twin) {
+		return blocks, twin.block, nil
 	}
-	return blocks, twin, nil
-}
-
-// byPoolClient is Block.ByPoolClient for the reservation that is in force for the address of k.
-func (s *Service) byPoolClient(k *api.Block) (is bool) {
-	s.Cluster.Read(func(v storage.View) {
-		if sub, ok := v.Config().SubnetOf(k.Addr); ok {
-			was, reserved := sub.ReservationAt(k.Addr)
-			is = reserved && k.ByPoolClient(v, was.Reservation)
-		}
-	})
-	return is
-}
-
-// heldBy reports whether the holder of l has the card, which an IPv6 lease may show only in its DUID.
-func heldBy(conf *config.Compiled, l *lease.Lease, card string) bool {
-	if card == "" || l.CHAddr != "" {
-		return card != "" && l.CHAddr == card
-	}
-	return fit.NamesHolder(conf, &config.Reservation{Hardware: [][]byte{[]byte(card)}}, l)
+	return append(blocks, twin.block), spared, nil
 }

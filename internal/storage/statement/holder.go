@@ -1,0 +1,76 @@
+package statement
+
+import (
+	"slices"
+
+	"port67/internal/feature"
+	"port67/internal/storage/fit"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// Lists reports whether r names the holder of l, its place, or the class through which it had its
+// reservation.
+func Lists(c *config.Compiled, r *config.Reservation, l *lease.Lease) bool {
+	shows := func(values [][]byte, code uint8) bool {
+		value, _ := lease.RelayOption(l.RelayInfo, code)
+		return len(values) == 0 || slices.ContainsFunc(values, func(v []byte) bool { return string(v) == value })
+	}
+	atPlace := IsForPlace(r) && shows(r.CircuitID, lease.SubOptionCircuitID) &&
+		shows(r.RemoteID, lease.SubOptionRemoteID) && shows(r.RelayID, lease.SubOptionRelayID)
+	return atPlace || slices.Contains(r.Class, l.Class) || fit.NamesHolder(c, r, l)
+}
+
+// IsForPlace reports whether r matches clients by the information that relay agents add.
+func IsForPlace(r *config.Reservation) bool {
+	return len(r.CircuitID)+len(r.RemoteID)+len(r.RelayID) > 0
+}
+
+func isRunning(v State, l *lease.Lease) bool { return l.StatusAt(v.Clock()) == lease.Bound }
+
+// cameByReservation reports whether the holder of l got its address by a reservation, and not from a pool.
+func cameByReservation(v State, l *lease.Lease) bool {
+	if v.Level() >= feature.OldDevices {
+		return l.Reserved
+	}
+	sub, ok := v.Config().SubnetOf(l.Addr) // Below that level, no lease has the mark.
+	if !ok {
+		return false
+	}
+	_, inPool := sub.PoolOf(l.Addr)
+	return !inPool
+}
+
+// hasOwnReservation reports whether another address on the link is reserved for the holder of l.
+func hasOwnReservation(v State, l *lease.Lease) bool {
+	sub, ok := v.Config().SubnetOf(l.Addr)
+	if !ok {
+		return false
+	}
+	r, found := sub.Link.ReservationFor(new(v.Config().Holder(l)))
+	return found && r.Address.IsValid() && r.Address != l.Addr
+}
+
+// hasMoved reports whether the holder of l has taken another address on the same link. A DHCPv6 client renews
+// its old and its new address together, so only their starts tell which is the new one.
+func hasMoved(v State, l *lease.Lease) bool {
+	sub, ok := v.Config().SubnetOf(l.Addr)
+	return ok && slices.ContainsFunc(v.Held(l.Client), func(other lease.Lease) bool {
+		later := other.Last >= l.Last && (l.Addr.Is4() || other.Start >= l.Start)
+		return later && other.Addr != l.Addr && sub.Link.Contains(other.Addr) && isRunning(v, &other)
+	})
+}
+
+// shareACard reports whether the holders of two leases have the same network card.
+func shareACard(c *config.Compiled, a, b *lease.Lease) bool {
+	card := cardOf(c, a)
+	return card != "" && card == cardOf(c, b)
+}
+
+// cardOf returns the hardware address of the holder of l, which an IPv6 lease may show only in its DUID.
+func cardOf(c *config.Compiled, l *lease.Lease) string {
+	if l.CHAddr == "" && l.Client.IsIA() {
+		return c.HardwareInDUID(l.Client.DUID())
+	}
+	return l.CHAddr
+}
