@@ -56,6 +56,16 @@ func TestRenewal_P1_NeverMoreThanIsBooked(t *testing.T) {
 	}
 }
 
+// The rest of a booking is only for an outage. A follower that gave it at once would never extend the lease.
+func TestRenewal_HA_012_AFollowerAsksTheLog(t *testing.T) {
+	w, q, in := renewalScene(t)
+	w.self.Leader = "another node"
+	w.advance(6000)
+	if a := w.exchange(q, in); a.verdict() != ack || a.result.Told != 3600 {
+		t.Errorf("got %v told %d, want an ACK of 3600 s", a, a.result.Told)
+	}
+}
+
 func TestRenewal_HA_012_WithoutAQuorum(t *testing.T) {
 	for _, c := range []struct {
 		name     string
