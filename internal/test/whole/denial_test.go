@@ -30,7 +30,7 @@ func (o *office) reasonToDeny(c *client, a netip.Prefix) string {
 	plans[o.done], plans[o.pending] = o.w.now(), o.w.now()
 	var mustLeave, hasEnded bool
 	for p, until := range plans {
-		resident := slices.Index(p.residents[:], c)
+		resident := slices.IndexFunc(p.residents[:], func(r *client) bool { return slices.Equal(r.card, c.card) })
 		reserved := 0
 		if resident >= 0 {
 			reserved = p.reserved[resident]
