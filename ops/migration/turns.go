@@ -102,7 +102,8 @@ func (m *Move) turnCause(t turn) *rehearsal.Cause {
 	l, _ := m.stage.View().Lease(a)
 	switch r, reserved := sub.ReservationAt(a); {
 	case reserved && len(r.Class)+len(r.CircuitID)+len(r.RemoteID)+len(r.RelayID) > 0:
-		c.Remedy = "If the place never has more than one device, set one-device: on in its reservation."
+		c.Remedy = "If each device is off before the next one is connected at the place, " +
+			"set one-device: on in its reservation."
 	case a.Is4():
 		c.Remedy = "Enlarge the pool, so that the firmware gets an address of its own. Or, if no hosts share a " +
 			"hardware address, set identity: {match: cid-then-mac}, or {match: mac} if both send an identifier."

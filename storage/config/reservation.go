@@ -125,7 +125,7 @@ var reservationKeys = []Entry[Reservation]{
 	{
 		Key: Key{Name: "one-device", Default: "off", Text: "Assume that only one device at a time is " +
 			"connected at the switch port or other place, and give the address to a new device at once. If " +
-			"the old device is still connected, both devices use the same address. Turning this on affects " +
+			"the old device still runs, even at another port, both have the address. Turning this on affects " +
 			"only later grants: a booking that was granted before stays firm."},
 		field: toggle(func(r *Reservation) *bool { return &r.OneDevice }),
 	},

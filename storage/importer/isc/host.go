@@ -171,7 +171,8 @@ func (t *translator) reservation(h *scope, list []*statement, n *subnet, address
 	if address != nil && (v.Get("circuit-id") != nil || v.Get("remote-id") != nil) {
 		t.Say(h.at.Place, importer.Changed, "dhcpd gives the address to every client at this place; here the next "+
 			"device, or firmware with another identifier, waits until the booking has ended",
-			"if the place never has more than one device, set one-device: on in the reservation")
+			"if each device is off before the next one is connected at the place, "+
+				"set one-device: on in the reservation")
 	}
 	if booting != nil && booting.key() != "allow" {
 		t.drop(booting.Place, "")

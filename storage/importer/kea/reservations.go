@@ -200,7 +200,7 @@ func (t *translator) flexIdentifier(obj *node) {
 		if replaces := params.get("replace-client-id"); replaces != nil && replaces.yes {
 			t.omit(replaces, "leases are still identified by option 61 or the hardware address, so a replacement "+
 				"device gets the address only when the old device can no longer use it",
-				"set one-device: on in the reservations for locations that never have more than one device")
+				"set one-device: on in the reservations for places at which each device is off before the next")
 		}
 	}
 }

@@ -245,8 +245,8 @@ func handoverCure(c *config.Compiled, sub *config.CompiledSubnet, l, asker *leas
 	switch identity := link.Identity; {
 	case r.OneDevice, place && !six && sameCard && identity.Match == config.MatchHardware:
 	case place:
-		return fmt.Sprintf("If the place never has more than one device, set one-device: run dhcpctl reservation "+
-			"update %v --one-device", l.Addr), true
+		return fmt.Sprintf("If each device is off before the next one is connected at the place, "+
+			"set one-device: run dhcpctl reservation update %v --one-device", l.Addr), true
 	case six && asker.CHAddr+l.CHAddr == "" && matches(l):
 		steps = append(steps, "let the relay agent add the hardware address (RFC 6939)")
 		fallthrough
