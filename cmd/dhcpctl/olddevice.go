@@ -18,9 +18,9 @@ import (
 // oldDeviceHelp explains the flags of oldDevice.
 const oldDeviceHelp = `An address stays booked for its old device, even after a release. --old-device-gone
 states that this device is off or was reinstalled. Its lease is then deleted as by
-lease delete --force. For an IPv4 address, it is enough that the device has taken its new
-address. A DHCPv6 client keeps its old address next to the new one. If the statement is
-wrong, two devices may use one address. --yes does not imply the statement.`
+lease delete --force. If the device has no IPv6 address, it is enough that it has taken its
+new IPv4 address. A DHCPv6 client keeps its old address next to the new one. If the
+statement is wrong, two devices may use one address. --yes does not imply the statement.`
 
 // familiesHelp explains when an update applies to both IP versions of a device.
 const familiesHelp = `An --address in another subnet moves only this reservation there. A new --hardware also
@@ -31,7 +31,7 @@ only one of them is in the configuration file. With --subnet, only one reservati
 With a new --hardware, --old-device-gone is about the old card, and frees only its leases.
 Without another change, it is about the client that blocks the address: give that address
 as KEY. It frees the address in the other IP version too if the same old card holds it.
-After a reinstallation with a new DUID, give the name or the IPv6 address as KEY.`
+After a reinstallation with a new DUID, give the IPv6 address as KEY.`
 
 // oldDevice holds the flags which state that the old device of a reserved address is gone.
 type oldDevice struct {

@@ -66,7 +66,7 @@ func TestOldDevice_BlocksUntilTheStatement(t *testing.T) {
 	r.says(0, "reservation list", booked)
 	r.says(0, "device @22", booked)
 	r.says(0, "device list --search @22", "wrong address")
-	r.says(0, "alarm list", "10.72.0.100 instead of 10.72.0.21")
+	r.says(0, "alarm list", "10.72.0.100 instead of 10.72.0.21.*10.72.0.21 is booked for @21: if that device")
 	r.says(2, "reservation update db --note x --without-node n3", "requires --old-device-gone")
 	r.says(1, "reservation update db --old-device-gone --without-node n2 --yes", "n2 is responding")
 	r.says(0, "reservation update db --old-device-gone --dry-run", "of @21 to delete")
@@ -193,15 +193,18 @@ func TestOldDevice_P5_ANewCardSparesAThirdMachine(t *testing.T) {
 			r.says(0, "reservation add --hardware @50 --address "+f.first, "added")
 			r.takes(0x50, f, f.first)
 			r.says(0, "reservation "+ending, "deleted|updated")
-			r.says(0, "reservation add --hardware @30 --hostname web --address "+f.first, "booked for @50")
 			spares := func(command string) {
 				t.Helper()
-				r.says(0, command+" --old-device-gone --yes", "booked for @50.*update "+f.first+" --old-device-gone")
-				r.says(0, "lease show "+f.first, "@50")
+				for range 2 { // A script may repeat its command.
+					r.says(0, command+" --old-device-gone --yes", "booked for @50.*update "+f.first+" --old-device-gone")
+					r.says(0, "lease show "+f.first, "@50")
+				}
 			}
-			for range 2 { // A script may repeat its command.
-				spares("reservation update web --hardware @31")
-			}
+			r.says(0, "reservation add --circuit-id text:6 --hostname web --address "+f.first, "booked for @50")
+			spares("reservation update web --circuit-id text:7")
+			r.says(0, "reservation delete web --yes", "deleted")
+			r.says(0, "reservation add --hardware @30 --hostname web --address "+f.first, "booked for @50")
+			spares("reservation update web --hardware @31")
 			spares(r.table(f.first+",@32,web\n") + " --apply")
 			if strings.HasPrefix(ending, "update") { // Its own reservation shows that it is another device.
 				spares("reservation update web")
@@ -216,18 +219,20 @@ func TestOldDevice_P5_ANewCardSparesAThirdMachine(t *testing.T) {
 // A running server takes new addresses in both IP versions, and its former addresses pass to web.
 func TestOldDevice_P1_AMovedServerKeepsItsOldIPv6Address(t *testing.T) {
 	four, six := bothFamilies()[0], bothFamilies()[1]
-	for _, statement := range []string{"reservation update " + four.first, "reservation update web", "a table"} {
+	for _, statement := range []string{"reservation update " + four.first, "reservation update web", "a table", "an early table"} {
 		r := newRack(t, "")
 		for _, f := range bothFamilies() {
 			r.says(0, "reservation add --hardware @50 --address "+f.first, "added")
 			r.takes(0x50, f, f.first)
 			r.says(0, "reservation update "+f.first+" --address "+f.second, "updated")
-			r.takes(0x50, f, f.second)
+			if f == four || statement != "an early table" { // That table comes before the next DHCPv6 renewal.
+				r.takes(0x50, f, f.second)
+			}
 		}
-		if statement == "a table" {
+		if strings.HasSuffix(statement, "table") {
 			statement = r.table(four.first+",@30,web\n"+six.first+",@30,web\n") + " --apply"
 		} else {
-			r.says(0, "reservation add --hardware @30 --hostname web --address "+four.first, "is off or has taken its new address, run")
+			r.says(0, "reservation add --hardware @30 --hostname web --address "+four.first, "booked for @50")
 			r.says(0, "reservation add --hardware @30 --hostname web --address "+six.first, "if that device is off, run")
 		}
 		for range 2 {
@@ -239,6 +244,46 @@ func TestOldDevice_P1_AMovedServerKeepsItsOldIPv6Address(t *testing.T) {
 	}
 }
 
+// The old card runs on, and has only taken an IPv4 address from the pool.
+func TestOldDevice_P1_ANewIPv4AddressSaysNothingAboutIPv6(t *testing.T) {
+	four, six := bothFamilies()[0], bothFamilies()[1]
+	for _, key := range []string{four.first, "web"} {
+		r := newRack(t, "")
+		r.says(0, "reservation update db --hardware @22", "is off or has taken its new address, run")
+		for _, f := range bothFamilies() {
+			r.says(0, "reservation add --hardware @50 --hostname web --address "+f.first, "added")
+			r.takes(0x50, f, f.first)
+		}
+		r.says(0, "reservation update web --hardware @30", "(if that device is off, run.*){2}")
+		r.takes(0x50, four, "10.72.0.100")
+		r.says(0, "lease release "+four.first, "released")
+		for range 2 {
+			r.says(0, "reservation update "+key+" --old-device-gone", "update "+six.first+" --old-device-gone")
+		}
+		r.takes(0x30, four, four.first)
+		r.says(0, "lease show "+six.first, "@50")
+	}
+}
+
+// Two stopped servers swap their addresses, one of which a third machine still has.
+func TestOldDevice_P5_ASwapSparesAThirdMachine(t *testing.T) {
+	r := newRack(t, "")
+	r.binds(0x50, "10.72.0.100")
+	r.says(0, "reservation add --address 10.72.0.100 --hardware @30 --hostname web", "booked for @50")
+	swap := r.table("10.72.0.100,@21,db\n10.72.0.21,@30,web\n") + " --apply --old-device-gone"
+	r.says(0, swap, "booked for @50.*of @21 deleted")
+	r.says(0, "lease show 10.72.0.100", "@50")
+}
+
+// The flag is meant for the card of db, and the operator does not know of the client at the printer's address.
+func TestOldDevice_P5_ATableWithANewCardSparesTheHolderOfANewRow(t *testing.T) {
+	r := newRack(t, "")
+	r.binds(0x50, "10.72.0.100")
+	table := r.table("10.72.0.21,@22,db\n10.72.0.100,@30,printer\n")
+	r.says(0, table+" --apply --old-device-gone", "booked for @50.*of @21 deleted")
+	r.says(0, "lease show 10.72.0.100", "@50")
+}
+
 // The operator has changed the card without the statement, and makes it afterwards.
 func TestOldDevice_TheNameFreesTheAddressOfTheFormerCard(t *testing.T) {
 	for _, f := range bothFamilies() {
@@ -247,6 +292,15 @@ func TestOldDevice_TheNameFreesTheAddressOfTheFormerCard(t *testing.T) {
 		r.takes(0x30, f, f.first)
 		r.says(0, "reservation update web --hardware @31", "booked for @30")
 		r.says(0, "reservation update web --old-device-gone", "of @30 deleted")
+	}
+	for _, key := range []string{"web", bothFamilies()[0].first, bothFamilies()[1].first} {
+		r := newRack(t, "")
+		for _, f := range bothFamilies() {
+			r.says(0, "reservation add --hardware @30 --hostname web --address "+f.first, "added")
+			r.takes(0x30, f, f.first)
+		}
+		r.says(0, "reservation update web --hardware @31", "(booked for @30.*){2}")
+		r.says(0, "reservation update "+key+" --old-device-gone", "(of @30 deleted.*){2}")
 	}
 }
 

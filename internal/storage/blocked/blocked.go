@@ -35,6 +35,8 @@ type Block struct {
 	Asker lease.Lease
 	Bound bool // Lease is running
 	Own   bool // the reservation also matches the holder, such as the system before a reinstallation
+	// HasIPv6 is true if the holder has an IPv6 lease that the remedy may free too.
+	HasIPv6 bool
 	// ByHand is true if Of alone may not find the block, so that old_device_gone is no remedy.
 	ByHand bool
 }
@@ -124,6 +126,14 @@ func (k *Block) judge(v storage.View, sub *config.CompiledSubnet, r *config.Rese
 		k.Cause = Booked
 	}
 	k.Lease, k.Until, k.Bound = *l, until, l.StatusAt(v.Clock()) == lease.Bound
+	k.HasIPv6 = l.Addr.Is6() || hasReservedIPv6(v, l)
+}
+
+// hasReservedIPv6 reports whether the card of l has a running IPv6 lease from a reservation.
+func hasReservedIPv6(v storage.View, l *lease.Lease) bool {
+	return l.CHAddr != "" && slices.ContainsFunc(v.LeasesOfDevice(l.Hardware()), func(other lease.Lease) bool {
+		return other.Addr.Is6() && other.Reserved && other.StatusAt(v.Clock()) == lease.Bound
+	})
 }
 
 // At is Of for the reservation that is in force for a.

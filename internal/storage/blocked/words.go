@@ -54,7 +54,7 @@ func (k *Block) Remedy() string {
 	switch {
 	case k.onOneCard():
 		gone = "that system has stopped"
-	case k.Addr.Is6(): // A DHCPv6 client keeps its old address next to the new one.
+	case k.HasIPv6: // A DHCPv6 client keeps its old address next to the new one.
 		gone = "that device is off"
 	}
 	command := FreeingCommand(k.Addr)

@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"cmp"
 	"slices"
 
 	"port67/internal/feature"
@@ -52,13 +53,42 @@ func hasOwnReservation(v State, l *lease.Lease) bool {
 }
 
 // hasMoved reports whether the holder of l has taken another address on the same link. A DHCPv6 client renews
-// its old and its new address together, so only their starts tell which is the new one.
+// its old and its new address together, so only their starts tell which is the new one. A release by an
+// operator also sets Last.
 func hasMoved(v State, l *lease.Lease) bool {
 	sub, ok := v.Config().SubnetOf(l.Addr)
 	return ok && slices.ContainsFunc(v.Held(l.Client), func(other lease.Lease) bool {
-		later := other.Last >= l.Last && (l.Addr.Is4() || other.Start >= l.Start)
+		later := (other.Last >= l.Last || l.Status == lease.Released) && (l.Addr.Is4() || other.Start >= l.Start)
 		return later && other.Addr != l.Addr && sub.Link.Contains(other.Addr) && isRunning(v, &other)
 	})
+}
+
+// mayRunOnIPv4 reports whether l is an IPv6 lease whose card has a running IPv4 lease that it need not leave.
+// A statement about such a device may only mean that it has taken its new IPv4 address.
+func mayRunOnIPv4(v State, l *lease.Lease) bool {
+	const ethernet = 1
+	card := cardOf(v.Config(), l)
+	if l.Addr.Is4() || card == "" {
+		return false
+	}
+	all := v.LeasesOfDevice(lease.HardwareKey(cmp.Or(l.HType, ethernet), []byte(card)))
+	return slices.ContainsFunc(all, func(other lease.Lease) bool {
+		r := reservationAt(v, &other)
+		return other.Addr.Is4() && isRunning(v, &other) && (r == nil || Lists(v.Config(), r, &other))
+	})
+}
+
+// reservationAt returns the reservation that is in force for the address of l, or nil.
+func reservationAt(v State, l *lease.Lease) *config.Reservation {
+	sub, ok := v.Config().SubnetOf(l.Addr)
+	if !ok {
+		return nil
+	}
+	r, reserved := sub.ReservationAt(l.Addr)
+	if !reserved {
+		return nil
+	}
+	return r.Reservation
 }
 
 // shareACard reports whether the holders of two leases have the same network card.

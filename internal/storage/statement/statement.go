@@ -19,6 +19,7 @@ type State interface {
 	Config() *config.Compiled
 	Level() uint32
 	Clock() lease.Instant
+	LeasesOfDevice(lease.Key) []lease.Lease
 	Held(lease.Key) []lease.Lease
 }
 
@@ -29,9 +30,9 @@ type Form uint8
 const (
 	// ByAddress is a request that names an address, and changes nothing.
 	ByAddress Form = iota + 1
-	// ByReservation is a request about a reservation that names no card or client identifier for it.
+	// ByReservation is a request about a reservation that writes none of its identifiers.
 	ByReservation
-	// ByIdentifier is a request that writes the cards or client identifiers of a reservation, even unchanged.
+	// ByIdentifier is a request that writes an identifier of a reservation, even an unchanged one.
 	ByIdentifier
 	// ByRow is a row of a table.
 	ByRow
@@ -47,28 +48,25 @@ type Statement struct {
 	// Was and Now are the reservation before and after the request. Was is empty for a new reservation, and
 	// BySetting needs only Now.
 	Was, Now *config.Reservation
-	// Gone is the lease that the statement covers in the first IP version. Only ByOtherVersion needs it.
-	Gone *lease.Lease
+	// AmongReplacements is set for ByRow if some row of the table replaces a device.
+	AmongReplacements bool
+	// First is the statement that ByOtherVersion continues. Blocker is the lease that blocks the address of
+	// First, or nil.
+	First   *Statement
+	Blocker *lease.Lease
 }
 
 // Covers reports whether the statement is about the holder of l, the lease that blocks the address of Now.
 func (s Statement) Covers(v State, l *lease.Lease) bool {
-	conf := v.Config()
 	switch s.Form {
 	case ByAddress:
 		return true
 	case BySetting:
-		return l.Reserved && !Lists(conf, s.Now, l) && !MayHaveLeft(v.Level(), s.Now, l)
+		return l.Reserved && !Lists(v.Config(), s.Now, l) && !MayHaveLeft(v.Level(), s.Now, l)
 	case ByOtherVersion:
-		// An IPv4 address is also free if its device runs with another address.
-		mayRun := s.Gone.Addr.Is4() && hasMoved(v, s.Gone)
-		known := Lists(conf, s.Was, l) || !isRunning(v, l) || cameByReservation(v, l)
-		return shareACard(conf, s.Gone, l) && !mayRun && known
+		return s.continuesTo(v, l)
 	case ByRow:
-		// A holder that the row matches may be a running host with a guest on its card.
-		if !reassigns(s.Was, s.Now) || Lists(conf, s.Now, l) {
-			return false
-		}
+		return s.rowApplies(v, l) && s.meansHolder(v, l)
 	}
 	return s.meansHolder(v, l)
 }
@@ -77,20 +75,60 @@ func (s Statement) Covers(v State, l *lease.Lease) bool {
 func (s Statement) meansHolder(v State, l *lease.Lease) bool {
 	moved := hasMoved(v, l)
 	switch {
+	case s.Replaces():
+		return s.takesOut(v, l)
 	case Lists(v.Config(), s.Was, l):
 		return true
-	case hasMore(s.Was, s.Now): // The old device is the one that the request takes out of the reservation.
-		return false
 	case moved && l.Addr.Is6(): // A DHCPv6 client keeps its old address next to the new one.
 		return false
 	case s.Was.Address != l.Addr: // The request asks for this address.
-		return true
+		return !mayRunOnIPv4(v, l) || !hasOwnReservation(v, l)
+	case s.Form == ByIdentifier: // The request may repeat one that took another device out.
+		return false
 	case !isRunning(v, l):
 		return true
-	case s.Form != ByReservation: // The request may repeat one that took another device out.
+	case mayRunOnIPv4(v, l):
 		return false
 	}
 	return cameByReservation(v, l) && (moved || !hasOwnReservation(v, l))
+}
+
+// Replaces reports whether the request takes an identifier out of the reservation.
+func (s Statement) Replaces() bool { return hasMore(s.Was, s.Now) }
+
+// takesOut reports whether the request takes the holder of l out of the reservation.
+func (s Statement) takesOut(v State, l *lease.Lease) bool {
+	return Lists(v.Config(), s.Was, l) && !Lists(v.Config(), s.Now, l)
+}
+
+// rowApplies reports whether a row says anything about the holder of l. A holder that the row matches may be
+// a running host with a guest on its card. If the address is reserved before the import, its old device is
+// the device of that reservation.
+func (s Statement) rowApplies(v State, l *lease.Lease) bool {
+	if !reassigns(s.Was, s.Now) || Lists(v.Config(), s.Now, l) {
+		return false
+	}
+	if r := reservationAt(v, l); r != nil {
+		return Lists(v.Config(), r, l)
+	}
+	return !s.AmongReplacements || !isRunning(v, l) // The one flag may be meant for the other rows.
+}
+
+// continuesTo is Covers for ByOtherVersion. The first matching case decides.
+func (s Statement) continuesTo(v State, l *lease.Lease) bool {
+	first := s.First
+	aboutDevice := first.Form == ByReservation && first.Was.Address == first.Now.Address
+	switch {
+	case first.Replaces():
+		return first.takesOut(v, l)
+	case s.Blocker == nil: // A request about the device can mean no other holder.
+		return aboutDevice && s.meansHolder(v, l)
+	case !first.Covers(v, s.Blocker) || !shareACard(v.Config(), s.Blocker, l):
+		return false
+	case Lists(v.Config(), s.Was, l):
+		return aboutDevice
+	}
+	return !mayRunOnIPv4(v, l) && (!isRunning(v, l) || cameByReservation(v, l))
 }
 
 // MayHaveLeft reports whether the holder of l may have left the place or class of r, although r has not

@@ -745,10 +745,11 @@ type CreateReservationRequest struct {
 	// feature level 7, and an account that is not restricted to subnets. No table or source can take such a record.
 	Settings string `protobuf:"bytes,190,opt,name=settings,proto3" json:"settings,omitempty"`
 	// old_device_gone states that the device for which the address is still booked no longer uses it: the device
-	// is off or was reinstalled. For an IPv4 address, it is enough that the device has taken its new address. Its
-	// lease is then deleted as by force in DeleteLeaseRequest, which needs the same rights and members. These are
-	// checked before anything is changed. If the deletion fails nevertheless, the error says how to finish. If the
-	// statement may be about another device than the holder, the lease stays, and a warning names the holder.
+	// is off or was reinstalled. If the device has no IPv6 address, it is enough that it has taken its new IPv4
+	// address. Its lease is then deleted as by force in DeleteLeaseRequest, which needs the same rights and
+	// members. These are checked before anything is changed. If the deletion fails nevertheless, the error says
+	// how to finish. If the statement may be about another device than the holder, the lease stays, and a warning
+	// names the holder.
 	OldDeviceGone bool `protobuf:"varint,200,opt,name=old_device_gone,json=oldDeviceGone,proto3" json:"old_device_gone,omitempty"`
 	// without_nodes is as in DeleteLeaseRequest. It needs old_device_gone.
 	WithoutNodes  []string `protobuf:"bytes,201,rep,name=without_nodes,json=withoutNodes,proto3" json:"without_nodes,omitempty"`

@@ -17,7 +17,7 @@ import { pageOf } from "./links.js";
  * @property {boolean} holder_bound
  */
 
-const meaning = "the old device is off or was reinstalled. For an IPv4 address, it is enough that the device has taken its new address. " +
+const meaning = "the old device is off or was reinstalled. If the device has no IPv6 address, it is enough that it has taken its new IPv4 address. " +
   "A DHCPv6 client keeps its old address next to the new one. If the statement is wrong, two devices may use the same address.";
 
 /** @param {Blocked} b */
@@ -42,6 +42,13 @@ export const blockedLine = (b) => el("div.warn", { title: reasonOf(b) }, "Blocke
  * @param {Blocked} [b]
  */
 export const forForm = (warning, b) => (b?.remedy && isBooked(b) ? warning.replace(b.remedy, "if the old device no longer uses the address, check “The old device is gone”") : warning);
+
+/**
+ * forStatement replaces the command in a warning about b, a block that the check box does not free.
+ * @param {string} warning
+ * @param {Blocked} [b]
+ */
+export const forStatement = (warning, b) => (b?.remedy && isBooked(b) ? warning.replace(b.remedy, "this may be another device, so its lease stays. If that device is gone too, free the address on its page") : warning);
 
 /** @type {(name: string, value: string, text: string) => HTMLElement} */
 const checkBox = (name, value, text) => el("label", {}, el("input.check", { type: "checkbox", name, value }), text);

@@ -1,6 +1,6 @@
 // The reservations page, and the dialogs that change reservations. The lease pages also use these dialogs.
 import { get, may, patch, post, query, remove, wrong } from "./api.js";
-import { blockedLine, cautions, forForm, goneFields, statementOf } from "./blocked.js";
+import { blockedLine, cautions, forForm, forStatement, goneFields, statementOf } from "./blocked.js";
 import { ask, el, field, fill, lines, listed, revocable } from "./dom.js";
 import { menu } from "./menu.js";
 import { columns } from "./reservationfields.js"; // The node generates this module.
@@ -170,7 +170,8 @@ export function warned(send) {
   let read = "";
   return async (/** @type {Record<string, string>} */ values) => {
     const tried = await send(values, true);
-    const warnings = [...tried.warnings.map((w) => (values.old_device_gone ? w : forForm(forForm(w, tried.reservation?.blocked), tried.other_family?.blocked))),
+    const reword = values.old_device_gone ? forStatement : forForm;
+    const warnings = [...tried.warnings.map((w) => reword(reword(w, tried.reservation?.blocked), tried.other_family?.blocked)),
       ...cautions(tried.freed?.addresses ?? [], values)];
     if (!warnings.length || read === JSON.stringify(values)) return send(values, false);
     read = JSON.stringify(values);

@@ -72,11 +72,15 @@ func (fi *Finder) addMisplaced(alarms raised) {
 		instead := prose.Each(blocks, func(k api.Block) string {
 			return fmt.Sprintf("%v instead of %v", k.Asker.Addr, k.Addr)
 		})
+		remedy := first.GetRemedy()
+		if remedy != "" { // Lists of alarms show the remedy without the details.
+			remedy = first.GetAddress() + " is booked for " + first.GetHolder() + ": " + remedy
+		}
 		alarms.add(reservationBooked.of(subnetName(sub), &Alarm{
 			Subject: "reservations in " + sub.Prefix.String(),
 			Text:    "reserved devices have other addresses: " + some(instead),
 			Details: "a device has " + first.GetOtherAddress() + "; " + first.GetReason(),
-			Remedy:  first.GetRemedy(), Address: first.GetAddress(), DeviceCount: counted(len(blocks)),
+			Remedy:  remedy, Address: first.GetAddress(), DeviceCount: counted(len(blocks)),
 		}))
 	}
 }

@@ -56,11 +56,24 @@ func (p *sheetPlan) statementOf(r *sheetRow) statement.Statement {
 	}
 }
 
+// replacesDevices reports whether some row takes an identifier out of a reservation.
+func (p *sheetPlan) replacesDevices() bool {
+	return slices.ContainsFunc(p.rows, func(r *sheetRow) bool {
+		return r.applies() && r.result != unchanged && p.statementOf(r).Replaces()
+	})
+}
+
 // blocks returns what keeps the devices of the rows from their addresses after the import. stated are the
 // blocks that the statement covers, if gone is set.
 func (p *sheetPlan) blocks(gone bool) (stated, others []api.Block) {
 	var finder api.Blocks
 	var own config.Reservation
+	replaces := gone && p.replacesDevices()
+	covers := func(v storage.View, r *sheetRow, k *api.Block) bool {
+		s := p.statementOf(r)
+		s.AmongReplacements = replaces
+		return k.CoveredBy(v, s)
+	}
 	for rows := range slices.Chunk(p.rows, api.CountedAtOnce) {
 		p.backend.Cluster.Read(func(v storage.View) {
 			for _, r := range rows {
@@ -75,7 +88,7 @@ func (p *sheetPlan) blocks(gone bool) (stated, others []api.Block) {
 					k = finder.Of(v, &own)
 				}
 				switch {
-				case gone && k.Deletable() && r.result != unchanged && k.CoveredBy(v, p.statementOf(r)):
+				case gone && k.Deletable() && r.result != unchanged && covers(v, r, &k):
 					stated = append(stated, k)
 				case k.Cause != api.NotBlocked:
 					others = append(others, k)

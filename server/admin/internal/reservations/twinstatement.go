@@ -33,10 +33,11 @@ func namesAddress(ctx context.Context, req *adminv1.UpdateReservationRequest) bo
 // formOf returns the form of the statement in req.
 func formOf(req *adminv1.UpdateReservationRequest, byAddress bool) statement.Form {
 	paths := req.GetUpdateMask().GetPaths()
+	identifiers := []string{"hardware", "client_id", "circuit_id", "remote_id", "relay_id", "class"}
 	switch {
 	case byAddress && len(paths) == 0:
 		return statement.ByAddress
-	case slices.Contains(paths, "hardware"), slices.Contains(paths, "client_id"):
+	case slices.ContainsFunc(paths, func(path string) bool { return slices.Contains(identifiers, path) }):
 		return statement.ByIdentifier
 	}
 	return statement.ByReservation
@@ -108,24 +109,13 @@ func (s *Service) statedBlocks(ctx context.Context, req *adminv1.UpdateReservati
 	if i < 0 {
 		return blocks, spared, nil
 	}
-	twin, err := s.claimOf(ctx, steps[i], statement.ByReservation)
+	twin, err := s.claimOf(ctx, steps[i], statement.ByOtherVersion)
 	if err != nil {
 		return nil, spared, err
 	}
-	oldCards := lacking(named.Was.Hardware, named.Now.Hardware)
-	alone := len(req.GetUpdateMask().GetPaths()) == 0
-	switch {
-	case byAddress && twin.block.Own:
-		return blocks, twin.block, nil
-	case len(oldCards) > 0:
-		twin.Form = statement.ByIdentifier
-		twin.Was = &config.Reservation{Hardware: oldCards}
-		twin.Now = &config.Reservation{}
-	case len(blocks) > 0:
-		twin.Form = statement.ByOtherVersion
-		twin.Gone = &named.block.Lease
-	case byAddress || !alone || named.block.Cause != api.NotBlocked: // The caller may mean another holder.
-		return blocks, twin.block, nil
+	twin.First = &named.Statement
+	if named.block.Cause != api.NotBlocked {
+		twin.Blocker = &named.block.Lease
 	}
 	if !s.frees(&twin) {
 		return blocks, twin.block, nil
