@@ -51,13 +51,7 @@ func (c *chooser) renew() Decision {
 // ask adds the commands for the leases that an IA names, and for a possible replacement.
 func (c *chooser) ask(a *Answer) {
 	for _, l := range a.named {
-		mode := storage.Renewing
-		if c.query.Type == Rebind {
-			if mode = storage.Rebinding; !a.known && !c.elsewhere(l.Addr) && !c.displaced(a.Key, l) {
-				mode = storage.Selecting
-			}
-		}
-		a.commands = append(a.commands, c.bind(a.Key, l.Addr, l.Bits, mode))
+		a.commands = append(a.commands, c.bind(a.Key, l.Addr, l.Bits, c.mode(a, l)))
 	}
 	if !a.creates {
 		return
@@ -67,6 +61,34 @@ func (c *chooser) ask(a *Answer) {
 		wish, bits = a.named[0].Addr, a.named[0].Bits
 	}
 	a.commands = append(a.commands, c.bind(a.Key, wish, bits, storage.Rapid))
+}
+
+// mode returns the mode in which an IA asks for l, a lease that it names. After a restore, Renewing and
+// Rebinding prove that the client has the lease. Selecting proves nothing, but gets a lease that is free.
+func (c *chooser) mode(a *Answer, l Lease) storage.Mode {
+	if c.query.Type == Renew {
+		return storage.Renewing
+	}
+	if a.known || c.elsewhere(l.Addr) || c.displaced(a.Key, l) {
+		return storage.Rebinding
+	}
+	rebinding := c.bind(a.Key, l.Addr, l.Bits, storage.Rebinding)
+	if !c.query.mayBoot() && c.view.Outlook(rebinding).Refusal == storage.Granted {
+		return storage.Rebinding
+	}
+	return storage.Selecting
+}
+
+// bootRebindMax is the maximum elapsed time in the REBIND of a router that boots, in hundredths of a second.
+// It is twice the 10 s after which such a router gives up (RFC 9915 §18.2.12). A running client repeats its
+// REBIND after about 10 s and 30 s.
+const bootRebindMax = 2000
+
+// mayBoot reports whether q, a REBIND, may come from a client that boots. Only a router rebinds then, and a
+// host sends a CONFIRM (design/backups.md#recovery).
+func (q *Query) mayBoot() bool {
+	router := slices.ContainsFunc(q.IAs, func(ia IA) bool { return ia.Kind == IAPD })
+	return router && q.Elapsed() <= bootRebindMax
 }
 
 // displaced reports whether another client has taken l over from the IA with key k. Such an IA is not new,
@@ -80,8 +102,8 @@ func (c *chooser) displaced(k lease.Key, l Lease) bool {
 // name selects the leases of an IA to answer: those that the client names or, if it names none, those that it
 // has. It reports whether the IA has a lease on the link or in a removed subnet, as far as this node knows.
 //
-// An uncertain lease from a backup does not count. A router also rebinds when it boots, and a client may name
-// nothing, so neither message proves that the client still has that lease.
+// An uncertain lease from a backup does not count, because a router also rebinds when it boots, and a client
+// may name nothing.
 func (c *chooser) name(a *Answer) (known bool) {
 	for _, l := range a.ia.Leases {
 		valid := a.ia.Kind == IANA && !l.Addr.IsUnspecified() || lease.ValidPrefix(l.Addr, l.Bits)

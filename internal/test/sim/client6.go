@@ -33,6 +33,8 @@ type machine struct {
 	asked  time.Duration // when it sent its last message
 	server dhcpv6.DUID
 	t1, t2 time.Duration
+	// renewedIn is the number of restores before its last renewal or rebinding, other than at a boot.
+	renewedIn int
 }
 
 // quirks6 are a machine's deviations from RFC 9915, and its choices where the RFC allows several.
@@ -81,9 +83,14 @@ func (a *ia) forget() {
 	a.has = nil
 }
 
-// has reports whether the machine has any lease or, with hostsOnly, any address.
-func (m *machine) has(hostsOnly bool) bool {
-	return slices.ContainsFunc(m.ias, func(a *ia) bool { return len(a.has) > 0 && !(hostsOnly && a.router) })
+// hasLease reports whether the machine has any lease.
+func (m *machine) hasLease() bool {
+	return slices.ContainsFunc(m.ias, func(a *ia) bool { return len(a.has) > 0 })
+}
+
+// hasPrefix reports whether the machine has a delegated prefix.
+func (m *machine) hasPrefix() bool {
+	return slices.ContainsFunc(m.ias, func(a *ia) bool { return len(a.has) > 0 && a.router })
 }
 
 // restart begins an exchange.
@@ -96,10 +103,7 @@ func (m *machine) restart(p phase) {
 			a.has = slices.DeleteFunc(a.has, func(h heldLease) bool { return h.until <= m.c.w.now })
 		}
 	}
-	switch {
-	case p == rebooting && !m.has(true) && m.has(false): // CONFIRM is for addresses (RFC 9915 §18.2.12).
-		p = rebinding
-	case p != selecting && p != requesting && !m.has(false):
+	if p != selecting && p != requesting && !m.hasLease() {
 		p = selecting
 	}
 	if p == selecting {
@@ -110,10 +114,15 @@ func (m *machine) restart(p phase) {
 			m.nextSystem()
 		}
 	}
+	m.begin(p)
+}
+
+// begin sends the first message of a phase.
+func (m *machine) begin(p phase) {
 	m.become(p)
 	m.tries, m.began = 0, m.c.w.now
 	v := m.c.w.chance.Uint32()
-	m.xid = dhcpv6.TransactionID{byte(types6[p]), byte(v >> 8), byte(v)}
+	m.xid = dhcpv6.TransactionID{byte(m.messageType()), byte(v >> 8), byte(v)}
 	m.transmit()
 }
 
@@ -124,9 +133,18 @@ var types6 = map[phase]dhcpv6.MessageType{
 	rebinding: dhcpv6.MessageTypeRebind,
 }
 
+// messageType returns the type of the message in the current phase. A router that boots sends a REBIND,
+// because a CONFIRM is only for addresses (RFC 9915 §18.2.12).
+func (m *machine) messageType() dhcpv6.MessageType {
+	if m.phase == rebooting && m.hasPrefix() {
+		return dhcpv6.MessageTypeRebind
+	}
+	return types6[m.phase]
+}
+
 // transmit sends the message of the current phase, and schedules its retransmission.
 func (m *machine) transmit() {
-	out := m.message(types6[m.phase])
+	out := m.message(dhcpv6.MessageType(m.xid[0]))
 	for _, a := range m.ias {
 		switch m.phase {
 		case selecting:
@@ -143,13 +161,16 @@ func (m *machine) transmit() {
 		case requesting:
 			out.AddOption(a.option(a.offered...))
 		default:
-			if m.phase != rebooting || !a.router {
+			if out.MessageType != dhcpv6.MessageTypeConfirm || !a.router {
 				out.AddOption(a.option(a.remembered()...))
 			}
 		}
 	}
 	if m.phase == selecting && m.rapid {
 		out.AddOption(&dhcpv6.OptionGeneric{OptionCode: dhcpv6.OptionRapidCommit})
+	}
+	if m.phase == renewing || m.phase == rebinding {
+		m.renewedIn = m.c.restores
 	}
 	m.tries++
 	m.asked = m.c.w.now
@@ -172,7 +193,7 @@ func (m *machine) timeout() {
 	switch {
 	case m.phase == requesting && m.tries >= 5:
 		m.restart(selecting)
-	case m.phase == rebooting && m.tries >= 3: // It keeps using its leases (RFC 9915 §18.2.3).
+	case m.phase == rebooting && now-m.began >= 11*time.Second: // It keeps its leases (RFC 9915 §18.2.3).
 		m.live()
 	case m.phase == renewing && now >= m.t2:
 		m.restart(rebinding)
@@ -211,13 +232,16 @@ func (a *ia) units() (out []netip.Prefix) {
 	return out
 }
 
-// remembered returns the units that the IA believes it has.
+// remembered returns the units that the IA believes it has. Some routers repeat their hint next to them.
 func (a *ia) remembered() []netip.Prefix {
 	out := a.units()
 	if a.router && a.m.muddled {
 		for i := range out {
 			out[i] = netip.PrefixFrom(out[i].Addr(), out[i].Bits()+a.m.c.w.chance.IntN(5)-2)
 		}
+	}
+	if a.router && a.m.wishes > 0 && a.m.id%2 == 0 {
+		out = append(out, netip.PrefixFrom(netip.IPv6Unspecified(), a.m.wishes))
 	}
 	return out
 }
@@ -302,7 +326,7 @@ func (m *machine) hear(r *dhcpv6.Message) {
 			m.restart(requesting)
 		}
 	case r.MessageType != dhcpv6.MessageTypeReply:
-	case m.phase != rebooting:
+	case dhcpv6.MessageType(m.xid[0]) != dhcpv6.MessageTypeConfirm:
 		m.take(r.Options.ServerID(), answers)
 	case r.Options.Status() != nil && r.Options.Status().StatusCode == iana.StatusNotOnLink:
 		for _, a := range m.ias {
@@ -367,7 +391,7 @@ func (m *machine) take(server dhcpv6.DUID, answers []clients.IA) {
 		m.giveBack(dhcpv6.MessageTypeDecline)
 		return
 	}
-	if !m.has(false) {
+	if !m.hasLease() {
 		m.become(off)
 		m.later(m.c.w.between(time.Second, 10*time.Second), func() { m.restart(selecting) })
 		return

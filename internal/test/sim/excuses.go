@@ -278,8 +278,18 @@ func (j *judge) renewalsRefuted(v storage.View) {
 
 // renewed notes that the log has granted a renewal. If the lost cluster had booked the address for another
 // client, an expired lease was renewed. Without proof of that booking, the restored cluster cannot
-// distinguish the renewal from one for a lease that is newer than its backup.
+// distinguish the renewal from one for a lease that is newer than its backup. The REBIND of a router that
+// boots is no renewal, so it excuses nothing.
 func (j *judge) renewed(l *lease.Lease) {
+	machines := j.c.machinesOf(l.Client)
+	renews := func(m *machine) bool { return m.renewedIn == j.c.restores }
+	if len(machines) > 0 && !slices.ContainsFunc(machines, renews) {
+		return
+	}
+	if l.Bits > 0 && j.book[l.Addr].Restored == lease.Uncertain && len(machines) == 1 &&
+		machines[0].phase == rebinding {
+		j.c.faults.counts[withRebinding]++
+	}
 	for i := range j.risks {
 		k := &j.risks[i]
 		refutes := k.proven && unitOf(&k.lease) == unitOf(l) && k.lease.Client != l.Client
@@ -289,6 +299,16 @@ func (j *judge) renewed(l *lease.Lease) {
 			j.c.faults.counts[withLateClient]++
 		}
 	}
+}
+
+// machinesOf returns the machines that have an IA with key k.
+func (c *cluster) machinesOf(k lease.Key) (out []*machine) {
+	for _, m := range c.machines {
+		if slices.ContainsFunc(m.ias, func(a *ia) bool { return a.key() == k }) {
+			out = append(out, m)
+		}
+	}
+	return out
 }
 
 func (k *risk) covers(l *lease.Lease, now time.Duration) bool {

@@ -30,6 +30,8 @@ const (
 	withDelay      = "restore: prepared ahead"
 	withOldConfig  = "restore: outdated settings"
 	withLateClient = "restore: expired lease renewed"
+	withStaleBoot  = "restore: stale prefix at a boot"
+	withRebinding  = "restore: prefix kept by rebinding"
 )
 
 // wallReading pairs the reading of a wall clock with the true time.
@@ -264,6 +266,9 @@ func (c *cluster) revive(r *restore, kinds ...string) {
 			})
 		}
 	}
+	for _, m := range c.machines {
+		c.w.after(c.w.between(0, 5*time.Second), m.meetRestore)
+	}
 	if c.w.oneIn(2) { // After a minute, no reply of the lost cluster is still in transit.
 		restores := c.restores
 		c.w.after(c.w.between(time.Minute, 3*time.Minute), func() {
@@ -272,6 +277,32 @@ func (c *cluster) revive(r *restore, kinds ...string) {
 			}
 		})
 	}
+}
+
+// meetRestore lets some machines boot or rebind just after a restore. A router without a clock boots with the
+// last leases that it had, however old they are.
+func (m *machine) meetRestore() {
+	switch {
+	case m.absent:
+	case m.until() > m.c.w.now:
+		if m.phase != off && m.c.w.oneIn(2) {
+			m.restart(rebinding)
+		}
+	case m.plain() && m.ias[len(m.ias)-1].router && m.ias[len(m.ias)-1].last.IsValid():
+		m.c.faults.counts[withStaleBoot]++
+		m.bootStale()
+	}
+}
+
+// bootStale boots a router with leases that have expired. It does not use them without an answer.
+func (m *machine) bootStale() {
+	for _, a := range m.ias {
+		a.has = nil
+		if a.last.IsValid() {
+			a.has = []heldLease{{unit: a.last}}
+		}
+	}
+	m.begin(rebooting)
 }
 
 // wallAtRestore draws the wall time of the restoring machine, relative to the clocks that dated the backup.

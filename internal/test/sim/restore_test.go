@@ -40,6 +40,7 @@ func TestRestores_P1(t *testing.T) {
 	}
 	for _, kind := range []string{
 		fromBackup, fromChanges, fromUntil, fromFolder, withGap, withTail, withDelay, withOldConfig, withLateClient,
+		withStaleBoot, withRebinding,
 	} {
 		t.Logf("%-32s %d", kind, tally.Faults[kind])
 		if tally.Faults[kind] == 0 && tally.Worlds >= 100 {

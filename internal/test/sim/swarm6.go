@@ -104,6 +104,13 @@ func (c *cluster) config6(out *config.Config) {
 				Length: uint8(delegated.Bits() + c.w.chance.IntN(4)),
 			})
 		}
+		if delegated.Bits() > s.area6().Bits() { // The other half of the area gets a length of its own.
+			rest := netip.PrefixFrom(config.LastAddr(delegated).Next(), delegated.Bits())
+			sub.Pools = append(sub.Pools, config.Pool{
+				Range:  config.AddrRange{First: rest.Addr(), Last: config.LastAddr(rest)},
+				Length: uint8(rest.Bits() + c.w.chance.IntN(4)),
+			})
+		}
 		if c.w.oneIn(3) || c.guests || c.uefi {
 			sub.Reservations = c.reservations6(s, delegated)
 		}
