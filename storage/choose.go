@@ -65,7 +65,8 @@ func (s *State) link(name string) (*config.Link, bool) {
 // choose returns the address for the client, by reservation first and then by the rules of RFC 2131 §4.3.1
 // (V4-100 … V4-104). The order is: reserved, held, held before, taken over from the same machine, one of
 // wishes, held before by the same machine, free in the buckets in owned (nil: all buckets), declined by the
-// client. An address in taken is skipped unless it is reserved or booked for the client.
+// client. An address in taken is skipped unless it is reserved or booked for the client. A router that asks
+// for a length gets its own prefix only if no other prefix fits better (V6-100).
 func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *lease.Space,
 ) (netip.Addr, bool) {
 	c.s.trace.begins(owned)
@@ -75,6 +76,9 @@ func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *
 	c.passedReserved()
 	held := c.leases()
 	if a, ok := c.own(held, taken); ok {
+		if better, ok := c.nearerToHint(a, wishes, owned, taken); ok {
+			return better, true
+		}
 		return c.took(RungOwn, a), true
 	}
 	ofHardware := c.leasesOfHardware()

@@ -177,17 +177,63 @@ func (c *linkClient) nearest() (out []*config.CompiledPool) {
 			out = append(out, sub.Pools...)
 		}
 	}
-	distance := func(p *config.CompiledPool) int {
-		d := int(c.length) - int(p.Length)
-		if d < 0 {
-			return 128 - d
-		}
-		return d
-	}
 	slices.SortStableFunc(out, func(a, b *config.CompiledPool) int {
-		return cmp.Compare(distance(a), distance(b))
+		return cmp.Compare(c.distance(a.Length), c.distance(b.Length))
 	})
 	return out
+}
+
+// distance ranks a prefix length for a router that asks for a length. The lowest value fits best.
+func (c *linkClient) distance(bits uint8) int {
+	d := int(c.length) - int(bits)
+	if d < 0 {
+		return 128 - d
+	}
+	return d
+}
+
+// nearerToHint returns a prefix that fits the length that a router asks for better than its own prefix at a,
+// if the limits allow the router to have both. The other arguments are those of choose.
+func (c *linkClient) nearerToHint(a netip.Addr, wishes []netip.Addr, owned *lease.BucketSet,
+	taken *lease.Space,
+) (netip.Addr, bool) {
+	if c.length == 0 || c.s.level < feature.LengthHints {
+		return netip.Addr{}, false
+	}
+	has, _ := c.s.leases.Get(a)
+	for _, pool := range c.nearest() {
+		if c.distance(pool.Length) >= c.distance(has.Bits) {
+			break
+		}
+		better, rung, ok := c.ofLength(pool, wishes, owned, taken)
+		if !ok {
+			continue
+		}
+		if _, allowed := c.withinLimits(better); allowed && !c.wouldCrowd(better) {
+			return c.took(rung, better), true
+		}
+	}
+	return netip.Addr{}, false
+}
+
+// ofLength returns a prefix of the length that pool delegates: the router's own, one of wishes, or a free
+// prefix of pool. So a router has at most one prefix of each length, however often it changes its hint.
+func (c *linkClient) ofLength(pool *config.CompiledPool, wishes []netip.Addr, owned *lease.BucketSet,
+	taken *lease.Space,
+) (netip.Addr, AllocationRule, bool) {
+	fitting := slices.DeleteFunc(slices.Clone(c.leases()), func(l lease.Lease) bool {
+		return l.Bits != pool.Length
+	})
+	if a, ok := c.own(fitting, taken); ok {
+		return a, RungOwn, true
+	}
+	for _, a := range wishes {
+		if sub, ok := c.subnet(a); ok && !c.in(taken, sub, a) && c.mayHave(sub, a, pool.Length) {
+			return a, RungAsked, true
+		}
+	}
+	a, ok := c.freeIn(pool, owned, taken, 0)
+	return a, RungFree, ok
 }
 
 // startIn returns where the search for a free address or prefix of pool begins.

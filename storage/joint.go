@@ -1,6 +1,10 @@
 package storage
 
-import "slices"
+import (
+	"slices"
+
+	"port67/internal/feature"
+)
 
 // Batch holds the commands for several IAs of one client message (RFC 8415 §18.2). It is one command, so that
 // a crash cannot leave half of it, and one reply reports what one entry committed. It is not all or nothing,
@@ -32,7 +36,24 @@ func (s *State) joint(c Batch) Result {
 	for i, part := range c.Commands {
 		r.Parts[i] = s.apply(part)
 	}
+	if s.level >= feature.SingleEvents {
+		markRepeats(c.Commands, r.Parts)
+	}
 	return r
+}
+
+// markRepeats marks the results of Binds that grant the same lease as an earlier command. A renewal asks for
+// its lease and for a replacement, which is usually that lease again.
+func markRepeats(commands []Command, parts []Result) {
+	for i := range parts {
+		if _, binds := commands[i].(Bind); !binds || parts[i].Refusal != Granted {
+			continue
+		}
+		l := &parts[i].Lease
+		parts[i].repeated = slices.ContainsFunc(parts[:i], func(earlier Result) bool {
+			return earlier.Refusal == Granted && earlier.Lease.Addr == l.Addr && earlier.Lease.Client == l.Client
+		})
+	}
 }
 
 // joins reports whether c can be in a Batch.
@@ -45,7 +66,8 @@ func joins(c Command) bool {
 }
 
 // Flat returns an entry and its results with each Batch replaced by its commands, for callers that need the
-// effects and not the grouping. Without a Batch, it returns its arguments unchanged.
+// effects and not the grouping. It omits a command that only grants a lease of the same Batch again. Without
+// a Batch, it returns its arguments unchanged.
 func Flat(e Entry, results []Result) (Entry, []Result) {
 	joint := func(c Command) bool { _, ok := Bare(c).(Batch); return ok }
 	if !slices.ContainsFunc(e.Commands, joint) {
@@ -58,7 +80,12 @@ func Flat(e Entry, results []Result) (Entry, []Result) {
 		case !ok:
 			flat.Commands, parts = append(flat.Commands, c), append(parts, results[i])
 		case len(results[i].Parts) == len(j.Commands): // Otherwise the Batch was refused as a whole.
-			flat.Commands, parts = append(flat.Commands, j.Commands...), append(parts, results[i].Parts...)
+			for k, part := range results[i].Parts {
+				if !part.repeated {
+					flat.Commands = append(flat.Commands, j.Commands[k])
+					parts = append(parts, part)
+				}
+			}
 		}
 	}
 	return flat, parts

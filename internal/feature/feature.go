@@ -153,4 +153,8 @@ const (
 const (
 	// LeftPlaces removes the mark of a reserved lease if its holder leaves the reserved place or class.
 	LeftPlaces = 9
+	// LengthHints lets the length hint of a router take precedence over its earlier prefixes.
+	LengthHints = 9
+	// SingleEvents records one event for a lease that two commands of a Batch grant.
+	SingleEvents = 9
 )
