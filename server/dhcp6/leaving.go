@@ -2,6 +2,8 @@ package dhcp6
 
 import (
 	"net/netip"
+	"slices"
+	"strings"
 
 	"port67/internal/feature"
 	"port67/server/answering"
@@ -26,9 +28,14 @@ func (c *chooser) confirm() Decision {
 		for _, one := range ia.Leases {
 			named, d.onLink = true, d.onLink && c.link.Contains(one.Addr)
 			l, _ := c.view.Lease(one.Addr)
-			needsLog := c.mayHaveLost(&client, one.Addr, &l) || c.hasBetter(&client, &l)
-			if needsLog && len(a.commands) < namedMost {
-				a.commands = append(a.commands, c.bind(a.Key, one.Addr, 0, storage.InitReboot))
+			mode := storage.InitReboot
+			next, moves := c.successor(&client, &l)
+			if moves && c.classesDecide(l.Addr, next) {
+				moves = false
+				mode = storage.Selecting // In this mode the log sends no holder away.
+			}
+			if (moves || c.mayHaveLost(&client, one.Addr, &l)) && len(a.commands) < namedMost {
+				a.commands = append(a.commands, c.bind(a.Key, one.Addr, 0, mode))
 				d.Stranger = d.Stranger || l.Client != a.Key
 			}
 		}
@@ -56,13 +63,40 @@ func (c *chooser) mayHaveLost(client *storage.Client, a netip.Addr, l *lease.Lea
 	return other && c.reserved(a)
 }
 
-// hasBetter reports whether l is the lease of client, which would get another address if it started again.
-func (c *chooser) hasBetter(client *storage.Client, l *lease.Lease) bool {
+// successor returns the address that client would get if it started again. It reports whether l is the
+// client's lease, and the client must leave it for that address.
+func (c *chooser) successor(client *storage.Client, l *lease.Lease) (netip.Addr, bool) {
 	if l.Client != client.Key || c.view.Level() < feature.BootMoves {
+		return netip.Addr{}, false
+	}
+	next, refusal := c.view.Suitable(*client, c.Path.Link, l.Addr, nil, nil)
+	if refusal != storage.Granted || next == l.Addr {
+		return netip.Addr{}, false
+	}
+	boot := c.bind(client.Key, l.Addr, 0, storage.InitReboot)
+	return next, c.view.Outlook(boot).Refusal != storage.Granted
+}
+
+// classesDecide reports whether the client would move from address old to next only because it is not in some
+// class. A CONFIRM cannot show that, because it may omit the options that classes test (V6-053).
+func (c *chooser) classesDecide(old, next netip.Addr) bool {
+	from, ok := c.Config.SubnetOf(old)
+	if !ok {
 		return false
 	}
-	a, refusal := c.view.Suitable(*client, c.Path.Link, l.Addr, nil, nil)
-	return refusal == storage.Granted && a != l.Addr
+	if r, reserved := from.ReservationAt(old); reserved && len(r.Class) > 0 || !from.Open(c.Classes) {
+		return true
+	}
+	if c.reserved(next) {
+		return false
+	}
+	if pool, ok := from.PoolOf(old); ok && !pool.Open(c.Classes) {
+		return true
+	}
+	to, _ := c.Config.SubnetOf(next)
+	pool, ok := to.PoolOf(next)
+	excludes := func(class string) bool { return strings.HasPrefix(class, "not-") }
+	return ok && slices.ContainsFunc(pool.Classes, excludes)
 }
 
 // lost reports whether r, the result of a CONFIRM, says that the client no longer has one of its addresses.
