@@ -240,3 +240,29 @@ func TestServe6_V6_053_ConfirmMovesAClient(t *testing.T) {
 		}
 	}
 }
+
+// A CONFIRM lacks the vendor class that admits the client to its address.
+func TestServe6_V6_053_ConfirmWithoutOptions(t *testing.T) {
+	const classes = "classes: [{name: phones, test: pkt6.has(16)}]\n"
+	const subnet, phones, rest = `prefix: "2001:db8:67::/64"`, `range: "2001:db8:67::10/124"`, `range: "2001:db8:67::20/124"`
+	const guarded = `pools: [{` + phones + `, classes: [phones]}, {` + rest + `}]`
+	vendor := &dhcpv6.OptVendorClass{EnterpriseNumber: 9, Data: [][]byte{[]byte("phone")}}
+	for name, tt := range map[string]struct{ before, after string }{
+		"pool":        {before: guarded},
+		"revocable":   {before: "early-reuse: on, " + guarded},
+		"reservation": {before: `pools: [{` + rest + `}], reservations: [{class: phones, address: "2001:db8:67::5"}]`},
+		"no other address": {
+			before: `pools: [{` + phones + `}]`, after: `pools: [{` + rest + `, classes: [not-phones]}]`,
+		},
+	} {
+		s := newSite6(t, classes+"subnets: [{"+subnet+", "+tt.before+"}]")
+		had, _ := gets(s.say(message(dhcpv6.MessageTypeRequest, 1, s.serverID(), na(1), vendor)))
+		if tt.after != "" {
+			s.configure(classes + "subnets: [{" + subnet + ", " + tt.after + "}]")
+		}
+		s.say(message(dhcpv6.MessageTypeConfirm, 1, na(1, had[0])))
+		if s.ended != outcome.Confirmed {
+			t.Errorf("%s: got %v, want %v", name, s.ended, outcome.Confirmed)
+		}
+	}
+}

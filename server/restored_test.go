@@ -59,7 +59,8 @@ func TestServe6_P1_BootAfterARestore(t *testing.T) {
 	}
 }
 
-// If the bookings may have ended, only a RENEW that names them proves that the client still has them.
+// If the bookings may have ended, only a renewal that names them proves that the client still has them. A
+// router that has rebound for less than 20 s may be booting.
 func TestServe6_P1_UncertainAfterARestore(t *testing.T) {
 	s := newSite6(t, floor6)
 	had, server := s.bind(1, na(1), pd(1))
@@ -68,6 +69,9 @@ func TestServe6_P1_UncertainAfterARestore(t *testing.T) {
 		message(dhcpv6.MessageTypeSolicit, 1, na(1), pd(1)),
 		message(dhcpv6.MessageTypeRequest, 1, server, na(1, had[0]), pd(1, had[1])),
 		message(dhcpv6.MessageTypeRebind, 1, pd(1, had[1])),
+		message(dhcpv6.MessageTypeRebind, 1, na(1, had[0]), pd(1, had[1]), dhcpv6.OptElapsedTime(11*time.Second)),
+		message(dhcpv6.MessageTypeRebind, 1, na(1, had[0]), pd(1)),
+		message(dhcpv6.MessageTypeRebind, 1, na(1), pd(1), dhcpv6.OptElapsedTime(time.Minute)),
 		message(dhcpv6.MessageTypeRenew, 1, server, na(1), pd(1)),
 	} {
 		if got, _ := gets(s.say(m)); len(got) > 0 {

@@ -65,6 +65,11 @@ type Answer struct {
 	known    bool              // the IA has a lease on the link in this node's state; renewals only
 	unnamed  bool              // the IA names no lease, so named has those of this node's state; renewals only
 	released bool              // in this node's state, the client has already released all that the IA names
+
+	// Only for renewals: spare are the leases that run out, with their remaining time. newLength is the length
+	// of a prefix that fits the IA's hint better than all in named, or 0.
+	spare     []Lease
+	newLength uint8
 }
 
 // Sender describes the client that sent a message, its link, and the configuration that applies to it.

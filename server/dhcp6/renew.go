@@ -1,6 +1,8 @@
 package dhcp6
 
 import (
+	"cmp"
+	"net/netip"
 	"slices"
 
 	"port67/server/outcome"
@@ -24,7 +26,12 @@ func (c *chooser) renew() Decision {
 	for i := range c.query.IAs {
 		a := Answer{Key: c.query.key(&c.query.IAs[i]), ia: &c.query.IAs[i]}
 		a.known = c.name(&a)
-		all = c.renewal(&a) && all
+		hinted := c.hintedLength(&a)
+		c.keepOne(&a, hinted)
+		if !a.namesLength(hinted) {
+			a.newLength = hinted
+		}
+		all = c.renewal(&a) && a.newLength == 0 && all
 		d.Stranger = d.Stranger || !a.known
 		ours = ours || a.known
 		d.IAs = append(d.IAs, a)
@@ -57,8 +64,13 @@ func (c *chooser) ask(a *Answer) {
 		return
 	}
 	_, wish, bits := c.answer(a.ia)
-	if len(a.named) > 0 {
-		wish, bits = a.named[0].Addr, a.named[0].Bits
+	switch {
+	case a.known && a.newLength != 0:
+		wish = netip.Addr{}
+		bits = a.newLength
+	case len(a.named) > 0:
+		wish = a.named[0].Addr
+		bits = a.named[0].Bits
 	}
 	a.commands = append(a.commands, c.bind(a.Key, wish, bits, storage.Rapid))
 }
@@ -106,7 +118,7 @@ func (c *chooser) displaced(k lease.Key, l Lease) bool {
 // may name nothing.
 func (c *chooser) name(a *Answer) (known bool) {
 	for _, l := range a.ia.Leases {
-		valid := a.ia.Kind == IANA && !l.Addr.IsUnspecified() || lease.ValidPrefix(l.Addr, l.Bits)
+		valid := !l.Addr.IsUnspecified() && (a.ia.Kind == IANA || lease.ValidPrefix(l.Addr, l.Bits))
 		if valid && len(a.named) < namedMost && !a.names(l) {
 			a.named = append(a.named, l)
 		}
@@ -125,15 +137,67 @@ func (c *chooser) name(a *Answer) (known bool) {
 	return known
 }
 
+// keepOne lets all but one of the named leases of an IA run out, if several could be extended (V6-065). The
+// IA keeps a prefix of length hinted, or else its newest lease, which becomes the first in named.
+func (c *chooser) keepOne(a *Answer, hinted uint8) {
+	if len(a.named) < 2 {
+		return
+	}
+	var extendable []lease.Lease
+	var others []Lease
+	for _, l := range a.named {
+		r := c.view.Outlook(c.extend(a.Key, l))
+		if r.Refusal == storage.Granted && c.link.Contains(l.Addr) && r.Lease.Restored != lease.Uncertain {
+			extendable = append(extendable, r.Lease)
+		} else {
+			others = append(others, l)
+		}
+	}
+	if len(extendable) == 0 {
+		return
+	}
+	slices.SortFunc(extendable, func(x, y lease.Lease) int {
+		return cmp.Or(cmp.Compare(y.Start, x.Start), x.Addr.Compare(y.Addr))
+	})
+	fitting := slices.IndexFunc(extendable, func(l lease.Lease) bool { return l.Bits == hinted })
+	kept := extendable[max(fitting, 0)]
+	a.named = append([]Lease{{Addr: kept.Addr, Bits: kept.Bits}}, others...)
+	client := c.client(a.Key)
+	for _, l := range extendable {
+		_, _, _, remaining := c.view.Renewal(l.Addr, l.Bits, &client, 0, c.self.Upper)
+		if l.Addr != kept.Addr && c.repeatsBookings() && remaining >= storage.PromiseMin {
+			a.spare = append(a.spare, Lease{Addr: l.Addr, Bits: l.Bits, Valid: uint32(remaining)})
+		}
+	}
+}
+
+// repeatsBookings reports whether this node may give a client the rest of a booking without the log.
+func (c *chooser) repeatsBookings() bool {
+	return c.self.Anchored && c.Config.Config.Renewals != config.RenewalsCommitted
+}
+
+// extend returns the command that extends the booking of l for the IA with key k.
+func (c *chooser) extend(k lease.Key, l Lease) storage.Extend {
+	return storage.Extend{
+		Addr: l.Addr, Bits: l.Bits, Key: k, Classes: c.Classes, RelayInfo: c.relayInfo,
+		HType: c.htype, CHAddr: c.hardware,
+	}
+}
+
 // names reports whether l is named already: some clients name an address several times in one IA.
 func (a *Answer) names(l Lease) bool {
 	return slices.ContainsFunc(a.named, func(o Lease) bool { return o.Addr == l.Addr && o.Bits == l.Bits })
 }
 
+// namesLength reports whether a prefix of that length is named.
+func (a *Answer) namesLength(bits uint8) bool {
+	return slices.ContainsFunc(a.named, func(l Lease) bool { return l.Bits == bits })
+}
+
 // renewal computes the results that the IA can get within its bookings, and reports whether they are enough
 // to answer at once. If not, they are the fallback for when the cluster is unavailable (HA-012).
 func (c *chooser) renewal(a *Answer) (enough bool) {
-	if !c.self.Anchored || c.Config.Config.Renewals == config.RenewalsCommitted {
+	if !c.repeatsBookings() {
 		return false
 	}
 	enough = len(a.named) > 0
@@ -153,10 +217,9 @@ func (c *chooser) renewal(a *Answer) (enough bool) {
 		a.Results = append(a.Results, r)
 		enough = enough && !c.renames(&client, l)
 		if ok && (extend || c.view.NeedsEvent(l.Addr, c.self.Upper.Add(told))) {
-			a.Extend = append(a.Extend, storage.Extend{
-				Addr: l.Addr, Bits: l.Bits, Key: a.Key, Classes: c.Classes, RelayInfo: c.relayInfo,
-				HType: c.htype, CHAddr: c.hardware, OnlyEvent: !extend,
-			})
+			command := c.extend(a.Key, l)
+			command.OnlyEvent = !extend
+			a.Extend = append(a.Extend, command)
 		}
 	}
 	return enough

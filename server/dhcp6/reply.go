@@ -198,6 +198,9 @@ func (d *Decision) renewed(ia *ReplyIA, a *Answer, told []storage.Result) (refus
 			refusal = next.Refusal
 		}
 	}
+	if len(ia.Leases) > 0 { // Otherwise the reply would have no lease that makes the client renew.
+		gone = append(gone, a.spare...)
+	}
 	for _, l := range gone {
 		if !slices.ContainsFunc(ia.Leases, func(o Lease) bool { return o.Addr == l.Addr }) {
 			ia.Leases = append(ia.Leases, l)

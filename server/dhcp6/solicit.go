@@ -35,6 +35,27 @@ func (c *chooser) answer(ia *IA) (a Answer, wish netip.Addr, bits uint8) {
 	return a, netip.Addr{}, bits
 }
 
+// hint returns the length that a router asks for with the prefix :: in ia, or 0 (RFC 8168 §3.1).
+func (ia *IA) hint() uint8 {
+	for _, l := range ia.Leases {
+		if l.Addr.IsUnspecified() && lease.ValidPrefix(l.Addr, l.Bits) {
+			return l.Bits
+		}
+	}
+	return 0
+}
+
+// hintedLength returns the prefix length that an IA would get for its hint (V6-100). It returns 0 if the IA
+// has no hint, or would get no prefix.
+func (c *chooser) hintedLength(a *Answer) uint8 {
+	hint := a.ia.hint()
+	if hint == 0 || a.namesLength(hint) {
+		return hint
+	}
+	_, bits, _ := c.view.SuitableIA(c.client(a.Key), c.Path.Link, netip.Addr{}, hint, nil, nil)
+	return bits
+}
+
 // solicit finds the address or prefix that a later REQUEST would get for each IA (V6-030). As in DHCPv4,
 // offers from this node's own share are held locally, and other offers go through the log.
 func (c *chooser) solicit() Decision {
@@ -58,9 +79,15 @@ func (c *chooser) solicit() Decision {
 			wish, bits = held.Addr, held.Bits
 			taken = taken.WithoutPrefix(held.Addr, held.Bits)
 		}
+		hinted := c.hintedLength(&a)
+		if hinted != 0 && hinted != bits {
+			wish = netip.Addr{}
+			bits = a.ia.hint()
+		}
 		client := c.client(a.Key)
 		addr, length, refusal := c.view.SuitableIA(client, c.Path.Link, wish, bits, &own, taken, given...)
-		ours := refusal == storage.Granted
+		// A prefix that fits better may be free only in the share of another node.
+		ours := refusal == storage.Granted && (hinted == 0 || length == hinted)
 		if !ours {
 			addr, length, refusal = c.view.SuitableIA(client, c.Path.Link, wish, bits, nil, taken, given...)
 		}
