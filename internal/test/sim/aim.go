@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"port67/storage/lease"
 )
 
 // aim narrows a world to one subject. An ordinary world mixes everything, so it takes thousands of them until
@@ -15,6 +17,8 @@ type aim struct {
 	pool    int           // the addresses on each link; by default, there are fewer than clients
 	nodes   []int         // the sizes of the cluster; by default, it has three nodes
 	pace    time.Duration // the mean time between two faults; by default, 8 s
+	ipv6    bool          // most worlds have DHCPv6 machines; by default, few do
+	lease   lease.Seconds // the minimum lease time
 	// weights replaces what the devices do, and set changes what else was drawn. Both are optional.
 	weights *actionWeights
 	set     func(c *cluster)
@@ -114,6 +118,11 @@ var aims = map[string]aim{
 		set:     servesAlone, devices: 3,
 	},
 	"restores": {faults: []string{"restored from a backup", "reservation changed", "new configuration"}},
+	"routers": {
+		faults:  []string{"restored from a backup"},
+		weights: &actionWeights{renews: 70, leaves: 75, moves: 85},
+		devices: 2, nodes: []int{1, 3}, pace: 40 * time.Second, ipv6: true, lease: 60,
+	},
 	"hindsight": {
 		faults:  []string{"restored from a backup", "new configuration", "new configuration", "new configuration"},
 		pool:    6,
@@ -141,7 +150,8 @@ func (o *Options) sizeForAim(w *world) {
 	}
 	o.Nodes, o.Devices = cmp.Or(o.Nodes, 3), cmp.Or(o.Devices, aims[o.Aim].devices, 4+w.chance.IntN(5))
 	o.Pool, o.Lasts = cmp.Or(o.Pool, aims[o.Aim].pool, 1+w.chance.IntN(3)), cmp.Or(o.Lasts, 5*time.Minute)
-	o.faultPace, o.IPv4Only = cmp.Or(aims[o.Aim].pace, 8*time.Second), !w.oneIn(4) || o.IPv4Only
+	o.faultPace = cmp.Or(aims[o.Aim].pace, 8*time.Second)
+	o.IPv4Only = !w.oneIn(4) && !aims[o.Aim].ipv6 || o.IPv4Only
 }
 
 // takeAim overrides what was drawn for the world.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
 
+	"port67/internal/feature"
 	"port67/internal/test/clients"
 	"port67/storage"
 	"port67/storage/config"
@@ -37,6 +39,26 @@ func unitOf(l *lease.Lease) netip.Prefix {
 		return netip.PrefixFrom(l.Addr, l.Addr.BitLen())
 	}
 	return netip.PrefixFrom(l.Addr, int(l.Bits))
+}
+
+// sameResult reports whether two results have equal exported fields. The other fields relate the parts of a
+// Batch to each other, and the judge applies each part alone.
+func sameResult(a, b storage.Result) bool {
+	if reflect.DeepEqual(a, b) {
+		return true
+	}
+	if !slices.EqualFunc(a.Parts, b.Parts, sameResult) {
+		return false
+	}
+	a.Parts = b.Parts
+	other := reflect.ValueOf(b)
+	for field, value := range reflect.ValueOf(a).Fields() {
+		theirs := other.FieldByIndex(field.Index)
+		if field.IsExported() && !reflect.DeepEqual(value.Interface(), theirs.Interface()) {
+			return false
+		}
+	}
+	return true
 }
 
 // held6 checks that no other client uses any part of the unit that an IA has just received (P1).
@@ -297,6 +319,8 @@ func (j *judge) once(n *node, m *machine, r *dhcpv6.Message, t *clients.IA) {
 	first, _ := v.Lease(before.unit.Addr())
 	// A reserved unit may have become free just before a later copy of the message was answered.
 	again = again && !isReserved6(n, got.unit)
+	// So may a prefix whose length fits the router better.
+	again = again && (before.unit.Bits() == got.unit.Bits() || v.Level() < feature.LengthHints)
 	// A node that has not learnt of a DECLINE repeats the declined unit, and creates no binding (P7).
 	second, _ := v.Lease(got.unit.Addr())
 	again = again && second.Status != lease.Declined

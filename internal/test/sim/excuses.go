@@ -286,8 +286,10 @@ func (j *judge) renewed(l *lease.Lease) {
 	if len(machines) > 0 && !slices.ContainsFunc(machines, renews) {
 		return
 	}
-	if l.Bits > 0 && j.book[l.Addr].Restored == lease.Uncertain && len(machines) == 1 &&
-		machines[0].phase == rebinding {
+	old := j.book[l.Addr]
+	doubted := old.Client != l.Client || old.Restored == lease.Uncertain
+	rebinds := func(m *machine) bool { return m.phase == rebinding }
+	if l.Bits > 0 && doubted && j.view().Recovery() != 0 && slices.ContainsFunc(machines, rebinds) {
 		j.c.faults.counts[withRebinding]++
 	}
 	for i := range j.risks {

@@ -460,7 +460,7 @@ func (j *judge) appliedBy(n *node, index int, results []storage.Result) {
 	if ours, _ := storage.ViewOf(n.state).DigestAt(uint64(index)); ours != j.sums[index-1] {
 		j.broken("P9: the state of %s after entry %d is another one", n.id, index)
 	}
-	if !reflect.DeepEqual(results, j.results[index-1]) {
+	if !slices.EqualFunc(results, j.results[index-1], sameResult) {
 		j.broken("P9: entry %d has other results at %s: %+v, not %+v", index, n.id, results, j.results[index-1])
 	}
 }

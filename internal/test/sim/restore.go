@@ -279,30 +279,32 @@ func (c *cluster) revive(r *restore, kinds ...string) {
 	}
 }
 
-// meetRestore lets some machines boot or rebind just after a restore. A router without a clock boots with the
-// last leases that it had, however old they are.
+// meetRestore lets some machines rebind or boot just after a restore.
 func (m *machine) meetRestore() {
+	last := m.ias[len(m.ias)-1]
 	switch {
 	case m.absent:
 	case m.until() > m.c.w.now:
-		if m.phase != off && m.c.w.oneIn(2) {
+		if m.phase != off && !m.c.w.oneIn(4) {
 			m.restart(rebinding)
 		}
-	case m.plain() && m.ias[len(m.ias)-1].router && m.ias[len(m.ias)-1].last.IsValid():
-		m.c.faults.counts[withStaleBoot]++
-		m.bootStale()
+	case m.plain() && last.router:
+		m.bootStale(last)
 	}
 }
 
-// bootStale boots a router with leases that have expired. It does not use them without an answer.
-func (m *machine) bootStale() {
-	for _, a := range m.ias {
-		a.has = nil
-		if a.last.IsValid() {
-			a.has = []heldLease{{unit: a.last}}
+// bootStale boots a router without a clock. Its IA a remembers a prefix from long ago, which another router
+// uses by now. The router does not use the prefix without an answer.
+func (m *machine) bootStale(a *ia) {
+	for _, other := range m.c.judge.claims6 {
+		if other.ia.router && other.until > m.c.w.now && other.ia.key() != a.key() {
+			m.c.faults.counts[withStaleBoot]++
+			m.site = other.ia.m.site
+			a.has = []heldLease{{unit: other.unit}}
+			m.begin(rebooting)
+			return
 		}
 	}
-	m.begin(rebooting)
 }
 
 // wallAtRestore draws the wall time of the restoring machine, relative to the clocks that dated the backup.

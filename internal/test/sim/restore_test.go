@@ -40,9 +40,23 @@ func TestRestores_P1(t *testing.T) {
 	}
 	for _, kind := range []string{
 		fromBackup, fromChanges, fromUntil, fromFolder, withGap, withTail, withDelay, withOldConfig, withLateClient,
-		withStaleBoot, withRebinding,
 	} {
 		t.Logf("%-32s %d", kind, tally.Faults[kind])
+		if tally.Faults[kind] == 0 && tally.Worlds >= 100 {
+			t.Errorf("%q does not occur in %d worlds", kind, tally.Worlds)
+		}
+	}
+}
+
+// Running routers keep prefixes that the restored cluster is not sure of, and routers that boot get none.
+func TestRestores_P1_Routers(t *testing.T) {
+	var tally Tally
+	for seed := range bulk.Size[uint64](100, 2) {
+		v := Run(Options{Seed: seed + 1, Aim: "routers"})
+		report(t, &v)
+		tally.Add(&v)
+	}
+	for _, kind := range []string{withRebinding, withStaleBoot} {
 		if tally.Faults[kind] == 0 && tally.Worlds >= 100 {
 			t.Errorf("%q does not occur in %d worlds", kind, tally.Worlds)
 		}

@@ -123,6 +123,7 @@ const quarantineMax = 660 // seconds
 // config draws a configuration.
 func (c *cluster) config() *config.Config {
 	told := lease.Seconds(10 + c.w.chance.IntN(20<<c.w.chance.IntN(4)))
+	told = max(told, aims[c.o.Aim].lease)
 	quarantine := lease.Seconds(60 + c.w.chance.IntN(quarantineMax-59))
 	out := &config.Config{
 		Booking: c.booking(), Decline: config.Decline{Quarantine: quarantine},
