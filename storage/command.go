@@ -386,8 +386,8 @@ type Result struct {
 	Revision uint64
 	// Detail is a readable reason for a refusal. No decision depends on it.
 	Detail string
-	// repeated is set in a part of a Batch that grants the same lease as an earlier part.
-	repeated bool
+	// Repeated is set in a part of a Batch that grants a lease of an earlier part again. It stays on this node.
+	Repeated bool
 }
 
 // Refusal is the reason why a command was not carried out. It is a committed result, not an error.

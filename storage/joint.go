@@ -50,7 +50,7 @@ func markRepeats(commands []Command, parts []Result) {
 			continue
 		}
 		l := &parts[i].Lease
-		parts[i].repeated = slices.ContainsFunc(parts[:i], func(earlier Result) bool {
+		parts[i].Repeated = slices.ContainsFunc(parts[:i], func(earlier Result) bool {
 			return earlier.Refusal == Granted && earlier.Lease.Addr == l.Addr && earlier.Lease.Client == l.Client
 		})
 	}
@@ -81,7 +81,7 @@ func Flat(e Entry, results []Result) (Entry, []Result) {
 			flat.Commands, parts = append(flat.Commands, c), append(parts, results[i])
 		case len(results[i].Parts) == len(j.Commands): // Otherwise the Batch was refused as a whole.
 			for k, part := range results[i].Parts {
-				if !part.repeated {
+				if !part.Repeated {
 					flat.Commands = append(flat.Commands, j.Commands[k])
 					parts = append(parts, part)
 				}

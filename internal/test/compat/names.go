@@ -11,7 +11,8 @@ import (
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
 	return map[string]string{
-		"port67/ops/load.Denial.Served": "only the checker sees every ACK, and package chaos judges",
+		"port67/ops/load.Denial.Served":  "only the checker sees every ACK, and package chaos judges",
+		"port67/storage.Result.Repeated": "programs that compare a Result with go-cmp panic at a private field",
 	}
 }
 

@@ -41,24 +41,15 @@ func unitOf(l *lease.Lease) netip.Prefix {
 	return netip.PrefixFrom(l.Addr, int(l.Bits))
 }
 
-// sameResult reports whether two results have equal exported fields. The other fields relate the parts of a
-// Batch to each other, and the judge applies each part alone.
+// sameResult reports whether two results are equal except in Repeated, which the judge never gets because it
+// applies each part of a Batch alone.
 func sameResult(a, b storage.Result) bool {
-	if reflect.DeepEqual(a, b) {
-		return true
-	}
 	if !slices.EqualFunc(a.Parts, b.Parts, sameResult) {
 		return false
 	}
 	a.Parts = b.Parts
-	other := reflect.ValueOf(b)
-	for field, value := range reflect.ValueOf(a).Fields() {
-		theirs := other.FieldByIndex(field.Index)
-		if field.IsExported() && !reflect.DeepEqual(value.Interface(), theirs.Interface()) {
-			return false
-		}
-	}
-	return true
+	a.Repeated = b.Repeated
+	return reflect.DeepEqual(a, b)
 }
 
 // held6 checks that no other client uses any part of the unit that an IA has just received (P1).
