@@ -157,4 +157,6 @@ const (
 	LengthHints = 9
 	// SingleEvents records one event for a lease that two commands of a Batch grant.
 	SingleEvents = 9
+	// NodeAddresses6 stores the IPv6 addresses of the members, and keeps them from clients.
+	NodeAddresses6 = 9
 )
