@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"slices"
 	"time"
 
 	"port67/cluster/ctime"
@@ -31,7 +30,7 @@ type NodeInfo struct {
 	AdminAddr string
 	// Names are further DNS names for the node's certificate.
 	Names []string
-	// Addresses are the node's own IPv4 addresses on served links.
+	// Addresses are the node's own addresses on served links. Only IPv4 addresses are server identifiers.
 	Addresses []netip.Addr
 	// Version is the software version, for display.
 	Version string
@@ -48,10 +47,18 @@ func (i NodeInfo) advertise() string { return cmp.Or(i.PeerAdvertise, i.PeerList
 
 // node returns the member record for this description.
 func (i NodeInfo) node(id storage.NodeID) storage.Node {
-	return storage.Node{
-		ID: id, Name: i.Name, PeerAddr: i.advertise(), AdminAddr: i.AdminAddr, Addresses: slices.Clone(i.Addresses),
+	n := storage.Node{
+		ID: id, Name: i.Name, PeerAddr: i.advertise(), AdminAddr: i.AdminAddr,
 		Level: i.level(), Version: i.Version, Room: i.Room, Witness: i.Witness,
 	}
+	for _, a := range i.Addresses {
+		if a.Is6() {
+			n.Addresses6 = append(n.Addresses6, a)
+		} else {
+			n.Addresses = append(n.Addresses, a)
+		}
+	}
+	return n
 }
 
 // AnswerNotice identifies one client message that a node has answered.

@@ -21,6 +21,8 @@ type Node struct {
 	AdminAddr string
 	// Addresses are its IPv4 addresses on served links. They are server identifiers of the cluster.
 	Addresses []netip.Addr
+	// Addresses6 are its lasting IPv6 addresses on served links. Their only effect is that no client gets them.
+	Addresses6 []netip.Addr
 	// Level is the highest feature level it can read.
 	Level uint32
 	// Version is its software version, for display.
@@ -42,8 +44,24 @@ func (n Node) AsOf(level uint32) Node {
 	if level < feature.Rooms {
 		n.Room, n.Witness = "", false
 	}
+	if level < feature.NodeAddresses6 {
+		n.Addresses6 = nil
+	}
 	return n
 }
+
+// clone returns a copy of n that shares no memory with n.
+func (n Node) clone() Node {
+	n.Addresses = slices.Clone(n.Addresses)
+	n.Addresses6 = slices.Clone(n.Addresses6)
+	return n
+}
+
+// ownAddresses returns the addresses of n in both versions of IP.
+func (n Node) ownAddresses() []netip.Addr { return slices.Concat(n.Addresses, n.Addresses6) }
+
+// hasIPv6 reports whether n has the field of feature.NodeAddresses6.
+func (n Node) hasIPv6() bool { return len(n.Addresses6) > 0 }
 
 // placed reports whether n has a field of feature.Rooms.
 func (n Node) placed() bool { return n.Room != "" || n.Witness }
@@ -79,8 +97,7 @@ func (s *State) putNode(n Node) Result {
 		return refuse(WrongLevel, fmt.Sprintf("the node supports only feature level %d, but the cluster is at %d",
 			n.Level, s.level))
 	}
-	n = n.AsOf(s.level)
-	n.Addresses = slices.Clone(n.Addresses)
+	n = n.AsOf(s.level).clone()
 	n.Drained, n.Was, n.Replaced = n.Drained || n.Witness, "", 0
 	if known {
 		n.Drained = n.Witness || s.nodes[i].Drained && !s.nodes[i].Witness

@@ -185,7 +185,7 @@ func Check(s *State) []error {
 		}
 	}
 	for i := range s.nodes {
-		for _, a := range s.nodes[i].Addresses {
+		for _, a := range s.nodes[i].ownAddresses() {
 			if !s.nodes[i].Removed && !s.isOwn(a) {
 				report("node %q: its address %v is not recorded", s.nodes[i].ID, a)
 			}

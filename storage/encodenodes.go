@@ -27,7 +27,9 @@ func writeNodes(s *State, b []byte) []byte {
 		b = appendText(b, n.Was)
 		b = binary.AppendVarint(b, int64(n.Replaced))
 	}
-	causes := slices.ContainsFunc(s.nodes, func(n Node) bool { return s.drainCauses[n.ID] != 0 })
+	// Each further part is written only if it, or a later part, is needed.
+	ipv6 := slices.ContainsFunc(s.nodes, Node.hasIPv6)
+	causes := ipv6 || slices.ContainsFunc(s.nodes, func(n Node) bool { return s.drainCauses[n.ID] != 0 })
 	if causes || slices.ContainsFunc(s.nodes, Node.placed) { // Otherwise the section is as in earlier releases.
 		for i := range s.nodes {
 			b = appendBool(appendText(b, s.nodes[i].Room), s.nodes[i].Witness)
@@ -36,6 +38,14 @@ func writeNodes(s *State, b []byte) []byte {
 	if causes {
 		for i := range s.nodes {
 			b = binary.AppendUvarint(b, uint64(s.drainCauses[s.nodes[i].ID]))
+		}
+	}
+	if ipv6 {
+		for i := range s.nodes {
+			b = binary.AppendUvarint(b, uint64(len(s.nodes[i].Addresses6)))
+			for _, a := range s.nodes[i].Addresses6 {
+				b = appendText(b, a.AsSlice())
+			}
 		}
 	}
 	return b
@@ -60,6 +70,13 @@ func parseNodes(s *State, p *parser) {
 	if len(p.rest) > 0 {
 		for i := range s.nodes {
 			s.setDrainCause(s.nodes[i].ID, drain.Cause(p.uint32()))
+		}
+	}
+	if len(p.rest) > 0 {
+		for i := range s.nodes {
+			for range p.count() {
+				s.nodes[i].Addresses6 = append(s.nodes[i].Addresses6, p.addr())
+			}
 		}
 	}
 	s.noteNodes()

@@ -83,6 +83,10 @@ var commandLevels = []levelRow{
 	when(feature.Rooms, "a room or a witness", func(c PutNode) bool { return c.Node.placed() }),
 	when(feature.Rooms, "a room or a witness", func(c UseToken) bool { return c.Node.placed() }),
 	when(feature.Rooms, "a room or a witness", func(c ReplaceNode) bool { return c.Node.placed() }),
+	when(feature.NodeAddresses6, "IPv6 addresses of a node", func(c Found) bool { return c.Node.hasIPv6() }),
+	when(feature.NodeAddresses6, "IPv6 addresses of a node", func(c PutNode) bool { return c.Node.hasIPv6() }),
+	when(feature.NodeAddresses6, "IPv6 addresses of a node", func(c UseToken) bool { return c.Node.hasIPv6() }),
+	when(feature.NodeAddresses6, "IPv6 addresses of a node", func(c ReplaceNode) bool { return c.Node.hasIPv6() }),
 
 	kind[BeginRecovery](feature.Rivals, "a recovery after a take-over"),
 	kind[EndWaits](feature.Alone, "a reservation without a quorum"),

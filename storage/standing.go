@@ -187,7 +187,7 @@ func (s *State) isNodes(a netip.Addr) bool {
 // leasedByNodes returns the addresses of members that a client can get.
 func (s *State) leasedByNodes() (out []netip.Addr) {
 	for i := range s.nodes {
-		for _, a := range s.nodes[i].Addresses {
+		for _, a := range s.nodes[i].ownAddresses() {
 			if s.isOwn(a) && !s.isNodes(a) {
 				out = append(out, a)
 			}

@@ -222,9 +222,7 @@ func (s *State) node(id NodeID) (Node, bool) {
 	if !ok {
 		return Node{}, false
 	}
-	n := s.nodes[i]
-	n.Addresses = slices.Clone(n.Addresses)
-	return n, true
+	return s.nodes[i].clone(), true
 }
 
 func (s *State) findNode(id NodeID) (int, bool) {
@@ -234,7 +232,7 @@ func (s *State) findNode(id NodeID) (int, bool) {
 func (s *State) nodeList() []Node {
 	out := slices.Clone(s.nodes)
 	for i := range out {
-		out[i].Addresses = slices.Clone(out[i].Addresses)
+		out[i] = out[i].clone()
 	}
 	return out
 }
@@ -279,7 +277,7 @@ func (s *State) noteNodes() {
 		if n.Removed {
 			continue
 		}
-		for _, a := range n.Addresses {
+		for _, a := range n.ownAddresses() {
 			if _, taken := s.own[a]; !taken {
 				s.own[a] = n.ID
 			}
@@ -291,6 +289,27 @@ func (s *State) noteNodes() {
 // isOwn reports whether a is the address of a current member. No client can get such an address, regardless
 // of pools and reservations.
 func (s *State) isOwn(a netip.Addr) bool { _, ok := s.own[a]; return ok }
+
+// coversOwn reports whether a begins a prefix of a pool, and that prefix contains an address of a member.
+// No new router gets such a prefix. A router that has the prefix keeps it, because the member may be behind
+// that router.
+func (s *State) coversOwn(a netip.Addr) bool {
+	if !a.Is6() || s.config == nil {
+		return false
+	}
+	sub, ok := s.config.SubnetOf(a)
+	if !ok || !sub.Delegates {
+		return false
+	}
+	pool, ok := sub.PoolOf(a)
+	if !ok {
+		return false
+	}
+	prefix := netip.PrefixFrom(a, int(pool.Length))
+	return slices.ContainsFunc(s.nodes, func(n Node) bool {
+		return !n.Removed && slices.ContainsFunc(n.Addresses6, prefix.Contains)
+	})
+}
 
 // whyNotOpen returns a readable reason why a client cannot get a, which is not reserved for another client.
 func (s *State) whyNotOpen(a netip.Addr) string {
@@ -305,10 +324,10 @@ func (s *State) whyNotOpen(a netip.Addr) string {
 	return "the address of node " + name + ": exclude it from the pools"
 }
 
-// ownerOfAddress returns the member that has or had address a. It prefers a current member, because the
-// address of a removed member may have been given to its successor.
+// ownerOfAddress returns the member that has or had the IPv4 address a. It prefers a current member, because
+// the address of a removed member may have been given to its successor.
 func (s *State) ownerOfAddress(a netip.Addr) (NodeID, bool) {
-	if id, ok := s.own[a]; ok {
+	if id, ok := s.own[a]; ok && a.Is4() {
 		return id, true
 	}
 	var past NodeID

@@ -156,7 +156,7 @@ func (v View) ZoneKeys() []zone.Key { return slices.Clone(v.s.zones.Keys) }
 // ZoneTroubles returns the problems that prevent updates of zones, sorted by zone.
 func (v View) ZoneTroubles() []zone.Trouble { return slices.Clone(v.s.zones.Troubles) }
 
-// OwnerOfAddress returns the member that has, or had, a as its own address.
+// OwnerOfAddress returns the member that has, or had, a as its own IPv4 address.
 func (v View) OwnerOfAddress(a netip.Addr) (NodeID, bool) { return v.s.ownerOfAddress(a) }
 
 // FormerIdentifier reports whether a was recently the server identifier of a member or a subnet.

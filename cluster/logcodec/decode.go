@@ -358,6 +358,9 @@ func (d *decoder) node(m *raftlogv1.Node) storage.Node {
 	for _, a := range m.Addresses {
 		n.Addresses = append(n.Addresses, d.addr(a))
 	}
+	for _, a := range m.Addresses6 {
+		n.Addresses6 = append(n.Addresses6, d.addr(a))
+	}
 	return n
 }
 

@@ -263,6 +263,9 @@ func (e *encoder) node(n storage.Node) *raftlogv1.Node {
 	for _, a := range n.Addresses {
 		m.Addresses = append(m.Addresses, e.addr(a))
 	}
+	for _, a := range n.Addresses6 {
+		m.Addresses6 = append(m.Addresses6, e.addr(a))
+	}
 	return m
 }
 

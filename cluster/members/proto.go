@@ -17,6 +17,9 @@ func ToProto(n storage.Node) *peerv1.Member {
 	for _, a := range n.Addresses {
 		m.Addresses = append(m.Addresses, a.AsSlice())
 	}
+	for _, a := range n.Addresses6 {
+		m.Addresses6 = append(m.Addresses6, a.AsSlice())
+	}
 	return m
 }
 
@@ -36,10 +39,16 @@ func FromProto(m *peerv1.Member) storage.Node {
 		Level: m.GetLevel(), Version: m.GetVersion(), Drained: m.GetDrained(), Removed: m.GetRemoved(),
 		Room: m.GetRoom(), Witness: m.GetWitness(),
 	}
-	for _, b := range m.GetAddresses() {
+	n.Addresses = addressesOf(m.GetAddresses())
+	n.Addresses6 = addressesOf(m.GetAddresses6())
+	return n
+}
+
+func addressesOf(list [][]byte) (out []netip.Addr) {
+	for _, b := range list {
 		if a, ok := netip.AddrFromSlice(b); ok {
-			n.Addresses = append(n.Addresses, a)
+			out = append(out, a)
 		}
 	}
-	return n
+	return out
 }

@@ -141,7 +141,7 @@ func UpdatedRecord(old, reported storage.Node) (next storage.Node, changed bool)
 	changed = old.Name != reported.Name || old.PeerAddr != reported.PeerAddr ||
 		old.AdminAddr != reported.AdminAddr || old.Level != reported.Level || old.Version != reported.Version ||
 		!slices.Equal(old.Addresses, reported.Addresses) || old.Room != reported.Room ||
-		old.Witness != reported.Witness
+		old.Witness != reported.Witness || !slices.Equal(old.Addresses6, reported.Addresses6)
 	reported.ID, reported.Drained, reported.Removed = old.ID, old.Drained, old.Removed
 	return reported, changed && !old.Removed
 }

@@ -39,6 +39,7 @@ type link struct {
 
 	linkLocal netip.Addr     // a usable link-local IPv6 address; may be invalid
 	prefixes6 []netip.Prefix // all IPv6 addresses with their prefix lengths, except link-local ones
+	lasting6  []netip.Addr   // the addresses among prefixes6 for which isLasting is true
 	speaks6   bool           // has an IPv6 address, even if only a link-local one
 	served6   bool           // DHCPv6 clients are served
 
@@ -185,9 +186,12 @@ func (t *table) ingressOf(from unix.Sockaddr) (on *link, drop string) {
 	return on, ""
 }
 
-// same reports whether two tables look the same to users of the listener. IPv6 addresses are ignored, because
-// they change on their own and are not reported.
+// same reports whether two tables look the same to users of the listener. Only lasting IPv6 addresses count,
+// because the others change on their own and are not reported.
 func (t *table) same(o *table) bool {
+	if !slices.Equal(t.lastingAddresses6(), o.lastingAddresses6()) {
+		return false
+	}
 	return slices.EqualFunc(t.sorted, o.sorted, func(a, b *link) bool {
 		return a.index == b.index && a.name == b.name && a.mac == b.mac && a.up == b.up && a.mtu == b.mtu &&
 			a.lowerUp == b.lowerUp && a.served == b.served && slices.Equal(a.prefixes, b.prefixes)
@@ -324,6 +328,9 @@ func (t *table) add(a netlink.Addr) {
 		} else if a.Flags&unix.IFA_F_TENTATIVE == 0 {
 			l.linkLocal = addr
 		}
+		if isLasting(addr, bits, a.Flags) {
+			l.lasting6 = append(l.lasting6, addr)
+		}
 		return
 	}
 	l.prefixes = append(l.prefixes, netip.PrefixFrom(addr, bits))
@@ -336,6 +343,24 @@ func (t *table) add(a netlink.Addr) {
 	if a.Flags&unix.IFA_F_SECONDARY == 0 && !l.local.IsValid() {
 		l.local = addr
 	}
+}
+
+// isLasting reports whether the cluster should keep an IPv6 address of this machine from clients. Temporary
+// addresses (RFC 8981) would cause log entries all the time. DHCPv6 clients add their addresses as /128, and
+// the machine would lose such a lease of its own cluster at every renewal.
+func isLasting(a netip.Addr, bits, flags int) bool {
+	return a.IsGlobalUnicast() && bits < a.BitLen() && flags&unix.IFA_F_TEMPORARY == 0
+}
+
+// lastingAddresses6 implements Listener.LastingAddresses6.
+func (t *table) lastingAddresses6() (out []netip.Addr) {
+	for _, l := range t.sorted {
+		if l.served || l.served6 {
+			out = append(out, l.lasting6...)
+		}
+	}
+	slices.SortFunc(out, netip.Addr.Compare)
+	return slices.Compact(out)
 }
 
 // addSubnets records the prefixes of an interface for table.linkOf.

@@ -315,11 +315,15 @@ func (l *Listener) Addresses6() (out []netip.Addr) {
 	return out
 }
 
+// LastingAddresses6 returns Addresses6 in ascending order, without temporary addresses and DHCPv6 leases.
+func (l *Listener) LastingAddresses6() []netip.Addr { return l.links.now().lastingAddresses6() }
+
 // Reached returns the IPv4 addresses on which this node receives requests: Addresses, plus anycast and
 // service addresses.
 func (l *Listener) Reached() []netip.Addr { return l.links.now().reachedAddresses() }
 
-// Changed returns a channel that receives at least one value after the result of Addresses has changed.
+// Changed returns a channel that receives at least one value after the result of Addresses or
+// LastingAddresses6 has changed.
 func (l *Listener) Changed() <-chan struct{} { return l.changed }
 
 // watchLinks keeps the table of interfaces up to date until ctx ends.

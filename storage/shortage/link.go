@@ -1,6 +1,7 @@
 package shortage
 
 import (
+	"net/netip"
 	"slices"
 
 	"port67/storage"
@@ -16,25 +17,37 @@ const audiencesMax = 16
 // nodes, because no client can get them.
 func Usage(v storage.View, p *config.CompiledPool) lease.Usage {
 	u := v.PoolUsage(p)
-	if p.Length > 0 || p.Limit > 0 {
+	if p.Limit > 0 && p.Size() >= uint64(p.Limit) { // The limit is reached before the addresses are used up.
 		return u
 	}
-	nodes := v.Nodes()
-	for i := range nodes {
-		for _, a := range nodes[i].Addresses {
-			if nodes[i].Removed || !p.Range.Contains(a) ||
-				!slices.ContainsFunc(p.Ranges, func(r lease.Range) bool { return r.Contains(a) }) {
-				continue
-			}
-			owner, _ := v.OwnerOfAddress(a)
-			l, leased := v.Lease(a)
-			held := leased && l.FreeFrom() > v.Clock()
-			if owner == nodes[i].ID && !held && !v.Reservations().Has(a) && u.Size > u.Held {
-				u.Size--
-			}
+	for _, a := range takenByNodes(v, p) {
+		l, leased := v.Lease(a)
+		held := leased && l.FreeFrom() > v.Clock()
+		if !held && !v.Reservations().Has(a) && u.Size > u.Held {
+			u.Size--
 		}
 	}
 	return u
+}
+
+// takenByNodes returns the addresses of members in a pool, or the beginnings of the prefixes that contain
+// such addresses.
+func takenByNodes(v storage.View, p *config.CompiledPool) (out []netip.Addr) {
+	for _, n := range v.Nodes() {
+		for _, a := range slices.Concat(n.Addresses, n.Addresses6) {
+			if n.Removed || !p.Range.Contains(a) {
+				continue
+			}
+			if p.Length > 0 {
+				a = netip.PrefixFrom(a, int(p.Length)).Masked().Addr()
+			}
+			inside := slices.ContainsFunc(p.Ranges, func(r lease.Range) bool { return r.Contains(a) })
+			if inside && !slices.Contains(out, a) {
+				out = append(out, a)
+			}
+		}
+	}
+	return out
 }
 
 // OnLink returns a Shortage for each group of clients that can get no address or no prefix on a link,

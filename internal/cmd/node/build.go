@@ -103,7 +103,7 @@ func (n *Node) open() (err error) {
 	}
 	n.listenForBoot()
 	n.cluster.Node, err = cluster.Open(n.host.Cluster(n.wires.Callbacks(cluster.Options{
-		Dir: s.Data, Node: Info(s, n.host.Version, n.listener.Addresses()), Logger: log, Observer: n.counts,
+		Dir: s.Data, Node: Info(s, n.host.Version, n.ownAddresses()), Logger: log, Observer: n.counts,
 		Listen: n.host.ListenTCP, AllowSlowDisk: s.AllowSlowDisk, HistoryMax: s.HistorySize,
 		Answered: n.counts.Leases, LastMessages: n.seen.answer, Alarms: n.ownAlarms, Condition: n.holdingCondition,
 		Sources: n.sources.Encode, Timing: cluster.Timing{RoundTrip: s.RoundTrip},
@@ -349,14 +349,14 @@ func (n *Node) lifecycle(manager notifier) lifecycle {
 }
 
 // followAddresses notifies the cluster when this host's addresses change, because they are server
-// identifiers.
+// identifiers, and no client may get them.
 func (n *Node) followAddresses(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-n.listener.Changed():
-			n.cluster.SetAddresses(n.listener.Addresses())
+			n.cluster.SetAddresses(n.ownAddresses())
 		}
 	}
 }

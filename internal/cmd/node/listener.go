@@ -42,6 +42,7 @@ type ClientListener interface {
 // The node finds these optional methods by type assertions, which would miss a renamed method in silence.
 var _ interface {
 	Attached() []answering.Ingress
+	LastingAddresses6() []netip.Addr
 	Routed() []netip.Addr
 	Stuck() error
 	Unheard(netip.Addr) string
@@ -160,6 +161,15 @@ func (n *Node) withServiceLinks(c condition.Member, all []netip.Addr) condition.
 		}
 	}
 	return c
+}
+
+// ownAddresses returns the addresses that the node reports to the cluster.
+func (n *Node) ownAddresses() []netip.Addr {
+	l, ok := n.listener.(interface{ LastingAddresses6() []netip.Addr })
+	if !ok {
+		return n.listener.Addresses()
+	}
+	return slices.Concat(n.listener.Addresses(), l.LastingAddresses6())
 }
 
 // holdingCondition implements cluster.Options.Condition.

@@ -59,6 +59,10 @@ var harmless = []struct{ why, names string }{
 		ReplaceNode.Node.Replaced`,
 	},
 	{
+		"the IPv6 addresses of a member only close addresses to clients, as its IPv4 addresses do",
+		`Found.Node.Addresses6 PutNode.Node.Addresses6 UseToken.Node.Addresses6 ReplaceNode.Node.Addresses6`,
+	},
+	{
 		"a room is for display, and a witness is a drained node that receives no messages",
 		`Found.Node.Room Found.Node.Witness PutNode.Node.Room PutNode.Node.Witness UseToken.Node.Room
 		UseToken.Node.Witness ReplaceNode.Node.Room ReplaceNode.Node.Witness`,

@@ -456,6 +456,7 @@ type Member struct {
 	Removed       bool                   `protobuf:"varint,9,opt,name=removed,proto3" json:"removed,omitempty"`
 	Room          string                 `protobuf:"bytes,10,opt,name=room,proto3" json:"room,omitempty"`
 	Witness       bool                   `protobuf:"varint,11,opt,name=witness,proto3" json:"witness,omitempty"`
+	Addresses6    [][]byte               `protobuf:"bytes,12,rep,name=addresses6,proto3" json:"addresses6,omitempty"` // 16 octets each
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -565,6 +566,13 @@ func (x *Member) GetWitness() bool {
 		return x.Witness
 	}
 	return false
+}
+
+func (x *Member) GetAddresses6() [][]byte {
+	if x != nil {
+		return x.Addresses6
+	}
+	return nil
 }
 
 type HealthReportRequest struct {
@@ -4631,7 +4639,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"last_index\x18\b \x01(\x04R\tlastIndex\"\x10\n" +
 	"\x0eAbstainRequest\"\x0e\n" +
-	"\fAbstainReply\"\x98\x02\n" +
+	"\fAbstainReply\"\xb8\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -4645,7 +4653,10 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\aremoved\x18\t \x01(\bR\aremoved\x12\x12\n" +
 	"\x04room\x18\n" +
 	" \x01(\tR\x04room\x12\x18\n" +
-	"\awitness\x18\v \x01(\bR\awitness\"\xda\x02\n" +
+	"\awitness\x18\v \x01(\bR\awitness\x12\x1e\n" +
+	"\n" +
+	"addresses6\x18\f \x03(\fR\n" +
+	"addresses6\"\xda\x02\n" +
 	"\x13HealthReportRequest\x12*\n" +
 	"\x04self\x18\x01 \x01(\v2\x16.port67.peer.v1.MemberR\x04self\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x1d\n" +

@@ -4480,6 +4480,7 @@ type Node struct {
 	Replaced      int64                  `protobuf:"varint,11,opt,name=replaced,proto3" json:"replaced,omitempty"` // cluster time in seconds
 	Room          []byte                 `protobuf:"bytes,12,opt,name=room,proto3" json:"room,omitempty"`
 	Witness       bool                   `protobuf:"varint,13,opt,name=witness,proto3" json:"witness,omitempty"`
+	Addresses6    [][]byte               `protobuf:"bytes,14,rep,name=addresses6,proto3" json:"addresses6,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4603,6 +4604,13 @@ func (x *Node) GetWitness() bool {
 		return x.Witness
 	}
 	return false
+}
+
+func (x *Node) GetAddresses6() [][]byte {
+	if x != nil {
+		return x.Addresses6
+	}
+	return nil
 }
 
 // Result is the result of a command. The leader sends it to the node that forwarded the command. It is not
@@ -5360,7 +5368,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x0eResumeReceiver\x12\x1a\n" +
 	"\breceiver\x18\x01 \x01(\fR\breceiver\"?\n" +
 	"\x05Joint\x126\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\xc4\x02\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1a.port67.raftlog.v1.CommandR\bcommands\"\xe4\x02\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12\x1b\n" +
@@ -5376,7 +5384,10 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	" \x01(\fR\x03was\x12\x1a\n" +
 	"\breplaced\x18\v \x01(\x03R\breplaced\x12\x12\n" +
 	"\x04room\x18\f \x01(\fR\x04room\x12\x18\n" +
-	"\awitness\x18\r \x01(\bR\awitness\"\xc9\x02\n" +
+	"\awitness\x18\r \x01(\bR\awitness\x12\x1e\n" +
+	"\n" +
+	"addresses6\x18\x0e \x03(\fR\n" +
+	"addresses6\"\xc9\x02\n" +
 	"\x06Result\x12\x18\n" +
 	"\arefusal\x18\x01 \x01(\rR\arefusal\x12.\n" +
 	"\x05lease\x18\x02 \x01(\v2\x18.port67.raftlog.v1.LeaseR\x05lease\x12\x12\n" +
