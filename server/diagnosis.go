@@ -80,7 +80,7 @@ func (s *diagnosis) notePath(r *record) waiting.Record {
 	origin, toAll := results.OriginOf(&r.in.Ingress, &g)
 	out := waiting.Record{
 		Ingress: &r.in.Ingress, Origin: origin, Exchange: r.exchange, Turn: r.turn.Why, Outcome: r.outcome,
-		Err: r.err, BootFile: r.bootFile,
+		Err: r.err, BootFile: r.bootFile, LeaseTime: r.given[0].Time,
 	}
 	if seeking && toAll && s.results != nil {
 		s.noteReply(&out, r.began)

@@ -1,6 +1,7 @@
 package dhcp6
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -26,8 +27,8 @@ const (
 type ReplyResult struct {
 	Message
 	Outcome outcome.Outcome
-	// NoPrefix is Exhausted or NoOpenPool if the client is told that no prefix is available, and otherwise 0.
-	// The client may still get an address.
+	// NoPrefix is Exhausted, NoOpenPool or OverLimit if the client is told that no prefix is available, and
+	// otherwise 0. The client may still get an address.
 	NoPrefix outcome.Outcome
 }
 
@@ -76,6 +77,7 @@ func MakeReply(d *Decision, r *storage.Result) ReplyResult {
 func (d *Decision) leases(out *ReplyResult, r *storage.Result) (first netip.Addr) {
 	renews := d.query.Type == Renew || d.query.Type == Rebind
 	waits, served := false, 0
+	limited := false
 	out.IAs = make([]ReplyIA, 0, len(d.IAs))
 	leases := make([]Lease, len(d.IAs))
 	for i := range d.IAs {
@@ -89,20 +91,19 @@ func (d *Decision) leases(out *ReplyResult, r *storage.Result) (first netip.Addr
 			leases[i] = d.lease(&told[0])
 			ia.Leases = leases[i : i+1]
 		}
-		if has := slices.IndexFunc(ia.Leases, func(l Lease) bool { return l.Valid > 0 }); has >= 0 {
-			if served++; !first.IsValid() {
-				first = ia.Leases[has].Addr
-			}
-		}
-		if len(ia.Leases) == 0 {
-			waits = waits || unheard(refusal)
-			if unheard(refusal) || renews && !a.creates {
-				continue // The client keeps its lease and retries (P13), or another server knows it (V6-073).
-			}
+		switch has := slices.IndexFunc(ia.Leases, func(l Lease) bool { return l.Valid > 0 }); {
+		case has >= 0:
+			served++
+			first = cmp.Or(first, ia.Leases[has].Addr)
+		case !unheard(refusal) && (a.creates || !renews): // V6-064
 			ia.Status = statusOf(ia.Kind, refusal)
-			if ia.Status.Code == NoPrefixAvail && refusal == storage.Exhausted {
-				out.NoPrefix = d.whyNoPrefix()
+			limited = limited || isLimit(refusal)
+			if ia.Status.Code == NoPrefixAvail {
+				out.NoPrefix = d.whyNoPrefix(refusal)
 			}
+		case len(ia.Leases) == 0:
+			waits = waits || unheard(refusal)
+			continue // The client keeps its lease and retries (P13), or another server knows it (V6-073).
 		}
 		out.IAs = append(out.IAs, ia)
 	}
@@ -115,6 +116,8 @@ func (d *Decision) leases(out *ReplyResult, r *storage.Result) (first netip.Addr
 		out.Type, out.Outcome = 0, outcome.UnknownClient
 	case served == 0 && renews:
 		out.Outcome = outcome.Denied
+	case served == 0 && limited:
+		out.Outcome = outcome.OverLimit
 	case served == 0 && d.shutOut():
 		out.Outcome = outcome.NoOpenPoolTold
 	case served == 0:
@@ -141,8 +144,14 @@ func (d *Decision) shutOut() bool {
 	})
 }
 
-// whyNoPrefix returns the reason why no prefix was found for the client.
-func (d *Decision) whyNoPrefix() outcome.Outcome {
+// isLimit reports whether r refuses a lease although one is free.
+func isLimit(r storage.Refusal) bool { return r == storage.OverLimit || r == storage.TooMany }
+
+// whyNoPrefix returns the reason why the client gets no prefix.
+func (d *Decision) whyNoPrefix(refusal storage.Refusal) outcome.Outcome {
+	if isLimit(refusal) {
+		return outcome.OverLimit
+	}
 	if r, ok := d.reservation(); ok && r.Prefix.IsValid() || d.link.HasPoolFor(d.Classes, true) {
 		return outcome.Exhausted
 	}

@@ -109,13 +109,14 @@ func isOversight(v storage.View, c Cause, classes []string, now time.Time) bool 
 	case !linked:
 		return false
 	case c.Outcome == outcome.NoOpenPool:
-		return hasJustClosed(link, classes, config.Moment(now.Unix()))
+		return hasJustClosed(link, c.Prefixes, classes, config.Moment(now.Unix()))
 	}
 	return (c.Outcome == outcome.UnknownRelay || c.Outcome == outcome.UntrustedRelay) && GivesAddresses(v, link)
 }
 
-// hasJustClosed reports whether a pool has been open to a client until a recent date.
-func hasJustClosed(link *config.Link, classes []string, now config.Moment) bool {
+// hasJustClosed reports whether a pool of addresses, or of prefixes, has been open to a client until a recent
+// date.
+func hasJustClosed(link *config.Link, prefixes bool, classes []string, now config.Moment) bool {
 	isDated := func(name string) bool {
 		_, _, dated := config.DatedClass(name)
 		return dated
@@ -123,7 +124,7 @@ func hasJustClosed(link *config.Link, classes []string, now config.Moment) bool 
 	for _, s := range link.Subnets {
 		for _, p := range s.Pools {
 			for _, until := range [...]config.Moment{s.Until, p.Until} {
-				if until > now || until <= now-knownFor {
+				if s.Delegates != prefixes || until > now || until <= now-knownFor {
 					continue
 				}
 				then := append(slices.DeleteFunc(slices.Clone(classes), isDated), link.DatedClassesAt(until-1)...)

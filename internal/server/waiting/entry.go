@@ -77,6 +77,8 @@ func (e *entry) isOver(now time.Time) bool {
 		patience = foreignMemory
 	case e.renewsWithoutLink():
 		patience = renewalMemory
+	case e.last.final():
+		patience = max(Memory, e.last.renewsWithin)
 	case e.pause > 0:
 		patience = min(max(restartPause, 2*e.pause+acceptMax), repeatMax)
 	case e.last.granted():
@@ -138,7 +140,7 @@ func (e *entry) span() time.Duration { return max(e.last.time.Sub(e.first), e.el
 func (e *entry) failsToBoot() bool { return e.last.boots && e.reached == seeks && e.tries > triesMin }
 
 func (e *entry) keepsAsking() bool {
-	return e.last.final || e.failsToBoot() || e.tries >= triesMin && e.span() >= persistenceMin
+	return e.last.final() || e.failsToBoot() || e.tries >= triesMin && e.span() >= persistenceMin
 }
 
 // awaitsProxy reports whether the device is firmware that has no use for the answers of this node.
@@ -148,7 +150,10 @@ func (e *entry) awaitsProxy() bool { return e.last.needsProxy && e.cause.Outcome
 // longer they have asked: dhclient asks for a minute, and then pauses for up to eight.
 func (e *entry) present() time.Time {
 	const pausePerSpan = 10
-	if e.last.final || e.cause.Outcome == outcome.Exhausted { // The state shows when a full pool is repaired.
+	if e.last.final() {
+		return e.last.time.Add(max(Memory, e.last.renewsWithin))
+	}
+	if e.cause.Outcome == outcome.Exhausted { // The state shows when a full pool is repaired.
 		return e.last.time.Add(Memory)
 	}
 	return e.last.time.Add(min(max(repeatMax, pausePerSpan*e.span()), Memory))
@@ -255,15 +260,21 @@ func (e *entry) judge(v storage.View, leases []lease.Lease, now time.Time) (_ We
 		return Resident, true // The state shows the cause and its repair, so the device need not ask again.
 	}
 	lived := e.hasLived(v, leases)
-	if e.last.step == renews && (!lived || now.Sub(e.last.time) >= Memory) {
+	onPurpose := class == intended ||
+		class == unprovided && !lived && !isOversight(v, e.cause, e.last.classes, now)
+	silent := now.Sub(e.last.time) >= Memory
+	switch {
+	case e.last.final() && onPurpose: // Phones ask for a prefix in every renewal, and work without one.
+		return 0, e.last.step != renews && !silent
+	case !e.last.final() && e.last.step == renews && (!lived || silent):
 		return 0, false // The lease is from another server, or the device has gone.
-	}
-	if class == intended || class == unprovided && !lived && !isOversight(v, e.cause, e.last.classes, now) {
+	case onPurpose:
 		// The configuration provides for this device if it has an address of the other version of IP.
 		return 0, e.cause.Prefixes || !slices.ContainsFunc(leases, func(l lease.Lease) bool {
 			return !e.wants(&l) && l.StatusAt(v.Clock()) == lease.Bound
 		})
 	}
+	brief := e.span() < 2*persistenceMin && !e.failsToBoot() && !e.last.final()
 	switch granted := e.reached == requests; {
 	case now.After(e.present()), e.awaitsProxy():
 		return 0, true
@@ -271,7 +282,7 @@ func (e *entry) judge(v storage.View, leases []lease.Lease, now time.Time) (_ We
 		return Proof, true
 	case class == measured:
 		return Resident, true
-	case !e.keepsAsking(), e.span() < 2*persistenceMin && !e.failsToBoot(), granted && e.tries == triesMin:
+	case !e.keepsAsking(), brief, granted && e.tries == triesMin:
 		return 0, true // A client at the edge of a wireless network, or on a lossy line, gets that far.
 	case lived, granted, slices.Contains(e.last.classes, config.Known):
 		return Resident, true

@@ -25,6 +25,8 @@ type Record struct {
 	Outcome  outcome.Outcome
 	Err      error
 	BootFile bool // the reply names a boot file
+	// LeaseTime is the valid lifetime of the first lease that the reply grants, or 0.
+	LeaseTime lease.Seconds
 }
 
 // step is the part of a handshake to which a message belongs.
@@ -62,9 +64,12 @@ type message struct {
 	boots, needsProxy bool
 	// besides is as in Device.
 	besides bool
-	// final is true if the client does not ask again until it renews.
-	final bool
+	// renewsWithin is the lifetime of the address of a router that has got no prefix, and otherwise 0.
+	renewsWithin time.Duration
 }
+
+// final reports whether the client does not ask again until it renews.
+func (m *message) final() bool { return m.renewsWithin > 0 }
 
 // tells reports whether the record says anything about its client.
 func (r *Record) tells(s step) bool {
@@ -176,7 +181,8 @@ func step6(q *dhcp6.Query) step {
 }
 
 // Read6 is Read4 for DHCPv6. noPrefix is the reason why a router got no prefix, or 0. Such a router has an
-// entry of its own, even if it gets an address.
+// entry of its own, even if it gets an address. Its renewals count, because it sends no other message while
+// it has an address.
 func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix outcome.Outcome) {
 	const requestList, userClass, vendorClass = 6, 15, 16
 	if step6(q) == 0 || !r.tells(step6(q)) {
@@ -187,7 +193,7 @@ func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix out
 	m.hardware, _ = q.Origin(r.Ingress)
 	m.classes = d.Classes
 	m.relay = q.RelayAddress(r.Ingress.Src.Addr())
-	m.Prefixes = !q.Has(dhcp6.IANA) && m.Outcome.LacksAddress()
+	m.Prefixes = !q.Has(dhcp6.IANA) && (m.Outcome.LacksAddress() || m.Outcome == outcome.OverLimit)
 	for _, code := range [...]uint16{requestList, userClass, vendorClass} {
 		data, _ := q.Option(code)
 		m.program = crc32.Update(m.program, crc32.IEEETable, data)
@@ -197,16 +203,18 @@ func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix out
 	}
 	if needsNoAddress(&m) {
 		t.remove(r.Origin, &m)
-		return
-	}
-	if !m.Prefixes || noPrefix == 0 {
+	} else if !m.Prefixes || noPrefix == 0 {
 		t.enter(r.Origin, &m)
 	}
-	if noPrefix != 0 {
+	m.Prefixes = true
+	switch {
+	case m.step == renews && !Grants(r.Outcome): // The router begins anew.
+	case m.step == renews && noPrefix == 0 && q.Has(dhcp6.IAPD): // The state may not show this renewal.
+		t.remove(r.Origin, &m)
+	case noPrefix != 0:
 		m.Outcome = noPrefix
-		m.Prefixes = true
 		m.besides = q.Has(dhcp6.IANA)
-		m.final = Grants(r.Outcome) && q.Type == dhcp6.Request
+		m.renewsWithin = time.Duration(min(r.LeaseTime, knownFor)) * time.Second
 		t.enter(r.Origin, &m)
 	}
 }

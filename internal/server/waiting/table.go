@@ -209,8 +209,10 @@ func (t *Table) survey() *survey {
 		if r.cause.Outcome == outcome.SendFailed && t.Node.Elsewhere(r.last.exchange) {
 			r.waits = false
 		}
-		// The state may not show a renewal that another node has answered.
-		if r.last.step == renews && (!r.waits || t.Node.Elsewhere(r.last.exchange)) {
+		if r.last.final() { // Another node's answer may lack the prefix too.
+			r.served = !r.waits
+		} else if r.last.step == renews && (!r.waits || t.Node.Elsewhere(r.last.exchange)) {
+			// The state may not show a renewal that another node has answered.
 			r.waits = false
 			r.served = true
 		}

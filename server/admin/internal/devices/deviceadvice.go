@@ -75,7 +75,7 @@ func adviseOn(m *lastmessage.Message, x *adminv1.ExplainResponse, conf *config.C
 		return "Configure the DHCPv6 client of the device to request an ordinary address (IA_NA). Temporary " +
 			"addresses are obsolete in DHCPv6 (RFC 9915)."
 	case m.LacksPrefix():
-		return prefixAdvice(m, conf)
+		return prefixAdvice(m, x, conf)
 	case m.Outcome == outcome.Offered:
 		path := "DHCP snooping on the switches, and the firewall of the device"
 		if m.Relay.IsValid() {
@@ -130,7 +130,7 @@ func adviseByForecast(m *lastmessage.Message, x *adminv1.ExplainResponse, conf *
 			x.GetOutcomeAdvice()
 	case m.Outcome == outcome.RecoveringTold: // The pools need no change.
 	case m.Outcome.LacksAddress() && m.WantsPrefix && !m.WantsAddress:
-		return prefixAdvice(m, conf)
+		return prefixAdvice(m, x, conf)
 	case m.Outcome == outcome.UnknownLink && !m.Relay.IsValid():
 		return "If the device should be served, add a subnet for the interface " + m.Interface + " of " +
 			m.Node + "."
@@ -150,8 +150,13 @@ func subnetAdvice(m *lastmessage.Message, conf *config.Compiled) string {
 	return text + ". dhcpctl doctor suggests a prefix."
 }
 
-// prefixAdvice says what to do about a router that gets no prefix.
-func prefixAdvice(m *lastmessage.Message, conf *config.Compiled) string {
+// prefixAdvice says what to do about a router that gets no prefix. x is its forecast, or nil.
+func prefixAdvice(m *lastmessage.Message, x *adminv1.ExplainResponse, conf *config.Compiled) string {
+	for _, step := range x.GetSteps() {
+		if step.GetTopic() == limitTopic {
+			return "When the device asks, " + step.GetText() + ". " + outcome.OverLimit.Advice()
+		}
+	}
 	link, known := conf.Link(m.Link)
 	if known && slices.ContainsFunc(link.Subnets, func(s *config.CompiledSubnet) bool { return s.Delegates }) {
 		return "Check whether the prefix pools of " + m.Link + " are open to the router and have a free prefix: " +

@@ -8,10 +8,12 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/problems"
 	"port67/server/answering"
 	"port67/server/dhcp6"
 	"port67/server/explanation"
 	"port67/server/hostname"
+	"port67/server/outcome"
 	"port67/server/wire6"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -147,10 +149,25 @@ func explanationOf6(x *explanation.OfIPv6) *adminv1.ExplainResponse {
 	for _, l := range x.Lines() {
 		out.Steps = append(out.Steps, &adminv1.ExplainStep{Topic: l.Topic, Text: l.Text})
 	}
+	if text := limitOf6(x); text != "" {
+		out.Steps = append(out.Steps, &adminv1.ExplainStep{Topic: limitTopic, Text: text})
+	}
 	out.BootFile = bootFile6(x)
 	var told lease.Seconds
 	if out.Address, told = x.Lease(); told != 0 && told != lease.Infinite {
 		out.LeaseTime = api.SecondsOf(told)
 	}
 	return out
+}
+
+// limitTopic is the topic of the step that names the limits of a refused client.
+const limitTopic = "limit"
+
+// limitOf6 returns the text of that step, or "" if no limit refuses the client anything.
+func limitOf6(x *explanation.OfIPv6) string {
+	prefix := x.Reply.Type != 0 && dhcp6.MakeReply(&x.Decision, &x.Result).NoPrefix == outcome.OverLimit
+	if !prefix && x.Outcome != outcome.OverLimit {
+		return ""
+	}
+	return problems.LimitWords(x.Decision.Config, x.Decision.Classes, prefix)
 }

@@ -76,6 +76,9 @@ func (r *unservedReport) describe(v storage.View) {
 		r.reason = "its pool is closed while the cluster recovers after a restore or a take-over"
 	case outcome.NoOpenPool:
 		r.describeClosedPools(v)
+	case outcome.OverLimit:
+		r.reason = LimitWords(v.Config(), u.Confirming.Classes, u.Prefixes)
+		r.remedy = u.Outcome.Advice()
 	case outcome.UnknownLink:
 		if !u.Addr.IsValid() {
 			r.reason = "the subnet of its lease has been removed"
@@ -112,6 +115,33 @@ func (r *unservedReport) describe(v storage.View) {
 		r.remedy = strings.TrimSpace("dhcpctl device " + u.Confirming.Client + " shows the details. " +
 			u.Outcome.Advice())
 	}
+}
+
+// LimitWords says that a limit refuses an address or a prefix, and names the limits that are configured for a
+// client in the classes.
+func LimitWords(c *config.Compiled, classes []string, prefix bool) string {
+	text := "it gets no address, because a limit is reached"
+	if prefix {
+		text = "it gets no prefix, because a limit on addresses and prefixes together is reached"
+	}
+	if c == nil || c.Quotas == nil {
+		return text
+	}
+	var limits []string
+	add := func(name string, most uint32) {
+		if most > 0 {
+			limits = append(limits, fmt.Sprintf("%s is %d", name, most))
+		}
+	}
+	add("bindings-per-circuit", c.Quotas.PerCircuit)
+	add("bindings-per-remote-id", c.Quotas.PerRemoteID)
+	for _, name := range classes {
+		add("the limit of class "+name, c.Quotas.OfClass(name))
+	}
+	if len(limits) == 0 {
+		return text
+	}
+	return text + " (" + strings.Join(limits, ", ") + ")"
 }
 
 // about returns the reason and the remedy for one attempt. Each failed reply has its own.

@@ -1,0 +1,212 @@
+package admin_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin"
+	"port67/server/outcome"
+)
+
+const (
+	renew6         = 5
+	rackAgent6     = "2001:db8:75::1"
+	rackAddresses6 = "2001:db8:75::/64"
+	rackPrefixes   = "{range: 2001:db8:7500::/48, length: 56}"
+)
+
+// wish is a kind of lease, with the way in which devices ask for it.
+type wish struct {
+	// site has a verb for the list of pools. pool is large, and single has one address or prefix.
+	site, pool, single string
+	// ias are the IAs of a DHCPv6 device. A device with both kinds gets an address in any case.
+	ias string
+}
+
+func wishes() map[string]wish {
+	const six = "subnets: [{prefix: 2001:db8:75::/64, name: rack, pools: [%s]}]"
+	const onePrefix = "{range: 2001:db8:7500::/56, length: 56}"
+	return map[string]wish{
+		"IPv4": {
+			"subnets: [{prefix: 10.67.0.0/16}, {prefix: 10.75.0.0/24, name: rack, pools: [%s]}]",
+			"10.75.0.101-10.75.0.200", "10.75.0.101", "",
+		},
+		"an IPv6 address": {six, rackAddresses6, "2001:db8:75::101", iaNA},
+		"a prefix":        {six, rackPrefixes, onePrefix, iaPD},
+		"a prefix next to an address": {
+			strings.Replace(six, "%s", rackAddresses6+", %s", 1), rackPrefixes, onePrefix, iaNA + iaPD,
+		},
+	}
+}
+
+// wishingRack is a rack whose devices have one wish.
+type wishingRack struct {
+	rack
+	wish
+}
+
+func (s wishingRack) provide(pools, keys string) { s.configure(keys + fmt.Sprintf(s.site, pools)) }
+
+func (s wishingRack) get(device byte) {
+	if s.ias == "" {
+		s.start(device)
+		return
+	}
+	s.send6(device, rackAgent6, request6, s.ias+serverID6(s.Cluster), outcome.Acknowledged)
+}
+
+// insist lets the devices from first to last ask in vain, as real clients do: a router that has got an address
+// waits for its renewal, and other devices repeat their first message. want4 and want6 are its outcomes.
+func (s wishingRack) insist(first, last byte, want4, want6 outcome.Outcome) {
+	for _, pause := range []int{15, 4, 8, 16} {
+		s.pass(pause)
+		for device := first; device <= last; device++ {
+			switch {
+			case s.ias == "":
+				s.send(device, rackAgent, want4)
+			case s.ias != iaNA+iaPD:
+				s.send6(device, rackAgent6, solicit, s.ias, want6)
+			case pause == 15:
+				s.get(device)
+			}
+		}
+	}
+}
+
+// alarms returns the alarms about clients, with their severities.
+func (s wishingRack) alarms() (kinds, texts string) {
+	s.t.Helper()
+	conn := serveWith(s.t, admin.Options{
+		Cluster: s.Cluster, UnservedClients: s.unservedNow(), WaitingDevices: s.waitingNow(), Sources: s,
+	})
+	st, err := adminv1.NewClusterServiceClient(conn).GetStatus(deadline(s.t), &adminv1.GetStatusRequest{AllNodes: true})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for _, a := range st.GetProblems().GetAlarms() {
+		if a.GetOutcome() != "" || a.GetKind() == "no_prefix_pool" {
+			kinds += strings.TrimPrefix(a.GetSeverity().String(), "ALARM_SEVERITY_")
+			texts += a.GetText()
+		}
+	}
+	return kinds, texts
+}
+
+func (s wishingRack) want(waiting int, severity, text string) {
+	s.t.Helper()
+	devices := map[string]bool{}
+	for _, d := range s.server.WaitingDevices() {
+		if d.Outcome != outcome.Offered {
+			devices[d.Hardware] = true
+		}
+	}
+	got, texts := s.alarms()
+	if len(devices) != waiting || got != severity || !strings.Contains(texts, text) {
+		s.t.Errorf("%d devices wait, with the alarms %q: %s\nwant %d, with %q: %s", len(devices), got, texts, waiting,
+			severity, text)
+	}
+}
+
+func TestVictims_OfEveryKindOfLease(t *testing.T) {
+	t.Parallel()
+	for name, story := range map[string]func(wishingRack){
+		"a full pool": func(s wishingRack) {
+			s.provide(s.single, "")
+			s.get(1)
+			s.insist(2, 2, outcome.Exhausted, outcome.ExhaustedTold)
+			s.want(1, "CRITICAL", "")
+			s.provide(s.pool, "")
+			s.get(2)
+			s.want(0, "", "")
+		},
+		"a limit": func(s wishingRack) {
+			const class = "classes: [{name: tenants, test: 'true', limit: %d}]\n"
+			most := 1
+			if s.ias == iaNA+iaPD { // Leave room for the addresses of all routers.
+				most = 12
+			}
+			s.provide(s.pool, fmt.Sprintf(class, most))
+			s.get(1)
+			for device := byte(2); s.ias == iaNA+iaPD && device <= 11; device++ {
+				s.send6(device, rackAgent6, request6, iaNA+serverID6(s.Cluster), outcome.Acknowledged)
+			}
+			s.insist(2, 11, outcome.OverLimit, outcome.OverLimit)
+			s.want(10, "CRITICAL", "the limit of class tenants")
+		},
+		"a removed pool": func(s wishingRack) {
+			s.provide(s.pool, "")
+			s.play(3, s.get, 0)
+			s.provide("", "")
+			s.insist(1, 3, outcome.NoOpenPool, outcome.NoOpenPoolTold)
+			s.want(3, "CRITICAL", "")
+			s.provide(s.pool, "")
+			s.play(3, s.get, 1)
+			s.want(0, "", "")
+		},
+		"strangers on a link without a pool": func(s wishingRack) {
+			s.provide("", "")
+			s.insist(1, 12, outcome.NoOpenPool, outcome.NoOpenPoolTold)
+			s.want(12, "NOTICE", "")
+		},
+	} {
+		for kind, w := range wishes() {
+			t.Run(name+"/"+kind, func(t *testing.T) { story(wishingRack{newRack(t), w}) })
+		}
+	}
+}
+
+// A router that has an address asks for its missing prefix only when it renews, here every 30 minutes.
+func TestVictims_RoutersThatRenew(t *testing.T) {
+	t.Parallel()
+	const hour = "lease: 1h\n"
+	renew := func(s wishingRack, device byte) {
+		s.send6(device, rackAgent6, renew6, s.ias+serverID6(s.Cluster), outcome.Acknowledged)
+	}
+	keep := func(s wishingRack, device byte) { // The booking still covers the prefix.
+		s.send6(device, rackAgent6, renew6, s.ias+serverID6(s.Cluster), outcome.Renewed)
+	}
+	lose := func(s wishingRack) {
+		s.provide(s.pool, hour)
+		s.play(3, s.get, 0)
+		s.provide("", hour)
+		for device := range byte(3) {
+			s.pass(14 * 60)
+			renew(s, device+1)
+		}
+		s.want(3, "CRITICAL", "no prefix pool")
+	}
+	for name, story := range map[string]func(wishingRack){
+		"they get prefixes again": func(s wishingRack) {
+			lose(s)
+			s.provide(s.pool, hour)
+			s.want(3, "", "")
+			s.play(3, func(device byte) { keep(s, device) }, 60)
+			s.want(0, "", "")
+		},
+		"they are switched off": func(s wishingRack) {
+			lose(s)
+			s.pass(3600)
+			s.want(0, "", "")
+		},
+		"phones have never had a prefix": func(s wishingRack) {
+			s.provide("", hour)
+			s.play(12, s.get, 0)
+			s.pass(11 * 60)
+			s.want(0, "", "")
+			s.play(12, func(device byte) { renew(s, device) }, 19*60, 30*60)
+			s.want(0, "", "")
+		},
+		"phones ask after a pool of addresses has closed": func(s wishingRack) {
+			s.configure("subnets: [{prefix: 2001:db8:75::/64, pools: [2001:db8:75::1:0/112, " +
+				"{range: 2001:db8:75::2:0/112, until: " + s.Now().UTC().Format("2006-01-02T15:04:05Z") + "}]}]")
+			s.play(12, s.get, 60)
+			s.want(12, "NOTICE", "")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			story(wishingRack{newRack(t), wishes()["a prefix next to an address"]})
+		})
+	}
+}
