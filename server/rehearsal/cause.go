@@ -72,6 +72,26 @@ func (o *Observation) lost() netip.Addr {
 	return o.After.RunsOut
 }
 
+// hadPrefix reports whether the earlier answer has prefixes, and no address.
+func (o *Observation) hadPrefix() bool {
+	isAddress := func(l Lease) bool { return l.Bits == 0 }
+	return o.Before.HasAddress() && !slices.ContainsFunc(o.Before.Leases, isAddress)
+}
+
+// only returns o with the leases of one IA, or o itself if x is zero.
+func (o *Observation) only(x ia) *Observation {
+	if !x.valid {
+		return o
+	}
+	part := *o
+	part.Before = o.Before.only(x)
+	part.After = o.After.only(x)
+	if !part.After.HasAddress() { // The outcome describes the other IAs.
+		part.After.Outcome = outcome.ExhaustedTold
+	}
+	return &part
+}
+
 // subnetOf returns the subnet of the first address of a, or nil.
 func (s *Stage) subnetOf(a *Answer) *config.CompiledSubnet {
 	if !a.HasAddress() {
@@ -102,6 +122,10 @@ func (s *Stage) addressCause(o *Observation) Cause {
 	case s.futureCause(&c, o, sub):
 	case o.After.Kind == Silence && !ended.LacksAddress() && ended != outcome.DeniedOffLink, !a.IsValid():
 		c.Keyword, c.Why, c.Remedy = ended.String(), ended.Meaning(), ended.Remedy()
+	case !known && o.hadPrefix():
+		c.Keyword = CauseOutsidePools
+		c.Why = "The prefix is in no pool, and is not reserved."
+		c.Remedy = "Add a pool that contains the prefix, or reserve the prefix for the client."
 	case !known:
 		c.Keyword, c.Why = outcome.UnknownLink.String(), "The client's address is in no subnet."
 		c.Remedy = "Add the subnet to the configuration."
@@ -189,6 +213,8 @@ func (s *Stage) detail(c *Cause, o *Observation) {
 	case c.Keyword == x.Outcome.String():
 		c.Why = cmp.Or(sentence(x.Reason()), c.Why)
 		c.Remedy = sentence(x.Remedy())
+	case o.hadPrefix() && o.After.Outcome.LacksAddress():
+		c.Why += " No pool provides another prefix."
 	case x.Outcome.LacksAddress() || o.After.Outcome.LacksAddress():
 		c.Why += " The pools are too small to provide another address."
 	}

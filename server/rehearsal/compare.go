@@ -2,6 +2,7 @@ package rehearsal
 
 import (
 	"bytes"
+	"net/netip"
 	"slices"
 
 	"port67/internal/harmless"
@@ -20,6 +21,32 @@ type Difference struct {
 	Harmless string
 
 	code uint16 // of an option
+	ia   ia     // of an address or a prefix, if both answers have leases; otherwise zero
+}
+
+// ia identifies the leases of an answer that replace each other. All IPv4 leases have the same ia.
+type ia struct {
+	id            uint32
+	prefix, valid bool
+}
+
+func (l Lease) ia() ia { return ia{id: l.IAID, prefix: l.Bits > 0, valid: true} }
+
+// only returns a copy of a with the leases of one IA.
+func (a *Answer) only(x ia) *Answer {
+	part := *a
+	part.Leases = nil
+	part.RunsOut = netip.Addr{}
+	for _, l := range a.Leases {
+		if l.ia() != x {
+			continue
+		}
+		part.Leases = append(part.Leases, l)
+		if l.Addr == a.RunsOut {
+			part.RunsOut = l.Addr
+		}
+	}
+	return &part
 }
 
 // Compare returns the differences between two answers to the same message. d names the DHCPv4 options.
@@ -85,11 +112,8 @@ func (c *Comparer) Compare(before, after *Answer) []Difference {
 		return []Difference{{What: WhatAddress, Before: before.field(WhatAddress), After: after.field(WhatAddress)}}
 	}
 	c.before, c.after, c.found = before, after, c.found[:0]
-	c.field(WhatAddress, !slices.Equal(before.Leases, after.Leases), harmless.None)
-	if len(c.found) == 0 && after.RunsOut.IsValid() && !before.RunsOut.IsValid() {
-		c.found = append(c.found, Difference{
-			What: WhatAddress, Before: before.field(WhatAddress), After: "another address when the lease ends",
-		})
+	if !slices.Equal(before.Leases, after.Leases) || after.RunsOut.IsValid() {
+		c.leases()
 	}
 	if before.Kind == Grant && after.Kind == Grant && !after.RunsOut.IsValid() {
 		c.field(WhatLeaseTime, TimesDiffer(before.LeaseTime, after.LeaseTime), harmless.None)
@@ -110,6 +134,34 @@ func (c *Comparer) Compare(before, after *Answer) []Difference {
 		c.option(code, was, is)
 	}
 	return c.found
+}
+
+// leases adds a difference for each IA whose leases differ.
+func (c *Comparer) leases() {
+	var compared []ia
+	for _, l := range slices.Concat(c.before.Leases, c.after.Leases) {
+		if slices.Contains(compared, l.ia()) {
+			continue
+		}
+		compared = append(compared, l.ia())
+		was := c.before.only(l.ia())
+		is := c.after.only(l.ia())
+		d := Difference{What: WhatAddress, Before: was.field(WhatAddress), After: is.field(WhatAddress), ia: l.ia()}
+		if d.Before == d.After && is.RunsOut.IsValid() && !was.RunsOut.IsValid() {
+			d.After = "another " + d.unit() + " when the lease ends"
+		}
+		if d.Before != d.After {
+			c.found = append(c.found, d)
+		}
+	}
+}
+
+// unit returns the noun for the leases of a difference.
+func (d *Difference) unit() string {
+	if d.ia.prefix {
+		return "prefix"
+	}
+	return "address"
 }
 
 // TimesDiffer reports whether two lease times differ. ISC dhcpd counts from the start of the second, and its

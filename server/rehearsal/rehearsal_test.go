@@ -71,9 +71,9 @@ func TestComparer_OneClientAfterAnother(t *testing.T) {
 	after := Answer{Kind: Information, Options: []Option{{3, []byte{10, 67, 0, 2}}}}
 	for _, n := range []byte{0, 0, 1, 0} {
 		before.Options[0].Data[2], after.Options[0].Data[2] = n, n
-		want := fmt.Sprintf("[{routers 10.67.%d.1 10.67.%[1]d.2  3}]", n)
-		if got := fmt.Sprint(c.Compare(&before, &after)); got != want {
-			t.Errorf("got %s, want %s", got, want)
+		want := Difference{What: "routers", Before: fmt.Sprintf("10.67.%d.1", n), After: fmt.Sprintf("10.67.%d.2", n), code: 3}
+		if got := c.Compare(&before, &after); len(got) != 1 || got[0] != want {
+			t.Errorf("got %v, want %v", got, want)
 		}
 	}
 }

@@ -151,6 +151,7 @@ func (t *Tally) variant(s *Stage, o *Observation, d *Difference) (v *variant, ex
 	var cause Cause
 	address := d.Harmless == "" && (d.What == WhatAnswer || d.What == WhatAddress)
 	if address {
+		o = o.only(d.ia)
 		cause = s.addressCause(o)
 		key = variantKey{what: d.phrase(), before: cause.Subnet.String(), why: cause.Why}
 	} else if d.What == WhatTemporary {
@@ -252,8 +253,14 @@ func (d *Difference) phrase() string {
 	noun := ""
 	switch d.What {
 	case WhatAnswer, WhatAddress:
-		if noun = d.What; d.Before == "" {
-			return "an " + noun + " for the first time"
+		noun = d.What
+		article := "an "
+		if d.ia.prefix {
+			noun = d.unit()
+			article = "a "
+		}
+		if d.Before == "" {
+			return article + noun + " for the first time"
 		}
 	case WhatOmitted:
 		return "less, because the import omits something"

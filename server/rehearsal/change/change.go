@@ -86,7 +86,7 @@ type run struct {
 	names            map[string]*config.Link // the link on which each device was counted first
 	entrances        *rehearsal.Entrances
 	affected         []*client // in the order in which they were counted
-	losers           map[netip.Addr]*device
+	losers           map[rehearsal.Lease]*device
 	reserved         []*device             // the hosts that no node has heard
 	byClass          map[*config.Link]bool // the links on which the change depends on classes
 	kinds            *kinds                // may be nil
@@ -108,7 +108,7 @@ type run struct {
 func Rehearse(o Options) (*Result, error) {
 	r := &run{Options: o, comparer: rehearsal.Comparer{Definitions: o.Config.Definitions()}}
 	r.result.Holders, r.result.Unrouted = map[netip.Addr]*rehearsal.Group{}, map[netip.Prefix]netip.Addr{}
-	r.losers = map[netip.Addr]*device{}
+	r.losers = map[rehearsal.Lease]*device{}
 	if err := r.setStages(); err != nil {
 		return nil, err
 	}
@@ -286,9 +286,9 @@ func (r *run) renew(c *client, renewal *rehearsal.Message, starts []rehearsal.Me
 func (r *run) lose(c *client, m, start *rehearsal.Message) bool {
 	if r.withdraw(); keeps(&r.before) {
 		for _, l := range r.before.Leases {
-			r.losers[l.Addr] = c.device
+			r.losers[l] = c.device
 		}
-		c.loss = &loss{kept: r.before, at: *m, start: start}
+		c.loss = &loss{kept: r.before, at: *m, start: start, spared: r.spared(r.before.Leases)}
 		r.before = rehearsal.Answer{} // The next answer must not reuse the memory.
 	}
 	return false
@@ -319,6 +319,10 @@ func (r *run) startOver(c *client, away bool) {
 		r.m = l.at // The client gets its address back, but only after an interruption.
 		r.next.PlayInto(&r.after, &r.m)
 	}
+	for _, kept := range r.spared(l.spared) {
+		delete(r.losers, kept)
+		r.result.Holders[kept.Addr] = nil
+	}
 	r.add(c)
 }
 
@@ -341,8 +345,11 @@ func (r *run) seek(c *client, m *rehearsal.Message, away bool) {
 		if was == is && r.old.Secures(was) && !r.next.Secures(is) {
 			after.RunsOut = is
 		}
-		if slices.EqualFunc(before.Leases, after.Leases, r.interchangeable) {
-			copy(before.Leases, after.Leases)
+		for i, offered := range before.Leases {
+			j := slices.IndexFunc(after.Leases, func(l rehearsal.Lease) bool { return r.interchangeable(offered, l) })
+			if j >= 0 {
+				before.Leases[i] = after.Leases[j]
+			}
 		}
 	}
 	r.add(c)
@@ -356,7 +363,7 @@ func (r *run) seek(c *client, m *rehearsal.Message, away bool) {
 }
 
 // interchangeable reports whether two offers are equally good for a client that holds neither: they are
-// arbitrary free addresses or prefixes of the same subnet.
+// arbitrary free addresses or prefixes of the same subnet, for the same IA.
 func (r *run) interchangeable(before, after rehearsal.Lease) bool {
 	was, _ := r.old.View().Config().SubnetOf(before.Addr)
 	is, _ := r.next.View().Config().SubnetOf(after.Addr)
@@ -364,8 +371,8 @@ func (r *run) interchangeable(before, after rehearsal.Lease) bool {
 		return before == after
 	}
 	_, reserved := is.ReservationAt(after.Addr)
-	return before.Bits == after.Bits && was.Prefix.Overlaps(is.Prefix) && !reserved &&
-		!r.old.Secures(before.Addr)
+	return before.IAID == after.IAID && before.Bits == after.Bits && was.Prefix.Overlaps(is.Prefix) &&
+		!reserved && !r.old.Secures(before.Addr)
 }
 
 // add compares the answers to the current message, and counts its client.

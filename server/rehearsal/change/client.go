@@ -121,6 +121,8 @@ type loss struct {
 	kept  rehearsal.Answer // under the current configuration
 	at    rehearsal.Message
 	start *rehearsal.Message // may be nil
+	// spared has the leases of other IAs, which the client keeps with the message at.
+	spared []rehearsal.Lease
 }
 
 // merge adds another message of the client.
@@ -201,6 +203,15 @@ func (c *client) expired(now time.Time) bool {
 	return told != 0 && told != lease.Infinite && now.Sub(c.Time) > time.Duration(told)*time.Second
 }
 
+// granted returns an address or else a prefix of the client's last answer, or the invalid address. An address
+// shows the link better, because a prefix is on no link once its pool is removed.
+func (c *client) granted() netip.Addr {
+	if second := c.Leases[1]; c.Leases[0].Bits > 0 && second.Addr.IsValid() && second.Bits == 0 {
+		return second.Addr
+	}
+	return c.Leases[0].Addr
+}
+
 // seeks reports whether a client without a lease was still in need of an address after its last message.
 func (c *client) seeks() bool {
 	return !c.Leases[0].Addr.IsValid() && !c.is(dhcp4.Release, dhcp6.Release) &&
@@ -232,7 +243,7 @@ func (r *run) linkOf(c *client) *config.Link {
 	named, known := r.guide.View().Config().Link(c.Link)
 	switch own := r.served(c); {
 	case c.Leases[0].Addr.IsValid():
-		return r.linkAt(c.Leases[0].Addr)
+		return r.linkAt(c.granted())
 	case known:
 		return named
 	case c.Relay.IsValid():
@@ -291,7 +302,7 @@ func (r *run) findLeases() {
 		}
 		if d := r.devices[holder]; d != nil {
 			d.leases = append(d.leases, h)
-		} else {
+		} else if holder.link != nil || l.Bits == 0 { // The router is counted on the link of its address.
 			silent[holder.link] = append(silent[holder.link], maphash.Comparable(seed, holder))
 		}
 	}
@@ -381,7 +392,7 @@ func (r *run) onLink(c *client) netip.Addr {
 	link, ok := r.guide.View().Config().Link(c.Link)
 	switch {
 	case !ok || len(link.Subnets) == 0:
-		return c.Leases[0].Addr
+		return c.granted()
 	case c.addr.IsValid() && link.Contains(c.addr):
 		return c.addr
 	}

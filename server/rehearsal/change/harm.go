@@ -2,6 +2,7 @@ package change
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 
 	"port67/server/rehearsal"
@@ -10,20 +11,34 @@ import (
 
 // explainLosses completes Result.Holders. A holder without a different address only has to rebind.
 func (r *run) explainLosses() {
-	causes := map[string]*rehearsal.Group{}
+	type loser struct {
+		name   string
+		prefix bool // the group is about one prefix of each client
+	}
+	causes := map[loser]*rehearsal.Group{}
 	groups, _ := r.result.Groups()
 	for _, g := range groups {
 		if (g.What == rehearsal.WhatAddress || g.What == rehearsal.WhatAnswer) && g.Before != "" {
+			_, err := netip.ParsePrefix(g.Before)
 			for _, name := range g.Clients {
-				causes[name] = g
+				causes[loser{name, err == nil}] = g
 			}
 		}
 	}
-	for a, d := range r.losers {
-		if delete(r.result.Holders, a); d.compared {
-			r.result.Holders[a] = causes[d.name]
+	for l, d := range r.losers {
+		delete(r.result.Holders, l.Addr)
+		if d.compared {
+			r.result.Holders[l.Addr] = cmp.Or(causes[loser{d.name, l.Bits > 0}], causes[loser{d.name, false}])
 		}
 	}
+}
+
+// spared returns those of the leases that the current answer under the rehearsed configuration lets the
+// client keep.
+func (r *run) spared(leases []rehearsal.Lease) []rehearsal.Lease {
+	return slices.DeleteFunc(slices.Clone(leases), func(l rehearsal.Lease) bool {
+		return l.Addr == r.after.RunsOut || !slices.Contains(r.after.Leases, l)
+	})
 }
 
 // The DHCPv4 options that tell a client its router, and the client's list of requested options.
