@@ -1,13 +1,20 @@
 package admin_test
 
 import (
+	"encoding/hex"
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server"
 	"port67/server/admin"
+	"port67/server/admin/admintest"
+	"port67/server/dhcp6"
 	"port67/server/outcome"
+	"port67/storage"
+	"port67/storage/shortage"
 )
 
 const (
@@ -207,6 +214,67 @@ func TestVictims_RoutersThatRenew(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			story(wishingRack{newRack(t), wishes()["a prefix next to an address"]})
+		})
+	}
+}
+
+// dhclient ignores lifetimes of 0 next to a status, so a prefix of another router must come without one.
+func TestRenew_APrefixIsLost(t *testing.T) {
+	t.Parallel()
+	s := wishingRack{newRack(t), wishes()["a prefix next to an address"]}
+	s.provide(s.single, "")
+	s.get(1)
+	named := option6(26, strings.Repeat("\x00", 8)+"\x38"+string(netip.MustParseAddr("2001:db8:7500::").AsSlice()))
+	renew := func(device byte, want dhcp6.StatusCode) {
+		t.Helper()
+		in := new(admintest.Explainer).Served()[0]
+		in.Src = netip.AddrPortFrom(netip.MustParseAddr(rackAgent6), 547)
+		options := option6(25, strings.Repeat("\x00", 12)+named) + serverID6(s.Cluster)
+		x := s.server.Explain6(t.Context(), server.Datagram{
+			Payload: relayed6(device, rackAgent6, renew6, 1, options), Ingress: in,
+		})
+		ias := x.Reply.IAs
+		if len(ias) != 1 || len(ias[0].Leases) != 1 || ias[0].Leases[0].Valid != 0 || ias[0].Status.Code != want {
+			t.Errorf("router %d got %+v, want lifetimes of 0 and the status %d", device, ias, want)
+		}
+	}
+	renew(2, dhcp6.Success)
+	s.provide("", "")
+	renew(1, dhcp6.NoPrefixAvail)
+}
+
+func TestExplain_NamesTheLimitThatRefusesAPrefix(t *testing.T) {
+	t.Parallel()
+	s := wishingRack{newRack(t), wishes()["a prefix next to an address"]}
+	s.provide(s.pool, "classes: [{name: tenants, test: 'true', limit: 1}]\n")
+	s.get(1)
+	resp, err := explaining(t, s.Cluster, s.Explainer()).Explain(deadline(t), &adminv1.ExplainRequest{
+		Duid: hex.EncodeToString(admintest.DUID(1)), Link: rackAgent6, Delegation: true,
+	})
+	const want = "no prefix, because a limit on addresses and prefixes together is reached (the limit of class tenants is 1)"
+	if steps := fmt.Sprint(resp.GetSteps()); err != nil || !strings.Contains(steps, want) {
+		t.Errorf("got %s, %v; want %q", steps, err, want)
+	}
+}
+
+func TestUsage_LeavesOutWhatNodesHave(t *testing.T) {
+	t.Parallel()
+	s := newRelaySite(t)
+	s.configure("subnets: [{prefix: 10.75.0.0/24, pools: [10.75.0.4/30]}, " +
+		"{prefix: 2001:db8:75::/64, pools: [2001:db8:75::4/126, {range: 2001:db8:7500::/54, length: 56}]}]")
+	var self storage.Node
+	s.Read(func(v storage.View) { self, _ = v.Node(admintest.Self) })
+	self.Addresses = append(self.Addresses, netip.MustParseAddr("10.75.0.5"))
+	for _, a := range []string{"2001:db8:75::5", "2001:db8:7500:1::5", "2001:db8:7500:2::5"} {
+		self.Addresses6 = append(self.Addresses6, netip.MustParseAddr(a))
+	}
+	s.Apply(storage.PutNode{Node: self})
+	for _, first := range []string{"10.75.0.4", "2001:db8:75::4", "2001:db8:7500::"} {
+		s.Read(func(v storage.View) {
+			sub, _ := v.Config().SubnetOf(netip.MustParseAddr(first))
+			if got := shortage.Usage(v, sub.Pools[0]).Size; got != 3 {
+				t.Errorf("the pool at %s has the size %d, want 3", first, got)
+			}
 		})
 	}
 }

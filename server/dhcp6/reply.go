@@ -96,10 +96,13 @@ func (d *Decision) leases(out *ReplyResult, r *storage.Result) (first netip.Addr
 			served++
 			first = cmp.Or(first, ia.Leases[has].Addr)
 		case !unheard(refusal) && (a.creates || !renews): // V6-064
-			ia.Status = statusOf(ia.Kind, refusal)
+			status := statusOf(ia.Kind, refusal)
 			limited = limited || isLimit(refusal)
-			if ia.Status.Code == NoPrefixAvail {
+			if status.Code == NoPrefixAvail {
 				out.NoPrefix = d.whyNoPrefix(refusal)
+			}
+			if takesStatus(&ia, told) {
+				ia.Status = status
 			}
 		case len(ia.Leases) == 0:
 			waits = waits || unheard(refusal)
@@ -142,6 +145,13 @@ func (d *Decision) shutOut() bool {
 	return !slices.ContainsFunc(d.query.IAs, func(ia IA) bool {
 		return d.link.HasPoolFor(d.Classes, ia.Kind == IAPD)
 	})
+}
+
+// takesStatus reports whether an IA without a usable lease is told why. dhclient ignores lifetimes of 0 next
+// to a status, and keeps the lease until it ends. That is acceptable only for a prefix of no other router.
+func takesStatus(ia *ReplyIA, told []storage.Result) bool {
+	ofOther := func(r storage.Result) bool { return r.Refusal == storage.InUse || r.Refusal == storage.Reserved }
+	return len(ia.Leases) == 0 || ia.Kind == IAPD && !slices.ContainsFunc(told, ofOther)
 }
 
 // isLimit reports whether r refuses a lease although one is free.

@@ -165,6 +165,10 @@ func (r *unservedReport) describeClosedPools(v storage.View) {
 		r.remedy = "if routers on the link should get prefixes, add a pool such as " + PrefixPoolExample +
 			". Otherwise no action is needed: some phones and home automation hubs " +
 			"ask for a prefix, and work without one"
+		if r.severity > notice {
+			r.reason = "it has had a delegated prefix here, but the link has no prefix pool now"
+			r.remedy = "if that was a mistake, restore the pool; dhcpctl audit list shows the recent changes"
+		}
 		return
 	}
 	if r.Shortage.Pools == 0 {
