@@ -11,11 +11,10 @@ import (
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
 	return map[string]string{
-		"port67/ops/load.Denial.Served":                   "only the checker sees every ACK, and package chaos judges",
-		"port67/storage.Result.Repeated":                  "programs that compare a Result with go-cmp panic at a private field",
-		"port67/storage.Node.Addresses6":                  "the log carries it, and Addresses means server identifiers",
-		"port67/server/listen.Listener.LastingAddresses6": "only the listener knows the flags of addresses",
-		"port67/storage.Node.Addresses6":                  "Addresses means server identifiers",
+		"port67/ops/load.Denial.Served":  "only the checker sees every ACK, and package chaos judges",
+		"port67/storage.Result.Repeated": "programs that compare a Result with go-cmp panic at a private field",
+		"port67/storage.Node.Addresses6": "the log carries it, and Addresses means server identifiers",
+
 		"port67/server/listen.Listener.LastingAddresses6": "only the listener knows their flags",
 	}
 }

@@ -138,8 +138,12 @@ func (c *client) ask6(kind dhcpv6.MessageType, named map[netip.Prefix]time.Durat
 	relay := netip.MustParseAddr(fmt.Sprintf("2001:db8:%d::1", c.link))
 	peer := net.IP{0xfe, 0x80, 14: c.card[4], 15: c.card[5]}
 	expiresSoon := c.bound() && c.remaining() <= replyWait
+	var earlier time.Duration
+	if kind == dhcpv6.MessageTypeRebind { // The client runs, so it has rebound for longer than a router that boots.
+		earlier = 30 * time.Second
+	}
 	for try := range 2 {
-		m.UpdateOption(dhcpv6.OptElapsedTime(time.Duration(try) * replyWait))
+		m.UpdateOption(dhcpv6.OptElapsedTime(earlier + time.Duration(try)*replyWait))
 		forward, _ := dhcpv6.EncapsulateRelay(m, dhcpv6.MessageTypeRelayForward, relay.AsSlice(), peer)
 		forward.AddOption(dhcpv6.OptClientLinkLayerAddress(iana.HWTypeEthernet, c.card))
 		if port := c.currentPort(); port != "" {
