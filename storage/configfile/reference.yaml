@@ -718,7 +718,7 @@ subnets:
     #   the answers, and need CAP_NET_RAW. This key requires `hardware` and `address`. RARP has no leases: the
     #   device keeps the address until you remove the reservation and switch the device off. Default: off. (RFC 903)
     # one-device: Assume that only one device at a time is connected at the switch port or other place, and give the
-    #   address to a new device at once. If the old device is still connected, both devices use the same address.
+    #   address to a new device at once. If the old device still runs, even at another port, both have the address.
     #   Turning this on affects only later grants: a booking that was granted before stays firm. Default: off.
     # user-context: The JSON object that a program has stored with the host through Kea's API. It does not affect
     #   clients. Allowed: a JSON object in quotes.
