@@ -116,3 +116,16 @@ func TestServe6_V6_100_HintThatCannotWin(t *testing.T) {
 		}
 	}
 }
+
+// A router that names nothing may have released its old prefix, which this node may not know yet.
+func TestServe6_P1_NoSparePrefixForAnEmptyIA(t *testing.T) {
+	s := newSite6(t, lengths6+"    early-reuse: on")
+	s.bind(1, pd(1, "::/62"))
+	s.pass(time.Minute)
+	s.bind(1, pd(1, "::/52"))
+	s.pass(time.Minute)
+	preferred, deprecated := prefixesIn(s.say(message(dhcpv6.MessageTypeRebind, 1, pd(1))))
+	if len(preferred) != 1 || len(deprecated) != 0 {
+		t.Errorf("got %v and deprecated %v, want only the prefix that the log has granted", preferred, deprecated)
+	}
+}

@@ -266,3 +266,27 @@ func TestServe6_V6_053_ConfirmWithoutOptions(t *testing.T) {
 		}
 	}
 }
+
+// Dates and reservations depend on no option, so a CONFIRM shows them.
+func TestServe6_V6_053_ConfirmMovesDespiteGuards(t *testing.T) {
+	const old, other = `range: "2001:db8:67::10/124"`, `range: "2001:db8:67::20/124"`
+	const registration = `pools: [{` + old + `, classes: [not-known]}, {` + other + `, classes: [known]}]`
+	site := func(keys string) string { return `subnets: [{prefix: "2001:db8:67::/64", ` + keys + `}]` }
+	for name, tt := range map[string]struct{ before, after string }{
+		"the pool has closed": {
+			`pools: [{` + old + `}]`, `pools: [{` + old + `, until: 1970-01-02T00:00:00Z}, {` + other + `}]`,
+		},
+		"the device is registered": {
+			registration, registration + `, reservations: [{duid: "00:03:00:01:02:67:00:00:00:01", hostname: pc}]`,
+		},
+		"the next pool is for strangers": {`pools: [{` + old + `}]`, `pools: [{` + other + `, classes: [not-known]}]`},
+	} {
+		s := newSite6(t, site(tt.before))
+		had, _ := s.bind(1, na(1))
+		s.configure(site(tt.after))
+		s.say(message(dhcpv6.MessageTypeConfirm, 1, na(1, had[0])))
+		if s.ended != outcome.Denied {
+			t.Errorf("%s: got %v, want %v", name, s.ended, outcome.Denied)
+		}
+	}
+}

@@ -291,8 +291,8 @@ func (s *State) noteNodes() {
 func (s *State) isOwn(a netip.Addr) bool { _, ok := s.own[a]; return ok }
 
 // coversOwn reports whether a begins a prefix of a pool, and that prefix contains an address of a member.
-// No new router gets such a prefix. A router that has the prefix keeps it, because the member may be behind
-// that router.
+// The search for a free prefix skips it. A router that has or names the prefix still gets it, because the
+// member may be behind that router.
 func (s *State) coversOwn(a netip.Addr) bool {
 	if !a.Is6() || s.config == nil {
 		return false

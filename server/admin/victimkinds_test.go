@@ -192,6 +192,13 @@ func TestVictims_RoutersThatRenew(t *testing.T) {
 			s.play(3, func(device byte) { keep(s, device) }, 60)
 			s.want(0, "", "")
 		},
+		"they stop asking for prefixes": func(s wishingRack) {
+			lose(s)
+			for device := range byte(3) {
+				s.send6(device+1, rackAgent6, request6, iaNA+serverID6(s.Cluster), outcome.Acknowledged)
+			}
+			s.want(0, "", "")
+		},
 		"they are switched off": func(s wishingRack) {
 			lose(s)
 			s.pass(3600)

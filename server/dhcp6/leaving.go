@@ -9,6 +9,7 @@ import (
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/lease"
 )
 
@@ -84,19 +85,34 @@ func (c *chooser) classesDecide(old, next netip.Addr) bool {
 	if !ok {
 		return false
 	}
-	if r, reserved := from.ReservationAt(old); reserved && len(r.Class) > 0 || !from.Open(c.Classes) {
+	if r, reserved := from.ReservationAt(old); reserved && len(r.Class) > 0 {
 		return true
+	}
+	if !from.Open(c.Classes) {
+		return c.dependsOnOptions(from.Open)
 	}
 	if c.reserved(next) {
 		return false
 	}
-	if pool, ok := from.PoolOf(old); ok && !pool.Open(c.Classes) {
+	if pool, ok := from.PoolOf(old); ok && !pool.Open(c.Classes) && c.dependsOnOptions(pool.Open) {
 		return true
 	}
 	to, _ := c.Config.SubnetOf(next)
 	pool, ok := to.PoolOf(next)
-	excludes := func(class string) bool { return strings.HasPrefix(class, "not-") }
-	return ok && slices.ContainsFunc(pool.Classes, excludes)
+	return ok && c.dependsOnOptions(pool.Open)
+}
+
+// dependsOnOptions reports whether a guard would decide differently if the client were in one more class that
+// options can decide. Dates and labels depend on no option, and known does only if a class has a reservation.
+func (c *chooser) dependsOnOptions(open func(classes []string) bool) bool {
+	differs := func(class string) bool { return open(append(slices.Clip(c.Classes), class)) != open(c.Classes) }
+	if c.Config.ReservesClasses() && differs(config.Known) {
+		return true
+	}
+	return slices.ContainsFunc(c.Config.Named, func(class string) bool {
+		_, _, dated := config.DatedClass(class)
+		return !dated && !strings.HasPrefix(class, "label:") && differs(class)
+	})
 }
 
 // lost reports whether r, the result of a CONFIRM, says that the client no longer has one of its addresses.

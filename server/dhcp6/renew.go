@@ -162,10 +162,13 @@ func (c *chooser) keepOne(a *Answer, hinted uint8) {
 	fitting := slices.IndexFunc(extendable, func(l lease.Lease) bool { return l.Bits == hinted })
 	kept := extendable[max(fitting, 0)]
 	a.named = append([]Lease{{Addr: kept.Addr, Bits: kept.Bits}}, others...)
+	if a.unnamed || !c.repeatsBookings() { // An IA that names nothing may have released its leases.
+		return
+	}
 	client := c.client(a.Key)
 	for _, l := range extendable {
 		_, _, _, remaining := c.view.Renewal(l.Addr, l.Bits, &client, 0, c.self.Upper)
-		if l.Addr != kept.Addr && c.repeatsBookings() && remaining >= storage.PromiseMin {
+		if l.Addr != kept.Addr && remaining >= storage.PromiseMin {
 			a.spare = append(a.spare, Lease{Addr: l.Addr, Bits: l.Bits, Valid: uint32(remaining)})
 		}
 	}

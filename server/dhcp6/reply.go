@@ -101,7 +101,7 @@ func (d *Decision) leases(out *ReplyResult, r *storage.Result) (first netip.Addr
 			if status.Code == NoPrefixAvail {
 				out.NoPrefix = d.whyNoPrefix(refusal)
 			}
-			if takesStatus(&ia, told) {
+			if takesStatus(&ia, a, told) {
 				ia.Status = status
 			}
 		case len(ia.Leases) == 0:
@@ -148,10 +148,11 @@ func (d *Decision) shutOut() bool {
 }
 
 // takesStatus reports whether an IA without a usable lease is told why. dhclient ignores lifetimes of 0 next
-// to a status, and keeps the lease until it ends. That is acceptable only for a prefix of no other router.
-func takesStatus(ia *ReplyIA, told []storage.Result) bool {
+// to a status, and keeps the lease until it ends. That is acceptable only for a prefix that is still
+// booked for the IA.
+func takesStatus(ia *ReplyIA, a *Answer, told []storage.Result) bool {
 	ofOther := func(r storage.Result) bool { return r.Refusal == storage.InUse || r.Refusal == storage.Reserved }
-	return len(ia.Leases) == 0 || ia.Kind == IAPD && !slices.ContainsFunc(told, ofOther)
+	return len(ia.Leases) == 0 || ia.Kind == IAPD && a.known && !slices.ContainsFunc(told, ofOther)
 }
 
 // isLimit reports whether r refuses a lease although one is free.

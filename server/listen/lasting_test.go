@@ -25,16 +25,18 @@ func TestLastingAddresses6(t *testing.T) {
 		return out
 	}
 	all := tableWith(map[string]int{
-		"2001:db8::2/64": unix.IFA_F_PERMANENT, "2001:db8::3/64": unix.IFA_F_DADFAILED, "fe80::2/64": 0,
-		"2001:db8::aaaa/64": unix.IFA_F_TEMPORARY, "2001:db8::1:5/128": 0,
+		"2001:db8::2/64": unix.IFA_F_PERMANENT, "2001:db8::3/64": unix.IFA_F_PERMANENT | unix.IFA_F_DADFAILED,
+		"fe80::2/64":        unix.IFA_F_PERMANENT,
+		"2001:db8::aaaa/64": unix.IFA_F_TEMPORARY, "2001:db8::1:5/128": unix.IFA_F_PERMANENT,
+		"2001:db8::1:6/64": 0,
 	})
 	if got, want := fmt.Sprint(all.lastingAddresses6()), "[2001:db8::2 2001:db8::3]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if !all.same(tableWith(map[string]int{"2001:db8::2/64": 0, "2001:db8::3/64": 0})) {
+	if !all.same(tableWith(map[string]int{"2001:db8::2/64": unix.IFA_F_PERMANENT, "2001:db8::3/64": unix.IFA_F_PERMANENT})) {
 		t.Error("the end of a temporary address is reported as a change")
 	}
-	if all.same(tableWith(map[string]int{"2001:db8::2/64": 0})) {
+	if all.same(tableWith(map[string]int{"2001:db8::2/64": unix.IFA_F_PERMANENT})) {
 		t.Error("the end of a lasting address is not reported as a change")
 	}
 }

@@ -315,7 +315,7 @@ func (l *Listener) Addresses6() (out []netip.Addr) {
 	return out
 }
 
-// LastingAddresses6 returns Addresses6 in ascending order, without temporary addresses and DHCPv6 leases.
+// LastingAddresses6 returns the static addresses among Addresses6, in ascending order.
 func (l *Listener) LastingAddresses6() []netip.Addr { return l.links.now().lastingAddresses6() }
 
 // Reached returns the IPv4 addresses on which this node receives requests: Addresses, plus anycast and

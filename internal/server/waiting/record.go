@@ -209,6 +209,8 @@ func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix out
 	m.Prefixes = true
 	switch {
 	case m.step == renews && !Grants(r.Outcome): // The router begins anew.
+	case Grants(r.Outcome) && !q.Has(dhcp6.IAPD):
+		t.removeRouter(r.Origin, &m)
 	case m.step == renews && noPrefix == 0 && q.Has(dhcp6.IAPD): // The state may not show this renewal.
 		t.remove(r.Origin, &m)
 	case noPrefix != 0:

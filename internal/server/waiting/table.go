@@ -169,6 +169,20 @@ func (t *Table) remove(o results.Origin, m *message) {
 	delete(t.entries, h)
 }
 
+// removeRouter ends the wait of a router that has asked for an address and a prefix together, and no longer
+// asks for the prefix. A separate client for prefixes keeps waiting.
+func (t *Table) removeRouter(o results.Origin, m *message) {
+	k := keyOf(o, m)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, k.Origin = range [...]results.Origin{o, {IPv6: true}} { // The second is that of renewals.
+		h := t.hash(k)
+		if e := t.entries[h].keyed; e != nil && e.last.final() {
+			delete(t.entries, h)
+		}
+	}
+}
+
 // row is a copy of an entry.
 type row struct {
 	keyed

@@ -79,6 +79,10 @@ func (r *unservedReport) describe(v storage.View) {
 	case outcome.OverLimit:
 		r.reason = LimitWords(v.Config(), u.Confirming.Classes, u.Prefixes)
 		r.remedy = u.Outcome.Advice()
+		if u.Prefixes {
+			r.remedy += " A router that has an address gets its prefix only at its next renewal, " +
+				"so the alarm lasts until then."
+		}
 	case outcome.UnknownLink:
 		if !u.Addr.IsValid() {
 			r.reason = "the subnet of its lease has been removed"
