@@ -347,7 +347,8 @@ func (t *table) add(a netlink.Addr) {
 
 // isLasting reports whether the cluster should keep an IPv6 address of this machine from clients, because it
 // is static. Temporary addresses (RFC 8981) would cause log entries all the time, and the machine would lose
-// a lease of its own cluster at every renewal. A DHCPv6 client adds its address with a lifetime, or as a /128.
+// a lease of its own cluster at every renewal. A DHCPv6 client adds its address with a lifetime, or as a
+// /128.
 func isLasting(a netip.Addr, bits, flags int) bool {
 	return a.IsGlobalUnicast() && bits < a.BitLen() && flags&unix.IFA_F_PERMANENT != 0
 }
