@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
+	"slices"
 
 	"port67/server/dhcp6"
 )
@@ -224,6 +225,10 @@ func parseIA(q *dhcp6.Query, kind dhcp6.Kind, b []byte) bool {
 	}
 	q.IAs = append(q.IAs, ia)
 	for b = b[iaHeaderLen:]; len(b) > 0; {
+		if bits, isHint := shortHint(b); isHint && kind == dhcp6.IAPD {
+			q.AddLease(dhcp6.Lease{Addr: netip.IPv6Unspecified(), Bits: bits})
+			break
+		}
 		o, rest, ok := cut(b)
 		if ok && (kind == dhcp6.IANA && o.Code == optIAAddr || kind == dhcp6.IAPD && o.Code == optIAPrefix) {
 			var l dhcp6.Lease
@@ -238,6 +243,19 @@ func parseIA(q *dhcp6.Query, kind dhcp6.Kind, b []byte) bool {
 		b = rest
 	}
 	return true
+}
+
+// shortHint returns the length in b, the end of an IA, if b is a length hint without its last four octets.
+// dhclient 4.4 sends such a hint while it has no prefix, and would never get one if its IA were ignored
+// (V6-011).
+func shortHint(b []byte) (bits uint8, ok bool) {
+	const header, lifetimes, missing = 4, 8, 4
+	if len(b) != header+prefixLen-missing || binary.BigEndian.Uint16(b) != optIAPrefix {
+		return 0, false
+	}
+	bits = b[header+lifetimes]
+	prefix := b[header+lifetimes+1:]
+	return bits, binary.BigEndian.Uint16(b[2:]) == prefixLen && bits <= 128 && slices.Max(prefix) == 0
 }
 
 // parseLease reads an address or a prefix. Its sub-options are ignored, because a server does not use them.

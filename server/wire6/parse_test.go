@@ -112,6 +112,20 @@ func TestParse_NoMessage(t *testing.T) {
 	}
 }
 
+// This is the IA_PD in a RENEW of dhclient 4.4.3 with --prefix-len-hint 56, while it has no prefix.
+func TestParse_V6_011_ShortHintOfDhclient(t *testing.T) {
+	const hint = "\x00\x1a\x00\x19" + "\x00\x00\x00\x00\x00\x00\x00\x00\x38"
+	for prefix, wantIAs := range map[string]int{strings.Repeat("\x00", 12): 3, link[:12]: 2} {
+		q, err := Parse([]byte(request(option(optIAPD, "\x00\x00\x00\x02", times, hint, prefix))))
+		if err != nil || len(q.IAs) != wantIAs {
+			t.Fatalf("%x: got %d IAs and %v, want %d", prefix, len(q.IAs), err, wantIAs)
+		}
+		if got := q.IAs[wantIAs-1].Leases; wantIAs == 3 && (len(got) != 1 || got[0].Bits != 56) {
+			t.Errorf("got %v, want the hint ::/56", got)
+		}
+	}
+}
+
 // V6-011: a malformed part invalidates only its IA or option.
 func TestParse_V6_011_BrokenParts(t *testing.T) {
 	ia := func(more ...string) string { return option(optIANA, "\x00\x00\x00\x02", times, strings.Join(more, "")) }
