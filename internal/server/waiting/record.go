@@ -216,7 +216,9 @@ func (t *Table) Read6(r *Record, q *dhcp6.Query, d *dhcp6.Decision, noPrefix out
 	case noPrefix != 0:
 		m.Outcome = noPrefix
 		m.besides = q.Has(dhcp6.IANA)
-		m.renewsWithin = time.Duration(min(r.LeaseTime, knownFor)) * time.Second
+		if q.Type != dhcp6.Solicit { // After a rapid commit, a router counts from its first renewal.
+			m.renewsWithin = time.Duration(min(r.LeaseTime, knownFor)) * time.Second
+		}
 		t.enter(r.Origin, &m)
 	}
 }

@@ -27,15 +27,15 @@
   question: 'status|^GET /v1/cluster$'
   path: '^/out/level$'
   part: '\d+'
-- why: Finalizing adds an audit record to the 20 records of history.txt.
+- why: Finalizing adds an audit record to the 21 records of history.txt.
   only: finalized
   question: '^(dhcpctl audit list|GET /v1/audit$)'
-  path: '^/out/(records/)?21$'
+  path: '^/out/(records/)?22$'
   optional: true
 - why: The export ends with the same record.
   only: finalized
   question: '^GET /v1/audit:export'
-  path: '^/out/10$'
+  path: '^/out/11$'
   optional: true
 
 # The clock
