@@ -15,8 +15,12 @@ func (w *world) reply(payload []byte) {
 	if err != nil {
 		w.end(fmt.Errorf("a reply is malformed: %w", err))
 	}
+	c := w.clientWith(m.ClientHWAddr)
+	if m.MessageType() != dhcpv4.MessageTypeNak {
+		c.noteOffer(givenIn(m), m.MessageType() == dhcpv4.MessageTypeAck)
+	}
 	select {
-	case w.clientWith(m.ClientHWAddr).replies <- m:
+	case c.replies <- m:
 	default:
 	}
 }

@@ -23,8 +23,12 @@ func (w *world) reply6(payload []byte) {
 		w.end(fmt.Errorf("a reply is malformed: %w", err))
 	}
 	card := m.Options.ClientID().(*dhcpv6.DUIDLL).LinkLayerAddr
+	c := w.clientWith(card)
+	for a := range lifetimes(m) {
+		c.noteOffer(a, m.MessageType == dhcpv6.MessageTypeReply)
+	}
 	select {
-	case w.clientWith(card).replies6 <- m:
+	case c.replies6 <- m:
 	default:
 	}
 }

@@ -91,6 +91,11 @@ func (o *office) excuse(c *client, since time.Duration) string {
 			return "another client was quicker"
 		}
 	}
+	for _, offer := range o.offers {
+		if offer.heldUntil >= since && offer.client != c && offer.client.six == c.six {
+			return "a free address is on offer to another client"
+		}
+	}
 	return ""
 }
 
@@ -107,4 +112,29 @@ func (c *client) noteArrival(a netip.Prefix) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.arrivals[c] = c.w.now()
+}
+
+// offerHeldFor is the time for which the nodes keep an offered address from other clients.
+const offerHeldFor = 2 * time.Minute
+
+// offer is the last offer of an address. The log counts the address as free until the client takes it.
+type offer struct {
+	client    *client
+	heldUntil time.Duration // 0 if the client has taken the address
+}
+
+// noteOffer records that a node offers a to the client, or grants it.
+func (c *client) noteOffer(a netip.Prefix, granted bool) {
+	if c.link != officeLink || !a.IsSingleIP() {
+		return
+	}
+	o := c.w.office
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	taken := offer{client: c}
+	if granted || o.offers[a] == taken {
+		o.offers[a] = taken
+		return
+	}
+	o.offers[a] = offer{client: c, heldUntil: c.w.now() + offerHeldFor}
 }
