@@ -59,13 +59,8 @@ func (s *State) unmarkLeftPlaces() {
 }
 
 func (s *State) mayHaveLeft(l *lease.Lease) bool {
-	sub, ok := s.config.SubnetOf(l.Addr)
-	if !ok {
-		return false
-	}
-	r, reserved := sub.ReservationAt(l.Addr)
-	return reserved && statement.MayHaveLeft(s.level, r.Reservation, l) &&
-		!statement.Lists(s.config, r.Reservation, l)
+	r := statement.ReservationAt(ViewOf(s), l)
+	return r != nil && statement.MayHaveLeft(s.level, r, l) && !statement.Lists(s.config, r, l)
 }
 
 // Replaced reports whether identity.old-device-gone says that the holder of l is gone: the holder got the
@@ -76,7 +71,6 @@ func (v View) Replaced(l *lease.Lease) bool {
 		return false
 	}
 	sub, _ := v.s.config.SubnetOf(l.Addr)
-	r, _ := sub.ReservationAt(l.Addr)
-	gone := statement.Statement{Form: statement.BySetting, Now: r.Reservation}
+	gone := statement.Statement{Form: statement.BySetting, Now: statement.ReservationAt(v, l)}
 	return sub.Link.Identity.OldDeviceGone && gone.Covers(v, l)
 }

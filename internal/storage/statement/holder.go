@@ -73,13 +73,13 @@ func mayRunOnIPv4(v State, l *lease.Lease) bool {
 	}
 	all := v.LeasesOfDevice(lease.HardwareKey(cmp.Or(l.HType, ethernet), []byte(card)))
 	return slices.ContainsFunc(all, func(other lease.Lease) bool {
-		r := reservationAt(v, &other)
+		r := ReservationAt(v, &other)
 		return other.Addr.Is4() && isRunning(v, &other) && (r == nil || Lists(v.Config(), r, &other))
 	})
 }
 
-// reservationAt returns the reservation that is in force for the address of l, or nil.
-func reservationAt(v State, l *lease.Lease) *config.Reservation {
+// ReservationAt returns the reservation that is in force for the address of l, or nil.
+func ReservationAt(v State, l *lease.Lease) *config.Reservation {
 	sub, ok := v.Config().SubnetOf(l.Addr)
 	if !ok {
 		return nil

@@ -108,7 +108,7 @@ func (s Statement) rowApplies(v State, l *lease.Lease) bool {
 	if !reassigns(s.Was, s.Now) || Lists(v.Config(), s.Now, l) {
 		return false
 	}
-	if r := reservationAt(v, l); r != nil {
+	if r := ReservationAt(v, l); r != nil {
 		return Lists(v.Config(), r, l)
 	}
 	return !s.AmongReplacements || !isRunning(v, l) // The one flag may be meant for the other rows.
