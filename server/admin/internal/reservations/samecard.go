@@ -86,10 +86,12 @@ func (s *Service) inBothFamilies(ctx context.Context, req *adminv1.UpdateReserva
 			req.Key = pair[0].Address.String()
 		}
 	}
-	was, now, err := s.beforeAndAfter(ctx, req)
+	stored, planned, err := s.beforeAndAfter(ctx, req)
 	if err != nil {
 		return nil, nil, err
 	}
+	was := config.FromRecord(new(validCells(stored)))
+	now := config.FromRecord(new(validCells(planned)))
 	others := withCard(conf.Config, book, was.Hardware)
 	twins := twinsOf(conf, was, others)
 	if len(twins) == 0 { // An earlier call may have changed only the twin.
@@ -116,16 +118,13 @@ func (s *Service) inBothFamilies(ctx context.Context, req *adminv1.UpdateReserva
 
 // beforeAndAfter returns the reservation of req as it is, and as it would be.
 func (s *Service) beforeAndAfter(ctx context.Context, req *adminv1.UpdateReservationRequest,
-) (was, now *config.Reservation, err error) {
-	planned, err := s.tryUpdate(ctx, req)
+) (stored, planned *adminv1.Reservation, err error) {
+	planned, err = s.tryUpdate(ctx, req)
 	if err != nil {
 		return nil, nil, err
 	}
-	stored, _, err := s.lookUp(ctx, req.GetKey(), req.GetSubnet())
-	if err != nil {
-		return nil, nil, err
-	}
-	return config.FromRecord(new(validCells(stored))), config.FromRecord(new(validCells(planned))), nil
+	stored, _, err = s.lookUp(ctx, req.GetKey(), req.GetSubnet())
+	return stored, planned, err
 }
 
 // twinsOf returns those reservations with a card of r that may be its counterpart in the other IP version.

@@ -52,11 +52,7 @@ type claim struct {
 // claimOf returns the claim of one step of an update.
 func (s *Service) claimOf(ctx context.Context, step *adminv1.UpdateReservationRequest, form statement.Form,
 ) (c claim, err error) {
-	planned, err := s.tryUpdate(ctx, step)
-	if err != nil {
-		return c, err
-	}
-	stored, _, err := s.lookUp(ctx, step.GetKey(), step.GetSubnet())
+	stored, planned, err := s.beforeAndAfter(ctx, step)
 	if err != nil {
 		return c, err
 	}
