@@ -204,6 +204,12 @@ func TestVictims_RoutersThatRenew(t *testing.T) {
 			s.pass(3600)
 			s.want(0, "", "")
 		},
+		"a phone starts with a rapid commit": func(s wishingRack) {
+			const rapidCommit = 14
+			s.provide("", hour+"rapid-commit: on\n")
+			s.send6(1, rackAgent6, solicit, s.ias+option6(rapidCommit, ""), outcome.Acknowledged)
+			s.want(1, "", "")
+		},
 		"phones have never had a prefix": func(s wishingRack) {
 			s.provide("", hour)
 			s.play(12, s.get, 0)
