@@ -250,6 +250,31 @@ func TestDevice_NamesAValueThatAScriptRefuses(t *testing.T) {
 	}
 }
 
+// The alarm reads only the records that have changed, so it must remember the others.
+func TestAlarms_FollowEachRefusedValue(t *testing.T) {
+	c, ctl := deviceCluster(t)
+	const script = "next-server: node\nboot-scripts: {user-data: 'room: {{name}}'}"
+	configure(t, c, deviceSite+script)
+	after := func(want string, command ...string) {
+		t.Helper()
+		ctl(0, append([]string{"reservation"}, command...)...)
+		named := regexp.MustCompile(`\("(.*?)"\) cannot get`).FindAllStringSubmatch(ctl(0, "alarm", "list"), -1)
+		var got string
+		for _, m := range named {
+			got += m[1] + ";"
+		}
+		if got != want {
+			t.Errorf("after %q: the alarm names %q, want %q", command, got, want)
+		}
+	}
+	after("B #2;", "add", "--address", "10.71.0.6", "--hardware", "02:67:00:00:00:22", "--name", "B #2")
+	after("B #2;", "add", "--address", "10.71.0.5", "--hardware", "02:67:00:00:00:21", "--name", "A 1")
+	after("A #1;B #2;", "update", "10.71.0.5", "--name", "A #1")
+	after("A #1;", "delete", "10.71.0.6", "--yes")
+	configure(t, c, deviceSite+strings.Replace(script, "{{name}}", `"{{name}}"`, 1))
+	after("", "update", "10.71.0.5", "--note", "spare")
+}
+
 func TestAlarms_SpareValuesThatReachNoScript(t *testing.T) {
 	for why, more := range map[string]string{
 		"no subnet boots":      "boot-scripts: {go.sh: 'echo {{name}}'}",

@@ -2,12 +2,17 @@ package configfile
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 
 	"github.com/goccy/go-yaml/ast"
 
+	"port67/internal/storage/fileformat"
 	"port67/storage/config"
 )
+
+// placeholders matches the placeholders of a script, which YAML would read as mappings.
+var placeholders = regexp.MustCompile(`\{\{[^{}\n]+\}\}`)
 
 // bootScripts reads the scripts by name. Their order in the file is irrelevant.
 func (d *decoder) bootScripts(path string, n ast.Node, c *config.Config) {
@@ -18,6 +23,9 @@ func (d *decoder) bootScripts(path string, n ast.Node, c *config.Config) {
 		if text, ok := d.text(path+"."+name, p.Value); ok {
 			if block, is := p.Value.(*ast.LiteralNode); is {
 				text = block.Value.Value // In a script, the final line ending is not only layout.
+			}
+			if err := fileformat.CheckLimits(name, placeholders.ReplaceAllLiteralString(text, "x")); err != nil {
+				d.report(d.at[path+"."+name], path+"."+name, "%v: simplify the script, or put it into boot.folder", err)
 			}
 			c.BootScripts = append(c.BootScripts, config.BootScript{Name: name, Text: text})
 		}

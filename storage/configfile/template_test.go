@@ -118,6 +118,8 @@ func TestTemplate_Problems(t *testing.T) {
 		`boot-scripts: {a: "{{label.}}"}`:                         "unknown placeholder",
 		`boot-scripts: {a: x, a: y}`:                              "twice",
 		`boot-scripts: {a: ` + strings.Repeat("x", 1<<16+1) + `}`: "at most 65536",
+
+		`boot-scripts: {a.yaml: "a: {{name}}\nb: ` + strings.Repeat("[", 60_000) + `"}`: "64 levels deep",
 	} {
 		if _, problems := Decode("dhcp.yaml", []byte(text)); len(problems) != 1 || !strings.Contains(problems[0].Text, want) {
 			t.Errorf("%.70s: %v, want %q", text, problems, want)

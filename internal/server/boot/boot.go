@@ -5,7 +5,6 @@ package boot
 
 import (
 	"errors"
-	"fmt"
 	"net/netip"
 	"path"
 	"strings"
@@ -24,10 +23,10 @@ type Request struct {
 	Outdated bool
 }
 
-// Answer is the decision about a Request. Without Script and Refusal, the machine gets the file in the node's
+// Answer is the decision about a Request. Without Order and Refusal, the machine gets the file in the node's
 // folder.
 type Answer struct {
-	Script  string
+	Order   *Order
 	Refusal error
 	// Stranger is true if the source has no lease, and is in no subnet that boots from the nodes.
 	Stranger bool
@@ -38,7 +37,8 @@ type Answer struct {
 	Hardware string
 }
 
-// Decide returns the answer to r. Only the source address identifies the machine.
+// Decide returns the answer to r. Only the source address identifies the machine. Decide fills in no script,
+// because that takes too long for the lock of the state.
 func Decide(v storage.View, r Request) Answer {
 	c := v.Config()
 	if c == nil {
@@ -65,9 +65,9 @@ func Decide(v storage.View, r Request) Answer {
 	script := !a.Stranger && c.Script(name) != nil
 	a.Early, a.Stranger = script && (!leased || r.Outdated), a.Stranger && !leased
 	if script && r.Outdated {
-		a.Script, a.Refusal = "", errors.New("the node has lost the leader, so its script may be outdated")
+		a.Refusal = errors.New("the node has lost the leader, so its script may be outdated")
 	} else if script && declined {
-		a.Script, a.Refusal = "", errors.New("the address was declined, so another machine may use it")
+		a.Refusal = errors.New("the address was declined, so another machine may use it")
 	}
 	return a
 }
@@ -86,8 +86,8 @@ func Alone(v storage.View, r Request) Answer {
 		m.HType, m.Hardware = 1, string(reserved.Hardware[0])
 	}
 	a := For(c, &m, ScriptName(c, r.Folder, r.Name), v.Nodes()...)
-	if a.Refusal != nil && !a.Stranger {
-		a.Refusal = fmt.Errorf("the node has no quorum, so it uses no labels: %w", a.Refusal)
+	if a.Order != nil {
+		a.Order.withoutLabels = true
 	}
 	return a
 }
@@ -123,22 +123,9 @@ func For(c *config.Compiled, m *config.Machine, name string, nodes ...storage.No
 	if err := admit(c, m, nodes); err != nil {
 		a.Stranger, a.Refusal = true, err
 	} else if s := c.Script(name); s != nil {
-		a.Script, a.Refusal = fill(c, s, m)
+		sub, _ := c.SubnetOf(m.Address)
+		r, reserved := sub.ReservationAt(m.Address)
+		a.Order = &Order{Script: s, Machine: *m, mustLeave: reserved && !r.Is(m.Reservation)}
 	}
 	return a
-}
-
-// fill returns a script for m, whose address is in a subnet of c. A machine that must give up its address
-// gets no script with that address, because an installer would make it permanent.
-func fill(c *config.Compiled, s *config.BootScript, m *config.Machine) (string, error) {
-	sub, _ := c.SubnetOf(m.Address)
-	text, err := checkedScript(s, m)
-	if r, reserved := sub.ReservationAt(m.Address); err == nil && reserved && !r.Is(m.Reservation) {
-		without := *m
-		without.Address = netip.Addr{}
-		if _, err := s.For(&without); err != nil {
-			return "", fmt.Errorf("its address is reserved for another machine: see dhcpctl device %v", m.Address)
-		}
-	}
-	return text, err
 }

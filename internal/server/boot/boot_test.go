@@ -61,7 +61,8 @@ subnets:
 	} {
 		c.Read(func(v storage.View) {
 			a := boot.Decide(v, boot.Request{From: netip.MustParseAddr(test.from), Name: test.name})
-			if got := fmt.Sprintf("%s, %v, early %t", a.Script, a.Refusal, a.Early); got != test.want {
+			script, refusal := a.Script(nil)
+			if got := fmt.Sprintf("%s, %v, early %t", script, refusal, a.Early); got != test.want {
 				t.Errorf("%s asks for %s: %s, want %s", test.from, test.name, got, test.want)
 			}
 		})
@@ -101,7 +102,8 @@ subnets: [{prefix: 10.67.0.0/24, next-server: node, pools: [10.67.0.20-10.67.0.2
 		t.Helper()
 		c.Read(func(v storage.View) {
 			a := boot.Decide(v, boot.Request{From: netip.MustParseAddr(from), Name: name, Folder: "/srv/tftp"})
-			if got := fmt.Sprintf("%s, %v", a.Script, a.Refusal); !strings.HasPrefix(got, want) {
+			script, refusal := a.Script(nil)
+			if got := fmt.Sprintf("%s, %v", script, refusal); !strings.HasPrefix(got, want) {
 				t.Errorf("%s asks for %s: %s, want %s", from, name, got, want)
 			}
 		})

@@ -1,79 +1,168 @@
 package boot
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
+	"port67/internal/storage/fileformat"
 	"port67/internal/storage/placeholder"
 	"port67/storage/config"
+	"port67/storage/reservation"
 )
 
 // standIn is a value that is valid in every format, with and without quotes.
 const standIn = "true"
 
+var namePlaceholder = regexp.MustCompile(`\{\{[^{}\w]*name[^{}\w]*\}\}`)
+
 // checkedScript returns a script for m, unless a name or a label breaks the format of the script
-// (design/boot.md#templates).
-func checkedScript(s *config.BootScript, m *config.Machine) (string, error) {
+// (design/boot.md#templates). verdicts may be nil.
+func checkedScript(s *config.BootScript, m *config.Machine, verdicts Verdicts) (string, error) {
 	text, err := s.For(m)
 	if err != nil || m.Reservation == nil {
 		return text, err
 	}
-	if f, found := formatOf(s.Name, text); found {
-		if what := f.breakingValue(s, *m); what != "" {
-			return "", fmt.Errorf("the %s %w, because %s reads a part of it as syntax: %s",
-				what, placeholder.ErrNoText, f.name, f.remedy)
-		}
+	t := trial{format: fileformat.Of(s.Name, text), script: s, machine: *m, own: m.Reservation}
+	switch {
+	case t.isHarmless(text):
+	case verdicts == nil:
+		err = t.run()
+	default:
+		err = verdicts.Of(t.key(text), t.run)
+	}
+	if err != nil {
+		return "", err
 	}
 	return text, nil
 }
 
-// breakingValue names the value of m that breaks a script, or returns an empty text. It begins with stand-ins
-// for all values, and puts the values back one by one. Only a label may add structure, such as a list.
-func (f format) breakingValue(s *config.BootScript, m config.Machine) (what string) {
-	own := m.Reservation
-	trial := *own
-	trial.Name = standIn
-	trial.Labels = slices.Clone(own.Labels)
-	for i := range trial.Labels {
-		trial.Labels[i].Value = standIn
+// trial finds the value of a reservation that breaks a script.
+type trial struct {
+	format  fileformat.Format
+	script  *config.BootScript
+	machine config.Machine // with stand-ins, while the trial runs
+	own     *config.CompiledReservation
+}
+
+// isHarmless reports whether the filled-in script needs no trial. That holds for most machines.
+func (t *trial) isHarmless(text string) bool {
+	if t.format == fileformat.YAML {
+		return !t.doubtsName() && !slices.ContainsFunc(t.own.Labels, t.doubtsLabel)
 	}
-	m.Reservation = &trial
-	want, valid := f.read(s, &m)
-	if !valid { // The script has another format, or a dialect that the library does not know.
-		return ""
+	_, err := t.format.Parse(text)
+	return err == nil
+}
+
+func (t *trial) doubtsName() bool {
+	return t.doubts(t.own.Name) && namePlaceholder.MatchString(t.script.Text)
+}
+
+func (t *trial) doubtsLabel(l reservation.Label) bool {
+	return t.doubts(l.Value) && mentionsLabel(t.script, l.Key)
+}
+
+func (t *trial) doubts(value string) bool {
+	return value != "" && (t.format != fileformat.YAML || !fileformat.IsPlain(value))
+}
+
+func mentionsLabel(s *config.BootScript, key string) bool {
+	return strings.Contains(s.Text, "label."+key)
+}
+
+// key returns everything on which the result of run depends. text is the filled-in script.
+func (t *trial) key(text string) string {
+	parts := []string{t.script.Name, t.script.Text, text, t.own.Name}
+	for _, l := range t.own.Labels {
+		if mentionsLabel(t.script, l.Key) {
+			parts = append(parts, l.Key, l.Value)
+		}
 	}
-	trial.Name = own.Name
-	got, valid := f.read(s, &m)
-	if !valid || got.hidesMoreThan(want) || !slices.Equal(got.structure, want.structure) {
-		return "name"
+	return strings.Join(parts, "\x00")
+}
+
+// run begins with stand-ins for all doubtful values, and puts the values back one by one. Only a label may
+// add structure, such as a list.
+func (t *trial) run() (refusal error) {
+	tried := t.withStandIns()
+	t.machine.Reservation = tried
+	plain, err := t.parse()
+	switch {
+	case errors.Is(err, fileformat.ErrLimit):
+		return fmt.Errorf("the script %w", err)
+	case err != nil: // The script has another format, or a dialect that the library does not know.
+		return nil
 	}
-	for i, l := range own.Labels {
-		if !strings.Contains(s.Text, "label."+l.Key) {
+	if t.doubtsName() {
+		tried.Name = t.own.Name
+		got, err := t.parse()
+		if err != nil || hidesMore(got, plain) || !slices.Equal(got.Structure, plain.Structure) {
+			return t.refusal("name", err)
+		}
+	}
+	for i, l := range t.own.Labels {
+		if !t.doubtsLabel(l) {
 			continue
 		}
-		trial.Labels[i] = l
-		if got, valid := f.read(s, &m); valid && !got.hidesMoreThan(want) {
-			what = "" // This label may complete an earlier label.
-		} else if what == "" {
-			what = fmt.Sprintf("label %q", l.Key)
+		tried.Labels[i] = l
+		got, err := t.parse()
+		switch what := fmt.Sprintf("label %q", l.Key); {
+		case errors.Is(err, fileformat.ErrLimit):
+			return t.refusal(what, err)
+		case err == nil && !hidesMore(got, plain):
+			refusal = nil // This label may complete an earlier label.
+		case refusal == nil:
+			refusal = t.refusal(what, err)
 		}
 	}
-	return what
+	return refusal
 }
 
-// read fills in a script and parses the result.
-func (f format) read(s *config.BootScript, m *config.Machine) (o outline, valid bool) {
-	text, err := s.For(m)
-	if err != nil {
-		return outline{}, false
+// withStandIns returns a copy of the reservation without its doubtful values.
+func (t *trial) withStandIns() *config.CompiledReservation {
+	r := *t.own
+	if t.doubtsName() {
+		r.Name = standIn
 	}
-	return f.parse(strings.TrimPrefix(text, byteOrderMark))
+	r.Labels = slices.Clone(r.Labels)
+	for i, l := range r.Labels {
+		if t.doubtsLabel(l) {
+			r.Labels[i].Value = standIn
+		}
+	}
+	return &r
 }
 
-// hidesMoreThan reports whether a value begins a hidden part of o. plain is the outline with stand-ins.
-func (o outline) hidesMoreThan(plain outline) bool {
-	return !slices.EqualFunc(o.hidden, plain.hidden, func(got, want string) bool {
+// parse fills in the script and parses the result.
+func (t *trial) parse() (fileformat.Outline, error) {
+	text, err := t.script.For(&t.machine)
+	if err != nil {
+		return fileformat.Outline{}, err
+	}
+	return t.format.Parse(text)
+}
+
+// refusal returns the error for a value. cause is the error of parse, and may be nil.
+func (t *trial) refusal(what string, cause error) error {
+	if errors.Is(cause, fileformat.ErrLimit) {
+		return fmt.Errorf("the %s %w, because the file then %w", what, placeholder.ErrNoText, cause)
+	}
+	remedy := "put double quotes around the whole text with the placeholder"
+	switch t.format {
+	case fileformat.XML:
+		remedy = "remove characters such as `&` and `<` from the value"
+	case fileformat.JSON:
+		remedy = "correct the value, or put double quotes around the placeholder"
+	}
+	return fmt.Errorf("the %s %w, because %v reads a part of it as syntax: %s", what, placeholder.ErrNoText,
+		t.format, remedy)
+}
+
+// hidesMore reports whether a value begins a hidden part of o. plain is the outline with stand-ins.
+func hidesMore(o, plain fileformat.Outline) bool {
+	return !slices.EqualFunc(o.Hidden, plain.Hidden, func(got, want string) bool {
 		beginning, _, _ := strings.Cut(want, standIn)
 		return strings.HasPrefix(got, beginning)
 	})

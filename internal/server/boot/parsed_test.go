@@ -2,11 +2,13 @@ package boot
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
 
+	"port67/internal/storage/fileformat"
 	"port67/internal/storage/placeholder"
 	"port67/storage/config"
 	"port67/storage/reservation"
@@ -38,14 +40,14 @@ func TestCheckedScript_NoValueBreaksAFile(t *testing.T) {
 		{"a.yaml", "v: {{label.v}}\n", "!!str 12", "!old rack"},
 	} {
 		s := &config.BootScript{Name: c.file, Text: c.text}
-		if got, err := checkedScript(s, machineWith(c.accepted)); !strings.Contains(got, c.accepted) {
+		if got, err := checkedScript(s, machineWith(c.accepted), nil); !strings.Contains(got, c.accepted) {
 			t.Errorf("%q in %q: got %q, %v; want the script", c.accepted, c.text, got, err)
 		}
 		want := `the label "v" `
 		if strings.Contains(c.text, "{{name}}") {
 			want = "the name "
 		}
-		_, err := checkedScript(s, machineWith(c.refused))
+		_, err := checkedScript(s, machineWith(c.refused), nil)
 		if !errors.Is(err, placeholder.ErrNoText) || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q in %q: got %v, want a refusal of %s", c.refused, c.text, err, want)
 		}
@@ -57,11 +59,11 @@ func TestCheckedScript_NoValueBreaksAFile(t *testing.T) {
 
 func TestCheckedScript_OtherFormatsAreServed(t *testing.T) {
 	page := &config.BootScript{Name: "a.html", Text: `<p title="{{name}}"></p>`}
-	if _, err := checkedScript(page, machineWith("Q&A")); err != nil {
+	if _, err := checkedScript(page, machineWith("Q&A"), nil); err != nil {
 		t.Errorf("HTML: got %v, want the page", err)
 	}
 	for _, text := range []string{"<<CONFIG>>\nid=\"{{name}}\"", "[pc]\nid=\"{{name}}\"", "#!ipxe\necho {{name}}"} {
-		if _, err := checkedScript(&config.BootScript{Text: text}, machineWith("Q&A #4")); err != nil {
+		if _, err := checkedScript(&config.BootScript{Text: text}, machineWith("Q&A #4"), nil); err != nil {
 			t.Errorf("%q: got %v, want the script", text, err)
 		}
 	}
@@ -80,10 +82,38 @@ func TestCheckedScript_AgreesWithAnotherYAMLParser(t *testing.T) {
 				}
 				var read map[string]any
 				correct := yaml.Unmarshal([]byte(text), &read) == nil && read["v"] == name
-				if _, err := checkedScript(s, machineWith(name)); (err == nil) != correct {
+				if _, err := checkedScript(s, machineWith(name), nil); (err == nil) != correct {
 					t.Errorf("%q in %q: got %v, but the other parser reads %v", name, place, err, read)
 				}
 			}
+		}
+	}
+}
+
+func TestCheckedScript_ALabelExceedsALimit(t *testing.T) {
+	merges := "[&a0 {k: v}"
+	for i := range 30 {
+		merges += fmt.Sprintf(", &a%d {<<: [*a%d, *a%[2]d]}", i+1, i)
+	}
+	for _, value := range []string{merges + "]", strings.Repeat("[", 32<<10) + strings.Repeat("]", 32<<10)} {
+		bare := &config.BootScript{Text: "#cloud-config\nv: {{label.v}}\n"}
+		_, err := checkedScript(bare, machineWith(value), nil)
+		if !errors.Is(err, placeholder.ErrNoText) || !errors.Is(err, fileformat.ErrLimit) {
+			t.Errorf("%.20s: got %v, want a refusal that names the limit", value, err)
+		}
+		quoted := &config.BootScript{Text: "#cloud-config\nv: '{{label.v}}'\n"}
+		if _, err := checkedScript(quoted, machineWith(value), nil); err != nil {
+			t.Errorf("%.20s between quotes: got %v, want the script", value, err)
+		}
+	}
+}
+
+func TestShape_HashesAndKeysShareOneCheck(t *testing.T) {
+	for _, pair := range [][2]string{
+		{"$6$a.b$c/d.e", "$6$fg$hi/"}, {"ssh-ed25519 AAAA+b/c", "ssh-ed25519 AAAAd//e+"},
+	} {
+		if shape(pair[0]) != shape(pair[1]) {
+			t.Errorf("%q have the shapes %q and %q, want one", pair, shape(pair[0]), shape(pair[1]))
 		}
 	}
 }

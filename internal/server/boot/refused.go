@@ -47,23 +47,42 @@ func (r Refusals) Sentences() (out []string) {
 	return out
 }
 
-// FindRefusals checks the records to which the nodes serve boot files. Records whose values differ only in
-// letters and digits share one check, because filling in all scripts for each could take seconds.
-func FindRefusals(c *config.Compiled, nodes []storage.Node, records iter.Seq[reservation.Record]) Refusals {
-	var found Refusals
-	if c == nil || len(c.Config.BootScripts) == 0 {
-		return found
+// Checker finds the values that the scripts of a configuration refuse. Records whose values differ only in
+// letters and digits share one check, because filling in all scripts for each could take minutes.
+type Checker struct {
+	conf    *config.Compiled
+	used    map[string]bool // whether a script mentions a label
+	byShape map[string][]string
+}
+
+// Use makes c the configuration to check against. The Checker keeps its results if the scripts stay the same.
+func (k *Checker) Use(c *config.Compiled) {
+	if k.conf == nil || !slices.Equal(k.conf.Config.BootScripts, c.Config.BootScripts) {
+		k.used = map[string]bool{}
+		k.byShape = map[string][]string{}
 	}
-	used := usedLabels{c.Config.BootScripts, map[string]bool{}}
-	byShape := map[string][]string{}
+	k.conf = c
+}
+
+// Reasons is RefusedValues for the shape of r.
+func (k *Checker) Reasons(r *reservation.Record) []string {
+	if len(k.conf.Config.BootScripts) == 0 {
+		return nil
+	}
+	key := k.shapeOf(r)
+	reasons, seen := k.byShape[key]
+	if !seen {
+		reasons = RefusedValues(k.conf, r)
+		k.byShape[key] = reasons
+	}
+	return reasons
+}
+
+// Refusals checks the records to which the nodes serve boot files.
+func (k *Checker) Refusals(nodes []storage.Node, records iter.Seq[reservation.Record]) (found Refusals) {
 	for r := range records {
-		key := used.shapeOf(&r)
-		reasons, seen := byShape[key]
-		if !seen {
-			reasons = RefusedValues(c, &r)
-			byShape[key] = reasons
-		}
-		if len(reasons) == 0 || !admitsRecord(c, &r, nodes) {
+		reasons := k.Reasons(&r)
+		if len(reasons) == 0 || !admitsRecord(k.conf, &r, nodes) {
 			continue
 		}
 		found.Machines++
@@ -74,6 +93,16 @@ func FindRefusals(c *config.Compiled, nodes []storage.Node, records iter.Seq[res
 	return found
 }
 
+// FindRefusals is Refusals for a new Checker. c may be nil.
+func FindRefusals(c *config.Compiled, nodes []storage.Node, records iter.Seq[reservation.Record]) Refusals {
+	if c == nil || len(c.Config.BootScripts) == 0 {
+		return Refusals{}
+	}
+	var k Checker
+	k.Use(c)
+	return k.Refusals(nodes, records)
+}
+
 // RefusedValues names the scripts that the machine of r cannot get because of a value in r, with the reasons.
 func RefusedValues(c *config.Compiled, r *reservation.Record) (reasons []string) {
 	m := config.Machine{
@@ -81,7 +110,7 @@ func RefusedValues(c *config.Compiled, r *reservation.Record) (reasons []string)
 		Reservation: &config.CompiledReservation{Reservation: config.FromRecord(r), Name: r.Name, Labels: r.Labels},
 	}
 	for _, s := range c.Config.BootScripts {
-		if _, err := checkedScript(&s, &m); errors.Is(err, placeholder.ErrNoText) {
+		if _, err := checkedScript(&s, &m, nil); errors.Is(err, placeholder.ErrNoText) {
 			reasons = append(reasons, "the boot script "+s.Name+": "+err.Error())
 		}
 	}
@@ -109,30 +138,25 @@ func deviceOf(r *reservation.Record) string {
 	return strings.Join(config.FromRecord(r).Names(), ", ")
 }
 
-// usedLabels remembers which labels the scripts mention.
-type usedLabels struct {
-	scripts []config.BootScript
-	known   map[string]bool
-}
-
 // shapeOf returns the shapes of the values of r that the scripts may use.
-func (u usedLabels) shapeOf(r *reservation.Record) string {
+func (k *Checker) shapeOf(r *reservation.Record) string {
 	key := shape(r.Hostname) + "\x00" + shape(r.Name)
 	for _, l := range r.Labels {
-		if _, known := u.known[l.Key]; !known {
-			mentions := func(s config.BootScript) bool { return strings.Contains(s.Text, "label."+l.Key) }
-			u.known[l.Key] = slices.ContainsFunc(u.scripts, mentions)
+		if _, known := k.used[l.Key]; !known {
+			mentions := func(s config.BootScript) bool { return mentionsLabel(&s, l.Key) }
+			k.used[l.Key] = slices.ContainsFunc(k.conf.Config.BootScripts, mentions)
 		}
-		if u.known[l.Key] {
+		if k.used[l.Key] {
 			key += "\x00" + l.Key + "=" + shape(l.Value)
 		}
 	}
 	return key
 }
 
-// shape returns text with an x in the place of each run of ASCII letters and digits. It keeps the
-// beginning of a password hash, because only some kinds of hash are allowed. Letters and digits also
-// matter in an entity of XML, and in a number or a keyword of JSON.
+// shape returns text with an x in the place of each word. A word begins with an ASCII letter or a digit, and
+// may contain the signs of Base64, so that hashes and keys have few shapes. The result keeps the beginning of
+// a password hash, because only some kinds of hash are allowed. Letters and digits also matter in an entity
+// of XML, and in a number or a keyword of JSON.
 func shape(text string) string {
 	if strings.Contains(text, "&") && strings.Contains(text, ";") {
 		return text
@@ -144,12 +168,17 @@ func shape(text string) string {
 	if strings.HasPrefix(text, "$") {
 		out = []byte(text[:min(len(text), len("$6$"))])
 	}
+	inWord := false
 	for _, c := range []byte(text) {
-		if c|' ' >= 'a' && c|' ' <= 'z' || c >= '0' && c <= '9' {
-			c = 'x'
-		}
-		if c != 'x' || len(out) == 0 || out[len(out)-1] != 'x' {
+		alphanumeric := c|' ' >= 'a' && c|' ' <= 'z' || c >= '0' && c <= '9'
+		switch {
+		case inWord && (alphanumeric || c == '.' || c == '/' || c == '+'):
+		case alphanumeric:
+			out = append(out, 'x')
+			inWord = true
+		default:
 			out = append(out, c)
+			inWord = false
 		}
 	}
 	return string(out)

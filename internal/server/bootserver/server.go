@@ -90,6 +90,8 @@ type Server struct {
 	trouble atomic.Pointer[[2]string] // the latest result of check
 	closed  atomic.Bool               // the ports could not be opened
 
+	verdicts verdicts
+
 	mu      sync.Mutex
 	running map[netip.Addr]int
 	total   int
@@ -212,10 +214,7 @@ func (s *Server) serve(ctx context.Context, r request, send func(io.ReadSeeker, 
 				break
 			}
 		}
-		content, size, err = strings.NewReader(a.Script), int64(len(a.Script)), a.Refusal
-		if err == nil && a.Script == "" {
-			content, size, err = s.open(q.Name)
-		}
+		content, size, err = s.contentOf(&a, q.Name)
 	}
 	if err != nil {
 		s.end(f, refused, err)
@@ -233,6 +232,15 @@ func (s *Server) serve(ctx context.Context, r request, send func(io.ReadSeeker, 
 		s.end(f, broken, err)
 	}
 	return nil
+}
+
+// contentOf returns the script or the file that a allows, with its size.
+func (s *Server) contentOf(a *boot.Answer, name string) (io.ReadSeeker, int64, error) {
+	script, err := a.Script(&s.verdicts)
+	if err == nil && script == "" {
+		return s.open(name)
+	}
+	return strings.NewReader(script), int64(len(script)), err
 }
 
 func (s *Server) end(f *fetch, result string, why error) {

@@ -20,6 +20,7 @@ import (
 	"port67/internal/server/boot"
 	"port67/internal/test/tftpclient"
 	"port67/storage"
+	"port67/storage/config"
 )
 
 // block4 is the largest block in an Ethernet frame.
@@ -133,7 +134,7 @@ func TestServer_WaitsForTheLeaseAndRefusesStrangers(t *testing.T) {
 		case asked.Add(1) < 3:
 			return boot.Answer{Early: true, Refusal: errors.New("no reservation")}
 		}
-		return boot.Answer{Script: "from " + q.Node.String()}
+		return boot.Answer{Order: &boot.Order{Script: &config.BootScript{Text: "from " + q.Node.String()}}}
 	})
 	if got, told := get(t, s, "inner"), s.Fetches([]string{"127.0.0.1"}); got != "" || len(told) > 0 {
 		t.Errorf("a stranger got %d bytes, and left %v", len(got), told)

@@ -17,6 +17,7 @@ func newNames() map[string]string {
 
 		"port67/cluster/policy.Member.Addresses6":         "the type embeds storage.Node",
 		"port67/server/listen.Listener.LastingAddresses6": "only the listener knows their flags",
+		"port67/storage/reservation.Book.ChangedAfter":    "only the book can find them without parsing",
 	}
 }
 

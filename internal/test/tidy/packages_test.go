@@ -23,6 +23,7 @@ var table = []row{
 	{"internal/storage/naming", pure, nil, nil, ""},
 	{"internal/storage/schema", codec, []string{"storage/config", "storage/option", "storage/option6"}, nil, "JSON Schema"},
 	{"internal/memlimit", shell, []string{"internal/beat"}, nil, ""},
+	{"internal/storage/fileformat", pure, nil, []string{"github.com/goccy/go-yaml/...", "go.yaml.in/yaml/v3"}, "parses a filled-in script"},
 	{"internal/storage/placeholder", pure, []string{"storage/option"}, nil, ""},
 	{"storage/config", pure, []string{"internal/storage/standing", "internal/storage/naming", "internal/storage/placeholder", "storage/lease", "storage/option", "storage/option6", "storage/reservation"}, nil, ""},
 	{"storage/reservation", pure, []string{"storage/internal/tree", "storage/lease"}, nil, ""},
@@ -39,7 +40,7 @@ var table = []row{
 	{"storage/shortage", pure, []string{"internal/storage/blocked", "internal/storage/overlong", "storage", "storage/config", "storage/lease"}, nil, ""},
 	{
 		"storage/configfile", codec,
-		[]string{"internal/storage/placeholder", "storage/config", "storage/lease", "storage/option", "storage/option6", "storage/text"},
+		[]string{"internal/storage/fileformat", "internal/storage/placeholder", "storage/config", "storage/lease", "storage/option", "storage/option6", "storage/text"},
 		[]string{"github.com/goccy/go-yaml/..."}, "YAML with positions",
 	},
 	{
@@ -69,7 +70,7 @@ var table = []row{
 	{"internal/cluster/gauge", spine, []string{"internal/cluster/leading"}, nil, "measurements under a mutex; times are arguments"},
 	{"internal/storage/survival", pure, []string{"storage", "storage/membership"}, nil, ""},
 	{"internal/harmless", pure, nil, nil, ""},
-	{"internal/server/boot", pure, []string{"internal/storage/placeholder", "storage", "storage/config", "storage/lease", "storage/reservation"}, []string{"github.com/goccy/go-yaml/..."}, "parses a filled-in script"},
+	{"internal/server/boot", pure, []string{"internal/storage/fileformat", "internal/storage/placeholder", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
 	{
 		"internal/server/bootserver", shell, []string{"internal/storage/alone", "internal/beat", "internal/server/boot", "internal/server/ports", "internal/server/tftp", "internal/warnings", "proto/admin/v1", "storage", "storage/config", "storage/lease", "storage/reservation"},
 		[]string{"golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "TFTP and HTTP for boot files",

@@ -68,12 +68,12 @@ func (s *Explanations) explain(ctx context.Context, req *adminv1.ExplainRequest,
 		if in, err = d.datagram6(); err == nil {
 			x := s.Explainer.Explain6(ctx, in)
 			resp = explanationOf6(x)
-			s.Cluster.Read(func(v storage.View) { addScript(resp, v, req.GetFile(), x.Machine()) })
+			s.addScript(resp, req.GetFile(), x.Machine())
 		}
 	} else if in, err = d.datagram(); err == nil {
 		x := s.Explainer.Explain4(ctx, in)
 		resp = explanationOf(x)
-		s.Cluster.Read(func(v storage.View) { addScript(resp, v, req.GetFile(), x.Machine()) })
+		s.addScript(resp, req.GetFile(), x.Machine())
 	}
 	if err != nil {
 		return nil, err

@@ -9,18 +9,24 @@ import (
 
 // addScript adds the boot script that the client m would get, if the request names one. m is nil if the
 // client would get no reply.
-func addScript(resp *adminv1.ExplainResponse, v storage.View, file string, m *config.Machine) {
-	switch c := v.Config(); {
-	case file == "":
-	case m == nil || !m.Address.IsValid():
+func (s *Explanations) addScript(resp *adminv1.ExplainResponse, file string, m *config.Machine) {
+	if file == "" {
+		return
+	}
+	if m == nil || !m.Address.IsValid() {
 		resp.ScriptRefusal = "the client would get no address"
-	default:
-		name := boot.ScriptName(c, "", config.BootFileName(file))
-		a := boot.For(c, m, name, v.Nodes()...)
-		if resp.Script = a.Script; a.Refusal != nil {
-			resp.ScriptRefusal = a.Refusal.Error()
-		} else if c.Script(name) == nil {
-			resp.ScriptRefusal = "boot-scripts has no script of that name, so the node would look in boot.folder"
-		}
+		return
+	}
+	var a boot.Answer
+	s.Cluster.Read(func(v storage.View) {
+		name := boot.ScriptName(v.Config(), "", config.BootFileName(file))
+		a = boot.For(v.Config(), m, name, v.Nodes()...)
+	})
+	script, err := a.Script(nil)
+	resp.Script = script
+	if err != nil {
+		resp.ScriptRefusal = err.Error()
+	} else if a.Order == nil {
+		resp.ScriptRefusal = "boot-scripts has no script of that name, so the node would look in boot.folder"
 	}
 }

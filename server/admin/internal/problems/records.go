@@ -1,6 +1,8 @@
 package problems
 
 import (
+	"iter"
+	"slices"
 	"strings"
 	"sync"
 
@@ -19,11 +21,13 @@ type recordFaults struct {
 	level    uint32
 }
 
-// recordCache keeps the last search.
+// recordCache keeps the last search, so that the next search reads only the records that can have a fault.
 type recordCache struct {
 	mu       sync.Mutex
 	conf     *config.Compiled
 	revision uint64 // of the records
+	scripts  boot.Checker
+	faulty   []uint64 // the numbers of the records with a fault
 	found    recordFaults
 }
 
@@ -32,14 +36,14 @@ func (fi *Finder) recordFaults() recordFaults {
 	cache := &fi.records
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
+	var conf *config.Compiled
 	var book *reservation.Book
 	var nodes []storage.Node
 	fi.Cluster.Read(func(v storage.View) {
-		if v.Config() == cache.conf && v.Reservations().Revision == cache.revision {
+		conf = v.Config()
+		if conf == nil || conf == cache.conf && v.Reservations().Revision == cache.revision {
 			return
 		}
-		cache.conf = v.Config()
-		cache.revision = v.Reservations().Revision
 		book = v.Reservations().Copy()
 		nodes = v.Nodes()
 		cache.found = recordFaults{level: v.Level()}
@@ -47,13 +51,49 @@ func (fi *Finder) recordFaults() recordFaults {
 	if book == nil {
 		return cache.found
 	}
-	cache.found.scripts = boot.FindRefusals(cache.conf, nodes, book.From(reservation.Cursor{}))
-	for r := range book.All(0) {
-		if len(cache.conf.SubnetsFor(&r)) == 0 {
-			cache.found.homeless.Add(&r)
+	faulty := cache.faultyRecords(conf, book)
+	for i := range faulty {
+		if len(conf.SubnetsFor(&faulty[i])) == 0 {
+			cache.found.homeless.Add(&faulty[i])
 		}
 	}
+	slices.SortStableFunc(faulty, func(a, b reservation.Record) int {
+		return a.Spot().Addr.Compare(b.Spot().Addr)
+	})
+	cache.found.scripts = cache.scripts.Refusals(nodes, slices.Values(faulty))
 	return cache.found
+}
+
+// faultyRecords returns the records that have no subnet, or a value that a script refuses, by number.
+func (c *recordCache) faultyRecords(conf *config.Compiled, book *reservation.Book) []reservation.Record {
+	records := book.All(0)
+	if conf == c.conf {
+		records = numbered(book, append(c.faulty, book.ChangedAfter(c.revision)...))
+	}
+	c.conf = conf
+	c.revision = book.Revision
+	c.scripts.Use(conf)
+	c.faulty = nil
+	var out []reservation.Record
+	for r := range records {
+		if len(conf.SubnetsFor(&r)) == 0 || len(c.scripts.Reasons(&r)) > 0 {
+			c.faulty = append(c.faulty, r.Number)
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// numbered returns the records that have one of the numbers, in ascending order.
+func numbered(book *reservation.Book, numbers []uint64) iter.Seq[reservation.Record] {
+	slices.Sort(numbers)
+	return func(yield func(reservation.Record) bool) {
+		for _, number := range slices.Compact(numbers) {
+			if r, ok := book.Get(number); ok && !yield(r) {
+				return
+			}
+		}
+	}
 }
 
 // addRecordFaults adds the alarms about stored records.

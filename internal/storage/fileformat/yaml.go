@@ -1,0 +1,111 @@
+package fileformat
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"github.com/goccy/go-yaml/lexer"
+	"github.com/goccy/go-yaml/token"
+	"go.yaml.in/yaml/v3"
+)
+
+// The limits of YAML. A script of the maximum size has at most a third of valuesMax without aliases.
+const (
+	depthMax  = 64 // as in the configuration file
+	valuesMax = 100_000
+	lengthMax = 256 << 10
+)
+
+var (
+	errDepth  = fmt.Errorf("%w: YAML may be nested %d levels deep", ErrLimit, depthMax)
+	errValues = fmt.Errorf("%w: YAML may have %d values, with all aliases written out", ErrLimit, valuesMax)
+	errLength = fmt.Errorf("%w: YAML may have %d KiB, with all placeholders filled in", ErrLimit, lengthMax>>10)
+)
+
+// plainText matches words such as names, paths, URLs, password hashes and SSH keys.
+var plainText = regexp.MustCompile(`^[\pL\pN/$_(](?: *[\pL\pN/$_().+=@-]|:+[\pL\pN/])*$`)
+
+// IsPlain reports whether YAML reads all of a value as text, both with and without quotes.
+func IsPlain(value string) bool { return plainText.MatchString(value) }
+
+// CheckLimits returns an ErrLimit if a script is in YAML, and exceeds a limit of that format.
+func CheckLimits(name, text string) error {
+	if Of(name, text) != YAML {
+		return nil
+	}
+	if err := checkYAML(text); errors.Is(err, ErrLimit) {
+		return err
+	}
+	return nil
+}
+
+// parseYAML takes the outline from a second library, because the first has no tokens.
+func parseYAML(text string) (o Outline, err error) {
+	if err := checkYAML(text); err != nil {
+		return o, err
+	}
+	for _, t := range lexer.Tokenize(text) {
+		switch {
+		case t.Type == token.CommentType, t.Type == token.AnchorType,
+			t.Type == token.TagType && !strings.HasPrefix(t.Value, "!!"):
+			o.Hidden = append(o.Hidden, t.Value)
+		case t.Indicator != token.NotIndicator && t.Indicator != token.QuotedScalarIndicator:
+			o.Structure = append(o.Structure, t.Type)
+		}
+	}
+	return o, nil
+}
+
+// checkYAML parses all documents of a text, without writing out their aliases.
+func checkYAML(text string) error {
+	if len(text) > lengthMax {
+		return errLength
+	}
+	decoder := yaml.NewDecoder(strings.NewReader(text))
+	size := treeSize{ofAnchor: map[*yaml.Node]int{}}
+	for {
+		var document yaml.Node
+		err := decoder.Decode(&document)
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil && strings.Contains(err.Error(), "exceeded max depth"): // The library's own limit.
+			return errDepth
+		case err != nil:
+			return ErrInvalid
+		}
+		if err := size.add(&document, 0); err != nil {
+			return err
+		}
+	}
+}
+
+// treeSize counts the values of a text as if its aliases were written out.
+type treeSize struct {
+	values   int
+	ofAnchor map[*yaml.Node]int
+}
+
+// add counts n, which has depth ancestors.
+func (s *treeSize) add(n *yaml.Node, depth int) error {
+	before := s.values
+	s.values += max(1, s.ofAnchor[n.Alias])
+	switch {
+	case s.values > valuesMax:
+		return errValues
+	case depth > depthMax && len(n.Content) > 0:
+		return errDepth
+	}
+	for _, child := range n.Content {
+		if err := s.add(child, depth+1); err != nil {
+			return err
+		}
+	}
+	if n.Anchor != "" {
+		s.ofAnchor[n] = s.values - before
+	}
+	return nil
+}
