@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/storage/fit"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -78,11 +79,9 @@ func domainOf(name string) string {
 // Of returns the names of the addresses in part.
 func (s *Basis) Of(part netip.Prefix, leases Leases) iter.Seq2[string, netip.Addr] {
 	return func(yield func(string, netip.Addr) bool) {
-		silent := make(map[netip.Addr]bool) // Addresses that have a name but may have no lease.
-		for _, name := range s.config.ReservedNames() {
-			for _, r := range s.config.ReservedName(name) {
-				silent[r.Address] = true
-			}
+		silent := make(map[netip.Addr]bool) // Addresses that can have a name without a lease.
+		for _, a := range fit.ReservedIn(s.config, s.records, part) {
+			silent[a] = true
 		}
 		for _, n := range s.nodes {
 			for _, a := range n.Addresses {

@@ -20,6 +20,7 @@ import (
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation"
 )
 
 // sameNameMax is the maximum number of bound leases with the same name that are compared. If thousands of
@@ -32,6 +33,7 @@ const nameMax = 253
 // Basis holds the data, other than the leases, from which names are derived. It is immutable and may be kept.
 type Basis struct {
 	config  *config.Compiled
+	records *reservation.Book // those that config searches
 	clock   lease.Instant
 	nodes   []storage.Node // without removed nodes
 	devices bool           // see storage.View.NamesDevices
@@ -40,7 +42,7 @@ type Basis struct {
 // BasisOf returns the current Basis.
 func BasisOf(v storage.View) *Basis {
 	nodes := slices.DeleteFunc(v.Nodes(), func(n storage.Node) bool { return n.Removed })
-	return &Basis{v.Config(), v.Clock(), nodes, v.NamesDevices()}
+	return &Basis{v.Config(), v.Reservations(), v.Clock(), nodes, v.NamesDevices()}
 }
 
 // Nodes returns the members of the cluster. The caller must not modify them.

@@ -17,7 +17,7 @@ import (
 	"port67/storage/lease"
 )
 
-// Book holds all records. Changing or freezing it requires exclusive access. Only Has, At, Having and
+// Book holds all records. Changing or freezing it requires exclusive access. Only Has, At, Having, Spots and
 // NamesPlaces may run concurrently with changes, because a configuration also looks up reservations while a
 // reply is built and the log advances.
 type Book struct {
@@ -309,9 +309,13 @@ func (b *Book) From(from Cursor) iter.Seq[Record] {
 	}
 }
 
-// Spots returns the positions of the records, starting at from. It is ten times as fast as From.
+// Spots returns the positions of the records, starting at from. It is ten times as fast as From. Like Now, it
+// is safe to use while the log advances.
 func (b *Book) Spots(from Cursor) iter.Seq[Cursor] {
-	return func(yield func(Cursor) bool) { tree.Of(b.placed).Ascend(from, yield) }
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	placed := tree.Copy(b.placed)
+	return func(yield func(Cursor) bool) { tree.Of(placed).Ascend(from, yield) }
 }
 
 // Within returns the number of records whose position is in p, in O(log² n). A record without an address is

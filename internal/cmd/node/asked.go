@@ -12,6 +12,7 @@ import (
 	"port67/server/listen/dns"
 	"port67/server/names/zones"
 	"port67/storage"
+	"port67/storage/config"
 )
 
 // leasequeryServer is the server as bulk leasequery sees it. A node that must not serve clients must not
@@ -112,39 +113,58 @@ func (n *Node) transfer(message []byte, from netip.Addr, send func([]byte) bool)
 // newNotifier creates the notifier that sends NOTIFY messages to secondary servers while this node is the
 // leader.
 func (n *Node) newNotifier() *dns.Notifier {
-	var serial uint64
-	var recovers bool
-	var known []dns.Notice
+	var known notices
 	return dns.NewNotifier(func() []dns.Notice {
 		if !n.cluster.LeadsUnrivalled() {
+			known = notices{}
 			return nil
 		}
-		n.cluster.Read(func(v storage.View) {
-			if v.LastSerial() != serial || (v.Recovery() != 0) != recovers {
-				serial, recovers, known = v.LastSerial(), v.Recovery() != 0, notices(v)
-			}
-		})
-		return known
+		n.cluster.Read(known.update)
+		return known.all
 	})
 }
 
-// notices returns the NOTIFY messages for the secondary servers that the configuration lists by single
-// address.
-func notices(v storage.View) (out []dns.Notice) {
+// notices holds the NOTIFY messages for the secondary servers that the configuration lists by single address.
+type notices struct {
+	all    []dns.Notice
+	byZone map[string]int // index in all
+
+	// The state for which the messages were composed.
+	config   *config.Compiled
+	recovers bool
+	serial   uint64
+}
+
+// update composes the messages of the zones that have changed.
+func (n *notices) update(v storage.View) {
+	recovers := v.Recovery() != 0
+	if v.Config() != n.config || recovers != n.recovers {
+		*n = notices{byZone: map[string]int{}, config: v.Config(), recovers: recovers}
+	}
+	last := n.serial
+	n.serial = v.LastSerial()
+	if n.serial == last {
+		return
+	}
 	var to []netip.AddrPort
-	for _, p := range v.Config().Config.DDNS.Transfer {
+	for _, p := range n.config.Config.DDNS.Transfer {
 		if p.IsSingleIP() {
 			to = append(to, netip.AddrPortFrom(p.Addr(), 53))
 		}
 	}
 	if len(to) == 0 {
-		return nil
+		return
 	}
 	pause := time.Duration(v.LeaseCount()/namesPerSecond) * time.Second
-	for _, z := range zones.Notices(v) {
-		out = append(out, dns.Notice{Zone: z.Zone, Serial: z.Serial, Message: z.Message, To: to, Pause: pause})
+	for _, z := range zones.NoticesAfter(v, last) {
+		notice := dns.Notice{Zone: z.Zone, Serial: z.Serial, Message: z.Message, To: to, Pause: pause}
+		if i, ok := n.byZone[z.Zone]; ok {
+			n.all[i] = notice
+		} else {
+			n.byZone[z.Zone] = len(n.all)
+			n.all = append(n.all, notice)
+		}
 	}
-	return out
 }
 
 // hasNames reports whether the nodes answer DNS queries for any domain of client names.

@@ -2,6 +2,7 @@
 // (design/configuration.md#configuration-and-records-together).
 //
 //	address.go  the addresses that no record may have
+//	part.go     the subnets and reserved addresses in a prefix
 //	record.go   where a record applies, and why it has no effect
 //
 // This package is pure.

@@ -145,8 +145,8 @@ var table = []row{
 		"server/leasequery", pure, []string{"server/answering", "server/dhcp4", "server/outcome", "server/timers", "storage", "storage/config", "storage/lease"}, nil, "",
 	},
 	{"server/hostname", pure, nil, nil, ""},
-	{"server/names", pure, []string{"storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
-	{"server/names/zones", codec, []string{"server/names", "storage", "storage/config"}, []string{"golang.org/x/net/dns/dnsmessage"}, "DNS messages"},
+	{"server/names", pure, []string{"internal/storage/fit", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
+	{"server/names/zones", codec, []string{"internal/storage/fit", "server/names", "storage", "storage/config"}, []string{"golang.org/x/net/dns/dnsmessage"}, "DNS messages"},
 	{"server/dnsupdate", pure, []string{"storage/config", "storage/lease", "storage/zone"}, nil, ""},
 	{"server/dnsupdate/zonetest", machinery, []string{"server/dnsupdate"}, nil, ""},
 	{

@@ -20,6 +20,8 @@ const (
 	// notifyBackoff is the pause after a secondary server has not answered, or does not have the zone.
 	// Secondary servers also poll for changes themselves.
 	notifyBackoff = 10 * time.Second
+	// replyRead is the number of octets that are read of a reply, of which only the header matters.
+	replyRead = 512
 )
 
 // Notice is the NOTIFY message that secondary servers get when a zone has changed (RFC 1996).
@@ -109,7 +111,7 @@ func sendNotice(ctx context.Context, at netip.AddrPort, message []byte) (answere
 		return false, false
 	}
 	defer conn.Close()
-	reply := make([]byte, messageMax)
+	reply := make([]byte, replyRead)
 	if conn.SetDeadline(time.Now().Add(notifyTimeout)) != nil {
 		return false, false
 	}

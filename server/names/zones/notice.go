@@ -6,6 +6,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"port67/storage"
+	"port67/storage/config"
 )
 
 // opNotify is the opcode of NOTIFY messages (RFC 1996 §3.2).
@@ -22,13 +23,17 @@ type Notice struct {
 }
 
 // Notices returns the notices of all zones for which the nodes answer.
-func Notices(v storage.View) (out []Notice) {
-	add := func(z zone) {
+func Notices(v storage.View) []Notice { return NoticesAfter(v, 0) }
+
+// NoticesAfter is like Notices, but only for the zones of the subnets whose names have changed since
+// v.LastSerial returned last. If last is 0, it omits no zone.
+func NoticesAfter(v storage.View, last uint64) (out []Notice) {
+	add := func(z zone, serial uint32) {
 		at, ok := wireName(z.name)
 		if !ok {
 			return
 		}
-		soa := z.soa(v)
+		soa := z.soaWith(v, serial)
 		m := dnsmessage.Message{
 			Header:    dnsmessage.Header{ID: uint16(soa.Serial), OpCode: opNotify, Authoritative: true},
 			Questions: []dnsmessage.Question{{Name: at, Type: dnsmessage.TypeSOA, Class: dnsmessage.ClassINET}},
@@ -38,15 +43,30 @@ func Notices(v storage.View) (out []Notice) {
 			out = append(out, Notice{z.name, soa.Serial, b})
 		}
 	}
-	for _, domain := range v.Config().AnsweredDomains() {
-		add(zone{name: domain, domain: domain})
+	c := v.Config()
+	var changed []*config.CompiledSubnet
+	highest := make(map[string]uint64) // by domain
+	for _, sub := range c.Subnets() {
+		if serial := v.Serial(sub.Number); serial > last || last == 0 {
+			changed = append(changed, sub)
+			domain := sub.Effective.NameDomain
+			highest[domain] = max(highest[domain], serial)
+		}
+	}
+	for _, domain := range c.AnsweredDomains() {
+		if serial, ok := highest[domain]; ok || last == 0 {
+			add(zone{name: domain, domain: domain}, serialOf(v, serial))
+		}
 	}
 	seen := make(map[netip.Prefix]bool)
-	for _, sub := range v.Config().Subnets() {
+	for _, sub := range changed {
 		for _, p := range reverseZones(sub.Prefix) {
-			if z, ok := reverseZone(v.Config(), p); ok && z.part == p && !seen[p] {
-				seen[p] = true
-				add(z)
+			if seen[p] {
+				continue
+			}
+			seen[p] = true
+			if z, ok := reverseZone(c, p); ok && z.part == p {
+				add(z, z.serial(v))
 			}
 		}
 	}

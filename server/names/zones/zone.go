@@ -1,12 +1,14 @@
 package zones
 
 import (
+	"iter"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"golang.org/x/net/dns/dnsmessage"
 
+	"port67/internal/storage/fit"
 	"port67/server/names"
 	"port67/storage"
 	"port67/storage/config"
@@ -19,12 +21,21 @@ type zone struct {
 	part   netip.Prefix // the addresses of a reverse zone; invalid for a forward zone
 }
 
-// has reports whether the zone contains names of clients in sub.
-func (z *zone) has(sub *config.CompiledSubnet) bool {
+// subnets returns the subnets whose clients have their names in the zone.
+func (z *zone) subnets(c *config.Compiled) iter.Seq[*config.CompiledSubnet] {
+	all := c.Subnets()
 	if z.part.IsValid() {
-		return sub.Effective.NameDomain != "" && sub.Prefix.Overlaps(z.part)
+		all = fit.Overlapping(c, z.part)
 	}
-	return sub.Effective.NameDomain == z.domain
+	return func(yield func(*config.CompiledSubnet) bool) {
+		for _, sub := range all {
+			domain := sub.Effective.NameDomain
+			has := domain == z.domain || domain != "" && z.part.IsValid()
+			if has && !yield(sub) {
+				return
+			}
+		}
+	}
 }
 
 // forwardZone returns the longest client zone that contains a name, and the part of the name in front of it.
@@ -46,9 +57,9 @@ func forwardZone(c *config.Compiled, name string) (z zone, before string, ok boo
 // reverseZone returns the reverse zone for the addresses in p: the zone of their subnet, or p itself if p is
 // larger than that zone. It returns false if no subnet with names overlaps p.
 func reverseZone(c *config.Compiled, p netip.Prefix) (z zone, ok bool) {
-	for _, sub := range c.Subnets() {
+	for _, sub := range fit.Overlapping(c, p) {
 		domain := sub.Effective.NameDomain
-		if !slices.Contains(c.AnsweredDomains(), domain) || !sub.Prefix.Overlaps(p) {
+		if _, answered := slices.BinarySearch(c.AnsweredDomains(), domain); !answered {
 			continue
 		}
 		part := zoneOf(sub.Prefix, p.Addr())
@@ -110,10 +121,11 @@ func (z *zone) servers(v storage.View) (out []dnsmessage.Name) {
 }
 
 // soa returns the SOA record.
-func (z *zone) soa(v storage.View) *dnsmessage.SOAResource {
-	s := &dnsmessage.SOAResource{
-		Serial: z.serial(v), Refresh: refresh, Retry: retry, Expire: expire, MinTTL: noTTL,
-	}
+func (z *zone) soa(v storage.View) *dnsmessage.SOAResource { return z.soaWith(v, z.serial(v)) }
+
+// soaWith is like soa, for a caller that knows the serial number.
+func (z *zone) soaWith(v storage.View, serial uint32) *dnsmessage.SOAResource {
+	s := &dnsmessage.SOAResource{Serial: serial, Refresh: refresh, Retry: retry, Expire: expire, MinTTL: noTTL}
 	if all := z.servers(v); len(all) > 0 {
 		s.NS = all[0]
 	}
@@ -126,11 +138,14 @@ func (z *zone) soa(v storage.View) *dnsmessage.SOAResource {
 // nodes of earlier releases.
 func (z *zone) serial(v storage.View) uint32 {
 	var highest uint64
-	for _, sub := range v.Config().Subnets() {
-		if z.has(sub) {
-			highest = max(highest, v.Serial(sub.Number))
-		}
+	for sub := range z.subnets(v.Config()) {
+		highest = max(highest, v.Serial(sub.Number))
 	}
+	return serialOf(v, highest)
+}
+
+// serialOf returns the serial number of a zone, given the highest number of its subnets.
+func serialOf(v storage.View, highest uint64) uint32 {
 	if v.Recovery() != 0 {
 		highest--
 	}
