@@ -22,11 +22,12 @@ func (v View) Planned(changes []ReservationChange) (next *config.Compiled, conce
 		return s.config, nil
 	}
 	book := s.reservations.Copy()
-	var made []reservation.Record
+	var made, named []reservation.Record
 	for i := range changes {
 		r := changes[i].Record
 		old, _ := s.reservations.Get(r.Number)
 		concerned = append(concerned, old.Address, r.Address)
+		named = append(named, r)
 		book.Delete(r.Number)
 		if !changes[i].Delete {
 			r.Subnet = fit.Subnet(s.config, &r)
@@ -40,14 +41,15 @@ func (v View) Planned(changes []ReservationChange) (next *config.Compiled, conce
 		r.Number = cmp.Or(r.Number, book.Last+1)
 		book.Put(r)
 	}
-	concerned = slices.Concat(concerned, s.contested(made), s.leasedEarlier(made))
+	in := s.touchedBy(named)
+	concerned = slices.Concat(concerned, s.contested(made, in), s.leasedEarlier(made, in))
 	slices.SortFunc(concerned, netip.Addr.Compare)
 	return s.config.Planned(book), slices.Compact(concerned)
 }
 
 // leasedEarlier returns the addresses whose earlier identities may show an identifier of these records. It
 // looks for cards only if a card can outrank a client identifier, because contested finds the other cases.
-func (s *State) leasedEarlier(records []reservation.Record) []netip.Addr {
+func (s *State) leasedEarlier(records []reservation.Record, in subnetSet) []netip.Addr {
 	keys, duids, cards := map[lease.Key]bool{}, map[string]bool{}, map[string]bool{}
 	byCard := s.cardsRankFirst() || len(s.globalByID()) > 0
 	for i := range records {
@@ -65,7 +67,7 @@ func (s *State) leasedEarlier(records []reservation.Record) []netip.Addr {
 	if len(keys)+len(duids)+len(cards) == 0 {
 		return nil
 	}
-	return s.leasedAlone(func(l lease.Lease) bool {
+	return s.leasedIn(in, func(l lease.Lease) bool {
 		for m := range l.Earlier.All() {
 			if keys[m.Client] || duids[m.Client.DUID()] || cards[m.CHAddr] {
 				return true

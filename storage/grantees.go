@@ -110,8 +110,8 @@ func (v View) WaitsOf(r *config.Reservation) []standing.Wait {
 	})
 }
 
-// contested returns the addresses whose anchors may show an identifier of these records.
-func (s *State) contested(records []reservation.Record) (out []netip.Addr) {
+// contested returns the addresses in some subnets whose anchors may show an identifier of these records.
+func (s *State) contested(records []reservation.Record, in subnetSet) (out []netip.Addr) {
 	duids := map[string]bool{}
 	for i := range records {
 		r := &records[i]
@@ -130,10 +130,10 @@ func (s *State) contested(records []reservation.Record) (out []netip.Addr) {
 	}
 	if len(duids) > 0 {
 		out = append(out, s.globalByID()...)
-		out = append(out, s.leasedAlone(func(l lease.Lease) bool { return duids[l.Client.DUID()] })...)
+		out = append(out, s.leasedIn(in, func(l lease.Lease) bool { return duids[l.Client.DUID()] })...)
 	}
 	slices.SortFunc(out, netip.Addr.Compare)
-	return slices.Compact(out)
+	return in.only(slices.Compact(out))
 }
 
 // formsOf returns the keys of the cards and the client identifiers of r, in all their forms.
@@ -144,15 +144,12 @@ func (s *State) formsOf(r *reservation.Record) (out []lease.Key) {
 	return out
 }
 
-// leasedAlone returns the addresses under without-quorum whose last lease matches. It reads all leases there,
-// because no index has the DUIDs of DHCPv4 clients, or the earlier identities of a lease.
-func (s *State) leasedAlone(matches func(lease.Lease) bool) (out []netip.Addr) {
-	for _, sub := range s.config.Subnets() {
-		if !sub.WithoutQuorum.Reservations {
-			continue
-		}
-		for l := range s.leases.All(sub.Prefix.Addr()) {
-			if !sub.Prefix.Contains(l.Addr) {
+// leasedIn returns the addresses in some subnets whose last lease matches. It reads all leases there, because
+// no index has the DUIDs of DHCPv4 clients, or the earlier identities of a lease.
+func (s *State) leasedIn(subnets subnetSet, matches func(lease.Lease) bool) (out []netip.Addr) {
+	for _, p := range subnets {
+		for l := range s.leases.All(p.Addr()) {
+			if !p.Contains(l.Addr) {
 				break
 			}
 			if matches(l) {

@@ -1,10 +1,13 @@
 package storage
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net/netip"
 	"slices"
+	"sort"
 
+	"port67/internal/storage/fit"
 	"port67/internal/storage/standing"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -63,20 +66,80 @@ func (s *State) endPromises(before []standing.Wait) {
 	}
 }
 
-// promisesAtRisk returns the promises that the configuration next may end. The reservations are many, so all
-// of them count only if next changes the rules of a link.
+// promisesAtRisk returns the promises that the configuration next may end. The reservations are many, so only
+// those on the changed links count, and all of these only if next changes the rules of a link.
 func (s *State) promisesAtRisk(next *config.Compiled) []standing.Wait {
+	if s.config == nil || !s.config.Config.ServesAlone() {
+		return nil
+	}
+	changed := aloneSubnets(fit.ChangedLinks(s.config, next))
 	switch {
-	case s.config == nil || !s.config.Config.ServesAlone():
+	case len(changed) == 0:
 		return nil
 	case !s.config.KeepsRules(next):
-		return s.promisesAt(s.appendRecorded(ViewOf(s).ReservedAddresses()))
+		return s.promisesAt(append(changed.only(ViewOf(s).ReservedAddresses()), s.recordedIn(changed)...))
 	}
-	addresses := append(next.Reassigned(s.config), s.contested(s.config.NewDevices(next))...)
+	addresses := append(next.Reassigned(s.config), s.contested(s.config.NewDevices(next), changed)...)
 	for i := range next.Config.Reservations { // Any other reservation can outrank a global one.
 		addresses = append(addresses, next.Config.Reservations[i].Address)
 	}
-	return s.promisesAt(addresses)
+	return s.promisesAt(changed.only(addresses))
+}
+
+// subnetSet holds the prefixes of subnets in ascending order.
+type subnetSet []netip.Prefix
+
+// aloneSubnets returns the subnets of these links that have without-quorum. A link may be listed twice.
+func aloneSubnets(links []*config.Link) (out subnetSet) {
+	seen := map[*config.Link]bool{}
+	for _, l := range links {
+		if seen[l] {
+			continue
+		}
+		seen[l] = true
+		for _, sub := range l.Subnets {
+			if sub.WithoutQuorum.Reservations {
+				out = append(out, sub.Prefix)
+			}
+		}
+	}
+	slices.SortFunc(out, netip.Prefix.Compare)
+	return out
+}
+
+// only removes the addresses outside the subnets, in place.
+func (set subnetSet) only(addresses []netip.Addr) []netip.Addr {
+	return slices.DeleteFunc(addresses, func(a netip.Addr) bool {
+		i := sort.Search(len(set), func(i int) bool { return a.Less(set[i].Addr()) })
+		return i == 0 || !set[i-1].Contains(a)
+	})
+}
+
+// recordedIn returns the addresses of the records in these subnets, in the order of the records' numbers. A
+// refusal names the first promise that a change would split.
+func (s *State) recordedIn(subnets subnetSet) (out []netip.Addr) {
+	var all []reservation.Cursor
+	for _, p := range subnets {
+		all = slices.AppendSeq(all, fit.SpotsIn(s.reservations, p))
+	}
+	slices.SortFunc(all, func(a, b reservation.Cursor) int { return cmp.Compare(a.Number, b.Number) })
+	for _, at := range all {
+		out = append(out, at.Addr)
+	}
+	return out
+}
+
+// touchedBy returns the subnets in which promises can change if these records are stored or deleted, because
+// a record applies only on its link.
+func (s *State) touchedBy(records []reservation.Record) subnetSet {
+	var links []*config.Link
+	for i := range records {
+		stored, _ := s.reservations.Get(records[i].Number)
+		for _, sub := range slices.Concat(s.config.SubnetsFor(&stored), s.config.SubnetsFor(&records[i])) {
+			links = append(links, sub.Link)
+		}
+	}
+	return aloneSubnets(links)
 }
 
 // riskAllPromises returns all promises, before a change that has no revision of its own.
@@ -100,7 +163,7 @@ func (s *State) promisesOf(records []reservation.Record) []standing.Wait {
 	if !s.config.Config.ServesAlone() {
 		return nil
 	}
-	addresses := s.contested(records)
+	addresses := s.contested(records, s.touchedBy(records))
 	for i := range records {
 		if r, ok := s.reservations.Get(records[i].Number); ok {
 			addresses = append(addresses, r.Address)

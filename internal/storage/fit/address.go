@@ -2,6 +2,7 @@
 // (design/configuration.md#configuration-and-records-together).
 //
 //	address.go  the addresses that no record may have
+//	change.go   the links on which a new configuration changes the reservations
 //	part.go     the subnets and reserved addresses in a prefix
 //	record.go   where a record applies, and why it has no effect
 //

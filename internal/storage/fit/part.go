@@ -1,6 +1,7 @@
 package fit
 
 import (
+	"iter"
 	"net/netip"
 	"sort"
 
@@ -36,13 +37,19 @@ func ReservedIn(c *config.Compiled, records *reservation.Book, p netip.Prefix) (
 	for _, sub := range Overlapping(c, p) {
 		add(sub.Reservations)
 	}
-	for at := range records.Spots(reservation.Cursor{Addr: p.Addr()}) {
-		if !p.Contains(at.Addr) {
-			break
-		}
-		if records.Has(at.Addr) {
-			out = append(out, at.Addr)
-		}
+	for at := range SpotsIn(records, p) {
+		out = append(out, at.Addr)
 	}
 	return out
+}
+
+// SpotsIn returns the positions in p at which a record reserves the address.
+func SpotsIn(records *reservation.Book, p netip.Prefix) iter.Seq[reservation.Cursor] {
+	return func(yield func(reservation.Cursor) bool) {
+		for at := range records.Spots(reservation.Cursor{Addr: p.Addr()}) {
+			if !p.Contains(at.Addr) || records.Has(at.Addr) && !yield(at) {
+				return
+			}
+		}
+	}
 }
