@@ -21,6 +21,8 @@ func (n *Node) freeAddresses(ctx context.Context) error {
 			_ = consent.EndWaits(limited, everyMember{n})
 			_ = sweeper.Sweep(limited, everyMember{n})
 			cancel()
+		} else {
+			sweeper = consent.Sweeper{} // It keeps a configuration in memory.
 		}
 	}
 	return ctx.Err()
