@@ -24,7 +24,7 @@ func hooks() []object {
 // config answers config-get with the effective settings of each subnet. Inherited settings are repeated in
 // each subnet, so the levels above are empty.
 func (s *server) config(ctx context.Context, q *query) (answer, error) {
-	hosts, err := s.hosts(ctx, q, "")
+	hosts, err := s.hosts(ctx, q, "", hostKey{})
 	if err != nil {
 		return answer{}, err
 	}
@@ -111,7 +111,7 @@ func (s *server) network(ctx context.Context, q *query) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	hosts, err := s.hosts(ctx, q, "")
+	hosts, err := s.hosts(ctx, q, "", hostKey{})
 	if err != nil {
 		return answer{}, err
 	}

@@ -339,7 +339,7 @@ func (s *server) leasesByHostname(ctx context.Context, q *query) (answer, error)
 	if err != nil {
 		return answer{}, err
 	}
-	like := s.list(ctx, q, &adminv1.ListLeasesRequest{Search: name})
+	like := s.list(ctx, q, &adminv1.ListLeasesRequest{Hostname: name})
 	return s.leasesFound(ctx, q, func(yield func(*adminv1.Lease, error) bool) {
 		for l, err := range like {
 			if (err != nil || strings.EqualFold(l.GetHostname(), name)) && !yield(l, err) {

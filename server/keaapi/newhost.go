@@ -146,9 +146,9 @@ func (s *server) existing(ctx context.Context, n *newHost) (*host, error) {
 	if len(own) != 1 {
 		return nil, errors.New("reservation: specify exactly one identifier, such as hw-address")
 	}
-	hosts, err := s.hosts(ctx, &query{v6: n.said.v6}, n.subnet)
+	hosts, err := s.hosts(ctx, &query{v6: n.said.v6}, n.subnet, hostKey{digits: own[0].digits})
 	for i := range hosts {
-		if hosts[i].kind == own[0].kind && hosts[i].digits == own[0].digits {
+		if own[0].sameIdentifier(&hosts[i]) {
 			return &hosts[i], nil
 		}
 	}

@@ -121,6 +121,17 @@ func fileKey(subnet string, m *adminv1.Reservation) string {
 
 // configuration returns the configuration on this node. It is at least as new as earlier reads.
 func (s *server) configuration(ctx context.Context) (*configuration, error) {
+	// The text can have megabytes, so a short list provides the revision first.
+	brief, err := s.subnets.ListSubnets(ctx, &adminv1.ListSubnetsRequest{PageSize: 1, Stale: true})
+	if err != nil {
+		return nil, err
+	}
+	s.configCache.mu.Lock()
+	known := s.configCache.last
+	s.configCache.mu.Unlock()
+	if known != nil && known.revision == brief.GetRevision() {
+		return known, nil
+	}
 	now, err := s.configs.GetConfig(ctx, &adminv1.GetConfigRequest{Stale: true})
 	if err != nil {
 		return nil, err

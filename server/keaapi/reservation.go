@@ -29,11 +29,24 @@ type host struct {
 	subnet uint32 // subnet ID; 0 for a global reservation
 }
 
+// hostKey lets the admin API skip the reservations that a command does not name, so that one host costs the
+// same at any site. The API compares more loosely than Kea. The zero hostKey skips nothing.
+type hostKey struct {
+	address  netip.Addr
+	digits   string // of an identifier
+	hostname string
+}
+
 // hosts returns the reservations of one IP version that the arguments admit, in one subnet or in all. It
 // omits reservations that match only by class or by several relay agent sub-options, because Kea cannot
 // express them.
-func (s *server) hosts(ctx context.Context, q *query, subnet string) (out []host, err error) {
-	req := &adminv1.ListReservationsRequest{Subnet: subnet, PageSize: pageMax}
+func (s *server) hosts(ctx context.Context, q *query, subnet string, by hostKey) (out []host, err error) {
+	req := &adminv1.ListReservationsRequest{
+		Subnet: subnet, PageSize: pageMax, Identifier: by.digits, Hostname: by.hostname,
+	}
+	if by.address.IsValid() {
+		req.Address = by.address.WithZone("").String()
+	}
 	for more := true; more; more = req.PageToken != "" {
 		page, err := s.reservations.ListReservations(ctx, req)
 		if err != nil {
@@ -155,15 +168,15 @@ func (s *server) scope(ctx context.Context, q *query) (string, error) {
 }
 
 // hostsNamed returns the hosts in the subnet of the optional argument subnet-id, or all hosts.
-func (s *server) hostsNamed(ctx context.Context, q *query) ([]host, error) {
+func (s *server) hostsNamed(ctx context.Context, q *query, by hostKey) ([]host, error) {
 	if !q.has("subnet-id") {
-		return s.hosts(ctx, q, "")
+		return s.hosts(ctx, q, "", by)
 	}
 	in, err := s.scope(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	return s.hosts(ctx, q, in)
+	return s.hosts(ctx, q, in, by)
 }
 
 // reservationsOfSubnet answers reservation-get-all.
@@ -175,7 +188,7 @@ func (s *server) reservationsOfSubnet(ctx context.Context, q *query) (answer, er
 	if err != nil {
 		return answer{}, err
 	}
-	hosts, err := s.hosts(ctx, q, in)
+	hosts, err := s.hosts(ctx, q, in, hostKey{})
 	return hostsFound(q, hosts, err, func(*host) bool { return true })
 }
 
@@ -199,7 +212,7 @@ func (s *server) reservationPage(ctx context.Context, q *query) (answer, error) 
 			}
 		}
 	}
-	hosts, err := s.hostsNamed(ctx, q)
+	hosts, err := s.hostsNamed(ctx, q, hostKey{})
 	if err != nil {
 		return answer{}, err
 	}
@@ -220,7 +233,7 @@ func (s *server) reservationsByHostname(ctx context.Context, q *query) (answer, 
 	if err != nil {
 		return answer{}, err
 	}
-	hosts, err := s.hostsNamed(ctx, q)
+	hosts, err := s.hostsNamed(ctx, q, hostKey{hostname: canonicalText("hostname", name)})
 	return hostsFound(q, hosts, err, func(h *host) bool {
 		return slices.Equal(canonical("hostname", h.fields()["hostname"]), canonical("hostname", name))
 	})
@@ -232,32 +245,31 @@ func (s *server) reservationsByAddress(ctx context.Context, q *query) (answer, e
 	if err != nil {
 		return answer{}, err
 	}
-	hosts, err := s.hostsNamed(ctx, q)
+	hosts, err := s.hostsNamed(ctx, q, hostKey{address: address})
 	return hostsFound(q, hosts, err, func(h *host) bool { return h.GetAddress() == address.String() })
 }
 
 // reservationsByID answers reservation-get-by-id.
 func (s *server) reservationsByID(ctx context.Context, q *query) (answer, error) {
-	is, err := q.identifier()
+	named, err := q.identifier()
 	if err != nil {
 		return answer{}, err
 	}
-	hosts, err := s.hosts(ctx, q, "")
-	return hostsFound(q, hosts, err, is)
+	hosts, err := s.hosts(ctx, q, "", hostKey{digits: named.digits})
+	return hostsFound(q, hosts, err, named.sameIdentifier)
 }
 
-// identifier returns a predicate for hosts with the identifier in the arguments.
-func (q *query) identifier() (func(*host) bool, error) {
-	kind, err := q.text("identifier-type")
+// identifier returns a host that has only the identifier in the arguments.
+func (q *query) identifier() (h host, err error) {
+	h.kind, err = q.text("identifier-type")
 	if err != nil {
-		return nil, err
+		return h, err
 	}
-	digits, err := q.octets("identifier")
-	if err != nil {
-		return nil, err
-	}
-	return func(h *host) bool { return h.kind == kind && h.digits == digits }, nil
+	h.digits, err = q.octets("identifier")
+	return h, err
 }
+
+func (h *host) sameIdentifier(o *host) bool { return h.kind == o.kind && h.digits == o.digits }
 
 // identifies reports whether the arguments have an identifier of that kind, as a host has it.
 func (q *query) identifies(kind string) bool { return len(canonical(kind, q.arguments[kind])) > 0 }
@@ -273,20 +285,26 @@ func (s *server) findHost(ctx context.Context, q *query) (*host, error) {
 		return nil, err
 	}
 	var is func(*host) bool
+	var by hostKey
+	kind := slices.IndexFunc(identifierKinds(), q.identifies)
 	switch {
 	case q.has("ip-address"):
-		var address netip.Addr
-		address, err = q.address()
-		is = func(h *host) bool { return h.GetAddress() == address.String() }
-	case !q.has("identifier") && slices.ContainsFunc(identifierKinds(), q.identifies):
-		is = func(*host) bool { return true } // The arguments are a whole host, and hosts compares them.
+		by.address, err = q.address()
+		is = func(h *host) bool { return h.GetAddress() == by.address.String() }
+	case !q.has("identifier") && kind >= 0:
+		// The arguments are a whole host, and hosts compares them, even a list of identifiers.
+		by.digits, _ = q.octets(identifierKinds()[kind])
+		is = func(*host) bool { return true }
 	default:
-		is, err = q.identifier()
+		var named host
+		named, err = q.identifier()
+		by.digits = named.digits
+		is = named.sameIdentifier
 	}
 	if err != nil {
 		return nil, err
 	}
-	hosts, err := s.hosts(ctx, q, in)
+	hosts, err := s.hosts(ctx, q, in, by)
 	if i := slices.IndexFunc(hosts, func(h host) bool { return is(&h) }); i >= 0 {
 		return &hosts[i], nil
 	}

@@ -138,7 +138,7 @@ func (s *server) subnet(ctx context.Context, q *query) (answer, error) {
 	if sub == nil || !q.filter(subnetFields).admits(func() object { return summaryOf(sub) }) {
 		return answer{Result: empty, Text: missing}, nil
 	}
-	hosts, err := s.hosts(ctx, q, sub.GetPrefix())
+	hosts, err := s.hosts(ctx, q, sub.GetPrefix(), hostKey{})
 	if err != nil {
 		return answer{}, err
 	}

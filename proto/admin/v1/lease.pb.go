@@ -878,6 +878,9 @@ type ListLeasesRequest struct {
 	// client, if set, selects the leases of one client. It is a key as in Lease, or duid: followed by a DUID in
 	// hex (all IAs of a machine), or a hardware address (all IPv4 and IPv6 leases of a machine).
 	Client string `protobuf:"bytes,8,opt,name=client,proto3" json:"client,omitempty"`
+	// hostname, if set, selects the leases with this host name. Case is ignored. Unlike search, it does not
+	// read all leases.
+	Hostname string `protobuf:"bytes,9,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	// order_by, if set, sorts all selected leases by one field, and makes the response contain totals. The
 	// fields are address, status, name (reservation_name, or else hostname), hardware_address, subnet,
 	// circuit_id, last_time, end_time and booked_time. Append " desc" to reverse the order. Leases without a
@@ -969,6 +972,13 @@ func (x *ListLeasesRequest) GetFamily() AddressFamily {
 func (x *ListLeasesRequest) GetClient() string {
 	if x != nil {
 		return x.Client
+	}
+	return ""
+}
+
+func (x *ListLeasesRequest) GetHostname() string {
+	if x != nil {
+		return x.Hostname
 	}
 	return ""
 }
@@ -2843,7 +2853,7 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"circuit_id\x18\x11 \x01(\tR\tcircuitId\x12\x1b\n" +
 	"\tremote_id\x18\x12 \x01(\tR\bremoteId\x12!\n" +
 	"\fvendor_class\x18Z \x01(\tR\vvendorClass\x12\x12\n" +
-	"\x04turn\x18[ \x01(\tR\x04turn\"\xba\x02\n" +
+	"\x04turn\x18[ \x01(\tR\x04turn\"\xd6\x02\n" +
 	"\x11ListLeasesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -2853,7 +2863,8 @@ const file_admin_v1_lease_proto_rawDesc = "" +
 	"\x06search\x18\x05 \x01(\tR\x06search\x12\x14\n" +
 	"\x05stale\x18\x06 \x01(\bR\x05stale\x126\n" +
 	"\x06family\x18\a \x01(\x0e2\x1e.port67.admin.v1.AddressFamilyR\x06family\x12\x16\n" +
-	"\x06client\x18\b \x01(\tR\x06client\x12\x19\n" +
+	"\x06client\x18\b \x01(\tR\x06client\x12\x1a\n" +
+	"\bhostname\x18\t \x01(\tR\bhostname\x12\x19\n" +
 	"\border_by\x18\x14 \x01(\tR\aorderBy\"\xa2\x01\n" +
 	"\x12ListLeasesResponse\x12.\n" +
 	"\x06leases\x18\x01 \x03(\v2\x16.port67.admin.v1.LeaseR\x06leases\x12&\n" +

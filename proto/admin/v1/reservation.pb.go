@@ -598,8 +598,16 @@ type ListReservationsRequest struct {
 	// or "global" for the global reservations.
 	Subnet string `protobuf:"bytes,3,opt,name=subnet,proto3" json:"subnet,omitempty"`
 	// search, if set, must occur in the address, an identifier, the hostname, the name, the note or a label.
-	Search        string `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`
-	Stale         bool   `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
+	Search string `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`
+	Stale  bool   `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
+	// address, if set, selects the reservations of this address. Unlike search, it does not read all records.
+	// The same holds for identifier and hostname.
+	Address string `protobuf:"bytes,6,opt,name=address,proto3" json:"address,omitempty"`
+	// identifier, if set, is pairs of hex digits. It selects the reservations that list these octets as a
+	// hardware address, a client ID or a DUID, or as a circuit ID without a remote ID or relay ID.
+	Identifier string `protobuf:"bytes,7,opt,name=identifier,proto3" json:"identifier,omitempty"`
+	// hostname, if set, selects the reservations with this host name. Case and domain are ignored.
+	Hostname      string `protobuf:"bytes,8,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -667,6 +675,27 @@ func (x *ListReservationsRequest) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *ListReservationsRequest) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *ListReservationsRequest) GetIdentifier() string {
+	if x != nil {
+		return x.Identifier
+	}
+	return ""
+}
+
+func (x *ListReservationsRequest) GetHostname() string {
+	if x != nil {
+		return x.Hostname
+	}
+	return ""
 }
 
 type ListReservationsResponse struct {
@@ -2193,14 +2222,19 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\rmissing_nodes\x18\n" +
 	" \x03(\tR\fmissingNodes\"O\n" +
 	"\x0eFreedAddresses\x12=\n" +
-	"\taddresses\x18\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\taddresses\"\x9b\x01\n" +
+	"\taddresses\x18\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\taddresses\"\xf1\x01\n" +
 	"\x17ListReservationsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x16\n" +
 	"\x06subnet\x18\x03 \x01(\tR\x06subnet\x12\x16\n" +
 	"\x06search\x18\x04 \x01(\tR\x06search\x12\x14\n" +
-	"\x05stale\x18\x05 \x01(\bR\x05stale\"\xa0\x01\n" +
+	"\x05stale\x18\x05 \x01(\bR\x05stale\x12\x18\n" +
+	"\aaddress\x18\x06 \x01(\tR\aaddress\x12\x1e\n" +
+	"\n" +
+	"identifier\x18\a \x01(\tR\n" +
+	"identifier\x12\x1a\n" +
+	"\bhostname\x18\b \x01(\tR\bhostname\"\xa0\x01\n" +
 	"\x18ListReservationsResponse\x12@\n" +
 	"\freservations\x18\x01 \x03(\v2\x1c.port67.admin.v1.ReservationR\freservations\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1a\n" +

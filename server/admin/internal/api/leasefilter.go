@@ -1,13 +1,16 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"iter"
 	"net/netip"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
+	"port67/internal/storage/clue"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
 	"port67/storage"
@@ -21,6 +24,7 @@ type LeaseFilter struct {
 	places   []netip.Prefix // sorted; empty: all addresses
 	Statuses []adminv1.LeaseStatus
 	Search   Search
+	Hostname string // "": all names
 	client   ClientSelector
 }
 
@@ -96,18 +100,43 @@ func (f *LeaseFilter) Match(l *lease.Lease, out *adminv1.Lease) bool {
 	if len(f.Statuses) > 0 && !slices.Contains(f.Statuses, out.GetStatus()) || !f.client.Is(l) {
 		return false
 	}
+	if f.Hostname != "" && !strings.EqualFold(l.Hostname, f.Hostname) {
+		return false
+	}
 	return f.Search.In(out.GetAddress(), out.GetClient(), out.GetHardwareAddress(), out.GetHostname(),
 		out.GetCircuitId(), out.GetRemoteId(), out.GetReservationName())
 }
 
-// Seek calls walk for each prefix of f.
+// clues returns clues of which each matching lease has one, or none if any lease can match.
+func (f *LeaseFilter) clues() (all clue.Set) {
+	if k := f.client.Key; k != "" {
+		all.Add(clue.OfOctets(cmp.Or(k.DUID(), string(k))))
+	}
+	if f.client.Hardware != "" {
+		all.Add(clue.OfOctets(f.client.Hardware))
+	}
+	ascii := utf8.RuneCountInString(f.Hostname) == len(f.Hostname) // A clue ignores only the case of ASCII.
+	if len(all) == 0 && f.Hostname != "" && ascii {
+		all.Add(clue.OfName(f.Hostname))
+	}
+	return all
+}
+
+// Seek returns the leases in the prefixes of f, as Walk does. It may skip leases that do not match f.
 func (b Backend) Seek(ctx context.Context, f *LeaseFilter, from netip.Addr) iter.Seq[lease.Lease] {
+	clues := f.clues()
+	in := func(p netip.Prefix) iter.Seq[lease.Lease] {
+		if len(clues) > 0 {
+			return b.Sift(ctx, &clues, p, from)
+		}
+		return b.Walk(ctx, p, from)
+	}
 	if len(f.places) == 0 {
-		return b.Walk(ctx, netip.Prefix{}, from)
+		return in(netip.Prefix{})
 	}
 	return func(yield func(lease.Lease) bool) {
 		for _, p := range f.places {
-			for l := range b.Walk(ctx, p, from) {
+			for l := range in(p) {
 				if !yield(l) {
 					return
 				}

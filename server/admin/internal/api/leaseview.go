@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/storage/clue"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -51,6 +52,40 @@ func (b Backend) Walk(ctx context.Context, prefix netip.Prefix, from netip.Addr)
 				return
 			}
 			if from = piece[len(piece)-1].Addr.Next(); !from.IsValid() {
+				return
+			}
+		}
+	}
+}
+
+// siftLen is the maximum number of leases that Sift reads per lock of the state.
+const siftLen = 128
+
+// Sift is like Walk, but skips the leases that do not fit wanted. A clue that the caller adds meanwhile
+// applies from the next lease on.
+func (b Backend) Sift(ctx context.Context, wanted *clue.Set, prefix netip.Prefix, from netip.Addr,
+) iter.Seq[lease.Lease] {
+	if prefix.IsValid() && from.Less(prefix.Addr()) {
+		from = prefix.Addr()
+	}
+	beyond := func(a netip.Addr) bool { return prefix.IsValid() && !prefix.Contains(a) }
+	return func(yield func(lease.Lease) bool) {
+		piece := make([]lease.Lease, 0, siftLen)
+		var last netip.Addr
+		for ctx.Err() == nil {
+			clues := len(*wanted)
+			b.Cluster.Read(func(v storage.View) { piece, from = v.SiftLeases(piece[:0], *wanted, from) })
+			for _, l := range piece {
+				if beyond(l.Addr) || l.Addr != last && !yield(l) {
+					return
+				}
+				last = l.Addr
+				if len(*wanted) != clues {
+					from = last
+					break
+				}
+			}
+			if !from.IsValid() || beyond(from) {
 				return
 			}
 		}

@@ -315,7 +315,7 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 		return
 	}
 	holder := map[netip.Addr]*device{}
-	for l := range s.sift(ctx, &g.clues) {
+	for l := range s.Sift(ctx, &g.clues, netip.Prefix{}, netip.Addr{}) {
 		if d := g.find(leaseIdentifiers(&l)); d != nil {
 			g.add(leaseIdentifiers(&l))
 			d.has = append(d.has, l)

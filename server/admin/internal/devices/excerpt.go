@@ -3,6 +3,7 @@ package devices
 import (
 	"context"
 	"encoding/hex"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -75,7 +76,7 @@ func (e *excerpt) has(id deviceIdentifier) bool { return e.identifiers[id] }
 
 // leasesIn returns up to excerptLeasesMax leases that have the name or one of the identifiers.
 func (s *Service) leasesIn(ctx context.Context, e *excerpt) (found []lease.Lease) {
-	for l := range s.sift(ctx, &e.clues) {
+	for l := range s.Sift(ctx, &e.clues, netip.Prefix{}, netip.Addr{}) {
 		if search.Fold(l.Hostname) == e.name || slices.ContainsFunc(leaseIdentifiers(&l), e.has) {
 			found = append(found, l)
 		}

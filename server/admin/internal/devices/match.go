@@ -155,7 +155,7 @@ func (s *Service) exactLeases(ctx context.Context, w *deviceQuery, named map[str
 	for hardware := range named {
 		clues.Add(deviceIdentifier{byHardware, hardware}.clue())
 	}
-	return s.bestLeases(s.sift(ctx, &clues), w.most, func(l *lease.Lease) bool {
+	return s.bestLeases(s.Sift(ctx, &clues, netip.Prefix{}, netip.Addr{}), w.most, func(l *lease.Lease) bool {
 		return w.matchesExactly(l) || named[l.CHAddr]
 	})
 }

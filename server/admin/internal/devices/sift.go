@@ -2,9 +2,7 @@ package devices
 
 import (
 	"cmp"
-	"context"
 	"encoding/hex"
-	"iter"
 	"net/netip"
 	"strings"
 
@@ -13,35 +11,6 @@ import (
 	"port67/storage"
 	"port67/storage/lease"
 )
-
-// siftLen is the maximum number of leases that sift reads per lock of the state.
-const siftLen = 128
-
-// sift is like Walk, but skips the leases that do not fit wanted. A clue that the caller adds meanwhile
-// applies from the next lease on.
-func (s *Service) sift(ctx context.Context, wanted *clue.Set) iter.Seq[lease.Lease] {
-	return func(yield func(lease.Lease) bool) {
-		piece := make([]lease.Lease, 0, siftLen)
-		var from, last netip.Addr
-		for ctx.Err() == nil {
-			clues := len(*wanted)
-			s.Cluster.Read(func(v storage.View) { piece, from = v.SiftLeases(piece[:0], *wanted, from) })
-			for _, l := range piece {
-				if l.Addr != last && !yield(l) {
-					return
-				}
-				last = l.Addr
-				if len(*wanted) != clues {
-					from = last
-					break
-				}
-			}
-			if !from.IsValid() {
-				return
-			}
-		}
-	}
-}
 
 // clue returns a clue that all leases with the identifier have.
 func (id deviceIdentifier) clue() clue.Bits {

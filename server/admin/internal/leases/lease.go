@@ -67,6 +67,7 @@ func (s *Service) ListLeases(ctx context.Context, req *adminv1.ListLeasesRequest
 		return nil, err
 	}
 	filter.Statuses = req.GetStatuses()
+	filter.Hostname = req.GetHostname()
 	lastmessage.AddSenders(ctx, s.Backend, &filter.Search)
 	return s.page(ctx, &filter, namesIn(s.Backend), s.Seek(ctx, &filter, from), size)
 }

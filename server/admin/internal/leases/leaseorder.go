@@ -108,6 +108,7 @@ func (s *Service) sortedPage(ctx context.Context, req *adminv1.ListLeasesRequest
 		return nil, err
 	}
 	filter.Statuses = req.GetStatuses()
+	filter.Hostname = req.GetHostname()
 	lastmessage.AddSenders(ctx, s.Backend, &filter.Search)
 	names, now := namesIn(s.Backend), s.Clock()
 	keyOf := sortKey(ranking.Field, names, now)

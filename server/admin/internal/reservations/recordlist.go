@@ -11,7 +11,6 @@ import (
 	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
-	"port67/server/admin/internal/configs"
 	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
@@ -46,7 +45,7 @@ func recordsFrom(token string) (from reservation.Cursor, ok bool) {
 func (s *Service) recordsPage(ctx context.Context, page []*adminv1.Reservation,
 	req *adminv1.ListReservationsRequest, from reservation.Cursor, revision uint64,
 ) (*adminv1.ListReservationsResponse, error) {
-	only, err := configs.ParseScope("subnet", req.GetSubnet())
+	only, err := selectionOf(req)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +66,7 @@ func (s *Service) recordsPage(ctx context.Context, page []*adminv1.Reservation,
 	var conf *config.Compiled
 	s.Cluster.Read(func(v storage.View) { conf = v.Config() })
 	size := 0
-	for r := range book.From(from) {
+	for r := range only.records(book, from) {
 		if only.Global || only.Prefix.IsValid() && !only.Prefix.Contains(r.Spot().Addr) {
 			break
 		}

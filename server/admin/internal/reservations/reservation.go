@@ -33,62 +33,48 @@ type Service struct {
 // ListReservations returns a page of reservations.
 func (s *Service) ListReservations(ctx context.Context, req *adminv1.ListReservationsRequest,
 ) (*adminv1.ListReservationsResponse, error) {
-	only, err := configs.ParseScope("subnet", req.GetSubnet())
+	only, err := selectionOf(req)
 	if err != nil {
 		return nil, err
 	}
 	if req.GetStale() {
 		s = &Service{Backend: s.Served()}
 	}
-	now, err := configs.Current(ctx, s.Backend, req.GetStale())
+	var conf *config.Compiled
+	var revision uint64
+	err = s.Read(ctx, req.GetStale(), func(v storage.View) {
+		conf = v.Config()
+		revision = v.Revision()
+	})
 	if err != nil {
 		return nil, err
 	}
-	if now.Config == nil {
+	if conf == nil {
 		return &adminv1.ListReservationsResponse{}, nil
 	}
-	if only.Prefix.IsValid() && !slices.ContainsFunc(now.Config.Subnets, func(s config.Subnet) bool {
-		return s.Prefix == only.Prefix
-	}) {
+	if sub, ok := conf.Subnet(only.Prefix); only.Prefix.IsValid() && (!ok || sub.Delegates) {
 		return nil, api.ErrNotFound("subnet", req.GetSubnet(), "not configured")
 	}
 	if from, ok := recordsFrom(req.GetPageToken()); ok {
-		return s.recordsPage(ctx, nil, req, from, now.Revision)
+		return s.recordsPage(ctx, nil, req, from, revision)
 	}
-	var all []configured
 	search := s.searchFor(ctx, req.GetSearch())
-	for _, l := range only.Lists(now.Config) {
-		for _, r := range reservationsByAddress(*l.List) {
-			if search.InFile(r) {
-				all = append(all, configured{l.Scope, r})
-			}
-		}
-	}
+	all := slices.DeleteFunc(only.inFile(conf), func(p configured) bool { return !search.InFile(p.reservation) })
 	some, next, err := api.PageOf(all, req.GetPageToken(), req.GetPageSize(), configured.key)
 	if err != nil {
 		return nil, err
 	}
 	page := make([]*adminv1.Reservation, len(some))
 	for i, p := range some {
-		page[i] = Describe(now.Config, p.in, p.reservation)
+		page[i] = Describe(conf.Config, p.in, p.reservation)
 	}
 	if next == "" {
-		return s.recordsPage(ctx, page, req, reservation.Cursor{}, now.Revision)
+		return s.recordsPage(ctx, page, req, reservation.Cursor{}, revision)
 	}
 	s.MarkBlocked(page)
 	return &adminv1.ListReservationsResponse{
-		Reservations: page, NextPageToken: next, Revision: now.Revision,
+		Reservations: page, NextPageToken: next, Revision: revision,
 	}, nil
-}
-
-// reservationsByAddress sorts reservations by address. Reservations without an address come first.
-func reservationsByAddress(all []config.Reservation) []*config.Reservation {
-	rs := make([]*config.Reservation, len(all))
-	for i := range all {
-		rs[i] = &all[i]
-	}
-	slices.SortStableFunc(rs, func(a, b *config.Reservation) int { return a.Address.Compare(b.Address) })
-	return rs
 }
 
 // configured is a reservation in the configuration file, with its scope.
