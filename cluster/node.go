@@ -421,7 +421,13 @@ func (n *Node) close(hung bool) {
 	}
 }
 
-// Read calls f with a view of this node's copy of the state. f must be short and must not call a port.
+// Read calls f with a view of this node's copy of the state. f must not call a port.
+//
+// No entry is applied while f runs, and a waiting entry blocks all later readers, so every client waits for
+// f. Therefore f may cost about a millisecond: look-ups, the work for one machine or subnet, or a bounded
+// batch of leases or records. It must not read all leases or reservations, or parse, compile or send
+// anything. For longer work, read in batches, use Freeze, or keep the configuration and a Copy of the
+// records, and continue after f has returned (design/overload.md#the-lock-of-the-state).
 func (n *Node) Read(f func(storage.View)) { n.replica.read(f) }
 
 // Freeze calls f with a view of this node's copy of the state, and returns a frozen copy of the same state. f
