@@ -11,9 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -375,17 +372,14 @@ func (s *server) findByAddress(ctx context.Context, q *query) (*adminv1.Lease, e
 	if err != nil {
 		return nil, err
 	}
-	resp, err := s.leases.GetLease(ctx, &adminv1.GetLeaseRequest{Address: address.String()})
-	if status.Code(err) == codes.NotFound {
-		return nil, nil
-	}
-	l := resp.GetLease()
-	// For an address inside a delegated prefix, the API returns the lease of the prefix.
-	first, _, isPrefix := strings.Cut(l.GetAddress(), "/")
-	if first != address.String() || isPrefix != q.wantsPrefix() || !slices.Contains(kept(), l.GetStatus()) {
-		return nil, err
-	}
-	return l, err
+	// GetLease would also search the history, for a start time that Kea does not have.
+	resp, err := s.leases.ListLeases(ctx, &adminv1.ListLeasesRequest{
+		Subnet: fmt.Sprintf("%v/%d", address, address.BitLen()), Statuses: kept(),
+	})
+	return firstOf(resp.GetLeases(), func(l *adminv1.Lease) bool {
+		first, _, isPrefix := strings.Cut(l.GetAddress(), "/")
+		return first == address.String() && isPrefix == q.wantsPrefix()
+	}), err
 }
 
 // findByClient returns the first lease of a client in a subnet.

@@ -132,6 +132,12 @@ func TestLookUp_EqualsASearchOfTheWholeList(t *testing.T) {
 		leases := n.items(t, service, "lease"+version+"-get-all", arguments{})
 		fields := map[string][]string{"4": {"hostname", "hw-address", "client-id"}, "6": {"hostname", "duid"}}
 		for _, l := range leases {
+			var got map[string]any
+			said := fmt.Sprintf(`{"ip-address":%q,"type":%q}`, l["ip-address"], strings.ToUpper(valueOf(l, "type")))
+			err := json.Unmarshal([]byte(n.ask(t, service, "lease"+version+"-get", said).words(t)), &got)
+			if err != nil || !reflect.DeepEqual(got, l) {
+				t.Errorf("%s: got %v, %v, want %v", said, got, err, l)
+			}
 			for _, field := range fields[version] {
 				check(leases, l, field, fmt.Sprintf("lease%s-get-by-%s", version, field), arguments{field: l[field]})
 			}

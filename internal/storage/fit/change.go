@@ -52,7 +52,8 @@ func sameSubnet(a, b *config.CompiledSubnet) bool {
 
 func sameScope(a, b config.ReservationScope) bool {
 	same := func(x, y *bool) bool { return x == y || x != nil && y != nil && *x == *y }
-	return same(a.ReservationsGlobal, b.ReservationsGlobal) && same(a.ReservationsInSubnet, b.ReservationsInSubnet)
+	return same(a.ReservationsGlobal, b.ReservationsGlobal) &&
+		same(a.ReservationsInSubnet, b.ReservationsInSubnet)
 }
 
 // sameClients reports whether two lists reserve the same addresses for the same clients, in the same order.

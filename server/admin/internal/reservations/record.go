@@ -21,6 +21,7 @@ import (
 	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/configfile"
 	"port67/storage/reservation"
 	"port67/storage/text"
 )
@@ -361,8 +362,8 @@ func (s *Service) findRecord(ctx context.Context, key, in string) (found reserva
 // liesIn reports whether r belongs to a subnet, which may have had another prefix when r was written.
 func liesIn(r *reservation.Record, subnet netip.Prefix) bool { return placeOf(r).Overlaps(subnet) }
 
-// candidates returns the records that may match key. It uses an index for an address or a hardware address,
-// and returns all records for any other key.
+// candidates returns the records that may match key. It uses an index for an address or the identifier of a
+// device, and returns all records for any other key.
 func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 	if a, err := netip.ParseAddr(text.Trim(key)); err == nil {
 		return func(yield func(reservation.Record) bool) {
@@ -373,6 +374,14 @@ func candidates(b *reservation.Book, key string) iter.Seq[reservation.Record] {
 	}
 	if hw, ok := api.ParseHardware(text.Trim(key)); ok {
 		return slices.Values(b.Having(reservation.HardwareIdentity(hw)))
+	}
+	switch kind, said, _ := strings.Cut(configfile.TrimValue(key), ":"); kind { // Match has checked the value.
+	case "id", string(config.ByClientID):
+		id, _ := config.ParseClientID(said)
+		return slices.Values(b.Having(reservation.ClientIDIdentity(id)))
+	case "duid":
+		duid, _ := config.ParseDUID(said)
+		return slices.Values(b.Having(reservation.DUIDIdentity(duid)))
 	}
 	return b.All(0)
 }

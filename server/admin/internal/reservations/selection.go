@@ -21,7 +21,8 @@ type selection struct {
 	configs.Scope
 	address    netip.Addr
 	identifier []byte
-	hostname   string
+	label      string // the host name up to its first dot
+	byName     bool
 }
 
 func selectionOf(req *adminv1.ListReservationsRequest) (only selection, err error) {
@@ -40,7 +41,8 @@ func selectionOf(req *adminv1.ListReservationsRequest) (only selection, err erro
 		return only, api.ErrField("identifier", "%q is not pairs of hex digits: use the form 026700000001",
 			req.GetIdentifier())
 	}
-	only.hostname = req.GetHostname()
+	only.label, _, _ = strings.Cut(req.GetHostname(), ".")
+	only.byName = req.GetHostname() != ""
 	return only, nil
 }
 
@@ -49,7 +51,7 @@ func (only *selection) admits(r *config.Reservation) bool {
 	if only.address.IsValid() && r.Address != only.address {
 		return false
 	}
-	if only.hostname != "" && !only.isName(r.Hostname) && !slices.ContainsFunc(r.Hostnames, only.isName) {
+	if only.byName && !only.isName(r.Hostname) && !slices.ContainsFunc(r.Hostnames, only.isName) {
 		return false
 	}
 	id := only.identifier
@@ -59,8 +61,7 @@ func (only *selection) admits(r *config.Reservation) bool {
 
 func (only *selection) isName(hostname string) bool {
 	has, _, _ := strings.Cut(hostname, ".")
-	wanted, _, _ := strings.Cut(only.hostname, ".")
-	return strings.EqualFold(has, wanted)
+	return strings.EqualFold(has, only.label)
 }
 
 // inFile returns the selected reservations of the configuration: those of the subnets by prefix, then the
@@ -111,8 +112,8 @@ func (only *selection) records(book *reservation.Book, from reservation.Cursor) 
 			book.Having(reservation.HardwareIdentity(id)), book.Having(reservation.ClientIDIdentity(id)),
 			book.Having(reservation.DUIDIdentity(id)),
 			book.Having(reservation.RelayIdentity{Circuit: string(id)}.Identity()))
-	case only.hostname != "":
-		found = book.Called(only.hostname)
+	case only.byName:
+		found = book.Called(only.label)
 	default:
 		return book.From(from)
 	}
