@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -59,7 +60,7 @@ type crowdClient struct {
 // openCrowd opens the relay agent's socket on the load host.
 func openCrowd(b *testbed) (c *crowd, err error) {
 	runs++
-	c = &crowd{dialect: dialect4{b.addr, byte(runs)}, due: map[int][]int{}, secs: recordedSecs()}
+	c = &crowd{dialect: dialect4{relay: b.addr, run: byte(runs)}, due: map[int][]int{}, secs: recordedSecs()}
 	port := uint16(67)
 	if b.six {
 		c.dialect, port = dialect6{b.addr, byte(runs)}, 547
@@ -205,9 +206,16 @@ func (c *crowd) hear(i int, is messageRole, next []byte) [][]byte {
 type dialect4 struct {
 	relay netip.Addr
 	run   byte
+	named bool // whether the clients send host names
 }
 
+func (d dialect4) hostname(client uint32) string { return fmt.Sprintf("pc-%d-%d", d.run, client) }
+
 func (d dialect4) message(client uint32, options ...byte) []byte {
+	if d.named {
+		name := d.hostname(client)
+		options = append(append(options, 12, byte(len(name))), name...)
+	}
 	m := make([]byte, 300)
 	copy(m, []byte{1, 1, 6, 1})
 	binary.BigEndian.PutUint32(m[4:], client)

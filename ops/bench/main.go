@@ -34,17 +34,19 @@ func main() {
 	flag.IntVar(&opts.last, "last", 60000, "the maximum rate")
 	flag.IntVar(&opts.rounds, "rounds", 1, "number of measurements per server; the median is reported")
 	flag.StringVar(&opts.only, "only", "",
-		"measure only servers whose name matches one of these regular expressions, as in ^one node$,Kea single")
+		"measure only servers and jobs whose name matches one of these regular expressions, as in "+
+			"^one node$,Kea single")
 	flag.StringVar(&opts.page, "page", "", "write the table into this page, between its marks")
 	flag.StringVar(&opts.keep, "keep", "", "add the results to this file, and report all results in it")
 	flag.IntVar(&opts.hold, "hold", 0, "only hold this rate, and write profiles of the nodes to the folder of "+
 		"-profiles")
 	flag.StringVar(&opts.profiles, "profiles", "", "folder for the profiles NODE.cpu and NODE.allocs, of "+
-		"-hold, of -idle, of a storm, or of the changes of the large site")
+		"-hold, of -idle, of a storm, of the changes of the large site, or of a job of the data centre")
 	flag.IntVar(&opts.leases, "leases", 0, "number of leases to import into Port67 before the measurement")
 	flag.IntVar(&opts.size, "size", 1_000_000, "number of leases of the large site, with 250 in each subnet")
 	flag.IntVar(&opts.memory, "memory", 0, "memory that the node of the large site sees, in MiB; 0: as the "+
 		"manual advises")
+	flag.IntVar(&opts.racks, "racks", 2000, "number of subnets of the large data centre")
 	flag.StringVar(&opts.bin, "bin", "", "measure port67d and dhcpctl of this folder; empty: build them")
 	flag.BoolVar(&opts.rates, "rates", false, "look for the clean rate only")
 	flag.BoolVar(&opts.delays, "delays", false, "measure only how long clients wait, at equal rates")
@@ -73,6 +75,7 @@ type options struct {
 	leases   int
 	size     int
 	memory   int
+	racks    int
 	bin      string
 	hold     int
 	idle     time.Duration
@@ -218,7 +221,8 @@ func run(ctx context.Context, opts options) (err error) {
 	if opts.hold > 0 || opts.idle > 0 {
 		return nil
 	}
-	return errors.Join(tell(found, opts), checkSecs(found), checkLookUps(found))
+	err = measureCentres(ctx, opts, found) // After an error, the earlier results are still reported.
+	return errors.Join(err, tell(found, opts), checkSecs(found), checkLookUps(found), checkCentre(found))
 }
 
 // keep saves the results, if a file is given.
@@ -254,7 +258,8 @@ func kept(file string) (map[string][]figures, error) {
 
 // widenSockets sets the default socket buffer to 4 MiB. perfdhcp does not set a buffer size, and sends and
 // receives in one thread. So it would drop the answers that arrive while it waits for a processor, and these
-// losses would be blamed on the server. The large site alone does not need this setting of the whole machine.
+// losses would be blamed on the server. The large site and the data centre do not need this setting of the
+// whole machine.
 func widenSockets(opts options) (restore func() error, err error) {
 	if !slices.ContainsFunc(subjects(), func(s subject) bool { return opts.wants(s) && s.site == nil }) {
 		return func() error { return nil }, nil

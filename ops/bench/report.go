@@ -11,13 +11,14 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-// tell prints the results, and also writes them into a page if one is given. The large site has a section of
-// its own, so that it can be measured alone.
+// tell prints the results, and also writes them into a page if one is given. The large site and the data
+// centre have their own sections, so that each can be measured alone.
 func tell(found map[string][]figures, opts options) error {
 	return errors.Join(
 		tellSection(opts.page, "measured",
 			rates(found), waits(found), stormTable(found), costTable(found), secsTable(found), capacities(found)),
-		tellSection(opts.page, "large site", siteTable(found, opts.size)))
+		tellSection(opts.page, "large site", siteTable(found, opts.size)),
+		tellSection(opts.page, "data centre", centreTable(found, opts.racks)))
 }
 
 // tellSection prints the tables that have rows. If there are any, they replace the text between the marks of

@@ -78,6 +78,10 @@ func siteAddress(lease int) string {
 
 func siteName(lease int) string { return fmt.Sprintf("host-%d.example.org", lease) }
 
+// leaseColumns is the first line of a lease file of Kea.
+const leaseColumns = "address,hwaddr,client_id,valid_lifetime,expire,subnet_id," +
+	"fqdn_fwd,fqdn_rev,hostname,state,user_context"
+
 // writeLeases writes a lease file of Kea. Each client has a client identifier and a name.
 func writeLeases(name string, leases int) error {
 	file, err := os.Create(name)
@@ -85,7 +89,7 @@ func writeLeases(name string, leases int) error {
 		return err
 	}
 	w := bufio.NewWriter(file)
-	fmt.Fprintln(w, "address,hwaddr,client_id,valid_lifetime,expire,subnet_id,fqdn_fwd,fqdn_rev,hostname,state,user_context")
+	fmt.Fprintln(w, leaseColumns)
 	end := time.Now().Add(24 * time.Hour).Unix()
 	for i := range leases {
 		hardware := fmt.Sprintf("06:00:%02x:%02x:%02x:%02x", i>>24, i>>16&255, i>>8&255, i&255)

@@ -420,7 +420,7 @@ var table = []row{
 	{"ops/lab/demo", machinery, []string{"ops/lab"}, nil, "make run"},
 	{
 		"ops/bench", shell, []string{"internal/beat", "ops/lab", "ops/load"},
-		[]string{"github.com/jedib0t/go-pretty/v6/...", "golang.org/x/net/bpf", "golang.org/x/sync/errgroup", "golang.org/x/sys/unix"},
+		[]string{"github.com/jedib0t/go-pretty/v6/...", "github.com/miekg/dns", "golang.org/x/net/bpf", "golang.org/x/sync/errgroup", "golang.org/x/sys/unix"},
 		"measures in the lab; no product",
 	},
 	{
