@@ -2,6 +2,7 @@ package configfile
 
 import (
 	"iter"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,6 +63,7 @@ func (d *decoder) withoutBlockLists(s span) string {
 	for s.text != "" {
 		key, _, _ := strings.Cut(s.text, "\n")
 		end := min(len(key)+1, len(s.text))
+		end += blockTextLen(key, s.text[end:])
 		b.WriteString(s.text[:end])
 		s = s.after(end)
 		if key, _, _ = strings.Cut(key, " #"); !strings.HasSuffix(strings.TrimSpace(key), ":") {
@@ -74,6 +76,28 @@ func (d *decoder) withoutBlockLists(s span) string {
 		}
 	}
 	return b.String()
+}
+
+// blockTextHeader matches a line after which a text in block style begins, such as a script. Its group is the
+// indentation of the key or dash to which the text belongs.
+var blockTextHeader = regexp.MustCompile(`^([ -]*?)(?:-|[^ #-].*:)[ \t]+[|>][-+\d]*(?:[ \t]+#.*)?\s*$`)
+
+// blockTextLen returns the length of the text in block style with which rest begins, if line announces one.
+func blockTextLen(line, rest string) (length int) {
+	if !strings.ContainsAny(line, "|>") {
+		return 0
+	}
+	header := blockTextHeader.FindStringSubmatch(line)
+	if header == nil {
+		return 0
+	}
+	for next := range strings.Lines(rest) {
+		if indent, _, _ := shapeOf(next); indent <= len(header[1]) && strings.TrimSpace(next) != "" {
+			break
+		}
+		length += len(next)
+	}
+	return length
 }
 
 // listAt returns the list in block style with which text begins, and the indentation of its dashes, which is
@@ -130,19 +154,24 @@ func (d *decoder) withoutFlowLists(s span) string {
 	return b.String() + s.text[done:]
 }
 
-// indicators yields the position of each bracket, brace and comma outside of quotes and comments, and the
-// last character before it that is not white space.
+// indicators yields the position of each bracket, brace and comma outside of quotes, comments and texts in
+// block style, and the last character before it that is not white space.
 func indicators(text string) iter.Seq2[int, byte] {
 	return func(yield func(int, byte) bool) {
 		previous := byte(',')
+		lineStart := 0
 		for i := 0; i < len(text); i++ {
 			switch c := text[i]; c {
-			case ' ', '\t', '\r', '\n':
+			case ' ', '\t', '\r':
+				continue
+			case '\n':
+				i += blockTextLen(text[lineStart:i], text[i+1:])
+				lineStart = i + 1
 				continue
 			case '#':
 				if i == 0 || text[i-1] <= ' ' {
 					comment, _, _ := strings.Cut(text[i:], "\n")
-					i += len(comment)
+					i += len(comment) - 1
 					continue
 				}
 			case '"', '\'':

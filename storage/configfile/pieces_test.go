@@ -68,6 +68,25 @@ func TestDecode_PiecesAreTheWhole(t *testing.T) {
 	}
 }
 
+// A list in a script is a part of its text.
+func TestDecode_ScriptsAreNotCut(t *testing.T) {
+	flow := "packages: [" + strings.Repeat("vim, ", 8000) + "git]\n"
+	block := "write_files:\n\n" + strings.Repeat("- path: /etc/motd\n", 2000)
+	for _, header := range []string{"|", "|2 # note", "|+"} {
+		for _, script := range []string{flow, block} {
+			indented := "    " + strings.ReplaceAll(strings.TrimSuffix(script, "\n"), "\n", "\n    ")
+			text := "boot-scripts:\n  user-data: " + header + "\n" + indented + "\n" + string(large(300))
+			c, problems := Decode("dhcp.yaml", []byte(text))
+			if len(problems) > 0 {
+				t.Fatalf("%s %.12s: %v", header, script, problems)
+			}
+			if got := c.BootScripts[0].Text; got != script {
+				t.Errorf("%s: got %.40q, want %.40q", header, got, script)
+			}
+		}
+	}
+}
+
 // A malformed text of 4 MiB is refused with short problems, and with a fraction of the gigabyte that the
 // library would allocate for it.
 func TestDecode_RefusesLargeNonsenseCheaply(t *testing.T) {
