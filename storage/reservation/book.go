@@ -44,8 +44,8 @@ type Given = Counters
 // entry is a record in the encoding of Append, which takes less memory than a Record. It is parsed on each
 // access.
 type entry struct {
-	number, revision uint64
-	octets           string
+	number uint64
+	octets string
 }
 
 // indexEntry maps the hash of an identity to a record with that identity.
@@ -119,7 +119,7 @@ func (b *Book) Put(r Record) {
 	defer b.mu.Unlock()
 	b.remove(r.Number)
 	octets := string(r.Append(nil))
-	tree.Of(b.records).Set(entry{r.Number, r.Revision, octets})
+	tree.Of(b.records).Set(entry{r.Number, octets})
 	b.Last, b.Revision = max(b.Last, r.Number), max(b.Revision, r.Revision)
 	b.count(octets, 1)
 	for _, id := range append(r.Identities(), nameIdentity(r.Hostname)) {
@@ -285,18 +285,6 @@ func all(records tree.Tree[entry], from uint64) iter.Seq[Record] {
 			return err == nil && yield(r)
 		})
 	}
-}
-
-// ChangedAfter returns the numbers of the records that were added or changed after a revision of the book, in
-// ascending order. It parses no record, so it is much faster than All.
-func (b *Book) ChangedAfter(revision uint64) (numbers []uint64) {
-	tree.Of(b.records).Scan(func(e entry) bool {
-		if e.revision > revision {
-			numbers = append(numbers, e.number)
-		}
-		return true
-	})
-	return numbers
 }
 
 // From returns the records in address order, starting at from.

@@ -18,7 +18,6 @@ func newNames() map[string]string {
 		"port67/server/names/zones.NoticesAfter":          "only this package knows the zones",
 		"port67/cluster/policy.Member.Addresses6":         "the type embeds storage.Node",
 		"port67/server/listen.Listener.LastingAddresses6": "only the listener knows their flags",
-		"port67/storage/reservation.Book.ChangedAfter":    "only the book can find them without parsing",
 	}
 }
 

@@ -23,12 +23,12 @@ type recordFaults struct {
 
 // recordCache keeps the last search, so that the next search reads only the records that can have a fault.
 type recordCache struct {
-	mu       sync.Mutex
-	conf     *config.Compiled
-	revision uint64 // of the records
-	scripts  boot.Checker
-	faulty   []uint64 // the numbers of the records with a fault
-	found    recordFaults
+	mu      sync.Mutex
+	conf    *config.Compiled
+	book    *reservation.Book // a copy
+	scripts boot.Checker
+	faulty  []uint64 // the numbers of the records with a fault
+	found   recordFaults
 }
 
 // recordFaults searches the records, if they or the configuration have changed.
@@ -41,7 +41,7 @@ func (fi *Finder) recordFaults() recordFaults {
 	var nodes []storage.Node
 	fi.Cluster.Read(func(v storage.View) {
 		conf = v.Config()
-		if conf == nil || conf == cache.conf && v.Reservations().Revision == cache.revision {
+		if conf == nil || conf == cache.conf && v.Reservations().Revision == cache.book.Revision {
 			return
 		}
 		book = v.Reservations().Copy()
@@ -68,10 +68,13 @@ func (fi *Finder) recordFaults() recordFaults {
 func (c *recordCache) faultyRecords(conf *config.Compiled, book *reservation.Book) []reservation.Record {
 	records := book.All(0)
 	if conf == c.conf {
-		records = numbered(book, append(c.faulty, book.ChangedAfter(c.revision)...))
+		for _, r := range reservation.Differences(c.book, book) {
+			c.faulty = append(c.faulty, r.Number)
+		}
+		records = numbered(book, c.faulty)
 	}
 	c.conf = conf
-	c.revision = book.Revision
+	c.book = book
 	c.scripts.Use(conf)
 	c.faulty = nil
 	var out []reservation.Record
