@@ -59,7 +59,7 @@ func jobs() []job {
 			prepare: (*centre).changePasswords, run: (*centre).fetchScripts, runs: 1,
 		},
 		{
-			name: "a reservation changes among 60 password hashes; status", settings: scripts,
+			name: "a reservation changes among 60 password hashes; check cluster", settings: scripts,
 			prepare: (*centre).changePasswords, run: (*centre).changeName,
 		},
 		{
@@ -265,18 +265,18 @@ func (c *centre) fetchScripts(ctx context.Context) error {
 	return all.Wait()
 }
 
-// changeName changes a value that the script uses, and reads the status, which must report faultyInstaller.
+// changeName changes a value that the script uses, and runs the check that must warn of faultyInstaller.
 func (c *centre) changeName(ctx context.Context) error {
 	name := fmt.Sprint("Spare ", c.turn)
 	changed, err := c.ctl(ctx, "reservation", "update", installer(0).address, "--name", name, "-o", "json")
 	if err != nil {
 		return err
 	}
-	status, err := c.ctl(ctx, "status", "-o", "json")
-	if err != nil {
-		return err
+	verdict, err := c.ctl(ctx, "check", "cluster")
+	if _, warns := errors.AsType[*lab.CtlError](err); !warns {
+		return errors.Join(errors.New("check cluster has not warned"), err)
 	}
-	return errors.Join(expect(changed, name), expect(status, "script_refused"))
+	return errors.Join(expect(changed, name), expect(verdict, "WARNING", "cannot get the boot script"))
 }
 
 // mergeKeys returns a YAML mapping of 1 KiB, in which each value merges the previous value four times.
