@@ -97,14 +97,16 @@ func (f *LeaseFilter) Has(a netip.Addr) bool {
 
 // Match reports whether a lease matches the filter.
 func (f *LeaseFilter) Match(l *lease.Lease, out *adminv1.Lease) bool {
-	if len(f.Statuses) > 0 && !slices.Contains(f.Statuses, out.GetStatus()) || !f.client.Is(l) {
-		return false
-	}
-	if f.Hostname != "" && !strings.EqualFold(l.Hostname, f.Hostname) {
+	if len(f.Statuses) > 0 && !slices.Contains(f.Statuses, out.GetStatus()) || !f.names(l) {
 		return false
 	}
 	return f.Search.In(out.GetAddress(), out.GetClient(), out.GetHardwareAddress(), out.GetHostname(),
 		out.GetCircuitId(), out.GetRemoteId(), out.GetReservationName())
+}
+
+// names reports whether l has the client and the host name of f.
+func (f *LeaseFilter) names(l *lease.Lease) bool {
+	return f.client.Is(l) && (f.Hostname == "" || strings.EqualFold(l.Hostname, f.Hostname))
 }
 
 // clues returns clues of which each matching lease has one, or none if any lease can match.
@@ -131,13 +133,14 @@ func (b Backend) Seek(ctx context.Context, f *LeaseFilter, from netip.Addr) iter
 		}
 		return b.Walk(ctx, p, from)
 	}
-	if len(f.places) == 0 {
-		return in(netip.Prefix{})
+	places := f.places
+	if len(places) == 0 {
+		places = []netip.Prefix{{}}
 	}
 	return func(yield func(lease.Lease) bool) {
-		for _, p := range f.places {
+		for _, p := range places {
 			for l := range in(p) {
-				if !yield(l) {
+				if f.names(&l) && !yield(l) {
 					return
 				}
 			}
