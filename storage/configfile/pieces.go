@@ -21,6 +21,8 @@ const (
 	uncutMax = 1 << 20
 	// paddingMax limits the spaces that keep the columns after a list in flow style.
 	paddingMax = 1024
+	// cutName begins the name of each alias.
+	cutName = "-cut-"
 )
 
 // span is a part of the file, with the lines above it and the columns before it.
@@ -53,7 +55,7 @@ func (d *decoder) outline(s span) span {
 // alias records a list that is cut out, and returns its replacement.
 func (d *decoder) alias(list span) string {
 	d.aliases++
-	name := "-cut-" + strconv.Itoa(d.aliases)
+	name := cutName + strconv.Itoa(d.aliases)
 	d.cut[name] = list
 	return "*" + name
 }
@@ -80,11 +82,13 @@ func (d *decoder) withoutBlockLists(s span) string {
 
 // blockTextHeader matches a line after which a text in block style begins, such as a script. Its group is the
 // indentation of the key or dash to which the text belongs.
-var blockTextHeader = regexp.MustCompile(`^([ -]*?)(?:-|[^ #-].*:)[ \t]+[|>][-+\d]*(?:[ \t]+#.*)?\s*$`)
+var blockTextHeader = regexp.MustCompile(`^([ -]*?)(?:-|[^ #-].*:)[ \t]+[|>]$`)
 
 // blockTextLen returns the length of the text in block style with which rest begins, if line announces one.
 func blockTextLen(line, rest string) (length int) {
-	if !strings.ContainsAny(line, "|>") {
+	line, _, _ = strings.Cut(line, " #")
+	line = strings.TrimRight(line, "-+123456789 \t\r")
+	if !strings.HasSuffix(line, "|") && !strings.HasSuffix(line, ">") {
 		return 0
 	}
 	header := blockTextHeader.FindStringSubmatch(line)

@@ -85,6 +85,13 @@ func TestDecode_ScriptsAreNotCut(t *testing.T) {
 			}
 		}
 	}
+	_, problems := Decode("dhcp.yaml", []byte("boot-scripts:\n  user-data:\n    |\n      "+flow))
+	if len(problems) != 1 || !strings.Contains(problems[0].Text, "with | after its name") {
+		t.Errorf("with | on a line of its own: got %v, want the remedy", problems)
+	}
+	if length := blockTextLen("subnets: # see also: >", "  - prefix: 10.0.0.0/24\n"); length != 0 {
+		t.Errorf("a comment begins a text of %d bytes, want none", length)
+	}
 }
 
 // A malformed text of 4 MiB is refused with short problems, and with a fraction of the gigabyte that the

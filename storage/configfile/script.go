@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/goccy/go-yaml/ast"
 
@@ -24,13 +25,21 @@ func (d *decoder) bootScripts(path string, n ast.Node, c *config.Config) {
 			if block, is := p.Value.(*ast.LiteralNode); is {
 				text = block.Value.Value // In a script, the final line ending is not only layout.
 			}
-			if err := fileformat.CheckLimits(name, placeholders.ReplaceAllLiteralString(text, "x")); err != nil {
-				d.report(d.at[path+"."+name], path+"."+name, "%v: simplify the script, or put it into boot.folder", err)
-			}
+			d.checkScript(path+"."+name, name, text)
 			c.BootScripts = append(c.BootScripts, config.BootScript{Name: name, Text: text})
 		}
 	}
 	slices.SortFunc(c.BootScripts, func(x, y config.BootScript) int { return cmp.Compare(x.Name, y.Name) })
+}
+
+// checkScript reports a script that exceeds a limit of its format, or that has lost a list to outline.
+func (d *decoder) checkScript(path, name, text string) {
+	if err := fileformat.CheckLimits(name, placeholders.ReplaceAllLiteralString(text, "x")); err != nil {
+		d.report(d.at[path], path, "%v: simplify the script, or put it into boot.folder", err)
+	}
+	if len(d.cut) > 0 && strings.Contains(text, "*"+cutName) {
+		d.report(d.at[path], path, "has a long list: write the script in block style, with | after its name")
+	}
 }
 
 func writeBootScripts(w *writer, name string, c *config.Config) {
