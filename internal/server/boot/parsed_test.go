@@ -38,6 +38,9 @@ func TestCheckedScript_NoValueBreaksAFile(t *testing.T) {
 		{"a.yaml", "a: {{label.a}}\nv: {{label.v}}\nz: {{label.z}}\n", "[vim, git]", "Hall #4"},
 		{"a.yaml", "a: &disk b\nv: {{label.v}}\n", "*disk", "*new*"},
 		{"a.yaml", "v: {{label.v}}\n", "!!str 12", "!old rack"},
+		{"a.yaml", "%YAML 1.2\n---\nroom: {{name}}\n", "Hall 4", "Hall #4"},
+		{"a.yaml", `a: ["\/\ud83d\ude00", http://a/b?c]` + "\n? b\n: {{name}}\n", "Hall 4", "Hall #4"},
+		{"a", "#cloud-config\nget: [{{label.v}}]\n", "http://a/b?c=d", "Hall #4"},
 	} {
 		s := &config.BootScript{Name: c.file, Text: c.text}
 		if got, err := checkedScript(s, machineWith(c.accepted), nil); !strings.Contains(got, c.accepted) {

@@ -19,6 +19,9 @@ import (
 // examplesMax is the maximum length of Refusals.Examples.
 const examplesMax = 5
 
+// shapesMax is the maximum number of results that a Checker keeps.
+const shapesMax = 1 << 16
+
 // Refusal is a script that a machine cannot get because of a value in its reservation.
 type Refusal struct {
 	Device string // finds the reservation in dhcpctl
@@ -72,6 +75,9 @@ func (k *Checker) Reasons(r *reservation.Record) []string {
 	key := k.shapeOf(r)
 	reasons, seen := k.byShape[key]
 	if !seen {
+		if len(k.byShape) == shapesMax {
+			clear(k.byShape)
+		}
 		reasons = RefusedValues(k.conf, r)
 		k.byShape[key] = reasons
 	}

@@ -63,8 +63,7 @@ func Of(name, text string) Format {
 	return Other
 }
 
-// Parse returns the outline of a text, or an ErrInvalid or ErrLimit. Its time and memory grow only with the
-// length of the text.
+// Parse returns the outline of a text, or an ErrInvalid or ErrLimit. It writes out no aliases.
 func (f Format) Parse(text string) (Outline, error) {
 	text = strings.TrimPrefix(text, byteOrderMark)
 	switch {

@@ -28,6 +28,11 @@ var (
 // plainText matches words such as names, paths, URLs, password hashes and SSH keys.
 var plainText = regexp.MustCompile(`^[\pL\pN/$_(](?: *[\pL\pN/$_().+=@-]|:+[\pL\pN/])*$`)
 
+// toDialect rewrites valid YAML that the parser does not know, without changing the structure. Otherwise such
+// a script would count as another format, and get no check.
+var toDialect = strings.NewReplacer("%YAML 1.2", "%YAML 1.1", `\/`, `\n`, `\ud`, `\u0`, `\uD`, `\u0`,
+	" ? ", " ? ", "\n? ", "\n? ", "?", "x")
+
 // IsPlain reports whether YAML reads all of a value as text, both with and without quotes.
 func IsPlain(value string) bool { return plainText.MatchString(value) }
 
@@ -64,7 +69,7 @@ func checkYAML(text string) error {
 	if len(text) > lengthMax {
 		return errLength
 	}
-	decoder := yaml.NewDecoder(strings.NewReader(text))
+	decoder := yaml.NewDecoder(strings.NewReader(toDialect.Replace(text)))
 	size := treeSize{ofAnchor: map[*yaml.Node]int{}}
 	for {
 		var document yaml.Node
