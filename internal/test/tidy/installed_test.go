@@ -45,6 +45,7 @@ func TestInstall_Service(t *testing.T) {
 		"lib/sysusers.d/port67.conf":               "u port67 ",
 		"share/man/man8/port67d.8":                 "",
 		"share/doc/port67/examples/node.yaml":      "peer:",
+		"share/doc/port67/examples/fabric.yaml":    "relay-trust:",
 		"share/doc/port67/examples/alerts.yaml":    "alert:",
 		"share/doc/port67/examples/dashboard.json": "panels",
 	} {
