@@ -1,4 +1,5 @@
-// Package blocked says whether a reserved address is blocked, by whom, and until when.
+// Package blocked says whether a reserved address is blocked, by whom, and until when. It also finds
+// the reserved devices that have other addresses.
 //
 // This package is pure.
 package blocked
@@ -62,15 +63,7 @@ func (f *Finder) Of(v storage.View, r *config.Reservation, heard ...lease.Lease)
 	if !ok {
 		return k
 	}
-	k.Addr = r.Address
-	for _, w := range v.WaitsOf(r) {
-		if w.Until > k.Wait.Until {
-			k.Cause, k.Wait = Waiting, w
-		}
-	}
-	l, _ := v.Lease(r.Address)
-	onlyOffered := l.Status == lease.Offered && l.Reusable <= v.Clock()
-	held := l.FreeFrom() > v.Clock() && !onlyOffered && !(sub.EarlyReuse && l.GivenBack())
+	k, l, held := stateOf(v, sub, r, r.Address)
 	if !held && k.Cause == No {
 		return k
 	}
@@ -86,6 +79,22 @@ func (f *Finder) Of(v storage.View, r *config.Reservation, heard ...lease.Lease)
 		k.judge(v, sub, r, &l)
 	}
 	return k
+}
+
+// stateOf returns a Block with the waits for a, which r reserves in sub, and the lease of a. held is true if
+// that lease keeps other clients from a.
+func stateOf(v storage.View, sub *config.CompiledSubnet, r *config.Reservation, a netip.Addr,
+) (k Block, l lease.Lease, held bool) {
+	k.Addr = a
+	for _, w := range v.WaitsOf(r) {
+		if w.Until > k.Wait.Until {
+			k.Cause = Waiting
+			k.Wait = w
+		}
+	}
+	l, _ = v.Lease(a)
+	onlyOffered := l.Status == lease.Offered && l.Reusable <= v.Clock()
+	return k, l, l.FreeFrom() > v.Clock() && !onlyOffered && !(sub.EarlyReuse && l.GivenBack())
 }
 
 // For is Of for a caller who knows that asker has not got the address. asker may be a stage of a boot, or a

@@ -41,7 +41,7 @@ func (k *Block) Reason(until string) string {
 		holder += " (a device that keeps the identifier " + l.Client.String() + " may continue that lease)"
 	}
 	return fmt.Sprintf("the device cannot get its reserved address %v%s, because the address is booked for %s",
-		k.Addr, until, holder)
+		lease.UnitWords(k.Addr, l.Bits), until, holder)
 }
 
 // Remedy says how to remove the lease in the way.
@@ -59,7 +59,7 @@ func (k *Block) Remedy() string {
 	}
 	command := FreeingCommand(k.Addr)
 	if k.ByHand {
-		command = "dhcpctl lease delete " + k.Addr.String() + " --force"
+		command = "dhcpctl lease delete " + lease.UnitWords(k.Addr, k.Lease.Bits) + " --force"
 	}
 	return fmt.Sprintf("if %s, run %s, and restart this device", gone, command)
 }

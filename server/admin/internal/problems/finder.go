@@ -59,9 +59,9 @@ type Finder struct {
 	Recovery func() (words string, end *timestamppb.Timestamp, closedPools *uint32)
 	Memory   *memory.Store // must not be nil
 
-	alarms  alarms
-	records recordCache
-	blocked blockedCache
+	alarms        alarms
+	records       recordCache
+	misplacedLast misplacedCache
 }
 
 // Report returns the report of this node. It calls no other node.
