@@ -1,7 +1,10 @@
 package lastseen
 
 import (
+	"bytes"
 	"hash/crc32"
+	"slices"
+	"time"
 
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
@@ -66,7 +69,8 @@ func kind6(q *dhcp6.Query) uint16 {
 const earlierMax = 7
 
 // outdates reports whether m, a message of client c, makes the message in slot i useless for forecasts. On
-// each link, a start outdates the start of the same kind, and every message outdates a renewal.
+// each link, a start outdates the start of the same kind, unless a second relay agent has forwarded it at the
+// same time. Every message outdates a renewal.
 func (s *Store) outdates(c Client, m *Message, i int32) bool {
 	switch e := &s.slots[i]; {
 	case s.places[e.place].link != m.Link:
@@ -74,8 +78,46 @@ func (s *Store) outdates(c Client, m *Message, i int32) bool {
 	case e.phase == Running: // Load supplies the earlier messages in any order.
 		return c.phase == Running || m.Time.UnixMilli() >= e.millis
 	default:
-		return c.phase != Running && c.kind == e.kind
+		return c.phase != Running && c.kind == e.kind && !e.isCopyOf(m)
 	}
+}
+
+// isCopyOf reports whether the message in e has arrived at the same time as m, but from another address.
+func (e *slot) isCopyOf(m *Message) bool {
+	if m.Time.Sub(time.UnixMilli(e.millis)).Abs() >= sameTime {
+		return false
+	}
+	var room [2 * addrLen]byte
+	octets := m.Src.Addr().As16()
+	source := pack(room[:0], octets[:])
+	if octets[addrLen-1] == 0 { // In the slot, the last run of zeros may continue in the port.
+		source = source[:len(source)-1]
+	}
+	return !bytes.HasPrefix(e.data[:], source)
+}
+
+// copies returns the earlier starts of c that a second relay agent has also forwarded.
+func (s *Store) copies(c Client) (found []Message) {
+	key := s.keyOf(c)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var starts []int32
+	for n := range uint64(earlierMax + 1) {
+		if i := s.find(key + n); i != 0 && s.slots[i].phase != Running {
+			starts = append(starts, i)
+		}
+	}
+	if len(starts) < 2 {
+		return nil
+	}
+	for _, i := range starts {
+		var m Message
+		isCopy := func(other int32) bool { return s.slots[other].isCopyOf(&m) }
+		if s.slots[i].list == earlier && s.read(i, &m) && slices.ContainsFunc(starts, isCopy) {
+			found = append(found, m)
+		}
+	}
+	return found
 }
 
 // supersede ends the time of slot last as the last message of c, because m follows.

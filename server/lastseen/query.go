@@ -27,7 +27,7 @@ type Query struct {
 	// Brief omits the payload of a message that says no more than its lease. It makes All omit the earlier
 	// messages, and makes Renewals include the messages that say more.
 	Brief bool
-	// Holders are the clients of leases.
+	// Holders are the clients of leases. If two relay agents have forwarded a start, both copies are returned.
 	Holders []Holder
 	// Renewals limits the messages of Holders to renewals that may be missing from the log, and omits their
 	// payloads.
@@ -158,6 +158,9 @@ func (s *Store) lookUp(q *Query) (found []Message) {
 				continue
 			}
 			found = append(found, kept)
+			if !q.Renewals {
+				found = append(found, s.copies(c)...)
+			}
 		}
 	}
 	return found

@@ -16,6 +16,7 @@ import (
 	"port67/server/admin/internal/configs"
 	"port67/server/admin/internal/lastmessage"
 	"port67/server/admin/internal/leases"
+	"port67/server/admin/internal/places"
 	"port67/server/admin/internal/problems"
 	"port67/server/admin/internal/reservations"
 	"port67/storage"
@@ -76,6 +77,7 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	if found.isEmpty() {
 		found = partial
 	}
+	s.addHolders(ctx, now.Compiled, found.reservations)
 	var g deviceIndex
 	for _, part := range found.byPriority(now.Now, devicesMax) {
 		g.addMatches(part)
@@ -129,6 +131,29 @@ type scopedReservation struct {
 	scope       configs.Scope
 	reservation *config.Reservation
 	record      *reservation.Record // nil if the reservation is in the configuration file
+	holder      *lease.Lease        // of the device at the reserved place or in the class; nil if unknown
+}
+
+// reservationID identifies a record, or a reservation in the configuration file.
+type reservationID struct {
+	record uint64
+	inFile *config.Reservation
+}
+
+func (p scopedReservation) id() reservationID {
+	if p.record != nil {
+		return reservationID{record: p.record.Number}
+	}
+	return reservationID{inFile: p.reservation}
+}
+
+// addHolders sets the holders of the first reservations in list.
+func (s *Service) addHolders(ctx context.Context, conf *config.Compiled, list []scopedReservation) {
+	for i, p := range list[:min(len(list), devicesMax)] {
+		if l, ok := places.Holder(ctx, s.Backend, conf, p.reservation, p.scope.Prefix); ok {
+			list[i].holder = l
+		}
+	}
 }
 
 // name returns the name that the reservation gives to its device, or "".
@@ -156,7 +181,7 @@ func (s *Service) allReservations(now *configs.State) iter.Seq[scopedReservation
 		}
 		for _, l := range (configs.Scope{}).Lists(now.Config) {
 			for i := range *l.List {
-				if !yield(scopedReservation{l.Scope, &(*l.List)[i], nil}) {
+				if !yield(scopedReservation{scope: l.Scope, reservation: &(*l.List)[i]}) {
 					return
 				}
 			}
@@ -167,7 +192,7 @@ func (s *Service) allReservations(now *configs.State) iter.Seq[scopedReservation
 		for r := range book.From(reservation.Cursor{}) {
 			r.Subnet = fit.Subnet(now.Compiled, &r)
 			own.Load(&r)
-			if !yield(scopedReservation{configs.Scope{Prefix: r.Subnet}, own, &r}) {
+			if !yield(scopedReservation{scope: configs.Scope{Prefix: r.Subnet}, reservation: own, record: &r}) {
 				return
 			}
 		}
@@ -259,7 +284,8 @@ type device struct {
 type deviceIndex struct {
 	all   []*device
 	of    map[deviceIdentifier]*device
-	clues clue.Set // of all identifiers
+	at    map[reservationID]*device // the holders of places and classes
+	clues clue.Set                  // of all identifiers
 	more  bool
 }
 
@@ -292,7 +318,15 @@ func (g *deviceIndex) addMatches(found matches) {
 		g.add(leaseIdentifiers(&found.leases[i]))
 	}
 	for _, r := range found.reservations {
-		g.add(reservationIdentifiers(r.reservation))
+		if r.holder == nil {
+			g.add(reservationIdentifiers(r.reservation))
+			continue
+		}
+		g.add(leaseIdentifiers(r.holder))
+		if g.at == nil {
+			g.at = map[reservationID]*device{}
+		}
+		g.at[r.id()] = g.find(leaseIdentifiers(r.holder))
 	}
 	for _, m := range found.messages {
 		g.add(messageIdentifiers(m))
@@ -333,7 +367,7 @@ func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State
 		}
 	}
 	for p := range s.allReservations(now) {
-		d := g.find(reservationIdentifiers(p.reservation))
+		d := cmp.Or(g.at[p.id()], g.find(reservationIdentifiers(p.reservation)))
 		if d != nil {
 			d.out.Name = cmp.Or(d.out.GetName(), p.name())
 		} else {

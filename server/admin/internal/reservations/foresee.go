@@ -1,6 +1,7 @@
 package reservations
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -27,7 +28,7 @@ type transition struct {
 
 // foresee returns what clients notice of a change of one reservation, and its plausible mistakes. It is
 // called before the change. A rehearsal of the whole site would take too long for each reservation.
-func (s *Service) foresee(c transition) (warnings []string) {
+func (s *Service) foresee(ctx context.Context, c transition) (warnings []string) {
 	var own lease.Lease
 	var block api.Block
 	var ended lease.Seconds
@@ -44,6 +45,7 @@ func (s *Service) foresee(c transition) (warnings []string) {
 		block = new(api.Blocks).Of(v, c.now)
 		warnings = c.strayRouters(v.Config())
 	})
+	warnings = append(warnings, s.placeWarnings(ctx, c)...)
 	if c.gone && block.Deletable() { // The deletion also ends the wait for the old device.
 		if c.was != nil && c.was.Address == block.Addr {
 			ended = 0

@@ -32,7 +32,7 @@ func (s *Service) updateInFile(ctx context.Context, req *adminv1.UpdateReservati
 	var from, to configs.Scope
 	describe := func(c *config.Config) {
 		resp.Reservation = Describe(c, to, &now.Reservation)
-		resp.Warnings = s.foresee(transition{
+		resp.Warnings = s.foresee(ctx, transition{
 			was: &was, now: &now.Reservation, subnet: to.Prefix, file: c, gone: req.GetOldDeviceGone(),
 		})
 	}

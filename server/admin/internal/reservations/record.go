@@ -278,6 +278,7 @@ func (s *Service) ChangeReservations(ctx context.Context, req *adminv1.ChangeRes
 		return resp, nil
 	}
 	s.markManaged(req, changes)
+	newPlaces := s.placesOf(changes)
 	made, problems, err := s.changeRecords(ctx, changes, "", req.GetValidateOnly())
 	if err != nil {
 		return nil, err
@@ -295,6 +296,7 @@ func (s *Service) ChangeReservations(ctx context.Context, req *adminv1.ChangeRes
 			}
 		}
 	})
+	resp.Warnings = append(resp.Warnings, newPlaces.Warnings(ctx, s.Backend, now.Compiled)...)
 	return resp, nil
 }
 

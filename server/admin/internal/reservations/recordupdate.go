@@ -34,7 +34,7 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 		return nil, err
 	}
 	resp := &adminv1.UpdateReservationResponse{
-		Warnings: s.foresee(transition{
+		Warnings: s.foresee(ctx, transition{
 			was: config.FromRecord(&old), now: &e.Reservation, subnet: in.Prefix, record: old.Number,
 			gone: req.GetOldDeviceGone(),
 		}),

@@ -133,7 +133,7 @@ func (s *Service) create(ctx context.Context, req *adminv1.CreateReservationRequ
 	why := cmp.Or(reservationapi.WhyInFile(req, s.level()), whySettingsInFile(&made, at.Prefix))
 	switch {
 	case why == "":
-		warnings := s.foresee(transition{now: &made, subnet: at.Prefix, gone: req.GetOldDeviceGone()})
+		warnings := s.foresee(ctx, transition{now: &made, subnet: at.Prefix, gone: req.GetOldDeviceGone()})
 		resp, err := s.createRecord(ctx, req, &entry, at, &now)
 		if err == nil {
 			resp.Warnings = append(warnings, s.scriptWarnings(now.Compiled, &entry, at.Prefix)...)
@@ -151,7 +151,7 @@ func (s *Service) create(ctx context.Context, req *adminv1.CreateReservationRequ
 		func(c *config.Config) (configfile.Edit, error) {
 			edit, err := s.addTo(ctx, c, at, &config.Reservation{}, made)
 			if err == nil {
-				resp.Warnings = s.foresee(transition{
+				resp.Warnings = s.foresee(ctx, transition{
 					now: &made, subnet: at.Prefix, gone: req.GetOldDeviceGone(), file: c,
 				})
 			}
@@ -203,7 +203,7 @@ func (s *Service) DeleteReservation(ctx context.Context, req *adminv1.DeleteRese
 	case err != nil:
 		return nil, err
 	case ok:
-		resp.Warnings = s.foresee(transition{was: config.FromRecord(&r), record: r.Number})
+		resp.Warnings = s.foresee(ctx, transition{was: config.FromRecord(&r), record: r.Number})
 		resp.Warnings = append(resp.Warnings, s.copyWarnings(&r)...)
 		change := storage.ReservationChange{Delete: true, Record: reservation.Record{Number: r.Number}}
 		resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &r, change,
@@ -215,7 +215,7 @@ func (s *Service) DeleteReservation(ctx context.Context, req *adminv1.DeleteRese
 			resp.Reservation = Describe(c, in.Scope, &(*in.List)[i])
 			was := (*in.List)[i]
 			*in.List = slices.Delete(*in.List, i, i+1)
-			resp.Warnings = s.foresee(transition{was: &was, file: c})
+			resp.Warnings = s.foresee(ctx, transition{was: &was, file: c})
 			return nil
 		}))
 	resp.Revision = revision
