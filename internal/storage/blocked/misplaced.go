@@ -93,9 +93,9 @@ func Misplaced(v storage.View, a netip.Addr) (m Misplacement, ok bool) {
 	return m, !(k.Own && m.isServed(v, &own)) && !m.hasLeft(v, sub.Link)
 }
 
-// isServed reports whether the reservation has served its purpose with own, the lease of the reserved address,
-// whose holder it matches. The other lease is then an earlier one, or belongs to the firmware, to a further
-// card or IA, or to a second device at the place.
+// isServed reports whether the reservation has served its purpose with own, the lease of the reserved
+// address, whose holder it matches. The other lease is then an earlier one, or belongs to the firmware, to a
+// further card or IA, or to a second device at the place.
 func (m *Misplacement) isServed(v storage.View, own *lease.Lease) bool {
 	l := &m.Asker
 	running := own.StatusAt(v.Clock()) == lease.Bound

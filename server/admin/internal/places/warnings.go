@@ -75,8 +75,8 @@ func deviceWords(l *lease.Lease) string {
 		lease.UnitWords(l.Addr, l.Bits))
 }
 
-// Add notes that now replaces was. Either may be nil. subnet is the subnet of now, and is invalid for a global
-// reservation. Add retains now.
+// Add notes that now replaces was. Either may be nil. subnet is the subnet of now, and is invalid for a
+// global reservation. Add retains now.
 func (c *Check) Add(was, now *config.Reservation, subnet netip.Prefix) {
 	var before, after []string
 	if was != nil {
@@ -253,8 +253,8 @@ type sighting struct {
 	xid   uint32
 }
 
-// otherPath warns if the device of p was also seen through a second relay agent, whose values p lacks. Another
-// circuit in another exchange only shows that the device has moved.
+// otherPath warns if the device of p was also seen through a second relay agent, whose values p lacks.
+// Another circuit in another exchange only shows that the device has moved.
 func (p *place) otherPath(conf *config.Compiled, heard map[string][]*lastmessage.Message) []string {
 	l := p.intended()
 	if l == nil {
@@ -267,8 +267,9 @@ func (p *place) otherPath(conf *config.Compiled, heard map[string][]*lastmessage
 		}
 	}
 	listed := p.Identities()
+	isListed := func(id string) bool { return slices.Contains(listed, id) }
 	matches := func(s sighting) bool {
-		return slices.ContainsFunc(identitiesOf(s.place), func(id string) bool { return slices.Contains(listed, id) })
+		return slices.ContainsFunc(identitiesOf(s.place), isListed)
 	}
 	for _, other := range all {
 		paired := slices.ContainsFunc(all, func(s sighting) bool {

@@ -201,8 +201,8 @@ func (fi *Finder) addMisplaced(alarms raised) {
 func (m *misplacement) has() string   { return lease.UnitWords(m.Asker.Addr, m.Asker.Bits) }
 func (m *misplacement) wants() string { return lease.UnitWords(m.Reserved, m.Bits) }
 
-// whyMisplaced returns the cause of m and its remedy. The remedy also names the cause, because lists of alarms
-// show it without the details.
+// whyMisplaced returns the cause of m and its remedy. The remedy also names the cause, because lists of
+// alarms show it without the details.
 func (fi *Finder) whyMisplaced(conf *config.Compiled, m *misplacement) (reason, remedy string) {
 	if m.Overruling != nil {
 		id := conf.Holder(&m.Asker)
