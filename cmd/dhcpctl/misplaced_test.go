@@ -143,6 +143,8 @@ func TestMisplaced_NamesTheReservationThatTakesPrecedence(t *testing.T) {
 				l.alarm("")
 				l.takes(0x21, "v1", 50)
 				l.alarm(l.at(50) + " instead of " + l.at(11) + ".*for " + name + " takes precedence")
+				l.says(0, "device @21", "for "+name+" takes precedence")
+				l.lacks("device @21", "is booked for")
 				l.reserve(own)
 				l.alarm("is free now")
 				l.takes(0x21, "v1", 11)

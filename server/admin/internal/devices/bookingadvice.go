@@ -12,6 +12,7 @@ import (
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
 	"port67/server/admin/internal/lastmessage"
+	"port67/server/admin/internal/problems"
 	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/config"
@@ -47,6 +48,12 @@ func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainRespon
 			}
 		}
 	})
+	for _, m := range s.overruled(d) { // Freeing an address would not help.
+		add(m.Reserved.Is6(), asSentence(problems.OverruledAdvice(now.Compiled, &m)))
+		reserved = slices.DeleteFunc(reserved, func(a netip.Addr) bool {
+			return a == m.Reserved || a == m.Overruling.Address
+		})
+	}
 	for _, a := range reserved {
 		k, cure := s.blockFor(d, a, would[a.Is6()])
 		if k.Cause == api.NotBlocked {
@@ -62,6 +69,18 @@ func (s *Service) bookingAdvice(d *device, would map[bool]*adminv1.ExplainRespon
 	}
 	s.MarkBlocked(d.out.GetReservations())
 	return advice
+}
+
+// overruled returns the reservations of a device that it has lost to a reservation for a place or a class.
+func (s *Service) overruled(d *device) (found []blocked.Misplacement) {
+	s.Cluster.Read(func(v storage.View) {
+		for _, l := range d.has[:min(len(d.has), deviceLeasesMax)] {
+			if m, ok := blocked.Misplaced(v, l.Addr); ok && m.Overruling != nil {
+				found = append(found, m)
+			}
+		}
+	})
+	return slices.CompactFunc(found, func(a, b blocked.Misplacement) bool { return a.Reserved == b.Reserved })
 }
 
 // asSentence gives words a capital letter and a full stop.

@@ -201,15 +201,18 @@ func (fi *Finder) addMisplaced(alarms raised) {
 func (m *misplacement) has() string   { return lease.UnitWords(m.Asker.Addr, m.Asker.Bits) }
 func (m *misplacement) wants() string { return lease.UnitWords(m.Reserved, m.Bits) }
 
+// OverruledAdvice names the reservation that takes precedence over that of the device of m, and the remedy.
+func OverruledAdvice(conf *config.Compiled, m *blocked.Misplacement) string {
+	return fmt.Sprintf("the reservation for %s takes precedence over the reservation of %s: delete one of "+
+		"them, or put hardware and client-id first in reservation-identifiers. Then restart the device",
+		m.Overruling.KnownBy(new(conf.Holder(&m.Asker))), lease.UnitWords(m.Reserved, m.Bits))
+}
+
 // whyMisplaced returns the cause of m and its remedy. The remedy also names the cause, because lists of
 // alarms show it without the details.
 func (fi *Finder) whyMisplaced(conf *config.Compiled, m *misplacement) (reason, remedy string) {
 	if m.Overruling != nil {
-		id := conf.Holder(&m.Asker)
-		reason = fmt.Sprintf("the reservation for %s takes precedence over the reservation of %s",
-			m.Overruling.KnownBy(&id), m.wants())
-		return reason, reason + ": delete one of them, or put hardware and client-id first in " +
-			"reservation-identifiers. Then restart the device"
+		return "the reservation of " + m.wants() + " does not apply", OverruledAdvice(conf, &m.Misplacement)
 	}
 	if x := fi.Blocked(&m.Block); x != nil {
 		if x.GetRemedy() != "" {
@@ -217,7 +220,7 @@ func (fi *Finder) whyMisplaced(conf *config.Compiled, m *misplacement) (reason, 
 		}
 		return x.GetReason(), remedy
 	}
-	return "it could not get its reserved address " + m.wants() + " when it asked, and that address is free now",
+	return "it could not get its reserved address " + m.wants() + " when it asked",
 		fmt.Sprintf("%s is free now: restart the device that has %s. If it gets another address again, see "+
 			"dhcpctl device %[2]s", m.wants(), m.has())
 }
