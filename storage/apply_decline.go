@@ -55,7 +55,7 @@ func (s *State) decline(c Decline) Result {
 	own := has && s.heldBy(&l, &client)
 	switch {
 	case own && held && l.Status == lease.Declined:
-		return Result{Lease: l, Known: true} // A repeated message.
+		return s.repeated(l)
 	case c.Held && held && l.Status == lease.Declined && l.Client == foundInUse:
 		return Result{Lease: l, Known: true} // A node has found the conflict, too.
 	case own && l.Status != lease.Declined && s.overtaken(&l, c.Heard, c.Knew):

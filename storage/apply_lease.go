@@ -194,6 +194,7 @@ func (s *State) giveBack(l lease.Lease) Result {
 	defer s.keepHolder(l.Addr)()
 	switch l.Status {
 	case lease.Released:
+		return s.repeated(l)
 	case lease.Bound:
 		if s.level >= clientLevel && l.Withheld <= s.clock {
 			l.Withheld = 0 // The mark of blurEnd has expired.
@@ -207,6 +208,11 @@ func (s *State) giveBack(l lease.Lease) Result {
 		return refuse(NotHolder, "the address is "+l.StatusAt(s.clock).String()+", not bound")
 	}
 	return Result{Lease: l, Known: true}
+}
+
+// repeated returns the result of a command whose effect l already has.
+func (s *State) repeated(l lease.Lease) Result {
+	return Result{Lease: l, Known: true, Repeated: s.level >= feature.SingleEvents}
 }
 
 // releaseLease releases a lease at an operator's request.

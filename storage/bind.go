@@ -268,7 +268,17 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 	l := c.book(b, k, j.runsOut)
 	c.s.unnameFormer(&l, k.mode)
 	c.s.noteUse()
-	return Result{Lease: l, Told: l.Told, Known: len(k.leases) > 0, Left: c.leaveOtherLinks(k.subnet)}
+	return Result{
+		Lease: l, Told: l.Told, Known: len(k.leases) > 0, Left: c.leaveOtherLinks(k.subnet),
+		Repeated: c.s.level >= feature.SingleEvents && sameGrant(&k.lease, &l),
+	}
+}
+
+// sameGrant reports whether next grants the same lease as l, in the same second. It ignores option 82, in
+// which the copies of one message differ if two relay agents forward it.
+func sameGrant(l, next *lease.Lease) bool {
+	return StageOf(l) == StageOf(next) && l.Machine() == next.Machine() && l.Hostname == next.Hostname &&
+		l.Told == next.Told && l.Booked == next.Booked
 }
 
 // book stores the lease of a client that gets an address, including the lease time for the reply.

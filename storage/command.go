@@ -386,7 +386,8 @@ type Result struct {
 	Revision uint64
 	// Detail is a readable reason for a refusal. No decision depends on it.
 	Detail string
-	// Repeated is set in a part of a Batch that grants a lease of an earlier part again. It stays on this node.
+	// Repeated is set if the command only repeats an earlier grant, release or decline, and so is no event. It
+	// stays on this node.
 	Repeated bool
 }
 

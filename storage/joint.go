@@ -46,7 +46,7 @@ func (s *State) joint(c Batch) Result {
 // its lease and for a replacement, which is usually that lease again.
 func markRepeats(commands []Command, parts []Result) {
 	for i := range parts {
-		if _, binds := commands[i].(Bind); !binds || parts[i].Refusal != Granted {
+		if _, binds := commands[i].(Bind); !binds || parts[i].Refusal != Granted || parts[i].Repeated {
 			continue
 		}
 		l := &parts[i].Lease
@@ -66,8 +66,7 @@ func joins(c Command) bool {
 }
 
 // Flat returns an entry and its results with each Batch replaced by its commands, for callers that need the
-// effects and not the grouping. It omits a command that only grants a lease of the same Batch again. Without
-// a Batch, it returns its arguments unchanged.
+// effects and not the grouping. Without a Batch, it returns its arguments unchanged.
 func Flat(e Entry, results []Result) (Entry, []Result) {
 	joint := func(c Command) bool { _, ok := Bare(c).(Batch); return ok }
 	if !slices.ContainsFunc(e.Commands, joint) {
@@ -80,12 +79,8 @@ func Flat(e Entry, results []Result) (Entry, []Result) {
 		case !ok:
 			flat.Commands, parts = append(flat.Commands, c), append(parts, results[i])
 		case len(results[i].Parts) == len(j.Commands): // Otherwise the Batch was refused as a whole.
-			for k, part := range results[i].Parts {
-				if !part.Repeated {
-					flat.Commands = append(flat.Commands, j.Commands[k])
-					parts = append(parts, part)
-				}
-			}
+			flat.Commands = append(flat.Commands, j.Commands...)
+			parts = append(parts, results[i].Parts...)
 		}
 	}
 	return flat, parts

@@ -33,18 +33,14 @@ func TestBind_V6_100_HintsDrainNoPool(t *testing.T) {
 }
 
 // Events are numbered within their entry, so nodes of level 8 and 9 must count the same commands.
-func TestFlat_OmitsARepeatedGrant(t *testing.T) {
-	for level, want := range map[uint32]int{feature.SingleEvents - 1: 3, feature.SingleEvents: 2} {
+func TestBatch_MarksARepeatedGrant(t *testing.T) {
+	for level, want := range map[uint32]bool{feature.SingleEvents - 1: false, feature.SingleEvents: true} {
 		w := newWorldAt(t, level, office())
 		w.serve6(hosts("2001:db8:67::/64"))
 		again := rapid6(host(1), "2001:db8:67::5", 0)
-		w.must(again)
-		renewal := again
-		renewal.Mode = Renewing
-		batch := Batch{Commands: []Command{renewal, again, rapid6(host(1, 2), "", 0)}}
-		flat, results := Flat(Entry{Commands: []Command{batch}}, []Result{w.must(batch)})
-		if len(flat.Commands) != want || len(results) != want {
-			t.Errorf("level %d: got %d commands and %d results, want %d", level, len(flat.Commands), len(results), want)
+		parts := w.must(Batch{Commands: []Command{again, again, rapid6(host(1, 2), "", 0)}}).Parts
+		if parts[0].Repeated || parts[1].Repeated != want || parts[2].Repeated {
+			t.Errorf("level %d: got %+v, want only the second part repeated: %t", level, parts, want)
 		}
 	}
 }

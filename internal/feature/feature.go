@@ -155,7 +155,8 @@ const (
 	LeftPlaces = 9
 	// LengthHints lets the length hint of a router take precedence over its earlier prefixes.
 	LengthHints = 9
-	// SingleEvents records one event for a lease that two commands of a Batch grant.
+	// SingleEvents records one event for a lease that two commands of a Batch grant, and for the copies of a
+	// message that several relay agents or nodes pass on.
 	SingleEvents = 9
 	// NodeAddresses6 stores the IPv6 addresses of the members, and keeps them from clients.
 	NodeAddresses6 = 9

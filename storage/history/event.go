@@ -89,28 +89,31 @@ func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage
 			continue
 		}
 		l := &r.Lease
+		fresh := l.Last == clock && !r.Repeated // Otherwise the lease was already released or declined.
 		switch c := storage.Bare(e.Commands[i]).(type) {
 		case storage.Offer:
 			if l.Status == lease.Offered && l.Last == clock {
 				body = appendEvent(body, Offered, l, r.Told, "")
 			}
 		case storage.Bind:
-			body = appendEvent(body, boundOrRenewed(l, clock), l, r.Told, "")
+			if !r.Repeated {
+				body = appendEvent(body, boundOrRenewed(l, clock), l, r.Told, "")
+			}
 			for j := range r.Left {
 				body = appendEvent(body, Released, &r.Left[j], 0, "")
 			}
 		case storage.Extend:
 			body = appendEvent(body, Renewed, l, r.Told, "")
 		case storage.Release:
-			if l.Last == clock { // Otherwise it was already released.
+			if fresh {
 				body = appendEvent(body, Released, l, 0, "")
 			}
 		case storage.ReleaseLease:
-			if l.Last == clock {
+			if fresh {
 				body = appendEvent(body, Released, l, 0, c.Author)
 			}
 		case storage.Decline:
-			if l.Last == clock {
+			if fresh {
 				body = appendEvent(body, Declined, l, 0, authorOf(e.Commands[i]))
 			}
 		case storage.Conflict:
