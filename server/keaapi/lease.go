@@ -347,8 +347,8 @@ func (s *server) leasesByHostname(ctx context.Context, q *query) (answer, error)
 }
 
 // find returns the lease that the arguments identify, by address or by client and subnet, or nil if there is
-// none.
-func (s *server) find(ctx context.Context, q *query) (*adminv1.Lease, error) {
+// none with one of the statuses.
+func (s *server) find(ctx context.Context, q *query, statuses ...adminv1.LeaseStatus) (*adminv1.Lease, error) {
 	if q.arguments == nil {
 		return nil, noArguments
 	}
@@ -356,7 +356,7 @@ func (s *server) find(ctx context.Context, q *query) (*adminv1.Lease, error) {
 	if q.has("ip-address") {
 		lookUp = s.findByAddress
 	}
-	l, err := lookUp(ctx, q)
+	l, err := lookUp(ctx, q, statuses)
 	if err != nil || l == nil {
 		return nil, err
 	}
@@ -367,14 +367,15 @@ func (s *server) find(ctx context.Context, q *query) (*adminv1.Lease, error) {
 }
 
 // findByAddress returns the lease of an address or a delegated prefix.
-func (s *server) findByAddress(ctx context.Context, q *query) (*adminv1.Lease, error) {
+func (s *server) findByAddress(ctx context.Context, q *query, statuses []adminv1.LeaseStatus,
+) (*adminv1.Lease, error) {
 	address, err := q.address()
 	if err != nil {
 		return nil, err
 	}
 	// GetLease would also search the history, for a start time that Kea does not have.
 	resp, err := s.leases.ListLeases(ctx, &adminv1.ListLeasesRequest{
-		Subnet: fmt.Sprintf("%v/%d", address, address.BitLen()), Statuses: kept(),
+		Subnet: fmt.Sprintf("%v/%d", address, address.BitLen()), Statuses: statuses,
 	})
 	return firstOf(resp.GetLeases(), func(l *adminv1.Lease) bool {
 		first, _, isPrefix := strings.Cut(l.GetAddress(), "/")
@@ -383,7 +384,8 @@ func (s *server) findByAddress(ctx context.Context, q *query) (*adminv1.Lease, e
 }
 
 // findByClient returns the first lease of a client in a subnet.
-func (s *server) findByClient(ctx context.Context, q *query) (*adminv1.Lease, error) {
+func (s *server) findByClient(ctx context.Context, q *query, statuses []adminv1.LeaseStatus,
+) (*adminv1.Lease, error) {
 	sub, err := s.subnetNamed(ctx, q)
 	if err != nil {
 		return nil, err
@@ -414,7 +416,7 @@ func (s *server) findByClient(ctx context.Context, q *query) (*adminv1.Lease, er
 		}
 	}
 	resp, err := s.leases.ListLeases(ctx, &adminv1.ListLeasesRequest{
-		Subnet: sub.GetPrefix(), Client: client, Statuses: kept(),
+		Subnet: sub.GetPrefix(), Client: client, Statuses: statuses,
 	})
 	return firstOf(resp.GetLeases(), func(l *adminv1.Lease) bool {
 		isPrefix := strings.Contains(l.GetAddress(), "/")
@@ -424,7 +426,7 @@ func (s *server) findByClient(ctx context.Context, q *query) (*adminv1.Lease, er
 
 // lease answers lease4-get and lease6-get.
 func (s *server) lease(ctx context.Context, q *query) (answer, error) {
-	l, err := s.find(ctx, q)
+	l, err := s.find(ctx, q, kept()...)
 	if err != nil {
 		return answer{}, err
 	}
@@ -441,7 +443,10 @@ func (s *server) lease(ctx context.Context, q *query) (answer, error) {
 // deleteLease answers lease4-del and lease6-del. As in Kea, the address is free at once. Unlike in Kea,
 // the deletion is refused while a node is not responding.
 func (s *server) deleteLease(ctx context.Context, q *query) (answer, error) {
-	l, err := s.find(ctx, q)
+	l, err := s.find(ctx, q, kept()...)
+	if err == nil && l == nil { // Kea would have freed a released address, but here it is still booked.
+		l, err = s.find(ctx, q, adminv1.LeaseStatus_LEASE_STATUS_RELEASED)
+	}
 	if err != nil {
 		return answer{}, err
 	}
