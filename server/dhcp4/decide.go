@@ -97,6 +97,10 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 		return Decision{Silence: o, Sender: Sender{Key: key}}
 	}
 	d := c.decide()
+	if c.missesSelection(q, d.Silence) {
+		d.Silence = outcome.UntrustedRelay
+		c.Path = answering.Path{}
+	}
 	if d.Reply != 0 {
 		c.dnsName = c.prospect()
 	}

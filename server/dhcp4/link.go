@@ -35,7 +35,7 @@ func (c *chooser) find(has netip.Addr) (clientLink, outcome.Outcome) {
 	q, compiled := c.query, c.Config
 	var p clientLink
 	var ok bool
-	selection, selected := c.linkSelection()
+	selection, selected := c.linkSelection(q)
 	wanted, wants := q.addr(optSubnetSelection)
 	switch {
 	case selected:

@@ -54,17 +54,32 @@ func (c *chooser) heedRelayAgent() outcome.Outcome {
 	return 0
 }
 
+// missesSelection reports whether a relayed message got no answer, with the outcome o, because relay-trust
+// has removed its link selection. giaddr is then not an address on the client's link, so a subnet or a pool
+// for giaddr would be the wrong remedy. received is the message with its option 82.
+func (c *chooser) missesSelection(received *Query, o outcome.Outcome) bool {
+	misplaced := o == outcome.UnknownLink || o == outcome.UnknownRelay || o == outcome.NoOpenPool
+	if !misplaced || c.Irregular != outcome.DistrustedRelayInfo || !received.Relayed() {
+		return false
+	}
+	selection, selected := c.linkSelection(received)
+	if s, known := c.Config.SubnetOf(selection); selected && known {
+		return s.Link != c.place.link
+	}
+	return selected
+}
+
 // returnsRelayInfo reports whether option 82 goes back to the relay agent (RFC 3046 §2.2).
 func (s *Sender) returnsRelayInfo() bool {
 	return s.relay == nil || s.relay.ReturnRelayInfo == nil || *s.relay.ReturnRelayInfo
 }
 
-// linkSelection returns the subnet that the relay agent selects (RFC 3527), unless it is not allowed to.
-func (c *chooser) linkSelection() (netip.Addr, bool) {
+// linkSelection returns the subnet that the relay agent selects in q (RFC 3527), if it is allowed to.
+func (c *chooser) linkSelection(q *Query) (netip.Addr, bool) {
 	if r := c.relay; r != nil && r.LinkSelection != nil && !*r.LinkSelection {
 		return netip.Addr{}, false
 	}
-	return c.query.relayAddr(raiLinkSelection)
+	return q.relayAddr(raiLinkSelection)
 }
 
 // toRelay addresses a reply to the relay agent: to giaddr and port 67, unless RFC 8357 or the configuration

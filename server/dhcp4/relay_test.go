@@ -93,6 +93,35 @@ func TestDecide_RelayTrust_W_045(t *testing.T) {
 	}
 }
 
+// A leaf relays from its loopback address, and relay-trust does not list it.
+func TestDecide_IgnoredLinkSelection(t *testing.T) {
+	const leaf = "192.0.2.4"
+	selects := circuit("vlan10", raiLinkSelection, 4, 10, 69, 0, 0)
+	for name, c := range map[string]struct {
+		q      *Query
+		change func(*config.Config)
+		want   outcome.Outcome
+	}{
+		"link selection": {query(Discover, 1, selects), func(*config.Config) {}, outcome.UntrustedRelay},
+		"a subnet for the loopbacks": {query(Discover, 1, selects), func(c *config.Config) {
+			c.Subnets = append(c.Subnets, config.Subnet{Prefix: netip.MustParsePrefix("192.0.2.0/24")})
+		}, outcome.UntrustedRelay},
+		"only a circuit": {query(Discover, 1, circuit("vlan10")), func(*config.Config) {}, outcome.UnknownLink},
+		"link selection is off": {query(Discover, 1, selects), func(c *config.Config) {
+			c.Relays = []config.Relay{{Address: netip.MustParsePrefix(leaf + "/32"), LinkSelection: new(false)}}
+		}, outcome.UnknownLink},
+	} {
+		w := newWorld(t, testConfig())
+		w.reconfigure(func(conf *config.Config) {
+			conf.RelayTrust.Agents = []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}
+			c.change(conf)
+		})
+		if a := w.exchange(c.q.from(leaf, ""), relayed(leaf)); a.why != c.want {
+			t.Errorf("%s: got %v, want %v", name, a.why, c.want)
+		}
+	}
+}
+
 // relayOctets returns option 82 as it is in the message.
 func (q *Query) relayOctets() []byte {
 	b, _ := q.Options.Get(optRelayInfo)

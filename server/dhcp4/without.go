@@ -94,7 +94,7 @@ func (s *Sender) Lack(exhausted, closed outcome.Outcome) outcome.Outcome {
 
 // LinkAddress returns the address by which a relayed message names its link, in the order of find.
 func (s *Sender) LinkAddress() netip.Addr {
-	if a, ok := (&chooser{Sender: *s}).linkSelection(); ok {
+	if a, ok := (&chooser{Sender: *s}).linkSelection(s.query); ok {
 		return a
 	}
 	if a, ok := s.query.addr(optSubnetSelection); ok {

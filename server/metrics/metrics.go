@@ -366,7 +366,7 @@ func withoutAddress(o outcome.Outcome) bool {
 		outcome.UnknownRelay, outcome.NoConfig, outcome.NoIdentifier, outcome.OutOfTouch, outcome.NoQuorum,
 		outcome.Uncertain, outcome.Overloaded, outcome.TooOld, outcome.HolderWaits, outcome.SendFailed,
 		outcome.Panicked, outcome.NoOpenPool, outcome.NoOpenPoolTold, outcome.Recovering, outcome.RecoveringTold,
-		outcome.NewIdentity:
+		outcome.NewIdentity, outcome.UntrustedRelay:
 		return true
 	}
 	return false

@@ -172,7 +172,7 @@ func (o Outcome) NeedsAttention() bool {
 	switch o {
 	case Exhausted, ExhaustedTold, AddressesInUse, UnknownLink, UnknownRelay, NoConfig, NoIdentifier, OutOfTouch,
 		NoQuorum, RenewedWithoutQuorum, TooManyDeclines, ReservedButHeld, OverLimit, SendFailed, NoOpenPool,
-		NoOpenPoolTold, Recovering, RecoveringTold, ServedAlone, NewIdentity:
+		NoOpenPoolTold, Recovering, RecoveringTold, ServedAlone, NewIdentity, UntrustedRelay:
 		return true
 	}
 	return false

@@ -174,8 +174,8 @@ var outcomes = [...]entry{
 		"Add the relay agent to the list. If it is not yours, find out which device sends from its address.",
 	},
 	UntrustedRelay: {
-		"untrusted_relay", "The client got no answer because its relay agent is not listed under relay-trust, " +
-			"which is set to drop messages from unlisted agents.",
+		"untrusted_relay", "The client got no answer because its relay agent is not listed under relay-trust. " +
+			"The nodes drop the messages of such an agent, or ignore the link selection that the client needs.",
 		"Add the relay agent to agents under relay-trust. If it is not yours, find out which device sends from " +
 			"its address.",
 	},
