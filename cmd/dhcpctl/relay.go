@@ -44,7 +44,9 @@ func (t *tool) relayList() *cobra.Command {
 		Use:   "list",
 		Short: "List the relay agents, and the nodes that receive their messages",
 		Long: `List the relay agents that have forwarded a broadcast in the last seven days, and the
-links to which nodes are attached. Agents that forward the same clients share a row.
+links to which nodes are attached. Agents that forward the same messages share a row.
+A DHCPv6 agent is listed by its link address, or by its source address if several rows
+have the same link address.
 
 HEARD BY lists the nodes that receive the messages, or would receive them through an
 anycast or service address. A node with a question mark has no evidence yet, for example

@@ -26,6 +26,7 @@ type PacketSummary struct {
 	Circuit  []byte // the client's place, as reported by the relay agent
 	// Selection is the address by which a DHCPv4 message selects its link (RFC 3527, RFC 3011), if it does.
 	Selection netip.Addr
+	XID       uint32 // the transaction ID
 }
 
 // Glance is another name of PacketSummary.

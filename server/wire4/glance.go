@@ -2,6 +2,7 @@ package wire4
 
 import (
 	"bytes"
+	"encoding/binary"
 	"iter"
 	"net/netip"
 
@@ -24,6 +25,7 @@ func Look(b []byte) answering.PacketSummary {
 	if len(b) < headerLen {
 		return g
 	}
+	g.XID = binary.BigEndian.Uint32(b[xidAt:])
 	g.Hardware = CHAddr(b)
 	g.Client = g.Hardware
 	for code, data := range plainOptions(b) {

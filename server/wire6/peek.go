@@ -1,6 +1,7 @@
 package wire6
 
 import (
+	"encoding/binary"
 	"net/netip"
 
 	"port67/server/answering"
@@ -46,6 +47,7 @@ func Look(b []byte) answering.PacketSummary {
 	if len(b) < headerLen || Relayed(b) {
 		return g
 	}
+	g.XID = binary.BigEndian.Uint32(b) & 0xffffff
 	for rest := b[headerLen:]; len(rest) > 0; {
 		o, behind, ok := cut(rest)
 		if !ok {

@@ -89,10 +89,11 @@ func (c *Collector) write(b []byte) {
 // encode sorts s, so that an unchanged table gives the same bytes.
 func (s *saved) encode() []byte {
 	slices.SortFunc(s.Entries, func(a, b entry) int {
-		return cmp.Or(a.Relay.Compare(b.Relay), cmp.Compare(a.Interface, b.Interface), cmp.Compare(a.Last, b.Last))
+		return cmp.Or(agentOf(&a.Origin).compare(agentOf(&b.Origin)), cmp.Compare(a.Interface, b.Interface),
+			cmp.Compare(a.Last, b.Last))
 	})
 	slices.SortFunc(s.Missed, func(a, b Source) int {
-		return cmp.Or(a.Relay.Compare(b.Relay), cmp.Compare(a.Link, b.Link))
+		return cmp.Or(a.agent().compare(b.agent()), cmp.Compare(a.Link, b.Link))
 	})
 	b, _ := json.Marshal(s) // All its fields can be encoded.
 	return b

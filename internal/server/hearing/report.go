@@ -25,6 +25,8 @@ type Report struct {
 type Source struct {
 	Link  string
 	Relay netip.Addr `json:",omitzero"` // invalid for an interface
+	// Sender is as in results.Origin. Nodes before release 1.0.0 do not set it.
+	Sender netip.Addr `json:",omitzero"`
 	Evidence
 	// Fault says why the node cannot serve these clients now; it is empty if the node can.
 	Fault string `json:",omitzero"`
@@ -148,7 +150,9 @@ func (t *Table) Report(h *Host, now time.Time) *Report {
 		}
 	}
 	for _, e := range t.list(time.Time{}, now) {
-		s := Source{Relay: e.Relay, Evidence: e.Evidence, Back: e.back(h.Config), Results: e.Results.Summary}
+		s := Source{
+			Relay: e.Relay, Sender: e.Sender, Evidence: e.Evidence, Back: e.back(h.Config), Results: e.Results.Summary,
+		}
 		links := e.examine(h, &s)
 		if s.Fault == "" {
 			s.Fault = e.measured(now)
@@ -176,7 +180,7 @@ func (r *Report) without(forgotten map[netip.Addr]int64) *Report {
 	}
 	rest := *r
 	rest.Sources = slices.DeleteFunc(slices.Clone(r.Sources), func(s Source) bool {
-		return s.Relay.IsValid() && s.tried() <= forgotten[s.Relay]
+		return s.Relay.IsValid() && s.tried() <= s.agent().forgottenAt(forgotten)
 	})
 	return &rest
 }
@@ -202,6 +206,7 @@ func (r *Report) shift(asked, arrived time.Time) {
 	}
 	for i := range r.Sources {
 		r.Sources[i].Results.Shift(by)
+		r.Sources[i].shiftExchanges(by)
 		if s := &r.Sources[i]; s.Last != 0 {
 			s.Last += by
 			for k := range s.Bursts {

@@ -63,12 +63,13 @@ func (t *Table) Arrived(in answering.Ingress, g answering.PacketSummary, retrans
 	// A firewall may well admit only the real relay agents. So another source needs a client that retransmits,
 	// unless nothing has ever reached this node at its shared address.
 	switch {
-	case !ok, e == nil && early <= max(t.ignored, t.forgotten[k.Relay]), known && e.Last >= early:
+	case !ok, e == nil && early <= max(t.ignored, agentOf(&k).forgottenAt(t.forgotten)), known && e.Last >= early:
 	case known && k.Relay.IsValid() && e.From != in.Src.Addr():
 	case !known && !retransmits && (t.received || !t.urgent(&in)):
 	default:
 		if e = t.enter(k, &in, at); e != nil {
 			e.noteClient(clientOf(&g))
+			e.noteExchange(exchangeOf(&g), at.UnixMilli())
 			e.Results.Dropped(at.UnixMilli())
 			t.tell(e)
 		}

@@ -16,15 +16,13 @@ const (
 	missesMin = 2
 	// slackMillis allows for the time that a message is on its way.
 	slackMillis = 500
-	// sightingsMax limits the comparisons for a client that appears behind very many agents.
-	sightingsMax = 64
 )
 
 // Segment is a group of clients whose broadcasts take the same ways: through one relay agent, or through
-// several agents and interfaces that have forwarded the same clients.
+// several agents and interfaces that have forwarded the same exchange.
 type Segment struct {
 	Link   *config.Link
-	Relays []netip.Addr // sorted
+	Relays []netip.Addr // sorted; see nameAgents
 	Direct bool         // some node is attached to the link
 	Last   int64        // the time of the last message; 0: none
 	// Established is false if no client has completed a lease through its relay agents, which may then be
@@ -90,9 +88,9 @@ func Segments(site *survival.Site, c *config.Compiled, reports map[storage.NodeI
 	return out
 }
 
-// group joins the sources of a link that have the same relay agent or a common client.
+// group joins the sources of a link that have the same relay agent or a common exchange.
 func group(link *config.Link, sources []witnessed) (out []*Segment) {
-	slices.SortStableFunc(sources, func(a, b witnessed) int { return a.Relay.Compare(b.Relay) })
+	slices.SortStableFunc(sources, func(a, b witnessed) int { return a.agent().compare(b.agent()) })
 	parent := make([]int, len(sources))
 	root := func(i int) int {
 		for parent[i] != i {
@@ -101,20 +99,12 @@ func group(link *config.Link, sources []witnessed) (out []*Segment) {
 		return i
 	}
 	join := func(a, b int) { a, b = root(a), root(b); parent[max(a, b)] = min(a, b) }
-	first := map[uint32]int{}
-	for i, s := range sources {
-		if parent[i] = i; i > 0 && sources[i-1].Relay == s.Relay {
-			join(i-1, i)
-		}
-		for _, client := range s.Clients {
-			if k, seen := first[client]; seen && client != 0 {
-				join(k, i)
-			} else {
-				first[client] = i
-			}
-		}
+	for i := range parent {
+		parent[i] = i
 	}
-	joinSimultaneous(sources, join)
+	joinAgents(sources, join)
+	joinSimultaneous(sources, (*Evidence).exchanges, join)
+	joinByClients(sources, join)
 	segments := map[int]*Segment{}
 	for i, s := range sources {
 		g := segments[root(i)]
@@ -125,38 +115,10 @@ func group(link *config.Link, sources []witnessed) (out []*Segment) {
 		g.sources, g.Last = append(g.sources, s), max(g.Last, s.tried())
 		g.Confirmed = max(g.Confirmed, s.Results.Finished)
 		g.Established = g.Established || !s.NoLease
-		if !s.Relay.IsValid() {
-			g.Direct = g.Direct || !s.Missed
-		} else if !slices.Contains(g.Relays, s.Relay) {
-			g.Relays = append(g.Relays, s.Relay)
-		}
+		g.Direct = g.Direct || !s.Relay.IsValid() && !s.Missed
 	}
+	nameAgents(out)
 	return out
-}
-
-// joinSimultaneous joins the sources that have recently forwarded a client at the same time. So a new router
-// belongs to its partner, although it has never seen most of the partner's clients.
-func joinSimultaneous(sources []witnessed, join func(a, b int)) {
-	type sighting struct {
-		source int
-		at     int64
-	}
-	seen := map[uint32][]sighting{}
-	for i, s := range sources {
-		for _, b := range s.Bursts {
-			if b.Client == 0 {
-				continue
-			}
-			for _, other := range seen[b.Client] {
-				if max(other.at-b.At, b.At-other.at) <= burstMillis+slackMillis {
-					join(other.source, i)
-				}
-			}
-			if len(seen[b.Client]) < sightingsMax {
-				seen[b.Client] = append(seen[b.Client], sighting{i, b.At})
-			}
-		}
-	}
 }
 
 // Plausible reports whether g deserves a warning: it is established, or it has forwarded several clients and

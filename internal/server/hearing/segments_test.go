@@ -25,6 +25,7 @@ const siteConfig = `subnets:
   - {prefix: 10.71.0.0/24, pools: [10.71.0.10-10.71.0.99]}
   - {prefix: 10.72.0.0/24, server-identifier: 192.0.2.72}
   - {prefix: 10.73.0.0/24, server-identifier: 10.67.0.2}
+  - {prefix: 2001:db8:70::/64}
 `
 
 var addr = netip.MustParseAddr
@@ -189,10 +190,6 @@ func TestSegments(t *testing.T) {
 			s.collect()
 			s.replace(2)
 		}, "[] [] [2]"},
-		"two agents for the same clients": {
-			func(s *scene) { s.arrive("x", a, "", 1); s.arrive("x", b, "", 2); s.arrive("x", a, "", 1, 2) },
-			"[10.70.0.1 10.70.0.2] [1 2] []",
-		},
 		"two agents for other clients": {
 			func(s *scene) { s.arrive("x", a, "", 1); s.arrive("y", b, "", 2) }, "[10.70.0.1] [1] []; [10.70.0.2] [2] []",
 		},

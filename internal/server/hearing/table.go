@@ -5,6 +5,7 @@
 //	report.go     the same for other nodes, with the links and the faults of this moment
 //	collector.go  the reports of the other nodes
 //	file.go       the file of the table
+//	agents.go     which sources are the same relay agent, or forward the same messages
 //	segments.go   the comparison of the reports
 //	results.go    what the clients show about each node
 //	condition.go  whether this node should have shared addresses
@@ -41,6 +42,7 @@ const (
 type burst struct {
 	At, Count int64
 	Client    uint32 `json:",omitzero"` // the smallest hash of their clients
+	Exchange  uint32 `json:",omitzero"` // the smallest hash of their exchanges
 }
 
 // Evidence summarizes the messages that a node has received from one source.
@@ -48,22 +50,26 @@ type Evidence struct {
 	To     netip.Addr `json:",omitzero"` // the destination of the last message
 	Last   int64
 	Bursts [4]burst // newest first
-	// Clients holds the smallest hashes of all clients, ascending and padded with 0. Two sources that forward
-	// the same clients have the same hashes, however many clients there are.
+	// Clients holds the smallest hashes of all clients, ascending and padded with 0.
 	Clients [4]uint32
+	// Exchanges is the same for the exchanges within keepFor. Two sources that forward the same messages have
+	// the same sightings, however many messages there are. Nodes before release 1.0.0 leave it empty.
+	Exchanges [4]sighting `json:",omitzero"`
 	// NoLease is true until a client of the relay agent has completed a lease.
 	NoLease bool `json:",omitzero"`
 }
 
-func (e *Evidence) note(client uint32, at int64) {
+func (e *Evidence) note(client, exchange uint32, at int64) {
 	if since := at - e.Bursts[0].At; since < 0 || since >= burstMillis {
 		copy(e.Bursts[1:], e.Bursts[:])
-		e.Bursts[0] = burst{At: at, Client: client}
+		e.Bursts[0] = burst{At: at, Client: client, Exchange: exchange}
 	}
 	e.Bursts[0].Count++
 	e.Bursts[0].Client = min(e.Bursts[0].Client, client)
+	e.Bursts[0].Exchange = min(e.Bursts[0].Exchange, exchange)
 	e.Last = at
 	e.noteClient(client)
+	e.noteExchange(exchange, at)
 }
 
 func (e *Evidence) noteClient(client uint32) {
@@ -125,8 +131,8 @@ type Table struct {
 
 // path identifies a Source.
 type path struct {
-	link  string
-	relay netip.Addr
+	link string
+	agentID
 }
 
 // saved is the content of the file of a Table.
@@ -170,6 +176,7 @@ func (t *Table) Asked(in answering.Ingress, g answering.PacketSummary, at time.T
 		return
 	}
 	client := clientOf(&g)
+	exchange := exchangeOf(&g)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.enter(k, &in, at)
@@ -178,7 +185,7 @@ func (t *Table) Asked(in answering.Ingress, g answering.PacketSummary, at time.T
 		return
 	}
 	t.received = true
-	e.note(client, at.UnixMilli())
+	e.note(client, exchange, at.UnixMilli())
 	e.Results.Asked()
 }
 
@@ -268,8 +275,8 @@ func (t *Table) forget(relay netip.Addr, until int64) {
 	defer t.mu.Unlock()
 	if relay.IsValid() && until > t.forgotten[relay] {
 		t.forgotten[relay] = until
-		t.remove(func(e *entry) bool { return e.Relay == relay && e.tried() <= until })
-		maps.DeleteFunc(t.missed, func(p path, s Source) bool { return p.relay == relay && s.tried() <= until })
+		t.remove(func(e *entry) bool { return agentOf(&e.Origin).has(relay) && e.tried() <= until })
+		maps.DeleteFunc(t.missed, func(p path, s Source) bool { return p.has(relay) && s.tried() <= until })
 	}
 }
 
@@ -290,10 +297,10 @@ func (t *Table) learn(segments []*Segment, self int) {
 	for _, g := range segments {
 		misses := !(g.Hear | g.Unproven).Has(self) && g.Faults[self] == ""
 		for _, s := range g.sources {
-			p := path{s.Link, s.Relay}
-			newer := s.member != self && !s.Missed && s.tried() > t.forgotten[s.Relay] &&
+			p := path{s.Link, s.agent()}
+			newer := s.member != self && !s.Missed && s.tried() > p.forgottenAt(t.forgotten) &&
 				s.tried() > t.missed[p].Last && len(t.missed) < sourcesMax
-			copied := Source{Link: s.Link, Relay: s.Relay, Evidence: s.Evidence, Missed: true}
+			copied := Source{Link: s.Link, Relay: s.Relay, Sender: s.Sender, Evidence: s.Evidence, Missed: true}
 			switch copied.Last = s.tried(); {
 			case newer && !misses && (s.To == g.Shared || g.balanced) && s.Back.IsValid():
 				copied.Back = s.Back
@@ -311,17 +318,17 @@ func (t *Table) learn(segments []*Segment, self int) {
 // learnLeases records the relay agents through which other nodes have completed a lease, so that the finding
 // outlasts these nodes. t.mu is held.
 func (t *Table) learnLeases(segments []*Segment) {
-	established := map[netip.Addr]bool{}
+	established := map[agentID]bool{}
 	for _, g := range segments {
-		for _, relay := range g.Relays {
-			established[relay] = established[relay] || g.Established
+		for _, s := range g.sources {
+			established[s.agent()] = established[s.agent()] || g.Established
 		}
 	}
 	for _, e := range t.entries {
-		e.NoLease = e.NoLease && !established[e.Relay]
+		e.NoLease = e.NoLease && !established[agentOf(&e.Origin)]
 	}
 	for p, s := range t.missed {
-		s.NoLease = s.NoLease && !established[p.relay]
+		s.NoLease = s.NoLease && !established[p.agentID]
 		t.missed[p] = s
 	}
 }
@@ -336,6 +343,7 @@ func (t *Table) misses(now time.Time) []Source {
 
 // restore adds the content of the file. It is called before the first message arrives.
 func (t *Table) restore(old *saved) {
+	old.addSenders()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range old.Entries {
@@ -345,6 +353,6 @@ func (t *Table) restore(old *saved) {
 	}
 	maps.Copy(t.forgotten, old.Forgotten)
 	for _, s := range old.Missed {
-		t.missed[path{s.Link, s.Relay}] = s
+		t.missed[path{s.Link, s.agent()}] = s
 	}
 }

@@ -9,7 +9,10 @@ import (
 // Origin identifies a relay agent or an interface without a look at the configuration. Nodes store it as
 // JSON.
 type Origin struct {
-	Relay     netip.Addr `json:",omitzero"` // invalid for clients on an interface of this node
+	Relay netip.Addr `json:",omitzero"` // invalid for clients on an interface of this node
+	// Sender is the source address of a DHCPv6 relay agent. Relay is then the link address, which all agents
+	// of a link may share.
+	Sender    netip.Addr `json:",omitzero"`
 	Selection netip.Addr `json:",omitzero"` // the address by which the message selects a link
 	On        string     `json:",omitzero"` // the interface, if there is no relay agent
 	IPv6      bool       `json:",omitzero"`
@@ -19,7 +22,11 @@ type Origin struct {
 // from a client proves nothing about other nodes.
 func OriginOf(in *answering.Ingress, g *answering.PacketSummary) (o Origin, toAll bool) {
 	if g.Relay.IsValid() && !g.Relay.IsUnspecified() && !g.Relay.IsLinkLocalUnicast() {
-		return Origin{Relay: g.Relay, Selection: g.Selection, IPv6: in.Dst.Is6()}, true
+		o = Origin{Relay: g.Relay, Selection: g.Selection, IPv6: in.Dst.Is6()}
+		if o.IPv6 {
+			o.Sender = in.Src.Addr().WithZone("")
+		}
+		return o, true
 	}
 	return Origin{On: in.Interface, IPv6: in.Dst.Is6()},
 		in.Dst.IsMulticast() || in.Dst == netip.AddrFrom4([4]byte{255, 255, 255, 255})

@@ -65,7 +65,7 @@ func (s *Service) ForgetRelay(ctx context.Context, req *adminv1.ForgetRelayReque
 	st := s.Cluster.Status()
 	if !slices.ContainsFunc(s.Finder.Outlook(&st, problems.FreshForOperators).Segments,
 		func(g *hearing.Segment) bool {
-			return slices.Contains(g.Relays, relay)
+			return g.HasAgent(relay)
 		}) {
 		return nil, api.ErrNotFound("relay agent", req.GetAddress(),
 			"not found; dhcpctl relay list shows the relay agents")

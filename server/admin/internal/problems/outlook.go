@@ -77,7 +77,9 @@ func (fi *Finder) Outlook(st *api.ClusterStatus, maxAge time.Duration) *Outlook 
 		return is
 	}
 	for _, g := range o.Segments {
-		if o.speakers[g.Link] == nil || slices.Contains(g.Relays, o.waiting(g, outcome.Offered).Relay) {
+		// Several segments may have the same DHCPv6 link address.
+		speaker, relay := o.speakers[g.Link], o.waiting(g, outcome.Offered).Relay
+		if speaker == nil || g.HasAgent(relay) && (!speaker.HasAgent(relay) || g.Unheeded != 0) {
 			o.speakers[g.Link] = g
 		}
 	}
