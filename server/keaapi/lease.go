@@ -348,7 +348,8 @@ func (s *server) leasesByHostname(ctx context.Context, q *query) (answer, error)
 
 // find returns the lease that the arguments identify, by address or by client and subnet, or nil if there is
 // none with one of the statuses.
-func (s *server) find(ctx context.Context, q *query, statuses ...adminv1.LeaseStatus) (*adminv1.Lease, error) {
+func (s *server) find(ctx context.Context, q *query, statuses ...adminv1.LeaseStatus,
+) (*adminv1.Lease, error) {
 	if q.arguments == nil {
 		return nil, noArguments
 	}

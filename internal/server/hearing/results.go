@@ -60,10 +60,11 @@ func (t *Table) Arrived(in answering.Ingress, g answering.PacketSummary, retrans
 	defer t.mu.Unlock()
 	early, e := at.UnixMilli()-arrivalSlack, t.entries[k]
 	known := e != nil && e.Last != 0
+	forgotten := agentOf(&k).forgottenAt(t.forgotten)
 	// A firewall may well admit only the real relay agents. So another source needs a client that retransmits,
 	// unless nothing has ever reached this node at its shared address.
 	switch {
-	case !ok, e == nil && early <= max(t.ignored, agentOf(&k).forgottenAt(t.forgotten)), known && e.Last >= early:
+	case !ok, e == nil && early <= max(t.ignored, forgotten), known && e.Last >= early:
 	case known && k.Relay.IsValid() && e.From != in.Src.Addr():
 	case !known && !retransmits && (t.received || !t.urgent(&in)):
 	default:

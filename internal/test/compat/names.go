@@ -15,7 +15,7 @@ func newNames() map[string]string {
 		"port67/storage.Result.Repeated": "programs that compare a Result with go-cmp panic at a private field",
 		"port67/storage.Node.Addresses6": "the log carries it, and Addresses means server identifiers",
 
-		"port67/server/answering.PacketSummary.XID":       "only the codecs know where it is, and they return this type",
+		"port67/server/answering.PacketSummary.XID":       "the codecs return this type",
 		"port67/server/names/zones.NoticesAfter":          "only this package knows the zones",
 		"port67/cluster/policy.Member.Addresses6":         "the type embeds storage.Node",
 		"port67/server/listen.Listener.LastingAddresses6": "only the listener knows their flags",
