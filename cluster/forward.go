@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/cluster/logcodec"
+	"port67/internal/beat"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -21,6 +22,8 @@ const (
 	forwardMax = 2 * time.Second
 	// forwardsMax is the maximum number of batches in flight to the leader.
 	forwardsMax = 8
+	// claimAgain is the pause before a claim to a name is proposed again.
+	claimAgain = time.Second
 	// extensionsMax is the maximum number of queued booking extensions.
 	extensionsMax = 65_536
 	// A configuration of announceFrom bytes or more is announced. Nodes keep it compiled for announcedFor.
@@ -327,12 +330,18 @@ func (s *service) Prepare(_ context.Context, in *peerv1.PrepareRequest) (*peerv1
 // extensionQueue collects booking extensions until they are proposed together.
 type extensionQueue struct {
 	mu       sync.Mutex
-	waiting  map[netip.Addr]storage.Extend // the latest command for each address, at most extensionsMax
-	nonEmpty chan struct{}                 // signals that commands may be waiting; capacity 1
+	waiting  map[extensionKey]storage.Extend // the latest command for each key, at most extensionsMax
+	nonEmpty chan struct{}                   // signals that commands may be waiting; capacity 1
+}
+
+// extensionKey keeps a claim to a name apart from an extension of the same address.
+type extensionKey struct {
+	addr  netip.Addr
+	claim bool
 }
 
 func newExtensionQueue() *extensionQueue {
-	return &extensionQueue{waiting: map[netip.Addr]storage.Extend{}, nonEmpty: make(chan struct{}, 1)}
+	return &extensionQueue{waiting: map[extensionKey]storage.Extend{}, nonEmpty: make(chan struct{}, 1)}
 }
 
 // Extend queues the extension of a booking and returns at once. If the queue is full, the command is dropped,
@@ -340,9 +349,10 @@ func newExtensionQueue() *extensionQueue {
 func (n *Node) Extend(c storage.Extend) { n.proposer.extensions.add(c) }
 
 func (e *extensionQueue) add(c storage.Extend) {
+	key := extensionKey{c.Addr, c.Booted != 0}
 	e.mu.Lock()
-	if _, known := e.waiting[c.Addr]; known || len(e.waiting) < extensionsMax {
-		e.waiting[c.Addr] = c
+	if old, known := e.waiting[key]; c.Booted >= old.Booted && (known || len(e.waiting) < extensionsMax) {
+		e.waiting[key] = c
 	}
 	e.mu.Unlock()
 	select {
@@ -356,12 +366,12 @@ func (e *extensionQueue) take(most int) []storage.Extend {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	out := make([]storage.Extend, 0, min(most, len(e.waiting)))
-	for a, c := range e.waiting {
+	for key, c := range e.waiting {
 		if len(out) == most {
 			break
 		}
 		out = append(out, c)
-		delete(e.waiting, a)
+		delete(e.waiting, key)
 	}
 	return out
 }
@@ -381,27 +391,38 @@ func (pr *proposer) extend(ctx context.Context) error {
 			return ctx.Err()
 		case <-timer.C:
 		}
-		pr.flush(ctx)
+		if claims := pr.flush(ctx); len(claims) > 0 && beat.Sleep(ctx, claimAgain) {
+			for _, c := range claims {
+				pr.extensions.add(c)
+			}
+		}
 	}
 }
 
 // flush proposes all queued extensions. It drops those that cannot be committed, because clients renew again.
-func (pr *proposer) flush(ctx context.Context) {
+// It returns the claims to names among them, because no renewal repeats a claim.
+func (pr *proposer) flush(ctx context.Context) (claims []storage.Extend) {
 	for ctx.Err() == nil {
 		batch := pr.extensions.take(batchMax)
 		if len(batch) == 0 {
-			return
+			break
 		}
 		ctx, cancel := context.WithTimeout(ctx, forwardMax)
 		var proposals []*proposal
 		for _, c := range batch {
 			if p, err := pr.enqueue(ctx, c, false); err == nil {
 				proposals = append(proposals, p)
+			} else if c.Booted != 0 {
+				claims = append(claims, c)
 			}
 		}
 		for _, p := range proposals {
-			_, _ = pr.await(p)
+			_, err := pr.await(p)
+			if c, _ := p.command.(storage.Extend); err != nil && c.Booted != 0 {
+				claims = append(claims, c)
+			}
 		}
 		cancel()
 	}
+	return claims
 }

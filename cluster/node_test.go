@@ -247,6 +247,36 @@ func TestExtend_RaisesABookingWithoutBeingWaitedFor(t *testing.T) {
 	})
 }
 
+func TestExtend_AClaimOutlastsTheLossOfTheQuorum(t *testing.T) {
+	t.Parallel()
+	members := clusterOf(t, 2)
+	c := bind(1)
+	start := members[0].mustPropose(c).Lease.Start
+	members[0].mustPropose(storage.AdvanceTime{By: 600, Author: "test"})
+	if err := members[1].kill(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "leader lost", func() bool { return members[0].Leader() == "" })
+	members[0].Extend(storage.Extend{Addr: c.Addr, Key: c.Client.Key, Booted: start + 300})
+	members[0].Extend(storage.Extend{Addr: c.Addr, Key: c.Client.Key})
+	eventually(t, "claim kept", func() bool {
+		kept := members[0].proposer.flush(t.Context())
+		for _, c := range kept {
+			members[0].Extend(c)
+		}
+		return len(kept) == 1
+	})
+	members[1].relisten()
+	members[1].start()
+	eventually(t, "name claimed", func() (claimed bool) {
+		members[0].Read(func(v storage.View) {
+			l, _ := v.Lease(c.Addr)
+			claimed = l.Claimed == start+300
+		})
+		return claimed
+	})
+}
+
 func TestTell_ReachesTheOthers(t *testing.T) {
 	t.Parallel()
 	members := three(t)

@@ -25,6 +25,7 @@
 //	classes6.go               the parts of a DHCPv6 message that classes read
 //	probes.go                 probes for addresses that are already in use
 //	limits.go                 messages that are dropped because their senders send too much
+//	claims.go                 clients that boot and take their DNS name back
 //	clones.go                 machines that send the same client identifier
 //	foreign.go                detection of foreign DHCP servers
 //	alone.go                  reservations that are served without a quorum

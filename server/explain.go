@@ -71,7 +71,7 @@ func (r *dryRun) Propose(_ context.Context, c storage.Command) (storage.Result, 
 }
 
 // Extend implements Proposer.
-func (r *dryRun) Extend(c storage.Extend) { r.x.Extends = r.x.Extends || !c.OnlyEvent }
+func (r *dryRun) Extend(c storage.Extend) { r.x.Extends = r.x.Extends || !c.OnlyEvent && c.Booted == 0 }
 
 // Probe implements Prober: nobody answers.
 func (r *dryRun) Probe(_ context.Context, targets []dhcp4.Probe) ([]ProbeAnswer, error) {

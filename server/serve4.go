@@ -229,6 +229,7 @@ func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result,
 		s.OfferedElsewhere(b.exchange, netip.Addr{}) // The client no longer needs the offers of other nodes.
 	}
 	s.answered(b.exchange, d.Private, offered)
+	s.claimName4(b, o)
 	return o, nil
 }
 

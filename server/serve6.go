@@ -203,6 +203,7 @@ func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result
 	// If another client takes that address, the REPLY simply carries a different one, whereas a NAK would make
 	// the client start over.
 	s.answered(b.exchange, b.decision.Private, netip.Addr{})
+	s.claimNames6(b, &m)
 	return o, nil
 }
 

@@ -127,6 +127,9 @@ func (s *State) dispatch(c Command) Result {
 	case Bind:
 		return s.bind(c)
 	case Extend:
+		if c.Booted != 0 {
+			return s.claimName(c)
+		}
 		return s.extend(c)
 	case Release:
 		return s.release(c)

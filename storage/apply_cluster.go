@@ -279,6 +279,9 @@ func (s *State) setLevel(level uint32) Result {
 		promises = s.riskAllPromises()
 		s.serials.ChangedAll()
 	}
+	if s.level < feature.NameClaims && level >= feature.NameClaims {
+		s.serials.ChangedAll() // A name no longer resolves to several cards of one client.
+	}
 	s.raiseLevel(level)
 	s.recompile()
 	s.endPromises(promises)

@@ -298,6 +298,7 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 		next = l // The client has contacted this cluster since.
 	case own:
 		next.Client, next.Start, next.Class = l.Client, min(l.Start, last), l.Class
+		next.Claimed = l.Claimed
 		if s.config.Standing(c.Addr).Lease > 0 { // A node without a quorum needs the exact identities.
 			next.Client, next.Earlier = c.Client.Key, earlierFor(&l, &c.Client)
 		}

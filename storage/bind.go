@@ -266,7 +266,9 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 		}
 	}
 	l := c.book(b, k, j.runsOut)
-	c.s.unnameFormer(&l, k.mode)
+	if !c.renews(k) {
+		c.s.unnameFormer(&l)
+	}
 	c.s.noteUse()
 	return Result{
 		Lease: l, Told: l.Told, Known: len(k.leases) > 0, Left: c.leaveOtherLinks(k.subnet),
@@ -288,6 +290,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	stays := k.own && l.Status == lease.Bound && (k.held || s.level < feature.Stays)
 	if !stays || l.Client != from.Key && c.replaces(k.subnet, &k.lease) {
 		l.Start = now
+		l.Claimed = 0
 	}
 	if !k.own {
 		l.ReleaseXID = 0
@@ -316,6 +319,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	l.Withheld = s.blurEnd(k)
 	l.HType, l.CHAddr, l.Hostname, l.Restored = from.HType, from.CHAddr, from.Hostname, lease.NotRestored
 	l.Unnamed = from.Unnamed || from.Hostname == "" && k.own && l.Unnamed
+	l.Moved = l.Moved && l.Unnamed && !from.Unnamed
 	if l.Hostname == "" && s.keepsNames() {
 		l.Hostname = k.knownName(from)
 	}

@@ -103,7 +103,8 @@ type (
 		HType      uint8 // HType, CHAddr and XID are as in Client
 		CHAddr     string
 		XID        uint32
-		OnlyEvent  bool // the lease does not change; see View.NeedsEvent (level 7)
+		OnlyEvent  bool          // the lease does not change; see View.NeedsEvent (level 7)
+		Booted     lease.Instant // if not 0, nothing is booked: Key claims its DNS name as of this time (level 9)
 	}
 
 	// Release marks a lease as released by its holder (RFC 2131 §4.3.4). It lowers no booking.

@@ -175,7 +175,7 @@ func Check(s *State) []error {
 			report("lease of %v: booked until %d, reusable from %d", l.Addr, l.Booked, l.Reusable)
 		case l.Status == lease.Bound && l.Booked == 0:
 			report("lease of %v: bound without a booking", l.Addr)
-		case l.Start > s.clock || l.Last > s.clock:
+		case l.NamedSince() > s.clock || l.Last > s.clock:
 			report("lease of %v: its time is in the future", l.Addr)
 		}
 	}

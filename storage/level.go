@@ -97,6 +97,8 @@ var commandLevels = []levelRow{
 		func(c EndRecovery) bool { return c.TookOver != 0 }),
 	when(feature.DrainCauses, "the cause of a drain", func(c DrainNode) bool { return c.Cause != 0 }),
 	when(feature.Dates, "a renewal that is only recorded", func(c Extend) bool { return c.OnlyEvent }),
+
+	when(feature.NameClaims, "a claim to a name", func(c Extend) bool { return c.Booted != 0 }),
 }
 
 // levelRow gives a feature level to the commands that match. what names the feature in a refusal.

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"slices"
+
 	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -27,17 +29,57 @@ func (v View) LeasesOfDevice(k lease.Key) []lease.Lease {
 	return v.s.leases.ByClient(k)
 }
 
+// claimName records the boot of a client that keeps its lease and wants its DNS name back. It changes no
+// booking (design/dns.md#clients-that-return).
+func (s *State) claimName(c Extend) Result {
+	if s.level < feature.NameClaims {
+		return refuse(WrongLevel, "a claim to a name needs feature level 9")
+	}
+	l, ok := s.leases.Get(c.Addr)
+	if !ok || l.Client != c.Key || l.Status != lease.Bound || l.Bits != 0 || s.config == nil {
+		return refuse(NotHolder, "the address is not bound to the client")
+	}
+	booted := min(c.Booted, s.clock)
+	overtaken := slices.ContainsFunc(s.leases.ByClient(l.Client), func(other lease.Lease) bool {
+		return other.Status == lease.Bound && other.NamedSince() > booted && s.movedOn(&l, &other)
+	})
+	if overtaken {
+		return refuse(NotYours, "the client has booted again since")
+	}
+	if booted > l.NamedSince() {
+		l.Claimed = booted
+	}
+	if l.Moved {
+		l.Unnamed = false
+		l.Moved = false
+	}
+	s.leases.Put(l)
+	s.unnameFormer(&l)
+	return Result{Lease: l, Known: true}
+}
+
+// renews reports whether a Bind is part of a renewal. A DHCPv6 renewal also asks for a replacement, which is
+// usually the lease that it has just renewed.
+func (c *linkClient) renews(k *candidate) bool {
+	if k.mode == Renewing || k.mode == Rebinding {
+		return true
+	}
+	l := &k.lease
+	return c.s.level >= feature.NameClaims && c.ia && k.own && l.Status == lease.Bound && !l.Unnamed &&
+		l.Last == c.s.clock
+}
+
 // unnameFormer removes the DNS name from the addresses that the client of l had before it got l. A renewal
 // removes no name, so a host that uses one card in several VLANs regains the other addresses when it renews
 // them (design/dns.md#clients-that-move).
-func (s *State) unnameFormer(l *lease.Lease, mode Mode) {
-	if mode == Renewing || mode == Rebinding || l.Bits != 0 || l.Hostname == "" || l.Unnamed ||
-		!s.namesDevices() {
+func (s *State) unnameFormer(l *lease.Lease) {
+	if l.Bits != 0 || l.Hostname == "" || l.Unnamed || !s.namesDevices() {
 		return
 	}
 	for _, former := range s.leases.ByClient(l.Client) {
 		if former.Addr != l.Addr && former.Status == lease.Bound && !former.Unnamed && s.movedOn(&former, l) {
 			former.Unnamed = true
+			former.Moved = s.level >= feature.NameClaims
 			s.leases.Put(former)
 		}
 	}

@@ -108,6 +108,7 @@ func (d *decoder) clientCommand(m *raftlogv1.Command) storage.Command {
 			Addr: a, Bits: bits, Key: lease.Key(c.Key), AskedLease: lease.Seconds(c.AskedLease),
 			Classes: words(c.Classes), RelayInfo: string(c.RelayInfo),
 			HType: d.octet("htype", c.Htype), CHAddr: string(c.Chaddr), XID: c.Xid, OnlyEvent: c.OnlyEvent,
+			Booted: lease.Instant(c.Booted),
 		}
 	case *raftlogv1.Command_Release:
 		c := k.Release
@@ -406,6 +407,7 @@ func (d *decoder) result(m *raftlogv1.Result) storage.Result {
 		XID: l.Xid, ReleaseXID: l.ReleaseXid, Terms: lease.Terms(d.octet("terms", l.Terms)),
 		FirmUntil: lease.Instant(l.FirmUntil), SharedUntil: lease.Instant(l.SharedUntil),
 		Earlier: lease.Machines(l.Earlier), Reserved: l.ByReservation,
+		Claimed: lease.Instant(l.Claimed), Moved: l.Moved,
 	}
 	for _, one := range m.Reserved {
 		d.check("ReservationResult", one)

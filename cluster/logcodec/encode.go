@@ -58,6 +58,7 @@ func (e *encoder) clientCommand(m *raftlogv1.Command, c storage.Command) {
 			Addr: e.unit(c.Addr, c.Bits), Key: []byte(c.Key), AskedLease: uint32(c.AskedLease),
 			Classes: list(c.Classes), RelayInfo: []byte(c.RelayInfo),
 			Htype: uint32(c.HType), Chaddr: []byte(c.CHAddr), Xid: c.XID, OnlyEvent: c.OnlyEvent,
+			Booted: int64(c.Booted),
 		}}
 	case storage.Release:
 		m.Kind = &raftlogv1.Command_Release{Release: &raftlogv1.Release{
@@ -304,7 +305,7 @@ func encodeResult(r storage.Result) (*raftlogv1.Result, error) {
 			ByReservation: r.Lease.Reserved,
 			Xid:           r.Lease.XID, ReleaseXid: r.Lease.ReleaseXID, Terms: uint32(r.Lease.Terms),
 			FirmUntil: int64(r.Lease.FirmUntil), SharedUntil: int64(r.Lease.SharedUntil),
-			Earlier: []byte(r.Lease.Earlier),
+			Earlier: []byte(r.Lease.Earlier), Claimed: int64(r.Lease.Claimed), Moved: r.Lease.Moved,
 		},
 	}
 	for _, one := range r.Reserved {

@@ -155,6 +155,8 @@ const (
 	LeftPlaces = 9
 	// LengthHints lets the length hint of a router take precedence over its earlier prefixes.
 	LengthHints = 9
+	// NameClaims gives a DNS name to the network card that has booted last, even if it keeps its lease.
+	NameClaims = 9
 	// SingleEvents records one event for a lease that two commands of a Batch grant, and for the copies of a
 	// message that several relay agents or nodes pass on.
 	SingleEvents = 9

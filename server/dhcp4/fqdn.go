@@ -58,11 +58,22 @@ func (c *chooser) prospect() *names.PendingName {
 	if c.keepsName {
 		client.Hostname, client.Unnamed = "", false
 	}
-	return names.Expect(c.view, client, c.Key)
+	return names.Expect(c.view, client, c.Key).Booting(c.Boots())
+}
+
+// Boots reports whether the client boots or asks for a new lease, so that it claims its DNS name.
+func (s *Sender) Boots() bool {
+	if s.query == nil || s.query.Type == Inform {
+		return false
+	}
+	return s.mode != storage.Renewing && s.mode != storage.Rebinding
 }
 
 // renames reports whether a renewal goes through the log because it changes the client's name (RFC 4702 §4).
 func (c *chooser) renames(client *storage.Client) bool {
+	if l, _ := c.view.Lease(c.named); l.Moved && c.Boots() && client.Hostname == l.Hostname && !client.Unnamed {
+		return false // The client gets its name back after the reply.
+	}
 	changes, due := names.Renamed(c.view, client, c.named, c.self.Upper)
 	c.keepsName = changes && !(due && c.self.InTouch)
 	return changes && !c.keepsName

@@ -183,8 +183,11 @@ func (c *chooser) prospect() *names.PendingName {
 	if c.keepsName {
 		client.Hostname, client.Unnamed = "", false
 	}
-	return names.Expect(c.view, client, keys...)
+	return names.Expect(c.view, client, keys...).Booting(c.query.Boots())
 }
+
+// Boots reports whether the client boots or asks for new leases, so that it claims its DNS name.
+func (q *Query) Boots() bool { return q.Type == Solicit || q.Type == Request || q.Type == Confirm }
 
 // renames reports whether a renewal goes through the log because it changes the name of lease l.
 func (c *chooser) renames(client *storage.Client, l Lease) bool {

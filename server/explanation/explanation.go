@@ -116,7 +116,7 @@ func (x *Explanation) Look(v storage.View, key lease.Key) {
 	if q := &x.Query; x.Address().IsValid() {
 		x.Name = nameInDNS(v, storage.Client{
 			Key: key, HType: q.HType, CHAddr: string(q.Hardware()), Hostname: q.Hostname(), Unnamed: q.Unnamed(),
-		}, x.Address(), keys...)
+		}, x.Address(), x.Trace.Decision.Boots(), keys...)
 	}
 	x.lookAtPools(v, link, classes)
 }

@@ -48,7 +48,7 @@ func (x *OfIPv6) Look(v storage.View, key lease.Key) {
 	if len(keys) > 0 {
 		x.Name = nameInDNS(v, storage.Client{
 			Key: keys[0], Hostname: x.Query.Hostname(), Unnamed: x.Query.Unnamed(),
-		}, addr, keys...)
+		}, addr, x.Query.Boots(), keys...)
 	}
 }
 

@@ -13,13 +13,13 @@ import (
 
 // nameInDNS describes the DNS name that client c gets with address a, or why it gets none. keys are the keys
 // of the client's leases. The result is empty for a client without an address.
-func nameInDNS(v storage.View, c storage.Client, a netip.Addr, keys ...lease.Key) string {
+func nameInDNS(v storage.View, c storage.Client, a netip.Addr, boots bool, keys ...lease.Key) string {
 	conf := v.Config()
 	sub, ok := conf.SubnetOf(a)
 	if !ok {
 		return ""
 	}
-	if name := names.Expect(v, c, keys...).At(conf, a); name != "" {
+	if name := names.Expect(v, c, keys...).Booting(boots).At(conf, a); name != "" {
 		return name + " in the DNS"
 	}
 	if c.Hostname == "" {

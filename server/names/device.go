@@ -61,8 +61,9 @@ func (s *Basis) otherProtocol(a netip.Addr, hostname string) (string, []*config.
 }
 
 // candidates returns the leases that may claim a name with the given first label, by ascending address.
-func (s *Basis) candidates(v storage.View, label string) []lease.Lease {
-	all, _ := v.BoundLeasesHaving(lease.ByName, label, sameNameMax)
+// limit applies to the clients that send the label.
+func (s *Basis) candidates(v storage.View, label string, limit int) []lease.Lease {
+	all, _ := v.BoundLeasesHaving(lease.ByName, label, limit)
 	keys := s.config.DevicesCalled(label)
 	if !s.devices || len(keys) == 0 {
 		return all

@@ -1,6 +1,7 @@
 package names
 
 import (
+	"cmp"
 	"net/netip"
 
 	"port67/storage/lease"
@@ -10,28 +11,29 @@ import (
 type claim struct {
 	name   string
 	addr   netip.Addr
-	start  lease.Instant // when the client got the address
+	start  lease.Instant // when the client last claimed the name
 	client lease.Key
 	htype  uint8
 	chaddr string // hardware address, or empty if unknown
 }
 
 func claimOf(name string, l *lease.Lease) claim {
-	return claim{name, l.Addr, l.Start, l.Client, l.HType, l.CHAddr}
+	return claim{name, l.Addr, l.NamedSince(), l.Client, l.HType, l.CHAddr}
 }
 
 // winners returns the addresses, IPv4 first, of the host that wins a name that several clients claim. The
-// client that got its address last wins. IPv4 and IPv6 must resolve to the same host, so addresses of other
-// hosts in the other protocol are ignored.
-func winners(all []claim) (out []netip.Addr) {
+// latest claim wins. IPv4 and IPv6 must resolve to the same host, so addresses of other hosts in the other
+// protocol are ignored. So are the addresses of the winner's other network cards.
+func (s *Basis) winners(all []claim) (out []netip.Addr) {
 	last := newest(all, func(*claim) bool { return true })
 	for _, is4 := range []bool{true, false} {
 		lead := last
 		if last != nil && last.addr.Is4() != is4 {
-			lead = counterpart(all, last)
+			lead = s.counterpart(all, last)
 		}
 		for i := range all {
-			if c := &all[i]; lead != nil && c.addr.Is4() == is4 && sameClient(c, lead) {
+			c := &all[i]
+			if lead != nil && c.addr.Is4() == is4 && sameClient(c, lead) && s.sameCard(c, lead) {
 				out = append(out, c.addr)
 			}
 		}
@@ -51,9 +53,11 @@ func newest(all []claim, meant func(*claim) bool) (last *claim) {
 
 // counterpart returns the claim of c's host in the other protocol. If no claim matches by DUID or hardware
 // address, it falls back to a client that does not appear to be another host.
-func counterpart(all []claim, c *claim) *claim {
+func (s *Basis) counterpart(all []claim, c *claim) *claim {
 	other := func(o *claim) bool { return o.addr.Is4() != c.addr.Is4() }
-	if found := newest(all, func(o *claim) bool { return other(o) && sameHost(o, c) }); found != nil {
+	ofHost := func(o *claim) bool { return other(o) && sameHost(o, c) }
+	ofCard := func(o *claim) bool { return ofHost(o) && s.sameCard(o, c) }
+	if found := cmp.Or(newest(all, ofCard), newest(all, ofHost)); found != nil {
 		return found
 	}
 	known := make(map[string]bool) // hosts that have an address of the same protocol as c
@@ -75,6 +79,11 @@ func sameClient(a, b *claim) bool {
 		return a.client.Device() == b.client.Device()
 	}
 	return a.client == b.client
+}
+
+// sameCard reports whether two claims may come from one network card. Below feature.NameClaims, all may.
+func (s *Basis) sameCard(a, b *claim) bool {
+	return !s.claims || a.chaddr == "" || b.chaddr == "" || a.chaddr == b.chaddr
 }
 
 // sameHost reports whether two claims of different protocols certainly belong to the same host.

@@ -20,6 +20,8 @@ func TestWinners(t *testing.T) {
 	}
 	withDUID := four("10.67.0.3", 3, "")
 	withDUID.client = lease.ClientIDKey(append([]byte{255, 0, 0, 0, 1}, duid(3)...))
+	onCard := withDUID
+	onCard.chaddr = "a"
 	for _, c := range []struct {
 		what string
 		all  []claim
@@ -40,10 +42,15 @@ func TestWinners(t *testing.T) {
 			"10.67.0.1 2001:db8::1",
 		},
 		{"known by DUID, and newer", []claim{four("10.67.0.1", 2, "a"), withDUID, six("2001:db8::3", 1, 3, "")}, "10.67.0.3 2001:db8::3"},
+		{"one DUID on two cards", []claim{six("2001:db8::1", 3, 1, "a"), six("2001:db8::2", 2, 1, "b")}, "2001:db8::1"},
+		{
+			"the card of the latest claim", []claim{onCard, six("2001:db8::1", 1, 3, "a"), six("2001:db8::2", 2, 3, "b")},
+			"10.67.0.3 2001:db8::1",
+		},
 		{"several addresses", []claim{six("2001:db8::1", 1, 1, "a"), six("2001:db8::2", 2, 1, "a")}, "2001:db8::1 2001:db8::2"},
 	} {
 		var got []string
-		for _, a := range winners(c.all) {
+		for _, a := range (&Basis{claims: true}).winners(c.all) {
 			got = append(got, a.String())
 		}
 		if strings.Join(got, " ") != c.want {

@@ -60,7 +60,7 @@ func (s *Basis) In(domain string, leases Leases) iter.Seq2[string, netip.Addr] {
 			for n < len(claims) && claims[n].name == claims[0].name {
 				n++
 			}
-			for _, a := range winners(claims[:min(n, sameNameMax)]) {
+			for _, a := range s.winners(claims[:min(n, sameNameMax)]) {
 				if !yield(claims[0].name, a) {
 					return
 				}

@@ -7,6 +7,7 @@
 //	host.go      conflicts between clients that claim the same name
 //	device.go    reserved names at addresses that are not reserved
 //	rename.go    renewals that change a name
+//	boot.go      boots that take a name back
 //	list.go      all names in a domain, or of the addresses in a prefix
 //	prospect.go  the name that a client will get, for the reply to the client
 //
@@ -17,6 +18,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -37,12 +39,14 @@ type Basis struct {
 	clock   lease.Instant
 	nodes   []storage.Node // without removed nodes
 	devices bool           // see storage.View.NamesDevices
+	claims  bool           // the cluster has feature.NameClaims
 }
 
 // BasisOf returns the current Basis.
 func BasisOf(v storage.View) *Basis {
 	nodes := slices.DeleteFunc(v.Nodes(), func(n storage.Node) bool { return n.Removed })
-	return &Basis{v.Config(), v.Reservations(), v.Clock(), nodes, v.NamesDevices()}
+	claims := v.Level() >= feature.NameClaims
+	return &Basis{v.Config(), v.Reservations(), v.Clock(), nodes, v.NamesDevices(), claims}
 }
 
 // Nodes returns the members of the cluster. The caller must not modify them.
@@ -91,7 +95,7 @@ func Of(v storage.View, a netip.Addr) string {
 }
 
 // Addresses resolves a label in a client domain; both must be in lower case. A reserved name resolves to its
-// address whether the device is on or not. If several clients use a name, the one that got its address last
+// address whether the device is on or not. If several clients use a name, the one that claimed it last
 // wins: a laptop that leaves its dock uses another network card but the same name.
 func Addresses(v storage.View, label, domain string) []netip.Addr {
 	return BasisOf(v).addresses(v, label+"."+domain)
@@ -102,14 +106,14 @@ func (s *Basis) addresses(v storage.View, name string) []netip.Addr {
 	if len(fixed) > 0 && len(s.config.ReservedName(name)) == 0 {
 		return fixed // The name of a node.
 	}
-	all := s.candidates(v, config.FirstLabel(name))
+	all := s.candidates(v, config.FirstLabel(name), sameNameMax)
 	var claims []claim
 	for i := range all {
 		if l := &all[i]; s.counts(l) && s.claimed(l, v.Lease) == name && !slices.Contains(fixed, l.Addr) {
 			claims = append(claims, claimOf(name, l))
 		}
 	}
-	return append(fixed, winners(claims)...)
+	return append(fixed, s.winners(claims)...)
 }
 
 // fixed returns the reserved addresses of a name, or a node's addresses. Other clients cannot claim the name.

@@ -24,6 +24,7 @@ type PendingName struct {
 	refused  []nameAddress // names and addresses that DNS servers have refused
 	holders  []lease.Lease // leases of the addresses for which the client's name is reserved
 	basis    Basis
+	boots    bool // the client claims its name again, even if it keeps its lease
 }
 
 // Prospect is another name of PendingName.
@@ -75,6 +76,12 @@ func Expect(v storage.View, c storage.Client, keys ...lease.Key) *PendingName {
 	return p
 }
 
+// Booting states whether the client boots or requests an address instead of renewing. It returns p.
+func (p *PendingName) Booting(boots bool) *PendingName {
+	p.boots = boots && p.basis.claims
+	return p
+}
+
 // At returns the name that will resolve to the client if it gets address a. It returns "" if there will be
 // none, or if p is nil.
 func (p *PendingName) At(c *config.Compiled, a netip.Addr) string {
@@ -88,7 +95,10 @@ func (p *PendingName) At(c *config.Compiled, a netip.Addr) string {
 	s.config = c
 	for i := range p.held {
 		if l := &p.held[i]; l.Addr == a && l.Status == lease.Bound {
-			if own.Start = l.Start; l.Unnamed && p.client.Hostname == "" {
+			if !p.boots {
+				own.Start = l.NamedSince()
+			}
+			if l.Unnamed && p.client.Hostname == "" && !(l.Moved && p.boots) {
 				own.Unnamed = true // The client declined a name earlier and sends none now.
 			}
 		}
@@ -106,7 +116,7 @@ func (p *PendingName) At(c *config.Compiled, a netip.Addr) string {
 			all = append(all, claimOf(name, l))
 		}
 	}
-	if len(all) > 1 && !slices.Contains(winners(all), a) || slices.Contains(p.refused, nameAddress{name, a}) {
+	if len(all) > 1 && !slices.Contains(s.winners(all), a) || slices.Contains(p.refused, nameAddress{name, a}) {
 		return ""
 	}
 	return name

@@ -103,7 +103,9 @@ func Append(body []byte, clock lease.Instant, e storage.Entry, results []storage
 				body = appendEvent(body, Released, &r.Left[j], 0, "")
 			}
 		case storage.Extend:
-			body = appendEvent(body, Renewed, l, r.Told, "")
+			if c.Booted == 0 {
+				body = appendEvent(body, Renewed, l, r.Told, "")
+			}
 		case storage.Release:
 			if fresh {
 				body = appendEvent(body, Released, l, 0, "")

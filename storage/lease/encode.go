@@ -43,6 +43,12 @@ func (l *Lease) Append(b []byte) []byte {
 	if l.Earlier != "" {
 		b = binary.AppendVarint(appendText(b, l.Earlier), int64(l.SharedUntil))
 	}
+	if names := l.nameFlags(); names != 0 {
+		b = append(b, names)
+	}
+	if l.Claimed != 0 {
+		b = binary.AppendVarint(b, int64(l.Claimed))
+	}
 	return b
 }
 
@@ -64,7 +70,24 @@ const (
 	flagFirm     = 16 // FirmUntil follows
 	flagEarlier  = 32 // Earlier and SharedUntil follow
 	flagReserved = 64
+	flagNames    = 128 // a third byte of flags follows
 )
+
+// The third byte of flags.
+const (
+	flagClaimed = 1 // Claimed follows
+	flagMoved   = 2
+)
+
+func (l *Lease) nameFlags() (f uint8) {
+	if l.Claimed != 0 {
+		f |= flagClaimed
+	}
+	if l.Moved {
+		f |= flagMoved
+	}
+	return f
+}
 
 func (l *Lease) moreFlags() uint8 {
 	f := uint8(l.Restored) | uint8(l.Terms)<<termsShift
@@ -76,6 +99,9 @@ func (l *Lease) moreFlags() uint8 {
 	}
 	if l.Reserved {
 		f |= flagReserved
+	}
+	if l.nameFlags() != 0 {
+		f |= flagNames
 	}
 	return f
 }
@@ -180,7 +206,22 @@ func (p *parser) more(l *Lease) {
 	if flags&flagEarlier != 0 {
 		l.Earlier, l.SharedUntil = Machines(p.text()), p.instant()
 	}
+	if flags&flagNames != 0 {
+		p.names(l)
+	}
 	if flags == 0 || flags != l.moreFlags() || l.Restored > Certain || l.Terms > Revocable {
+		p.fail(errFlags)
+	}
+}
+
+// names reads the third byte of flags, and the field that it announces.
+func (p *parser) names(l *Lease) {
+	flags := p.octet()
+	l.Moved = flags&flagMoved != 0
+	if flags&flagClaimed != 0 {
+		l.Claimed = p.instant()
+	}
+	if flags != l.nameFlags() {
 		p.fail(errFlags)
 	}
 }

@@ -96,8 +96,11 @@ func (t *Table) hasNames() bool { return t.facets != nil && slices.Contains(t.fa
 type nameFields struct {
 	hostname string
 	client   Key
-	start    Instant
+	since    Instant
 }
+
+// NamedSince returns the time at which the client last claimed its DNS name. The latest claim wins.
+func (l *Lease) NamedSince() Instant { return max(l.Start, l.Claimed) }
 
 // named returns the name fields of l. A lease keeps its name until another client can get the address.
 func (t *Table) named(l *Lease) nameFields {
@@ -112,7 +115,7 @@ func (t *Table) nameable(l *Lease) nameFields {
 	if l.Status != Bound || l.Bits != 0 || l.Unnamed || !t.sets(l).in(held) {
 		return nameFields{}
 	}
-	return nameFields{l.Hostname, l.Client, l.Start}
+	return nameFields{l.Hostname, l.Client, l.NamedSince()}
 }
 
 // noteName records the address of l if l has a different name than old, the lease that it replaces.

@@ -93,8 +93,10 @@ type Lease struct {
 	SharedUntil Instant
 
 	Start Instant // when Client got the address
-	Last  Instant // time of the last message from Client that went through the log
-	Told  Seconds // lease time in the last ACK that went through the log
+	// Claimed is the time of a later boot with which Client claimed its DNS name again, or 0 (feature level 9).
+	Claimed Instant
+	Last    Instant // time of the last message from Client that went through the log
+	Told    Seconds // lease time in the last ACK that went through the log
 
 	// XID is the transaction ID of the last exchange with Client that went through the log, if Client can be
 	// told to renew (RFC 6704 §3.1.1). Otherwise it is 0.
@@ -118,7 +120,9 @@ type Lease struct {
 	Varies bool
 	// Unnamed is set if Client wants no name in the DNS, or has moved to another address. Hostname is then only
 	// for display.
-	Unnamed   bool
+	Unnamed bool
+	// Moved is set if the lease is Unnamed only because Client has moved (feature level 9).
+	Moved     bool
 	CHAddr    string // hardware address, raw octets
 	Hostname  string // option 12 as received, sanitised
 	RelayInfo string // option 82 of the last relayed message, raw octets

@@ -19,7 +19,7 @@ var harmless = []struct{ why, names string }{
 	{
 		"names in the DNS follow the leases",
 		`LeadZones NoteRecords PutZoneKey DeleteZoneKey RetryNames file:ddns-zones table:Zone setting:ddns.domain
-		setting:ddns.transfer reservation:hostname Bind.Client.Unnamed Offer.Client.Unnamed
+		setting:ddns.transfer reservation:hostname Bind.Client.Unnamed Offer.Client.Unnamed Extend.Booted
 		TakeLease.Client.Hostname ChangeReservations.Changes.Record.Hostname`,
 	},
 	{

@@ -145,7 +145,7 @@ var table = []row{
 		"server/leasequery", pure, []string{"server/answering", "server/dhcp4", "server/outcome", "server/timers", "storage", "storage/config", "storage/lease"}, nil, "",
 	},
 	{"server/hostname", pure, nil, nil, ""},
-	{"server/names", pure, []string{"internal/storage/fit", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
+	{"server/names", pure, []string{"internal/feature", "internal/storage/fit", "storage", "storage/config", "storage/lease", "storage/reservation", "storage/zone"}, nil, ""},
 	{"server/names/zones", codec, []string{"internal/storage/fit", "server/names", "storage", "storage/config"}, []string{"golang.org/x/net/dns/dnsmessage"}, "DNS messages"},
 	{"server/dnsupdate", pure, []string{"storage/config", "storage/lease", "storage/zone"}, nil, ""},
 	{"server/dnsupdate/zonetest", machinery, []string{"server/dnsupdate"}, nil, ""},
@@ -183,7 +183,7 @@ var table = []row{
 		"server", spine,
 		[]string{
 			"internal/storage/alone", "internal/recent", "internal/server/results", "internal/server/turn", "internal/server/waiting", "internal/warnings", "server/answering", "server/classify", "server/dhcp4", "server/dhcp6", "server/exchange", "server/explanation", "server/forcerenew",
-			"server/lastseen", "server/leasequery", "server/outcome", "server/rarp", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/shortage",
+			"server/lastseen", "server/leasequery", "server/names", "server/outcome", "server/rarp", "server/wire4", "server/wire6", "storage", "storage/config", "storage/history", "storage/lease", "storage/shortage",
 		}, nil,
 		"keeps tables under a mutex; time is a port",
 	},

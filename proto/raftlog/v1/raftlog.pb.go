@@ -1182,6 +1182,7 @@ type Extend struct {
 	Chaddr        []byte                 `protobuf:"bytes,7,opt,name=chaddr,proto3" json:"chaddr,omitempty"`
 	Xid           uint32                 `protobuf:"varint,8,opt,name=xid,proto3" json:"xid,omitempty"`
 	OnlyEvent     bool                   `protobuf:"varint,9,opt,name=only_event,json=onlyEvent,proto3" json:"only_event,omitempty"`
+	Booted        int64                  `protobuf:"varint,10,opt,name=booted,proto3" json:"booted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1277,6 +1278,13 @@ func (x *Extend) GetOnlyEvent() bool {
 		return x.OnlyEvent
 	}
 	return false
+}
+
+func (x *Extend) GetBooted() int64 {
+	if x != nil {
+		return x.Booted
+	}
+	return 0
 }
 
 type Release struct {
@@ -4804,6 +4812,8 @@ type Lease struct {
 	SharedUntil   int64                  `protobuf:"varint,25,opt,name=shared_until,json=sharedUntil,proto3" json:"shared_until,omitempty"`
 	Earlier       []byte                 `protobuf:"bytes,26,opt,name=earlier,proto3" json:"earlier,omitempty"`
 	ByReservation bool                   `protobuf:"varint,27,opt,name=by_reservation,json=byReservation,proto3" json:"by_reservation,omitempty"`
+	Claimed       int64                  `protobuf:"varint,28,opt,name=claimed,proto3" json:"claimed,omitempty"`
+	Moved         bool                   `protobuf:"varint,29,opt,name=moved,proto3" json:"moved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5027,6 +5037,20 @@ func (x *Lease) GetByReservation() bool {
 	return false
 }
 
+func (x *Lease) GetClaimed() int64 {
+	if x != nil {
+		return x.Claimed
+	}
+	return 0
+}
+
+func (x *Lease) GetMoved() bool {
+	if x != nil {
+		return x.Moved
+	}
+	return false
+}
+
 var File_raftlog_v1_raftlog_proto protoreflect.FileDescriptor
 
 const file_raftlog_v1_raftlog_proto_rawDesc = "" +
@@ -5123,7 +5147,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x04addr\x18\x03 \x01(\fR\x04addr\x12\x12\n" +
 	"\x04mode\x18\x04 \x01(\rR\x04mode\x12\x1f\n" +
 	"\vasked_lease\x18\x05 \x01(\rR\n" +
-	"askedLease\"\xe7\x01\n" +
+	"askedLease\"\xff\x01\n" +
 	"\x06Extend\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1f\n" +
@@ -5136,7 +5160,9 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06chaddr\x18\a \x01(\fR\x06chaddr\x12\x10\n" +
 	"\x03xid\x18\b \x01(\rR\x03xid\x12\x1d\n" +
 	"\n" +
-	"only_event\x18\t \x01(\bR\tonlyEvent\"\x99\x01\n" +
+	"only_event\x18\t \x01(\bR\tonlyEvent\x12\x16\n" +
+	"\x06booted\x18\n" +
+	" \x01(\x03R\x06booted\"\x99\x01\n" +
 	"\aRelease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -5400,7 +5426,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\breserved\x18\t \x03(\v2$.port67.raftlog.v1.ReservationResultR\breserved\"E\n" +
 	"\x11ReservationResult\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xbe\x05\n" +
+	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xee\x05\n" +
 	"\x05Lease\x12\x12\n" +
 	"\x04addr\x18\x01 \x01(\fR\x04addr\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\fR\x06client\x12\x16\n" +
@@ -5432,7 +5458,9 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"firm_until\x18\x18 \x01(\x03R\tfirmUntil\x12!\n" +
 	"\fshared_until\x18\x19 \x01(\x03R\vsharedUntil\x12\x18\n" +
 	"\aearlier\x18\x1a \x01(\fR\aearlier\x12%\n" +
-	"\x0eby_reservation\x18\x1b \x01(\bR\rbyReservationB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
+	"\x0eby_reservation\x18\x1b \x01(\bR\rbyReservation\x12\x18\n" +
+	"\aclaimed\x18\x1c \x01(\x03R\aclaimed\x12\x14\n" +
+	"\x05moved\x18\x1d \x01(\bR\x05movedB#Z!port67/proto/raftlog/v1;raftlogv1b\x06proto3"
 
 var (
 	file_raftlog_v1_raftlog_proto_rawDescOnce sync.Once

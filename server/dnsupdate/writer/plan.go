@@ -76,7 +76,7 @@ func nextChange(v storage.View, r zone.Record, wanted, forward bool) (pendingCha
 	from, pointer, hasReverse := v.Config().ReverseZoneOf(r.Addr)
 	l, _ := v.Lease(r.Addr)
 	forward = forward && hasForward
-	due, news := refreshDue(&r, v.Clock()), r.Written == 0 || l.Start > r.Written
+	due, news := refreshDue(&r, v.Clock()), r.Written == 0 || l.NamedSince() > r.Written
 	// A refused record waits until something has changed. If the forward zone has refused it, the PTR record
 	// does not wait (RFC 4702 §4). Only a refusal by the forward zone leaves Forward uncertain.
 	waits := r.Refused != 0 && !due && !news

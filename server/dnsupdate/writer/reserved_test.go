@@ -78,6 +78,31 @@ func TestWriter_ClientMovesAndIsRenamed(t *testing.T) {
 	})
 }
 
+func TestWriter_ClientReturns(t *testing.T) {
+	for _, conflict := range []config.Conflict{config.ConflictNewest, config.ConflictFirst} {
+		bubble.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1, func(c *config.Config) { c.Zones[0].Conflict = conflict })
+			defer w.run(1)()
+			var all []lease.Lease
+			for _, a := range []string{"10.67.1.9", "10.67.1.3"} {
+				<-time.After(time.Minute)
+				c := storage.Client{Key: lease.ClientIDKey([]byte(a)), Hostname: "laptop"}
+				r := w.apply(storage.Bind{Client: c, Addr: netip.MustParseAddr(a), Mode: storage.Selecting})
+				all = append(all, r.Lease)
+			}
+			for _, l := range all {
+				<-time.After(time.Minute)
+				w.apply(storage.Extend{Addr: l.Addr, Key: l.Client, Booted: lease.Never})
+				<-time.After(time.Second)
+				want := []string{"laptop.example.org " + l.Addr.String(), "laptop.example.org DHCID"}
+				if got := w.zone(forwardZone).Lines(); !slices.Equal(got, want) {
+					t.Errorf("conflict %v: the zone has %q, want %q", conflict, got, want)
+				}
+			}
+		})
+	}
+}
+
 // The refusal of the only waiting name is a problem of the zone only if the server refuses all updates.
 func TestWriter_OneRefusedName(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
