@@ -34,7 +34,9 @@ func (r *sourceRig) machine(address string) (script, labels string) {
 	r.Read(func(v storage.View) {
 		a := netip.MustParseAddr(address)
 		record, _ := v.Reservations().At(a)
-		script, labels = boot.Decide(v, boot.Request{From: a, Name: "go.ipxe"}).Script, fmt.Sprint(record.Labels)
+		answer := boot.Decide(v, boot.Request{From: a, Name: "go.ipxe"})
+		script, _ = answer.Script(nil)
+		labels = fmt.Sprint(record.Labels)
 	})
 	return script, labels
 }
@@ -157,7 +159,8 @@ func TestSource_AnInstallationWaits(t *testing.T) {
 func TestSource_OverruledRowGivesNoScript(t *testing.T) {
 	r := newSourceRig(t, installSite)
 	r.table(installHead + installWeb + installKept)
-	script := func() (a boot.Answer) {
+	script := func() (string, error) {
+		var a boot.Answer
 		r.Read(func(v storage.View) {
 			c, card := v.Config(), "\x02\x67\x00\x00\x01\x01"
 			m := config.Machine{Address: netip.MustParseAddr("10.67.1.50")}
@@ -166,15 +169,15 @@ func TestSource_OverruledRowGivesNoScript(t *testing.T) {
 			m.Reservation, _ = sub.Link.ReservationFor(&holder)
 			a = boot.For(c, &m, "go.ipxe")
 		})
-		return a
+		return a.Script(nil)
 	}
-	if a := script(); a.Script == "" {
-		t.Fatalf("no script before the conflict: %v", a.Refusal)
+	if text, err := script(); text == "" {
+		t.Fatalf("no script before the conflict: %v", err)
 	}
 	r.configure(installSite + "]\nreservations: [{hardware: \"02:67:00:00:01:09\", address: 10.67.2.1}")
 	r.table(installHead + installWeb + strings.Replace(installKept, "01:02", "zz", 1))
-	if a := script(); a.Script != "" || !strings.Contains(fmt.Sprint(a.Refusal), "configuration file") {
-		t.Errorf("got %q, %v; want a refusal that names the file", a.Script, a.Refusal)
+	if text, err := script(); text != "" || !strings.Contains(fmt.Sprint(err), "configuration file") {
+		t.Errorf("got %q, %v; want a refusal that names the file", text, err)
 	}
 	got := strings.Join(r.status().GetProblems(), "\n")
 	if !strings.Contains(got, "10.67.2.2 gets no boot script") || !strings.Contains(got, "10.67.2.1 keeps its") {

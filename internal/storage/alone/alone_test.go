@@ -175,8 +175,8 @@ func TestAlone_ScriptForAReservationInTheFile(t *testing.T) {
 	s.must(s.Must(s.set("next-server: node\nboot-scripts: {a.ipxe: \"echo {{address}}\"}",
 		on+", reservations: [{address: 10.67.1.1, hardware: 02:67:00:00:00:01}]")))
 	a := boot.Alone(s.view(), boot.Request{From: address, Node: netip.MustParseAddr("10.67.0.2"), Name: "a.ipxe"})
-	if !strings.Contains(a.Script, address.String()) {
-		t.Errorf("got %+v, want the script", a)
+	if script, err := a.Script(nil); !strings.Contains(script, address.String()) {
+		t.Errorf("got %q, %v; want the script", script, err)
 	}
 }
 
@@ -321,10 +321,13 @@ boot-scripts: {plain.ipxe: "echo {{hardware}}", image.ipxe: "echo {{label.instal
 			t.Errorf("install=%s: the system gets %q, %v; want its address and no installer", value, file, ok)
 		}
 		request := boot.Request{From: address, Node: netip.MustParseAddr("10.67.0.2"), Name: "plain.ipxe"}
-		if a := boot.Alone(s.view(), request); !strings.Contains(a.Script, config.FormatHardware(card(1))) {
-			t.Errorf("a script without labels: got %+v", a)
+		a := boot.Alone(s.view(), request)
+		if script, err := a.Script(nil); !strings.Contains(script, config.FormatHardware(card(1))) {
+			t.Errorf("a script without labels: got %q, %v", script, err)
 		}
-		if request.Name = "image.ipxe"; boot.Alone(s.view(), request).Refusal == nil {
+		request.Name = "image.ipxe"
+		a = boot.Alone(s.view(), request)
+		if _, err := a.Script(nil); err == nil {
 			t.Error("a script with a label is served")
 		}
 	}
