@@ -3,6 +3,7 @@ package admin_test
 import (
 	"encoding/hex"
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/storage"
 	"port67/storage/configfile"
 )
 
@@ -202,5 +204,22 @@ subnets:
 		if !strings.Contains(got, tt.want) {
 			t.Errorf("%v: name %q, want %q", tt.req, got, tt.want)
 		}
+	}
+}
+
+// A direct renewal names no relay agent, and the gateway of a fabric is not among the trusted agents.
+func TestExplain_AssumesALeafForALeaseWithLinkSelection(t *testing.T) {
+	s := newRelaySite(t)
+	s.configure("relay-trust: {agents: [10.255.0.0/24], others: drop}\n" +
+		"subnets: [{prefix: 10.75.0.0/24, pools: [10.75.0.10-10.75.0.19]}]")
+	client := admintest.Client(1, "")
+	client.RelayInfo = "\x05\x04\x0a\x4b\x00\x01"
+	s.Apply(storage.Bind{
+		Client: client, Link: "10.75.0.0/24", Addr: netip.MustParseAddr("10.75.0.12"), Mode: storage.Selecting,
+	})
+	resp, err := explaining(t, s.Cluster, s.Explainer()).Explain(deadline(t),
+		&adminv1.ExplainRequest{Hardware: "02:67:00:00:00:01"})
+	if err != nil || resp.GetAddress() != "10.75.0.12" {
+		t.Errorf("got %q with the outcome %s, %v; want its address", resp.GetAddress(), resp.GetOutcome(), err)
 	}
 }

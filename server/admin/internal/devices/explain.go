@@ -326,12 +326,25 @@ func (d *messageBuilder) onLink(name string) (answering.Ingress, error) {
 			sub = s
 		}
 	}
-	d.giaddr = sub.Prefix.Addr().Next()
-	if len(sub.Relays) > 0 {
-		d.giaddr = sub.Relays[0]
-	}
+	d.giaddr = d.likelyRelay(sub)
 	d.assumeRelay(d.giaddr, link)
 	return d.anyInterface(), nil
+}
+
+// likelyRelay returns an address of a relay agent for sub. If the client's lease has a link selection, the
+// agent is not on the link, and relay-trust has accepted it.
+func (d *messageBuilder) likelyRelay(sub *config.CompiledSubnet) netip.Addr {
+	const linkSelection, linkSelectionCisco = 5, 150
+	_, selects := lease.RelayOption(string(d.agentInfo), linkSelection)
+	_, selectsAsCisco := lease.RelayOption(string(d.agentInfo), linkSelectionCisco)
+	trusted := d.config.Config.RelayTrust.Agents
+	switch {
+	case len(sub.Relays) > 0:
+		return sub.Relays[0]
+	case len(trusted) > 0 && (selects || selectsAsCisco):
+		return trusted[0].Addr()
+	}
+	return sub.Prefix.Addr().Next()
 }
 
 // serves reports whether the clients on an interface belong to link. Subnets that name the interface take
