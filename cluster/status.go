@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -394,7 +395,7 @@ func (n *Node) askSources(ctx context.Context, id storage.NodeID, in *peerv1.Sou
 	if err != nil {
 		return nil, err
 	}
-	reply, err := client.Sources(ctx, in)
+	reply, err := client.Sources(ctx, in, grpc.MaxCallRecvMsgSize(messageMax))
 	return reply.GetReport(), err
 }
 

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"net/netip"
 	"slices"
+	"time"
 
 	"port67/internal/server/results"
 	"port67/server/answering"
@@ -118,6 +119,58 @@ func joinAgents(sources []witnessed, join func(a, b int)) {
 			join(first, i)
 		} else {
 			first = i
+		}
+	}
+}
+
+// partnerFor is the time for which a source can forward messages on its own, and still keep its partner.
+const partnerFor = time.Hour
+
+// partner is another agent that has forwarded an exchange of a source. At is the time of the source's last
+// message when that was last seen.
+type partner struct {
+	Relay  netip.Addr
+	Sender netip.Addr `json:",omitzero"`
+	At     int64
+}
+
+// joinPartners joins the sources that have forwarded the same exchange, and sets their twins. A source that
+// falls silent stays with its partner. Otherwise a router that has once sent from another address would look
+// like a leaf with a single helper address.
+func joinPartners(sources []witnessed, join func(a, b int)) {
+	joinSimultaneous(sources, (*Evidence).exchanges, func(a, b int) {
+		join(a, b)
+		if sources[a].agent() != sources[b].agent() {
+			sources[a].twin = sources[b].agent()
+			sources[b].twin = sources[a].agent()
+		}
+	})
+	for i, s := range sources {
+		wanted := agentID{s.Partner.Relay, s.Partner.Sender}
+		k, found := slices.BinarySearchFunc(sources, wanted, func(o witnessed, a agentID) int {
+			return o.agent().compare(a)
+		})
+		if found && wanted.relay.IsValid() {
+			join(i, k)
+		}
+	}
+}
+
+// learnPartners stores the twins of this node's sources. t.mu is held.
+func (t *Table) learnPartners(segments []*Segment) {
+	twins := map[path]agentID{}
+	for _, g := range segments {
+		for _, s := range g.sources {
+			if s.Relay.IsValid() && s.twin.relay.IsValid() {
+				twins[path{s.Link, s.agent()}] = s.twin
+			}
+		}
+	}
+	for _, e := range t.entries {
+		for _, link := range e.Links {
+			if twin, ok := twins[path{link, agentOf(&e.Origin)}]; ok {
+				e.Partner = partner{Relay: twin.relay, Sender: twin.sender, At: e.Last}
+			}
 		}
 	}
 }

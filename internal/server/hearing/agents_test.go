@@ -103,6 +103,13 @@ func TestSegments_Leaves(t *testing.T) {
 					s.boots(1, b)
 				}
 			}, apart},
+			"one partner has fallen silent": {func(s *scene) {
+				s.boots(500, a)
+				s.boots(2, a, b)
+				s.collect()
+				s.now = s.now.Add(24 * time.Hour)
+				s.boots(10, a)
+			}, "[" + family.both + "] [1 3] []"},
 			"a pair with an old file": {func(s *scene) { s.boots(3, a, b); s.downgrade(t, 2) }, pair},
 			"old files, and then a move": {func(s *scene) {
 				s.boots(1, a)
@@ -135,10 +142,22 @@ func TestSegments_Leaves(t *testing.T) {
 func TestGroup_SourceWithoutSender(t *testing.T) {
 	link := addr("2001:db8:70::1")
 	got := group(nil, []witnessed{
-		{&Source{Relay: link, Sender: addr("2001:db8:f::1")}, 0}, {&Source{Relay: link}, 1},
-		{&Source{Relay: link, Sender: addr("2001:db8:f::2")}, 2},
+		{Source: &Source{Relay: link, Sender: addr("2001:db8:f::1")}, member: 0},
+		{Source: &Source{Relay: link}, member: 1},
+		{Source: &Source{Relay: link, Sender: addr("2001:db8:f::2")}, member: 2},
 	})
 	if len(got) != 1 || len(got[0].Relays) != 1 || got[0].Relays[0] != link {
 		t.Errorf("got %d segments, the first with %v, want one with %v", len(got), got[0].Relays, link)
+	}
+}
+
+// The reports of a large fabric must stay small, so further DHCPv6 agents share the entry of their link address.
+func TestTable_BoundsTheDHCPv6Senders(t *testing.T) {
+	s := newScene(t)
+	for i := range sendersMax + 100 {
+		s.boot("x", 1, leaf{"2001:db8:70::1", fmt.Sprintf("2001:db8:f::%x", i), []int{1}})
+	}
+	if got := len(s.tables[1].entries); got != sendersMax+1 {
+		t.Errorf("got %d entries, want %d", got, sendersMax+1)
 	}
 }

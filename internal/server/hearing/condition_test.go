@@ -221,7 +221,7 @@ func randomSegment(r *rand.Rand, now time.Time) *Segment {
 		g.Shared, g.Service = addr(service), addr(service)
 	}
 	for i := range 3 {
-		g.sources = append(g.sources, witnessed{&Source{Evidence: Evidence{Last: g.Last}}, i})
+		g.sources = append(g.sources, witnessed{Source: &Source{Evidence: Evidence{Last: g.Last}}, member: i})
 		switch r.IntN(3) {
 		case 0:
 			g.Hear |= survival.Only(i)

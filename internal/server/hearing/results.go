@@ -27,7 +27,7 @@ func (t *Table) Shown(evidence map[results.Origin]*results.Evidence) {
 	defer t.mu.Unlock()
 	widespread := t.widespread(evidence)
 	for origin, shown := range evidence {
-		if e := t.entries[origin]; e != nil && e.Results.Add(shown, widespread && e.Urgent) {
+		if e := t.entryOf(origin); e != nil && e.Results.Add(shown, widespread && e.Urgent) {
 			t.tell(e)
 		}
 	}
@@ -38,7 +38,7 @@ func (t *Table) Shown(evidence map[results.Origin]*results.Evidence) {
 func (t *Table) widespread(evidence map[results.Origin]*results.Evidence) bool {
 	var stuck []results.Client
 	for origin, shown := range evidence {
-		if e := t.entries[origin]; e != nil && e.Urgent {
+		if e := t.entryOf(origin); e != nil && e.Urgent {
 			t.confirmed = cmp.Or(shown.Confirmed, t.confirmed)
 			stuck = append(stuck, shown.Stuck...)
 		}
@@ -58,7 +58,7 @@ func (t *Table) Arrived(in answering.Ingress, g answering.PacketSummary, retrans
 	k, ok := results.OriginOf(&in, &g)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	early, e := at.UnixMilli()-arrivalSlack, t.entries[k]
+	early, e := at.UnixMilli()-arrivalSlack, t.entryOf(k)
 	known := e != nil && e.Last != 0
 	forgotten := agentOf(&k).forgottenAt(t.forgotten)
 	// A firewall may well admit only the real relay agents. So another source needs a client that retransmits,
@@ -89,7 +89,7 @@ func (t *Table) urgent(in *answering.Ingress) (is bool) {
 func (t *Table) Answered(from results.Origin, k results.Kind, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	e := t.entries[from]
+	e := t.entryOf(from)
 	if e == nil {
 		return
 	}

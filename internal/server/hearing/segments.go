@@ -59,6 +59,7 @@ type Segment struct {
 type witnessed struct {
 	*Source
 	member int
+	twin   agentID // another agent that has forwarded one of its exchanges, or zero
 }
 
 // Segments compares the reports of the members, and returns the segments by link and relay agent.
@@ -70,7 +71,8 @@ func Segments(site *survival.Site, c *config.Compiled, reports map[storage.NodeI
 				owners[a] |= survival.Only(i)
 			}
 			for k := range r.Sources {
-				byLink[r.Sources[k].Link] = append(byLink[r.Sources[k].Link], witnessed{&r.Sources[k], i})
+				source := &r.Sources[k]
+				byLink[source.Link] = append(byLink[source.Link], witnessed{Source: source, member: i})
 			}
 		}
 	}
@@ -103,7 +105,7 @@ func group(link *config.Link, sources []witnessed) (out []*Segment) {
 		parent[i] = i
 	}
 	joinAgents(sources, join)
-	joinSimultaneous(sources, (*Evidence).exchanges, join)
+	joinPartners(sources, join)
 	joinByClients(sources, join)
 	segments := map[int]*Segment{}
 	for i, s := range sources {

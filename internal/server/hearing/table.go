@@ -30,6 +30,9 @@ import (
 const (
 	// sourcesMax bounds the table. When it is full, new sources stay unjudged until old ones expire.
 	sourcesMax = 32_768
+	// sendersMax is the size of the table from which new DHCPv6 agents are known only by their link address.
+	// A fabric has an agent for each leaf in each VLAN.
+	sendersMax = 4096
 	// keepFor is the time after its last message for which a source is remembered.
 	keepFor = 7 * 24 * time.Hour
 	// burstMillis is the time for which messages are counted together.
@@ -55,6 +58,8 @@ type Evidence struct {
 	// Exchanges is the same for the exchanges within keepFor. Two sources that forward the same messages have
 	// the same sightings, however many messages there are. Nodes before release 1.0.0 leave it empty.
 	Exchanges [4]sighting `json:",omitzero"`
+	// Partner keeps the source joined with another agent after the samples of that agent have moved on.
+	Partner partner `json:",omitzero"`
 	// NoLease is true until a client of the relay agent has completed a lease.
 	NoLease bool `json:",omitzero"`
 }
@@ -70,6 +75,9 @@ func (e *Evidence) note(client, exchange uint32, at int64) {
 	e.Last = at
 	e.noteClient(client)
 	e.noteExchange(exchange, at)
+	if at-e.Partner.At > partnerFor.Milliseconds() {
+		e.Partner = partner{}
+	}
 }
 
 func (e *Evidence) noteClient(client uint32) {
@@ -164,8 +172,9 @@ func (t *Table) Note(in answering.Ingress, g answering.PacketSummary, at time.Ti
 	t.Asked(in, g, at)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if k, _ := results.OriginOf(&in, &g); t.entries[k] != nil {
-		t.entries[k].NoLease = false
+	k, _ := results.OriginOf(&in, &g)
+	if e := t.entryOf(k); e != nil {
+		e.NoLease = false
 	}
 }
 
@@ -189,11 +198,23 @@ func (t *Table) Asked(in answering.Ingress, g answering.PacketSummary, at time.T
 	e.Results.Asked()
 }
 
+// entryOf returns the entry of k, or else that of its link address, or nil. t.mu is held.
+func (t *Table) entryOf(k results.Origin) *entry {
+	if e := t.entries[k]; e != nil || !k.Sender.IsValid() {
+		return e
+	}
+	k.Sender = netip.Addr{}
+	return t.entries[k]
+}
+
 // enter returns the entry of k, with the addresses of a message. It returns nil for a relay agent without a
 // subnet, because forged agents would fill the table. t.mu is held.
 func (t *Table) enter(k results.Origin, in *answering.Ingress, at time.Time) *entry {
-	e := t.entries[k]
+	e := t.entryOf(k)
 	if e == nil {
+		if len(t.entries) >= sendersMax {
+			k.Sender = netip.Addr{}
+		}
 		c := t.config()
 		if c == nil { // The node has not applied its log yet, so it must not seem to miss this message.
 			t.started = at
@@ -313,6 +334,7 @@ func (t *Table) learn(segments []*Segment, self int) {
 		}
 	}
 	t.learnLeases(segments)
+	t.learnPartners(segments)
 }
 
 // learnLeases records the relay agents through which other nodes have completed a lease, so that the finding
