@@ -23,7 +23,7 @@ func (s *Server) claimName4(b *buffers4, o outcome.Outcome) {
 	if o == outcome.RenewedWithoutQuorum || d.Proposal.Command == nil {
 		committed = &storage.Result{}
 	}
-	s.claimName(b.result.Lease.Addr, "", committed)
+	s.claimName(b.result.Lease.Addr, "", committed, false)
 }
 
 // claimNames6 is claimName4 for the addresses that reply m grants or confirms.
@@ -36,7 +36,7 @@ func (s *Server) claimNames6(b *buffers6, m *dhcp6.ReplyResult) {
 	claim := func(iaid uint32, leases []dhcp6.Lease) {
 		for _, l := range leases[:min(len(leases), claimsPerIA)] {
 			if l.Bits == 0 && (l.Valid > 0 || q.Type == dhcp6.Confirm) {
-				s.claimName(l.Addr, lease.AddressesKey(iaid, q.ClientID), &b.result)
+				s.claimName(l.Addr, lease.AddressesKey(iaid, q.ClientID), &b.result, len(leases) > 1)
 			}
 		}
 	}
@@ -54,9 +54,10 @@ func (s *Server) claimNames6(b *buffers6, m *dhcp6.ReplyResult) {
 const claimsPerIA = 3
 
 // claimName queues a claim for the lease of a, if its name is contested. Unless holder is empty, the lease
-// must be that client's. r is the cluster's result, or the zero Result. The reply has been sent, so it never
-// waits for the name (design/dns.md#clients-that-return).
-func (s *Server) claimName(a netip.Addr, holder lease.Key, r *storage.Result) {
+// must be that client's. r is the cluster's result, or the zero Result. If the client has several addresses,
+// it has not returned to one that it has left. The reply has been sent, so it never waits for the name
+// (design/dns.md#clients-that-return).
+func (s *Server) claimName(a netip.Addr, holder lease.Key, r *storage.Result, several bool) {
 	l, committed := committedLease(r, a)
 	if committed && l.Start == l.Last {
 		return // A new lease is the latest claim.
@@ -67,7 +68,7 @@ func (s *Server) claimName(a netip.Addr, holder lease.Key, r *storage.Result) {
 		if !committed {
 			l, _ = v.Lease(a)
 		}
-		if (holder == "" || l.Client == holder) && names.Contested(v, &l) {
+		if (holder == "" || l.Client == holder) && !(several && l.Moved) && names.Contested(v, &l) {
 			booted = answering.Present(v, upper, anchored)
 		}
 	})

@@ -168,3 +168,23 @@ func TestClaims_AFirmBootWaitsForNothing(t *testing.T) {
 		}
 	}
 }
+
+// A client that has moved from its first address to its second may still list the first in a CONFIRM.
+func TestClaims_AFormerAddressInAConfirm(t *testing.T) {
+	s := newLaptops(t, leaseKinds()[1], "")
+	s.does(1, "request", 0)
+	s.settle()
+	former, _ := storage.ViewOf(s.alone.State).Lease(netip.MustParseAddr(s.units[0]))
+	client := storage.Client{Key: former.Client, HType: former.HType, CHAddr: former.CHAddr, Hostname: "laptop"}
+	s.alone.Apply(storage.Bind{Client: client, Addr: netip.MustParseAddr(s.units[1]), Mode: storage.Selecting})
+	s.wantName("the move", 1)
+	s.say(message(dhcpv6.MessageTypeConfirm, 1, na(1, s.units[0], s.units[1])))
+	s.wantName("a CONFIRM of both addresses", 1)
+	for s.alone.At <= former.FreeFrom() {
+		s.pass(200 * time.Second)
+		s.does(1, "renew", 1)
+		s.settle()
+	}
+	s.does(1, "boot", 0)
+	s.wantName("a CONFIRM of the expired address", 1)
+}

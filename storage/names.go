@@ -36,7 +36,8 @@ func (s *State) claimName(c Extend) Result {
 		return refuse(WrongLevel, "a claim to a name needs feature level 9")
 	}
 	l, ok := s.leases.Get(c.Addr)
-	if !ok || l.Client != c.Key || l.Status != lease.Bound || l.Bits != 0 || s.config == nil {
+	holds := ok && l.Client == c.Key && l.Status == lease.Bound && l.FreeFrom() > s.clock
+	if !holds || l.Bits != 0 || s.config == nil {
 		return refuse(NotHolder, "the address is not bound to the client")
 	}
 	booted := min(c.Booted, s.clock)

@@ -15,7 +15,7 @@ import (
 func Contested(v storage.View, l *lease.Lease) bool {
 	s := BasisOf(v)
 	if !s.claims || !s.counts(l) {
-		return l.Moved && l.Status == lease.Bound
+		return l.Moved && l.Status == lease.Bound && l.FreeFrom() > s.clock
 	}
 	name := s.nameOf(l.Addr, l, v.Lease)
 	if name == "" || slices.Contains(s.fixed(name), l.Addr) {
