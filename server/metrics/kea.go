@@ -87,7 +87,8 @@ func (k *keaMetrics) add(name string, labels map[string]string, value float64) {
 			k.sent.WithLabelValues(reply).Add(value)
 		}
 	case "allocation_failures_total":
-		if strings.HasPrefix(labels["reason"], outcome.Recovering.String()) {
+		reason := labels["reason"]
+		if strings.HasPrefix(reason, outcome.Recovering.String()) || reason == outcome.UntrustedRelay.String() {
 			return // Dashboards for Kea would show an exhausted subnet.
 		}
 		k.failed.WithLabelValues("subnet").Add(value)
