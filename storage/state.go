@@ -8,6 +8,7 @@
 //
 //	state.go               the state, and the cluster's server identifiers
 //	command.go joint.go    commands and their results; several commands for one message
+//	errors.go              the errors of proposing a command
 //	level.go               the feature level that each command needs
 //	apply.go               Apply: one log entry, command by command
 //	bind.go judge.go       whether a client gets the address that it requests
