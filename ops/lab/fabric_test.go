@@ -86,6 +86,11 @@ func TestRecipe_Fabric(t *testing.T) {
 		"-t", "30", "-T", "2", "-r", first.address4)
 	r.must(err)
 	o.finds(out, "(lease of "+first.address4+" obtained)")
+
+	t.Log("The list of relay agents names the leaf of the pair that relay-trust lacks.")
+	o.writes("fabric.yaml", strings.Replace(example, "10.255.0.0/24", "10.255.0.1", 1))
+	job("config apply")
+	o.sees(recipe(t, fabricPage, "relay list"), `relay-trust does not list 10\.255\.0\.2\b`)
 }
 
 // addLeaf adds a leaf with the gateway addresses that all leaves share, and starts the page's relay agents.

@@ -18,6 +18,7 @@ import (
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/problems"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/membership"
 )
 
@@ -27,6 +28,8 @@ func (s *Service) ListRelays(_ context.Context, req *adminv1.ListRelaysRequest,
 	st := s.Cluster.Status()
 	o := s.Finder.Outlook(&st, problems.FreshForOperators)
 	regular := o.Where(func(m *membership.Member) bool { return !m.Node.Witness })
+	var conf *config.Compiled
+	s.Cluster.Read(func(v storage.View) { conf = v.Config() })
 	var all []*adminv1.Relay
 	for _, g := range o.Segments {
 		r := &adminv1.Relay{
@@ -42,6 +45,9 @@ func (s *Service) ListRelays(_ context.Context, req *adminv1.ListRelaysRequest,
 		}
 		if i := o.ImpairmentOf(g); i.Kind != "" {
 			r.Problem, r.Remedy = i.Text, i.Remedy
+		} else if agent, found := untrustedAgent(conf, g); found {
+			r.Problem = "relay-trust does not list " + agent.String() + ", so its messages get no answer"
+			r.Remedy = "if the relay agent is legitimate, add it to agents under relay-trust"
 		}
 		all = append(all, r)
 	}
@@ -52,6 +58,18 @@ func (s *Service) ListRelays(_ context.Context, req *adminv1.ListRelaysRequest,
 		return nil, err
 	}
 	return &adminv1.ListRelaysResponse{Relays: page, NextPageToken: next}, nil
+}
+
+// untrustedAgent returns an agent of g whose messages relay-trust drops, or whose link selection it ignores.
+func untrustedAgent(conf *config.Compiled, g *hearing.Segment) (netip.Addr, bool) {
+	for _, a := range g.Relays {
+		selects := !g.Link.Contains(a) && len(conf.BehindRelay(a)) == 0
+		policy := conf.RelayInfoFrom(a)
+		if a.Is4() && (policy == config.RelayDrop || policy != config.RelayTake && selects) {
+			return a, true
+		}
+	}
+	return netip.Addr{}, false
 }
 
 // ForgetRelay makes the running nodes forget a relay agent.
