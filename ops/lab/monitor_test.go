@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -99,7 +100,7 @@ func panels(t *testing.T) (queries []string) {
 
 // TestMonitor monitors a cluster with Prometheus. The metrics pass promtool, every dashboard panel has data,
 // and every alert rule can be evaluated. There are no false alerts, and a node failure raises the expected
-// alerts.
+// alerts. The dashboard shows the failure of all nodes.
 func TestMonitor(t *testing.T) {
 	l := newLab(t, Options{Log: t.Output()})
 	defer closeLab(t, l)
@@ -150,6 +151,42 @@ func TestMonitor(t *testing.T) {
 	for _, want := range []string{"Port67NodeDown", "Port67NoMargin"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%s is dead, and raised are %q, want %s", l.Node(victim).Name, got, want)
+		}
+	}
+
+	for i := 1; i <= len(l.Nodes()); i++ {
+		if i == victim {
+			continue
+		}
+		if err := l.Node(i).Kill(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.showsOutage(t)
+}
+
+// showsOutage waits until the panels of the overview show that no node responds.
+func (p *prometheus) showsOutage(t *testing.T) {
+	for metric, want := range map[string]string{
+		"max(port67_raft_failure_tolerance": "-1", "max(port67_raft_voters_alive": "0",
+		"sum(port67_foreign_servers": "", "max(port67_pool_used_addresses": "",
+	} {
+		all := panels(t)
+		query := all[slices.IndexFunc(all, func(q string) bool { return strings.HasPrefix(q, metric) })]
+		err := Poll(t.Context(), "the outage", pageTime, func(ctx context.Context) error {
+			var answer struct{ Result []struct{ Value [2]any } }
+			err := p.ask(ctx, "query?query="+url.QueryEscape(query), &answer)
+			got := ""
+			for _, r := range answer.Result {
+				got += fmt.Sprint(r.Value[1])
+			}
+			if err == nil && got != want {
+				err = fmt.Errorf("%s: got %q, want %q", query, got, want)
+			}
+			return err
+		})
+		if err != nil {
+			t.Error(err)
 		}
 	}
 }

@@ -28,7 +28,8 @@ func (m *Metrics) serveKea(w http.ResponseWriter, r *http.Request) {
 		received: named("packets_received_total", "Messages from clients.", "operation"),
 		sent:     named("packets_sent_total", "Replies.", "operation"),
 		failed:   named("allocations_failed_total", "Clients that got no address outside a recovery.", "context"),
-		assigned: named("addresses_assigned_total", "Addresses bound to a client.", "subnet", "subnet_id", "pool"),
+		assigned: named("addresses_assigned_total",
+			"Addresses that no other client can get now.", "subnet", "subnet_id", "pool"),
 		declined: named("addresses_declined_total", "Addresses found in use.", "subnet", "subnet_id", "pool"),
 		total: named("addresses_total",
 			"Addresses in the pool, or in all pools of the subnet.", "subnet", "subnet_id", "pool"),
@@ -75,6 +76,9 @@ func (m *Metrics) Packets(f func(kind, outcome string, count uint64)) {
 // series with an empty pool label for the whole subnet, including its reserved addresses. Dashboards use
 // both.
 func (k *keaMetrics) add(name string, labels map[string]string, value float64) {
+	if strings.Contains(labels["subnet"], ":") {
+		return // The metrics describe only IPv4.
+	}
 	pool := []string{labels["subnet"], labels["subnet"], labels["pool"]}
 	subnet := []string{labels["subnet"], labels["subnet"], ""}
 	switch name {
@@ -100,8 +104,11 @@ func (k *keaMetrics) add(name string, labels map[string]string, value float64) {
 		case "declined":
 			k.declined.WithLabelValues(subnet...).Add(value)
 		}
-	case "pool_bound_addresses":
+	case "pool_bound_addresses": // Both subnet_leases and pool_used_addresses include these.
+		k.assigned.WithLabelValues(subnet...).Sub(value)
+	case "pool_used_addresses":
 		k.assigned.WithLabelValues(pool...).Add(value)
+		k.assigned.WithLabelValues(subnet...).Add(value)
 	case "pool_declined_addresses":
 		k.declined.WithLabelValues(pool...).Add(value)
 	case "pool_addresses":

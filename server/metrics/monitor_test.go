@@ -3,6 +3,7 @@ package metrics
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http/httptest"
 	"os"
 	"regexp"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"port67/server/dhcp4"
 	"port67/server/outcome"
@@ -68,7 +71,7 @@ func TestMonitor_DashboardIsValid(t *testing.T) {
 			ID      int
 			Title   string
 			Type    string
-			Targets []struct{ Expr string }
+			Targets []struct{ Instant bool }
 		}
 	}
 	if err := json.Unmarshal(text, &board); err != nil {
@@ -80,6 +83,11 @@ func TestMonitor_DashboardIsValid(t *testing.T) {
 			t.Errorf("panel %d, %q: no title, no query, or a duplicate ID", p.ID, p.Title)
 		}
 		seen[p.ID] = true
+		for _, target := range p.Targets {
+			if !target.Instant && p.Type != "timeseries" {
+				t.Errorf("%q keeps its last value after an outage, want an instant query", p.Title)
+			}
+		}
 	}
 	if board.UID == "" || len(seen) < 10 {
 		t.Errorf("%q has %d panels", board.UID, len(seen))
@@ -145,5 +153,29 @@ func TestKea_RecoveryIsNoFailedAllocation(t *testing.T) {
 		if after := failed(); (after != before) != counts {
 			t.Errorf("%v: %s, then %s; want a change: %t", o, before, after, counts)
 		}
+	}
+}
+
+// A pool of ten has two bound and three released addresses, and a reserved host outside the pool is bound.
+func TestKea_CountsTheIPv4AddressesThatNobodyCanGet(t *testing.T) {
+	gauge := func() *prometheus.GaugeVec {
+		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "g"}, []string{"subnet", "subnet_id", "pool"})
+	}
+	k := keaMetrics{assigned: gauge(), total: gauge()}
+	for _, subnet := range []string{"10.1.0.0/24", "2001:db8::/64"} {
+		k.add("subnet_leases", map[string]string{"subnet": subnet, "status": "bound"}, 3)
+		pool := map[string]string{"subnet": subnet, "pool": "p"}
+		k.add("pool_addresses", pool, 10)
+		k.add("pool_bound_addresses", pool, 2)
+		k.add("pool_used_addresses", pool, 5)
+	}
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(k.assigned)
+	got := map[string]float64{}
+	err := each(registry, func(_ string, labels map[string]string, value float64) {
+		got[labels["subnet"]+" "+labels["pool"]] = value
+	})
+	if want := map[string]float64{"10.1.0.0/24 ": 6, "10.1.0.0/24 p": 5}; err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 }
