@@ -36,6 +36,8 @@ func TestPrograms(t *testing.T) {
 		{"unset fields", "dhcp4", "lease4-get-all", `{"subnet-id":null}`, 0, "lease(s) found."},
 		{"Stork, a deletion", "dhcp4", "reservation-del", `{"identifier-type":"hw-address","identifier":"026700000099",` +
 			`"subnet-id":172195840,"operation-target":"memory"}`, 3, "not found"},
+		{"Stork, a refused edit", "dhcp4", "reservation-add", `{"reservation":{"hw-address":"02:67:00:00:00:99",` +
+			`"subnet-id":172195840,"client-classes":["a"]}}`, 1, "deleted now, and must be saved again"},
 		{"Kea's manual", "dhcp4", "lease4-del", `{"ip-address":"10.67.1.77","update-ddns":true}`, 3, "not found"},
 		{"Kea's manual", "dhcp4", "config-write", `{"filename":"kea.json"}`, 0, "stored"},
 		{"NAV and kea-exporter, pools", "dhcp4", "config-get", ``, 0, `"pool-id":0`},

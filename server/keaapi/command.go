@@ -43,7 +43,7 @@ func commands() []command {
 		{name: "reservation-get-by-hostname", run: (*server).reservationsByHostname},
 		{name: "reservation-get-by-id", run: (*server).reservationsByID},
 		{name: "reservation-get-by-address", run: (*server).reservationsByAddress},
-		{name: "reservation-add", run: (*server).addReservation},
+		{name: "reservation-add", run: (*server).addAfterEdit},
 		{name: "reservation-update", run: (*server).updateReservation},
 		{name: "reservation-del", run: (*server).deleteReservation},
 	}

@@ -203,7 +203,19 @@ func (n *newHost) dispenses(why string) bool {
 
 const restricted = "this account may not change the configuration"
 
-// addReservation answers reservation-add.
+// addAfterEdit answers reservation-add. Stork edits a host by deleting and adding it, and does not undo the
+// deletion, so a refusal says that. Kea's own texts stay as they are, because programs compare them.
+func (s *server) addAfterEdit(ctx context.Context, q *query) (answer, error) {
+	a, err := s.addReservation(ctx, q)
+	if _, asKea := errors.AsType[keaError](err); err == nil || asKea || !q.has("reservation") {
+		return a, err
+	}
+	a = failed(err)
+	a.Text += "; if you have edited this host in Stork, it is deleted now, and must be saved again"
+	return a, nil
+}
+
+// addReservation adds a host.
 func (s *server) addReservation(ctx context.Context, q *query) (answer, error) {
 	if q.arguments == nil {
 		return answer{}, errors.New("no parameters specified for the command")
