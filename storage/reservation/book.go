@@ -29,6 +29,7 @@ type Book struct {
 	taken   lease.Ledger // the reserved addresses
 	places  [8]int       // number of records by RelayIdentity.Kinds
 	sum     [4]uint64    // sum of the digests of all records, in four lanes
+	recent  [32]uint64       // the numbers of the last records that were put or deleted, newest first
 	Given
 }
 
@@ -141,6 +142,8 @@ func (b *Book) Delete(number uint64) {
 }
 
 func (b *Book) remove(number uint64) {
+	copy(b.recent[1:], b.recent[:])
+	b.recent[0] = number
 	old, ok := tree.Of(b.records).Delete(entry{number: number})
 	if !ok {
 		return
@@ -340,7 +343,7 @@ func (b *Book) Copy() *Book {
 	defer b.mu.Unlock()
 	out := &Book{
 		records: tree.Copy(b.records), found: tree.Copy(b.found), placed: tree.Copy(b.placed),
-		taken: b.taken.Copy(), places: b.places, sum: b.sum, Given: b.Given,
+		taken: b.taken.Copy(), places: b.places, sum: b.sum, recent: b.recent, Given: b.Given,
 	}
 	out.size.Store(b.size.Load())
 	return out
