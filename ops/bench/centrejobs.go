@@ -30,6 +30,7 @@ type job struct {
 }
 
 // jobs returns all jobs. The refusals come last, because a node that accepts their input may end.
+// The card comes before without-quorum, because the end of that setting lets every reserved address wait.
 func jobs() []job {
 	scripts := settings{top: "boot-all-subnets: on\nboot-scripts:\n" +
 		scriptEntry("user-data", installerScript()) + scriptEntry("vendor-data", vendorScript)}
@@ -47,20 +48,24 @@ func jobs() []job {
 			prepare: (*centre).awaitNames, run: (*centre).addNames,
 		},
 		{
-			name: "one subnet with without-quorum changes", run: (*centre).changeRack, mayGrow: true,
-			settings: settings{rack: ", without-quorum: {reservations: on, lease: 10m}"},
-		},
-		{
 			name: "a card is replaced, with old-device-gone", run: (*centre).replaceCard, runs: 4,
 			settings: settings{top: "identity: {old-device-gone: on}\n"},
+		},
+		{
+			name: "one subnet with without-quorum changes", run: (*centre).changeRack, mayGrow: true,
+			settings: settings{rack: ", without-quorum: {reservations: on, lease: 10m}"},
 		},
 		{
 			name: "40 machines fetch a YAML script of 6 KiB", settings: scripts,
 			prepare: (*centre).changePasswords, run: (*centre).fetchScripts, runs: 1,
 		},
 		{
-			name: "a reservation changes among 60 password hashes; check cluster", settings: scripts,
+			name: "a reservation changes among 60 password hashes", settings: scripts,
 			prepare: (*centre).changePasswords, run: (*centre).changeName,
+		},
+		{
+			name: "the same, and check cluster judges all pools", settings: scripts,
+			prepare: (*centre).changePasswords, run: (*centre).changeAndCheck, mayGrow: true,
 		},
 		{
 			name: "refusal of a label with nested merge keys", settings: scripts,
@@ -265,18 +270,26 @@ func (c *centre) fetchScripts(ctx context.Context) error {
 	return all.Wait()
 }
 
-// changeName changes a value that the script uses, and runs the check that must warn of faultyInstaller.
+// changeName changes a value that the script uses, and fetches the script with that value.
 func (c *centre) changeName(ctx context.Context) error {
 	name := fmt.Sprint("Spare ", c.turn)
-	changed, err := c.ctl(ctx, "reservation", "update", installer(0).address, "--name", name, "-o", "json")
-	if err != nil {
+	if _, err := c.ctl(ctx, "reservation", "update", installer(0).address, "--name", name); err != nil {
+		return err
+	}
+	_, script, err := c.fetch(ctx, installer(0), "user-data")
+	return errors.Join(err, expect(script, name))
+}
+
+// changeAndCheck is changeName, followed by the check that must warn of faultyInstaller.
+func (c *centre) changeAndCheck(ctx context.Context) error {
+	if err := c.changeName(ctx); err != nil {
 		return err
 	}
 	verdict, err := c.ctl(ctx, "check", "cluster")
 	if _, warns := errors.AsType[*lab.CtlError](err); !warns {
 		return errors.Join(errors.New("check cluster has not warned"), err)
 	}
-	return errors.Join(expect(changed, name), expect(verdict, "WARNING", "cannot get the boot script"))
+	return expect(verdict, "WARNING", "cannot get the boot script")
 }
 
 // mergeKeys returns a YAML mapping of 1 KiB, in which each value merges the previous value four times.
