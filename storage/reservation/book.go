@@ -29,7 +29,7 @@ type Book struct {
 	taken   lease.Ledger // the reserved addresses
 	places  [8]int       // number of records by RelayIdentity.Kinds
 	sum     [4]uint64    // sum of the digests of all records, in four lanes
-	recent  [32]uint64       // the numbers of the last records that were put or deleted, newest first
+	recent  [32]uint64   // the numbers of the last records that were put or deleted, newest first
 	Given
 }
 
