@@ -382,9 +382,8 @@ func recordWords(r *reservation.Record) string {
 func (v View) Reservations() *reservation.Book { return v.s.reservations }
 
 // ReservedAddresses returns the addresses of the reservations in the configuration, in no order.
-func (v View) ReservedAddresses() []netip.Addr { return addressesInFile(v.s.config) }
-
-func addressesInFile(c *config.Compiled) (out []netip.Addr) {
+func (v View) ReservedAddresses() (out []netip.Addr) {
+	c := v.s.config
 	if c == nil {
 		return nil
 	}

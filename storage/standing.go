@@ -79,29 +79,13 @@ func (s *State) promisesAtRisk(next *config.Compiled) []standing.Wait {
 	case !s.config.KeepsRules(next):
 		return s.promisesAt(append(changed.only(ViewOf(s).ReservedAddresses()), s.recordedIn(changed)...))
 	}
-	addresses := append(s.reassignedIn(changed, next), s.contested(s.config.NewDevices(next), changed)...)
+	addresses := changed.only(next.Reassigned(s.config))
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	addresses = append(addresses, s.contested(s.config.NewDevices(next), changed)...)
 	for i := range next.Config.Reservations { // Any other reservation can outrank a global one.
 		addresses = append(addresses, next.Config.Reservations[i].Address)
 	}
 	return s.promisesAt(changed.only(addresses))
-}
-
-// reassignedIn is like next.Reassigned, but compares only the reservations in some subnets.
-func (s *State) reassignedIn(subnets subnetSet, next *config.Compiled) []netip.Addr {
-	inFile := func(c *config.Compiled, a netip.Addr) *config.Reservation {
-		if sub, ok := c.SubnetOf(a); ok {
-			if r, ok := sub.ReservationAt(a); ok && r.Record == 0 {
-				return r.Reservation
-			}
-		}
-		return nil
-	}
-	all := subnets.only(append(addressesInFile(s.config), addressesInFile(next)...))
-	slices.SortFunc(all, netip.Addr.Compare)
-	return slices.DeleteFunc(slices.Compact(all), func(a netip.Addr) bool {
-		was, now := inFile(s.config, a), inFile(next, a)
-		return was != nil && now != nil && now.SameClient(was)
-	})
 }
 
 // subnetSet holds the prefixes of subnets in ascending order.

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"net/netip"
@@ -148,14 +147,8 @@ func (c *Compiled) NewDevices(next *Compiled) (out []reservation.Record) {
 
 // added returns the reservations in now that give an identifier another address than it has in was.
 func added(subnet netip.Prefix, was, now []Reservation) (out []reservation.Record) {
-	same := func(a, b [][]byte) bool { return slices.EqualFunc(a, b, bytes.Equal) }
-	unchanged := len(was) == len(now)
-	for i := 0; unchanged && i < len(now); i++ {
-		r, o := &now[i], &was[i]
-		unchanged = r.Address == o.Address && same(r.Hardware, o.Hardware) && same(r.ClientID, o.ClientID) &&
-			same(r.DUID, o.DUID)
-	}
-	if unchanged { // As in most subnets, so the map is not worth its time.
+	same := func(a, b Reservation) bool { return a.Address == b.Address && a.SameClient(&b) }
+	if slices.EqualFunc(was, now, same) { // As in most subnets, so the map is not worth its time.
 		return nil
 	}
 	known := make(map[lease.Key]netip.Addr, len(was))
