@@ -45,6 +45,8 @@ type trial struct {
 	script  *config.BootScript
 	machine config.Machine // with stand-ins, while the trial runs
 	own     *config.CompiledReservation
+	// outlineOnly means that the parser refuses the script whatever its values are.
+	outlineOnly bool
 }
 
 // isHarmless reports whether the filled-in script needs no trial. That holds for most machines.
@@ -92,9 +94,10 @@ func (t *trial) run() (refusal error) {
 	switch {
 	case errors.Is(err, fileformat.ErrLimit):
 		return fmt.Errorf("the script %w", err)
-	case err != nil: // The script has another format, or a dialect that the library does not know.
-		return nil
+	case err != nil && !fileformat.IsSurelyYAML(t.script.Name, t.script.Text):
+		return nil // The script has another format.
 	}
+	t.outlineOnly = err != nil
 	if t.doubtsName() {
 		tried.Name = t.own.Name
 		got, err := t.parse()
@@ -141,7 +144,11 @@ func (t *trial) parse() (fileformat.Outline, error) {
 	if err != nil {
 		return fileformat.Outline{}, err
 	}
-	return t.format.Parse(text)
+	outline, err := t.format.Parse(text)
+	if t.outlineOnly && errors.Is(err, fileformat.ErrInvalid) {
+		return outline, nil
+	}
+	return outline, err
 }
 
 // refusal returns the error for a value. cause is the error of parse, and may be nil.

@@ -41,6 +41,9 @@ func TestCheckedScript_NoValueBreaksAFile(t *testing.T) {
 		{"a.yaml", "%YAML 1.2\n---\nroom: {{name}}\n", "Hall 4", "Hall #4"},
 		{"a.yaml", `a: ["\/\ud83d\ude00", http://a/b?c]` + "\n? b\n: {{name}}\n", "Hall 4", "Hall #4"},
 		{"a", "#cloud-config\nget: [{{label.v}}]\n", "http://a/b?c=d", "Hall #4"},
+		{"user-data", "#cloud-config\nmake: |\n  \tcc a.c\nroom: {{name}}\n", "Hall#4", "Hall #4"},
+		{"a.yaml", "make: |\n  \tcc a.c\nv: {{label.v}}\n", "[vim, git]", "Hall #4"},
+		{"a.yaml", "%NOTE a\n---\nrooms:\n- {{name}}\n", "Hall 4", "Hall: 4"},
 	} {
 		s := &config.BootScript{Name: c.file, Text: c.text}
 		if got, err := checkedScript(s, machineWith(c.accepted), nil); !strings.Contains(got, c.accepted) {
@@ -67,6 +70,15 @@ func TestCheckedScript_OtherFormatsAreServed(t *testing.T) {
 	}
 	for _, text := range []string{"<<CONFIG>>\nid=\"{{name}}\"", "[pc]\nid=\"{{name}}\"", "#!ipxe\necho {{name}}"} {
 		if _, err := checkedScript(&config.BootScript{Text: text}, machineWith("Q&A #4"), nil); err != nil {
+			t.Errorf("%q: got %v, want the script", text, err)
+		}
+	}
+	for _, text := range []string{
+		"Content-Type: multipart/mixed; boundary=b\n\n--b\n\necho \"{{name}}\"\n--b--\n",
+		"## template: jinja\n#cloud-config\n{% set room = \"{{name}}\" %}\nv: a\n",
+	} {
+		s := &config.BootScript{Name: "user-data", Text: text}
+		if _, err := checkedScript(s, machineWith("Hall #4"), nil); err != nil {
 			t.Errorf("%q: got %v, want the script", text, err)
 		}
 	}

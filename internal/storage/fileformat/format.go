@@ -63,7 +63,17 @@ func Of(name, text string) Format {
 	return Other
 }
 
-// Parse returns the outline of a text, or an ErrInvalid or ErrLimit. It writes out no aliases.
+// IsSurelyYAML reports whether a file is in YAML even if Parse refuses it. User data can also be a MIME file
+// or a program, and a Jinja statement has a syntax of its own.
+func IsSurelyYAML(name, text string) bool {
+	if slices.Contains([]string{"user-data", "vendor-data"}, strings.ToLower(path.Base(name))) {
+		name = ""
+	}
+	return Of(name, text) == YAML && !strings.Contains(text, "{%")
+}
+
+// Parse returns the outline of a text, or an ErrInvalid or ErrLimit. Invalid YAML has an outline too. Parse
+// writes out no aliases.
 func (f Format) Parse(text string) (Outline, error) {
 	text = strings.TrimPrefix(text, byteOrderMark)
 	switch {

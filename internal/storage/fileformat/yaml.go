@@ -29,7 +29,7 @@ var (
 var plainText = regexp.MustCompile(`^[\pL\pN/$_(](?: *[\pL\pN/$_().+=@-]|:+[\pL\pN/])*$`)
 
 // toDialect rewrites valid YAML that the parser does not know, without changing the structure. Otherwise such
-// a script would count as another format, and get no check.
+// a value could make such a script invalid without a refusal.
 var toDialect = strings.NewReplacer("%YAML 1.2", "%YAML 1.1", `\/`, `\n`, `\ud`, `\u0`, `\uD`, `\u0`,
 	" ? ", " ? ", "\n? ", "\n? ", "?", "x")
 
@@ -49,7 +49,8 @@ func CheckLimits(name, text string) error {
 
 // parseYAML takes the outline from a second library, because the first has no tokens.
 func parseYAML(text string) (o Outline, err error) {
-	if err := checkYAML(text); err != nil {
+	err = checkYAML(text)
+	if errors.Is(err, ErrLimit) {
 		return o, err
 	}
 	for _, t := range lexer.Tokenize(text) {
@@ -61,7 +62,7 @@ func parseYAML(text string) (o Outline, err error) {
 			o.Structure = append(o.Structure, t.Type)
 		}
 	}
-	return o, nil
+	return o, err
 }
 
 // checkYAML parses all documents of a text, without writing out their aliases.
