@@ -15,7 +15,7 @@ import (
 // usage holds the utilisation of a subnet.
 type usage struct {
 	id                        uint32
-	total, assigned, declined int64 // addresses
+	total, assigned, declined int64 // addresses; assigned does not include declined
 	prefixes, delegated       int64
 }
 
@@ -23,13 +23,13 @@ type usage struct {
 func usageOf(sub *adminv1.Subnet) usage {
 	of := sub.GetUsage()
 	u := usage{
-		id: sub.GetKeaId(), total: countOf(of.GetSize()), assigned: countOf(of.GetBound()),
+		id: sub.GetKeaId(), total: countOf(of.GetSize()), assigned: assignedOf(of),
 		declined: countOf(of.GetDeclined()),
 	}
 	for _, p := range sub.GetPools() {
 		if p.GetLength() > 0 {
 			u.prefixes += min(countOf(p.GetUsage().GetSize()), math.MaxInt64-u.prefixes)
-			u.delegated += countOf(p.GetUsage().GetBound())
+			u.delegated += assignedOf(p.GetUsage())
 		}
 	}
 	return u
@@ -51,12 +51,18 @@ func poolFigures(figures map[string]int64, sub *adminv1.Subnet) {
 		places[kind]++
 		u := p.GetUsage()
 		figures[begin+"total-"+things] = countOf(u.GetSize())
-		figures[begin+"cumulative-assigned-"+things] = countOf(u.GetBound())
-		figures[begin+"assigned-"+things] = countOf(u.GetBound() + u.GetDeclined())
+		figures[begin+"cumulative-assigned-"+things] = assignedOf(u)
+		figures[begin+"assigned-"+things] = countOf(u.GetUsed())
 		if kind == "pool" {
 			figures[begin+"declined-addresses"] = countOf(u.GetDeclined())
 		}
 	}
+}
+
+// assignedOf counts the addresses that no other client can get, without the declined addresses. Monitors for
+// Kea take all other addresses for free, so a released address counts until its booking ends.
+func assignedOf(u *adminv1.Usage) int64 {
+	return countOf(u.GetUsed() - min(u.GetUsed(), u.GetDeclined()))
 }
 
 // countOf caps n at the largest number that Kea reports.

@@ -10,9 +10,9 @@ import (
 
 // keaVersion is the Kea release whose answers this package imitates. Programs use it to detect features.
 //
-// Before you raise it, make reservation-del with operation-target memory harmless. Stork's "Migrate" sends
-// that command for a host that seems to be both in the file and in a database, and would delete the host
-// here. Stork offers the function only for later releases of Kea.
+// Before you raise it to 2.3.8 or later, make reservation-del with operation-target memory harmless. Stork's
+// "Migrate" sends that command for a host that seems to be both in the file and in a database, and would
+// delete the host here. Stork refuses to migrate the hosts of an earlier release.
 const keaVersion = "2.2.0"
 
 // version answers version-get.
