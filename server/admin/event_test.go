@@ -13,6 +13,7 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
@@ -270,4 +271,37 @@ func TestWatchEvents_Refused(t *testing.T) {
 		listen(t, conn, &adminv1.WatchEventsRequest{})
 	}
 	wantRefusal(deadline(t), &adminv1.WatchEventsRequest{}, codes.ResourceExhausted)
+}
+
+// patient tells the server a deadline, but waits for the server's answer.
+type patient struct {
+	context.Context //nolint:containedctx // It is a context.
+	deadline        time.Time
+}
+
+func (p patient) Deadline() (time.Time, bool) { return p.deadline, true }
+
+// receiveAll returns the error that ends a stream.
+func receiveAll[T any](stream grpc.ServerStreamingClient[T], err error) error {
+	for err == nil {
+		_, err = stream.Recv()
+	}
+	return err
+}
+
+func TestStreams_ADeadlineIsNoLostQuorum(t *testing.T) {
+	t.Parallel()
+	conn := serve(t, sample(t))
+	for range 10 { // gRPC itself may end a stream first.
+		ctx := patient{deadline(t), time.Now().Add(20 * time.Millisecond)}
+		err := receiveAll(adminv1.NewEventServiceClient(conn).WatchEvents(ctx, &adminv1.WatchEventsRequest{}))
+		if status.Code(err) != codes.DeadlineExceeded {
+			t.Fatalf("events: got %v, want DeadlineExceeded", err)
+		}
+		ctx.deadline = time.Now().Add(20 * time.Millisecond)
+		err = receiveAll(adminv1.NewLeaseServiceClient(conn).WatchLeases(ctx, &adminv1.WatchLeasesRequest{}))
+		if status.Code(err) != codes.DeadlineExceeded {
+			t.Fatalf("leases: got %v, want DeadlineExceeded", err)
+		}
+	}
 }

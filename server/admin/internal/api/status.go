@@ -261,6 +261,15 @@ func StatusOf(err error) error {
 	return s.Err()
 }
 
+// StatusOfStream is StatusOf for a long stream, whose deadline says nothing about the cluster.
+// ctx is the stream's context.
+func StatusOfStream(ctx context.Context, err error) error {
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil {
+		return status.Error(codes.DeadlineExceeded, "the stream has reached its deadline: call again to continue")
+	}
+	return StatusOf(err)
+}
+
 // AsCall returns the CallError that one of the constructors above made.
 func AsCall(err error) *CallError {
 	var call *CallError

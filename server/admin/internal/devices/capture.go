@@ -52,7 +52,7 @@ func (s *Captures) CaptureMessages(req *adminv1.CaptureMessagesRequest,
 	if err := stream.Send(first); err != nil {
 		return err
 	}
-	return api.StatusOf(s.pass(c, stream))
+	return api.StatusOfStream(stream.Context(), s.pass(c, stream))
 }
 
 // pass sends the captured messages to the stream.

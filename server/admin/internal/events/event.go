@@ -138,7 +138,7 @@ func (s *Service) WatchEvents(req *adminv1.WatchEventsRequest,
 		s.Missed()
 		err = errMissed(err, s.now())
 	}
-	return api.StatusOf(err)
+	return api.StatusOfStream(stream.Context(), err)
 }
 
 // errMissed returns the error that tells a caller to read the lists again, and where to resume.

@@ -31,7 +31,8 @@ type Recaller interface {
 func (s *Service) RenewLeases(req *adminv1.RenewLeasesRequest,
 	stream grpc.ServerStreamingServer[adminv1.RenewLeasesResponse],
 ) error {
-	return api.StatusOf(s.renew(stream.Context(), req, stream.Send))
+	ctx := stream.Context()
+	return api.StatusOfStream(ctx, s.renew(ctx, req, stream.Send))
 }
 
 func (s *Service) renew(ctx context.Context, req *adminv1.RenewLeasesRequest,

@@ -64,7 +64,7 @@ func (s *Service) WatchLeases(req *adminv1.WatchLeasesRequest,
 		return api.StatusOf(api.ErrReason(codes.ResourceExhausted, api.ReasonOverloaded,
 			"this node has reached its limit of lease streams: end one, or use another node"))
 	}
-	return api.StatusOf(w.run(stream))
+	return api.StatusOfStream(stream.Context(), w.run(stream))
 }
 
 // run scans all leases, rescans whenever something may have changed, and sends the changes.
