@@ -88,10 +88,22 @@ type proposer struct {
 // newProposer returns the proposer of a node whose other parts are complete.
 func newProposer(n *Node) *proposer {
 	return &proposer{
-		self: n.id, raft: n.raft, replica: n.replica, leader: n.leader, clock: n.clusterClock, peers: n.peers,
-		space: n.data.space, observer: n.observer, serving: n.Serving, done: n.lifecycle.done,
-		gauge: &n.gauge, extendAfter: n.timing.Extend, queue: make(chan *proposal, queueMax),
-		forwards: make(chan struct{}, forwardsMax), returned: make(chan []*proposal, forwardsMax),
+		self:        n.id,
+		raft:        n.raft,
+		replica:     n.replica,
+		leader:      n.leader,
+		clock:       n.clusterClock,
+		peers:       n.peers,
+		space:       n.data.space,
+		observer:    n.observer,
+		gauge:       &n.gauge,
+		serving:     n.Serving,
+		done:        n.lifecycle.done,
+		extendAfter: n.timing.Extend,
+
+		queue:      make(chan *proposal, queueMax),
+		forwards:   make(chan struct{}, forwardsMax),
+		returned:   make(chan []*proposal, forwardsMax),
 		extensions: newExtensionQueue(),
 	}
 }
@@ -124,7 +136,8 @@ func (n *Node) Propose(ctx context.Context, c storage.Command) (storage.Result, 
 // ProposeAll is like Propose for many small commands, which share log entries but need no goroutine each. It
 // returns their results in order. After an error, any of the commands may have been committed.
 func (n *Node) ProposeAll(ctx context.Context, commands []storage.Command) ([]storage.Result, error) {
-	pr, asked := n.proposer, time.Now()
+	pr := n.proposer
+	asked := time.Now()
 	level := pr.level()
 	queued := make([]*proposal, len(commands))
 	var err error
@@ -176,7 +189,12 @@ func (pr *proposer) enqueue(ctx context.Context, c storage.Command, here bool) (
 	if err := ctx.Err(); err != nil {
 		return nil, storage.ErrNoLeader
 	}
-	p := &proposal{command: c, ctx: ctx, forwarded: here, done: make(chan proposalResult, 1)}
+	p := &proposal{
+		command:   c,
+		ctx:       ctx,
+		forwarded: here,
+		done:      make(chan proposalResult, 1),
+	}
 	select {
 	case pr.queue <- p:
 		return p, nil
@@ -192,7 +210,8 @@ func (pr *proposer) await(p *proposal) (storage.Result, error) {
 	case <-p.ctx.Done():
 	case <-pr.done:
 	}
-	if p.state.Swap(abandoned) == waiting && !p.doubtful.Load() {
+	was := p.state.Swap(abandoned)
+	if was == waiting && !p.doubtful.Load() {
 		return storage.Result{}, storage.ErrNoLeader
 	}
 	select { // The proposal may have completed at the same moment.
@@ -403,7 +422,8 @@ func (pr *proposer) admitted(batch []*proposal) []*proposal {
 // It is the only function that gives commands to Raft, so it is the gate of feature levels (P16): a command
 // that some member cannot read is left out of the entry, and its result is the refusal.
 func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command) ([]storage.Result, error) {
-	level, refused := pr.level(), map[int]storage.Result{}
+	level := pr.level()
+	refused := map[int]storage.Result{}
 	readable := make([]storage.Command, 0, len(commands))
 	for i, c := range commands {
 		if r, beyond := storage.Beyond(c, level); beyond {
@@ -418,14 +438,14 @@ func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command)
 		}
 		return results
 	}
-	if commands = readable; len(commands) == 0 {
+	if len(readable) == 0 {
 		return withRefused(nil), nil
 	}
 	now, _, leading := pr.clock.LeaderTime(pr.replica.position().clock)
 	if !leading {
 		return nil, storage.ErrNoLeader
 	}
-	data, err := pr.replica.codec.Encode(storage.Entry{At: now.Floor(), Commands: commands})
+	data, err := pr.replica.codec.Encode(storage.Entry{At: now.Floor(), Commands: readable})
 	if err != nil {
 		return nil, err
 	}
@@ -441,11 +461,11 @@ func (pr *proposer) commitEntry(ctx context.Context, commands []storage.Command)
 		return nil, storage.ErrUnknown
 	}
 	results, ok := future.Response().([]storage.Result)
-	if !ok || len(results) != len(commands) {
+	if !ok || len(results) != len(readable) {
 		return nil, storage.ErrUnknown // The replica has halted; the node is about to stop.
 	}
 	took := time.Since(began)
-	pr.observer.Committed(len(commands), took)
+	pr.observer.Committed(len(readable), took)
 	pr.gauge.Led(took, len(data) <= batchBytesMax)
 	return withRefused(results), nil
 }

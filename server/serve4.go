@@ -24,8 +24,10 @@ func (s *Server) Serve4(ctx context.Context, in Datagram) outcome.Outcome {
 	b := s.buffers.Get().(*buffers4) // Not returned to the pool after a panic.
 	s.begin(&b.record, &in)
 	b.decision = dhcp4.Decision{}
-	b.omitted, b.onlyCopy = nil, false
-	if b.err = wire4.ParseInto(&b.query, in.Payload); b.err == nil {
+	b.omitted = nil
+	b.onlyCopy = false
+	b.err = wire4.ParseInto(&b.query, in.Payload)
+	if b.err == nil {
 		b.outcome, b.err = s.exchange4(ctx, b)
 		b.outcome = s.blameRecovery4(b, b.outcome)
 		s.observe4(b)
@@ -55,7 +57,9 @@ type buffers4 struct {
 
 // exchange4 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
 func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, error) {
-	query, in, decision := &b.query, &b.in, &b.decision
+	query := &b.query
+	in := &b.in
+	decision := &b.decision
 	if query.Type == dhcp4.LeaseQuery {
 		return s.leaseQuery4(ctx, query, *in)
 	}
@@ -84,7 +88,8 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 		if o := s.awaitTurn(waiting, &b.record, decision.Path); o != 0 {
 			return o, nil
 		}
-		if s.decide4(b, true); decision.Silence != 0 {
+		s.decide4(b, true)
+		if decision.Silence != 0 {
 			return decision.Silence, nil
 		}
 	}
@@ -113,8 +118,15 @@ func (s *Server) exchange4(ctx context.Context, b *buffers4) (outcome.Outcome, e
 func (s *Server) decide4(b *buffers4, waited bool) {
 	self := &b.self
 	*self = dhcp4.Self{
-		Node: s.self, Exchange: b.exchange, InTouch: s.time.InTouch(), Leader: s.time.Leader(),
-		Waited: waited, OnlyCopy: b.onlyCopy, CannotBoot: s.cannotBoot(), Peers: s.peers, Trace: s.trace,
+		Node:       s.self,
+		Exchange:   b.exchange,
+		InTouch:    s.time.InTouch(),
+		Leader:     s.time.Leader(),
+		Waited:     waited,
+		OnlyCopy:   b.onlyCopy,
+		CannotBoot: s.cannotBoot(),
+		Peers:      s.peers,
+		Trace:      s.trace,
 	}
 	self.Upper, self.Anchored = s.time.Upper()
 	if s.probes.port != nil {
@@ -123,10 +135,12 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 	d := &b.decision
 	for range offerTries {
 		now := s.clock.Now()
-		self.Late, self.Handover = late(now.Sub(b.in.Heard)), s.handover(self.Leader, &b.in, now)
+		self.Late = late(now.Sub(b.in.Heard))
+		self.Handover = s.handover(self.Leader, &b.in, now)
 		offers := s.offers.At(now, b.exchange)
 		self.Offers = offers
-		if s.look(b, offers); !self.InTouch {
+		s.look(b, offers)
+		if !self.InTouch {
 			s.decideAlone(b)
 		}
 		offers.Return()
@@ -136,7 +150,9 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 			s.offers.Drop(client, b.exchange)
 		case d.Silence == 0 && d.Answer.Hold:
 			a := d.Answer.Result.Lease.Addr
-			if !s.offers.Hold(client, d.Offer(a), d.Answer.Firm || offers.OfferedByPeer(a), now) {
+			firm := d.Answer.Firm || offers.OfferedByPeer(a)
+			held := s.offers.Hold(client, d.Offer(a), firm, now)
+			if !held {
 				*d = dhcp4.Decision{Silence: outcome.Exhausted}
 				continue // Another exchange of this node was faster: look for another address.
 			}
@@ -159,7 +175,8 @@ func (s *Server) limitStranger(b *buffers4) outcome.Outcome {
 		return 0
 	}
 	if d.Proposal.Rapid {
-		if d.WithoutRapidCommit(); d.Proposal.Command == nil {
+		d.WithoutRapidCommit()
+		if d.Proposal.Command == nil {
 			return 0
 		}
 	}
@@ -175,7 +192,8 @@ func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result
 	if d.Proposal.Command == nil {
 		if d.Answer.Alone {
 			return d.Answer.Result, outcome.ServedAlone, nil
-		} else if d.Answer.Booked {
+		}
+		if d.Answer.Booked {
 			return d.Answer.Result, outcome.RenewedWithoutQuorum, nil
 		}
 		if d.Answer.Extend != nil {
@@ -206,7 +224,8 @@ func (s *Server) commit4(ctx context.Context, d *dhcp4.Decision) (storage.Result
 func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result, o outcome.Outcome,
 ) (outcome.Outcome, error) {
 	b.result = result
-	query, d := &b.query, &b.decision
+	query := &b.query
+	d := &b.decision
 	m, silence := dhcp4.Reply(d, result, &b.room)
 	switch {
 	case silence != 0:
@@ -214,18 +233,21 @@ func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result,
 	case query.Type == dhcp4.Release || query.Type == dhcp4.Decline:
 		o = outcomeOfLeaving(query.Type, result.Refusal)
 	default:
-		if err := s.send4(ctx, b, &m, dhcp4.Destination(query, &m, &b.in.Ingress)); err != nil {
+		to := dhcp4.Destination(query, &m, &b.in.Ingress)
+		if err := s.send4(ctx, b, &m, to); err != nil {
 			return outcome.SendFailed, err
 		}
-		o, b.given[0] = outcomeOfReply(query, d, &m, o), given4(&m, result.Told)
+		o = outcomeOfReply(query, d, &m, o)
+		b.given[0] = given4(&m, result.Told)
 		b.bootFile = namesBootFile4(&m)
 	}
 	var offered netip.Addr
-	if o == outcome.Offered {
+	switch {
+	case o == outcome.Offered:
 		offered = m.YIAddr
-	} else if o == outcome.ServedAlone && s.trace == nil {
+	case o == outcome.ServedAlone && s.trace == nil:
 		s.lone.GrantedAlone(result.Lease)
-	} else if o == outcome.Acknowledged && !d.Private {
+	case o == outcome.Acknowledged && !d.Private:
 		s.OfferedElsewhere(b.exchange, netip.Addr{}) // The client no longer needs the offers of other nodes.
 	}
 	s.answered(b.exchange, d.Private, offered)

@@ -64,14 +64,12 @@ func (s *State) bind(b Bind) Result {
 	if !b.Addr.IsValid() || b.Mode == Rapid {
 		// If several nodes received the DISCOVER or BOOTREQUEST, the first Bind decides the client's address (P12).
 		// If each node bound its own choice, the client would get one address per node.
-		if b.Addr, ok = c.choose([]netip.Addr{wish}, nil, nil); !ok {
-			why := "no address on the link is free for the client"
-			if b.Mode == BOOTP {
-				why = "no address on the link is reserved or free for the client"
-			}
-			return c.refused(leases, entitlement{}, Exhausted, why)
+		b.Addr, ok = c.choose([]netip.Addr{wish}, nil, nil)
+		if !ok {
+			return c.refusedExhausted(leases, b.Mode)
 		}
-		if b.Bits = 0; b.Mode != BOOTP {
+		b.Bits = 0
+		if b.Mode != BOOTP {
 			b.Mode = Selecting
 		}
 	}
@@ -116,10 +114,14 @@ type candidate struct {
 	movesOn bool
 	// adoptable is set if a rebinding client that has no known lease of the address is trusted to have it.
 	adoptable bool
-	promised  bool // the address is free, and reserved for the client or its own from before a recovery
-	carried   bool // the address is reserved for a place that its holder has left
+	// reservedOrRecovered is set if the address is free, and is reserved for the client or was its own before a
+	// recovery.
+	reservedOrRecovered bool
+	// holderLeftPlace is set if the client holds the address, which is reserved for a place that it has left.
+	holderLeftPlace bool
 
 	lease  lease.Lease   // the lease of the address; the zero Lease if there is none
+	known  bool          // the address has a lease
 	booked lease.Seconds // remaining time of the booking, whichever client has it
 	// held is set if a client may still use the address, or if it is on offer or in quarantine.
 	held bool
@@ -131,13 +133,16 @@ type candidate struct {
 	// over or has released it.
 	free        bool
 	quarantined bool // the address was found in use, and the client cannot have it back yet
-	awaited     bool // a node without a quorum may still give the address to another device
-	grantee     bool // lease was granted to the identity that the client presents
+	// stillServedToOther is set if a node without a quorum may still give the address to another device.
+	stillServedToOther bool
+	// sameIdentity is set if lease was granted to the identity that the client presents.
+	sameIdentity bool
 	// uncertain is set if the cluster was restored from a backup, has not booked the address itself, and cannot
 	// rule out that another client uses it.
 	uncertain bool
-	// kept is set if another client has a booking of the address that certainly outlasted the old cluster.
-	kept bool
+	// certainlyBookedForOther is set if another client has a booking of the address that certainly outlasted the
+	// old cluster.
+	certainlyBookedForOther bool
 
 	leases []lease.Lease // the client's current and past leases on the link
 	// latest is the client's most recent address on the link. It is set only in INIT-REBOOT, and is zero if the
@@ -150,50 +155,89 @@ type candidate struct {
 
 // assess collects the facts that decide whether the client gets address b.Addr of sub. leases are the
 // client's leases on the link.
-func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.Lease) (k candidate) {
-	now, l, known := c.s.clock, &k.lease, false
-	k.addr, k.mode, k.leases, k.entitlement = b.Addr, b.Mode, leases, c.entitlementTo(sub, b.Addr, b.Bits)
+func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.Lease) candidate {
+	k := candidate{
+		addr:        b.Addr,
+		mode:        b.Mode,
+		leases:      leases,
+		entitlement: c.entitlementTo(sub, b.Addr, b.Bits),
+	}
 	k.length = cmp.Or(b.Bits, k.bits)
-	k.lease, known = c.at(b.Addr, k.length)
+	c.assessHolder(&k, sub)
+	c.assessRecovery(&k, sub)
+	c.assessClaim(&k, sub, b)
+	if !k.free && !k.uncertain {
+		return k // Another client has the address, so the remaining checks are not needed.
+	}
+	c.assessMove(&k, sub)
+	c.assessLimits(&k, sub)
+	return k
+}
+
+// assessHolder finds out who may still use the address.
+func (c *linkClient) assessHolder(k *candidate, sub *config.CompiledSubnet) {
+	now := c.s.clock
+	k.lease, k.known = c.at(k.addr, k.length)
+	l := &k.lease
 	k.booked = now.Until(l.Booked)
-	k.held = known && l.FreeFrom() > now
-	k.own = known && c.holds(sub, l)
-	k.handover = k.held && !k.own && (c.mayTakeOver(l) || c.selectsOffer(b.Mode, l))
+	k.held = k.known && l.FreeFrom() > now
+	k.own = k.known && c.holds(sub, l)
+	k.handover = k.held && !k.own && (c.mayTakeOver(l) || c.selectsOffer(k.mode, l))
 	k.free = !k.held || k.own || k.handover || givenBack(sub, l)
 	k.quarantined = k.held && l.Status == lease.Declined && !c.returns(sub, l)
-	k.awaited, k.grantee = c.awaited(b.Addr), k.own && c.presents(l)
+	k.stillServedToOther = c.awaited(k.addr)
+	k.sameIdentity = k.own && c.presents(l)
+}
+
+// assessRecovery finds out what a cluster that was restored from a backup knows about the address.
+func (c *linkClient) assessRecovery(k *candidate, sub *config.CompiledSubnet) {
+	l := &k.lease
+	bookedHere := l.Reusable > c.s.clock && l.Restored == lease.NotRestored
 	// Below level 3, a BOOTP client gets its address from the backup even if another client has it by now.
-	k.uncertain = (l.Reusable <= now || l.Restored != lease.NotRestored) &&
-		!c.certain(sub, b.Addr, k.length, l) && (b.Mode != BOOTP || c.s.level >= feature.RecoveryProbes)
-	k.kept = isKept(sub, l) && !k.own && !k.handover || c.wentToAnother(sub, b.Addr)
-	k.promised = c.s.level >= clientLevel && k.allowed && k.pool == nil && k.free
-	k.carried = k.own && k.reservedToOther && c.leftPlace(sub, l)
+	trustsBackup := k.mode == BOOTP && c.s.level < feature.RecoveryProbes
+	k.uncertain = !bookedHere && !c.certain(sub, k.addr, k.length, l) && !trustsBackup
+
+	otherInBackup := isKept(sub, l) && !k.own && !k.handover
+	k.certainlyBookedForOther = otherInBackup || c.wentToAnother(sub, k.addr)
+}
+
+// assessClaim finds out what speaks for or against the client's claim to the address.
+func (c *linkClient) assessClaim(k *candidate, sub *config.CompiledSubnet, b *Bind) {
+	k.reservedOrRecovered = c.s.level >= clientLevel && k.allowed && k.pool == nil && k.free
+	k.holderLeftPlace = k.own && k.reservedToOther && c.leftPlace(sub, &k.lease)
 	if !k.allowed && !k.reservedToOther {
-		k.whyNotOpen = c.s.whyNotOpen(b.Addr)
+		k.whyNotOpen = c.s.whyNotOpen(k.addr)
 	}
 	switch {
-	case !k.uncertain && c.renewsLostLease(b, &k):
-		k.free, k.promised, k.quarantined = true, true, false
-	case b.Mode == InitReboot:
-		k.latest = latestAddress(leases)
-	case b.Mode == Rebinding && b.Link != "" && !k.own:
+	case !k.uncertain && c.renewsLostLease(b, k):
+		k.free = true
+		k.reservedOrRecovered = true
+		k.quarantined = false
+	case k.mode == InitReboot:
+		k.latest = latestAddress(k.leases)
+	case k.mode == Rebinding && b.Link != "" && !k.own:
 		// Adopt only if the client's link is known, and the cluster is authoritative for it (V4-163).
 		e := c.effective(k.entitlement)
 		k.adoptable = e.AdoptUnknown && e.Authoritative
 	}
-	if !k.free && !k.uncertain {
-		return k // Another client has the address, so the remaining checks are not needed.
-	}
-	if c.mayMove(sub, &k) {
-		if a, ok := c.reservedAddress(b.Addr); ok {
+}
+
+// assessMove finds out whether the client should have another address instead.
+func (c *linkClient) assessMove(k *candidate, sub *config.CompiledSubnet) {
+	if c.mayMove(sub, k) {
+		if a, ok := c.reservedAddress(k.addr); ok {
 			k.reserved = a
 		}
 	}
-	k.movesOn = b.Mode == InitReboot && k.own && !k.allowed && c.canMoveOn(sub, l)
-	k.full = !k.held && c.full(sub, b.Addr)
-	k.tooMany = !(k.own && k.held) && c.crowded(k.entitlement, leases)
-	k.overLimit = c.overLimit(k.entitlement, l, known)
-	return k
+	k.movesOn = k.mode == InitReboot && k.own && !k.allowed && c.canMoveOn(sub, &k.lease)
+}
+
+// assessLimits finds out whether the grant would exceed a limit.
+func (c *linkClient) assessLimits(k *candidate, sub *config.CompiledSubnet) {
+	holdsAlready := k.own && k.held
+	k.full = !k.held && c.full(sub, k.addr)
+	k.tooMany = !holdsAlready && c.crowded(k.entitlement, k.leases)
+	k.overLimit = c.overLimit(k.entitlement, &k.lease, k.known)
 }
 
 // mayMove reports whether the client must give up the candidate if another address is reserved and free for
@@ -202,7 +246,7 @@ func (c *linkClient) mayMove(sub *config.CompiledSubnet, k *candidate) bool {
 	fromPool := k.allowed && k.pool != nil
 	// A DHCPv6 client gets its new address next to the address that it must leave.
 	if c.ia || c.s.level < feature.ReservedMoves {
-		return fromPool && !k.awaited
+		return fromPool && !k.stillServedToOther
 	}
 	if r, ok := sub.ReservationAt(k.addr); ok && len(r.Hardware) == 0 {
 		return fromPool // The reservation may be the client's own, if this message lacks its place or identifier.
@@ -251,7 +295,8 @@ func latestAddress(leases []lease.Lease) (a netip.Addr) {
 	for i := range leases {
 		l := &leases[i]
 		if (l.Status == lease.Bound || l.Status == lease.Released) && (!a.IsValid() || l.Last > last) {
-			a, last = l.Addr, l.Last
+			a = l.Addr
+			last = l.Last
 		}
 	}
 	return a
@@ -270,8 +315,12 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 		c.s.unnameFormer(&l)
 	}
 	c.s.noteUse()
+	left := c.leaveOtherLinks(k.subnet)
 	return Result{
-		Lease: l, Told: l.Told, Known: len(k.leases) > 0, Left: c.leaveOtherLinks(k.subnet),
+		Lease:    l,
+		Told:     l.Told,
+		Known:    len(k.leases) > 0,
+		Left:     left,
 		Repeated: c.s.level >= feature.SingleEvents && sameGrant(&k.lease, &l),
 	}
 }
@@ -285,62 +334,115 @@ func sameGrant(l, next *lease.Lease) bool {
 
 // book stores the lease of a client that gets an address, including the lease time for the reply.
 func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
-	s, from, now, e := c.s, &b.Client, c.s.clock, c.effective(k.entitlement)
+	s := c.s
+	from := &b.Client
+	settings := c.effective(k.entitlement)
 	l := k.lease
-	stays := k.own && l.Status == lease.Bound && (k.held || s.level < feature.Stays)
+
+	// Compare the client with the previous holder, while l still describes that holder.
+	c.noteStart(&l, k, from)
+	s.noteHolder(&l, k, from)
+	s.noteGrantee(&l, k, from)
+	unpromised := s.unpromised(&l)
+	c.noteKindOfClient(&l, k, from, unpromised)
+
+	// Make it the client's lease.
+	c.assign(&l, k, from)
+	s.setHostname(&l, k, from)
+	c.setClasses(&l, k)
+	l.XID = exchange(settings, from.XID)
+
+	// Book the time. The client is never told more than is booked.
+	span := c.timeToTell(k, settings, b.AskedLease)
+	if !runsOut {
+		c.setTerms(&l, k, from, unpromised)
+		s.raise(&l, span, k.pool)
+	} else if s.leavesReservation(k.subnet, &k.lease, &l) {
+		l.Reserved = false
+	}
+	l.Told = min(span, s.clock.Until(l.Booked))
+	s.leases.Put(l)
+	return l
+}
+
+// noteStart begins a new stay in l, unless the client continues its running lease.
+func (c *linkClient) noteStart(l *lease.Lease, k *candidate, from *Client) {
+	stays := k.own && l.Status == lease.Bound && (k.held || c.s.level < feature.Stays)
 	if !stays || l.Client != from.Key && c.replaces(k.subnet, &k.lease) {
-		l.Start = now
+		l.Start = c.s.clock
 		l.Claimed = 0
 	}
 	if !k.own {
 		l.ReleaseXID = 0
 	}
-	s.noteHolder(&l, k, from)
-	s.noteGrantee(&l, k, from)
-	sameHost := k.own && l.HType == from.HType && l.CHAddr == from.CHAddr
+}
+
+// noteKindOfClient marks l if its client is boot firmware, uses BOOTP, or varies its identifier. unpromised
+// is true if no node can have repeated the booking of l to a client that boots.
+func (c *linkClient) noteKindOfClient(l *lease.Lease, k *candidate, from *Client, unpromised bool) {
+	isFirmware := from.Firmware && !c.bootp && !l.BOOTP
 	// Firmware is set only if no node that is behind can grant the address to a system that boots
 	// (design/clients.md#firmware-handover).
-	unpromised := s.unpromised(&l)
-	l.Firmware = from.Firmware && !c.bootp && !l.BOOTP &&
-		(l.Firmware || l.Reusable <= now || unpromised && c.succeedsHolder(&l))
+	l.Firmware = isFirmware && (l.Firmware || l.Reusable <= c.s.clock || unpromised && c.succeedsHolder(l))
+
+	sameHost := k.own && l.HType == from.HType && l.CHAddr == from.CHAddr
 	l.BOOTP = c.bootp || l.BOOTP && sameHost
+	l.Varies = from.Varies || l.Varies && sameHost
+}
+
+// assign binds l to the client, at the place from which its message came.
+func (c *linkClient) assign(l *lease.Lease, k *candidate, from *Client) {
 	key := from.Key
-	if l.Varies = from.Varies || l.Varies && sameHost; l.Varies && key == c.hardware {
+	if l.Varies && key == c.hardware {
 		key = l.Client // Keep the identifier that the client omitted from this message.
 	}
 	renews := k.mode == Renewing || k.mode == Rebinding
-	if l.Client != key || from.RelayInfo != "" || !renews {
-		// Renewals bypass the relay agent, so they keep the stored value (V4-155). Other messages replace it.
-		if l.RelayInfo = from.RelayInfo; s.level >= promiseLevel {
-			l.RelayInfo = c.relayInfo // The stored value, if the holder renews under another Key.
-		}
+	switch {
+	case renews && l.Client == key && from.RelayInfo == "":
+		// Renewals bypass the relay agent, so they keep the stored value (V4-155).
+	case c.s.level >= promiseLevel:
+		l.RelayInfo = c.relayInfo // The stored value, if the holder renews under another Key.
+	default:
+		l.RelayInfo = from.RelayInfo
 	}
-	l.Addr, l.Bits, l.Client, l.Status, l.Last = k.addr, k.length, key, lease.Bound, now
-	l.Withheld = s.blurEnd(k)
-	l.HType, l.CHAddr, l.Hostname, l.Restored = from.HType, from.CHAddr, from.Hostname, lease.NotRestored
-	l.Unnamed = from.Unnamed || from.Hostname == "" && k.own && l.Unnamed
-	l.Moved = l.Moved && l.Unnamed && !from.Unnamed
+	l.Addr = k.addr
+	l.Bits = k.length
+	l.Client = key
+	l.HType = from.HType
+	l.CHAddr = from.CHAddr
+	l.Status = lease.Bound
+	l.Last = c.s.clock
+	l.Withheld = c.s.blurEnd(k)
+	l.Restored = lease.NotRestored
+}
+
+// setHostname stores the client's host name in l, and whether the name stays out of the DNS.
+func (s *State) setHostname(l *lease.Lease, k *candidate, from *Client) {
+	l.Hostname = from.Hostname
 	if l.Hostname == "" && s.keepsNames() {
 		l.Hostname = k.knownName(from)
 	}
-	l.Class, l.XID = c.reservedClass(), exchange(e, from.XID)
+	staysUnnamed := from.Hostname == "" && k.own && l.Unnamed
+	l.Unnamed = from.Unnamed || staysUnnamed
+	l.Moved = l.Moved && l.Unnamed && !from.Unnamed
+}
+
+// setClasses stores in l the class that has a reservation, and the classes whose limits count the lease.
+func (c *linkClient) setClasses(l *lease.Lease, k *candidate) {
+	l.Class = c.reservedClass()
 	if !k.own || l.Counted == "" || k.mode == Selecting || k.mode == InitReboot {
 		l.Counted = c.limitedClasses() // Not for renewals, which differ from relayed messages.
 	}
-	span := c.timeToTell(k, e, b.AskedLease)
-	if !runsOut {
-		l.Reserved = s.marksReserved(k.entitlement)
-		s.stateTerms(k.subnet, &l)
-		if l.Terms == lease.Firm && unpromised && c.mayBeStack(k, from) {
-			l.FirmUntil = now.Add(provisionalTime)
-		}
-		s.raise(&l, span, k.pool)
-	} else if s.leavesReservation(k.subnet, &k.lease, &l) {
-		l.Reserved = false
+}
+
+// setTerms stores in l whether the cluster may still revoke the booking. unpromised is as in
+// noteKindOfClient.
+func (c *linkClient) setTerms(l *lease.Lease, k *candidate, from *Client, unpromised bool) {
+	l.Reserved = c.s.marksReserved(k.entitlement)
+	c.s.stateTerms(k.subnet, l)
+	if l.Terms == lease.Firm && unpromised && c.mayBeStack(k, from) {
+		l.FirmUntil = c.s.clock.Add(provisionalTime)
 	}
-	l.Told = min(span, now.Until(l.Booked))
-	s.leases.Put(l)
-	return l
 }
 
 // timeToTell returns the lease time for a client that gets an address. asked is the requested lease time, or
@@ -354,7 +456,8 @@ func (c *linkClient) timeToTell(k *candidate, e *config.Effective, asked lease.S
 	if e.KeepExpiry && k.mode == Selecting && asked == 0 && k.own && k.lease.Status == lease.Bound {
 		// The client starts again and gets the remaining time of its lease (V4-071), if that is long enough.
 		most := c.s.leaseTime(e, k.entitlement, lease.Infinite)
-		if left := min(k.lease.Remaining(c.s.clock), most, k.booked); left >= PromiseMin {
+		left := min(k.lease.Remaining(c.s.clock), most, k.booked)
+		if left >= PromiseMin {
 			return left
 		}
 	}
@@ -368,7 +471,8 @@ func (s *State) forgetHold(l lease.Lease) {
 		s.leases.Delete(l.Addr)
 		return
 	}
-	l.Status, l.Withheld = lease.Released, 0
+	l.Status = lease.Released
+	l.Withheld = 0
 	s.leases.Put(l)
 }
 
@@ -382,75 +486,4 @@ func (s *State) linkOf(name string, a netip.Addr) (*config.Link, bool) {
 		return nil, false
 	}
 	return sub.Link, true
-}
-
-// refused returns a refusal with the facts that the answering node also needs: whether the client has leases
-// on the link, and whether the cluster is authoritative for this client there.
-func (c *linkClient) refused(leases []lease.Lease, e entitlement, r Refusal, detail string) Result {
-	if e.subnet == nil && len(c.link.Subnets) > 0 {
-		e.subnet = c.link.Subnets[0]
-	}
-	return Result{
-		Refusal: r, Detail: detail, Known: len(leases) > 0, Authoritative: c.effective(e).Authoritative,
-	}
-}
-
-// refusedDenied refuses a client that must not be served. While the client may still hold the requested
-// address a, it gets no NAK (P13).
-func (c *linkClient) refusedDenied(leases []lease.Lease, a netip.Addr) Result {
-	const why = "the client is in a class that is not served"
-	var e entitlement
-	sub, ok := c.subnet(a)
-	if ok {
-		e = c.entitlementTo(sub, a, 0)
-	}
-	if l, has := c.s.leases.Get(a); has && c.holds(sub, &l) && l.FreeFrom() > c.s.clock {
-		return c.refused(leases, e, HolderWaits, why)
-	}
-	return c.refused(leases, e, Filtered, why)
-}
-
-// refusedOffLink refuses a client that requests an address of another link. The holder of the address gets no
-// answer while it may use the address (P13) if it renews: relay agents that read all passing traffic, such as
-// ISC's dhcrelay, relay a second copy of a unicast renewal, as if the client were on their own link.
-//
-// An address that is no longer on any link is denied from clientLevel on, because the client can get another
-// address on its link. The booking stays.
-func (c *linkClient) refusedOffLink(leases []lease.Lease, b *Bind) Result {
-	_, onLink := c.s.config.SubnetOf(b.Addr)
-	l, has := c.s.leases.Get(b.Addr)
-	if has && c.holds(nil, &l) && l.FreeFrom() > c.s.clock {
-		if !onLink {
-			refusal := NotOnLink
-			if c.s.level < clientLevel {
-				refusal = HolderWaits
-			}
-			return c.refused(leases, entitlement{}, refusal, "the subnet of the address was removed")
-		}
-		if l.Status == lease.Bound && (b.Mode == Renewing || b.Mode == Rebinding) {
-			why := "the client has the address, but not on link " + c.link.Name
-			return c.refused(leases, entitlement{}, HolderWaits, why)
-		}
-	}
-	return c.refused(leases, entitlement{}, NotOnLink, "not an address of link "+c.link.Name)
-}
-
-// refusedLink refuses a client whose link has no subnet (V4-144). If the client's address is no longer on any
-// link, the client gets no NAK until other clients can get the address (P13).
-func (s *State) refusedLink(b *Bind) Result {
-	onLink := false
-	if s.config != nil {
-		_, onLink = s.config.SubnetOf(b.Addr)
-	}
-	l, has := s.leases.Get(b.Addr)
-	if has && !onLink && l.Client == b.Client.Key && l.FreeFrom() > s.clock {
-		return s.refusedUnknownLink(HolderWaits, "the subnet of the address was removed")
-	}
-	return s.refusedUnknownLink(NoSuchLink, "no subnet is configured for the link")
-}
-
-func (s *State) refusedUnknownLink(r Refusal, detail string) Result {
-	return Result{
-		Refusal: r, Detail: detail, Authoritative: s.config != nil && s.config.Config.NAKUnknownLinks,
-	}
 }

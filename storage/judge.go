@@ -16,13 +16,13 @@ type judgement struct {
 func judge(k *candidate) judgement {
 	renews := k.mode == Renewing || k.mode == Rebinding
 	switch {
-	case k.awaited:
+	case k.stillServedToOther:
 		return judgeAwaited(k)
 	case k.uncertain:
 		// A client that renews an address has it, so the old cluster booked it for no other client. Any other
 		// request, even from the holder in the backup, may be for an address that another client has by now. If the
-		// address is kept for another client, the lease that this client renews expired long ago.
-		if !k.allowed || !renews || k.kept {
+		// address is booked for another client, the lease that this client renews expired long ago.
+		if !k.allowed || !renews || k.certainlyBookedForOther {
 			return judgement{refusal: HolderWaits, detail: untold}
 		}
 		return judgeLimit(k)
@@ -30,7 +30,7 @@ func judge(k *candidate) judgement {
 		return judgement{refusal: OutOfService, detail: "declined, in quarantine"}
 	case k.own && !k.allowed:
 		return judgeUnentitledHolder(k)
-	case k.own, k.promised: // The client keeps its address in every state.
+	case k.own, k.reservedOrRecovered: // The client keeps its address in every state.
 	case k.mode == InitReboot && !k.handover && !k.latest.IsValid():
 		// Another server may know the client, and a NAK would end the client's lease there (V4-143).
 		return judgement{refusal: UnknownClient, detail: "the client has no lease on the link"}
@@ -52,8 +52,10 @@ func judge(k *candidate) judgement {
 	case k.full:
 		return judgement{refusal: Exhausted, detail: "the limit of held addresses in the pool is reached"}
 	case k.tooMany:
-		return judgement{refusal: TooMany, detail: "the client already has the maximum number of " +
-			"addresses on the link"}
+		return judgement{
+			refusal: TooMany,
+			detail:  "the client already has the maximum number of addresses on the link",
+		}
 	}
 	return judgeLimit(k)
 }
@@ -71,7 +73,7 @@ const (
 func judgeUnentitledHolder(k *candidate) judgement {
 	switch {
 	case k.lease.Status == lease.Offered: // Nothing is booked yet.
-	case k.carried: // The booking stays, because the NAK may be lost.
+	case k.holderLeftPlace: // The booking stays, because the NAK may be lost.
 		return judgement{refusal: Reserved, detail: "reserved for the place that the client has left"}
 	case k.reserved.IsValid(): // V4-158
 		return judgement{refusal: Moved, detail: movedTo + k.reserved.String()}

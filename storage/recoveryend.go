@@ -92,7 +92,7 @@ func (c *linkClient) renewsLostLease(b *Bind, k *candidate) bool {
 	switch {
 	case s.level < feature.Recoveries, s.clock >= max(s.doubt, s.predecessor.progress.adoptsUntil):
 		return false
-	case !renews && b.Mode != InitReboot, k.own, k.kept, !k.allowed:
+	case !renews && b.Mode != InitReboot, k.own, k.certainlyBookedForOther, !k.allowed:
 		return false
 	case l.Reusable > s.clock && l.Restored != lease.Uncertain:
 		return false

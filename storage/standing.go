@@ -200,7 +200,7 @@ func judgeAwaited(k *candidate) judgement {
 		return judgement{refusal: InUse, detail: awaitedWords}
 	case k.reserved.IsValid() && !k.uncertain: // V4-158
 		return judgement{refusal: Moved, detail: movedTo + k.reserved.String()}
-	case k.grantee && k.lease.Status == lease.Bound && k.booked >= PromiseMin && !k.uncertain:
+	case k.sameIdentity && k.lease.Status == lease.Bound && k.booked >= PromiseMin && !k.uncertain:
 		return judgement{runsOut: true}
 	}
 	return judgement{refusal: HolderWaits, detail: awaitedWords}

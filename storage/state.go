@@ -12,6 +12,7 @@
 //	level.go               the feature level that each command needs
 //	apply.go               Apply: one log entry, command by command
 //	bind.go judge.go       whether a client gets the address that it requests
+//	bindrefusal.go         the results for a client that does not get it
 //	identity.go entitle.go a client's identity and leases; the addresses that it is entitled to
 //	choose.go              the choice of an address for a client
 //	booking.go quota.go    the length of a booking; limits on the number of leases

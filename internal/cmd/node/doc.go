@@ -5,7 +5,8 @@
 //
 //	run.go settings.go       Run, and its arguments
 //	build.go                 the components, from the bottom up
-//	stop.go                  the order in which the components start and stop
+//	components.go stop.go    the components that run; the order in which they start and stop
+//	selfreport.go            the readiness and the statistics of this node
 //	wires.go                 the notices between the servers of the nodes
 //	agreement.go asked.go    adapters between packages cluster and server, and the packages that use them
 //	listener.go witness.go   the connection to the clients, and service addresses; the listener of a witness
