@@ -119,3 +119,24 @@ func TestKubernetes_Choices(t *testing.T) {
 		}
 	}
 }
+
+// Kubernetes gives a node's machine to no other pod: see design/cluster.md#priority-in-kubernetes.
+func TestKubernetes_KeepsTheNodes(t *testing.T) {
+	manifest := load(t).text(t, "ops/deploy/kubernetes/port67.yaml")
+	for _, want := range []string{
+		"priorityClassName: system-node-critical",
+		"{scopeName: PriorityClass, operator: In, values: [system-node-critical]}",
+		"/disk-pressure, operator: Exists, effect: NoSchedule}",
+		"/memory-pressure, operator: Exists, effect: NoSchedule}",
+		"/pid-pressure, operator: Exists, effect: NoSchedule}",
+		"/not-ready, operator: Exists}",
+		"/unreachable, operator: Exists, effect: NoExecute}",
+	} {
+		if !strings.Contains(manifest, want) {
+			t.Errorf("port67.yaml lacks %s", want)
+		}
+	}
+	if strings.Contains(manifest, "/unschedulable") {
+		t.Error("port67.yaml tolerates unschedulable, so a pod would return to a drained machine")
+	}
+}

@@ -26,6 +26,15 @@ spec:
       enableServiceLinks: false # Their variables would be mistaken for node settings.
       # A node drains when it gets SIGTERM, so no preStop hook is needed.
       terminationGracePeriodSeconds: 60
+      # No application displaces a critical pod, and the kubelet does not evict it when a disk is full.
+      priorityClassName: system-node-critical
+      # A node cannot move to another machine, so it stays and restarts on a machine that has problems.
+      tolerations:
+        - {key: node.kubernetes.io/disk-pressure, operator: Exists, effect: NoSchedule}
+        - {key: node.kubernetes.io/memory-pressure, operator: Exists, effect: NoSchedule}
+        - {key: node.kubernetes.io/pid-pressure, operator: Exists, effect: NoSchedule}
+        - {key: node.kubernetes.io/not-ready, operator: Exists}
+        - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -110,3 +119,13 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {app.kubernetes.io/name: port67}
+---
+# Some clusters, such as GKE, admit critical pods only in a namespace that has a quota for them.
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: port67}
+spec:
+  hard: {pods: "100"}
+  scopeSelector:
+    matchExpressions:
+      - {scopeName: PriorityClass, operator: In, values: [system-node-critical]}
