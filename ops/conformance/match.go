@@ -95,7 +95,7 @@ func (m *Match) Write(ctx context.Context, page string) (wrong []string, err err
 	for i := range questions {
 		q := &questions[i]
 		row, _, _ := strings.Cut(q.Rows, " ")
-		if slices.ContainsFunc(columns, func(c Column) bool { return !c.AsTheRow(i) }) {
+		if differs(columns, i) {
 			q.Note = cmp.Or(q.Note, m.Notes[q.Title()], m.Notes[row])
 		}
 	}

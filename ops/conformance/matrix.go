@@ -3,6 +3,7 @@ package conformance
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -25,6 +26,11 @@ func (c *Column) Played() (n int) {
 		}
 	}
 	return n
+}
+
+// differs reports whether any server behaved differently from what vector i expects.
+func differs(columns []Column, i int) bool {
+	return slices.ContainsFunc(columns, func(c Column) bool { return !c.AsTheRow(i) })
 }
 
 // Unexplained returns the vectors at which a server differs, and that have no note.
@@ -56,7 +62,8 @@ func (v Verdict) cell() string {
 	return "**" + strings.ReplaceAll(strings.Join(v.Seen, "; "), "|", `\|`) + "**"
 }
 
-// matrix returns a chapter of docs/conformance.md: the result of every vector at every server, and the notes.
+// matrix returns a chapter of docs/conformance.md: the totals of every server, the vectors at which a server
+// differs, and their notes. The other vectors are only counted.
 func matrix(table []Question, columns []Column, missing []string) string {
 	var b strings.Builder
 	b.WriteString("\n| server | version | vectors | as expected |\n| --- | --- | --- | --- |\n")
@@ -72,7 +79,16 @@ func matrix(table []Question, columns []Column, missing []string) string {
 	if missing != nil {
 		fmt.Fprintf(&b, "\nNot installed, and therefore not compared: %s.\n", strings.Join(missing, ", "))
 	}
-	b.WriteString("\n### Vectors\n\n| rules | test and expected answer |")
+	var differing []int
+	for i := range table {
+		if differs(columns, i) {
+			differing = append(differing, i)
+		}
+	}
+	fmt.Fprintf(&b, "\n### Differences\n\nA server differs in %d of %d vectors. ", len(differing), len(table))
+	fmt.Fprintf(&b, "In the other %d, every server that was tested gives the expected answer.\n",
+		len(table)-len(differing))
+	b.WriteString("\n| rules | test and expected answer |")
 	rule := "| --- | --- |"
 	for _, c := range columns {
 		fmt.Fprintf(&b, " %s |", c.Name)
@@ -81,7 +97,8 @@ func matrix(table []Question, columns []Column, missing []string) string {
 	b.WriteString("\n" + rule + "\n")
 	var notes []string
 	numbers := map[string]int{}
-	for i, v := range table {
+	for _, i := range differing {
+		v := table[i]
 		fmt.Fprintf(&b, "| %s | %s", v.Rows, v.Asks)
 		if v.Note != "" {
 			if numbers[v.Note] == 0 {
@@ -131,7 +148,8 @@ func heading(protocol string) string { return "\n## " + protocol + "\n" }
 const preface = `<!-- Written by make conformance. -->
 # Conformance
 
-This page lists test messages for the rules of [protocol.md](protocol.md), each with its expected answer.
+The rules of [protocol.md](protocol.md) have test messages, called vectors, each with its expected answer.
+This page lists the vectors in which a server gives another answer, and counts the other vectors.
 The messages are sent to several servers in network namespaces. All servers have the same network and
 equivalent configurations, for [DHCPv4](../ops/conformance/network) and for
 [DHCPv6](../ops/conformance/table6/network). The tests are defined next to these folders, in the files whose

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The result of every vector is written to docs/conformance.md.
+// Every vector is played to every server, and the differences are written to docs/conformance.md.
 func TestMatrix(t *testing.T) {
 	wrong, err := match(t).Write(t.Context(), filepath.Join("..", "..", "docs", "conformance.md"))
 	if err != nil {

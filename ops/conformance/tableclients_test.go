@@ -51,7 +51,7 @@ func matched() []Vector {
 			discover(by("10.72.0.1"), optAddr(optRequested, "10.72.0.50")).silent())},
 		{Rows: "V4-155", Asks: "by option 82 of the relay: an option of the room", Steps: then(
 			discover(far, room, list(optDomain)).want(offer(), domain("room7.example.org")))},
-		{Rows: "V4-155", Asks: "and in the renewal, which passes no relay", Note: kept, Steps: then(bound(far, room),
+		{Rows: "V4-155", Asks: "by option 82, in a renewal that passes no relay: an option of the room", Note: kept, Steps: then(bound(far, room),
 			renew(leased, list(optDomain)).want(ack(), domain("room7.example.org")))},
 		{Rows: "V4-077", Asks: "a lease of one hour: no other client gets the address in that hour", Only: InProcess, Steps: then(bound(),
 			Step{Pass: 59 * time.Minute}, discover(asks(other(0))).client(1).want(offer(), notYours(other(0))))},

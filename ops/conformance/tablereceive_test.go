@@ -24,7 +24,7 @@ func reception() []Vector {
 		{Rows: "V4-001", Asks: "DISCOVER by broadcast: OFFER", Steps: then(discover().want(offer()))},
 		{Rows: "V4-001 V4-117", Asks: "DISCOVER to the interface's address: OFFER", Steps: then(
 			discover(unicast(own(0))).want(offer()))},
-		{Rows: "V4-001 V4-117", Asks: "the same from 0.0.0.0: OFFER", Known: "silent", Steps: then(
+		{Rows: "V4-001 V4-117", Asks: "DISCOVER from 0.0.0.0 to the interface's address: OFFER", Known: "silent", Steps: then(
 			discover(unicast(zero)).want(offer())),
 			Note: "RFC 2131 §4.4.4 allows a client that knows the server to send it a unicast message. Linux " +
 				"drops a unicast datagram from 0.0.0.0 before it reaches a UDP socket; only servers with a packet " +

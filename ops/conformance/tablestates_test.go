@@ -159,7 +159,9 @@ func selects() []Vector {
 			discover().want(offer()).before(), request(has(leased), to(heard)).want(ack(), yours(leased))),
 			Note: "Clients that follow RFC 1541 send the address in ciaddr."},
 		{Rows: "V4-127", Asks: "REQUEST again: the same ACK", Steps: then(bound(),
-			request(asks(leased), to(heard)).want(ack(), yours(leased), valueOf(optLease, 3600)))},
+			request(asks(leased), to(heard)).want(ack(), yours(leased), valueOf(optLease, 3600))),
+			Note: "ISC dhcpd sends the remaining time of the lease, which is shorter if a new second has begun " +
+				"between the two REQUESTs. Both answers are correct."},
 		{Rows: "V4-128", Asks: "no OFFER before, the address free: ACK", Steps: then(named(own(0)).want(ack(), yours(own(0))))},
 		{Rows: "V4-129", Asks: "another free address than the offered: ACK", Steps: then(discover().want(offer()).before(),
 			named(own(1)).want(ack(), yours(own(1))))},
@@ -178,7 +180,7 @@ func reboots() []Vector {
 			reboot(is("10.71.0.222"), quiet).want(nak())),
 			Note: "RFC 2131 §4.3.2: a server that has a record of the client SHOULD deny a wrong address."},
 		{Rows: "V4-142", Asks: "an address off the link: NAK", Note: "RFC 2131 §4.3.2, §3.1 (4): a wrong address SHOULD be denied. With silence the client retransmits in vain.", Steps: then(reboot(is("10.90.0.7")).want(nak()))},
-		{Rows: "V4-142", Asks: "the same on a link that is not authoritative: silence", Steps: then(
+		{Rows: "V4-142", Asks: "an address off a link that is not authoritative: silence", Steps: then(
 			reboot(is("10.90.0.7"), quiet).silent()),
 			Note: "dnsmasq is authoritative either for all links or for none."},
 		{Rows: "V4-143", Asks: "unknown client, authoritative: NAK", Steps: then(reboot(own(0)).want(nak())),
