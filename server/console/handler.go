@@ -19,6 +19,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/console/internal/manual"
 	"port67/server/reservationapi"
+	"port67/storage/configfile"
 )
 
 //go:embed static
@@ -48,7 +49,11 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 	mux.HandleFunc("POST /session", s.begin)
 	mux.HandleFunc("DELETE /session", s.end)
 	mux.Handle("GET /live", live{adminv1.NewClusterServiceClient(api)})
-	mux.Handle("GET "+manual.Path, manual.Handler{Pages: docs.Manual, Release: origin.Release})
+	mux.Handle("GET "+manual.Path, manual.Handler{
+		Pages:   docs.Manual,
+		Example: configfile.Reference(),
+		Release: origin.Release,
+	})
 	mux.Handle("/", http.FileServerFS(pages))
 	return guarded(mux), nil
 }

@@ -254,7 +254,7 @@ var table = []row{
 		"server/console", shell,
 		[]string{
 			"internal/storage/schema", "docs", "internal/origin", "proto/admin/v1", "proto/admin/v1/rest", "server/admin",
-			"server/console/internal/manual", "server/reservationapi",
+			"server/console/internal/manual", "server/reservationapi", "storage/configfile",
 		},
 		[]string{"github.com/grpc-ecosystem/grpc-gateway/v2/runtime", "google.golang.org/..."}, "REST",
 	},

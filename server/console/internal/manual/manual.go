@@ -20,6 +20,13 @@ const Path = "/manual/"
 // index is the first page.
 const index = Path + "operations/README.md"
 
+const (
+	// exampleSource is the path of the example configuration, relative to the pages.
+	exampleSource = "../storage/configfile/reference.yaml"
+	// exampleName is the name of the page that shows the example.
+	exampleName = "reference.yaml"
+)
+
 // frame surrounds each page. Its arguments are the title, the URL of the first page, the release, the links
 // to the sections, the text, and the words that were searched for.
 const frame = `<!doctype html>
@@ -46,7 +53,16 @@ const frame = `<!doctype html>
 // Handler serves the pages below Path.
 type Handler struct {
 	Pages   fs.FS
+	Example string // the example configuration, in YAML
 	Release string
+}
+
+// source returns the Markdown text of a page.
+func (h Handler) source(name string) ([]byte, error) {
+	if name == exampleName {
+		return []byte("# Example configuration\n```yaml\n" + h.Example + "```\n"), nil
+	}
+	return fs.ReadFile(h.Pages, name)
 }
 
 // ServeHTTP renders the requested page. For a page that does not exist, it shows a link to the first page.
@@ -66,7 +82,7 @@ func (h Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	status := http.StatusOK
-	source, err := fs.ReadFile(h.Pages, name)
+	source, err := h.source(name)
 	if err != nil {
 		status, source = http.StatusNotFound, []byte("# No such page\n\nSee the [list of pages]("+index+").")
 	}

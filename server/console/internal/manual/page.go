@@ -89,13 +89,18 @@ func (p *page) heading(h *ast.Heading) {
 	}
 }
 
-// link replaces a link to a file that is not served, such as source code, with its text and the file's path.
+// link points a link to the example configuration at the page of the example. It replaces a link to a file
+// that is not served, such as source code, with its text and the file's path.
 func (p *page) link(l *ast.Link) {
 	to, err := url.Parse(string(l.Destination))
 	if err != nil || to.IsAbs() || to.Path == "" || path.IsAbs(to.Path) {
 		return
 	}
 	file := path.Join(path.Dir(p.name), to.Path)
+	if file == exampleSource {
+		l.Destination = []byte(Path + exampleName)
+		return
+	}
 	if _, err := fs.Stat(p.all, file); err == nil {
 		return
 	}
