@@ -1,10 +1,10 @@
 package manual
 
 import (
-	"cmp"
 	"fmt"
 	"html"
 	"io/fs"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,8 +12,6 @@ import (
 
 const (
 	resultsMax = 30
-	// wordsMax bounds the work of a search, which needs no login.
-	wordsMax = 8
 	// excerptLen is the number of characters that a result shows on each side of the first match.
 	excerptLen = 100
 )
@@ -23,11 +21,12 @@ type section struct {
 	page, title     string // the path and the first heading of its page
 	heading, anchor string
 	text            string
-	score           int
+	summary         string  // the page's row in the list of pages; only in the first section
+	weight          float64 // the factor of its page in the score
 }
 
 // markup matches the targets of links, comments, and the characters of Markdown's syntax.
-var markup = regexp.MustCompile("\\]\\([^)]*\\)|<!--.*?-->|<br>|[`*\\[]")
+var markup = regexp.MustCompile("\\]\\([^)]*\\)|<!--.*?-->|<br>|```\\w*|[`*\\[]")
 
 // cellBorders matches what stands between the cells of a table, after white space is reduced to blanks.
 var cellBorders = regexp.MustCompile(`(?:^| )\|(?: ?(?::?---:?)? ?\|)*(?: |$)`)
@@ -56,65 +55,93 @@ func sectionsOf(name, source string) (all []section) {
 	return all
 }
 
-// rate sets the score of a section, which is 0 unless it has all words. Headings count most, and the
-// operator's guide comes before the references.
-func (s *section) rate(words []string) {
-	title, heading, text := strings.ToLower(s.title), strings.ToLower(s.heading), strings.ToLower(s.text)
-	for _, w := range words {
-		n := 20*strings.Count(heading, w) + 5*strings.Count(title, w) + min(5, strings.Count(text, w))
-		if n == 0 {
-			s.score = 0
-			return
+// pageLink matches a link to a page, up to the end of its path.
+var pageLink = regexp.MustCompile(`\]\(([^)#]+\.md)`)
+
+// summaries returns the rows of the tables on the first page, by the pages to which the rows link.
+func (h Handler) summaries() map[string]string {
+	name := strings.TrimPrefix(index, Path)
+	source, _ := fs.ReadFile(h.Pages, name) // Without that page, no page has a summary.
+	rows := map[string]string{}
+	for line := range strings.Lines(string(source)) {
+		if !strings.HasPrefix(line, "|") {
+			continue
 		}
-		s.score += n
+		for _, link := range pageLink.FindAllStringSubmatch(line, -1) {
+			rows[path.Join(path.Dir(name), link[1])] += markup.ReplaceAllString(line, "")
+		}
 	}
-	if strings.HasPrefix(s.page, "operations/") {
-		s.score *= 2
-	}
+	return rows
 }
 
-// excerpt returns the text around the first occurrence of a word, as HTML.
-func (s *section) excerpt(word string) string {
-	text := strings.Join(strings.Fields(markup.ReplaceAllString(s.text, "")), " ")
-	text = strings.Trim(cellBorders.ReplaceAllString(text, " · "), " ·")
-	at := regexp.MustCompile("(?i)" + regexp.QuoteMeta(word)).FindStringIndex(text)
-	if at == nil {
-		at = []int{0, 0}
-	}
-	before, after := []rune(text[:at[0]]), []rune(text[at[1]:])
-	if len(before) > excerptLen {
-		before = append([]rune("…"), before[len(before)-excerptLen:]...)
-	}
-	if len(after) > excerptLen {
-		after = append(after[:excerptLen], '…')
-	}
-	return html.EscapeString(string(before)) + "<b>" + html.EscapeString(text[at[0]:at[1]]) + "</b>" +
-		html.EscapeString(string(after))
-}
-
-// results returns the sections that contain all words of a query, the best first, as HTML.
-func (h Handler) results(query string) string {
-	words := strings.Fields(strings.ToLower(strings.ToValidUTF8(query, " ")))
-	words = words[:min(len(words), wordsMax)]
-	var found []section
+// sections returns the sections of all pages. The operator's guide weighs most. The pages that the first page
+// does not list, such as the design pages, weigh least.
+func (h Handler) sections() (all []section) {
+	summaries := h.summaries()
 	_ = fs.WalkDir(h.Pages, ".", func(name string, _ fs.DirEntry, _ error) error { // The function never fails.
 		source, _ := fs.ReadFile(h.Pages, name) // A folder has no sections.
-		for _, s := range sectionsOf(name, string(source)) {
-			if s.rate(words); s.score > 0 {
-				found = append(found, s)
+		weight := 0.5
+		if strings.HasPrefix(name, "operations/") && Path+name != index {
+			weight = 1
+		} else if summaries[name] != "" {
+			weight = 0.75
+		}
+		for i, s := range sectionsOf(name, string(source)) {
+			s.weight = weight
+			if i == 0 {
+				s.summary = summaries[name]
 			}
+			all = append(all, s)
 		}
 		return nil
 	})
+	return all
+}
+
+// firstPlace returns the place of the first of the words that a text has, and prefers whole words.
+func firstPlace(text string, words []word) span {
+	var whole, inside []span
+	for _, w := range words {
+		whole = append(whole, w.whole(text)...)
+		inside = append(inside, occurrences(text, w.typed)...)
+	}
+	return slices.Concat(whole, inside, []span{{}})[0]
+}
+
+// excerpt returns the text around one of the words, as HTML.
+func (s *section) excerpt(words []word) string {
+	text := strings.Join(strings.Fields(markup.ReplaceAllString(s.text, "")), " ")
+	text = strings.Trim(cellBorders.ReplaceAllString(text, " · "), " ·")
+	at := firstPlace(lower(text), words)
+	before := []rune(text[:at.from])
+	if len(before) > excerptLen {
+		before = append([]rune("…"), before[len(before)-excerptLen:]...)
+	}
+	after := []rune(text[at.to:])
+	if len(after) > excerptLen {
+		after = append(after[:excerptLen], '…')
+	}
+	return html.EscapeString(string(before)) + "<b>" + html.EscapeString(text[at.from:at.to]) + "</b>" +
+		html.EscapeString(string(after))
+}
+
+// results returns the sections that answer a query, the best first, as HTML.
+func (h Handler) results(query string) string {
+	words := wordsOf(query)
+	found := rank(h.sections(), words)
 	if len(found) == 0 {
-		return "<h1>Search</h1><p>No section contains all of these words. Try fewer or shorter words.</p>"
+		return "<h1>Search</h1><p>No section contains any of these words. Try other or shorter words.</p>"
 	}
-	slices.SortStableFunc(found, func(a, b section) int { return cmp.Compare(b.score, a.score) })
 	var out strings.Builder
-	for _, s := range found[:min(len(found), resultsMax)] {
-		title := strings.Join(slices.Compact([]string{s.title, s.heading}), ": ")
-		fmt.Fprintf(&out, `<li><a href="%s%s#%s">%s</a><p>%s</p>`, Path, s.page, s.anchor, html.EscapeString(title),
-			s.excerpt(words[0]))
+	out.WriteString("<h1>Search</h1>")
+	if found[0].missing > 0 {
+		out.WriteString("<p>No section contains all of these words. These sections contain some of them.</p>")
 	}
-	return `<h1>Search</h1><ol class="found">` + out.String() + "</ol>"
+	out.WriteString(`<ol class="found">`)
+	for _, m := range found[:min(len(found), resultsMax)] {
+		title := strings.Join(slices.Compact([]string{m.title, m.heading}), ": ")
+		fmt.Fprintf(&out, `<li><a href="%s%s#%s">%s</a><p>%s</p>`, Path, m.page, m.anchor, html.EscapeString(title),
+			m.excerpt(words))
+	}
+	return out.String() + "</ol>"
 }
