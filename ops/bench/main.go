@@ -222,7 +222,8 @@ func run(ctx context.Context, opts options) (err error) {
 		return nil
 	}
 	err = measureCentres(ctx, opts, found) // After an error, the earlier results are still reported.
-	return errors.Join(err, tell(found, opts), checkSecs(found), checkLookUps(found), checkCentre(found))
+	return errors.Join(err, tell(found, opts),
+		checkFailover(found), checkSecs(found), checkLookUps(found), checkCentre(found))
 }
 
 // keep saves the results, if a file is given.

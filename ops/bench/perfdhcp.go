@@ -120,19 +120,44 @@ func failover(ctx context.Context, b *testbed, rate int) (time.Duration, error) 
 	killed := make(chan error, 1)
 	timer := time.AfterFunc(3*time.Second, func() { killed <- b.lab.Node(leader).Kill() })
 	defer timer.Stop()
+	const period = 8 * time.Second
+	end := time.Duration(time.Now().Add(period).UnixNano()) // on the clock of the sample
 	o, err := sampled(b, func() (runResult, error) {
-		return hit(ctx, b, 8*time.Second, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(1<<22), "-W", "3000000", "-p", "8",
+		return hit(ctx, b, period, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(1<<22), "-W", "3000000", "-p", "8",
 			"-d", "5")
 	})
 	if err != nil {
 		return 0, err
 	}
-	slices.Sort(o.acked)
-	pause := time.Duration(0)
-	for i := 1; i < len(o.acked); i++ {
-		pause = max(pause, o.acked[i]-o.acked[i-1])
+	return longestPause(o.acked, end), <-killed
+}
+
+// longestPause returns the longest time between two ACKs, or between the last ACK and the end of the load.
+func longestPause(acked []time.Duration, end time.Duration) (pause time.Duration) {
+	instants := append(slices.Clone(acked), end)
+	slices.Sort(instants)
+	for i := 1; i < len(instants); i++ {
+		pause = max(pause, instants[i]-instants[i-1])
 	}
-	return pause, <-killed
+	return pause
+}
+
+// failoverMedianMax is the usual duration of a failover that the README states. A single failover under load
+// may take 2 s, and the lab judges that limit.
+const failoverMedianMax = 1500 * time.Millisecond
+
+func failoverSeconds(f figures) float64 { return f.Failover.Seconds() }
+
+// checkFailover returns an error for each subject whose median failover exceeds its limit.
+func checkFailover(found map[string][]figures) (err error) {
+	each(found, func(s subject, _ string, rounds []figures) {
+		median := seriesOf(rounds, failoverSeconds).median()
+		if median > failoverMedianMax.Seconds() {
+			err = errors.Join(err, fmt.Errorf("%s: the median of %d failovers is %.2f s, want at most %v",
+				s.name, len(rounds), median, failoverMedianMax))
+		}
+	})
+	return err
 }
 
 // perfdhcp runs one rate for a while.

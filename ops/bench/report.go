@@ -124,7 +124,7 @@ func rates(found map[string][]figures) table.Writer {
 				clean.ratio(seriesOf(found[protocol+keaSingle], cleanRate)),
 				strings.ReplaceAll(seriesOf(rounds, func(f figures) float64 { return f.Hall.Seconds() }).orNone(1),
 					fmt.Sprintf("%.1f", hallMax.Seconds()), fmt.Sprint("over ", hallMax.Seconds())),
-				seriesOf(rounds, func(f figures) float64 { return f.Failover.Seconds() }).orNone(2), s.commit,
+				seriesOf(rounds, failoverSeconds).orNone(2), s.commit,
 			})
 		}
 	})

@@ -32,9 +32,9 @@ subnets:
 `
 
 const (
-	// pauseMax is the longest pause between two new bindings when one of three nodes fails. A test that judges
-	// this pause runs alone.
-	pauseMax = 1500 * time.Millisecond
+	// pauseMax is the longest pause between two new bindings when one of three nodes fails under load, as the
+	// README states it. The benchmark judges the median by 1.5 s. A test that judges this pause runs alone.
+	pauseMax = 2 * time.Second
 	// quorumBack is the longest time from the return of a majority to the next new binding.
 	quorumBack = 3 * time.Second
 )

@@ -14,8 +14,8 @@ import (
 	"port67/ops/load"
 )
 
-// roomPause is the longest pause between two new bindings when two of five nodes fail. It is longer than
-// pauseMax, because the election needs all three other nodes, and distance lengthens their timeouts.
+// roomPause is the longest pause between two new bindings when two of five nodes fail. The election needs all
+// three other nodes, and distance lengthens their timeouts.
 const roomPause = 2 * time.Second
 
 // TestRooms measures the figures in docs/datacentre.md for a cluster of five nodes in three rooms. The first

@@ -15,7 +15,7 @@ import (
 
 // takeoverMax is the longest time without a working holder. If the holder was the leader, an election comes
 // first, and the new leader then waits a second for contact with the holder.
-const takeoverMax = pauseMax + time.Second
+const takeoverMax = 2500 * time.Millisecond
 
 // Clients see the service address as their server. One node holds the address, and another node takes it over
 // soon after the holder is killed, paused, partitioned or terminated. Clients keep renewing with the same
