@@ -4,7 +4,9 @@
 # make check      run the quick checks: formatting, linter, unit tests without the race detector
 # make test       run the unit tests, with a sample of the bulk tests
 # make ci         run the other checks for every change: linters, compatibility, bulk tests, race detector, a dozen tests of the lab (root)
+# make ci-parts   list the parts of make ci, in JSON; to run one part: make ci PART=lint
 # make verify     run everything: the checks above, the whole lab, chaos, planted bugs, fuzz inputs, Terraform, manifests (root)
+# make verify AGAIN=1  run only what has failed or has not run since the last plain make verify (root)
 # make build      build bin/port67d, bin/dhcpctl, and the manual pages in build/man
 # make install    install the programs, the systemd unit and the documentation under PREFIX, by default /usr/local (root)
 # make lint       run golangci-lint, without changing files
@@ -60,7 +62,7 @@ export CGO_ENABLED = 0
 
 .PHONY: help demo run check test ci verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
 	stages conformance firmware recordings mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
-	vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-ci packages-verify
+	ci-parts vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-ci packages-verify
 
 help:
 	@sed -n 's/^# make /make /p' Makefile
@@ -90,7 +92,7 @@ formatted:
 
 # internal/test/suite runs the parts of these targets. They do not ask git for the version, because git refuses root in a
 # clone that belongs to another user.
-SUITES := test ci verify lab race
+SUITES := test ci ci-parts verify lab race
 $(SUITES): GOFLAGS += -buildvcs=false
 # Property tests play the same cases in every run. RAPID_SEED=0 draws new cases.
 $(SUITES): export RAPID_SEED ?= 67
@@ -98,7 +100,7 @@ $(SUITES): export PATH := $(PATH):$(CURDIR)/build/bin
 $(SUITES):
 	@[ "$$(id -u)" != 0 ] || [ -e /etc/ssl/certs/ca-certificates.crt ] || ! command -v apt-get >/dev/null || .ci/packages ca-certificates
 	@GOGC=400 $(GO) build -o build/suite ./internal/test/suite
-	@exec build/suite $(if $(JOBS),-jobs $(JOBS)) -run '$(LAB)' $@
+	@exec build/suite $(if $(JOBS),-jobs $(JOBS)) $(if $(AGAIN),-again='$(AGAIN)') -part '$(PART)' -run '$(LAB)' $@
 
 upgrades:
 	@$(MAKE) --no-print-directory lab LAB=TestUpgrade_P16 LAB_FULL=1
@@ -260,6 +262,7 @@ packages-test:
 packages-ci:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client tshark \
 		nftables iproute2 systemd chromium procps prometheus
+	@type node npm >/dev/null 2>&1 || .ci/packages nodejs npm
 
 packages-verify:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client bird2 \

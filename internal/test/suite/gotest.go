@@ -17,21 +17,32 @@ import (
 type goTest struct {
 	dir      string   // of the module; empty for the main module
 	flags    []string // also needed by the command that repeats a test
-	filter   []string // -run and -skip
+	only     string   // the pattern of -run, for top-level tests
+	skip     string   // the pattern of -skip
 	packages []string
 	prefix   string // the prefix of the command that repeats a test, such as "sudo "
 	short    bool   // bulk tests play a sample
 	cached   bool   // Go may repeat the result of a package that has not changed
+
+	mayBeEmpty bool // the call passes even if it runs no test
 }
 
 // part returns a part that consists of this call.
 func (g goTest) part(name string) part { return part{name, g.run} }
 
-// run calls go test and returns one result for each top-level test.
+// run returns one result for each top-level test.
 func (g goTest) run(ctx context.Context, log io.Writer) []result {
+	if recorderOf(ctx).continues() {
+		return g.runRemaining(ctx, log)
+	}
+	return g.runAll(ctx, log)
+}
+
+// runAll calls go test, regardless of earlier results.
+func (g goTest) runAll(ctx context.Context, log io.Writer) []result {
 	// Many tests wait for clocks and disks, so four run at a time. The linter includes go vet.
 	argv := slices.Concat([]string{"go", "test", "-json", "-vet=off", "-p=4", "-parallel=4", "-timeout=15m"},
-		g.flags, g.filter, g.packages)
+		g.flags, []string{"-run=" + g.only, "-skip=" + g.skip}, g.packages)
 	if slices.Contains(g.flags, "-race") {
 		// The detector makes tests compute instead of wait, so further packages would only starve their timers.
 		argv[slices.Index(argv, "-p=4")] = "-p=2"
@@ -47,7 +58,12 @@ func (g goTest) run(ctx context.Context, log io.Writer) []result {
 		g.compile(ctx, log)
 	}
 	cmd := g.command(ctx, argv)
-	events := &eventReader{call: g, log: log, running: map[testID]*strings.Builder{}}
+	events := &eventReader{
+		call:    g,
+		log:     log,
+		settle:  func(r result) result { return settle(ctx, r) },
+		running: map[testID]*strings.Builder{},
+	}
 	cmd.Stdout, cmd.Stderr = events, events
 	return events.finish(cmd.Run())
 }
@@ -95,10 +111,14 @@ type event struct{ Action, Package, Test, Output, FailedBuild string }
 // testID names a top-level test, or a whole package if test is empty.
 type testID struct{ pkg, test string }
 
+// String returns the name of the test's result.
+func (id testID) String() string { return strings.TrimSpace(id.pkg + " " + id.test) }
+
 // eventReader is a writer that turns the output of go test -json into results and a plain log.
 type eventReader struct {
 	call    goTest
 	log     io.Writer
+	settle  func(result) result
 	partial []byte                      // the start of the next line
 	running map[testID]*strings.Builder // the output so far
 	other   strings.Builder             // the output of the go command and the compiler
@@ -171,7 +191,7 @@ func (r *eventReader) endPackage(e event, s status) {
 
 // end records a result, and writes the output of the test to the log in one piece.
 func (r *eventReader) end(id testID, s status) {
-	res := result{name: strings.TrimSpace(id.pkg + " " + id.test), status: s}
+	res := result{name: id.String(), status: s}
 	res.repeat = r.call.repeat(id.pkg, id.test)
 	if s != passed {
 		res.output = r.running[id].String()
@@ -181,13 +201,13 @@ func (r *eventReader) end(id testID, s status) {
 	}
 	fmt.Fprint(r.log, r.running[id])
 	delete(r.running, id)
-	r.results = append(r.results, res)
+	r.results = append(r.results, r.settle(res))
 }
 
 // finish returns the results. err is the error from go test. A call that fails without a failed test is a
 // failure, and so is a call that runs no test.
 func (r *eventReader) finish(err error) []result {
-	if len(r.blamed) > 0 || err == nil && len(r.results) > 0 {
+	if len(r.blamed) > 0 || err == nil && (len(r.results) > 0 || r.call.mayBeEmpty) {
 		return r.results
 	}
 	why := "no test has run"

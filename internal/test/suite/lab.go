@@ -33,18 +33,19 @@ type labRun struct {
 func (l *labRun) run(ctx context.Context, log io.Writer) []result {
 	top, _, _ := strings.Cut(l.pattern, "/")
 	tests, err := findLabTests(labPackages(), top, l.quick)
+	kept, tests := splitTests(ctx, tests, labTest.resultName)
 	if err == nil {
 		// The name lets the next lab remove the folder if this process is killed.
 		l.folder, err = os.MkdirTemp("", fmt.Sprintf("p67-%d-programs-", os.Getpid()))
 		defer os.RemoveAll(l.folder)
 	}
-	if err == nil {
+	if err == nil && len(tests) > 0 {
 		err = l.compile(ctx, tests)
 	}
 	if err != nil {
-		return []result{{name: "lab", status: failed, output: err.Error(), repeat: "sudo make lab"}}
+		return append(kept, result{name: "lab", status: failed, output: err.Error(), repeat: "sudo make lab"})
 	}
-	return l.schedule(ctx, tests, func(t labTest) result { return l.runTest(ctx, t, log) })
+	return append(kept, l.schedule(ctx, tests, func(t labTest) result { return l.runTest(ctx, t, log) })...)
 }
 
 // schedule runs the tests in their order, as many at a time as their weights allow.
@@ -60,7 +61,7 @@ func (l *labRun) schedule(ctx context.Context, tests []labTest, run func(labTest
 	for i, t := range tests {
 		weight := t.need.weight(l.jobs)
 		if slots.Acquire(ctx, weight) != nil {
-			results[i] = result{name: t.name, status: skipped, output: "the run was interrupted"}
+			results[i] = result{name: t.resultName(), status: skipped, output: interruption}
 			continue
 		}
 		if t.need != first {
@@ -75,6 +76,7 @@ func (l *labRun) schedule(ctx context.Context, tests []labTest, run func(labTest
 		})
 	}
 	all.Wait()
+	start() // An earlier run may have left no test that starts this work.
 	background.Wait()
 	return results
 }
@@ -109,7 +111,8 @@ func (l *labRun) runTest(ctx context.Context, t labTest, log io.Writer) result {
 	cmd.Dir, cmd.Env = t.dir, append(cmd.Env, "LAB_PROGRAMS="+l.folder)
 	began := time.Now()
 	out, err := cmd.CombinedOutput()
-	r, took := judgeLabTest(t, string(out), err), time.Since(began).Round(time.Second)
+	took := time.Since(began).Round(time.Second)
+	r := settle(ctx, judgeLabTest(t, string(out), err))
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -125,7 +128,7 @@ func (l *labRun) runTest(ctx context.Context, t labTest, log io.Writer) result {
 
 // judgeLabTest returns the result of a test from its verbose output and from how its process has ended.
 func judgeLabTest(t labTest, out string, err error) result {
-	r := result{name: "port67/" + t.dir + " " + t.name, repeat: `sudo make lab LAB='` + t.name + `\b'`}
+	r := result{name: t.resultName(), repeat: `sudo make lab LAB='` + t.name + `\b'`}
 	switch {
 	case err == nil && strings.Contains(out, "\n--- PASS: "+t.name+" "):
 		return r

@@ -41,6 +41,8 @@ type labTest struct {
 	quick     bool // make ci runs it
 }
 
+func (t labTest) resultName() string { return testID{"port67/" + t.dir, t.name}.String() }
+
 // labPackages returns the folders that have such tests.
 func labPackages() []string {
 	return []string{"ops/lab", "ops/conformance", "ops/conformance/table6", "ops/takeover"}
@@ -85,7 +87,7 @@ func labTestsIn(file string) (tests []labTest, _ error) {
 	}
 	for _, d := range parsed.Decls {
 		f, ok := d.(*ast.FuncDecl)
-		if !ok || f.Recv != nil || !strings.HasPrefix(f.Name.Name, "Test") || f.Name.Name == "TestMain" {
+		if !ok || !isTest(f) {
 			continue
 		}
 		t := labTest{dir: filepath.Dir(file), name: f.Name.Name, need: light}

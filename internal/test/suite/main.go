@@ -2,22 +2,25 @@
 // one line when the part ends, and a summary with a command that repeats each failed test. The full output of
 // each part is in build/logs.
 //
-//	main.go     the command line
-//	plan.go     which parts there are, and which of them run at the same time
-//	part.go     runs one part, and the commands in it
-//	progress.go shows how far a part has got
-//	unit.go     divides the unit tests between make test and make ci
-//	gotest.go   reads the results of go test
-//	labtests.go finds the tests of the lab, and what each needs
-//	lab.go      runs the tests of the lab, several at a time
-//	host.go     checks that the tests have not changed the machine
-//	summary.go  the end of the output
+//	main.go      the command line
+//	plan.go      which parts there are, and which of them run at the same time
+//	part.go      runs one part, and the commands in it
+//	progress.go  shows how far a part has got
+//	unit.go      divides the unit tests between make test and make ci
+//	gotest.go    reads the results of go test
+//	journal.go   records the results of make verify, so that a later run can continue
+//	remaining.go finds the tests that such a run still needs
+//	labtests.go  finds the tests of the lab, and what each needs
+//	lab.go       runs the tests of the lab, several at a time
+//	host.go      checks that the tests have not changed the machine
+//	summary.go   the end of the output
 //
 // This package is test machinery.
 package main
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -32,16 +35,27 @@ func main() {
 	jobs := flag.Int("jobs", min(labsPerProcessor*runtime.GOMAXPROCS(0), 16),
 		"how many light tests of the lab run at the same time")
 	only := flag.String("run", ".", "with lab: only the tests that match this `pattern`, as in go test -run")
+	again := flag.Bool("again", false, "with verify: only what has failed or has not run")
+	onePart := flag.String("part", "", "with ci: only the part of this `name`")
 	flag.Parse()
-	s := &suite{out: os.Stdout, logs: "build/logs", jobs: max(*jobs, 1)}
+	s := &suite{out: os.Stdout, logs: "build/logs", jobs: max(*jobs, 1), again: *again}
+	if flag.Arg(0) == "ci-parts" {
+		names, _ := json.Marshal(s.ciNames()) // Strings cannot fail.
+		fmt.Printf("%s\n", names)
+		return
+	}
 	s.cached = flag.Arg(0) == "test" && os.Getenv("CI") == ""
 	plan := map[string]func(context.Context){
-		"test": s.test, "ci": s.ci, "verify": s.verify,
-		"race": func(ctx context.Context) { s.play(ctx, race(false)) },
-		"lab":  func(ctx context.Context) { s.labAlone(ctx, *only) },
+		"test":   s.test,
+		"ci":     func(ctx context.Context) { s.ci(ctx, *onePart) },
+		"verify": s.verify,
+		"race":   func(ctx context.Context) { s.play(ctx, race(false)) },
+		"lab":    func(ctx context.Context) { s.labAlone(ctx, *only) },
 	}[flag.Arg(0)]
-	if plan == nil || flag.NArg() != 1 {
-		fmt.Fprintln(os.Stderr, "usage: suite [-jobs N] [-run PATTERN] test|ci|verify|race|lab")
+	misplaced := *again && flag.Arg(0) != "verify" || *onePart != "" && flag.Arg(0) != "ci"
+	if plan == nil || flag.NArg() != 1 || misplaced {
+		fmt.Fprintln(os.Stderr, "usage: suite [-jobs N] TARGET\n"+
+			"targets: test, [-part NAME] ci, ci-parts, [-again] verify, race, [-run PATTERN] lab")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -53,7 +67,7 @@ func main() {
 	plan(ctx)
 	interrupted := ctx.Err() != nil
 	stop()
-	if !summarize(s.out, s.results, time.Since(began)) || interrupted {
+	if !s.summarize(time.Since(began)) || interrupted {
 		os.Exit(1)
 	}
 }

@@ -29,6 +29,11 @@ type result struct {
 	output string // what a failed test printed, or why a test was skipped
 	repeat string // the command that runs only this test
 	log    string // the file with the full output of the part
+	part   string
+
+	settled bool   // the result is final; see settle
+	kept    bool   // the result comes from an earlier run
+	commit  string // of that run
 }
 
 // part is a step of a run with its own lines in the output and its own log.
@@ -44,6 +49,10 @@ type suite struct {
 	jobs int
 	// cached lets Go repeat the results of unit tests in packages that have not changed.
 	cached bool
+	// commit is the commit that make verify tests.
+	commit string
+	// again lets make verify keep the results of its earlier runs.
+	again bool
 
 	mu      sync.Mutex
 	results []result
@@ -54,30 +63,38 @@ func (s *suite) play(ctx context.Context, parts ...part) bool {
 	ok := true
 	for _, p := range parts {
 		if ctx.Err() != nil {
-			s.record(result{name: p.name, status: skipped, output: "the run was interrupted"})
+			s.record(result{name: p.name, status: skipped, output: interruption})
 			ok = false
+			continue
+		}
+		r := recorder{recorderOf(ctx).journal, p.name}
+		// A skipped part has reached no verdict, so it has not run.
+		earlier, found := r.earlier(p.name)
+		if found && earlier.status == passed {
+			earlier.part = p.name
+			s.record(earlier)
+			s.printf("kept   %s\n", p.name)
 			continue
 		}
 		s.printf("start  %s\n", p.name)
 		began := time.Now()
-		results := s.logged(ctx, p)
+		results := s.logged(withRecorder(ctx, r), p)
 		s.record(results...)
-		n := count(results)
-		tests := ""
-		if len(results) > 1 {
-			tests = "  " + n.String()
-		}
-		s.printf("%-6s %-15s %6s%s\n", n.word(), p.name, time.Since(began).Round(time.Second), tests)
-		ok = ok && n[failed] == 0
+		s.printf("%s\n", endOfPart(p.name, results, time.Since(began)))
+		ok = ok && count(results)[failed] == 0
 	}
 	return ok
 }
 
-// logged runs a part with its log file.
+// logged runs a part with its log file, and settles the results.
 func (s *suite) logged(ctx context.Context, p part) []result {
 	file := filepath.Join(s.logs, p.name+".log")
-	_ = os.MkdirAll(s.logs, 0o755) // Create reports a missing folder.
-	log, err := os.Create(file)
+	_ = os.MkdirAll(s.logs, 0o755) // OpenFile reports a missing folder.
+	mode := os.O_TRUNC
+	if recorderOf(ctx).continues() {
+		mode = os.O_APPEND // The log has the output of the kept results.
+	}
+	log, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|mode, 0o666)
 	if err != nil {
 		return []result{{name: p.name, status: failed, output: err.Error(), repeat: "sudo make clean"}}
 	}
@@ -87,7 +104,9 @@ func (s *suite) logged(ctx context.Context, p part) []result {
 	results := p.run(ctx, io.MultiWriter(log, &last))
 	stop()
 	for i := range results {
+		results[i] = settle(ctx, results[i])
 		results[i].log = file
+		results[i].part = p.name
 	}
 	return results
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -27,15 +28,40 @@ func (s *suite) test(ctx context.Context) {
 }
 
 // ci runs make ci, which checks every change together with make test. Nothing computes next to the tests that
-// run against the real clock.
-func (s *suite) ci(ctx context.Context) {
+// run against the real clock. If only is set, ci runs just the part of that name.
+func (s *suite) ci(ctx context.Context, only string) {
+	selected := slices.DeleteFunc(s.ciParts(), func(p part) bool { return p.name != only })
+	if only != "" && len(selected) == 0 {
+		why := fmt.Sprintf("%q is not a part of make ci: use one of %s", only, strings.Join(s.ciNames(), ", "))
+		s.record(result{name: "ci", status: failed, output: why, repeat: "make ci-parts"})
+		return
+	}
 	if !s.needRoot("ci") || !s.play(ctx, install("packages-ci")) {
 		return
 	}
 	host := unchanged(watched(), "sudo make ci")
-	together(func() { s.play(ctx, staticChecks()...) }, func() { s.play(ctx, target("race-build")) })
+	if only == "" {
+		together(func() { s.play(ctx, staticChecks()...) }, func() { s.play(ctx, target("race-build")) })
+		selected = s.ciTests()
+	}
+	s.play(ctx, append(selected, host)...)
+}
+
+// ciParts returns the parts of make ci. The GitHub workflow starts a job for each, so a new check belongs in
+// staticChecks or in ciTests.
+func (s *suite) ciParts() []part { return slices.Concat(staticChecks(), s.ciTests()) }
+
+func (s *suite) ciNames() (names []string) {
+	for _, p := range s.ciParts() {
+		names = append(names, p.name)
+	}
+	return names
+}
+
+// ciTests returns the parts of make ci that need the machine for themselves.
+func (s *suite) ciTests() []part {
 	lab := &labRun{pattern: ".", jobs: s.jobs, quick: true, echo: io.Discard}
-	s.play(ctx, bulkUnit(), race(true), part{"lab", lab.run}, host)
+	return []part{bulkUnit(), race(true), {"lab", lab.run}}
 }
 
 // staticChecks returns the linters, the type checks, the compatibility check and the tests of the alerts.
@@ -43,12 +69,28 @@ func staticChecks() []part {
 	return []part{target("formatted"), target("lint"), target("scripts"), target("compat"), target("alerts")}
 }
 
-// verify runs make verify, which has everything. Most lab tests wait for much of their time, and the parts
-// that only compute use that time at a low priority. Tests with tight limits get the machine for themselves.
+// verify runs make verify, and records the results. The packages are checked in every run, because a later
+// commit may need more of them.
 func (s *suite) verify(ctx context.Context) {
-	if !s.needRoot("verify") || !s.play(ctx, install("packages-verify")) {
+	if !s.needRoot("verify") {
 		return
 	}
+	s.commit = currentCommit(".")
+	j, err := openJournal(journalFile, s.commit, s.again)
+	if err == nil {
+		if s.play(ctx, install("packages-verify")) {
+			s.everything(withRecorder(ctx, recorder{journal: j}))
+		}
+		err = j.close()
+	}
+	if err != nil {
+		s.record(result{name: journalFile, status: failed, output: err.Error(), repeat: "sudo make verify AGAIN=1"})
+	}
+}
+
+// everything plays the parts of make verify. Most lab tests wait for much of their time, and the parts that
+// only compute use that time at a low priority. Tests with tight limits get the machine for themselves.
+func (s *suite) everything(ctx context.Context) {
 	host := unchanged(watched(), "sudo make verify")
 	s.play(ctx, goTest{packages: []string{"./..."}}.part("unit"))
 	s.play(ctx, part{"lab", (&labRun{pattern: ".", jobs: s.jobs, echo: io.Discard, meanwhile: func() {
@@ -127,16 +169,16 @@ func race(quick bool) part {
 		}
 		flags := []string{"-race"}
 		// These tests derive keys from passphrases, which takes minutes under the race detector.
-		const passphrases = "-skip=^TestScripts$/^backup$|^TestRestore_ByPassphrase$"
+		const passphrases = "^TestScripts$/^backup$|^TestRestore_ByPassphrase$"
 		skip := passphrases
 		if quick {
 			skip, concurrent = skip+"|"+bulky, slices.DeleteFunc(concurrent, outsideNode.MatchString)
 		}
 		// The package storage is pure, but these tests read its state while it changes.
-		const readers = "-run=^Test(Views_BesideEachOther|Apply_AnyHistory)_"
+		const readers = "^Test(Views_BesideEachOther|Apply_AnyHistory)_"
 		return slices.Concat(
-			goTest{flags: flags, filter: []string{skip}, packages: concurrent}.run(ctx, log),
-			goTest{flags: flags, filter: []string{readers}, packages: []string{"./storage"}}.run(ctx, log))
+			goTest{flags: flags, skip: skip, packages: concurrent}.run(ctx, log),
+			goTest{flags: flags, only: readers, packages: []string{"./storage"}}.run(ctx, log))
 	}}
 }
 

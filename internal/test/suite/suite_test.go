@@ -85,7 +85,7 @@ func TestSuite_Output(t *testing.T) {
 		step("good", "make good", []string{"echo", "only in the log"}),
 		step("bad", "make bad", []string{"sh", "-c", "seq 50; echo '  a_test.go:7: got 1'; seq 50; exit 1"}),
 		part{"advice", func(context.Context, io.Writer) []result { return []result{{status: skipped}} }})
-	if green := summarize(&out, s.results, time.Minute); ok || green {
+	if green := s.summarize(time.Minute); ok || green {
 		t.Errorf("play = %t, summarize = %t, want false for both", ok, green)
 	}
 	want := `(?s)^start  good\nok     good +\d+s\nstart  bad\nFAIL   bad +\d+s\nstart  advice\nskip .*` +
@@ -122,7 +122,8 @@ func TestVulnerabilities_FindingFailsTheRun(t *testing.T) {
 func TestSuite_NamesMissingPrivilegesOnce(t *testing.T) {
 	var out strings.Builder
 	unprivileged := result{name: "TestA", status: skipped, output: "a_test.go:7: " + privilege.Missing}
-	green := summarize(&out, []result{unprivileged, {name: "TestB"}, unprivileged}, time.Second)
+	s := &suite{out: &out, results: []result{unprivileged, {name: "TestB"}, unprivileged}}
+	green := s.summarize(time.Second)
 	want := "\n--- skip 2 of the tests\n    " + privilege.Missing + "\n\ntook 1s\n1 passed, 0 failed, 2 skipped\n"
 	if !green || out.String() != want {
 		t.Errorf("green = %t with\n%s\nwant true with\n%s", green, &out, want)
@@ -306,5 +307,14 @@ func TestDividePackages_MakeTestHasTheClusterAndTheImporters(t *testing.T) {
 	got := dividePackages(strings.Join(want, " [testing][]\n") + " [testing][]\n")
 	if !slices.Equal(got.quick, want) {
 		t.Errorf("got %v in make test, want %v", got.quick, want)
+	}
+}
+
+// A misspelt part must not give a green job that has checked nothing.
+func TestCI_RefusesAnUnknownPart(t *testing.T) {
+	s := &suite{out: io.Discard}
+	s.ci(t.Context(), "lnit")
+	if count(s.results) != (tally{failed: 1}) || !strings.Contains(s.results[0].output, "lint") {
+		t.Errorf("got %+v, want one failure that names the parts", s.results)
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -38,12 +39,37 @@ func (n tally) word() string {
 	return "ok"
 }
 
-// summarize prints the output of the skipped and the failed tests, then the commands that repeat the failed
-// tests, then the numbers. It reports whether the run is green.
-func summarize(w io.Writer, results []result, took time.Duration) bool {
+// endOfPart returns the line for a part that has ended. Its verdict and numbers omit the kept results.
+func endOfPart(name string, results []result, took time.Duration) string {
+	ran := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.kept })
+	kept := len(results) - len(ran)
+	if kept > 0 && len(ran) == 0 {
+		return "kept   " + name
+	}
+	n := count(ran)
+	word := n.word()
+	if n[failed] == 0 && slices.ContainsFunc(ran, result.interrupted) {
+		word = "stop"
+	}
+	line := fmt.Sprintf("%-6s %-15s %6s", word, name, took.Round(time.Second))
+	if len(results) > 1 {
+		line += "  " + n.String()
+	}
+	if kept > 0 {
+		line += fmt.Sprintf("; %d kept", kept)
+	}
+	return line
+}
+
+// summarize prints the output of the skipped and the failed tests, the origin of the kept results, the
+// commands that repeat the failed tests, and the numbers. It reports whether the run is green.
+func (s *suite) summarize(took time.Duration) bool {
+	w := s.out
+	results := s.results
 	for _, r := range withoutRepeatedSkips(results) {
 		fmt.Fprintf(w, "\n--- %s %s\n%s", count([]result{r}).word(), r.name, excerpt(r.output, r.log))
 	}
+	printKept(w, results, s.commit)
 	n := count(results)
 	if n[failed] > 0 {
 		fmt.Fprintln(w, "\nFailed tests, each with the command that repeats it:")
@@ -53,15 +79,62 @@ func summarize(w io.Writer, results []result, took time.Duration) bool {
 			fmt.Fprintf(w, "  %s\n%s      %s\n", r.name, firstMessages(r.output), r.repeat)
 		}
 	}
+	interrupted := slices.ContainsFunc(results, result.interrupted)
+	if s.commit != "" && (n[failed] > 0 || interrupted) {
+		fmt.Fprintln(w, "\nTo run only what has failed or has not run: sudo make verify AGAIN=1")
+	}
 	fmt.Fprintf(w, "\ntook %v\n%v\n", took.Round(time.Second), n)
 	return n[failed] == 0
 }
 
+// printKept prints how many results of each part come from which commit.
+func printKept(w io.Writer, results []result, current string) {
+	kept := map[string]map[string]int{} // by commit and part
+	for _, r := range results {
+		if !r.kept {
+			continue
+		}
+		if kept[r.commit] == nil {
+			kept[r.commit] = map[string]int{}
+		}
+		kept[r.commit][r.part]++
+	}
+	if len(kept) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\nThis run tested %s, and kept these results; %s names each test:\n", current, journalFile)
+	for _, commit := range slices.Sorted(maps.Keys(kept)) {
+		var parts []string
+		for _, name := range slices.Sorted(maps.Keys(kept[commit])) {
+			parts = append(parts, fmt.Sprint(name, " ", kept[commit][name]))
+		}
+		fmt.Fprintf(w, "  from %s (%s): %s\n", commit, describeCommit(commit, current), strings.Join(parts, ", "))
+	}
+}
+
+// describeCommit compares the commit of a kept result with the current commit. Two dirty trees at one commit
+// may differ, so neither counts as the other.
+func describeCommit(commit, current string) string {
+	base, dirty := strings.CutSuffix(commit, dirtyMark)
+	switch {
+	case commit == unknownCommit || current == unknownCommit:
+		return "possibly an earlier commit"
+	case base != strings.TrimSuffix(current, dirtyMark):
+		return "an earlier commit"
+	case dirty:
+		return "this commit, with uncommitted changes that may have differed"
+	case commit != current:
+		return "this commit, without the uncommitted changes"
+	}
+	return "this commit"
+}
+
 // withoutRepeatedSkips returns the skipped results and then the failed results. One result stands for all
-// tests that were skipped for lack of privileges, and one for all postponed bulk tests.
+// tests that were skipped for lack of privileges, one for all postponed bulk tests, and one for all
+// interrupted tests.
 func withoutRepeatedSkips(results []result) (shown []result) {
 	var failures []result
-	common := []string{privilege.Missing, bulk.Postponed}
+	common := []string{privilege.Missing, bulk.Postponed, interruption}
 	counts := make([]int, len(common))
 	for _, r := range results {
 		reason := slices.IndexFunc(common, func(why string) bool { return strings.Contains(r.output, why) })
