@@ -212,6 +212,9 @@ type OptionSpace struct {
 // Limits and RelayTrust are then complete.
 func (c *Config) withDefaults() *Config {
 	out := *c
+	if out.Booking.FactorPercent == 0 {
+		out.Booking.FactorPercent = unsetFactorPercent
+	}
 	for _, k := range topKeys {
 		if k.Default == "" || k.Elements != nil {
 			continue

@@ -8,17 +8,21 @@ import (
 	"port67/storage/lease"
 )
 
-// topKeys are the keys at the top of the file. The default booking factor lets one booking cover two renewals
-// in a row. The default grace period is twice the largest allowed clock error (1 % in total), plus two
-// minutes for clients that time their lease from the ACK instead of from their request.
+// unsetFactorPercent is the highest booking factor if the file sets none. It lets one booking cover two
+// renewals in a row. It is not the key's default, because a written factor also applies to newcomers.
+const unsetFactorPercent = 200
+
+// topKeys are the keys at the top of the file. The default grace period is twice the largest allowed clock
+// error (1 % in total), plus two minutes for clients that time their lease from the ACK instead of from their
+// request.
 var topKeys = slices.Concat(
 	[]Entry[Config]{
 		inheriting(func(c *Config) *Settings { return &c.Settings }),
 		{
-			Key: Key{Name: "booking.factor", Default: "2", Text: "The length of a booking, as a multiple " +
-				"of the lease time. As the usage of a pool rises from 60% to 85%, the factor for that pool " +
-				"falls to 1. If you omit this key, and more than a tenth of a pool is in use, a client is " +
-				"booked for no longer than it has stayed, but at least for its lease time."},
+			Key: Key{Name: "booking.factor", Text: "The length of a booking, as a multiple of the lease time. " +
+				"As the usage of a pool rises from 60% to 85%, the factor for that pool falls to 1. If you " +
+				"omit this key, the factor is at most 2: once more than a tenth of a pool is in use, a client " +
+				"is booked for no longer than it has stayed, but at least for its lease time."},
 			field: plain(factors, func(c *Config) *uint32 { return &c.Booking.FactorPercent }),
 		},
 		{

@@ -288,9 +288,9 @@ by-class:
 # not wait for the Raft log.
 #
 # factor: The length of a booking, as a multiple of the lease time. As the usage of a pool rises from 60% to 85%,
-#   the factor for that pool falls to 1. If you omit this key, and more than a tenth of a pool is in use, a client
-#   is booked for no longer than it has stayed, but at least for its lease time. Allowed: between 1 and 10.
-#   Default: 2.
+#   the factor for that pool falls to 1. If you omit this key, the factor is at most 2: once more than a tenth of a
+#   pool is in use, a client is booked for no longer than it has stayed, but at least for its lease time. Allowed:
+#   between 1 and 10.
 # grace: The grace period: how long an address remains unavailable to other clients after its booking has ended.
 #   Give a duration, a percentage of the booking, or both. The grace period allows for clock errors. Allowed: from
 #   10s to 24h, and from 1% to 100%. Default: 120s + 1%.
