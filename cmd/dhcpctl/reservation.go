@@ -264,10 +264,10 @@ func (t *tool) reservationAdd() *cobra.Command {
   a class    --class
 
 If another client currently has the address, the reservation usually takes effect only
-when that client's booking ends. Without --address and --hostname, the cluster chooses
-an unused address from the pools of --subnet, and the output shows the address. The
-cluster does not choose addresses for reservations that are written to the configuration
-file. With --comment, it chooses one only if you give --address next.`,
+when that client's booking ends. Without --address, the cluster chooses an unused address
+from the pools of --subnet, and the output shows the address. With --hostname, --option or
+--comment, it chooses one only if you give --address next. The cluster does not choose
+addresses for reservations that are written to the configuration file.`,
 		Example: "  dhcpctl reservation add --subnet 10.67.0.0/16 --hardware 02:67:00:00:00:01 --name Printer\n" +
 			"  dhcpctl reservation add --address 10.67.0.100 --hardware 02:67:00:00:00:01\n" +
 			"  dhcpctl reservation add --address 10.67.0.105 --circuit-id 0004000a --remote-id text:switch-7\n" +
