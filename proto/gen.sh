@@ -18,11 +18,14 @@ for dir in "$@"; do
 		--go-grpc_out=. --go-grpc_opt=paths=source_relative "$dir"/*.proto
 	[ -e "$dir/rest/routes.yaml" ] || continue
 	# The gateway is a separate package (standalone), so that gRPC clients do not link it.
-	routes=grpc_api_configuration=$dir/rest/routes.yaml
-	protoc -I . --grpc-gateway_out="$bin" --grpc-gateway_opt="paths=source_relative,standalone=true,omit_package_doc=true,$routes" \
-		--openapiv2_out="$bin" --openapiv2_opt="allow_merge=true,merge_file_name=openapi,$routes" \
-		--openapiv2_opt="openapi_configuration=$dir/rest/openapi.yaml,openapi_naming_strategy=simple" \
-		--openapiv2_opt=json_names_for_fields=false "$dir"/*.proto
+	protoc -I . --grpc-gateway_out="$bin" --grpc-gateway_opt=paths=source_relative,standalone=true,omit_package_doc=true \
+		--grpc-gateway_opt="grpc_api_configuration=$dir/rest/routes.yaml" "$dir"/*.proto
+	# In OpenAPI a parameter is one segment of the path, in which clients write a slash as %2F. So it gets neither
+	# the patterns of segments, nor the additional bindings, whose paths would equal the first path of their call.
+	sed -e '/additional_bindings:/d' -e 's|=[*/]*}|}|g' "$dir/rest/routes.yaml" >"$bin/routes.yaml"
+	protoc -I . --openapiv2_out="$bin" --openapiv2_opt=allow_merge=true,merge_file_name=openapi \
+		--openapiv2_opt="grpc_api_configuration=$bin/routes.yaml,openapi_configuration=$dir/rest/openapi.yaml" \
+		--openapiv2_opt=openapi_naming_strategy=simple,json_names_for_fields=false "$dir"/*.proto
 	for file in "$bin/$dir"/*.pb.gw.go; do
 		sed 's/^package .*/package rest/' "$file" >"$dir/rest/$(basename "$file")"
 	done

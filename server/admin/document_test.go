@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -99,12 +100,36 @@ func TestDocument_IsTheTruth(t *testing.T) {
 	}
 }
 
+// A generated client sends its token only to operations that require the token in openapi.json.
+func TestDocument_RequiresTheTokenAsTheServerDoes(t *testing.T) {
+	type security []map[string][]string
+	var api struct {
+		Security security
+		Paths    map[string]map[string]struct {
+			ID       string `json:"operationId"`
+			Security *security
+		}
+	}
+	if err := json.Unmarshal(rest.OpenAPI, &api); err != nil {
+		t.Fatal(err)
+	}
+	for _, methods := range api.Paths {
+		for _, call := range methods {
+			need, _ := gate.NeedOf("/port67.admin.v1." + strings.Replace(call.ID, "_", "/", 1))
+			want := security{{"token": {}}}
+			if need.Role == access.Nobody {
+				want = security{}
+			}
+			if got := *cmp.Or(call.Security, &api.Security); !reflect.DeepEqual(got, want) {
+				t.Errorf("%s requires %v, want %v: change rest/openapi.yaml and run make proto", call.ID, got, want)
+			}
+		}
+	}
+}
+
 // write writes the documentation of a service's calls.
 func (c calls) write(b *strings.Builder, service string) {
 	for _, path := range slices.Sorted(maps.Keys(c)) {
-		if strings.Contains(path, "_1}") {
-			continue // A second route for delegated prefixes, whose slash splits the path.
-		}
 		for _, method := range slices.Sorted(maps.Keys(c[path])) {
 			call := c[path][method]
 			name, ours := strings.CutPrefix(call.ID, service+"_")

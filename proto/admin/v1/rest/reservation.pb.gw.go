@@ -347,7 +347,7 @@ func RegisterReservationServiceHandlerServer(ctx context.Context, mux *runtime.S
 		var stream runtime.ServerTransportStream
 		ctx = grpc.NewContextWithServerTransportStream(ctx, &stream)
 		inboundMarshaler, outboundMarshaler := runtime.MarshalerForRequest(mux, req)
-		annotatedContext, err := runtime.AnnotateIncomingContext(ctx, mux, req, "/port67.admin.v1.ReservationService/UpdateReservation", runtime.WithHTTPPathPattern("/v1/reservations/{key}"))
+		annotatedContext, err := runtime.AnnotateIncomingContext(ctx, mux, req, "/port67.admin.v1.ReservationService/UpdateReservation", runtime.WithHTTPPathPattern("/v1/reservations/{key=**}"))
 		if err != nil {
 			runtime.HTTPError(ctx, mux, outboundMarshaler, w, req, err)
 			return
@@ -367,7 +367,7 @@ func RegisterReservationServiceHandlerServer(ctx context.Context, mux *runtime.S
 		var stream runtime.ServerTransportStream
 		ctx = grpc.NewContextWithServerTransportStream(ctx, &stream)
 		inboundMarshaler, outboundMarshaler := runtime.MarshalerForRequest(mux, req)
-		annotatedContext, err := runtime.AnnotateIncomingContext(ctx, mux, req, "/port67.admin.v1.ReservationService/DeleteReservation", runtime.WithHTTPPathPattern("/v1/reservations/{key}"))
+		annotatedContext, err := runtime.AnnotateIncomingContext(ctx, mux, req, "/port67.admin.v1.ReservationService/DeleteReservation", runtime.WithHTTPPathPattern("/v1/reservations/{key=**}"))
 		if err != nil {
 			runtime.HTTPError(ctx, mux, outboundMarshaler, w, req, err)
 			return
@@ -499,7 +499,7 @@ func RegisterReservationServiceHandlerClient(ctx context.Context, mux *runtime.S
 		ctx, cancel := context.WithCancel(req.Context())
 		defer cancel()
 		inboundMarshaler, outboundMarshaler := runtime.MarshalerForRequest(mux, req)
-		annotatedContext, err := runtime.AnnotateContext(ctx, mux, req, "/port67.admin.v1.ReservationService/UpdateReservation", runtime.WithHTTPPathPattern("/v1/reservations/{key}"))
+		annotatedContext, err := runtime.AnnotateContext(ctx, mux, req, "/port67.admin.v1.ReservationService/UpdateReservation", runtime.WithHTTPPathPattern("/v1/reservations/{key=**}"))
 		if err != nil {
 			runtime.HTTPError(ctx, mux, outboundMarshaler, w, req, err)
 			return
@@ -516,7 +516,7 @@ func RegisterReservationServiceHandlerClient(ctx context.Context, mux *runtime.S
 		ctx, cancel := context.WithCancel(req.Context())
 		defer cancel()
 		inboundMarshaler, outboundMarshaler := runtime.MarshalerForRequest(mux, req)
-		annotatedContext, err := runtime.AnnotateContext(ctx, mux, req, "/port67.admin.v1.ReservationService/DeleteReservation", runtime.WithHTTPPathPattern("/v1/reservations/{key}"))
+		annotatedContext, err := runtime.AnnotateContext(ctx, mux, req, "/port67.admin.v1.ReservationService/DeleteReservation", runtime.WithHTTPPathPattern("/v1/reservations/{key=**}"))
 		if err != nil {
 			runtime.HTTPError(ctx, mux, outboundMarshaler, w, req, err)
 			return
@@ -569,8 +569,8 @@ func RegisterReservationServiceHandlerClient(ctx context.Context, mux *runtime.S
 var (
 	pattern_ReservationService_ListReservations_0   = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1}, []string{"v1", "reservations"}, ""))
 	pattern_ReservationService_CreateReservation_0  = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1}, []string{"v1", "reservations"}, ""))
-	pattern_ReservationService_UpdateReservation_0  = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1, 1, 0, 4, 1, 5, 2}, []string{"v1", "reservations", "key"}, ""))
-	pattern_ReservationService_DeleteReservation_0  = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1, 1, 0, 4, 1, 5, 2}, []string{"v1", "reservations", "key"}, ""))
+	pattern_ReservationService_UpdateReservation_0  = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1, 3, 0, 4, 1, 5, 2}, []string{"v1", "reservations", "key"}, ""))
+	pattern_ReservationService_DeleteReservation_0  = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1, 3, 0, 4, 1, 5, 2}, []string{"v1", "reservations", "key"}, ""))
 	pattern_ReservationService_ChangeReservations_0 = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1}, []string{"v1", "reservations"}, "change"))
 	pattern_ReservationService_ImportReservations_0 = runtime.MustPattern(runtime.NewPattern(1, []int{2, 0, 2, 1}, []string{"v1", "reservations"}, "import"))
 )

@@ -1,5 +1,7 @@
 # Maps HTTP requests to calls of the admin API. Fields that are neither in the path nor in the body are
 # query parameters. A test in this folder checks that every call has a route.
+# A value that may contain slashes needs a pattern, as in {key=**}. proto/gen.sh leaves the patterns, and the
+# lines with additional_bindings, out of openapi.json.
 type: google.api.Service
 config_version: 3
 http:
@@ -88,7 +90,10 @@ http:
       post: "/v1/leases/{address}:release"
       body: "*"
       additional_bindings: [{post: "/v1/leases/{address=*/*}:release", body: "*"}]
-    - {selector: port67.admin.v1.LeaseService.QuarantineLease, post: "/v1/leases/{address}:quarantine", body: "*"}
+    - selector: port67.admin.v1.LeaseService.QuarantineLease
+      post: "/v1/leases/{address}:quarantine"
+      body: "*"
+      additional_bindings: [{post: "/v1/leases/{address=*/*}:quarantine", body: "*"}]
     - {selector: port67.admin.v1.LeaseService.ListLeaseHistory, get: "/v1/leases:history"}
     - {selector: port67.admin.v1.LeaseService.WatchLeases, get: "/v1/leases:watch"}
     - {selector: port67.admin.v1.LeaseService.ClearDeclined, post: "/v1/leases:clearDeclined", body: "*"}
@@ -107,8 +112,8 @@ http:
 
     - {selector: port67.admin.v1.ReservationService.ListReservations, get: /v1/reservations}
     - {selector: port67.admin.v1.ReservationService.CreateReservation, post: /v1/reservations, body: reservation}
-    - {selector: port67.admin.v1.ReservationService.UpdateReservation, patch: "/v1/reservations/{key}", body: reservation}
-    - {selector: port67.admin.v1.ReservationService.DeleteReservation, delete: "/v1/reservations/{key}"}
+    - {selector: port67.admin.v1.ReservationService.UpdateReservation, patch: "/v1/reservations/{key=**}", body: reservation}
+    - {selector: port67.admin.v1.ReservationService.DeleteReservation, delete: "/v1/reservations/{key=**}"}
     - {selector: port67.admin.v1.ReservationService.ChangeReservations, post: "/v1/reservations:change", body: "*"}
     - {selector: port67.admin.v1.ReservationService.ImportReservations, post: "/v1/reservations:import", body: "*"}
 
