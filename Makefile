@@ -13,6 +13,7 @@
 # make scripts    lint the JavaScript files and check their types; installs eslint and typescript from npm
 # make compat     check that programs written for earlier releases still compile, and that the protocols are compatible
 # make alerts     check the Prometheus alert rules with promtool
+# make openapi    validate the OpenAPI file, and call a node from a client that is generated from the file
 # make format     run gofmt
 # make lab        run only the tests with real clients and processes in network namespaces; to select tests: make lab LAB=TestClients (root)
 # make upgrades   upgrade a cluster from every earlier release under load, and go back; make verify runs two of them (root)
@@ -60,7 +61,7 @@ export GOFLAGS := $(shell PATH='$(PATH)' $(GO) env GOFLAGS 2>/dev/null) -trimpat
 export GOWORK = off
 export CGO_ENABLED = 0
 
-.PHONY: help demo run check test ci verify race race-build build install lint scripts compat alerts format lab upgrades fuzz inputs corpora sim chaos bench \
+.PHONY: help demo run check test ci verify race race-build build install lint scripts compat alerts openapi format lab upgrades fuzz inputs corpora sim chaos bench \
 	stages conformance firmware recordings mutants golden release formatted dist dist-check laptops packages image terraform tofu test-terraform manifests \
 	ci-parts vulnerabilities proto docs screenshot clauses clean packages-run packages-test packages-ci packages-verify
 
@@ -123,6 +124,9 @@ alerts:
 	@.ci/packages prometheus
 	promtool check rules ops/monitor/alerts.yaml
 	promtool test rules ops/monitor/alerts_test.yaml
+
+openapi:
+	@GO=$(GO) .ci/openapi
 
 format:
 	gofmt -w $$(git ls-files '*.go')

@@ -64,9 +64,11 @@ func (s *suite) ciTests() []part {
 	return []part{bulkUnit(), race(true), {"lab", lab.run}}
 }
 
-// staticChecks returns the linters, the type checks, the compatibility check and the tests of the alerts.
+// staticChecks returns the linters, the type checks, the compatibility check, and the tests of the alerts and
+// of the OpenAPI file.
 func staticChecks() []part {
-	return []part{target("formatted"), target("lint"), target("scripts"), target("compat"), target("alerts")}
+	return []part{target("formatted"), target("lint"), target("scripts"), target("compat"), target("alerts"),
+		target("openapi")}
 }
 
 // verify runs make verify, and records the results. The packages are checked in every run, because a later
