@@ -75,6 +75,8 @@ func TestCheckedScript_OtherFormatsAreServed(t *testing.T) {
 	}
 	for _, text := range []string{
 		"Content-Type: multipart/mixed; boundary=b\n\n--b\n\necho \"{{name}}\"\n--b--\n",
+		"#cloud-config\nmake: |\n  \tcc a.c\n  echo {{name}}\n",
+		"----------\nWelcome to {{name}}\nHelp: call 12\n----------\n",
 		"## template: jinja\n#cloud-config\n{% set room = \"{{name}}\" %}\nv: a\n",
 	} {
 		s := &config.BootScript{Name: "user-data", Text: text}

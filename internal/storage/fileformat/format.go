@@ -64,12 +64,12 @@ func Of(name, text string) Format {
 }
 
 // IsSurelyYAML reports whether a file is in YAML even if Parse refuses it. User data can also be a MIME file
-// or a program, and a Jinja statement has a syntax of its own.
+// or a program, a line of dashes can begin any text, and a Jinja statement has a syntax of its own.
 func IsSurelyYAML(name, text string) bool {
 	if slices.Contains([]string{"user-data", "vendor-data"}, strings.ToLower(path.Base(name))) {
 		name = ""
 	}
-	return Of(name, text) == YAML && !strings.Contains(text, "{%")
+	return Of(name, text) == YAML && !strings.HasPrefix(text, "----") && !strings.Contains(text, "{%")
 }
 
 // Parse returns the outline of a text, or an ErrInvalid or ErrLimit. Invalid YAML has an outline too. Parse

@@ -28,10 +28,14 @@ var (
 // plainText matches words such as names, paths, URLs, password hashes and SSH keys.
 var plainText = regexp.MustCompile(`^[\pL\pN/$_(](?: *[\pL\pN/$_().+=@-]|:+[\pL\pN/])*$`)
 
-// toDialect rewrites valid YAML that the parser does not know, without changing the structure. Otherwise such
-// a value could make such a script invalid without a refusal.
+// toDialect rewrites valid YAML that the parser does not know, without changing the structure. Otherwise a
+// value could make such a script invalid without a refusal.
 var toDialect = strings.NewReplacer("%YAML 1.2", "%YAML 1.1", `\/`, `\n`, `\ud`, `\u0`, `\uD`, `\u0`,
 	" ? ", " ? ", "\n? ", "\n? ", "?", "x")
+
+// leadingTab matches a block text up to the tab with which it begins. Both libraries take that tab for
+// indentation.
+var leadingTab = regexp.MustCompile(`([|>][-+]?[ \t]*(?:#.*)?\r?\n[ \r\n]* )\t`)
 
 // IsPlain reports whether YAML reads all of a value as text, both with and without quotes.
 func IsPlain(value string) bool { return plainText.MatchString(value) }
@@ -49,6 +53,7 @@ func CheckLimits(name, text string) error {
 
 // parseYAML takes the outline from a second library, because the first has no tokens.
 func parseYAML(text string) (o Outline, err error) {
+	text = leadingTab.ReplaceAllString(text, "${1}x")
 	err = checkYAML(text)
 	if errors.Is(err, ErrLimit) {
 		return o, err
