@@ -170,6 +170,7 @@ func (p *prometheus) showsOutage(t *testing.T) {
 	for metric, want := range map[string]string{
 		"max(port67_raft_failure_tolerance": "-1", "max(port67_raft_voters_alive": "0",
 		"sum(port67_foreign_servers": "", "max(port67_pool_used_addresses": "",
+		"sum(increase(port67_allocation_failures_total": "",
 	} {
 		all := panels(t)
 		query := all[slices.IndexFunc(all, func(q string) bool { return strings.HasPrefix(q, metric) })]
