@@ -126,7 +126,7 @@ alerts:
 	promtool test rules ops/monitor/alerts_test.yaml
 
 openapi:
-	@GO=$(GO) .ci/openapi
+	@GO=$(GO) timeout 20m .ci/openapi
 
 format:
 	gofmt -w $$(git ls-files '*.go')

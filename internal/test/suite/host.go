@@ -44,10 +44,13 @@ func fingerprint(paths []string) map[string]string {
 	return files
 }
 
+// hostPart is the name of the part that unchanged returns.
+const hostPart = "host"
+
 // unchanged records the files at the paths now, and returns a part that fails if they differ when it runs.
 func unchanged(paths []string, repeat string) part {
 	before := fingerprint(paths)
-	return part{"host", func(_ context.Context, log io.Writer) []result {
+	return part{hostPart, func(ctx context.Context, log io.Writer) []result {
 		after := fingerprint(paths)
 		all := maps.Clone(before)
 		maps.Copy(all, after)
@@ -63,6 +66,9 @@ func unchanged(paths []string, repeat string) part {
 			case was != is:
 				fmt.Fprintln(&changes, "changed:", path)
 			}
+		}
+		if j := recorderOf(ctx).journal; j != nil && j.hostChanged {
+			fmt.Fprintln(&changes, "An earlier run has changed files, so run make verify without AGAIN=1.")
 		}
 		fmt.Fprintf(log, "%d files compared\n%s", len(all), &changes)
 		r := result{name: "the files of this machine are unchanged", repeat: repeat}

@@ -34,6 +34,8 @@ type resultID struct{ part, name string }
 type journal struct {
 	commit  string              // of this run
 	earlier map[resultID]result // the passed and skipped results of the runs that this run continues
+	// hostChanged is set if one of those runs has changed files of the machine.
+	hostChanged bool
 
 	mu   sync.Mutex
 	file *os.File
@@ -53,7 +55,7 @@ func openJournal(path, commit string, again bool) (*journal, error) {
 			return nil, err
 		}
 	}
-	j.earlier = parseJournal(text)
+	j.parse(text)
 	j.file, err = os.OpenFile(path, flags, 0o644)
 	if err != nil {
 		return nil, err
@@ -64,9 +66,9 @@ func openJournal(path, commit string, again bool) (*journal, error) {
 	return j, nil
 }
 
-// parseJournal returns the results that need no further run. It ignores damaged lines.
-func parseJournal(text []byte) map[resultID]result {
-	results := map[resultID]result{}
+// parse reads the results that need no further run. It ignores damaged lines.
+func (j *journal) parse(text []byte) {
+	j.earlier = map[resultID]result{}
 	for line := range bytes.Lines(text) {
 		var e entry
 		if json.Unmarshal(line, &e) != nil {
@@ -74,7 +76,7 @@ func parseJournal(text []byte) map[resultID]result {
 		}
 		s, keep := map[string]status{"ok": passed, "skip": skipped}[e.Result]
 		if keep {
-			results[resultID{e.Part, e.Name}] = result{
+			j.earlier[resultID{e.Part, e.Name}] = result{
 				name:   e.Name,
 				status: s,
 				output: e.Reason,
@@ -83,12 +85,12 @@ func parseJournal(text []byte) map[resultID]result {
 			}
 			continue
 		}
+		j.hostChanged = j.hostChanged || e.Part == hostPart
 		// If a package fails outside of its tests, any of them may be the cause, so all of them run again.
-		maps.DeleteFunc(results, func(id resultID, _ result) bool {
+		maps.DeleteFunc(j.earlier, func(id resultID, _ result) bool {
 			return id.part == e.Part && (id.name == e.Name || strings.HasPrefix(id.name, e.Name+" "))
 		})
 	}
-	return results
 }
 
 func (j *journal) write(line []byte) {

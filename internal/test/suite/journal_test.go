@@ -230,3 +230,19 @@ func TestDescribeCommit(t *testing.T) {
 		}
 	}
 }
+
+// The test that has changed the files has passed, so it does not run again.
+func TestAgain_ChangedFilesStayAFailure(t *testing.T) {
+	etc := t.TempDir()
+	careless := part{"lab", func(context.Context, io.Writer) []result {
+		must(t, os.WriteFile(filepath.Join(etc, "resolv.conf"), nil, 0o644))
+		return []result{{name: "lab"}}
+	}}
+	v := newVerifier(t)
+	for range 2 {
+		v.run(t.Context(), "c1", true, careless, unchanged([]string{etc}, ""))
+		v.says("1 passed, 1 failed")
+	}
+	v.run(t.Context(), "c2", false, unchanged([]string{etc}, ""))
+	v.says("1 passed, 0 failed")
+}
