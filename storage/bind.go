@@ -120,9 +120,9 @@ type candidate struct {
 	// holderLeftPlace is set if the client holds the address, which is reserved for a place that it has left.
 	holderLeftPlace bool
 
-	lease  lease.Lease   // the lease of the address; the zero Lease if there is none
-	known  bool          // the address has a lease
-	booked lease.Seconds // remaining time of the booking, whichever client has it
+	lease    lease.Lease   // the lease of the address; the zero Lease if there is none
+	hasLease bool          // lease is not the zero Lease
+	booked   lease.Seconds // remaining time of the booking, whichever client has it
 	// held is set if a client may still use the address, or if it is on offer or in quarantine.
 	held bool
 	own  bool // lease is the client's current or past lease
@@ -177,11 +177,11 @@ func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.
 // assessHolder finds out who may still use the address.
 func (c *linkClient) assessHolder(k *candidate, sub *config.CompiledSubnet) {
 	now := c.s.clock
-	k.lease, k.known = c.at(k.addr, k.length)
+	k.lease, k.hasLease = c.at(k.addr, k.length)
 	l := &k.lease
 	k.booked = now.Until(l.Booked)
-	k.held = k.known && l.FreeFrom() > now
-	k.own = k.known && c.holds(sub, l)
+	k.held = k.hasLease && l.FreeFrom() > now
+	k.own = k.hasLease && c.holds(sub, l)
 	k.handover = k.held && !k.own && (c.mayTakeOver(l) || c.selectsOffer(k.mode, l))
 	k.free = !k.held || k.own || k.handover || givenBack(sub, l)
 	k.quarantined = k.held && l.Status == lease.Declined && !c.returns(sub, l)
@@ -210,6 +210,7 @@ func (c *linkClient) assessClaim(k *candidate, sub *config.CompiledSubnet, b *Bi
 	}
 	switch {
 	case !k.uncertain && c.renewsLostLease(b, k):
+		// The client's lease is newer than the backup, so it overrides what assessHolder has found there.
 		k.free = true
 		k.reservedOrRecovered = true
 		k.quarantined = false
@@ -237,7 +238,7 @@ func (c *linkClient) assessLimits(k *candidate, sub *config.CompiledSubnet) {
 	holdsAlready := k.own && k.held
 	k.full = !k.held && c.full(sub, k.addr)
 	k.tooMany = !holdsAlready && c.crowded(k.entitlement, k.leases)
-	k.overLimit = c.overLimit(k.entitlement, &k.lease, k.known)
+	k.overLimit = c.overLimit(k.entitlement, &k.lease, k.hasLease)
 }
 
 // mayMove reports whether the client must give up the candidate if another address is reserved and free for
@@ -332,7 +333,8 @@ func sameGrant(l, next *lease.Lease) bool {
 		l.Told == next.Told && l.Booked == next.Booked
 }
 
-// book stores the lease of a client that gets an address, including the lease time for the reply.
+// book stores the lease of a client that gets an address, including the lease time for the reply. If runsOut
+// is set, the client gets only the rest of its booking.
 func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 	s := c.s
 	from := &b.Client
@@ -368,7 +370,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 // noteStart begins a new stay in l, unless the client continues its running lease.
 func (c *linkClient) noteStart(l *lease.Lease, k *candidate, from *Client) {
 	stays := k.own && l.Status == lease.Bound && (k.held || c.s.level < feature.Stays)
-	if !stays || l.Client != from.Key && c.replaces(k.subnet, &k.lease) {
+	if !stays || (l.Client != from.Key && c.replaces(k.subnet, &k.lease)) {
 		l.Start = c.s.clock
 		l.Claimed = 0
 	}
@@ -383,7 +385,7 @@ func (c *linkClient) noteKindOfClient(l *lease.Lease, k *candidate, from *Client
 	isFirmware := from.Firmware && !c.bootp && !l.BOOTP
 	// Firmware is set only if no node that is behind can grant the address to a system that boots
 	// (design/clients.md#firmware-handover).
-	l.Firmware = isFirmware && (l.Firmware || l.Reusable <= c.s.clock || unpromised && c.succeedsHolder(l))
+	l.Firmware = isFirmware && (l.Firmware || l.Reusable <= c.s.clock || (unpromised && c.succeedsHolder(l)))
 
 	sameHost := k.own && l.HType == from.HType && l.CHAddr == from.CHAddr
 	l.BOOTP = c.bootp || l.BOOTP && sameHost
@@ -424,7 +426,7 @@ func (s *State) setHostname(l *lease.Lease, k *candidate, from *Client) {
 	}
 	staysUnnamed := from.Hostname == "" && k.own && l.Unnamed
 	l.Unnamed = from.Unnamed || staysUnnamed
-	l.Moved = l.Moved && l.Unnamed && !from.Unnamed
+	l.Moved = l.Moved && l.Unnamed && !from.Unnamed // A move is still the only reason for Unnamed.
 }
 
 // setClasses stores in l the class that has a reservation, and the classes whose limits count the lease.
