@@ -168,12 +168,15 @@ func TestMonitor(t *testing.T) {
 // showsOutage waits until the panels of the overview show that no node responds.
 func (p *prometheus) showsOutage(t *testing.T) {
 	for metric, want := range map[string]string{
-		"max(port67_raft_failure_tolerance": "-1", "max(port67_raft_voters_alive": "0",
-		"sum(port67_foreign_servers": "", "max(port67_pool_used_addresses": "",
-		"sum(increase(port67_allocation_failures_total": "",
+		"(port67_raft_failure_tolerance":    "-1",
+		"(port67_raft_voters_alive":         "0",
+		"(port67_problems":                  "",
+		"(port67_foreign_servers":           "",
+		"(port67_pool_used_addresses":       "",
+		"(port67_allocation_failures_total": "",
 	} {
 		all := panels(t)
-		query := all[slices.IndexFunc(all, func(q string) bool { return strings.HasPrefix(q, metric) })]
+		query := all[slices.IndexFunc(all, func(q string) bool { return strings.Contains(q, metric) })]
 		err := Poll(t.Context(), "the outage", pageTime, func(ctx context.Context) error {
 			var answer struct{ Result []struct{ Value [2]any } }
 			err := p.ask(ctx, "query?query="+url.QueryEscape(query), &answer)
