@@ -63,6 +63,7 @@ func TestHandler_SearchOrder(t *testing.T) {
 		{"a half-typed word", "lease ti", "# Lease", "# B\nlease time", "# C", "b a"},
 		{"other forms are whole", "policies", "# Policiesx", "# B\npolicy", "# C\npolice", "b c a"},
 		{"verbs and nouns", "migrate", "# A\nmigration", "# B\nmigrating", "# C\nmigrant", "a b"},
+		{"nouns in -ment", "replacement", "# A", "# B\nreplaced", "# C", "b"},
 		{"the typed form first", "stop", "# A\nstopped", "# B\nstop it", "# C", "b a"},
 		{"numbers", "option 6", "# Option 66", "# Option 60", "# C\noption 6", "c a b"},
 		{"flags", "--to", "# --token", "# B\n`--to`", "# To", "b a"},

@@ -67,7 +67,9 @@ func lower(text string) string {
 // stem returns the beginning that the forms of an English word share, such as "reserv" for "reserved" and
 // "reservations".
 func stem(w string) string {
-	for _, endings := range [][]string{{"ies", "ied", "es", "s"}, {"ing", "ion", "ed", "e", "y"}, {"at"}} {
+	for _, endings := range [][]string{
+		{"ies", "ied", "es", "s"}, {"ment"}, {"ing", "ion", "ed", "e", "y"}, {"at"},
+	} {
 		for _, ending := range endings {
 			if rest, found := strings.CutSuffix(w, ending); found && len(rest) >= stemMin {
 				w = rest
