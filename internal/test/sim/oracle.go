@@ -184,7 +184,7 @@ func (j *judge) carryOut(index int, at lease.Instant, c storage.Command) storage
 	j.c.w.note("entry %d at %d: %T %+v: %v", index, at, c, c, r.Refusal)
 	v := storage.ViewOf(j.truth)
 	switch {
-	case r.Refusal == storage.Internal || r.Refusal == storage.InvalidConfig:
+	case r.Refusal == storage.Internal || r.Refusal == storage.InvalidConfig && !takesRecordedAddress(v, c):
 		j.broken("P9: entry %d: %T refused as impossible: %s", index, c, r.Detail)
 	case v.Clock() != clock:
 		j.broken("P9: entry %d: at %d the clock of the state is %d", index, clock, v.Clock())

@@ -199,3 +199,12 @@ func (c *cluster) rollOut() {
 		c.operate(func(storage.View) storage.Command { return storage.SetLevel{Level: storage.Level} })
 	})
 }
+
+// takesRecordedAddress reports whether c is a configuration with a service address that a record reserves.
+// The operator draws both at random, so Apply is right to refuse such a configuration.
+func takesRecordedAddress(v storage.View, c storage.Command) bool {
+	set, ok := storage.Bare(c).(storage.SetConfig)
+	return ok && slices.ContainsFunc(set.Config.Subnets, func(s config.Subnet) bool {
+		return s.ServiceAddress.IsValid() && v.Reservations().Has(s.ServiceAddress)
+	})
+}
