@@ -110,13 +110,13 @@ func TestClaims_TheLatestBootOrRequestWins(t *testing.T) {
 		for i, step := range []struct {
 			way        string
 			unit, want int
-			moves      bool
+			claims     bool
 		}{
 			{"renew", 0, 1, false},
-			{"boot", 1, 1, false},
+			{"boot", 1, 1, true},
 			{"boot", 0, 0, true},
 			{"renew", 1, 0, false},
-			{"request", 0, 0, false},
+			{"request", 0, 0, true},
 			{"request", 1, 1, true},
 			{"boot", 0, 0, true},
 		} {
@@ -126,9 +126,41 @@ func TestClaims_TheLatestBootOrRequestWins(t *testing.T) {
 				t.Errorf("step %d: the client is told %q, want its name", i, s.told)
 			}
 			s.wantName(fmt.Sprint("step ", i), step.want)
-			if rose := s.serial() > before; rose != step.moves {
-				t.Errorf("step %d: the serial number rose: %t, want %t", i, rose, step.moves)
+			if rose := s.serial() > before; rose != step.claims {
+				t.Errorf("step %d: the serial number rose: %t, want %t", i, rose, step.claims)
 			}
+		}
+	})
+}
+
+// The holder of a name boots before the claim of its rival is committed, as the two cards of a server do.
+func TestClaims_ABootBeforeAnotherClaimIsCommitted(t *testing.T) {
+	withLaptops(t, func(t *testing.T, s *laptops) {
+		s.does(1, "request", 0)
+		s.settle()
+		s.does(2, "request", 1)
+		s.settle()
+		for range 3 {
+			s.does(1, "boot", 0)
+			s.does(2, "boot", 1)
+			s.wantName("boots in the same second", 0)
+		}
+		s.does(2, "boot", 1)
+		s.pass(2 * time.Second)
+		s.does(1, "boot", 0)
+		s.wantName("a later boot of the holder", 0)
+	})
+}
+
+func TestClaims_ANameWithoutRivalsCostsNothing(t *testing.T) {
+	withLaptops(t, func(t *testing.T, s *laptops) {
+		s.does(1, "request", 0)
+		s.settle()
+		before := s.serial()
+		s.does(1, "boot", 0)
+		s.wantName("the boot", 0)
+		if got := s.serial(); got != before {
+			t.Errorf("got the serial number %d, want %d", got, before)
 		}
 	})
 }

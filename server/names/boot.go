@@ -39,9 +39,7 @@ func Contested(v storage.View, l *lease.Lease) bool {
 	}
 	won := s.winners(all)
 	return slices.ContainsFunc(all[1:], func(c claim) bool {
-		if slices.Contains(won, c.addr) {
-			return c.client == l.Client // The client has moved.
-		}
-		return c.start >= l.NamedSince()
+		moved := c.client == l.Client
+		return moved || !slices.Contains(won, c.addr) // A rival's claim may be on its way to the log.
 	})
 }
