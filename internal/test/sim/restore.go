@@ -300,6 +300,7 @@ func (m *machine) bootStale(a *ia) {
 		if other.ia.router && other.until > m.c.w.now && other.ia.key() != a.key() {
 			m.c.faults.counts[withStaleBoot]++
 			m.site = other.ia.m.site
+			m.server = other.ia.m.server
 			a.has = []heldLease{{unit: other.unit}}
 			m.begin(rebooting)
 			return
