@@ -83,3 +83,21 @@ func TestServe6_P1_UncertainAfterARestore(t *testing.T) {
 		t.Errorf("renewed as %v, had %v", got, had)
 	}
 }
+
+// Router 2 got its prefix after the backup. Router 1 boots, and remembers that prefix from long ago.
+func TestServe6_P1_ACertainLeaseProvesNoOtherPrefix(t *testing.T) {
+	old := newSite6(t, floor6)
+	old.bind(1, pd(1))
+	taken, _ := old.bind(2, pd(1))
+
+	s := newSite6(t, floor6)
+	own, _ := s.bind(1, pd(1))
+	s.restoreAfter(t, time.Minute)
+	if got, _ := gets(s.say(message(dhcpv6.MessageTypeRebind, 1, pd(1, taken[0])))); !slices.Equal(got, own) {
+		t.Errorf("the router that boots gets %v, want %v", got, own)
+	}
+	running := message(dhcpv6.MessageTypeRebind, 2, pd(1, taken[0]), dhcpv6.OptElapsedTime(time.Minute))
+	if got, _ := gets(s.say(running)); !slices.Equal(got, taken) {
+		t.Errorf("the running router gets %v, want %v", got, taken)
+	}
+}

@@ -81,6 +81,9 @@ func (c *chooser) mode(a *Answer, l Lease) storage.Mode {
 	if c.query.Type == Renew {
 		return storage.Renewing
 	}
+	if c.query.mayBoot() && c.needsProof(a.Key, l) {
+		return storage.Selecting
+	}
 	if a.known || c.elsewhere(l.Addr) || c.displaced(a.Key, l) {
 		return storage.Rebinding
 	}
@@ -89,6 +92,12 @@ func (c *chooser) mode(a *Answer, l Lease) storage.Mode {
 		return storage.Rebinding
 	}
 	return storage.Selecting
+}
+
+// needsProof reports whether a recovery keeps l from the IA with key k, unless the client proves that it has l.
+func (c *chooser) needsProof(k lease.Key, l Lease) bool {
+	selecting := c.bind(k, l.Addr, l.Bits, storage.Selecting)
+	return c.view.Recovery() != 0 && c.view.Outlook(selecting).Refusal == storage.HolderWaits
 }
 
 // bootRebindMax is the maximum elapsed time in the REBIND of a router that boots, in hundredths of a second.
