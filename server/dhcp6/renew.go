@@ -94,7 +94,8 @@ func (c *chooser) mode(a *Answer, l Lease) storage.Mode {
 	return storage.Selecting
 }
 
-// needsProof reports whether a recovery keeps l from the IA with key k, unless the client proves that it has l.
+// needsProof reports whether a recovery keeps l from the IA with key k, unless the client proves that it
+// has l.
 func (c *chooser) needsProof(k lease.Key, l Lease) bool {
 	selecting := c.bind(k, l.Addr, l.Bits, storage.Selecting)
 	return c.view.Recovery() != 0 && c.view.Outlook(selecting).Refusal == storage.HolderWaits
