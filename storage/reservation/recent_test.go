@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strconv"
 	"testing"
 )
@@ -22,7 +23,8 @@ func TestDifferences_RecentChangesEqualAWholeComparison(t *testing.T) {
 			book.Put(Record{Number: number, Subnet: netip.MustParsePrefix("10.0.0.0/8"), Note: strconv.Itoa(r.IntN(3))})
 		}
 		for _, pair := range [][2]*Book{{before, book}, {book, before}} {
-			if got, want := Differences(pair[0], pair[1]), allDifferences(pair[0], pair[1]); !reflect.DeepEqual(got, want) {
+			want := slices.Collect(allDifferences(pair[0], pair[1]))
+			if got := Differences(pair[0], pair[1]); !reflect.DeepEqual(got, want) {
 				t.Fatalf("after %d changes: got %v, want %v", changes, got, want)
 			}
 		}

@@ -81,7 +81,7 @@ func (b *basis) changedSince(old *basis) (places []netip.Prefix) {
 		return nil
 	}
 	var links []*config.Link
-	var records []reservation.Record
+	records := slices.Values([]reservation.Record{})
 	switch {
 	case old.config == nil || b.level != old.level || b.revision-old.revision > 1:
 		links = b.config.Links // A revision in between may have given any address to another device.
@@ -89,7 +89,7 @@ func (b *basis) changedSince(old *basis) (places []netip.Prefix) {
 		links = fit.ChangedLinks(b.config, old.config)
 		fallthrough
 	default:
-		records = reservation.Differences(old.records, b.records)
+		records = reservation.Changes(old.records, b.records)
 	}
 	covered := map[*config.Link]bool{}
 	for _, l := range links {
@@ -100,8 +100,8 @@ func (b *basis) changedSince(old *basis) (places []netip.Prefix) {
 			}
 		}
 	}
-	for i := range records {
-		a := records[i].Address
+	for r := range records {
+		a := r.Address
 		if sub, ok := b.config.SubnetOf(a); ok && sweeps(sub.Link) && !covered[sub.Link] {
 			places = append(places, netip.PrefixFrom(a, a.BitLen()))
 		}

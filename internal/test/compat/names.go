@@ -28,6 +28,7 @@ func newNames() map[string]string {
 
 		"port67/server/answering.PacketSummary.XID":       "the codecs return this type",
 		"port67/server/answering.Glance.XID":              "the type is an alias of PacketSummary",
+		"port67/storage/reservation.Changes":              "only the book can compare records without parsing",
 		"port67/server/names/zones.NoticesAfter":          "only this package knows the zones",
 		"port67/cluster/policy.Member.Addresses6":         "the type embeds storage.Node",
 		"port67/server/listen.Listener.LastingAddresses6": "only the listener knows their flags",

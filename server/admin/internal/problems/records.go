@@ -68,7 +68,7 @@ func (fi *Finder) recordFaults() recordFaults {
 func (c *recordCache) faultyRecords(conf *config.Compiled, book *reservation.Book) []reservation.Record {
 	records := book.All(0)
 	if conf == c.conf {
-		for _, r := range reservation.Differences(c.book, book) {
+		for r := range reservation.Changes(c.book, book) {
 			c.faulty = append(c.faulty, r.Number)
 		}
 		records = numbered(book, c.faulty)
