@@ -3,6 +3,7 @@
 package lab
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -222,6 +223,11 @@ func TestChaos_HA012_NoQuorum(t *testing.T) {
 	}
 
 	r.must(r.Node(follower).Start())
+	// The majority is back when the node answers. Before that, the node measures its disk for up to 2 s.
+	r.must(Poll(t.Context(), "the node answers", 10*time.Second, func(ctx context.Context) error {
+		_, err := r.Node(follower).Metrics(ctx)
+		return err
+	}))
 	at := r.load.Now()
 	later := r.load.Add(load.Group{Clients: 600, Rate: 20})
 	r.bound(later, 1)
