@@ -95,8 +95,6 @@ formatted:
 # clone that belongs to another user.
 SUITES := test ci ci-parts verify lab race
 $(SUITES): GOFLAGS += -buildvcs=false
-# Property tests play the same cases in every run. RAPID_SEED=0 draws new cases.
-$(SUITES): export RAPID_SEED ?= 67
 $(SUITES): export PATH := $(PATH):$(CURDIR)/build/bin
 $(SUITES):
 	@[ "$$(id -u)" != 0 ] || [ -e /etc/ssl/certs/ca-certificates.crt ] || ! command -v apt-get >/dev/null || .ci/packages ca-certificates

@@ -30,6 +30,15 @@ import (
 	"time"
 )
 
+// usualSeed makes the property tests play the same cases in every run. RAPID_SEED=0 draws new cases.
+const usualSeed = "67"
+
+// mayUseCache reports whether a target may repeat results from Go's cache. The cache does not notice another
+// seed, because the library reads it before the tests begin.
+func mayUseCache(target string) bool {
+	return target == "test" && os.Getenv("CI") == "" && os.Getenv("RAPID_SEED") == ""
+}
+
 func main() {
 	// Unlike NumCPU, GOMAXPROCS knows the limit of a container.
 	jobs := flag.Int("jobs", min(labsPerProcessor*runtime.GOMAXPROCS(0), 16),
@@ -44,7 +53,10 @@ func main() {
 		fmt.Printf("%s\n", names)
 		return
 	}
-	s.cached = flag.Arg(0) == "test" && os.Getenv("CI") == ""
+	s.cached = mayUseCache(flag.Arg(0))
+	if os.Getenv("RAPID_SEED") == "" {
+		_ = os.Setenv("RAPID_SEED", usualSeed) // The name and the value are valid.
+	}
 	plan := map[string]func(context.Context){
 		"test":   s.test,
 		"ci":     func(ctx context.Context) { s.ci(ctx, *onePart) },

@@ -318,3 +318,13 @@ func TestCI_RefusesAnUnknownPart(t *testing.T) {
 		t.Errorf("got %+v, want one failure that names the parts", s.results)
 	}
 }
+
+func TestMayUseCache_NotWithAnotherSeed(t *testing.T) {
+	t.Setenv("CI", "")
+	for seed, want := range map[string]bool{"": true, "0": false, "1234": false} {
+		t.Setenv("RAPID_SEED", seed)
+		if got := mayUseCache("test"); got != want {
+			t.Errorf("RAPID_SEED=%s: got %t, want %t", seed, got, want)
+		}
+	}
+}
