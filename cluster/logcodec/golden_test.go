@@ -92,7 +92,7 @@ func story() []storage.Entry {
 		return storage.Entry{At: at, Commands: c}
 	}
 	t := lease.Genesis
-	return []storage.Entry{
+	entries := []storage.Entry{
 		one(t, storage.Found{ClusterID: "c1", CACert: []byte{0x30, 0x82}, CAKey: []byte{0x30, 0x81}, Node: n1}),
 		one(t+1, storage.SetConfig{
 			Config: goldenConfig(), Source: "subnets: …\n", Author: "root via socket", Comment: "the first",
@@ -238,6 +238,7 @@ func story() []storage.Entry {
 			storage.BeginRecovery{Term: 7, Since: t + 420, Wall: 1_800_000_480}, storage.ForgetOldMembers{},
 			storage.RemoveNode{ID: n2.ID, Sought: true}, storage.EndWaits{Through: 3}),
 	}
+	return append(entries, dualStackStory(t+500, n1)...)
 }
 
 func goldenConfig() *config.Config {
