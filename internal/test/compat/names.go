@@ -10,29 +10,7 @@ import (
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
-	return map[string]string{
-		"port67/ops/load.Denial.Served":  "only the checker sees every ACK, and package chaos judges",
-		"port67/storage.Result.Repeated": "programs that compare a Result with go-cmp panic at a private field",
-		"port67/storage.Node.Addresses6": "the log carries it, and Addresses means server identifiers",
-
-		"port67/storage.Extend.Booted":            "the log carries it, and Proposer cannot get another method",
-		"port67/storage/lease.Lease.Claimed":      "snapshots carry it, and Start sets the length of a booking",
-		"port67/storage/lease.Lease.Moved":        "snapshots carry it, and Unnamed does not tell its cause",
-		"port67/storage/lease.Lease.NamedSince":   "names, serial numbers and DNS updates must rank alike",
-		"port67/server/names.Contested":           "only this package knows who wins a name",
-		"port67/server/names.PendingName.Booting": "Expect cannot get another parameter",
-		"port67/server/dhcp4.Sender.Boots":        "only the decision knows the client's state",
-		"port67/server/dhcp4.Decision.Boots":      "the type embeds Sender",
-		"port67/server/names.Prospect.Booting":    "the type is an alias of PendingName",
-		"port67/server/dhcp6.Query.Boots":         "the decision, the server and explanations must agree",
-
-		"port67/server/answering.PacketSummary.XID":       "the codecs return this type",
-		"port67/server/answering.Glance.XID":              "the type is an alias of PacketSummary",
-		"port67/storage/reservation.Changes":              "only the book can compare records without parsing",
-		"port67/server/names/zones.NoticesAfter":          "only this package knows the zones",
-		"port67/cluster/policy.Member.Addresses6":         "the type embeds storage.Node",
-		"port67/server/listen.Listener.LastingAddresses6": "only the listener knows their flags",
-	}
+	return map[string]string{}
 }
 
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }
