@@ -182,6 +182,7 @@ mutants:
 
 golden:
 	@test -n '$(RELEASE)' || { echo 'RELEASE is not set: make golden RELEASE=1.2.3'; exit 1; }
+	$(GO) test -count 1 ./cluster/logcodec -run TestGolden
 	$(GO) test -count 1 ./cluster/logcodec -run TestGolden -release '$(RELEASE)'
 
 release:
