@@ -21,7 +21,7 @@ const (
 	routerPrefix    = "2001:db8:1000:ab00::"
 )
 
-// dualStackStory continues story from the time t with the feature levels 7 to 9. n1 is the only member.
+// dualStackStory continues story from the time t with the feature levels 7 to 10. n1 is the only member.
 func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 	addr := netip.MustParseAddr
 	one := func(at lease.Instant, c ...storage.Command) storage.Entry {
@@ -47,6 +47,8 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 	withIPv6 := n1
 	withIPv6.Level = 9
 	withIPv6.Addresses6 = []netip.Addr{addr("2001:db8:67::2")}
+	level10 := withIPv6
+	level10.Level = 10
 	bootHost := reservation.Record{
 		Subnet:   netip.MustParsePrefix("10.67.0.0/16"),
 		Address:  addr("10.67.0.102"),
@@ -73,6 +75,7 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 		one(t+23, bind(laptop, "10.67.0.0/16", claimedAddress, 0)),
 		one(t+24, bind(laptop, "10.68.0.0/16", formerAddress, 0)),
 		one(t+26, storage.Extend{Addr: addr(claimedAddress), Key: laptop.Key, Booted: t + 25}),
+		one(t+30, storage.PutNode{Node: level10}, storage.SetLevel{Level: 10}),
 	}
 }
 
