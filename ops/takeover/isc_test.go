@@ -13,7 +13,7 @@ import (
 	"port67/ops/conformance"
 )
 
-var fileISC = flag.String("isc", "", "a configuration of dhcpd, for TestISC_File")
+var fileISC = flag.String("isc", "testdata/dhcpd.conf", "a configuration of dhcpd, for TestISC_File")
 
 // Every file in testdata/isc is tested with guessed clients, plus any clients that its subject needs.
 // docs/operations/migrate-isc.md lists the remaining differences.
@@ -89,11 +89,8 @@ func firmware(relays ...string) (out []Client) {
 	return out
 }
 
-// TestISC_File tests the file given with -isc, with guessed clients.
+// TestISC_File tests the file given with -isc, or else a sample, with guessed clients.
 func TestISC_File(t *testing.T) {
-	if *fileISC == "" {
-		return
-	}
 	text, err := os.ReadFile(*fileISC)
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var fileKea = flag.String("kea", "", "a configuration of Kea, for TestKea_Files")
+var fileKea = flag.String("kea", "testdata/kea-dhcp4.conf", "a configuration of Kea, for TestKea_Files")
 
 // keaServer returns Kea with the intended differences that occur with any configuration.
 func keaServer() *Server {
@@ -111,11 +111,8 @@ func TestKea(t *testing.T) {
 	}
 }
 
-// TestKea_Files tests the file given with -kea, with guessed clients.
+// TestKea_Files tests the file given with -kea, or else a sample, with guessed clients.
 func TestKea_Files(t *testing.T) {
-	if *fileKea == "" {
-		return
-	}
 	text, err := os.ReadFile(*fileKea)
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,8 @@ import (
 	"port67/storage/importer/kea"
 )
 
-var filesKea = flag.String("kea", "", "configurations of kea-dhcp6, parted by commas, for TestTakeover_Files")
+var filesKea = flag.String("kea", "testdata/kea-dhcp6.conf",
+	"configurations of kea-dhcp6, parted by commas, for TestTakeover_Files")
 
 // site is a host with Kea, and the clients' end of its link.
 type site struct {
@@ -255,17 +256,16 @@ func TestTakeover(t *testing.T) {
 	}
 }
 
-// The files that the flag names are compared in the same way.
+// The files that the flag names, or else a sample, are compared in the same way.
 func TestTakeover_Files(t *testing.T) {
-	if *filesKea == "" {
-		return
-	}
 	s := newSite(t)
 	for name := range strings.SplitSeq(*filesKea, ",") {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("%s:\n%s", name, strings.Join(s.compare(string(text)), "\n"))
+		for _, difference := range s.compare(string(text)) {
+			t.Errorf("%s: %s", name, difference)
+		}
 	}
 }
