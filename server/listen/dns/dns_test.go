@@ -94,14 +94,48 @@ func ask(t *testing.T, network, at string, message, want []byte) {
 
 // A message that gets no answer closes only its own connection.
 func TestListener_NoAnswer(t *testing.T) {
-	l := New(Options{Answers: func([]byte, netip.Addr) (iter.Seq[[]byte], bool) {
-		return func(func([]byte) bool) {}, false
-	}})
-	near, far := net.Pipe()
-	done := make(chan struct{})
-	go func() { l.questions(t.Context(), far, netip.Addr{}); close(done) }()
-	if _, err := near.Write(binary.BigEndian.AppendUint16(nil, 0)); err != nil {
+	tcp, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
 		t.Fatal(err)
 	}
-	<-done
+	l := New(Options{
+		Answers: func(message []byte, _ netip.Addr) (iter.Seq[[]byte], bool) {
+			var replies [][]byte
+			if len(message) > 0 {
+				replies = append(replies, message)
+			}
+			return slices.Values(replies), false
+		},
+		Patience: time.Hour, // No connection is closed because it is idle.
+	})
+	s := &sockets{tcp: tcp}
+	s.all.Go(func() { l.connections(t.Context(), s) })
+	t.Cleanup(s.all.Wait)
+	defer tcp.Close()
+	dial := func() net.Conn {
+		conn, err := net.Dial("tcp", tcp.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+		_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+		return conn
+	}
+	other, unanswered := dial(), dial()
+
+	if _, err := unanswered.Write(binary.BigEndian.AppendUint16(nil, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(unanswered); err != nil || len(got) > 0 {
+		t.Errorf("without an answer: got %q, %v, want a closed connection", got, err)
+	}
+
+	const message = "\x00\x05hello"
+	if _, err := io.WriteString(other, message); err != nil {
+		t.Fatal(err)
+	}
+	got := make([]byte, len(message))
+	if _, err := io.ReadFull(other, got); err != nil || string(got) != message {
+		t.Errorf("on the other connection: got %q, %v, want %q", got, err, message)
+	}
 }
