@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/reservation"
 )
@@ -170,7 +171,7 @@ func TestSetConfig_LeavesRecordsAlone(t *testing.T) {
 	if a, _ := w.view().Suitable(client(2), link, netip.Addr{}, nil, nil); a == addr("10.67.0.15") {
 		t.Errorf("client 2 is offered %v, which the configuration has promised to another one since", a)
 	}
-	old := newWorldAt(t, 2, office())
+	old := newWorldAt(t, feature.Records-1, office())
 	old.want(WrongLevel, change(recordOf(2, "10.67.0.15")))
 }
 

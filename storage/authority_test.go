@@ -103,8 +103,8 @@ func TestHistory_RepeatsPushOutNoOtherRevision(t *testing.T) {
 		oldest, kept int
 	}{
 		{"a full history", feature.Repeats, "", revisionsKept, 1, 2 * revisionsKept},
-		{"one text too many", feature.Repeats, "", revisionsKept + 1, 2, 2 * revisionsKept},
-		{"large texts", feature.Repeats, large, 2, 1, 3},
+		{"one text too many", Level, "", revisionsKept + 1, 2, 2 * revisionsKept},
+		{"large texts", Level, large, 2, 1, 3},
 		{"an older level replays unchanged", feature.Repeats - 1, "", 2, 11, revisionsKept},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

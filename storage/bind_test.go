@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -313,7 +314,9 @@ func TestBind_V4_131_ManyAddressesOfOneClient(t *testing.T) {
 // An operator corrects a reservation several times, and the client follows each time. Nodes of release 0.1.0
 // refuse the fourth address, so all nodes refuse it while the cluster may contain such a node.
 func TestBind_P5_P16_ReservedIsNeverTooMany(t *testing.T) {
-	for level, want := range map[uint32]Refusal{1: TooMany, 2: Granted} {
+	for level, want := range map[uint32]Refusal{
+		feature.ReservedFirst - 1: TooMany, feature.ReservedFirst: Granted, Level: Granted,
+	} {
 		w := newWorldAt(t, level, office())
 		w.must(selecting(1, "10.67.0.10"))
 		for i, a := range []string{"10.67.0.100", "10.67.0.101", "10.67.0.102"} {

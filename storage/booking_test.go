@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -339,7 +340,7 @@ func TestBooking_OfANewcomer(t *testing.T) {
 		"an empty pool":      {newWorld(t, office()), 7200},
 		"a written factor":   {busyOffice(t, Level, written), 7200},
 		"a reserved address": {busyOffice(t, Level, reserve(forCards(a, 1))), 7200},
-		"level 7":            {busyOffice(t, 7), 7200},
+		"an earlier level":   {busyOffice(t, feature.Stays-1), 7200},
 	} {
 		l := tt.world.must(selecting(1, a)).Lease
 		if got := l.Last.Until(l.Booked); got != tt.want {

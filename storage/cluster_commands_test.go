@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -166,7 +167,7 @@ func TestSetLevel_P16(t *testing.T) {
 // All members refuse a configuration that an older member would refuse, until the level is raised. From then
 // on, settings for a single value of a template apply.
 func TestSetConfig_P16_NeedsItsLevel(t *testing.T) {
-	w := newWorldAt(t, 2, office())
+	w := newWorldAt(t, feature.OptionValues-1, office())
 	later := office(func(c *config.Config) {
 		after := lease.Seconds(900)
 		c.T1After = &after
@@ -178,10 +179,10 @@ func TestSetConfig_P16_NeedsItsLevel(t *testing.T) {
 	long := SetConfig{Expected: w.s.revision, Config: office(), Source: strings.Repeat("#", sourceLenMaxLevel2+1)}
 	w.want(WrongLevel, long)
 	for _, n := range w.s.nodes {
-		n.Level = 3
+		n.Level = feature.OptionValues
 		w.must(PutNode{n})
 	}
-	w.must(SetLevel{Level: 3})
+	w.must(SetLevel{Level: feature.OptionValues})
 	w.must(SetConfig{Expected: w.s.revision, Config: later})
 	long.Expected = w.s.revision
 	w.must(long)

@@ -10,7 +10,9 @@ import (
 )
 
 func TestDates_Outage(t *testing.T) {
-	for level, dated := range map[uint32]bool{feature.Dates - 1: false, feature.Dates: true} {
+	for level, dated := range map[uint32]bool{
+		feature.Dates - 1: false, feature.Dates: true, Level: true,
+	} {
 		w := newWorldAt(t, level, office())
 		w.must(Checkpoint{Wall: noon})
 		l := w.must(selecting(1, "10.67.0.10")).Lease
@@ -69,7 +71,9 @@ func TestSerial_RFC1982_3_2_NeverGoesBackwards(t *testing.T) {
 }
 
 func TestDates_ExpiredTokensStayForTheirAlarm(t *testing.T) {
-	for level, kept := range map[uint32]int{feature.ExpiredTokens - 1: 0, feature.ExpiredTokens: 1} {
+	for level, kept := range map[uint32]int{
+		feature.ExpiredTokens - 1: 0, feature.ExpiredTokens: 1, Level: 1,
+	} {
 		w := newWorldAt(t, level, office())
 		w.must(PutAccount{Account: access.Account{Name: "ada", Role: access.Viewer}})
 		for i, valid := range []lease.Instant{day, 8 * day} {

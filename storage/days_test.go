@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -180,7 +181,7 @@ func TestDays_APoolAt80PercentServesEverybody(t *testing.T) {
 		if refused[80] > 0 {
 			t.Errorf("%s: got %d refusals at 80 %%, want none", l.name, refused[80])
 		}
-		refusedAtLevel7 += l.play(t, 0, 7, 80).refused
+		refusedAtLevel7 += l.play(t, 0, feature.Stays-1, 80).refused
 	}
 	if refusedAtLevel7 == 0 {
 		t.Error("double bookings refuse nobody either, so these days are too easy")

@@ -172,7 +172,9 @@ func TestBind_P1_AGuestWithItsOwnReservationIsNotItsHost(t *testing.T) {
 		c.Subnets = append(c.Subnets, second)
 		c.SharedNetworks = []config.SharedNetwork{{Name: "floor", Subnets: []netip.Prefix{record.Subnet, second.Prefix}}}
 	}
-	for level, want := range map[uint32]Refusal{feature.Grantees - 1: Granted, feature.Grantees: InUse} {
+	for level, want := range map[uint32]Refusal{
+		feature.Grantees - 1: Granted, feature.Grantees: InUse, Level: InUse,
+	} {
 		w := newWorldAt(t, level, office(bothCards(aTerms)))
 		w.must(boots(guest))
 		w.must(ChangeReservations{Changes: []ReservationChange{{Record: record}}})

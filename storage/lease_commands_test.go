@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -68,7 +69,7 @@ func TestDecline_OfAnOffer_V4_170_W_054(t *testing.T) {
 func TestDecline_Limits_V4_175_HA_018(t *testing.T) {
 	big := func(c *config.Config) { c.Subnets[0].Prefix = netip.MustParsePrefix("10.67.0.0/16") }
 	wide := func(c *config.Config) { c.Subnets[0].Pools[0].Range = span("10.67.1.0", "10.67.2.143") } // 400 addresses
-	for level, refusal := range map[uint32]Refusal{2: RateLimited, Level: Granted} {
+	for level, refusal := range map[uint32]Refusal{feature.Declines - 1: RateLimited, Level: Granted} {
 		w := newWorldAt(t, level, office(big, wide))
 		decline := func(n byte, last int) Command {
 			return Decline{Addr: addr(fmt.Sprint("10.67.1.", last)), Key: client(n).Key, Held: true}

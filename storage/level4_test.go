@@ -8,11 +8,13 @@ import (
 	"port67/storage/lease"
 )
 
-// atLevels runs a test below clientLevel and at it. pick returns the result that applies at the level.
+// atLevels runs a test below clientLevel, at it, and at the newest level. pick returns the result that
+// applies at the level.
 func atLevels(t *testing.T, c *config.Config, run func(w *world, pick func(before, now Refusal) Refusal)) {
 	t.Helper()
 	run(newWorldAt(t, clientLevel-1, c), func(before, _ Refusal) Refusal { return before })
 	run(newWorldAt(t, clientLevel, c), func(_, now Refusal) Refusal { return now })
+	run(newWorld(t, c), func(_, now Refusal) Refusal { return now })
 }
 
 func TestBind_RenumberedLink_P13_P3(t *testing.T) {
@@ -152,11 +154,20 @@ func TestBind_V6_NextSystemOnTheCard_P5_P1(t *testing.T) {
 		atLevels(t, c.config, func(w *world, pick func(_, _ Refusal) Refusal) {
 			had := w.must(onPort(takeReserved(c.first), "east", "sw")).Lease
 			r := w.do(onPort(takeReserved(c.next), "east", "sw"))
-			if (r.Refusal == Granted) != (pick(InUse, c.want) == Granted) || w.lease(reservedSix).Booked < had.Booked {
-				t.Errorf("level %d, %s: %+v, want %v", w.s.level, name, r, pick(InUse, c.want))
+			want := pick(InUse, c.want)
+			if c.first.Key.DUID() != c.next.Key.DUID() && w.s.level >= promiseLevel {
+				want = InUse // Another DUID needs identity.card-handover (V6-040).
+			}
+			if (r.Refusal == Granted) != (want == Granted) || w.lease(reservedSix).Booked < had.Booked {
+				t.Errorf("level %d, %s: %+v, want %v", w.s.level, name, r, want)
 			}
 		})
 	}
+	on := rack(byCard)
+	on.Identity.CardHandover = new(true)
+	w := newWorld(t, on)
+	w.must(takeReserved(onCard(2, 1, 1)))
+	w.must(takeReserved(onCard(3, 2, 1)))
 }
 
 func TestBind_V6_HardwareInTheDUID_P5_V6_099(t *testing.T) {

@@ -8,7 +8,9 @@ import (
 
 // A router that has a /60 asks for a /52. Logs of level 8 must replay unchanged.
 func TestBind_V6_100_HintAgainstAnEarlierPrefix(t *testing.T) {
-	for level, want := range map[uint32]uint8{feature.LengthHints - 1: 60, feature.LengthHints: 52} {
+	for level, want := range map[uint32]uint8{
+		feature.LengthHints - 1: 60, feature.LengthHints: 52, Level: 52,
+	} {
 		w := newWorldAt(t, level, office())
 		w.serve6(delegated("2001:db8:1000::/56", 60), delegated("2001:db8:2000::/48", 52))
 		old := w.must(rapid6(router(1), "::", 60)).Lease
@@ -34,7 +36,9 @@ func TestBind_V6_100_HintsDrainNoPool(t *testing.T) {
 
 // Events are numbered within their entry, so nodes of level 8 and 9 must count the same commands.
 func TestBatch_MarksARepeatedGrant(t *testing.T) {
-	for level, want := range map[uint32]bool{feature.SingleEvents - 1: false, feature.SingleEvents: true} {
+	for level, want := range map[uint32]bool{
+		feature.SingleEvents - 1: false, feature.SingleEvents: true, Level: true,
+	} {
 		w := newWorldAt(t, level, office())
 		w.serve6(hosts("2001:db8:67::/64"))
 		again := rapid6(host(1), "2001:db8:67::5", 0)

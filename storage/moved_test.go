@@ -12,22 +12,26 @@ func TestBind_V4_158_AReservationGetsAnotherAddress(t *testing.T) {
 	for name, c := range map[string]struct {
 		level uint32
 		next  string
-		want  Refusal
+		// A holder that boots is denied its former address if it can get one from the pool (V4-146).
+		boots, renews Refusal
 	}{
-		"the address is free":   {feature.ReservedMoves, free, Moved},
-		"another client has it": {feature.ReservedMoves, leased, Granted},
-		"no address":            {feature.ReservedMoves, "", Granted},
-		"an earlier level":      {feature.ReservedMoves - 1, free, Granted},
+		"the address is free":       {Level, free, Moved, Moved},
+		"another client has it":     {Level, leased, NotInPool, Granted},
+		"no address":                {Level, "", NotInPool, Granted},
+		"free, at the first level":  {feature.ReservedMoves, free, Moved, Moved},
+		"leased, before V4-146":     {feature.BootMoves - 1, leased, Granted, Granted},
+		"no address, before V4-146": {feature.BootMoves - 1, "", Granted, Granted},
+		"an earlier level":          {feature.ReservedMoves - 1, free, Granted, Granted},
 	} {
-		for _, mode := range []Mode{InitReboot, Renewing, Rebinding} {
+		for mode, want := range map[Mode]Refusal{InitReboot: c.boots, Renewing: c.renews, Rebinding: c.renews} {
 			w := newWorldAt(t, c.level, office(printer(former)))
 			booked := w.must(selecting(1, former)).Lease.Booked
 			w.must(selecting(2, leased))
 			then(printer(c.next))(w)
-			if got := w.do(bindIn(mode, 1, former)).Refusal; got != c.want {
-				t.Errorf("%s, mode %v: got %v, want %v", name, mode, got, c.want)
+			if got := w.do(bindIn(mode, 1, former)).Refusal; got != want {
+				t.Errorf("%s, mode %v: got %v, want %v", name, mode, got, want)
 			}
-			if c.want == Moved {
+			if want == Moved {
 				w.must(selecting(1, c.next))
 			}
 			if l, _ := w.s.leases.Get(addr(former)); l.Booked != booked {
@@ -40,7 +44,9 @@ func TestBind_V4_158_AReservationGetsAnotherAddress(t *testing.T) {
 func TestBind_V4_158_TheFormerAddressWasServedWithoutAQuorum(t *testing.T) {
 	const inPool, outsidePool, next = "10.67.0.13", "10.67.0.100", "10.67.0.101"
 	withoutQuorum := func(c *config.Config) { c.Subnets[0].WithoutQuorum.Reservations = true }
-	for level, want := range map[uint32]Refusal{feature.ReservedMoves - 1: Granted, feature.ReservedMoves: Moved} {
+	for level, want := range map[uint32]Refusal{
+		feature.ReservedMoves - 1: Granted, feature.ReservedMoves: Moved, Level: Moved,
+	} {
 		for _, former := range []string{inPool, outsidePool} {
 			w := newWorldAt(t, level, office(withoutQuorum, printer(former)))
 			w.must(selecting(1, former))
@@ -58,7 +64,7 @@ func TestBind_V4_158_TheFormerAddressWasServedWithoutAQuorum(t *testing.T) {
 
 func TestBind_V4_158_TheFormerAddressGoesToAnotherCard(t *testing.T) {
 	const former, next = "10.67.0.100", "10.67.0.101"
-	w := newWorldAt(t, feature.ReservedMoves, office(printer(former)))
+	w := newWorld(t, office(printer(former)))
 	w.must(selecting(1, former))
 	then(printer(next), func(c *config.Config) {
 		successor := config.Reservation{Hardware: [][]byte{{2, 0x67, 0, 0, 0, 2}}, Address: addr(former)}

@@ -28,12 +28,13 @@ func TestClaimName(t *testing.T) {
 		unnamed bool // the client has since asked for no name
 		want    Refusal
 	}{
-		"a boot":           {feature.NameClaims, func(*Extend) {}, false, Granted},
-		"a clock ahead":    {feature.NameClaims, func(c *Extend) { c.Booted += 3600 }, false, Granted},
-		"no name wanted":   {feature.NameClaims, func(*Extend) {}, true, Granted},
-		"before the move":  {feature.NameClaims, func(c *Extend) { c.Booted -= 15 }, false, NotYours},
-		"another client":   {feature.NameClaims, func(c *Extend) { c.Key = client(2).Key }, false, NotHolder},
-		"an earlier level": {feature.NameClaims - 1, func(*Extend) {}, false, WrongLevel},
+		"a boot":             {Level, func(*Extend) {}, false, Granted},
+		"at its first level": {feature.NameClaims, func(*Extend) {}, false, Granted},
+		"a clock ahead":      {Level, func(c *Extend) { c.Booted += 3600 }, false, Granted},
+		"no name wanted":     {Level, func(*Extend) {}, true, Granted},
+		"before the move":    {Level, func(c *Extend) { c.Booted -= 15 }, false, NotYours},
+		"another client":     {Level, func(c *Extend) { c.Key = client(2).Key }, false, NotHolder},
+		"an earlier level":   {feature.NameClaims - 1, func(*Extend) {}, false, WrongLevel},
 	} {
 		w := movedLaptop(t, c.level)
 		if c.unnamed {
@@ -65,7 +66,9 @@ func TestClaimName(t *testing.T) {
 // A DHCPv6 renewal also asks for a replacement. Logs of level 8 must replay unchanged.
 func TestBind_ARenewalOfAnIAUnnamesNothing(t *testing.T) {
 	domain := "example.org"
-	for level, want := range map[uint32]bool{feature.NameClaims - 1: true, feature.NameClaims: false} {
+	for level, want := range map[uint32]bool{
+		feature.NameClaims - 1: true, feature.NameClaims: false, Level: false,
+	} {
 		w := newWorldAt(t, level, office(func(c *config.Config) {
 			c.DDNS.Domain = &domain
 			for _, text := range []string{"2001:db8:67::/64", "2001:db8:68::/64"} {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -100,7 +101,9 @@ func TestBind_LimitAndEarlyReuse(t *testing.T) {
 // W-024: a machine boots over the network behind a port that is limited to one address. Its system takes over
 // the firmware's address, which does not count as a second address. Nodes of release 0.1.0 refuse this.
 func TestBind_W_024_P16_LimitAndTakeover(t *testing.T) {
-	for level, want := range map[uint32]Refusal{1: OverLimit, 2: Granted} {
+	for level, want := range map[uint32]Refusal{
+		feature.Takeovers - 1: OverLimit, feature.Takeovers: Granted, Level: Granted,
+	} {
 		w := newWorldAt(t, level, office(perCircuit(1)))
 		first := w.must(Bind{Client: withRelay(rom(1), portInfo("port", "")), Link: link, Mode: Selecting}).Lease.Addr
 		after := withRelay(system(1), portInfo("port", ""))

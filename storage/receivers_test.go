@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/receiver"
 )
@@ -62,7 +63,7 @@ func TestReceivers_NothingIsWrittenWithoutAny(t *testing.T) {
 	if !w.s.receivers.Empty() || bytes.Contains(w.snapshot(), []byte("\x09receivers")) {
 		t.Error("something is left of a key that was deleted")
 	}
-	w.s.level = 2
+	w.s.level = feature.Receivers - 1
 	w.s.settled.changed()
 	w.want(WrongLevel, NoteReceivers{})
 	if level, why := told("ipam").Level(); level != 3 {

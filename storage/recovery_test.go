@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -87,7 +88,7 @@ func TestRevive_P1_P5_ReservedWhileInUse(t *testing.T) {
 	w.must(selecting(1, a))
 	w = revived(t, old.snapshot())
 	w.must(bindIn(Renewing, 1, a))
-	old.s.level = 1 // A release without this check.
+	old.s.level = feature.First // A release without this check.
 	old.s.settled.changed()
 	revived(t, old.snapshot()).want(HolderWaits, selecting(1, a))
 }

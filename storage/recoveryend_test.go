@@ -3,6 +3,7 @@ package storage
 import (
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
 )
 
@@ -58,7 +59,7 @@ func TestEndRecovery_P1_ProbesAfterTheReturn(t *testing.T) {
 }
 
 func TestEndRecovery_AfterATakeOverAtLevel7(t *testing.T) {
-	w := newWorldAt(t, 7, office())
+	w := newWorldAt(t, feature.Recoveries, office())
 	w.must(BeginRecovery{Term: 5})
 	w = w.restored()
 	w.must(EndRecovery{TookOver: 4})

@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -59,10 +60,10 @@ func TestRestored_P1_WhenABookingIsUncertain(t *testing.T) {
 	later.after(600, Tick{})
 	advanced.backupAtNoon()
 	advanced.must(AdvanceTime{By: hour})
-	level3 := newWorldAt(t, 3, office())
+	level3 := newWorldAt(t, feature.Restore-1, office())
 	level3.must(selecting(4, aKnown))
 	early := SetConfig{Expected: 1, Config: office(earlyReuse)}
-	level4 := newWorldAt(t, 4, office())
+	level4 := newWorldAt(t, feature.Restore, office())
 	level4.must(selecting(4, aKnown))
 	unstated := level4.backupAtNoon()
 	for name, restore := range map[string]func() *world{

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
 	"port67/storage/zone"
 )
@@ -64,7 +65,7 @@ func TestZoneRecords_ByPage(t *testing.T) {
 // digest as these members.
 func TestZones_NothingIsWrittenWithoutAny(t *testing.T) {
 	w := newWorld(t, office())
-	w.s.level = 2
+	w.s.level = feature.Zones - 1
 	w.s.settled.changed()
 	w.want(WrongLevel, LeadZones{})
 	w.want(WrongLevel, PutZoneKey{zone.Key{Name: "port67", Algorithm: "hmac-sha256", Secret: []byte("x")}})

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
 )
 
@@ -99,7 +100,9 @@ func TestEffectiveFor_ValueOverItsTemplate(t *testing.T) {
 		{Name: "port:7", Settings: file("seven")},
 	}
 	classes := []string{"port", "port:7", "other"}
-	for level, want := range map[uint32]string{2: "all", 3: "seven"} {
+	for level, want := range map[uint32]string{
+		feature.ByClass - 1: "all", feature.ByClass: "seven", feature.Latest: "seven",
+	} {
 		c, problems := Compile(conf)
 		if len(problems) > 0 {
 			t.Fatal(problems)

@@ -36,7 +36,9 @@ func TestReservationFor_OtherFormsOfAnIdentifier(t *testing.T) {
 		{"\x20\x80\x00\x02\x08\xfe\x80\x00\x00\x00\x00\x00\x00" + guid, "", "port", ""},
 		{"\xff\x00\x11\x22\x33\x00\x03\x00\x20" + guid, "", "port", ""},
 	} {
-		for level, want := range map[uint32]string{feature.OtherForms: tt.want, feature.OtherForms - 1: tt.before} {
+		for level, want := range map[uint32]string{
+			feature.Latest: tt.want, feature.OtherForms: tt.want, feature.OtherForms - 1: tt.before,
+		} {
 			at := compiled(t, c).AsOf(level)
 			s, _ := at.SubnetOf(addr("10.67.0.1"))
 			id := at.Shown(lease.ClientIDKey([]byte(tt.sent)), lease.HardwareKey(1, []byte(tt.hardware)), "", nil)

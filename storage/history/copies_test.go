@@ -72,8 +72,9 @@ func TestAppend_CopiesOfAMessage(t *testing.T) {
 				t.Errorf("%v at level %d: got the events %v, want %v", l.Addr, level, got, want)
 			}
 		}
-		const level = feature.SingleEvents
-		check(level-1, []EventKind{Bound, Bound, Released, Released}, a, b, release, release)
+		check(feature.SingleEvents-1, []EventKind{Bound, Bound, Released, Released}, a, b, release, release)
+		check(feature.SingleEvents, []EventKind{Bound, Released}, a, b, release, release)
+		const level = storage.Level
 		check(level, []EventKind{Bound, Released}, a, b, a, release, release, release, release)
 		check(level, []EventKind{Bound, Released, Bound, Released}, a, b, release, release, b, a, release, release)
 		check(level, []EventKind{Bound, Renewed}, a, b, storage.Tick{}, a, b)

@@ -42,7 +42,7 @@ func TestRecord_WrittenAgainAfterAnotherMask(t *testing.T) {
 	}
 	s := widened(t, record())
 	s.gets(1, false, "at the lower level")
-	s.must(s.Must(record(), storage.SetLevel{Level: feature.Together}))
+	s.must(s.Must(record(), storage.SetLevel{Level: storage.Level}))
 	s.gets(1, true, "after the upgrade")
 	if r, _ := s.view().Reservations().At(address); r.Number != 2 || s.view().Reservations().Len() != 1 {
 		t.Errorf("got %+v, want only the later record", r)
@@ -51,7 +51,7 @@ func TestRecord_WrittenAgainAfterAnotherMask(t *testing.T) {
 
 func TestRecord_ALaterOneForTheClientStaysInForce(t *testing.T) {
 	s := widened(t, elsewhere(reservation.Record{Hardware: [][]byte{card(1)}}))
-	s.must(s.Must(s.reserve(1), storage.SetLevel{Level: feature.Together}))
+	s.must(s.Must(s.reserve(1), storage.SetLevel{Level: storage.Level}))
 	s.gets(1, true, "after the upgrade")
 	s.must(s.Must(s.reserve(1, 2)))
 	s.Apply(elsewhere(reservation.Record{Number: 1, Hardware: [][]byte{card(1)}, Note: "the former address"}))
@@ -60,7 +60,7 @@ func TestRecord_ALaterOneForTheClientStaysInForce(t *testing.T) {
 
 func TestRecord_IsNotRevivedAtTheAddressOfARouter(t *testing.T) {
 	s := widened(t, byID(guest()))
-	s.must(s.Must(s.set("", "options: {routers: [10.67.1.2]}"), storage.SetLevel{Level: feature.Together}))
+	s.must(s.Must(s.set("", "options: {routers: [10.67.1.2]}"), storage.SetLevel{Level: storage.Level}))
 	if got, _ := s.view().Suitable(*guest(), link, netip.Addr{}, nil, nil); got != address {
 		t.Errorf("got %v, want the address of the pool", got)
 	}
