@@ -1,8 +1,11 @@
 package dhcp4
 
 import (
+	"fmt"
+	"net/netip"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/storage"
@@ -93,9 +96,28 @@ func TestCluster_HA_018_V4_175_V4_177_DeclinedForAllNodes(t *testing.T) {
 	}
 }
 
+// The fourth and fifth address that a client declines within an hour are out of service for ten minutes.
 func TestDecline_V4_175_NoMoreThanAFew(t *testing.T) {
 	cfg := testConfig()
+	cfg.Subnets[0].Prefix = netip.MustParsePrefix("10.67.0.0/16")
+	cfg.Subnets[0].Pools = []config.Pool{pool("10.67.1.0", "10.67.4.255")} // The pool's limit is ten declines.
 	w := newWorld(t, cfg)
+	day := cfg.Decline.Quarantine
+	for i, quarantine := range []lease.Seconds{day, day, day, 600, 600} {
+		a := fmt.Sprint("10.67.1.", i+1)
+		w.bind(query(Request, 1), "10.67.0.0/16", a)
+		r := w.exchange(query(Decline, 1, with(optRequestedAddress, a)), heard("", ""))
+		if r.verdict() != silent {
+			t.Errorf("decline %d: got %v, want silence", i+1, r)
+		}
+		if l := w.lease(a); l.Status != lease.Declined || l.Withheld != w.now.Add(quarantine) {
+			t.Errorf("decline %d: got %+v, want a quarantine of %d s from %d", i+1, l, quarantine, w.now)
+		}
+	}
+}
+
+func TestDecline_V4_175_IgnoredBelowItsLevel(t *testing.T) {
+	w := newWorldAt(t, feature.Declines-1, testConfig())
 	refused := 0
 	for i, a := range []string{"10.67.0.101", "10.67.0.102", "10.67.0.103", "10.67.0.104", "10.67.0.105"} {
 		bound(1, a)(w)

@@ -96,31 +96,23 @@ type world struct {
 // newWorld founds a cluster of n1, n2 and n3, of which n1 owns every bucket, with configuration c.
 func newWorld(t *testing.T, c *config.Config) *world {
 	t.Helper()
+	return newWorldAt(t, storage.Level, c)
+}
+
+// newWorldAt is newWorld for a cluster at that feature level.
+func newWorldAt(t *testing.T, level uint32, c *config.Config) *world {
+	t.Helper()
 	w := &world{t: t, state: storage.New(), now: lease.Genesis, held: map[lease.Key]answering.Offer{},
 		deaf: map[storage.NodeID]bool{}}
 	w.self = Self{Node: n1, Anchored: true, InTouch: true, Offers: w, Peers: w}
-	level, _ := c.Level()
 	w.must(storage.Found{ClusterID: "test", Node: storage.Node{ID: n1, Name: "n1",
 		Addresses: []netip.Addr{addrN1}, Level: level}})
 	w.must(storage.PutNode{Node: storage.Node{ID: n2, Name: "n2", Addresses: []netip.Addr{addrN2}, Level: level}})
 	w.must(storage.PutNode{Node: storage.Node{ID: n3, Name: "n3", Addresses: []netip.Addr{ip("10.67.0.4")},
 		Level: level}})
-	for l := w.view().Level() + 1; l <= level; l++ {
-		w.must(storage.SetLevel{Level: l})
-	}
 	w.own(func(int) storage.NodeID { return n1 })
 	w.must(storage.SetConfig{Config: c, Author: "test"})
 	return w
-}
-
-// raise raises all nodes and the cluster to a feature level.
-func (w *world) raise(level uint32) {
-	w.t.Helper()
-	for _, n := range w.view().Nodes() {
-		n.Level = level
-		w.must(storage.PutNode{Node: n})
-	}
-	w.must(storage.SetLevel{Level: level})
 }
 
 // Of, To and Held implement Offers, Unanswered and Deaf implement Ears.

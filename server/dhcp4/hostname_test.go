@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/server/answering"
+	"port67/storage"
 	"port67/storage/config"
 )
 
@@ -56,10 +58,10 @@ func TestExchange_HostnameStays(t *testing.T) {
 			return q, heard("", "")
 		}, "tv"},
 	} {
-		for level := uint32(2); level <= 3; level++ { // Below 3 the node that answers looks the name up.
+		// Below feature.Names, the node that answers looks the name up.
+		for _, level := range []uint32{feature.Names - 1, feature.Names, storage.Level} {
 			t.Run(fmt.Sprintf("%s, level %d", c.name, level), func(t *testing.T) {
-				w := newWorld(t, testConfig())
-				w.raise(level)
+				w := newWorldAt(t, level, testConfig())
 				w.reconfigure(func(c *config.Config) {
 					c.Renewals = config.RenewalsCommitted
 					c.Identity.Match = config.MatchHardware

@@ -11,7 +11,6 @@ import (
 // a leader. Option 81 reports the name that the lease has afterwards.
 func TestRenewal_RFC4702_4_ChangesTheName(t *testing.T) {
 	w := newWorld(t, testConfig())
-	w.raise(3)
 	w.reconfigure(func(c *config.Config) { c.DDNS.Domain = ptr("example.org") })
 	m, _ := dora(t, w, query(Discover, 1, with(optHostname, "first")), heard("", ""))
 	addr := m.YIAddr.String()

@@ -36,7 +36,6 @@ func TestRenewal_InsideTheBookingWithoutTheLog(t *testing.T) {
 
 func TestRenewal_AfterAnOutageHasAnEvent(t *testing.T) {
 	w, q, in := renewalScene(t)
-	w.raise(storage.Level)
 	w.must(storage.Checkpoint{Wall: 1000})
 	w.advance(60)
 	w.must(storage.Checkpoint{Wall: 90_000})

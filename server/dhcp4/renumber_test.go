@@ -11,7 +11,6 @@ import (
 func TestRequest_V4_156_RenumberedLink(t *testing.T) {
 	const old = "10.67.0.120"
 	renumbered := func(w *world) {
-		w.raise(storage.Level)
 		bound(1, old)(w)
 		w.reconfigure(func(c *config.Config) {
 			c.Subnets[0] = config.Subnet{Prefix: netip.MustParsePrefix("10.80.0.0/24"), Interfaces: []string{"eth0"}}

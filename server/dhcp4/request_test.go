@@ -89,7 +89,7 @@ func TestRequest_RFC2131_4_3_2_Selecting(t *testing.T) {
 		{"HA-001 a former member's identifier", func(w *world) { w.must(storage.RemoveNode{ID: n2}) },
 			req(1, with(optServerID, addrN2), own), bc, ack, "10.67.0.120"},
 		{"HA-001 what a member had before it moved", func(w *world) {
-			w.must(storage.PutNode{Node: storage.Node{ID: n2, Name: "n2", Addresses: []netip.Addr{ip("10.67.0.9")}, Level: 1}})
+			w.must(storage.PutNode{Node: storage.Node{ID: n2, Name: "n2", Addresses: []netip.Addr{ip("10.67.0.9")}, Level: storage.Level}})
 		}, req(1, with(optServerID, addrN2), own), bc, ack, "10.67.0.120"},
 		{"HA-001 a service address of before", func(w *world) {
 			w.reconfigure(func(c *config.Config) { c.Subnets[0].ServiceAddress = ip("10.67.0.67") })

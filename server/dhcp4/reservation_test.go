@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/server/answering"
 	"port67/server/outcome"
 	"port67/storage"
@@ -23,7 +24,7 @@ func (portClasses) Of(q *Query, _ *answering.Ingress, relayInfo []byte, _ bool) 
 
 // placesWorld reserves an address behind the relay agent for a circuit, and another for a class that only
 // relayed messages are in.
-func placesWorld(t *testing.T) *world {
+func placesWorld(t *testing.T, level uint32) *world {
 	t.Helper()
 	c := testConfig()
 	c.Classes = []config.Class{{Name: "port", Template: "x"}}
@@ -31,7 +32,7 @@ func placesWorld(t *testing.T) *world {
 		{CircuitID: [][]byte{[]byte("a")}, Address: ip("10.68.0.50"), Hostname: "rack-a"},
 		{Class: []string{"port:62"}, Address: ip("10.68.0.51"), Hostname: "rack-b"},
 	}
-	w := newWorld(t, c)
+	w := newWorldAt(t, level, c)
 	w.self.Classes = portClasses{}
 	return w
 }
@@ -49,7 +50,7 @@ func TestReservation_V4_087_V4_155_AtACircuit(t *testing.T) {
 	for circuit, want := range map[string]struct{ addr, name string }{
 		"a": {"10.68.0.50", "rack-a"}, "b": {"10.68.0.51", "rack-b"},
 	} {
-		w := placesWorld(t)
+		w := placesWorld(t, storage.Level)
 		names := with(optParameterList, []byte{optHostname})
 		if a := w.exchange(atCircuit(Discover, 7, circuit, names), relayed(relayG.String())); a.msg.YIAddr != ip(want.addr) {
 			t.Fatalf("circuit %s: %v, want an OFFER of %s", circuit, a, want.addr)
@@ -81,31 +82,33 @@ func TestReservation_V4_087_V4_155_AtACircuit(t *testing.T) {
 	}
 }
 
-// On another circuit, the holder gets no more than its booking (V4-079). Meanwhile another device on the
-// first circuit gets a different address.
+// On another circuit, the holder gets a NAK (P13), or below feature.Clients no more than its booking
+// (V4-079). The booking stays, so another device on the first circuit gets a different address.
 func TestReservation_V4_079_MovedToAnotherCircuit(t *testing.T) {
-	w := placesWorld(t)
-	q := atCircuit(Request, 7, "a", with(optRequestedAddress, "10.68.0.50"), with(optServerID, addrN1))
-	if a := w.exchange(q, relayed(relayG.String())); a.verdict() != "ACK" {
-		t.Fatal(a)
-	}
-	before := w.lease("10.68.0.50").Booked
-	q = atCircuit(Request, 7, "c").from("", "10.68.0.50")
-	if a := w.exchange(q, relayed(relayG.String())); a.verdict() != "ACK" || a.d.Proposal.Command == nil {
-		t.Errorf("at another circuit: %v, want what is left, by the log", a)
-	}
-	if got := w.lease("10.68.0.50").Booked; got != before {
-		t.Errorf("at another circuit the booking went from %d to %d", before, got)
-	}
-	a := w.exchange(atCircuit(Discover, 8, "a"), relayed(relayG.String()))
-	if a.verdict() != "OFFER" || a.msg.YIAddr == ip("10.68.0.50") {
-		t.Errorf("P1: another device: %v, want an OFFER of another address", a)
+	for level, want := range map[uint32]verdict{feature.Clients - 1: "ACK", storage.Level: "NAK"} {
+		w := placesWorld(t, level)
+		q := atCircuit(Request, 7, "a", with(optRequestedAddress, "10.68.0.50"), with(optServerID, addrN1))
+		if a := w.exchange(q, relayed(relayG.String())); a.verdict() != "ACK" {
+			t.Fatal(a)
+		}
+		before := w.lease("10.68.0.50").Booked
+		q = atCircuit(Request, 7, "c").from("", "10.68.0.50")
+		if a := w.exchange(q, relayed(relayG.String())); a.verdict() != want || a.d.Proposal.Command == nil {
+			t.Errorf("level %d: at another circuit: %v, want %s, by the log", level, a, want)
+		}
+		if got := w.lease("10.68.0.50").Booked; got != before {
+			t.Errorf("level %d: at another circuit the booking went from %d to %d", level, before, got)
+		}
+		a := w.exchange(atCircuit(Discover, 8, "a"), relayed(relayG.String()))
+		if a.verdict() != "OFFER" || a.msg.YIAddr == ip("10.68.0.50") {
+			t.Errorf("level %d: P1: another device: %v, want an OFFER of another address", level, a)
+		}
 	}
 }
 
 // Clients are classified even if only reservations use the classes.
 func TestReservation_ClassMakesKnown(t *testing.T) {
-	w := placesWorld(t)
+	w := placesWorld(t, storage.Level)
 	w.reconfigure(func(c *config.Config) {
 		c.Classes = []config.Class{{Name: "port", Template: "x"}}
 		c.Reservations = []config.Reservation{{Class: []string{"port:62"}}}
@@ -122,7 +125,6 @@ func TestReservation_ClassMakesKnown(t *testing.T) {
 func TestRequest_ACopyWithoutThePortDoesNotMoveTheDevice(t *testing.T) {
 	const agent, ofPort, ofCard = "10.68.0.1", "10.68.0.50", "10.68.0.51"
 	w := newWorld(t, testConfig())
-	w.raise(storage.Level)
 	w.reconfigure(func(c *config.Config) {
 		c.Subnets[1].Reservations = []config.Reservation{
 			{CircuitID: [][]byte{[]byte("a")}, Address: ip(ofPort)},

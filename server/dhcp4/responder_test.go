@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/server/answering"
 	"port67/storage"
 	"port67/storage/config"
@@ -50,28 +51,24 @@ func TestResponder_HA_002_WhoAnswers(t *testing.T) {
 		{"by a relay that one of two does not hear", func(w *world) { w.deaf[n2] = true },
 			query(Discover, of2).from("10.68.0.1", ""), relayed("10.68.0.1"), []storage.NodeID{n3}},
 		{"retransmitted", func(w *world) { w.unanswered = true }, query(Discover, of2), bc, nil},
-		{"all hear it: the leader answers", func(w *world) { w.raise(3); w.self.Leader = n2 },
+		{"all hear it: the leader answers", func(w *world) { w.self.Leader = n2 },
 			query(Discover, of1), bc, []storage.NodeID{n2, n3}},
-		{"all hear it, and this node leads", func(w *world) { w.raise(3); w.self.Leader = n1 },
+		{"all hear it, and this node leads", func(w *world) { w.self.Leader = n1 },
 			query(Discover, of3), bc, nil},
-		{"a leader that does not hear it", func(w *world) { w.raise(3); w.self.Leader, w.deaf[n2] = n2, true },
+		{"a leader that does not hear it", func(w *world) { w.self.Leader, w.deaf[n2] = n2, true },
 			query(Discover, of1), bc, nil},
 		{"a leader that does not hear a client of another node",
-			func(w *world) { w.raise(3); w.self.Leader, w.deaf[n2] = n2, true }, query(Discover, of3), bc,
+			func(w *world) { w.self.Leader, w.deaf[n2] = n2, true }, query(Discover, of3), bc,
 			[]storage.NodeID{n3}},
 		{"a leader that is drained", func(w *world) {
-			w.raise(3)
 			w.self.Leader = n2
 			w.own(func(b int) storage.NodeID { return []storage.NodeID{n1, n3}[b%2] })
 		}, query(Discover, of1), bc, orderAfter(of1)},
 		{"addresses are probed: each node probes its own", func(w *world) {
-			w.raise(3)
 			w.self.Leader = n2
 			w.reconfigure(func(c *config.Config) { c.Subnets[0].Probe.ICMP = ptr(true) })
 		}, query(Discover, of1), bc, nil},
-		{"nodes of earlier releases do not wait for the leader", func(w *world) { w.raise(2); w.self.Leader = n2 },
-			query(Discover, of1), bc, nil},
-		{"chose another node than the leader", func(w *world) { w.raise(3); w.self.Leader = n1 },
+		{"chose another node than the leader", func(w *world) { w.self.Leader = n1 },
 			query(Request, of1, with(optServerID, addrN2), take), bc, []storage.NodeID{n2, n3}},
 		{"retransmitted, and chose another node", func(w *world) { w.unanswered = true },
 			query(Request, of1, with(optServerID, addrN2), take), bc, nil},
@@ -91,6 +88,14 @@ func TestResponder_HA_002_WhoAnswers(t *testing.T) {
 			}
 		})
 	}
+	t.Run("nodes of earlier releases do not wait for the leader", func(t *testing.T) {
+		w := newWorldAt(t, feature.LeaderFirst-1, testConfig())
+		w.own(third)
+		w.self.Leader = n2
+		if d := w.decide(query(Discover, of1), bc); d.Silence != 0 || len(d.Ahead) != 0 {
+			t.Errorf("waits for %v (why %d), want no node", d.Ahead, d.Silence)
+		}
+	})
 }
 
 // orderAfter returns the nodes ahead of n1 for client i when n1 and n3 share the buckets evenly.
@@ -127,14 +132,14 @@ func TestResponder_HA_002_BusyLeaderHandsOver(t *testing.T) {
 		deaf     storage.NodeID
 		want     map[storage.NodeID]int // buckets
 	}{
-		"the leader keeps up":               {4, 0, "", map[storage.NodeID]int{n2: 256}},
-		"the leader is busy":                {4, 160, "", map[storage.NodeID]int{n1: 80, n2: 96, n3: 80}},
-		"a follower receives no messages":   {4, 160, n3, map[storage.NodeID]int{n1: 80, n2: 176}},
-		"a node may run an earlier release": {3, 160, "", map[storage.NodeID]int{n2: 256}},
+		"the leader keeps up":               {storage.Level, 0, "", map[storage.NodeID]int{n2: 256}},
+		"the leader is busy":                {storage.Level, 160, "", map[storage.NodeID]int{n1: 80, n2: 96, n3: 80}},
+		"a follower receives no messages":   {storage.Level, 160, n3, map[storage.NodeID]int{n1: 80, n2: 176}},
+		"the upgrade is just finalized":     {feature.Handover, 160, "", map[storage.NodeID]int{n1: 80, n2: 96, n3: 80}},
+		"a node may run an earlier release": {feature.Handover - 1, 160, "", map[storage.NodeID]int{n2: 256}},
 	} {
-		w := newWorld(t, testConfig())
+		w := newWorldAt(t, c.level, testConfig())
 		w.own(func(b int) storage.NodeID { return []storage.NodeID{n1, n2, n3}[b%3] })
-		w.raise(c.level)
 		w.self.Leader, w.self.Handover, w.deaf[c.deaf] = n2, c.handover, true
 		got := map[storage.NodeID]int{}
 		for i := range 256 { // The hash of RFC 3074 gives these clients one bucket each.
