@@ -40,7 +40,7 @@ func aheadOfItsDisk(t *testing.T, leader *seat, hear ...*seat) (answered chan er
 func TestAhead_CommittedWhenTheLeaderHasStoredIt_G22_P2(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()
-		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 		leader.must(storage.SetConfig{Config: sample().Config})
 		c.alike()
 		answered := aheadOfItsDisk(t, leader, others...)
@@ -65,7 +65,7 @@ func TestAhead_CommittedWhenTheLeaderHasStoredIt_G22_P2(t *testing.T) {
 func TestAhead_LostWithTheLeader_G22_P1(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()
-		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 		leader.must(storage.SetConfig{Config: sample().Config})
 		c.alike()
 		heard, other := others[0], others[1]

@@ -41,7 +41,7 @@ func TestContract_P2(t *testing.T) {
 		t.Run(item.name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, c *trio) {
 				leader, others := c.lead()
-				leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+				leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 				leader.must(storage.SetConfig{Config: sample().Config})
 				c.alike()
 				item.show(t, c, leader, others)
@@ -279,7 +279,7 @@ func TestAppendEntries_NoMoreThanArrivesInTime(t *testing.T) {
 	bulk.Postpone(t)
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()
-		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 		c.alike()
 		c.sever(leader, others[0], false)
 		c.sever(others[1], others[0], false)
@@ -306,7 +306,7 @@ func TestAppendEntries_NoMoreThanArrivesInTime(t *testing.T) {
 func TestAppendEntries_ALargeEntryHasTheTimeThatASlowLinkNeeds_G21(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, _ := c.lead()
-		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 		c.alike()
 		c.narrowTo(128 << 10) // At this rate the entry takes half a minute.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/feature"
 	"port67/storage"
 )
 
@@ -131,7 +132,7 @@ func TestLevel_ALeaderDoesNotRepeatWhatItHeardLongAgo_P16(t *testing.T) {
 func TestLevel_TheGateIsInFrontOfTheLog_P16(t *testing.T) {
 	t.Parallel()
 	leader := newMember(t, "n1")
-	leader.info.Level = 1
+	leader.info.Level = feature.First
 	if _, err := Found(leader.dir, leader.info, nil); err != nil {
 		t.Fatal(err)
 	}

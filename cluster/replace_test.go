@@ -144,7 +144,7 @@ func TestG5_OnlyWhatWasRestoredAgainAndAgainCounts(t *testing.T) {
 	snapshot := func(index uint64) io.ReadCloser {
 		s := storage.New()
 		s.Apply(index, storage.Entry{At: 1, Commands: []storage.Command{
-			storage.Found{ClusterID: "c", Node: storage.Node{ID: "n", Level: 1}},
+			storage.Found{ClusterID: "c", Node: storage.Node{ID: "n", Level: storage.Level}},
 		}})
 		var b bytes.Buffer
 		if _, err := s.Freeze().WriteTo(&b); err != nil {

@@ -50,7 +50,7 @@ func TestTransfer_ToNodesThatDoNotTakeOver_G15(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, c *trio) {
 				leader, others := c.lead()
 				target := others[0]
-				leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+				leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 				leader.must(storage.SetConfig{Config: sample().Config})
 				c.alike()
 				item.befall(t, c, leader, target)
@@ -85,7 +85,7 @@ func TestTransfer_SurvivesAStall(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		inVirtualTime(t, func(t *testing.T, c *trio) {
 			leader, others := c.lead()
-			leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+			leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 			c.alike()
 			leader.wire.onTimeoutNow = sync.OnceFunc(func() {
 				if lost {
@@ -116,7 +116,7 @@ func TestTransfer_WhileEntriesArrive(t *testing.T) {
 	for round := range 20 {
 		inVirtualTime(t, func(t *testing.T, c *trio) {
 			leader, others := c.lead()
-			leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+			leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 			c.alike()
 			c.delay(others[0], 2*time.Millisecond)
 			ctx, stop := context.WithCancel(t.Context())
@@ -141,7 +141,7 @@ func TestTransfer_WhileEntriesArrive(t *testing.T) {
 func TestReturn_IsFedAtOnce_G17(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()
-		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 		leader.must(storage.SetConfig{Config: sample().Config})
 		for i := range 5 { // The library's next attempt may be near by chance.
 			c.sever(others[0], leader, false)
@@ -228,7 +228,7 @@ func TestG5_ASlowRestoreIsWaitedFor(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, c *trio) {
 		leader, others := c.lead()
 		slow := others[0]
-		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: 1}})
+		leader.must(storage.Found{ClusterID: "c", Node: storage.Node{ID: leader.id, Level: storage.Level}})
 		leader.must(storage.SetConfig{Config: sample().Config})
 		c.alike()
 		farBehind(t, c, leader, others)

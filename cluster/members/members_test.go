@@ -49,7 +49,7 @@ func directory(t *testing.T) (d *Directory, unknown *[]storage.NodeID) {
 }
 
 func node(id storage.NodeID, addr string) storage.Node {
-	return storage.Node{ID: id, Name: "name-" + string(id), PeerAddr: addr, Level: 1}
+	return storage.Node{ID: id, Name: "name-" + string(id), PeerAddr: addr, Level: storage.Level}
 }
 
 func TestDirectory_JoinsItsSources(t *testing.T) {
@@ -147,7 +147,8 @@ func TestDirectory_OutlivesARestart(t *testing.T) {
 
 func TestProto_BothWays(t *testing.T) {
 	n := storage.Node{
-		ID: "n2", Name: "two", PeerAddr: "a:1", AdminAddr: "a:2", Level: 3, Version: "1", Drained: true, Removed: true,
+		ID: "n2", Name: "two", PeerAddr: "a:1", AdminAddr: "a:2", Level: storage.Level, Version: "1",
+		Drained: true, Removed: true,
 		Addresses: []netip.Addr{netip.MustParseAddr("10.0.0.2")},
 	}
 	if got := FromProto(ToProto(n)); !reflect.DeepEqual(got, n) {

@@ -47,7 +47,7 @@ func newWorld(t *testing.T) *world {
 			netip.MustParsePrefix("10.67.0.1/32"), netip.MustParsePrefix("10.68.0.0/30"),
 		}},
 	}
-	w.must(storage.Found{ClusterID: "test", Node: storage.Node{ID: "n1", Name: "n1", Level: 1}})
+	w.must(storage.Found{ClusterID: "test", Node: storage.Node{ID: "n1", Name: "n1", Level: storage.Level}})
 	w.must(storage.SetConfig{Config: c})
 	w.must(storage.Tick{})
 	return w

@@ -82,7 +82,7 @@ func testConfig() *config.Config {
 }
 
 func member(id storage.NodeID, addr string) storage.Node {
-	return storage.Node{ID: id, Name: string(id), Addresses: []netip.Addr{ip(addr)}, Level: 1}
+	return storage.Node{ID: id, Name: string(id), Addresses: []netip.Addr{ip(addr)}, Level: storage.Level}
 }
 
 func (w *world) view() storage.View { return storage.ViewOf(w.state) }

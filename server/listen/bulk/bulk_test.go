@@ -134,7 +134,7 @@ func newRig(t *testing.T, n int, o Options, requesters ...string) *rig {
 		state: storage.New(), ended: make(chan outcome.Outcome, 1000), feed: feed.New(ringMax), past: history.Page{Begin: 1},
 		asked: make(chan history.Query, 100),
 	}
-	s.apply(storage.Found{ClusterID: "test", Node: storage.Node{ID: "n1", Name: "n1", Level: 1}})
+	s.apply(storage.Found{ClusterID: "test", Node: storage.Node{ID: "n1", Name: "n1", Level: storage.Level}})
 	s.allow(t, requesters...)
 	for i := range n {
 		c := storage.Client{Key: lease.ClientIDKey(fmt.Appendf(nil, "client %d", i)), HType: 1,
