@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"port67/client"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -19,10 +20,7 @@ import (
 // serve starts the API of a node with a few subnets, and returns its socket and TCP address.
 func serve(t *testing.T, authority *admintest.Authority, node tls.Certificate) (socket, addr string) {
 	t.Helper()
-	cluster, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := fixture.Sample(t)
 	socket = filepath.Join(t.TempDir(), "admin.sock")
 	s := admintest.Serve(t, admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0", Socket: socket,

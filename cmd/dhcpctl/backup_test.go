@@ -16,6 +16,7 @@ import (
 
 	"filippo.io/age"
 
+	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 	"port67/storage/backup"
 )
@@ -24,7 +25,7 @@ import (
 // backup is created instead, unless the newest backup is recent.
 func TestBackupCreate_StartsOver(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "admin.sock")
-	_, stop, err := serve(socket)
+	stop, err := serve(socket, fixture.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}

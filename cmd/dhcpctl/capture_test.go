@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/tap"
@@ -21,10 +22,7 @@ import (
 
 // TestCapture captures two messages from a node in each output format.
 func TestCapture(t *testing.T) {
-	cluster, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := fixture.Sample(t)
 	messages, dir := new(tap.Tap), t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "out.pcapng")
 	admintest.Serve(t, admin.Options{
@@ -91,14 +89,14 @@ func TestCapture_OtherNodes(t *testing.T) {
 	ours, home := admintest.NewAuthority(t), t.TempDir()
 	cert, key, ca := ours.Files(t, ours.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
 	shown := ours.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
-	ones, others := admintest.New(), admintest.New()
+	ones, others := fixture.New(t), fixture.New(t)
 	one, other := new(tap.Tap), new(tap.Tap)
 	oneAddr, otherAddr := serveNode(t, ours, shown, ones, one), serveNode(t, ours, shown, others, other)
-	others.Apply(storage.PutNode{Node: storage.Node{ID: admintest.Self, Name: "other", Level: 1}})
+	others.Apply(storage.PutNode{Node: storage.Node{ID: admintest.Self, Name: "other", Level: storage.Level}})
 	for i, n := range []storage.Node{{Name: "n1", AdminAddr: oneAddr}, {Name: "other", AdminAddr: otherAddr}, {
 		Name: "n3", AdminAddr: "127.0.0.1:1",
 	}} {
-		n.ID, n.Level = ones.Status().Members[i].Node.ID, 1
+		n.ID, n.Level = ones.Status().Members[i].Node.ID, storage.Level
 		if r := ones.Apply(storage.PutNode{Node: n}); r[0].Refusal != storage.Granted {
 			t.Fatal(r)
 		}

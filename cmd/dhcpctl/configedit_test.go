@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 )
 
@@ -63,7 +64,8 @@ func TestConfigEdit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			socket, temporary := filepath.Join(t.TempDir(), "s"), filepath.Join(t.TempDir(), "with space")
-			cluster, stop, err := serve(socket)
+			cluster := fixture.Sample(t)
+			stop, err := serve(socket, cluster)
 			if err = errors.Join(err, os.Mkdir(temporary, 0o755)); err != nil {
 				t.Fatal(err)
 			}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/tap"
@@ -23,10 +24,7 @@ import (
 // serveTLS runs a server that presents the given certificate, and returns its address.
 func serveTLS(t *testing.T, authority *admintest.Authority, shown tls.Certificate) string {
 	t.Helper()
-	cluster, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := fixture.Sample(t)
 	return serveNode(t, authority, shown, cluster, nil)
 }
 
@@ -197,10 +195,7 @@ func checkWithoutQuorum(t *testing.T, check string, first *admintest.Cluster) (w
 }
 
 func TestCheck_AsksANodeWithAQuorum(t *testing.T) {
-	minority, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
+	minority := fixture.Sample(t)
 	withHealthy, alone := checkWithoutQuorum(t, "cluster", minority)
 	if strings.HasPrefix(withHealthy, "DHCP CRITICAL") || !strings.Contains(withHealthy, " | ") {
 		t.Errorf("with a healthy node: got %s, want figures, and not CRITICAL", withHealthy)
@@ -212,7 +207,7 @@ func TestCheck_AsksANodeWithAQuorum(t *testing.T) {
 
 // A starting node has no configuration yet, so it cannot tell how full the pools are.
 func TestCheck_SkipsAStartingNode(t *testing.T) {
-	withHealthy, alone := checkWithoutQuorum(t, "pools", admintest.New())
+	withHealthy, alone := checkWithoutQuorum(t, "pools", fixture.New(t))
 	if !strings.HasPrefix(withHealthy, "DHCP OK") {
 		t.Errorf("with a healthy node: got %s, want OK", withHealthy)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -28,15 +29,12 @@ subnets:
 // deviceCluster returns a cluster with deviceSite, and a function that runs dhcpctl against it.
 func deviceCluster(t *testing.T) (*admintest.Cluster, func(code int, args ...string) string) {
 	socket := filepath.Join(t.TempDir(), "s")
-	c, stop, err := serve(socket)
+	c := fixture.Sample(t)
+	stop, err := serve(socket, c)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	for i := range 3 * (storage.Level - 1) {
-		c.Upgrade([]string{"n1", "n2", "n3"}[i%3])
-	}
-	c.Apply(storage.SetLevel{Level: storage.Level})
 	conf, err := admintest.Parse(deviceSite)
 	if err != nil {
 		t.Fatal(err)

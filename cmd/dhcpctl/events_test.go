@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -18,10 +19,7 @@ import (
 
 // Events that happen while no node answers are delivered by the next node that answers.
 func TestEvents_GoesOn(t *testing.T) {
-	cluster, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := fixture.Sample(t)
 	socket := filepath.Join(t.TempDir(), "admin.sock")
 	start := func() (stop func()) {
 		server, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: socket})
@@ -43,7 +41,7 @@ func TestEvents_GoesOn(t *testing.T) {
 	var complaints bytes.Buffer
 	code := make(chan int)
 	go func() {
-		code <- run([]string{"--socket", socket, "events", "--after", "0", "--kind", "config,node", "--count", "5"},
+		code <- run([]string{"--socket", socket, "events", "--after", "0", "--kind", "config,node", "--count", "8"},
 			terminal{out: to, err: &complaints, getenv: func(string) string { return "" }})
 		to.Close()
 	}()
@@ -54,7 +52,11 @@ func TestEvents_GoesOn(t *testing.T) {
 			t.Errorf("got %q, want %q", lines.Text(), text)
 		}
 	}
-	for _, text := range []string{"node n1 joined", "node n2 changed", "node n3 changed", "revision 1 in force, by test: first"} {
+	for _, text := range []string{
+		"node n1 joined", "node n2 changed", "node n3 changed",
+		"node n1 changed", "node n2 changed", "node n3 changed", // The fixture has upgraded the nodes.
+		"revision 1 in force, by test: first",
+	} {
 		want(text)
 	}
 	stop()

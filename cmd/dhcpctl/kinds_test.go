@@ -17,6 +17,7 @@ import (
 	"port67/internal/server/ports"
 	"port67/internal/server/results"
 	"port67/internal/server/waiting"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -42,19 +43,10 @@ type troubled struct {
 	token   string        // a program uses it as soon as the node runs
 }
 
-func newTroubled(t *testing.T) *troubled { return troubledFrom(t, admintest.Sample) }
+func newTroubled(t *testing.T) *troubled { return troubledFrom(t, fixture.Sample) }
 
-func troubledFrom(t *testing.T, site func() (*admintest.Cluster, error)) *troubled {
-	c, err := site()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range c.Status().Members {
-		m.Node.Level = storage.Level
-		c.Apply(storage.PutNode{Node: m.Node})
-	}
-	c.Apply(storage.SetLevel{Level: storage.Level})
-	return &troubled{Cluster: c, t: t, status: func(*admin.ClusterStatus) {}}
+func troubledFrom(t *testing.T, site func(testing.TB) *admintest.Cluster) *troubled {
+	return &troubled{Cluster: site(t), t: t, status: func(*admin.ClusterStatus) {}}
 }
 
 func (c *troubled) Status() admin.ClusterStatus {
@@ -271,7 +263,7 @@ func causesInState() map[string]cause {
 	configured := func(source string) cause { return func(c *troubled) { c.configure(source) } }
 	return map[string]cause{
 		"quorum_lost":      func(c *troubled) { c.Lose(storage.ErrNoLeader) },
-		"no_configuration": func(c *troubled) { c.Cluster = admintest.New() },
+		"no_configuration": func(c *troubled) { c.Cluster = fixture.New(c.t) },
 		"recovering":       func(c *troubled) { c.Restore() },
 		"recovery_running": func(c *troubled) { c.Restore(); c.must(storage.EndRecovery{Probe: true}) },
 		"address_shared":   func(c *troubled) { c.clones(1) },
@@ -327,7 +319,7 @@ func causesInState() map[string]cause {
 			}
 		},
 		"zone_failing": func(c *troubled) {
-			c.Cluster, _ = admintest.Sample() // AddZones sets the feature level.
+			c.Cluster = fixture.Sample(c.t) // AddZones does not support a cluster with removed nodes.
 			if c.ago = time.Hour; c.AddZones() != nil {
 				c.t.Fatal("the zones were refused")
 			}

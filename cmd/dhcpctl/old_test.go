@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"port67/internal/test/bulk"
+	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 	"port67/server/names"
 	"port67/storage"
@@ -20,9 +21,19 @@ import (
 
 const namedSource = "ddns: {domain: example.org}\n" + admintest.Source + admintest.Source6
 
+// oldSite returns the sample cluster after five years of use.
+func oldSite(t testing.TB) *admintest.Cluster {
+	t.Helper()
+	c, err := admintest.Old()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
 // answersOf returns the answers of a site about its present, before and after a restore. Each begins with its
 // question.
-func answersOf(t *testing.T, site func() (*admintest.Cluster, error)) (all []string) {
+func answersOf(t *testing.T, site func(testing.TB) *admintest.Cluster) (all []string) {
 	c := troubledFrom(t, site)
 	c.configure(namedSource)
 	c.must(storage.Audited{Command: storage.Tick{}, Origin: access.Origin{
@@ -69,8 +80,8 @@ func answersOf(t *testing.T, site func() (*admintest.Cluster, error)) (all []str
 
 func TestOldSite_AnswersLikeAYoungSite(t *testing.T) {
 	t.Parallel()
-	old := answersOf(t, admintest.Old)
-	for i, young := range answersOf(t, admintest.Sample) {
+	old := answersOf(t, oldSite)
+	for i, young := range answersOf(t, fixture.Sample) {
 		if old[i] != young {
 			t.Errorf("got  %s\nwant %s", old[i], young)
 		}
@@ -79,5 +90,5 @@ func TestOldSite_AnswersLikeAYoungSite(t *testing.T) {
 
 func TestOldSite_RaisesEveryKindOfAlarm(t *testing.T) {
 	bulk.Postpone(t)
-	agreeOnEveryKind(t, admintest.Old)
+	agreeOnEveryKind(t, oldSite)
 }

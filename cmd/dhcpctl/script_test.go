@@ -4,10 +4,13 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"flag"
+	"fmt"
 	"net/netip"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -21,8 +24,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"port67/cluster/logcodec"
+	"port67/internal/feature"
 	"port67/internal/test/book"
 	"port67/internal/test/bulk"
+	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -37,8 +42,12 @@ func TestMain(m *testing.M) {
 // clusterKey is the key of the cluster in a script's environment.
 type clusterKey struct{}
 
+// testKey is the key of the test in a script's environment.
+type testKey struct{}
+
 // TestScripts runs commands as a user would type them. Every script has a three-node cluster with the sample
-// configuration at DHCPCTL_SOCKET. These script commands are available in addition to the standard ones:
+// configuration at DHCPCTL_SOCKET, and the newest feature level in NEWEST. These script commands are
+// available in addition to the standard ones:
 //
 //	lose          the cluster loses its quorum
 //	heal          the cluster regains its quorum
@@ -82,11 +91,7 @@ func TestScripts(t *testing.T) {
 			"ipv6":   func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddIPv6()) },
 			"zones":  func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddZones()) },
 			"newest": func(ts *testscript.TestScript, _ bool, _ []string) {
-				for _, m := range clusterOf(ts).Status().Members {
-					m.Node.Level = storage.Level
-					clusterOf(ts).Apply(storage.PutNode{Node: m.Node})
-				}
-				clusterOf(ts).Apply(storage.SetLevel{Level: storage.Level})
+				fixture.Raise(ts.Value(testKey{}).(testing.TB), clusterOf(ts), storage.Level)
 			},
 			"gap": func(ts *testscript.TestScript, _ bool, args []string) {
 				d, err := time.ParseDuration(strings.Join(args, ""))
@@ -97,21 +102,42 @@ func TestScripts(t *testing.T) {
 	})
 }
 
+// scriptLevel returns the feature level at which a script begins. A script that begins at an older level
+// checks the behaviour of that level or an upgrade, and can go on with the command newest.
+func scriptLevel(script string) uint32 {
+	older := map[string]uint32{
+		"import":               feature.Notes - 1,
+		"import-csv":           feature.Records - 1,
+		"name":                 feature.Zones - 1,
+		"others":               feature.Records - 1,
+		"reservation":          feature.Records - 1,
+		"reservation_record":   feature.AddedHosts - 1,
+		"reservation_reminder": feature.Records - 1,
+		"source":               feature.Sources - 1,
+		"upgrade":              feature.First,
+	}
+	return cmp.Or(older[script], storage.Level)
+}
+
 // setup starts a server for one script.
 func setup(env *testscript.Env) error {
-	if t := env.T().(testing.TB); !strings.Contains(t.Name(), "/import") { // These are the importers' sample.
+	t := env.T().(testing.TB)
+	if !strings.Contains(t.Name(), "/import") { // These are the importers' sample.
 		bulk.OneIn(t, 3)
 	}
 	env.Setenv("USER", admintest.User())
 	socket := filepath.Join(env.WorkDir, "admin.sock")
-	cluster, stop, err := serve(socket)
+	cluster := fixture.SampleAt(t, scriptLevel(path.Base(t.Name())))
+	stop, err := serve(socket, cluster)
 	if err != nil {
 		return err
 	}
 	env.Defer(stop)
 	env.Values[clusterKey{}] = cluster
+	env.Values[testKey{}] = t
 	env.Setenv("DHCPCTL_SOCKET", socket)
 	env.Setenv("TZ", "UTC")
+	env.Setenv("NEWEST", fmt.Sprint(storage.Level))
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err
@@ -120,12 +146,8 @@ func setup(env *testscript.Env) error {
 	return os.WriteFile(filepath.Join(env.WorkDir, "identity"), []byte(key.String()), 0o600)
 }
 
-// serve runs a server on a socket until stop is called.
-func serve(socket string) (cluster *admintest.Cluster, stop func(), err error) {
-	cluster, err = admintest.Sample()
-	if err != nil {
-		return nil, nil, err
-	}
+// serve runs a server for a cluster on a socket until stop is called.
+func serve(socket string, cluster *admintest.Cluster) (stop func(), err error) {
 	cluster.Encode = logcodec.Encode
 	server, err := admin.NewServer(admin.Options{
 		Cluster: cluster, Socket: socket, Explainer: cluster.Explainer(), Recaller: cluster.Explainer(),
@@ -142,7 +164,7 @@ func serve(socket string) (cluster *admintest.Cluster, stop func(), err error) {
 		},
 	})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -150,7 +172,7 @@ func serve(socket string) (cluster *admintest.Cluster, stop func(), err error) {
 		_ = server.Run(ctx) // If the server fails, its script fails too.
 		close(done)
 	}()
-	return cluster, func() {
+	return func() {
 		cancel()
 		<-done
 	}, nil

@@ -13,6 +13,8 @@ import (
 
 	"filippo.io/age"
 	"github.com/creack/pty"
+
+	"port67/internal/test/fixture"
 )
 
 // onTerminal runs dhcpctl on a terminal of the given size, and returns its output.
@@ -46,7 +48,7 @@ func onTerminal(t *testing.T, socket string, rows, cols uint16, args ...string) 
 // The output of top neither wraps nor scrolls, and all tables are visible even on a 24-line terminal.
 func TestTop_FitsTheTerminal(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "admin.sock")
-	_, stop, err := serve(socket)
+	stop, err := serve(socket, fixture.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +81,7 @@ func TestTop_FitsTheTerminal(t *testing.T) {
 func TestImport_ShowsProgress(t *testing.T) {
 	dir := t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "leases.csv")
-	_, stop, err := serve(socket)
+	stop, err := serve(socket, fixture.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +108,7 @@ func TestImport_ShowsProgress(t *testing.T) {
 func TestImport_ReportsTheLinesOfAllPages(t *testing.T) {
 	dir := t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "leases.csv")
-	_, stop, err := serve(socket)
+	stop, err := serve(socket, fixture.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +134,7 @@ func TestImport_ReportsTheLinesOfAllPages(t *testing.T) {
 func TestBackup_ShowsProgress(t *testing.T) {
 	dir := t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "one.backup")
-	_, stop, err := serve(socket)
+	stop, err := serve(socket, fixture.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,9 +14,11 @@ import (
 	"testing"
 
 	"port67/client"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/storage"
 )
 
 // plugins is the folder in which make terraform has installed the provider for all tests.
@@ -54,11 +56,14 @@ type network struct {
 // newNetwork starts the API of a cluster with a few subnets.
 func newNetwork(t *testing.T) *network {
 	t.Helper()
-	cluster, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cluster.AddIPv6(); err != nil { // This also sets the feature level that reservations need.
+	return newNetworkAt(t, storage.Level)
+}
+
+// newNetworkAt is newNetwork for a cluster at that feature level.
+func newNetworkAt(t *testing.T, level uint32) *network {
+	t.Helper()
+	cluster := fixture.SampleAt(t, level)
+	if err := cluster.AddIPv6(); err != nil {
 		t.Fatal(err)
 	}
 	authority := admintest.NewAuthority(t)

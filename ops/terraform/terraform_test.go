@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"port67/internal/feature"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -98,11 +99,6 @@ output "address" { value = port67_reservation.a.address }
 
 func TestReservation_AnotherMask(t *testing.T) {
 	n := newNetwork(t)
-	for _, m := range n.cluster.Status().Members {
-		m.Node.Level = storage.Level
-		n.cluster.Apply(storage.PutNode{Node: m.Node})
-	}
-	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
 	const resource = "resource \"port67_reservation\" \"a\" {\nsubnet = %q\nhardware = [\"02:67:00:00:00:aa\"]\n}\n"
 	n.apply(fmt.Sprintf(resource, "10.68.0.0/24"))
 	want := n.records()[0].GetAddress()
@@ -243,7 +239,7 @@ resource "port67_reservation" "a" {
 
 // A table cannot take a reservation that Terraform has updated or created.
 func TestReservation_SurvivesATable(t *testing.T) {
-	n := newNetwork(t)
+	n := newNetworkAt(t, feature.AddedHosts-1)
 	const resource = `
 resource "port67_reservation" "r%[1]d" {
   address  = "10.67.0.%[1]d"
@@ -252,11 +248,7 @@ resource "port67_reservation" "r%[1]d" {
 }
 `
 	n.apply(fmt.Sprintf(resource, 20, "below the level of the mark"))
-	for _, m := range n.cluster.Status().Members {
-		m.Node.Level = feature.AddedHosts
-		n.cluster.Apply(storage.PutNode{Node: m.Node})
-	}
-	n.cluster.Apply(storage.SetLevel{Level: feature.AddedHosts})
+	fixture.Raise(t, n.cluster, storage.Level)
 	n.apply(fmt.Sprintf(resource, 20, "updated") + fmt.Sprintf(resource, 21, "created"))
 	got, err := n.api.ImportReservations(t.Context(), &adminv1.ImportReservationsRequest{
 		Table: []byte("ip,mac\n10.67.0.20,02:67:00:00:00:aa\n10.67.0.21,02:67:00:00:00:bb\n"), LeaveRefused: true,

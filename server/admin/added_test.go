@@ -51,7 +51,6 @@ func TestApplyConfig_EditsOfTheSameAccount(t *testing.T) {
 // A file removes a command's reservation only if its author has seen the reservation.
 func TestApplyConfig_KeepsAddedReservations(t *testing.T) {
 	cluster := sample(t)
-	raise(cluster)
 	conn := serve(t, cluster)
 	client := adminv1.NewConfigServiceClient(conn)
 	_, err := client.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: officeFile})

@@ -64,7 +64,6 @@ func (n nightNode) Status() admin.ClusterStatus {
 
 func newNight(t *testing.T) *night {
 	n := &night{Cluster: sample(t), t: t, folder: t.TempDir()}
-	raiseToNewest(t, n.Cluster)
 	n.start(0)
 	n.start(1)
 	t.Cleanup(func() { n.stop(0); n.stop(1) })

@@ -13,7 +13,6 @@ import (
 // The audit record of a bulk change names only a few reservations. The node's history has all of them.
 func TestGetAuditRecord(t *testing.T) {
 	c := sample(t)
-	raise(c)
 	conn := serve(t, c)
 	audit := adminv1.NewAccessServiceClient(conn)
 	change := func(hosts ...string) *adminv1.AuditRecord {

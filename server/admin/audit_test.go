@@ -10,15 +10,44 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/grpc/codes"
 
+	"port67/internal/feature"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
+	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/access"
 )
 
 // Every change has an audit record, regardless of its outcome. Other calls have none.
 func TestAudit_EveryChange(t *testing.T) {
-	cluster := sample(t)
+	auditEveryChange(t, sample(t), [][4]string{
+		{"ada", "LeaseService/ReleaseLease", "lease 10.67.1.5", "granted"},
+		{"ada", "ReservationService/CreateReservation", "reservation 10.67.0.101 for scanner", "granted"},
+		{"ada", "ClusterService/DrainNode", "node n2", "begun"},
+		{"ada", "ClusterService/DrainNode", "node n2", "granted"},
+		{"ada", "ClusterService/CreateToken", "token for a node, for 1h0m0s", "begun"},
+		{"ada", "ClusterService/CreateToken", "token for a node, for 1h0m0s", "granted"},
+		{"ada", "LeaseService/ImportLeases", "0 leases", "begun"},
+		{"ada", "LeaseService/ImportLeases", "0 leases", "granted"},
+		{"ada", "LeaseService/ReleaseLease", "lease 10.68.0.11", "no_such_lease"},
+	})
+}
+
+// Below feature.Records, a reservation changes the configuration, and the end of an action has no record.
+func TestAudit_EveryChangeBeforeRecords(t *testing.T) {
+	auditEveryChange(t, fixture.SampleAt(t, feature.Records-1), [][4]string{
+		{"ada", "LeaseService/ReleaseLease", "lease 10.67.1.5", "granted"},
+		{"ada", "ReservationService/CreateReservation", "config", "granted"},
+		{"ada", "ClusterService/DrainNode", "node n2", "begun"},
+		{"ada", "ClusterService/CreateToken", "token for a node, for 1h0m0s", "begun"},
+		{"ada", "LeaseService/ImportLeases", "0 leases", "begun"},
+		{"ada", "LeaseService/ReleaseLease", "lease 10.68.0.11", "no_such_lease"},
+	})
+}
+
+// auditEveryChange makes changes of several kinds, and expects these authors, methods, subjects and outcomes.
+func auditEveryChange(t *testing.T, cluster *admintest.Cluster, want [][4]string) {
 	conn := serve(t, cluster)
 	staff(t, adminv1.NewAccessServiceClient(conn), "ada", adminv1.Role_ROLE_ADMINISTRATOR)
 	ctx := login(t, conn, "ada")
@@ -55,14 +84,6 @@ func TestAudit_EveryChange(t *testing.T) {
 	for _, r := range exported(t, root, 1) {
 		got = append(got, [4]string{r.GetAuthor(), r.GetMethod(), r.GetSubject(), r.GetOutcome()})
 	}
-	want := [][4]string{
-		{"ada", "LeaseService/ReleaseLease", "lease 10.67.1.5", "granted"},
-		{"ada", "ReservationService/CreateReservation", "config", "granted"},
-		{"ada", "ClusterService/DrainNode", "node n2", "begun"},
-		{"ada", "ClusterService/CreateToken", "token for a node, for 1h0m0s", "begun"},
-		{"ada", "LeaseService/ImportLeases", "0 leases", "begun"},
-		{"ada", "LeaseService/ReleaseLease", "lease 10.68.0.11", "no_such_lease"},
-	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("changes (-), records (+):\n%s", diff)
 	}
@@ -72,7 +93,8 @@ func TestAudit_EveryChange(t *testing.T) {
 		t.Errorf("%d records, broken at %d", len(trail.Records()), n)
 	}
 	newest, err := root.ListAudit(deadline(t), &adminv1.ListAuditRequest{PageSize: 2, Author: "ada", Search: "lease"})
-	if err != nil || len(newest.GetRecords()) != 2 || newest.GetRecords()[0].GetNumber() != 7 || newest.GetNextPageToken() == "" {
+	if err != nil || len(newest.GetRecords()) != 2 || newest.GetRecords()[0].GetNumber() != uint64(len(want)+1) ||
+		newest.GetNextPageToken() == "" {
 		t.Errorf("the newest two about leases: %v, %v", newest, err)
 	}
 	next, err := root.ListAudit(deadline(t), &adminv1.ListAuditRequest{
@@ -105,8 +127,13 @@ func TestAudit_StaleBackup(t *testing.T) {
 	}
 	cluster.Lose(nil)
 	records := exported(t, adminv1.NewAccessServiceClient(conn), 0)
-	if len(records) != 1 || records[0].GetMethod() != "BackupService/CreateBackup" {
-		t.Errorf("got the records %v, want the backup that could be recorded", records)
+	var got []string
+	for _, r := range records {
+		got = append(got, r.GetMethod()+" "+r.GetOutcome())
+	}
+	want := []string{"BackupService/CreateBackup begun", "BackupService/CreateBackup granted"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("the backup that could be recorded (-), records (+):\n%s", diff)
 	}
 }
 
@@ -131,13 +158,6 @@ func exported(t *testing.T, c adminv1.AccessServiceClient, after uint64) (record
 
 func TestAudit_AFinishedActionIsNotListedAsBegun(t *testing.T) {
 	cluster := sample(t)
-	var members []storage.Node
-	cluster.Read(func(v storage.View) { members = v.Nodes() })
-	for _, n := range members {
-		n.Level = storage.Level
-		cluster.Apply(storage.PutNode{Node: n})
-	}
-	cluster.Apply(storage.SetLevel{Level: storage.Level})
 	conn := serveWith(t, admin.Options{Cluster: cluster})
 	_, err := adminv1.NewClusterServiceClient(conn).DrainNode(deadline(t), &adminv1.DrainNodeRequest{Node: "n2"})
 	if err != nil {

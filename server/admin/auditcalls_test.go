@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"port67/internal/server/hearing"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -55,8 +56,8 @@ type apiRig struct {
 	methods map[string]protoreflect.MethodDescriptor
 }
 
-func newAPIRig(t *testing.T) *apiRig {
-	r := &apiRig{Cluster: sample(t), t: t, methods: map[string]protoreflect.MethodDescriptor{}}
+func newAPIRig(t *testing.T, level uint32) *apiRig {
+	r := &apiRig{Cluster: fixture.SampleAt(t, level), t: t, methods: map[string]protoreflect.MethodDescriptor{}}
 	r.conn = serveWith(t, admin.Options{
 		Cluster: r.Cluster, Explainer: r.Explainer(), Recaller: r.Explainer(), Restarter: obliging{},
 		Certificates: obliging{}, Sources: obliging{},
@@ -139,14 +140,13 @@ func changingCalls(recipient string) [][2]string {
 
 // Every method of the API either leaves an audit record, or is known to change nothing. A dry run leaves none.
 func TestAudit_AllCalls(t *testing.T) {
-	r := newAPIRig(t)
+	r := newAPIRig(t, storage.Level-1) // The first call finalizes the upgrade to the newest level.
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range r.Status().Members {
-		m.Node.Level = storage.Level
-		r.Apply(storage.PutNode{Node: m.Node})
+		r.Upgrade(m.Node.Name)
 	}
 	called := map[string]bool{"SyncSource": true} // It needs an inventory, and has its own test.
 	for _, c := range changingCalls(key.Recipient().String()) {
@@ -189,7 +189,7 @@ func TestAudit_AllCalls(t *testing.T) {
 
 // A change without a quorum gets its record, once, when the quorum is back.
 func TestAudit_WaitsForAQuorum(t *testing.T) {
-	r := newAPIRig(t)
+	r := newAPIRig(t, storage.Level)
 	r.Lose(storage.ErrNoLeader)
 	if got, err := r.call(deadline(t), "ForgetRelay", `address: "10.68.0.1"`); err != nil || len(got) > 0 {
 		t.Fatalf("got %v, %v", got, err)

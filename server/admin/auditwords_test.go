@@ -14,7 +14,6 @@ import (
 // earlier releases can verify it.
 func TestAudit_Descriptions(t *testing.T) {
 	c := sample(t)
-	raise(c)
 	conn := serve(t, c)
 	ctx, configs := deadline(t), adminv1.NewConfigServiceClient(conn)
 	many := admintest.Source

@@ -219,11 +219,13 @@ func noIdentity() (cert tls.Certificate, pool *x509.CertPool, err error) { retur
 func TestSocket_AuthorIsTheUser(t *testing.T) {
 	conn := serve(t, sample(t))
 	resp, err := adminv1.NewReservationServiceClient(conn).CreateReservation(deadline(t), printer("10.67.0.101"))
-	if err != nil {
-		t.Fatal(err)
+	if err != nil || !strings.HasSuffix(resp.GetReservation().GetCreatedBy(), " via socket") {
+		t.Errorf("got %v, %v, want a creator via socket", resp, err)
 	}
-	r, err := adminv1.NewConfigServiceClient(conn).GetConfig(deadline(t),
-		&adminv1.GetConfigRequest{Revision: resp.GetRevision()})
+	configs := adminv1.NewConfigServiceClient(conn)
+	_, err = configs.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: admintest.Source + theirSubnet})
+	wantCode(t, err, codes.OK)
+	r, err := configs.GetConfig(deadline(t), &adminv1.GetConfigRequest{})
 	if err != nil || !strings.HasSuffix(r.GetRevision().GetAuthor(), " via socket") {
 		t.Errorf("got %v, %v, want an author via socket", r, err)
 	}

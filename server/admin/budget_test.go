@@ -24,7 +24,6 @@ func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {
 	memory.Store(1 << 40)
 	socket, ctx := filepath.Join(t.TempDir(), "s"), deadline(t)
 	c := sample(t)
-	raise(c)
 	admin.SetMemory(run(t, admin.Options{Cluster: c, Socket: socket}), memory.Load)
 	conn := dial(t, grpc.WithContextDialer(dialUnix(socket)), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	configs := adminv1.NewConfigServiceClient(conn)

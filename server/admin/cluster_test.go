@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -298,11 +299,13 @@ func TestGetStatus_P16_WhatHoldsTheLevelBack(t *testing.T) {
 		}
 		return st.GetLevelOutlook()
 	}
+	const next = storage.Level + 1
+	held := fmt.Sprintf("held back at level %d of %d by ", storage.Level, next)
 	for _, step := range []struct{ upgraded, want string }{
-		{"", "this is the highest level that the nodes support: 1"},
-		{"n2", "held back at level 1 of 2 by n1 (1.0.0), n3 (1.0.0): "},
-		{"n1", "held back at level 1 of 2 by n3 (1.0.0): "},
-		{"n3", "every node supports level 2; until you run `dhcpctl cluster upgrade finalize`, "},
+		{"", fmt.Sprint("this is the highest level that the nodes support: ", storage.Level)},
+		{"n2", held + "n1 (1.0.0), n3 (1.0.0): "},
+		{"n1", held + "n3 (1.0.0): "},
+		{"n3", fmt.Sprintf("every node supports level %d; until you run `dhcpctl cluster upgrade finalize`, ", next)},
 	} {
 		c.Upgrade(step.upgraded)
 		if got := outlook(); !strings.HasPrefix(got, step.want) {
@@ -313,7 +316,8 @@ func TestGetStatus_P16_WhatHoldsTheLevelBack(t *testing.T) {
 
 // The feature level rises only on request, and only if every member supports the new level.
 func TestFinalizeUpgrade_P16(t *testing.T) {
-	cluster := sample(t)
+	const former = storage.Level - 1
+	cluster := fixture.SampleAt(t, former)
 	client := adminv1.NewClusterServiceClient(serve(t, cluster))
 	level := func() uint32 {
 		t.Helper()
@@ -334,22 +338,22 @@ func TestFinalizeUpgrade_P16(t *testing.T) {
 	for _, name := range []string{"n1", "n2"} {
 		cluster.Upgrade(name)
 		refused(&adminv1.FinalizeUpgradeRequest{}, "n3 (1.0.0)")
-		refused(&adminv1.FinalizeUpgradeRequest{Level: 2}, "n3 (1.0.0)")
+		refused(&adminv1.FinalizeUpgradeRequest{Level: storage.Level}, "n3 (1.0.0)")
 	}
 	cluster.Upgrade("n3")
 	if _, err := client.FinalizeUpgrade(deadline(t), &adminv1.FinalizeUpgradeRequest{ValidateOnly: true}); err != nil {
 		t.Error(err)
 	}
-	if got := level(); got != 1 {
-		t.Fatalf("level %d before anybody has raised it, want 1", got)
+	if got := level(); got != former {
+		t.Fatalf("level %d before anybody has raised it, want %d", got, former)
 	}
-	for _, want := range []uint32{1, 2} { // Repeating the call changes nothing.
-		resp, err := client.FinalizeUpgrade(deadline(t), &adminv1.FinalizeUpgradeRequest{Level: 2})
-		if err != nil || resp.GetPreviousLevel() != want || resp.GetLevel() != 2 || level() != 2 {
-			t.Errorf("got %v, %v, level %d; want 2 in force", resp, err, level())
+	for _, want := range []uint32{former, storage.Level} { // Repeating the call changes nothing.
+		resp, err := client.FinalizeUpgrade(deadline(t), &adminv1.FinalizeUpgradeRequest{Level: storage.Level})
+		if err != nil || resp.GetPreviousLevel() != want || resp.GetLevel() != storage.Level || level() != storage.Level {
+			t.Errorf("got %v, %v, level %d; want %d in force", resp, err, level(), storage.Level)
 		}
 	}
-	refused(&adminv1.FinalizeUpgradeRequest{Level: 1}, "cannot be lowered")
+	refused(&adminv1.FinalizeUpgradeRequest{Level: former}, "cannot be lowered")
 	cluster.Lose(storage.ErrNoLeader)
 	_, err := client.FinalizeUpgrade(deadline(t), &adminv1.FinalizeUpgradeRequest{})
 	wantCode(t, err, codes.Unavailable)

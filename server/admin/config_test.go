@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -175,7 +176,7 @@ func TestDiffConfig_NamesStrandedLeases(t *testing.T) {
 }
 
 func TestConfig_BeforeTheFirst(t *testing.T) {
-	conn := serve(t, admintest.New())
+	conn := serve(t, fixture.New(t))
 	configs := adminv1.NewConfigServiceClient(conn)
 	_, err := configs.GetConfig(deadline(t), &adminv1.GetConfigRequest{})
 	wantCode(t, err, codes.NotFound)

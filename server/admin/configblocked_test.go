@@ -36,7 +36,7 @@ func TestDiffConfig_NamesBlockedAddresses(t *testing.T) {
 		"node down":          {before: gone + old, after: gone + newCard, holder: "01", down: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := &thirdDown{Cluster: latest(t)}
+			c := &thirdDown{Cluster: sample(t)}
 			client := adminv1.NewConfigServiceClient(serve(t, c))
 			earlier, err := client.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: tt.after})
 			wantCode(t, err, codes.OK)
@@ -63,7 +63,7 @@ func TestDiffConfig_NamesBlockedAddresses(t *testing.T) {
 }
 
 func TestDiffConfig_CountsFurtherBlockedAddresses(t *testing.T) {
-	c := latest(t)
+	c := sample(t)
 	var lines []string
 	for n := uint8(20); n < 45; n++ {
 		c.Apply(admintest.Bind(admintest.Client(n, ""), "10.67.0.0/16", fmt.Sprint("10.67.1.", n)))

@@ -133,7 +133,6 @@ func TestDiffConfig_NamesADeviceLikeItsReservation(t *testing.T) {
 		"android":      "{hardware: 02:67:00:00:00:35, hostname: other}",
 	} {
 		c := sample(t)
-		raise(c)
 		conn := serveRemembering(t, c)
 		service := adminv1.NewConfigServiceClient(conn)
 		if inFile == "" {

@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/feature"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -53,11 +55,8 @@ func TestDeleteLease_P1_NeedsEveryMember(t *testing.T) {
 		{"the device boots", false, true, 1, "changed during the deletion", lease.Bound},
 		{"the device boots and leaves", false, true, 2, "changed during the deletion", lease.Released},
 	} {
-		for _, finalized := range []bool{false, true} {
-			c := &unreliable{Cluster: sample(t), silent: tc.silent}
-			if finalized {
-				raiseToNewest(t, c.Cluster)
-			}
+		for _, level := range []uint32{feature.Promise - 1, storage.Level} {
+			c := &unreliable{Cluster: fixture.SampleAt(t, level), silent: tc.silent}
 			var before lease.Lease
 			c.Read(func(v storage.View) { before, _ = v.Lease(address) })
 			c.Advance(time.Second)
@@ -104,22 +103,5 @@ func TestAdvanceTime_P1_NeedsEveryMember(t *testing.T) {
 		if advanced != (confirmations > 0) || advanced != strings.Contains(s.Message(), "do not repeat") {
 			t.Errorf("after %d confirmations: advanced: %v, and the message is %q", confirmations, advanced, s.Message())
 		}
-	}
-}
-
-// raiseToNewest upgrades all members, and raises the feature level.
-func raiseToNewest(t *testing.T, c *admintest.Cluster) {
-	t.Helper()
-	raiseToLevel(t, c, storage.Level)
-}
-
-func raiseToLevel(t *testing.T, c *admintest.Cluster, level uint32) {
-	t.Helper()
-	for _, m := range c.Status().Members {
-		m.Node.Level = level
-		c.Apply(storage.PutNode{Node: m.Node})
-	}
-	if c.Apply(storage.SetLevel{Level: level}); c.Status().Level != level {
-		t.Fatalf("got level %d, want %d", c.Status().Level, level)
 	}
 }

@@ -20,11 +20,6 @@ import (
 func dated(t *testing.T) (c *admintest.Cluster, lead func() time.Time) {
 	t.Helper()
 	c = sample(t)
-	for _, m := range c.Status().Members {
-		m.Node.Level = storage.Level
-		c.Apply(storage.PutNode{Node: m.Node})
-	}
-	c.Apply(storage.SetLevel{Level: storage.Level})
 	lead = func() time.Time {
 		c.Advance(time.Second)
 		var now lease.Instant

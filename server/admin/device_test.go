@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -75,7 +76,6 @@ func TestFindDevices(t *testing.T) {
 // A search finds the device of the record that matches, although further records follow.
 func TestFindDevices_Records(t *testing.T) {
 	c := sample(t)
-	raise(c)
 	conn := serve(t, c)
 	for _, n := range []string{"1", "2"} {
 		_, err := adminv1.NewReservationServiceClient(conn).CreateReservation(deadline(t),
@@ -110,10 +110,7 @@ func TestFindDevices_Deleted(t *testing.T) {
 
 // BenchmarkFindDevices measures a search through 50,000 leases, for which a console user has to wait.
 func BenchmarkFindDevices(b *testing.B) {
-	c, err := admintest.Crowd(50_000)
-	if err != nil {
-		b.Fatal(err)
-	}
+	c := fixture.Crowd(b, 50_000)
 	api := adminv1.NewDeviceServiceClient(serve(b, c))
 	for search, want := range map[string]int{
 		"device-49999": 1, "0a:67:00:00:c3:4f": 1, "10.80.195.80": 1, "device": 50, "nobody": 0,

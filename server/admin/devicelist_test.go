@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -131,12 +132,6 @@ func TestDeviceName_IsTheSameEverywhere(t *testing.T) {
 // The options of a record reach its client, and survive changes that know no options.
 func TestRecord_Options(t *testing.T) {
 	c := sample(t)
-	for range storage.Level {
-		c.Upgrade("n1")
-		c.Upgrade("n2")
-		c.Upgrade("n3")
-	}
-	c.Apply(storage.SetLevel{Level: storage.Level})
 	conn := serveRemembering(t, c)
 	records := adminv1.NewReservationServiceClient(conn)
 	check := func(what string, err error, want bool) {
@@ -216,7 +211,7 @@ func TestDiffConfig_OneForecast(t *testing.T) {
 // BenchmarkListDevices measures the first page of a million devices, without a roster from an earlier call.
 func BenchmarkListDevices(b *testing.B) {
 	const source, n = "subnets: [{prefix: 10.0.0.0/8, pools: [10.0.0.1-10.255.255.254]}]", 1_000_000
-	c := admintest.New()
+	c := fixture.New(b)
 	conf, err := admintest.Parse(source)
 	if err != nil {
 		b.Fatal(err)

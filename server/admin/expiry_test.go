@@ -51,7 +51,7 @@ subnets:
 		{name: "restarted", restarted: true, words: "unknown"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := latest(t)
+			c := sample(t)
 			conf, err := admintest.Parse(source + test.settings)
 			if err != nil {
 				t.Fatal(err)

@@ -29,16 +29,6 @@ func wantWords(t *testing.T, got any, err error, words ...string) {
 	}
 }
 
-// latest returns the sample cluster at the feature level of this release.
-func latest(t *testing.T) *admintest.Cluster {
-	c := sample(t)
-	for i := range 3 * storage.Level {
-		c.Upgrade(fmt.Sprint("n", 1+i%3))
-	}
-	c.Apply(storage.SetLevel{Level: storage.Level})
-	return c
-}
-
 // addRecord creates a reservation, and returns its warnings.
 func addRecord(t *testing.T, api adminv1.ReservationServiceClient, r *adminv1.Reservation) []string {
 	t.Helper()
@@ -50,7 +40,7 @@ func addRecord(t *testing.T, api adminv1.ReservationServiceClient, r *adminv1.Re
 }
 
 func TestReservation_WarnsOfWhatClientsNotice(t *testing.T) {
-	c := latest(t)
+	c := sample(t)
 	api := adminv1.NewReservationServiceClient(serveRemembering(t, c))
 	own := addRecord(t, api, &adminv1.Reservation{Address: "10.68.0.11", Hardware: []string{"02:67:00:00:00:08"}})
 	if len(own) > 0 {
@@ -74,7 +64,7 @@ func TestReservation_WarnsOfWhatClientsNotice(t *testing.T) {
 }
 
 func TestDeviceName_AClientCannotTakeOrBlockAReservation(t *testing.T) {
-	c := latest(t)
+	c := sample(t)
 	conn := serveRemembering(t, c)
 	api := adminv1.NewReservationServiceClient(conn)
 	addRecord(t, api, &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{"02:67:00:00:00:05"}, Name: "Lab: 1"})
@@ -88,7 +78,7 @@ func TestDeviceName_AClientCannotTakeOrBlockAReservation(t *testing.T) {
 }
 
 func TestListDevices_EqualPortsOfTwoSwitches(t *testing.T) {
-	conn := serveRemembering(t, latest(t))
+	conn := serveRemembering(t, sample(t))
 	for i, name := range []string{"cam-a", "cam-b"} {
 		addRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{
 			Address: fmt.Sprint("10.68.0.5", i), Name: name, CircuitId: []string{"text:p2"},
@@ -101,7 +91,7 @@ func TestListDevices_EqualPortsOfTwoSwitches(t *testing.T) {
 }
 
 func TestDiffConfig_StatesThePriceOfWithoutQuorum(t *testing.T) {
-	api := adminv1.NewConfigServiceClient(serveRemembering(t, latest(t)))
+	api := adminv1.NewConfigServiceClient(serveRemembering(t, sample(t)))
 	on := strings.Replace(admintest.Source, "    reservations:", "    without-quorum: {reservations: on}\n    reservations:", 1)
 	diff, err := api.DiffConfig(deadline(t), &adminv1.DiffConfigRequest{Source: on})
 	wantWords(t, diff.GetWarnings(), err, "a changed reservation for as long as any node is down")
@@ -128,7 +118,7 @@ func (c *thirdDown) Status() admin.ClusterStatus {
 
 // A node that lacks the new reservation of a client still gives it its former address.
 func TestReservation_WarnsIfItTakesTheHolderOfAnother(t *testing.T) {
-	c := &thirdDown{Cluster: latest(t)}
+	c := &thirdDown{Cluster: sample(t)}
 	conn := serve(t, c)
 	configs, api := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
 	const list, usual = "    reservations:", "01:02:67:00:00:00:72"
@@ -161,7 +151,7 @@ func TestReservation_WarnsIfItTakesTheHolderOfAnother(t *testing.T) {
 
 // The host has the address again, so no wait begins, but a node that lacks the change also serves the guest.
 func TestReservation_WarnsIfANodeMissesASeparation(t *testing.T) {
-	c := &thirdDown{Cluster: latest(t)}
+	c := &thirdDown{Cluster: sample(t)}
 	conn := serve(t, c)
 	configs, api := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
 	const list, warning = "    reservations:\n", "separates clients that have shared 10.67.0.72, but n3"
@@ -216,7 +206,7 @@ func TestDiffConfig_WarnsOfEveryKindOfSeparation(t *testing.T) {
 		"removed card":   {file("", host, ""), file("", "{address: 10.67.0.72, hardware: 02:67:00:00:00:72}", "")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := &thirdDown{Cluster: latest(t)}
+			c := &thirdDown{Cluster: sample(t)}
 			conn := serve(t, c)
 			api := adminv1.NewConfigServiceClient(conn)
 			if _, err := api.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: tt.before}); err != nil {
@@ -241,7 +231,7 @@ func TestDiffConfig_WarnsOfEveryKindOfSeparation(t *testing.T) {
 
 func TestDevice_SaysThatAForcedDeletionNeedsEveryNode(t *testing.T) {
 	const card, words = "02:67:00:00:00:77", "it is refused without n3"
-	c := &thirdDown{Cluster: latest(t)}
+	c := &thirdDown{Cluster: sample(t)}
 	conn := serveWith(t, admin.Options{Cluster: c, Explainer: c.Explainer(), LastMessages: c.LastMessages})
 	addRecord(t, adminv1.NewReservationServiceClient(conn), &adminv1.Reservation{Address: "10.67.1.5", Hardware: []string{card}})
 	for _, down := range []bool{false, true} {
@@ -255,7 +245,7 @@ func TestDevice_SaysThatAForcedDeletionNeedsEveryNode(t *testing.T) {
 }
 
 func TestDevice_NoAdviceForAGuestWithItsOwnAddress(t *testing.T) {
-	c := latest(t)
+	c := sample(t)
 	conn := serveRemembering(t, c)
 	api := adminv1.NewReservationServiceClient(conn)
 	addRecord(t, api, &adminv1.Reservation{Address: "10.68.0.72", Hardware: []string{"02:67:00:00:00:72"}})

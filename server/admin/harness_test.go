@@ -13,18 +13,15 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 )
 
-// sample returns the sample cluster.
+// sample returns the sample cluster, at the newest feature level.
 func sample(t testing.TB) *admintest.Cluster {
 	t.Helper()
-	c, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return fixture.Sample(t)
 }
 
 // serve runs a server for c on a local socket and returns a connection to it.

@@ -35,7 +35,6 @@ func rowsOf(resp *adminv1.ImportReservationsResponse) string {
 // TestImportReservations repeatedly imports a list that is maintained in a spreadsheet.
 func TestImportReservations(t *testing.T) {
 	cluster := sample(t)
-	raise(cluster)
 	client := adminv1.NewReservationServiceClient(serve(t, cluster))
 	for _, step := range []struct{ name, table, want string }{
 		{
@@ -89,7 +88,6 @@ func TestImportReservations(t *testing.T) {
 // Each refused row has its reason. The other rows are imported only on request.
 func TestImportReservations_Refused(t *testing.T) {
 	cluster := sample(t)
-	raise(cluster)
 	client := adminv1.NewReservationServiceClient(serve(t, cluster))
 	req := &adminv1.ImportReservationsRequest{ValidateOnly: true, Table: []byte("ip,subnet,mac,hostname\n" +
 		"10.67.0.5,,02:67:00:00:01:05,\n" +
@@ -139,7 +137,6 @@ func TestImportReservations_Refused(t *testing.T) {
 func TestImportReservations_InSteps(t *testing.T) {
 	bulk.Postpone(t)
 	cluster := sample(t)
-	raise(cluster)
 	client := adminv1.NewReservationServiceClient(serve(t, cluster))
 	table := bytes.NewBufferString("ip,mac\n")
 	const rows = storage.ReservationChangesMax + 1

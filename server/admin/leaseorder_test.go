@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 )
@@ -74,10 +75,7 @@ func TestListLeases_Order(t *testing.T) {
 // Numbers in names are sorted by value, across many pages, and the totals count only matching leases.
 func TestListLeases_OrderOfMany(t *testing.T) {
 	const n = 1500
-	c, err := admintest.Crowd(n)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := fixture.Crowd(t, n)
 	var want []string
 	for i := n - 1; i >= 0; i-- {
 		if name := fmt.Sprint("device-", i); strings.HasPrefix(name, "device-1") {
@@ -94,7 +92,6 @@ func TestListLeases_OrderOfMany(t *testing.T) {
 // A lease has the name of its reservation, unless the address is reserved for another device.
 func TestListLeases_ReservationName(t *testing.T) {
 	c := sample(t)
-	raise(c)
 	conn := serve(t, c)
 	for _, r := range []*adminv1.Reservation{
 		{Address: "10.67.1.5", Hardware: []string{"02:67:00:00:00:05"}, Hostname: "ada-pc", Name: "Front desk"},

@@ -81,7 +81,6 @@ const (
 func crowded(tb testing.TB, leases, records int) *admintest.Cluster {
 	tb.Helper()
 	c := sample(tb)
-	raise(c)
 	var b bytes.Buffer
 	b.WriteString("ddns: {domain: example.org}\nsubnets:\n  - {prefix: 10.128.0.0/12, pools: [10.128.0.1-10.143.255.254]}\n" +
 		"  - {prefix: 10.80.0.0/14, pools: [10.80.0.1-10.83.255.254]}\n")

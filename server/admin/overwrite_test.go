@@ -9,6 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/feature"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -78,26 +80,36 @@ func TestApplyConfig_WhatOthersWrote(t *testing.T) {
 }
 
 // A user who applies one file after another may go back to the first, because all are the user's own work. A
-// reservation that was added in between is in none of the files, so it is protected.
+// reservation that was added in between is in none of the files, so it must not be lost. It is a record, so only
+// the file without its subnet is refused. Below feature.Records it is in the configuration, so both are.
 func TestApplyConfig_BackToAnEarlierFile(t *testing.T) {
-	conn := serve(t, sample(t))
-	client := adminv1.NewConfigServiceClient(conn)
-	apply := func(text string, want codes.Code) {
-		t.Helper()
-		_, err := client.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: text, Protect: true})
-		wantCode(t, err, want)
+	for level, again := range map[uint32]codes.Code{
+		feature.Records - 1: codes.FailedPrecondition,
+		storage.Level:       codes.OK,
+	} {
+		conn := serve(t, fixture.SampleAt(t, level))
+		client, reservations := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
+		apply := func(text string, want codes.Code) {
+			t.Helper()
+			_, err := client.ApplyConfig(deadline(t), &adminv1.ApplyConfigRequest{Source: text, Protect: true})
+			wantCode(t, err, want)
+		}
+		first, second := smaller(), smaller()+theirSubnet
+		apply(first, codes.OK)
+		apply(second, codes.OK)
+		apply(first, codes.OK)
+		apply(second, codes.OK)
+		_, err := reservations.CreateReservation(deadline(t), &adminv1.CreateReservationRequest{
+			Reservation: &adminv1.Reservation{Address: "10.69.0.7", Hardware: []string{"02:67:00:00:00:07"}},
+		})
+		wantCode(t, err, codes.OK)
+		apply(second, again)
+		apply(first, codes.FailedPrecondition)
+		got, err := reservations.ListReservations(deadline(t), &adminv1.ListReservationsRequest{Subnet: "10.69.0.0/24"})
+		if err != nil || len(got.GetReservations()) != 1 {
+			t.Errorf("level %d: got %v, %v, want the reservation", level, got, err)
+		}
 	}
-	first, second := smaller(), smaller()+theirSubnet
-	apply(first, codes.OK)
-	apply(second, codes.OK)
-	apply(first, codes.OK)
-	apply(second, codes.OK)
-	_, err := adminv1.NewReservationServiceClient(conn).CreateReservation(deadline(t), &adminv1.CreateReservationRequest{
-		Reservation: &adminv1.Reservation{Address: "10.69.0.7", Hardware: []string{"02:67:00:00:00:07"}},
-	})
-	wantCode(t, err, codes.OK)
-	apply(second, codes.FailedPrecondition)
-	apply(first, codes.FailedPrecondition)
 }
 
 // A rollback undoes the caller's own changes without confirmation, and lists the changes of other users.
@@ -161,7 +173,8 @@ func TestConfig_TextInLatin1(t *testing.T) {
 		t.Errorf("got %v, %v, want no change", diff, err)
 	}
 	reservations := adminv1.NewReservationServiceClient(conn)
-	if _, err := reservations.CreateReservation(deadline(t), printer("10.67.0.101")); err != nil {
+	_, err = reservations.DeleteReservation(deadline(t), &adminv1.DeleteReservationRequest{Key: "10.67.0.100"})
+	if err != nil { // The reservation is in the file, so its deletion edits the text.
 		t.Error(err)
 	}
 	if _, err := client.RollbackConfig(deadline(t), &adminv1.RollbackConfigRequest{Revision: 2}); err != nil {
@@ -191,7 +204,6 @@ func TestDiffConfig_ClassesThatBeginAlike(t *testing.T) {
 		return "      - {classes: [phones, tablets], lease: {default: " + lease + "}}\n"
 	}
 	cluster := sample(t)
-	raise(cluster)
 	colleague(t, cluster, head+both("2h"))
 	colleague(t, cluster, head+one+both("2h"))
 	client := adminv1.NewConfigServiceClient(serve(t, cluster))
@@ -212,8 +224,9 @@ func TestDiffConfig_ClassesThatBeginAlike(t *testing.T) {
 // A job goes on editing the file that it has applied with an earlier release. A revision without a mark is
 // no file once all nodes mark files.
 func TestApplyConfig_FileOfAnEarlierRelease(t *testing.T) {
+	older := fixture.SampleAt(t, feature.Dates-1)
 	finalized, _ := dated(t)
-	for c, want := range map[*admintest.Cluster]codes.Code{sample(t): codes.OK, finalized: codes.FailedPrecondition} {
+	for c, want := range map[*admintest.Cluster]codes.Code{older: codes.OK, finalized: codes.FailedPrecondition} {
 		file := admintest.Source + theirSubnet + "    pools: [10.69.0.10-10.69.0.19]\n"
 		conf, err := admintest.Parse(file)
 		if err != nil {

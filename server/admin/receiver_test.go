@@ -28,7 +28,7 @@ func TestReceiverInTrouble(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cluster := sample(t)
-			if err := cluster.AddZones(); err != nil { // It raises the feature level.
+			if err := cluster.AddZones(); err != nil {
 				t.Fatal(err)
 			}
 			var standing admin.Cluster = cluster
@@ -73,7 +73,7 @@ func TestApplyConfig_OnlyAdministratorsChangeReceivers(t *testing.T) {
 	root, conn := adminv1.NewAccessServiceClient(local), overTLS(t, cluster)
 	staff(t, root, "ada", adminv1.Role_ROLE_EDITOR)
 	ctx := login(t, conn, "ada")
-	if err := cluster.AddZones(); err != nil { // It raises the feature level.
+	if err := cluster.AddZones(); err != nil {
 		t.Fatal(err)
 	}
 	const receivers = "event-receivers: [{name: ipam, url: \"https://ipam.example.org/\"}]\n"

@@ -17,7 +17,6 @@ import (
 // configuration stays unchanged.
 func TestRecords(t *testing.T) {
 	cluster := sample(t)
-	raise(cluster)
 	conn := serve(t, cluster)
 	client := adminv1.NewReservationServiceClient(conn)
 	req := &adminv1.ChangeReservationsRequest{ValidateOnly: true}
@@ -111,7 +110,6 @@ func TestRecords(t *testing.T) {
 // A refusal names the field that caused it, so that forms can show the error next to the field.
 func TestRecords_RefusalNamesItsField(t *testing.T) {
 	cluster := sample(t)
-	raise(cluster)
 	client := adminv1.NewReservationServiceClient(serve(t, cluster))
 	create := func(address, hardware, hostname string) error {
 		_, err := client.CreateReservation(deadline(t), &adminv1.CreateReservationRequest{Reservation: &adminv1.Reservation{

@@ -17,7 +17,6 @@ import (
 func TestRecords_ExpectedRevision(t *testing.T) {
 	for _, pause := range []time.Duration{0, time.Minute} {
 		cluster := sample(t)
-		raise(cluster)
 		client := adminv1.NewReservationServiceClient(serve(t, cluster))
 		const key = "10.67.0.120"
 		read := func() *uint64 {

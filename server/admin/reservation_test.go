@@ -8,9 +8,13 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/feature"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
+	"port67/storage/lease"
 )
 
 // scanner returns a reservation for a client that has none yet.
@@ -26,16 +30,31 @@ func printer(address string) *adminv1.CreateReservationRequest {
 }
 
 func TestCreateReservation(t *testing.T) {
-	conn := serve(t, sample(t))
+	cluster := sample(t)
+	author := admintest.User() + " via socket"
+	now := timestamppb.New(cluster.Wall(lease.Genesis))
+	createReservation(t, cluster, &adminv1.Reservation{
+		Subnet: "10.67.0.0/16", Address: "10.67.0.101", Hardware: []string{"02:67:00:00:00:02"}, Hostname: "scanner",
+		Number: 1, RecordRevision: 1, CreatedBy: author, CreateTime: now, ChangedBy: author, ChangeTime: now,
+	})
+}
+
+// Below feature.AddedHosts, a reservation with a comment is written to the configuration file.
+func TestCreateReservation_InTheFile(t *testing.T) {
+	createReservation(t, fixture.SampleAt(t, feature.AddedHosts-1), &adminv1.Reservation{
+		Subnet: "10.67.0.0/16", Address: "10.67.0.101", Hardware: []string{"02:67:00:00:00:02"}, Hostname: "scanner",
+	})
+}
+
+// createReservation creates a reservation with a comment, and expects want and a revision with that comment.
+func createReservation(t *testing.T, cluster *admintest.Cluster, want *adminv1.Reservation) {
+	conn := serve(t, cluster)
 	client := adminv1.NewReservationServiceClient(conn)
 	req := printer("10.67.0.101")
 	req.Comment = "for floor 3"
 	resp, err := client.CreateReservation(deadline(t), req)
 	if err != nil || resp.GetRevision() != 2 {
 		t.Fatalf("got %v, %v, want revision 2", resp, err)
-	}
-	want := &adminv1.Reservation{
-		Subnet: "10.67.0.0/16", Address: "10.67.0.101", Hardware: []string{"02:67:00:00:00:02"}, Hostname: "scanner",
 	}
 	if !proto.Equal(want, resp.GetReservation()) {
 		t.Errorf("got %v, want %v", resp.GetReservation(), want)
@@ -60,7 +79,6 @@ func TestCreateReservation(t *testing.T) {
 // A DUID can be given as a client identifier, and then serves as the reservation's key.
 func TestCreateReservation_ByDUID(t *testing.T) {
 	cluster := sample(t)
-	raise(cluster)
 	client := adminv1.NewReservationServiceClient(serve(t, cluster))
 	want := &adminv1.Reservation{
 		Subnet: "10.67.0.0/16", Address: "10.67.0.102", ClientId: []string{"01026700000009", "duid:00030001026700000009"},
@@ -298,22 +316,32 @@ func TestListReservations_Filters(t *testing.T) {
 	wantCode(t, err, codes.NotFound)
 }
 
-// A page token whose item was deleted causes an error instead of ending the list.
+// A page token whose item was deleted from the file causes an error instead of ending the list. The token
+// before the first record names no item, so the list goes on.
 func TestListReservations_ChangedMeanwhile(t *testing.T) {
-	client := adminv1.NewReservationServiceClient(serve(t, sample(t)))
-	if _, err := client.CreateReservation(deadline(t), printer("10.67.0.101")); err != nil {
-		t.Fatal(err)
+	for _, next := range []string{"file", "record"} {
+		cluster := sample(t)
+		client := adminv1.NewReservationServiceClient(serve(t, cluster))
+		if next == "file" {
+			colleague(t, cluster, admintest.Source+theirSubnet+theirHost)
+		} else if _, err := client.CreateReservation(deadline(t), printer("10.67.0.101")); err != nil {
+			t.Fatal(err)
+		}
+		first, err := client.ListReservations(deadline(t), &adminv1.ListReservationsRequest{PageSize: 1})
+		if err != nil || first.GetNextPageToken() == "" {
+			t.Fatalf("got %v, %v, want the first of two pages", first, err)
+		}
+		_, err = client.DeleteReservation(deadline(t), &adminv1.DeleteReservationRequest{Key: first.GetReservations()[0].GetAddress()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		rest, err := client.ListReservations(deadline(t), &adminv1.ListReservationsRequest{PageToken: first.GetNextPageToken()})
+		if next == "file" {
+			wantCode(t, err, codes.InvalidArgument)
+		} else if got := rest.GetReservations(); err != nil || len(got) != 1 || got[0].GetAddress() != "10.67.0.101" {
+			t.Errorf("got %v, %v, want the record", rest, err)
+		}
 	}
-	first, err := client.ListReservations(deadline(t), &adminv1.ListReservationsRequest{PageSize: 1})
-	if err != nil || first.GetNextPageToken() == "" {
-		t.Fatalf("got %v, %v, want the first of two pages", first, err)
-	}
-	_, err = client.DeleteReservation(deadline(t), &adminv1.DeleteReservationRequest{Key: first.GetReservations()[0].GetAddress()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, err = client.ListReservations(deadline(t), &adminv1.ListReservationsRequest{PageToken: first.GetNextPageToken()})
-	wantCode(t, err, codes.InvalidArgument)
 }
 
 func TestSubnets_Usage(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -32,13 +33,7 @@ type sharedSite struct {
 
 func newSharedSite(t *testing.T) sharedSite {
 	t.Helper()
-	s := sharedSite{admintest.New(), t}
-	for level := uint32(2); level <= storage.Level; level++ {
-		for _, name := range []string{"n1", "n2", "n3"} {
-			s.Upgrade(name)
-		}
-		s.Apply(storage.SetLevel{Level: level})
-	}
+	s := sharedSite{fixture.New(t), t}
 	conf, err := admintest.Parse(sharedConfig)
 	if err != nil {
 		t.Fatal(err)

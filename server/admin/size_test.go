@@ -36,23 +36,12 @@ func site(subnets int) string {
 	return b.String()
 }
 
-// raise brings c to the highest feature level.
-func raise(c *admintest.Cluster) {
-	for _, node := range []string{"n1", "n2", "n3"} {
-		for range storage.Level - 1 {
-			c.Upgrade(node)
-		}
-	}
-	c.Apply(storage.SetLevel{Level: storage.Level})
-}
-
 // BenchmarkConfig measures how the cost of a diff, an apply and a single reservation grows when the
 // configuration is ten times as large.
 func BenchmarkConfig(b *testing.B) {
 	for _, subnets := range []int{500, 5000} {
 		text := site(subnets)
 		cluster := sample(b)
-		raise(cluster)
 		conn := serve(b, cluster)
 		client := adminv1.NewConfigServiceClient(conn)
 		unbounded := []grpc.CallOption{grpc.MaxCallSendMsgSize(32 << 20), grpc.MaxCallRecvMsgSize(32 << 20)}
@@ -119,12 +108,10 @@ func BenchmarkListReservations(b *testing.B) {
 		})
 	}
 	configured := sample(b)
-	raise(configured)
 	configure(b, configured, site(4000))
 	page(configured, "configured", &adminv1.ListReservationsRequest{PageSize: 100}, 100)
 
 	cluster := sample(b)
-	raise(cluster)
 	configure(b, cluster, "subnets: [{prefix: 10.64.0.0/14, pools: [10.64.0.10-10.67.255.200]}]")
 	for i := range 10 {
 		c := storage.ChangeReservations{Changes: make([]storage.ReservationChange, storage.ReservationChangesMax)}

@@ -30,9 +30,7 @@ type sourceRig struct {
 
 func newSourceRig(t *testing.T, sources string) *sourceRig {
 	t.Helper()
-	c := sample(t)
-	raiseToNewest(t, c)
-	return sourceRigOf(t, c, sources)
+	return sourceRigOf(t, sample(t), sources)
 }
 
 func sourceRigOf(t *testing.T, c *admintest.Cluster, sources string) *sourceRig {

@@ -14,6 +14,7 @@ import (
 
 	"port67/internal/feature"
 	"port67/internal/test/bulk"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/server/admin/internal/problems"
@@ -56,8 +57,7 @@ func TestSource_StartPaused(t *testing.T) {
 }
 
 func TestSource_NoRowReservesARouter(t *testing.T) {
-	older := sample(t) // At its level, the log accepts a router with a reserved address.
-	raiseToLevel(t, older, feature.Together-1)
+	older := fixture.SampleAt(t, feature.Together-1) // At its level, the log accepts a router with a reserved address.
 	r := sourceRigOf(t, older, "")
 	const text = `reservation-sources: [{name: a}]
 subnets:

@@ -175,7 +175,6 @@ func TestSource_Roles(t *testing.T) {
 // knows the table's digest and if it has to compare all rows. The time includes the inventory's.
 func BenchmarkSource_Unchanged(b *testing.B) {
 	c, table := sample(b), machines(100_000, func(i int) int { return i })
-	raise(c)
 	i := httptest.NewServer(says(200, table))
 	defer i.Close()
 	text := fmt.Sprintf("subnets: [{prefix: 10.64.0.0/12}]\nreservation-sources: [{name: a, url: %q}]\n", i.URL)

@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
+	"port67/internal/feature"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -16,8 +18,7 @@ import (
 // in applies a configuration text and returns a client for the node.
 func in(t *testing.T, source string) adminv1.SubnetServiceClient {
 	t.Helper()
-	c := admintest.New()
-	raise(c)
+	c := fixture.New(t)
 	if source != "" {
 		conf, err := admintest.Parse(source)
 		if err != nil {
@@ -214,7 +215,7 @@ func TestDraftSubnet_SingleLeaseTime(t *testing.T) {
 			t.Errorf("%+v: got %q, %v", test, got.GetSource(), err)
 		}
 	}
-	old := adminv1.NewSubnetServiceClient(serve(t, admintest.New()))
+	old := adminv1.NewSubnetServiceClient(serve(t, fixture.NewAt(t, feature.SingleLease-1)))
 	got, err := old.DraftSubnet(t.Context(), &adminv1.DraftSubnetRequest{
 		Prefix: "10.69.0.0/24", LeaseTime: "3h", SingleLeaseTime: true,
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"port67/internal/server/hearing"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -62,14 +63,7 @@ func (s *relaySite) Upper() (now lease.Instant, ok bool) {
 }
 
 func newRelaySite(t *testing.T) *relaySite {
-	s := &relaySite{Cluster: admintest.New(), t: t}
-	var nodes []storage.Node
-	s.Read(func(v storage.View) { nodes = v.Nodes() })
-	for _, n := range nodes {
-		n.Level = storage.Level
-		s.Apply(storage.PutNode{Node: n})
-	}
-	s.Apply(storage.SetLevel{Level: storage.Level})
+	s := &relaySite{Cluster: fixture.New(t), t: t}
 	s.configure(campus)
 	s.server = server.New(s.options())
 	return s

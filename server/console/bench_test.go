@@ -5,15 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"port67/server/admin/admintest"
+	"port67/internal/test/fixture"
 )
 
 // Measures the requests of each page with 50,000 leases. Together they should take less than a second.
 func BenchmarkPages(b *testing.B) {
-	cluster, err := admintest.Crowd(50_000)
-	if err != nil {
-		b.Fatal(err)
-	}
+	cluster := fixture.Crowd(b, 50_000)
 	n := serveCluster(b, cluster)
 	ada := n.client(b, "ada")
 	for page, calls := range map[string][]string{

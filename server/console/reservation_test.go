@@ -4,19 +4,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"port67/storage"
 )
 
 // The API accepts the requests of the reservation forms: create, change the description, delete, and undo.
 func TestReservationForms(t *testing.T) {
 	n := serve(t)
-	for _, name := range []string{"n1", "n2", "n3"} {
-		for range storage.Level - 1 {
-			n.cluster.Upgrade(name)
-		}
-	}
-	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
 	ada := n.client(t, "ada")
 	const path = "/v1/reservations/10.67.200.1?subnet=10.67.0.0%2F16"
 	const words = `"name":"Printer 3","note":"By the lift","labels":{"rack":"b12"}`

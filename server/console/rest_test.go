@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/fixture"
 	"port67/proto/admin/v1/rest"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -29,10 +30,7 @@ type node struct {
 
 func serve(t *testing.T) *node {
 	t.Helper()
-	cluster, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := fixture.Sample(t)
 	return serveCluster(t, cluster)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"port67/internal/feature"
 	"port67/internal/test/bulk"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -46,8 +47,7 @@ func addedHosts() (records, others []string) {
 
 // site returns a node with siteFile.
 func site(t *testing.T, level uint32) *node {
-	n := serve(t)
-	n.raiseTo(level)
+	n := serveAt(t, level)
 	n.apply(t, siteFile)
 	return n
 }
@@ -88,7 +88,7 @@ func (n *node) revision() (revision uint64) {
 
 // Every kind of host survives the site's file, and has the same effects as at the previous feature level.
 func TestAddedHosts_SurviveAFile(t *testing.T) {
-	old, n := site(t, feature.AddedHosts-1), site(t, feature.AddedHosts)
+	old, n := site(t, feature.AddedHosts-1), site(t, storage.Level)
 	records, others := addedHosts()
 	for i, host := range append(records, others...) {
 		if i%bulk.Size(1, 5) != 0 {
@@ -122,7 +122,7 @@ func TestAddedHosts_BeforeTheUpgrade(t *testing.T) {
 	n := site(t, feature.AddedHosts-1)
 	n.change(t, "reservation-add", `"subnet-id":4,"ip-address":"10.67.3.1","boot-file-name":"x"`)
 	want := n.change(t, "reservation-add", `"subnet-id":6,"hostname":"door"`)
-	n.cluster.Apply(storage.SetLevel{Level: feature.AddedHosts})
+	fixture.Raise(t, n.cluster, feature.AddedHosts)
 	for _, comment := range []string{"# first\n", "# second\n"} {
 		n.apply(t, comment+siteFile)
 		if diff := cmp.Diff(want, n.observe(t)); diff != "" {
@@ -142,7 +142,7 @@ func TestAddedHosts_Level(t *testing.T) {
 
 // The settings of a record follow the rules of the file.
 func TestAddedHosts_InvalidSettings(t *testing.T) {
-	n := site(t, feature.AddedHosts)
+	n := site(t, storage.Level)
 	for _, wrong := range []string{
 		`"next-server":"224.0.0.1"`, `"server-hostname":"` + strings.Repeat("x", 64) + `"`,
 		`"option-data":[{"name":"routers","data":"10.67.255.255"}]`,
@@ -155,7 +155,7 @@ func TestAddedHosts_InvalidSettings(t *testing.T) {
 }
 
 func TestSubnetID_OfAFormerMask(t *testing.T) {
-	n := site(t, feature.AddedHosts)
+	n := site(t, storage.Level)
 	id := (&config.Subnet{Prefix: netip.MustParsePrefix("10.70.1.0/24")}).KeaNumber()
 	for subnets, want := range map[string]int{
 		"{prefix: 10.70.0.0/23}": 0, "{prefix: 10.70.1.0/25}": 0, "{prefix: 10.70.0.0/24}": 3,
@@ -173,14 +173,14 @@ func TestSubnetID_OfAFormerMask(t *testing.T) {
 
 // A file removes its own former host, even if its previous version has left the history.
 func TestAddedHosts_MoreThanTheHistoryShows(t *testing.T) {
-	for _, level := range []uint32{feature.AddedHosts - 1, feature.AddedHosts} {
+	for _, level := range []uint32{feature.AddedHosts - 1, storage.Level} {
 		n := site(t, level)
 		n.apply(t, siteFile+"reservations: [{client-id: text:own, address: 10.67.5.1}]\n")
 		for i := range 40 {
 			n.ask(t, "dhcp4", "reservation-add",
 				fmt.Sprintf(`{"reservation":{"subnet-id":0,"hw-address":"0267000004%02d","ip-address":"10.67.4.%[1]d"}}`, i))
 		}
-		n.raise()
+		fixture.Raise(t, n.cluster, storage.Level)
 		n.apply(t, siteFile)
 		n.cluster.Read(func(v storage.View) {
 			got := fmt.Sprint(v.ReservedAddresses())
@@ -194,7 +194,7 @@ func TestAddedHosts_MoreThanTheHistoryShows(t *testing.T) {
 
 // Even a host without settings belongs to its program, also after an update and a table of labels.
 func TestAddedHosts_SurviveTables(t *testing.T) {
-	n := site(t, feature.AddedHosts)
+	n := site(t, storage.Level)
 	n.apply(t, siteFile+"reservation-sources: [{name: cmdb}]\n")
 	send := func(source, table string) *adminv1.ImportReservationsResponse {
 		resp, err := adminv1.NewReservationServiceClient(n.root).ImportReservations(t.Context(),
@@ -224,7 +224,7 @@ func TestAddedHosts_SurviveTables(t *testing.T) {
 
 // A program can still change and delete a host that was copied into the file.
 func TestAddedHosts_CopiedIntoTheFile(t *testing.T) {
-	n := site(t, feature.AddedHosts)
+	n := site(t, storage.Level)
 	want := n.observe(t)
 	n.change(t, "reservation-add", `"subnet-id":4,"ip-address":"10.67.3.1"`)
 	n.apply(t, strings.Replace(siteFile, "4}", "4, reservations: [{hardware: '02:67:00:00:03:01', address: 10.67.3.1}]}", 1))
@@ -235,7 +235,7 @@ func TestAddedHosts_CopiedIntoTheFile(t *testing.T) {
 }
 
 func TestAddedHosts_StayInTheirSubnet(t *testing.T) {
-	for _, level := range []uint32{feature.AddedHosts - 1, feature.AddedHosts} {
+	for _, level := range []uint32{feature.AddedHosts - 1, storage.Level} {
 		n := site(t, level)
 		n.apply(t, siteFile+"  - {prefix: 10.70.0.0/24}\n")
 		n.change(t, "reservation-add", `"subnet-id":4,"ip-address":"10.67.3.1"`)

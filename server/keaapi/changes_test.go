@@ -262,7 +262,6 @@ func TestChanges_LoseNothingUnannounced(t *testing.T) {
 			s := &changingSite{node: serve(t), t: t, chance: rand.New(rand.NewPCG(uint64(seed), 67)), counts: counts}
 			s.configs = adminv1.NewConfigServiceClient(s.root)
 			s.records = adminv1.NewReservationServiceClient(s.root)
-			s.raise()
 			s.apply(keptFile{subnets: [][2]int{{0, 1}, {2, 1}}, poolEnd: 109, router: 1, minutes: 60, resolver: 1})
 			s.revision++ // No rollback returns to the sample configuration.
 			s.play()

@@ -14,10 +14,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/keaapi"
+	"port67/storage"
 )
 
 // node answers the commands for the sample cluster on its own port.
@@ -31,16 +33,19 @@ type node struct {
 // serve returns a node; its client has the certificate of an administrator.
 func serve(t *testing.T) *node {
 	t.Helper()
-	return serveBy(t, "https")
+	return serveAt(t, storage.Level)
+}
+
+// serveAt is serve for a cluster at that feature level.
+func serveAt(t *testing.T, level uint32) *node {
+	t.Helper()
+	return serveBy(t, "https", level)
 }
 
 // serveBy returns a node that is reached over https or http.
-func serveBy(t *testing.T, scheme string) *node {
+func serveBy(t *testing.T, scheme string, level uint32) *node {
 	t.Helper()
-	cluster, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := fixture.SampleAt(t, level)
 	if err := cluster.AddIPv6(); err != nil {
 		t.Fatal(err)
 	}
@@ -58,11 +63,11 @@ func serveBy(t *testing.T, scheme string) *node {
 		Identity: func() (tls.Certificate, *x509.CertPool, error) { return self, authority.Pool(), nil },
 	}
 	s := admintest.Serve(t, opt)
-	n := &node{url: scheme + "://" + s.OtherAddr().String(), client: &http.Client{}, cluster: cluster}
-	n.root, err = grpc.NewClient("unix:"+opt.Socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	root, err := grpc.NewClient("unix:"+opt.Socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
+	n := &node{url: scheme + "://" + s.OtherAddr().String(), client: &http.Client{}, root: root, cluster: cluster}
 	t.Cleanup(func() { _ = n.root.Close() })
 	n.client.Transport = &http.Transport{TLSClientConfig: &tls.Config{
 		InsecureSkipVerify: true,
@@ -125,7 +130,7 @@ func (n *node) ask(t *testing.T, service, command, arguments string) answer {
 
 // The port may run without TLS. Callers still have to authenticate.
 func TestPort_WithoutTLS(t *testing.T) {
-	n := serveBy(t, "http")
+	n := serveBy(t, "http", storage.Level)
 	n.withAccount(t, "netbox", adminv1.Role_ROLE_VIEWER)
 	const list = `{"command":"list-commands"}`
 	if resp, text := n.post(t, "/", list, ""); resp.StatusCode != http.StatusUnauthorized {

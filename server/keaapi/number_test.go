@@ -1,12 +1,10 @@
 package keaapi_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/storage"
 )
 
 // number gives the subnets of the sample cluster the IDs that they had in Kea.
@@ -32,10 +30,6 @@ func (n *node) number(t *testing.T, ids map[string]string) {
 
 func TestReservation_ShowsTheOptionsOfARecord(t *testing.T) {
 	n := serve(t)
-	for i := range 3 * storage.Level {
-		n.cluster.Upgrade(fmt.Sprint("n", 1+i%3))
-	}
-	n.cluster.Apply(storage.SetLevel{Level: storage.Level})
 	made, err := adminv1.NewReservationServiceClient(n.root).CreateReservation(t.Context(),
 		&adminv1.CreateReservationRequest{Reservation: &adminv1.Reservation{
 			Address: "10.67.0.77", Hardware: []string{"02:67:00:00:00:77"},

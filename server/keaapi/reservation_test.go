@@ -7,7 +7,6 @@ import (
 
 	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
-	"port67/storage"
 )
 
 // words returns an answer as JSON.
@@ -109,9 +108,14 @@ func TestReservations_OfSeveralDevices(t *testing.T) {
 	}
 }
 
-// A reservation's own settings are stored in the configuration, and are returned as they were given.
+// A reservation's own settings are returned as they were given. They are stored in its record, or below
+// feature.AddedHosts in the configuration.
 func TestReservations_SettingsOfTheirOwn(t *testing.T) {
-	n := serve(t)
+	t.Run("record", func(t *testing.T) { settingsOfTheirOwn(t, serve(t), false) })
+	t.Run("file", func(t *testing.T) { settingsOfTheirOwn(t, serveAt(t, feature.AddedHosts-1), true) })
+}
+
+func settingsOfTheirOwn(t *testing.T, n *node, inFile bool) {
 	const subnet = `"subnet-id":172195840`
 	const host = `"hw-address":"02:67:00:00:00:02","ip-address":"10.67.0.102","hostname":"web"`
 	got := n.ask(t, "dhcp4", "reservation-add", `{"reservation":{`+subnet+`,`+host+
@@ -126,9 +130,13 @@ func TestReservations_SettingsOfTheirOwn(t *testing.T) {
 		}
 	}
 	now, err := adminv1.NewConfigServiceClient(n.root).GetConfig(t.Context(), &adminv1.GetConfigRequest{})
-	if r := now.GetRevision(); err != nil || r.GetAuthor() != "ada" || r.GetComment() != "reservation-add" ||
+	r := now.GetRevision()
+	if err != nil || strings.Contains(r.GetSource(), "x.efi") != inFile ||
 		!strings.Contains(r.GetSource(), "# The sample network.") {
-		t.Errorf("got %v, %v; want the text with its comments, by ada", now, err)
+		t.Errorf("got %v, %v; want the text with its comments, and with the settings: %v", now, err, inFile)
+	}
+	if inFile && (r.GetAuthor() != "ada" || r.GetComment() != "reservation-add") {
+		t.Errorf("got %v, want a revision of reservation-add, by ada", now)
 	}
 	got = n.ask(t, "dhcp4", "reservation-add", `{"reservation":{`+subnet+
 		`,"hw-address":"02:67:00:00:00:03","option-data":[{"name":"routers","data":"here"}]}}`)
@@ -144,8 +152,7 @@ func TestReservations_SettingsOfTheirOwn(t *testing.T) {
 // These answers depend on new hosts being in the configuration file, as they are below feature level 7
 // (design/configuration.md#record-or-file).
 func TestReservations_AddedToTheFile(t *testing.T) {
-	n := serve(t)
-	n.raiseTo(feature.AddedHosts - 1)
+	n := serveAt(t, feature.AddedHosts-1)
 	const door = `"hw-address":"02:67:00:00:00:02"`
 	for _, c := range []struct{ command, host, want string }{
 		{"reservation-add", door + `,"ip-address":"10.67.0.102"`, "Host added."},
@@ -163,7 +170,6 @@ func TestReservations_AddedToTheFile(t *testing.T) {
 // configuration must then leave the record alone.
 func TestReservations_BesideARecord(t *testing.T) {
 	n := serve(t)
-	n.raise()
 	const subnet, old = `"subnet-id":172195840`, "02:67:00:00:00:0c"
 	client, configs := adminv1.NewReservationServiceClient(n.root), adminv1.NewConfigServiceClient(n.root)
 	_, err := client.CreateReservation(t.Context(), &adminv1.CreateReservationRequest{
@@ -203,7 +209,6 @@ func TestReservations_BesideARecord(t *testing.T) {
 // Kea marks a host name as fully qualified with a final dot. No identifier of a new host is dropped.
 func TestReservations_FinalDotAndTwoIdentifiers(t *testing.T) {
 	n := serve(t)
-	n.raise()
 	got := n.ask(t, "dhcp4", "reservation-add", `{"reservation":{"subnet-id":172195840,"client-id":"01:02",`+
 		`"duid":"00:03:00:01:02","ip-address":"10.67.0.102","hostname":"door.example.org."}}`)
 	if got.Result != 0 {
@@ -217,22 +222,9 @@ func TestReservations_FinalDotAndTwoIdentifiers(t *testing.T) {
 	}
 }
 
-// raise brings the cluster to the highest feature level.
-func (n *node) raise() { n.raiseTo(storage.Level) }
-
-func (n *node) raiseTo(level uint32) {
-	for _, name := range []string{"n1", "n2", "n3"} {
-		for range storage.Level - 1 {
-			n.cluster.Upgrade(name)
-		}
-	}
-	n.cluster.Apply(storage.SetLevel{Level: level})
-}
-
 // A host cannot take the address or the device of a record, which would lose its effect.
 func TestReservations_DuplicateOfARecord(t *testing.T) {
 	n := serve(t)
-	n.raise()
 	client := adminv1.NewReservationServiceClient(n.root)
 	for _, r := range []*adminv1.Reservation{
 		{Address: "10.67.0.103", Hardware: []string{"02:67:00:00:00:0c"}},

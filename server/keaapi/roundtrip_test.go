@@ -10,6 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/feature"
+	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -155,7 +157,6 @@ func TestRoundTrip_Hosts(t *testing.T) {
 		},
 	} {
 		n := serve(t)
-		n.raise()
 		n.apply(t, strings.ReplaceAll(fmt.Sprintf(twoSubnets, c.global, c.four, c.six), "\n\t\t\t", " "))
 		want := n.stored(t)
 		check := func(after string) {
@@ -193,7 +194,6 @@ func TestRoundTrip_HostOfBothServices(t *testing.T) {
 	const card = `hardware: "02:67:00:00:00:23", hostname: door`
 	const four, six = ", options: {domain-name: a}", ", options6: {new-tzdb-timezone: UTC}"
 	n := serve(t)
-	n.raise()
 	key := object{"subnet-id": 0, "identifier-type": "hw-address", "identifier": "026700000023"}
 	for _, settings := range []string{"", four, six, four + six} {
 		for _, services := range [][]string{{"dhcp4", "dhcp6"}, {"dhcp6", "dhcp4"}, {"dhcp4"}, {"dhcp6"}} {
@@ -222,7 +222,6 @@ func TestRoundTrip_HostOfBothServices(t *testing.T) {
 // A record comes back as a record, with its description.
 func TestRoundTrip_Record(t *testing.T) {
 	n := serve(t)
-	n.raise()
 	client := adminv1.NewReservationServiceClient(n.root)
 	_, err := client.CreateReservation(t.Context(), &adminv1.CreateReservationRequest{Reservation: &adminv1.Reservation{
 		Address: "10.67.2.1", CircuitId: []string{"07"}, OneDevice: true, Name: "Door", Note: "left",
@@ -244,7 +243,7 @@ func TestRoundTrip_Record(t *testing.T) {
 
 // The user-context is returned with all its digits. If it cannot be stored, the answer says so.
 func TestReservations_UserContext(t *testing.T) {
-	n := serve(t)
+	n := serveAt(t, feature.UserContext-1)
 	const context = `"user-context":{"asset":9007199254740993,"comment":"left"}`
 	command := func(name string, last int) string {
 		return fmt.Sprintf(`{"command":%q,"arguments":{"reservation":{"subnet-id":172195840,"hw-address":"02:67:00:00:00:%d",`+
@@ -258,7 +257,7 @@ func TestReservations_UserContext(t *testing.T) {
 		}
 	}
 	expect(command("reservation-add", 21), "", "Host added. Without its user-context, because the feature level")
-	n.raise()
+	fixture.Raise(t, n.cluster, storage.Level)
 	expect(command("reservation-update", 21), "", `"Host updated."`)
 	expect(`{"command":"reservation-get-by-address","arguments":{"ip-address":"10.67.2.21"}}`, "", context)
 	floor := "Bearer " + n.withAccount(t, "floor", adminv1.Role_ROLE_EDITOR, "10.67.0.0/16")
@@ -270,7 +269,6 @@ func TestReservations_UserContext(t *testing.T) {
 // The admin API lists the DHCPv6 options of a host, and Kea's names for the options of the configuration work.
 func TestReservations_OptionsInTheAdminAPI(t *testing.T) {
 	n := serve(t)
-	n.raise()
 	n.apply(t, fmt.Sprintf(twoSubnets, "", `{client-id: "text:a"}`, `{duid: "00:03:00:01:02"}`))
 	for service, host := range map[string]string{
 		"dhcp4": `"subnet-id":4,"option-data":[{"name":"rack","data":"7, top"}]`,

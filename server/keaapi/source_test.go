@@ -11,7 +11,6 @@ import (
 // Kea's commands cannot change the reservation of a source.
 func TestReservations_OfASource(t *testing.T) {
 	n := serve(t)
-	n.raise()
 	text := admintest.Source + "reservation-sources: [{name: cmdb}]\n"
 	c, err := admintest.Parse(text)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"port67/internal/server/boot"
+	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/config"
@@ -26,11 +27,7 @@ subnets:
     reservations:
       - {hardware: "02:67:00:00:00:01", hostname: holder}
 `
-	c := admintest.New()
-	for i := range 3 * (storage.Level - 1) {
-		c.Upgrade([]string{"n1", "n2", "n3"}[i%3])
-	}
-	c.Apply(storage.SetLevel{Level: storage.Level})
+	c := fixture.New(t)
 	configure := func(text string) {
 		conf, problems := configfile.Decode("dhcp.yaml", []byte(text))
 		if len(problems) > 0 {
@@ -83,11 +80,7 @@ subnets:
 
 // A script has no address that the machine must give up, and no machine gets the script of the next holder.
 func TestDecide_NoWrongAddress(t *testing.T) {
-	c := admintest.New()
-	for i := range 3 * (storage.Level - 1) {
-		c.Upgrade([]string{"n1", "n2", "n3"}[i%3])
-	}
-	c.Apply(storage.SetLevel{Level: storage.Level})
+	c := fixture.New(t)
 	reserve := func(list string) {
 		text := `boot-scripts: {address: "{{address}}", both: "{{hostname}} {{address}}", name: "{{hostname}}", any: a}
 options: {boot-file-name: {template: "{{address}}.cfg"}}

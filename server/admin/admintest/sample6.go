@@ -44,16 +44,18 @@ func (c *Cluster) AddIPv6() error {
 	))
 }
 
-// configureLater raises the feature level and applies a configuration that needs the higher level.
+// configureLater raises the feature level to at least level6, and applies a configuration that needs it.
 func (c *Cluster) configureLater(source string) error {
 	var commands []storage.Command
+	var level uint32
 	c.Read(func(v storage.View) {
+		level = max(v.Level(), level6)
 		for _, n := range v.Nodes() {
 			n.Level = max(n.Level, level6)
 			commands = append(commands, storage.PutNode{Node: n})
 		}
 	})
-	commands = append(commands, storage.SetLevel{Level: level6})
+	commands = append(commands, storage.SetLevel{Level: level})
 	if err := granted(c.Apply(commands...)); err != nil {
 		return err
 	}

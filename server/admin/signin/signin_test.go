@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/gate"
@@ -36,10 +37,7 @@ const password = "correct horse"
 // returns the node's address.
 func serve(t *testing.T, p *provider) string {
 	t.Helper()
-	cluster, err := admintest.Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := fixture.Sample(t)
 	hash, err := gate.NewPasswords().Hash(t.Context(), password)
 	if err != nil {
 		t.Fatal(err)

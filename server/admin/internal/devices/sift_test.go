@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/devices"
@@ -30,13 +31,7 @@ func tangled(t *testing.T, seed uint64) *admintest.Cluster {
   - prefix: 2001:db8:67::/64
     pools: [{range: "2001:db8:100::/40", length: 56}]
 `
-	c, random := admintest.New(), rand.New(rand.NewPCG(seed, 0))
-	for range storage.Level {
-		c.Upgrade("n1")
-		c.Upgrade("n2")
-		c.Upgrade("n3")
-	}
-	c.Apply(storage.SetLevel{Level: storage.Level})
+	c, random := fixture.New(t), rand.New(rand.NewPCG(seed, 0))
 	conf, err := admintest.Parse(source)
 	if err != nil {
 		t.Fatal(err)
