@@ -76,6 +76,8 @@ func (p *programs) judge(ctx context.Context, m mutant, seeds uint64) mutantResu
 		run.Dir = m.tests[0]
 	}
 	run.Env = append(os.Environ(), fmt.Sprintf("%s=%d", variable, m.id))
+	// A failed world of real nodes saves its files in the temporary folder.
+	run.Env = append(run.Env, "TMPDIR="+p.dir)
 	if m.real { // Such a world takes seconds.
 		run.Args = append(run.Args, "-test.cpu=1", "-worlds", fmt.Sprint(max(seeds/5, 1)))
 	}

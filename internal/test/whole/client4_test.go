@@ -10,12 +10,13 @@ import (
 )
 
 // reply passes a node's DHCPv4 reply to its client.
-func (w *world) reply(payload []byte) {
+func (w *world) reply(from *machine, payload []byte) {
 	m, err := dhcpv4.FromBytes(bytes.Clone(payload))
 	if err != nil {
 		w.end(fmt.Errorf("a reply is malformed: %w", err))
 	}
 	c := w.clientWith(m.ClientHWAddr)
+	c.logMessage4("GETS", m, "machine", from.name)
 	if m.MessageType() != dhcpv4.MessageTypeNak {
 		c.noteOffer(givenIn(m), m.MessageType() == dhcpv4.MessageTypeAck)
 	}
@@ -67,7 +68,7 @@ func (c *client) release() {
 	from, server := netip.AddrPortFrom(c.address(), 68), c.server
 	m := c.message(dhcpv4.MessageTypeRelease, dhcpv4.WithClientIP(c.address().AsSlice()),
 		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(server.AsSlice())))
-	send := func() { c.w.send(from, server, m.ToBytes()) }
+	send := func() { c.send4(from, server, m) }
 	send()
 	time.AfterFunc(8*time.Second, send)
 }
@@ -114,13 +115,18 @@ func (c *client) broadcast(kind dhcpv4.MessageType, fields ...dhcpv4.Modifier) *
 // ask sends a message up to twice, and returns the first answer or nil. It never renews an expired lease.
 func (c *client) ask(from netip.AddrPort, to netip.Addr, m *dhcpv4.DHCPv4) *dhcpv4.DHCPv4 {
 	for try := 0; try < 2 && (m.ClientIPAddr.IsUnspecified() || c.bound()); try++ {
-		c.w.send(from, to, m.ToBytes())
+		c.send4(from, to, m)
 		if r := c.await(m); r != nil {
 			return r
 		}
 		m.NumSeconds += uint16(replyWait / time.Second)
 	}
 	return nil
+}
+
+func (c *client) send4(from netip.AddrPort, to netip.Addr, m *dhcpv4.DHCPv4) {
+	c.logMessage4("SENDS", m, "to", receivers(to))
+	c.w.send(from, to, m.ToBytes())
 }
 
 func (c *client) await(m *dhcpv4.DHCPv4) *dhcpv4.DHCPv4 {

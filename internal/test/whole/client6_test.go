@@ -13,7 +13,7 @@ import (
 )
 
 // reply6 passes a node's DHCPv6 reply to its client.
-func (w *world) reply6(payload []byte) {
+func (w *world) reply6(from *machine, payload []byte) {
 	var m *dhcpv6.Message
 	outer, err := dhcpv6.FromBytes(bytes.Clone(payload))
 	if err == nil {
@@ -24,6 +24,7 @@ func (w *world) reply6(payload []byte) {
 	}
 	card := m.Options.ClientID().(*dhcpv6.DUIDLL).LinkLayerAddr
 	c := w.clientWith(card)
+	c.logMessage6("GETS", m, "machine", from.name)
 	for a := range lifetimes(m) {
 		c.noteOffer(a, m.MessageType == dhcpv6.MessageTypeReply)
 	}
@@ -153,6 +154,7 @@ func (c *client) ask6(kind dhcpv6.MessageType, named map[netip.Prefix]time.Durat
 		if port := c.currentPort(); port != "" {
 			forward.AddOption(dhcpv6.OptInterfaceID([]byte(port)))
 		}
+		c.logMessage6("SENDS", m, "to", receivers(c.only))
 		c.w.send(netip.AddrPortFrom(relay, 547), c.only, forward.ToBytes())
 		if r := c.await6(m); r != nil || expiresSoon {
 			return r

@@ -94,7 +94,7 @@ func (p *process) attach(o listen.Options) (node.ClientListener, error) {
 	l := &link{m: p.m}
 	l.Link = sandbox.Attach(o, p.m.address, func(_ netip.Addr, payload []byte) {
 		if l.carriesReplies() {
-			l.m.w.reply(payload)
+			l.m.w.reply(l.m, payload)
 		}
 	})
 	p.link = l
@@ -108,7 +108,7 @@ func (l *link) carriesReplies() bool {
 
 func (l *link) Send6(_ context.Context, payload []byte, _ answering.Dest) error {
 	if l.carriesReplies() {
-		l.m.w.reply6(payload)
+		l.m.w.reply6(l.m, payload)
 	}
 	return nil
 }
