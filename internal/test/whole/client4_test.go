@@ -17,8 +17,11 @@ func (w *world) reply(from *machine, payload []byte) {
 	}
 	c := w.clientWith(m.ClientHWAddr)
 	c.logMessage4("GETS", m, "machine", from.name)
-	if m.MessageType() != dhcpv4.MessageTypeNak {
-		c.noteOffer(givenIn(m), m.MessageType() == dhcpv4.MessageTypeAck)
+	switch m.MessageType() {
+	case dhcpv4.MessageTypeOffer:
+		c.noteOffer(from, givenIn(m))
+	case dhcpv4.MessageTypeAck:
+		c.noteGrant(from, givenIn(m), m.IPAddressLeaseTime(0))
 	}
 	select {
 	case c.replies <- m:

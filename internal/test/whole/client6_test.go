@@ -25,8 +25,12 @@ func (w *world) reply6(from *machine, payload []byte) {
 	card := m.Options.ClientID().(*dhcpv6.DUIDLL).LinkLayerAddr
 	c := w.clientWith(card)
 	c.logMessage6("GETS", m, "machine", from.name)
-	for a := range lifetimes(m) {
-		c.noteOffer(a, m.MessageType == dhcpv6.MessageTypeReply)
+	for a, valid := range lifetimes(m) {
+		if m.MessageType == dhcpv6.MessageTypeAdvertise {
+			c.noteOffer(from, a)
+		} else if valid > 0 {
+			c.noteGrant(from, a, valid)
+		}
 	}
 	select {
 	case c.replies6 <- m:

@@ -3,7 +3,8 @@ package whole
 import (
 	"maps"
 	"net/netip"
-	"slices"
+	"strings"
+	"testing"
 	"time"
 
 	"port67/internal/test/promise"
@@ -30,7 +31,7 @@ func (o *office) reasonToDeny(c *client, a netip.Prefix) string {
 	plans[o.done], plans[o.pending] = o.w.now(), o.w.now()
 	var mustLeave, hasEnded bool
 	for p, until := range plans {
-		resident := slices.IndexFunc(p.residents[:], func(r *client) bool { return slices.Equal(r.card, c.card) })
+		resident := p.numberOf(c)
 		reserved := 0
 		if resident >= 0 {
 			reserved = p.reserved[resident]
@@ -91,8 +92,10 @@ func (o *office) excuse(c *client, since time.Duration) string {
 			return "another client was quicker"
 		}
 	}
-	for _, offer := range o.offers {
-		if offer.heldUntil >= since && offer.client != c && offer.client.six == c.six {
+	for offered, h := range o.holds {
+		a := offered.address
+		free := o.leasedUntil[a] <= since && o.done.allows(o.done.numberOf(c), a.Addr())
+		if free && h.until >= since && h.client != c && h.client.six == c.six {
 			return "a free address is on offer to another client"
 		}
 	}
@@ -114,27 +117,81 @@ func (c *client) noteArrival(a netip.Prefix) {
 	o.arrivals[c] = c.w.now()
 }
 
-// offerHeldFor is the time for which the nodes keep an offered address from other clients.
+// offerHeldFor is the time for which a node keeps an offered address from other clients.
 const offerHeldFor = 2 * time.Minute
 
-// offer is the last offer of an address. The log counts the address as free until the client takes it.
+// offer is an address that one node has offered. The log knows nothing of the node's hold.
 type offer struct {
-	client    *client
-	heldUntil time.Duration // 0 if the client has taken the address
+	by      *machine
+	address netip.Prefix
 }
 
-// noteOffer records that a node offers a to the client, or grants it.
-func (c *client) noteOffer(a netip.Prefix, granted bool) {
+// hold says for whom a node keeps an offered address.
+type hold struct {
+	client *client
+	until  time.Duration
+}
+
+// noteOffer records that a node offers a to the client.
+func (c *client) noteOffer(by *machine, a netip.Prefix) {
 	if c.link != officeLink || !a.IsSingleIP() {
 		return
 	}
 	o := c.w.office
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	taken := offer{client: c}
-	if granted || o.offers[a] == taken {
-		o.offers[a] = taken
+	o.holds[offer{by, a}] = hold{c, c.w.now() + offerHeldFor}
+}
+
+// noteGrant records that a node grants a to the client. That ends only the hold of this node: if another node
+// has offered the address too, its hold can outlast a short lease.
+func (c *client) noteGrant(by *machine, a netip.Prefix, span time.Duration) {
+	if c.link != officeLink || !a.IsSingleIP() {
 		return
 	}
-	o.offers[a] = offer{client: c, heldUntil: c.w.now() + offerHeldFor}
+	o := c.w.office
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.holds, offer{by, a})
+	o.leasedUntil[a] = c.w.now() + span
+}
+
+func TestExcuse_AnAddressOnOffer(t *testing.T) {
+	const lease = 36 * time.Second
+	inPool := netip.PrefixFrom(officeAddr(false, firstHost), 32)
+	for _, test := range []struct {
+		name    string
+		address netip.Prefix
+		replies string        // to another client, in this order
+		later   time.Duration // the time from these replies to the denial
+		excused bool
+	}{
+		{"an open offer", inPool, "n1:OFFER", time.Minute, true},
+		{"an expired offer", inPool, "n1:OFFER", offerHeldFor + time.Second, false},
+		{"an offer outside the pool", netip.PrefixFrom(officeAddr(false, 200), 32), "n1:OFFER", time.Minute, false},
+		{"an offer in the other family", netip.PrefixFrom(officeAddr(true, firstHost), 128), "n1:OFFER", 0, false},
+		{"the only offer was accepted", inPool, "n2:OFFER n2:ACK", time.Minute, false},
+		{"a second offer before the ACK", inPool, "n2:OFFER n1:OFFER n2:ACK", time.Minute, true},
+		{"a second offer after the ACK", inPool, "n2:OFFER n2:ACK n1:OFFER", time.Minute, true},
+		{"a second offer, but the lease runs", inPool, "n2:OFFER n1:OFFER n2:ACK", lease / 2, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			w := &world{began: time.Now().Add(-time.Second)}
+			w.machines = []*machine{newMachine(w, "n1", 1), newMachine(w, "n2", 2)}
+			w.office = w.newOffice(lease, nil)
+			other := w.newClient(officeLink)
+			other.six = test.address.Addr().Is6()
+			for reply := range strings.FieldsSeq(test.replies) {
+				if name, kind, _ := strings.Cut(reply, ":"); kind == "ACK" {
+					other.noteGrant(w.machine(name), test.address, lease)
+				} else {
+					other.noteOffer(w.machine(name), test.address)
+				}
+			}
+			excuse := w.office.excuse(w.newClient(officeLink), w.now()+test.later)
+			if (excuse != "") != test.excused {
+				t.Errorf("got the excuse %q, want one: %t", excuse, test.excused)
+			}
+		})
+	}
 }

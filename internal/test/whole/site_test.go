@@ -59,6 +59,11 @@ type plan struct {
 	replugged [residents]*client
 }
 
+// numberOf returns the number of the resident that has the card of c, or -1 for a visitor.
+func (p *plan) numberOf(c *client) int {
+	return slices.IndexFunc(p.residents[:], func(r *client) bool { return slices.Equal(r.card, c.card) })
+}
+
 // allows reports whether p entitles a resident, or a visitor with the number -1, to an address.
 func (p *plan) allows(resident int, a netip.Addr) bool {
 	host := lastOctet(a)
