@@ -106,7 +106,15 @@ func listed(v storage.View, a netip.Addr, card, other string) bool {
 func (j *judge) sameClient(a, b *lease.Lease) bool {
 	return a.CHAddr == b.CHAddr || j.firmware(a.Client, b.Client) ||
 		a.Client == b.Client && (!tellsApart(j.view().Config()) || a.Client.IsIA() && a.CHAddr == "") ||
-		listed(j.view(), b.Addr, a.CHAddr, b.CHAddr)
+		listed(j.view(), b.Addr, a.CHAddr, b.CHAddr) || j.bootedWithoutCard(a, b)
+}
+
+// bootedWithoutCard reports whether old is a lease of firmware, and l belongs to the same IA on a link where
+// nodes see no hardware address. The DUID then identifies the machine (design/clients.md#firmware-handover).
+func (j *judge) bootedWithoutCard(old, l *lease.Lease) bool {
+	handover := j.view().Config().Config.Identity.FirmwareHandover
+	return old.Firmware && (handover == nil || *handover) &&
+		old.Client.IsIA() && old.Client == l.Client && l.CHAddr == ""
 }
 
 // atLastPlace returns l with the place of old if the same card has renewed without a relay agent. A lease

@@ -309,12 +309,6 @@ func (a *actor) carryFrame(n *node, payload []byte, src netip.AddrPort, dst neti
 	})
 }
 
-// reachable reports whether any node receives the messages of the clients at s.
-func (c *cluster) reachable(s *site) bool {
-	up := func(i int) bool { return c.nodes[i].up }
-	return !s.giaddr.IsValid() || slices.ContainsFunc(s.helpers, up)
-}
-
 // ingress returns the interface on which the node receives messages.
 func (n *node) ingress() answering.Ingress {
 	return answering.Ingress{

@@ -308,6 +308,14 @@ func (c *cluster) remove(n *node) {
 	})
 }
 
+// reachable reports whether a running member receives the messages of the clients at s. A node whose removal
+// is incomplete may still run, but it gets no more entries, so it can serve no new client.
+func (c *cluster) reachable(s *site) bool {
+	members := c.judge.log[len(c.judge.log)-1].conf
+	serves := func(i int) bool { return c.nodes[i].up && members.has(i) }
+	return !s.giaddr.IsValid() || slices.ContainsFunc(s.helpers, serves)
+}
+
 // replace adds the host of a node that has lost its state as a new member.
 func (c *cluster) replace(old *node) {
 	next := c.spareHost()
