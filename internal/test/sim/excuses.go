@@ -246,12 +246,7 @@ func (j *judge) covered(r *restore, v storage.View, l *lease.Lease) time.Duratio
 		}
 	}
 	for _, c := range configs {
-		told := *c.Lease.Default
-		for i := range c.Subnets {
-			if s := &c.Subnets[i]; s.Prefix.Contains(l.Addr) && s.Lease.Default != nil {
-				told = *s.Lease.Default
-			}
-		}
+		told := longestDefault(c, l.Addr, j.reserves[unitOf(l)] != "")
 		b := &c.Booking
 		factor := lease.Seconds(cmp.Or(b.FactorPercent, 200))
 		longest = max(longest, max(told, remembered)*factor/100+b.Grace+b.Pause)

@@ -105,6 +105,10 @@ type cluster struct {
 	operations []operation
 	quirkSet   uint   // the set of quirks that occur
 	edits6     uint64 // the number of configurations drawn for DHCPv6
+	// ownTimes means that pools, classes and reservations may have lease times of their own. timeDraws counts
+	// the configurations for which they were drawn.
+	ownTimes  bool
+	timeDraws uint64
 	// strict means that the configuration may deny addresses to clients.
 	strict bool
 	// smallTables means that the tables of exchanges and offers are much too small.

@@ -46,6 +46,7 @@ func build(o Options, words bool) *cluster {
 		w.withOwnChance(chanceOfTrust+1, c.drawSharing)
 	}
 	w.withOwnChance(chanceOfTrust+3, func() { c.promises = c.current && o.Aim == "" && w.oneIn(2) })
+	w.withOwnChance(chanceOfTimes, func() { c.ownTimes = o.Aim == "" && w.oneIn(2) })
 	if c.takeAim(); c.trusting {
 		c.net.slowest = min(c.net.slowest, time.Second) // Nodes cannot know how long a RELEASE was in transit.
 	}
@@ -170,6 +171,7 @@ func (c *cluster) config() *config.Config {
 	}
 	c.furtherSettings(out)
 	c.promiseAlone(out)
+	c.giveOwnTimes(out, false)
 	if c.current && c.strict && !c.annexed && told%3 == 0 { // Records must follow another mask.
 		s := &out.Subnets[int(told)/3%len(out.Subnets)]
 		s.Prefix = netip.PrefixFrom(s.Prefix.Addr(), max(s.Prefix.Bits(), 17))

@@ -136,6 +136,7 @@ func (c *cluster) edit6() {
 			return s.Prefix.Addr().Is6()
 		})
 		c.config6(&next)
+		c.giveOwnTimes(&next, true)
 		return storage.SetConfig{Expected: v.Revision(), Config: &next, Author: "sim"}
 	})
 	c.w.after(c.w.between(20*time.Second, 2*time.Minute), c.edit6)

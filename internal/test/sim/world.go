@@ -65,6 +65,7 @@ const (
 	chanceOfFaults  = 3 << 32
 	chanceOfIPv6    = 4 << 32
 	chanceOfTrust   = 5 << 32
+	chanceOfTimes   = 6 << 32
 )
 
 // run runs events until true time reaches end, or stop returns true.
