@@ -108,8 +108,8 @@ func (p *process) logCall(ctx context.Context, method string, request, reply any
 // String describes the plan for the log.
 func (p *plan) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "pool %d-%d, mask %d, prefixes /%d, lease %v, factor %t", p.first, p.last, p.mask, p.delegated,
-		p.lease, p.hasFactor)
+	fmt.Fprintf(&b, "pool %d-%d, mask %d, prefixes /%d, lease %v, own times %v, factor %t", p.first, p.last,
+		p.mask, p.delegated, p.lease, p.own, p.hasFactor)
 	for i, c := range p.residents {
 		if p.reserved[i] != 0 {
 			fmt.Fprintf(&b, ", %v for %v", officeAddr(c.six, p.reserved[i]), c.card)

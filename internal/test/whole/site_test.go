@@ -52,6 +52,7 @@ type plan struct {
 	mask        int
 	delegated   int // the length of the range of delegated prefixes
 	lease       time.Duration
+	own         ownTimes
 	hasFactor   bool // booking.factor is written, so bookings do not depend on the stay
 	residents   [residents]*client
 	reserved    [residents]int // the last octet, or 0
@@ -145,6 +146,7 @@ func (w *world) config(p plan) (*config.Config, string) {
 	}
 	source += fmt.Sprintf(subnetText, "10.1.0.0/24", "10s", "10.1.0.10-10.1.0.21", "")
 	source += fmt.Sprintf(subnetText, "10.2.0.0/24", w.lease, "10.2.0.10-10.2.0.99", "")
+	source += p.classText()
 	if w.office != nil && w.office.gone {
 		source += "identity: {old-device-gone: on}\n"
 	}
@@ -171,24 +173,30 @@ func tenantSubnets(link, last int, lease time.Duration) string {
 func seconds(d time.Duration) string { return fmt.Sprintf("%ds", d/time.Second) }
 
 func (p *plan) subnetText(six bool) string {
-	pools := fmt.Sprintf(`"%v-%v"`, officeAddr(six, p.first), officeAddr(six, p.last))
+	ofPool := p.own.pool4
+	if six {
+		ofPool = p.own.pool6
+	}
+	pools := fmt.Sprintf(`{range: "%v-%v"%s}`, officeAddr(six, p.first), officeAddr(six, p.last), leaseKey(ofPool))
 	if six { // The length of the delegated prefixes changes with the mask.
-		pools += fmt.Sprintf(`, {range: "2001:db8:1000::/%d", length: %d}`, p.delegated, p.mask+35)
+		pools += fmt.Sprintf(`, {range: "2001:db8:1000::/%d", length: %d%s}`, p.delegated, p.mask+35,
+			leaseKey(p.own.prefixes))
 	}
 	var reservations []string
 	for i, c := range p.residents {
 		if p.reserved[i] != 0 && inFile(i) && c.six == six {
-			reservations = append(reservations, fileEntry(p.reservation(i)))
+			reservations = append(reservations, fileEntry(p.reservation(i), p.own.reservations[i]))
 		}
 	}
 	return fmt.Sprintf(subnetText, p.subnet(six), seconds(p.lease), pools, strings.Join(reservations, ", "))
 }
 
-// fileEntry returns r as an entry of the configuration file.
-func fileEntry(r *adminv1.Reservation) string {
+// fileEntry returns r as an entry of the configuration file, with its own lease time unless that is 0.
+func fileEntry(r *adminv1.Reservation, own time.Duration) string {
 	identifier := fmt.Sprintf("hardware: %q", r.GetHardware())
 	if len(r.GetCircuitId()) > 0 {
 		identifier = fmt.Sprintf("circuit-id: %q", r.GetCircuitId())
 	}
-	return fmt.Sprintf("{%s, address: %q, hostname: %s}", identifier, r.GetAddress(), r.GetHostname())
+	return fmt.Sprintf("{%s, address: %q, hostname: %s%s}", identifier, r.GetAddress(), r.GetHostname(),
+		leaseKey(own))
 }
