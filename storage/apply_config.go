@@ -108,8 +108,9 @@ func (s *State) setConfig(c SetConfig) Result {
 	s.followSources(compiled.Config)
 	s.leases.CountBy(counter(compiled), countUnder(s.config, compiled))
 	s.revision++
+	s.awaitNewConfig(compiled)
 	s.reassign(func() []netip.Addr { return compiled.Reassigned(s.config) })
-	s.awaitLonger(compiled)
+	s.distrustOverlapped(compiled)
 	s.config, s.text = compiled.Beside(s.reservations), next.text
 	s.endPromises(next.promises)
 	s.history = append(slices.Clone(s.history), Revision{

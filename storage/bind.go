@@ -99,7 +99,6 @@ func (s *State) requester(b *Bind, link *config.Link) linkClient {
 // candidate is an address that a client requests or that was chosen for it, with all the facts that decide
 // whether the client gets it. They are plain values that assess collects once, and judge uses nothing else.
 type candidate struct {
-	addr   netip.Addr
 	length uint8 // length of the prefix that begins at addr; 0 for an address
 	mode   Mode  // Selecting also for a client that requests no address
 
@@ -157,7 +156,6 @@ type candidate struct {
 // client's leases on the link.
 func (c *linkClient) assess(b *Bind, sub *config.CompiledSubnet, leases []lease.Lease) candidate {
 	k := candidate{
-		addr:        b.Addr,
 		mode:        b.Mode,
 		leases:      leases,
 		entitlement: c.entitlementTo(sub, b.Addr, b.Bits),
@@ -458,6 +456,9 @@ func (c *linkClient) timeToTell(k *candidate, e *config.Effective, asked lease.S
 	if e.KeepExpiry && k.mode == Selecting && asked == 0 && k.own && k.lease.Status == lease.Bound {
 		// The client starts again and gets the remaining time of its lease (V4-071), if that is long enough.
 		most := c.s.leaseTime(e, k.entitlement, lease.Infinite)
+		if k.lease.BOOTP && c.s.level >= feature.Ceilings { // No recovery waits for a reserved BOOTP lease.
+			most = c.s.leaseTime(e, k.entitlement, 0)
+		}
 		left := min(k.lease.Remaining(c.s.clock), most, k.booked)
 		if left >= PromiseMin {
 			return left

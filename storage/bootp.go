@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -14,6 +15,16 @@ func (s *State) bootpClient(c *Client, link *config.Link) linkClient {
 	out.bootp = true
 	out.usualID = lease.ClientIDKey(append([]byte{c.HType}, c.CHAddr...)) // RFC 2132 §9.14
 	return out
+}
+
+// servesBOOTP reports whether the BOOTP client may have addresses of pool. Such a client does not learn the
+// length of its booking, so a ceiling that is too low refuses the client instead of shortening the booking.
+func (c *linkClient) servesBOOTP(pool *config.CompiledPool) bool {
+	bootp := &c.effective(entitlement{subnet: pool.Subnet, pool: pool}).BOOTP
+	if !bootp.Dynamic || c.s.level < feature.Ceilings {
+		return bootp.Dynamic
+	}
+	return bootp.Lease <= c.s.config.Ceilings.At(pool.Range.First).BOOTP
 }
 
 // suitableBOOTP implements View.SuitableBOOTP.
@@ -53,15 +64,19 @@ type SlowPool struct {
 	Until lease.Instant
 }
 
-// awaitBOOTP records the pools from which BOOTP clients may have got addresses under configuration c. The
-// recovery of the other pools does not wait for these clients.
-func (s *State) awaitBOOTP(c *config.Compiled) {
+// awaitBOOTP records the pools from which BOOTP clients may have got addresses under configuration c, up to
+// the instant since. leaseIn returns their longest lease in a pool, or 0. The recovery of the other pools
+// does not wait for these clients.
+func (s *State) awaitBOOTP(c *config.Compiled, since lease.Instant,
+	leaseIn func(*config.CompiledPool) lease.Seconds,
+) {
+	s.slowPools = slices.Clone(s.slowPools) // A frozen state may share the list.
 	for _, pool := range c.AllPools() {
-		span := c.BOOTPLease(pool)
+		span := leaseIn(pool)
 		if span == 0 || pool.Range.First.Is6() {
 			continue
 		}
-		until := s.out(c, span)
+		until := endOfLease(&c.Booking, since, span)
 		i := slices.IndexFunc(s.slowPools, func(p SlowPool) bool { return p.Range == lease.Range(pool.Range) })
 		if i < 0 {
 			s.slowPools = append(s.slowPools, SlowPool{lease.Range(pool.Range), until})

@@ -12,6 +12,7 @@ import (
 // entitlement states whether and why the current configuration allows one client to have one address. It does
 // not consider who holds the address now.
 type entitlement struct {
+	addr   netip.Addr
 	subnet *config.CompiledSubnet
 	// pool is the pool of the address. It is nil if the address is reserved for the client or is not allowed.
 	pool *config.CompiledPool
@@ -30,7 +31,7 @@ type entitlement struct {
 // node's address. For a router, a is the start of a prefix of length bits or, if bits is 0, of the configured
 // length.
 func (c *linkClient) entitlementTo(sub *config.CompiledSubnet, a netip.Addr, bits uint8) entitlement {
-	e := entitlement{subnet: sub}
+	e := entitlement{addr: a, subnet: sub}
 	mine, has := c.reservationIn(sub)
 	if has {
 		e.reservation = mine
@@ -113,8 +114,7 @@ func (c *linkClient) effective(e entitlement) *config.Effective {
 
 // open reports whether the client may have free addresses of pool.
 func (c *linkClient) open(pool *config.CompiledPool) bool {
-	return pool.Subnet.Open(c.classes) && pool.Open(c.classes) &&
-		(!c.bootp || c.effective(entitlement{subnet: pool.Subnet, pool: pool}).BOOTP.Dynamic)
+	return pool.Subnet.Open(c.classes) && pool.Open(c.classes) && (!c.bootp || c.servesBOOTP(pool))
 }
 
 // free reports whether the client can now get address a of sub, or the prefix a/bits: no other client holds

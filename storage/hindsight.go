@@ -2,7 +2,6 @@ package storage
 
 import (
 	"bytes"
-	"cmp"
 	"net/netip"
 	"slices"
 
@@ -22,6 +21,10 @@ type hindsight struct {
 	earlier []*State
 	// contested are the addresses whose reservations are not trusted.
 	contested []netip.Addr
+	// proposed is the last configuration in the entries that follow; nil if they have none.
+	proposed *config.Compiled
+	// awaited holds the longest request that foreseeRequest has seen under the configuration in force.
+	awaited oldGrants
 }
 
 // Foresee examines an entry that follows s but will not be applied, because s is restored to an earlier
@@ -68,6 +71,7 @@ func (s *State) foreseeCommand(c Command) {
 		}
 		if compiled, _, why := compile(c.Config, Level); why == "" {
 			s.allowForConfig(compiled)
+			s.hindsight.proposed = compiled
 		}
 	case Bind:
 		s.foreseeLease(c.Addr, c.Bits, c.Client.Key, c.AskedLease)
@@ -88,12 +92,42 @@ func (s *State) foreseeCommand(c Command) {
 // foreseeLease extends the recovery for a lease whose client requested a lease time. After a gap the result
 // of the request is unknown, so the client is assumed to have got address a.
 func (s *State) foreseeLease(a netip.Addr, bits uint8, client lease.Key, asked lease.Seconds) {
-	if s.config != nil && asked != 0 {
-		s.closeAll(s.out(s.config, min(asked, s.config.LongestLease())))
+	if asked != 0 {
+		s.foreseeRequest(asked)
 	}
 	if l, _ := s.leases.Get(a); s.hindsight.gap && a.IsValid() && l.Client != client {
 		s.contest(a, bits)
 	}
+}
+
+// foreseeRequest extends the recovery for a client that requested a lease time. All addresses wait for that
+// time, as far as the restored configuration allows it anywhere. An address waits longer if the configuration
+// of that moment gave more for it.
+func (s *State) foreseeRequest(asked lease.Seconds) {
+	var everywhere lease.Instant
+	if s.config != nil {
+		everywhere = s.out(s.config, min(asked, s.config.Ceilings.Highest().Asked))
+		s.closeAll(everywhere)
+	}
+	h := &s.hindsight
+	inForce := h.configInForce()
+	if inForce == nil || inForce == h.awaited.config && asked <= h.awaited.asked {
+		return
+	}
+	h.awaited = s.grantsUnder(inForce)
+	h.awaited.asked = asked
+	if s.out(inForce, ceilingAsOf(inForce.Ceilings.Highest(), h.awaited.level).For(asked)) > everywhere {
+		s.awaitCeilings(h.awaited)
+	}
+}
+
+// configInForce returns the configuration of the old cluster after the last foreseen entry, or nil if it is
+// unknown. After a gap, future refuses every configuration, so the last proposed one counts.
+func (h *hindsight) configInForce() *config.Compiled {
+	if h.future == nil || h.gap && h.proposed != nil {
+		return h.proposed
+	}
+	return h.future.config
 }
 
 // contest stops trusting the leases and the reservation of address a, or of the prefix a/bits.
@@ -108,9 +142,11 @@ func (s *State) contest(a netip.Addr, bits uint8) {
 
 // allowForConfig allows for the leases that the old cluster may have granted under c.
 func (s *State) allowForConfig(c *config.Compiled) {
-	s.awaitLeases(c)
-	s.distrustRevocable(c, cmp.Or(s.predecessor.unjudged, s.level))
-	s.hindsight.contested = append(s.hindsight.contested, c.Reassigned(s.config)...)
+	grants := s.grantsUnder(c)
+	s.awaitCeilings(grants)
+	s.awaitRunning(c, s.longestRunning(c))
+	s.distrustRevocable(c, grants.level)
+	s.hindsight.contested = slices.Concat(s.hindsight.contested, c.Reassigned(s.config), s.overlapped(c))
 }
 
 // allowFor allows for the members, the clock and the stored reservations of another state of the old cluster.

@@ -201,8 +201,13 @@ func (s *State) use(pool *config.CompiledPool) config.Permille {
 // leaseTime returns the lease time under settings e for a client with entitlement t that requests asked. A
 // full pool does not shorten the lease of a reserved address, because no other client competes for it.
 func (s *State) leaseTime(e *config.Effective, t entitlement, asked lease.Seconds) lease.Seconds {
-	if e.PressureMax == 0 || t.pool == nil {
-		return e.LeaseTime(asked)
+	span := e.LeaseTime(asked)
+	if e.PressureMax != 0 && t.pool != nil {
+		span = e.LeaseTimeAt(asked, s.use(t.pool))
 	}
-	return e.LeaseTimeAt(asked, s.use(t.pool))
+	if s.level < feature.Ceilings {
+		return span
+	}
+	// The ceiling is never lower unless it lacks a layer of settings. A recovery would then end too early.
+	return min(span, s.config.Ceilings.At(t.addr).For(asked))
 }

@@ -52,7 +52,7 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	}
 	s.predecessor.began, s.predecessor.tookOver = 0, 0
 	s.predecessor.addMembers(s)
-	s.predecessor.unjudged = cmp.Or(s.predecessor.unjudged, s.level)
+	s.noteBackupLevel()
 	if f.Node.Level >= feature.Recoveries {
 		s.predecessor.progress = recoveryProgress{
 			backupCluster: s.identity.clusterID, backupIndex: s.index, unusedRestore: true,
@@ -83,6 +83,10 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	return s.putNode(f.Node)
 }
 
+// noteBackupLevel records the feature level of the old cluster, before a restore raises the level of s. The
+// backup of a restored cluster that has never served keeps the level of the first backup.
+func (s *State) noteBackupLevel() { s.predecessor.unjudged = cmp.Or(s.predecessor.unjudged, s.level) }
+
 // revokeCertificates removes all client certificates, because they are valid only for the old cluster.
 func (s *State) revokeCertificates() {
 	for _, t := range s.access.Tokens() {
@@ -98,7 +102,8 @@ func (s *State) closePools(wall int64) {
 	if s.config == nil {
 		return
 	}
-	s.awaitLeases(s.config)
+	s.awaitLeases(s.longestRunning(s.config))
+	s.distrustOverlapped(s.config)
 	if len(s.config.NameDomains()) > 0 {
 		s.raiseSerials(wall, serialStepRestored)
 	}
@@ -148,26 +153,40 @@ func (s *State) beginRecovery(c BeginRecovery) Result {
 	return Result{}
 }
 
-// awaitLonger begins the waits again if the new configuration c has longer leases, during the recovery after
-// a take-over. The operator may be repeating a change that only the other side had stored.
-func (s *State) awaitLonger(c *config.Compiled) {
-	if s.predecessor.tookOver == 0 || !s.recovering() || s.config == nil {
-		return
+// awaitNewConfig extends the recovery for a new configuration c that may have been in force in the old
+// cluster: that of init --config, or a change after a take-over, which only the other side may have stored.
+func (s *State) awaitNewConfig(c *config.Compiled) {
+	switch p := &s.predecessor; {
+	case p.unjudged != 0 && s.level >= feature.Ceilings:
+		s.awaitCeilings(s.grantsUnder(c))
+	case p.progress.tookOverAt != 0 && s.awaitsOldClients():
+		s.awaitCeilings(oldGrants{config: c, level: s.level, end: p.progress.tookOverAt})
+	case p.tookOver != 0 && s.recovering():
+		s.awaitLongerEstimates(c)
 	}
-	ends := func(c *config.Compiled) map[netip.Prefix]lease.Instant {
-		out := map[netip.Prefix]lease.Instant{}
-		c.UsualLeases(func(sub *config.CompiledSubnet, _ *config.CompiledPool, usual lease.Seconds) {
-			out[sub.Prefix] = max(out[sub.Prefix], s.out(c, usual))
-		})
-		return out
+}
+
+// distrustOverlapped keeps the overlapped reservations of c from being trusted during the recovery.
+func (s *State) distrustOverlapped(c *config.Compiled) {
+	if s.level >= feature.Ceilings {
+		s.reassign(func() []netip.Addr { return s.overlapped(c) })
 	}
-	before, after, longest := ends(s.config), ends(c), s.out(s.config, s.config.UsualLease())
-	for _, sub := range c.Subnets() {
-		if after[sub.Prefix] > cmp.Or(before[sub.Prefix], longest) {
-			s.awaitLeases(c)
-			return
-		}
+}
+
+// overlapped returns the reserved addresses and prefixes, under c or now, that overlap a covering prefix of
+// c. Their reservations prove nothing, because the old cluster has served either the router or the hosts.
+func (s *State) overlapped(c *config.Compiled) []netip.Addr {
+	covering := c.CoveringPrefixes()
+	if len(covering) == 0 {
+		return nil
 	}
+	reserved := slices.Concat(c.Reassigned(nil), s.config.Reassigned(nil))
+	for r := range s.reservations.All(0) {
+		reserved = append(reserved, r.Address)
+	}
+	return slices.DeleteFunc(reserved, func(a netip.Addr) bool {
+		return !slices.ContainsFunc(covering, func(p netip.Prefix) bool { return p.Contains(a) })
+	})
 }
 
 // reservedSince returns the addresses whose reservations may have changed at or after an instant. The state
@@ -184,14 +203,19 @@ func (s *State) reservedSince(since lease.Instant) (out []netip.Addr) {
 	return out
 }
 
-// out returns the end, including the grace period, of a lease that is granted now for span under c and is
-// renewed as often as its booking allows.
-func (s *State) out(c *config.Compiled, span lease.Seconds) lease.Instant {
+// endOfLease returns the end, including the grace period, of a lease that is granted for span at the instant
+// from, and is renewed as often as its booking allows.
+func endOfLease(b *config.Booking, from lease.Instant, span lease.Seconds) lease.Instant {
 	if span == lease.Infinite {
 		return lease.Never
 	}
-	factor := max(uint64(c.Booking.FactorPercent), factorOne)
-	return rest(s.clock+lease.Instant(uint64(span)*factor/100), s.clock, &c.Booking)
+	factor := max(uint64(b.FactorPercent), factorOne)
+	return rest(from+lease.Instant(uint64(span)*factor/100), from, b)
+}
+
+// out is endOfLease for a lease that is granted now under c.
+func (s *State) out(c *config.Compiled, span lease.Seconds) lease.Instant {
+	return endOfLease(&c.Booking, s.clock, span)
 }
 
 // recovering reports whether clients may hold addresses that this cluster does not know about, because it was

@@ -20,6 +20,8 @@ type recoveryProgress struct {
 	earlierDoubt lease.Instant
 	// adoptsUntil is the time until which unknown leases may run, although an operator has ended the probes.
 	adoptsUntil lease.Instant
+	// tookOverAt is the time of the last take-over. It is 0 below level 10.
+	tookOverAt lease.Instant
 }
 
 // Unused reports whether the cluster has granted no lease since a restore, or since a take-over that began a
@@ -54,6 +56,9 @@ func (s *State) noteTakeOver() {
 	p.unusedTakeOver = true
 	p.onlyTakeOver = !s.awaitsOldClients()
 	p.earlierDoubt = s.doubt
+	if s.level >= feature.Ceilings {
+		p.tookOverAt = s.clock
+	}
 }
 
 // endRecovery opens all pools. The leases from the backup stay with their clients.
@@ -113,13 +118,21 @@ func (p recoveryProgress) append(b []byte) []byte {
 	b = appendBool(b, p.unusedTakeOver)
 	b = appendBool(b, p.onlyTakeOver)
 	b = binary.AppendVarint(b, int64(p.earlierDoubt))
-	return binary.AppendVarint(b, int64(p.adoptsUntil))
+	b = binary.AppendVarint(b, int64(p.adoptsUntil))
+	if p.tookOverAt != 0 {
+		b = binary.AppendVarint(b, int64(p.tookOverAt))
+	}
+	return b
 }
 
 func parseRecoveryProgress(p *parser) recoveryProgress {
-	return recoveryProgress{
+	out := recoveryProgress{
 		backupCluster: p.text(), backupIndex: p.uvarint(),
 		unusedRestore: p.bool(), unusedTakeOver: p.bool(), onlyTakeOver: p.bool(),
 		earlierDoubt: lease.Instant(p.varint()), adoptsUntil: lease.Instant(p.varint()),
 	}
+	if len(p.rest) > 0 {
+		out.tookOverAt = lease.Instant(p.varint())
+	}
+	return out
 }

@@ -53,7 +53,7 @@ func everything(t testing.TB) *State {
 	for i := range s.buckets {
 		s.buckets[i] = NodeID(fmt.Sprint("node ", i%3))
 	}
-	s.predecessor = predecessor{4, []OldMember{{"old", "ca", "n1", "n1:1", "warrant"}}, []lease.Lease{{Addr: addr("10.67.0.31"), Client: "c", Status: lease.Bound}}, 67, 68, recoveryProgress{"old", 71, true, false, true, 69, 70}}
+	s.predecessor = predecessor{4, []OldMember{{"old", "ca", "n1", "n1:1", "warrant"}}, []lease.Lease{{Addr: addr("10.67.0.31"), Client: "c", Status: lease.Bound}}, 67, 68, recoveryProgress{"old", 71, true, false, true, 69, 70, 71}}
 	s.nodes = make([]Node, 1)
 	fill(t, reflect.ValueOf(&s.nodes[0]).Elem())
 	s.tokens = make([]Token, 1)

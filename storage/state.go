@@ -42,6 +42,8 @@
 //	apply_authority.go     the replacement of the certificate authority
 //	recovery.go            the recovery after a restore from a backup
 //	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
+//	formerwaits.go         the waits of clusters below feature level 10
+//	forecast.go            how long a restore or a change would close the pools
 //	hindsight.go           what a restore has read besides the restored state
 //	recoveryend.go         the end of a recovery, and of its precautions
 //	predecessor.go         what a cluster keeps of the nodes that it has continued without

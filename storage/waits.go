@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"port67/internal/feature"
+	"port67/internal/storage/ceiling"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -77,30 +78,96 @@ type rangeWait struct {
 	until lease.Instant
 }
 
-// awaitLeases closes each address until all leases have ended that the old cluster may have given for it
-// while c was in force.
-func (s *State) awaitLeases(c *config.Compiled) {
-	pools, subnets := s.rangeWaits(c)
-	longest := s.out(c, c.UsualLease())
+// rangeOf returns all addresses of sub.
+func rangeOf(sub *config.CompiledSubnet) lease.Range {
+	return lease.Range{First: sub.Prefix.Addr(), Last: config.LastAddr(sub.Prefix)}
+}
+
+// oldGrants describes the grants of the old cluster under one configuration.
+type oldGrants struct {
+	config *config.Compiled
+	level  uint32        // the feature level of that cluster
+	end    lease.Instant // they were made before this instant of the new cluster
+	asked  lease.Seconds // the longest lease time that a client is known to have requested, or 0
+}
+
+// grantsUnder returns the grants that the old cluster may have made under c, for a recovery that begins now.
+func (s *State) grantsUnder(c *config.Compiled) oldGrants {
+	return oldGrants{config: c, level: cmp.Or(s.predecessor.unjudged, s.level), end: s.clock}
+}
+
+// longest returns the longest lease time among g for addresses with the Ceiling c.
+func (g oldGrants) longest(c ceiling.Ceiling) lease.Seconds {
+	c = ceilingAsOf(c, g.level)
+	return max(c.Usual, c.For(g.asked))
+}
+
+// awaitLeases closes each address until all leases have ended that the old cluster may have granted for it
+// under the current configuration. running are the longest leases that s knows.
+func (s *State) awaitLeases(running runningLeases) {
+	if s.level < feature.Ceilings {
+		s.awaitEstimates(s.config)
+	} else {
+		s.awaitCeilings(s.grantsUnder(s.config))
+	}
+	s.awaitRunning(s.config, running)
+}
+
+// awaitCeilings closes each address until all leases of g have ended. Several calls add up, in any order.
+func (s *State) awaitCeilings(g oldGrants) {
+	table := g.config.Ceilings
+	booking := &g.config.Booking
+	var ranges []rangeWait
+	for span := range table.Spans() {
+		ranges = append(ranges, rangeWait{span.Range, endOfLease(booking, g.end, g.longest(span.Ceiling))})
+	}
+	s.closeRanges(ranges, nil, endOfLease(booking, g.end, g.longest(table.Highest())))
+	s.doubt = max(s.doubt, endOfLease(booking, g.end, table.Highest().Asked))
+	s.awaitBOOTP(g.config, g.end, func(p *config.CompiledPool) lease.Seconds {
+		return table.At(p.Range.First).BOOTP
+	})
+}
+
+// awaitRunning closes each pool of c for its longest running lease, because other clients may have requested
+// as much. Outside its pools a subnet waits as long as any of them, because a pool may have grown.
+func (s *State) awaitRunning(c *config.Compiled, longest runningLeases) {
+	var pools, subnets []rangeWait
+	for _, link := range c.Links {
+		for _, sub := range link.Subnets {
+			subnets = append(subnets, rangeWait{rangeOf(sub), s.out(c, longest.ofSubnet[sub])})
+			for _, pool := range sub.Pools {
+				pools = append(pools, rangeWait{lease.Range(pool.Range), s.out(c, longest.ofPool[pool].told)})
+			}
+		}
+	}
+	s.closeRanges(pools, subnets, s.clock)
+}
+
+// closeRanges makes the waits at least as long as those of the ranges. An address gets its wait from inner
+// or, if it lies in none of these, from outer. Any other address waits for the longest range, and for
+// elsewhere.
+func (s *State) closeRanges(inner, outer []rangeWait, elsewhere lease.Instant) {
+	longest := elsewhere
 	bounds := []netip.Addr{netip.IPv6Unspecified()} // It follows the last address of IPv4.
-	for _, r := range slices.Concat(pools, subnets) {
-		bounds, longest = append(bounds, r.First, r.Last.Next()), max(longest, r.until)
+	for _, r := range slices.Concat(inner, outer) {
+		bounds = append(bounds, r.First, r.Last.Next())
+		longest = max(longest, r.until)
 	}
 	for _, one := range s.waits {
 		bounds = append(bounds, one.from)
 	}
-	ofPools := newWaits(bounds)
-	ofSubnets := slices.Clone(ofPools)
-	ofPools.raise(pools)
-	ofSubnets.raise(subnets)
-	for i := range ofPools {
-		w := &ofPools[i]
+	waits := newWaits(bounds)
+	ofOuter := slices.Clone(waits)
+	waits.raise(inner)
+	ofOuter.raise(outer)
+	for i := range waits {
+		w := &waits[i]
 		earlier := s.closedUntil(w.from, 0) // By an earlier recovery, or by another configuration.
-		w.until = max(earlier, cmp.Or(w.until, ofSubnets[i].until, longest))
+		w.until = max(earlier, cmp.Or(w.until, ofOuter[i].until, longest))
 	}
-	s.waits, s.recovery = ofPools, max(s.recovery, longest)
-	s.doubt = max(s.doubt, s.recovery, s.out(c, c.LongestLease()))
-	s.awaitBOOTP(c)
+	s.waits = waits
+	s.recovery = max(s.recovery, longest)
+	s.doubt = max(s.doubt, s.recovery)
 }
 
 // raise makes the waits in each range last at least as long as that of the range. A wait begins at the first
@@ -113,50 +180,54 @@ func (w recoveryWaits) raise(ranges []rangeWait) {
 	}
 }
 
-// rangeWaits returns the waits of the pools and subnets of c. A pool waits for its longest running lease,
-// and for the lease of a client that asks for no time. Outside its pools a subnet waits as long as any of
-// them, because a pool may have grown after the backup.
-func (s *State) rangeWaits(c *config.Compiled) (pools, subnets []rangeWait) {
-	ofPool, ofSubnet := s.longestTold(c)
-	c.UsualLeases(func(sub *config.CompiledSubnet, pool *config.CompiledPool, usual lease.Seconds) {
-		whole := lease.Range{First: sub.Prefix.Addr(), Last: config.LastAddr(sub.Prefix)}
-		subnets = append(subnets, rangeWait{whole, s.out(c, max(usual, ofSubnet[sub]))})
-		if pool != nil {
-			pools = append(pools, rangeWait{lease.Range(pool.Range), s.out(c, max(usual, ofPool[pool]))})
-		}
-	})
-	return pools, subnets
+// runningLeases holds the longest lease time that clients have got in each pool and in each subnet.
+type runningLeases struct {
+	ofPool   map[*config.CompiledPool]runningLease
+	ofSubnet map[*config.CompiledSubnet]lease.Seconds
 }
 
-// longestTold returns the longest lease time that s remembers in each pool and in each subnet of c.
-// A reserved address says nothing about the others, and BOOTP clients have awaitBOOTP.
-func (s *State) longestTold(c *config.Compiled,
-) (map[*config.CompiledPool]lease.Seconds, map[*config.CompiledSubnet]lease.Seconds) {
-	ofPool := map[*config.CompiledPool]lease.Seconds{}
-	ofSubnet := map[*config.CompiledSubnet]lease.Seconds{}
+type runningLease struct {
+	addr netip.Addr
+	told lease.Seconds
+}
+
+func newRunningLeases() runningLeases {
+	return runningLeases{
+		ofPool:   map[*config.CompiledPool]runningLease{},
+		ofSubnet: map[*config.CompiledSubnet]lease.Seconds{},
+	}
+}
+
+// longestRunning returns the longest leases that s remembers in the pools and subnets of c.
+func (s *State) longestRunning(c *config.Compiled) runningLeases {
+	longest := newRunningLeases()
 	for l := range s.leases.All(netip.Addr{}) {
-		sub, ok := c.SubnetOf(l.Addr)
-		if !ok || l.Status == lease.Declined || l.Status == lease.Offered || l.BOOTP {
-			continue
-		}
-		if s.level >= feature.Recoveries && l.FreeFrom() <= s.clock {
-			continue
-		}
-		if _, reserved := sub.ReservationAt(l.Addr); reserved {
-			continue
-		}
-		ofSubnet[sub] = max(ofSubnet[sub], l.Told)
-		pool, _ := sub.PoolOf(l.Addr)
-		for i := 0; pool == nil && i < len(sub.Pools); i++ { // The address may have been excluded since.
-			if sub.Pools[i].Range.Contains(l.Addr) {
-				pool = sub.Pools[i]
-			}
-		}
-		if pool != nil {
-			ofPool[pool] = max(ofPool[pool], l.Told)
+		if s.level < feature.Recoveries || l.FreeFrom() > s.clock {
+			longest.note(c, &l)
 		}
 	}
-	return ofPool, ofSubnet
+	return longest
+}
+
+// note adds l. A reserved address says nothing about the others, and BOOTP clients have awaitBOOTP.
+func (r runningLeases) note(c *config.Compiled, l *lease.Lease) {
+	sub, ok := c.SubnetOf(l.Addr)
+	if !ok || l.Status == lease.Declined || l.Status == lease.Offered || l.BOOTP {
+		return
+	}
+	if _, reserved := sub.ReservationAt(l.Addr); reserved {
+		return
+	}
+	r.ofSubnet[sub] = max(r.ofSubnet[sub], l.Told)
+	pool, _ := sub.PoolOf(l.Addr)
+	for i := 0; pool == nil && i < len(sub.Pools); i++ { // The address may have been excluded since.
+		if sub.Pools[i].Range.Contains(l.Addr) {
+			pool = sub.Pools[i]
+		}
+	}
+	if pool != nil && l.Told > r.ofPool[pool].told {
+		r.ofPool[pool] = runningLease{l.Addr, l.Told}
+	}
 }
 
 // closeAll closes every address at least until the given time.
@@ -176,10 +247,26 @@ func (s *State) closedUntil(a netip.Addr, bits uint8) lease.Instant {
 	return s.waits.latest(lease.Range{First: a, Last: lease.LastOf(a, bits)}, s.recovery)
 }
 
-// isClosed reports whether new clients get no address of pool yet. A pool opens as a whole, with the last of
-// its addresses: a search cannot pass over a large range of closed addresses one by one.
+// poolWait returns the time until which DHCP clients of the old cluster may use an address of pool. A pool
+// opens as a whole, with the last of its addresses: a search cannot pass over a large range of closed
+// addresses one by one. A prefix pool does not wait for the subnets that it excludes.
+func (s *State) poolWait(pool *config.CompiledPool) (until lease.Instant) {
+	if !pool.Subnet.Delegates || s.level < feature.Ceilings {
+		return s.waits.latest(lease.Range(pool.Range), s.recovery)
+	}
+	var excluded []lease.Range
+	for _, r := range pool.Subnet.Exclude {
+		excluded = append(excluded, lease.Range(r))
+	}
+	for _, r := range lease.Range(pool.Range).Cut(excluded, pool.Length) {
+		until = max(until, s.waits.latest(r, s.recovery))
+	}
+	return until
+}
+
+// isClosed reports whether new clients get no address of pool yet.
 func (s *State) isClosed(pool *config.CompiledPool) bool {
-	return s.recovering() && s.clock < s.waits.latest(lease.Range(pool.Range), s.recovery) || s.isSlow(pool)
+	return s.recovering() && s.clock < s.poolWait(pool) || s.isSlow(pool)
 }
 
 // ClosedUntil returns the time until which pool p is closed to new clients after a restore. It returns Never
@@ -188,7 +275,7 @@ func (v View) ClosedUntil(p *config.CompiledPool) lease.Instant {
 	if !v.s.isClosed(p) {
 		return 0
 	}
-	until := v.s.waits.latest(lease.Range(p.Range), v.s.recovery)
+	until := v.s.poolWait(p)
 	if v.s.isSlow(p) {
 		until = max(until, v.s.slowUntil(p.Range.First))
 	}

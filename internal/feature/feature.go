@@ -163,3 +163,10 @@ const (
 	// NodeAddresses6 stores the IPv6 addresses of the members, and keeps them from clients.
 	NodeAddresses6 = 9
 )
+
+// Level 10.
+const (
+	// Ceilings bounds each grant by the table from which a recovery takes its waits. A recovery also trusts
+	// no reservation whose prefix or class has changed, or whose prefix covers a subnet.
+	Ceilings = 10
+)

@@ -360,3 +360,21 @@ func TestBOOTP_HA_002_WhoAnswers(t *testing.T) {
 		t.Errorf("ahead %v although the client was left without an answer", d.Ahead)
 	}
 }
+
+// A BOOTP lease has no expiry to keep, so the system that follows its firmware gets the usual lease time.
+func TestReply_V4_071_KeepExpiryAfterBOOTP(t *testing.T) {
+	w := bootWorld(t, func(c *config.Config) { c.KeepExpiry = ptr(true) })
+	w.exchange(bootrequest(1), heard("", ""))
+	offer, ackMsg := dora(t, w, query(Discover, 1), heard("", ""))
+	if !w.lease(offer.YIAddr.String()).BOOTP {
+		t.Fatalf("got %v, want the address of the BOOTP client", offer.YIAddr)
+	}
+	for _, m := range []Message{offer, ackMsg} {
+		wantOption(t, &m, optLeaseTime, seconds(3600))
+	}
+	w.advance(1000)
+	offer, ackMsg = dora(t, w, query(Discover, 1), heard("", ""))
+	for _, m := range []Message{offer, ackMsg} {
+		wantOption(t, &m, optLeaseTime, seconds(2600))
+	}
+}

@@ -74,6 +74,8 @@ type Answer struct {
 	settings *config.Effective
 	// use is the utilization of the address's pool, if it affects the lease time.
 	use config.Permille
+	// afterBOOTP limits the rest of a lease in Result.Told to the usual lease time.
+	afterBOOTP bool
 }
 
 // Sender describes the client that sent a message, its link, and the configuration that applies to it. Decide

@@ -3,6 +3,7 @@ package dhcp4
 import (
 	"net/netip"
 
+	"port67/internal/feature"
 	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/config"
@@ -93,6 +94,7 @@ func (c *chooser) discover() Decision {
 	d.Answer.Hold, d.Answer.Result.Lease.Addr = true, a
 	if ours {
 		d.Answer.Firm, d.Answer.Result.Told = c.firm(a)
+		d.Answer.afterBOOTP = d.Answer.Firm && c.followsBOOTP(a)
 	} else {
 		d.Proposal.Command = storage.Offer{Client: client, Link: c.Path.Link, Wish: a, Asked: asked}
 		d.Proposal.Stranger = !c.holds(a)
@@ -278,6 +280,13 @@ func (c *chooser) firm(a netip.Addr) (bool, lease.Seconds) {
 		return true, l.Remaining(c.view.Clock())
 	}
 	return booked || reserved, 0
+}
+
+// followsBOOTP reports whether keep-expiry gives at most the usual lease time for a, because its lease began
+// with BOOTP.
+func (c *chooser) followsBOOTP(a netip.Addr) bool {
+	l, _ := c.view.Lease(a)
+	return l.BOOTP && c.view.Level() >= feature.Ceilings
 }
 
 // use returns the utilization of the pool of a if utilization can shorten lease times, otherwise 0.

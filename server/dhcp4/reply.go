@@ -107,7 +107,11 @@ func (d *Decision) grant(a netip.Addr, told lease.Seconds) (grant, bool) {
 	g.Effective = d.Config.EffectiveFor(s, pool, g.reservation, d.Classes)
 	d.fill(&g, a)
 	if d.Reply == OfferMsg && !d.Answer.Booked {
-		g.told = g.offered(d.query.asked(), d.Answer.Result.Told, d.Answer.use)
+		left := d.Answer.Result.Told
+		if d.Answer.afterBOOTP {
+			left = min(left, g.LeaseTimeAt(0, d.Answer.use))
+		}
+		g.told = g.offered(d.query.asked(), left, d.Answer.use)
 	}
 	d.trace.granted(&g, pool)
 	return g, true

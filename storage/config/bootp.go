@@ -52,30 +52,6 @@ func (e *EffectiveBOOTP) Path(name string) (string, bool) {
 // bootFilesMax is the maximum number of boot files at one level.
 const bootFilesMax = 256
 
-// BOOTPLease returns the longest lease that a BOOTP client of any class can get from p, or 0 if p does not
-// serve BOOTP clients.
-func (c *Compiled) BOOTPLease(p *CompiledPool) lease.Seconds {
-	longest, dynamic := p.Effective.BOOTP.Lease, p.Effective.BOOTP.Dynamic
-	look := func(s *Settings) {
-		if b := &s.BOOTP; b.Lease != nil {
-			longest = max(longest, *b.Lease)
-		}
-		dynamic = dynamic || s.BOOTP.Dynamic != nil && *s.BOOTP.Dynamic
-	}
-	for v := p.Effective.overrides; v != nil; v = v.outer.overrides {
-		for i := range v.level.ByClass {
-			look(&v.level.ByClass[i].Settings)
-		}
-	}
-	for i := range c.Config.Classes {
-		look(&c.Config.Classes[i].Settings)
-	}
-	if !dynamic {
-		return 0
-	}
-	return longest
-}
-
 // bootpLeaseMin is the shortest lease of a BOOTP client. Even one day is short for a device that does not
 // know that it must renew.
 const bootpLeaseMin lease.Seconds = 86400

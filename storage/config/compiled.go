@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/storage/ceiling"
 	"port67/storage/lease"
 	"port67/storage/option"
 	"port67/storage/reservation"
@@ -43,6 +44,8 @@ type Compiled struct {
 	// configuration tells clients to fetch from a node, as far as their names are fixed.
 	Boots     bool
 	BootFiles []string
+	// Ceilings holds the longest lease times that any client can get for each address.
+	Ceilings *ceiling.Table
 
 	bootSources []bootSource
 	loaded      map[string]bool // the boot files that settings name; it lacks those that only a script names
@@ -80,6 +83,9 @@ type Compiled struct {
 	exactIDs bool
 	// exactPrefixes is set below feature level 7, where a record applies only under the prefix that it stores.
 	exactPrefixes bool
+	// beforeCeilings is set below feature level 10, where lease.min prevails over a shorter lease.max, and a
+	// reservation counts as unchanged if only its class or the length of its prefix differs.
+	beforeCeilings bool
 
 	records     *reservation.Book // nil if the configuration holds all reservations
 	recordSteps []step            // look-ups in records, in order of precedence
@@ -236,6 +242,7 @@ func compile(c *Config) *Compiled {
 	out.joinIPv6()
 	out.compileReservations()
 	out.delegate()
+	out.compileCeilings()
 	out.compileZones()
 	out.compileNames()
 	out.compileBoot()
@@ -392,4 +399,5 @@ func (c *Compiled) AddIPv6(link string, subnets ...*CompiledSubnet) {
 		}
 		slices.SortFunc(s.byRange, func(a, b poolRange) int { return a.First.Compare(b.First) })
 	}
+	c.compileCeilings()
 }

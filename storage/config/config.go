@@ -21,6 +21,8 @@
 //	source.go                       inventories that own reservations
 //	compiled.go lookup.go           the compiled form and its look-ups
 //	inherit.go audience.go          the effective settings of one client; the clients of a pool
+//	ceilings.go estimates.go        the longest lease times of each address; their estimates below level 10
+//	covering.go                     reserved prefixes that contain a subnet
 //	class.go byclass.go period.go   restrictions by class and by time
 //	about.go keaid.go               names, notes and Kea's subnet IDs
 //	option.go options6.go           DHCPv4 and DHCPv6 options

@@ -53,6 +53,20 @@ func (e *Effective) Option(code uint8) ([]byte, bool) {
 func (c *Compiled) EffectiveFor(sub *CompiledSubnet, pool *CompiledPool, res *CompiledReservation,
 	classes []string,
 ) *Effective {
+	e := c.inherited(sub, pool, res, classes)
+	// Validation does not see every combination of levels, so their lease times can be out of order.
+	if most := max(e.LeaseMax, e.LeaseDefault); e.LeaseMin > most && !c.beforeCeilings {
+		ordered := *e
+		ordered.LeaseMin = most
+		return &ordered
+	}
+	return e
+}
+
+// inherited combines the levels for EffectiveFor. ceilings.go follows the same order for all clients at once.
+func (c *Compiled) inherited(sub *CompiledSubnet, pool *CompiledPool, res *CompiledReservation,
+	classes []string,
+) *Effective {
 	outer := c.Global
 	if sub != nil {
 		outer = sub.Effective
@@ -256,68 +270,4 @@ func (e *Effective) LeaseTimeAt(asked lease.Seconds, use Permille) lease.Seconds
 		return t
 	}
 	return min(t, max(e.PressureMax, e.LeaseMin))
-}
-
-// LongestLease returns the longest lease time that any client can get. BOOTP clients get no lease time: see
-// BOOTPLease.
-func (c *Compiled) LongestLease() lease.Seconds { return c.longest(lease.Infinite) }
-
-// UsualLease returns the longest lease time for clients that do not request one.
-func (c *Compiled) UsualLease() lease.Seconds { return c.longest(0) }
-
-// longest returns the longest lease time for clients that request asked or nothing.
-func (c *Compiled) longest(asked lease.Seconds) lease.Seconds {
-	var longest lease.Seconds
-	for s := range c.Config.everySettings {
-		e := c.Global.under(s)
-		longest = max(longest, e.LeaseTime(0), e.LeaseTime(asked))
-	}
-	return longest
-}
-
-// UsualLeases is UsualLease for each pool of each subnet and, with a nil pool, for the subnet outside its
-// pools. Classes and global reservations apply everywhere, and other reservations on their whole link.
-func (c *Compiled) UsualLeases(each func(*CompiledSubnet, *CompiledPool, lease.Seconds)) {
-	var everywhere lease.Seconds
-	for i := range c.Config.Classes {
-		everywhere = max(everywhere, c.Config.Classes[i].longestDefault())
-	}
-	for i := range c.Config.Reservations {
-		everywhere = max(everywhere, c.Config.Reservations[i].longestDefault())
-	}
-	for _, link := range c.Links {
-		onLink := everywhere
-		for _, sub := range link.Subnets {
-			for i := range sub.Reservations {
-				onLink = max(onLink, sub.Reservations[i].longestDefault())
-			}
-		}
-		for _, sub := range link.Subnets {
-			each(sub, nil, max(onLink, sub.Effective.longestDefault()))
-			for _, pool := range sub.Pools {
-				each(sub, pool, max(onLink, pool.Effective.longestDefault()))
-			}
-		}
-	}
-}
-
-// longestDefault returns the longest default lease time that s sets for any class; 0 if it sets none.
-func (s *Settings) longestDefault() (longest lease.Seconds) {
-	for one := range s.all {
-		if one.Lease.Default != nil {
-			longest = max(longest, *one.Lease.Default)
-		}
-	}
-	return longest
-}
-
-// longestDefault returns the default lease time, or a longer one that the levels of e set for some classes.
-func (e *Effective) longestDefault() lease.Seconds {
-	longest := e.LeaseDefault
-	for v := e.overrides; v != nil; v = v.outer.overrides {
-		for i := range v.level.ByClass {
-			longest = max(longest, v.level.ByClass[i].longestDefault())
-		}
-	}
-	return longest
 }

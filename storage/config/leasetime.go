@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"port67/storage/lease"
@@ -104,6 +105,57 @@ func (t leaseTime) fit(s *Settings) leaseTime {
 func follow(said **lease.Seconds, is *lease.Seconds, to lease.Seconds) {
 	if to != *is {
 		*said, *is = &to, to
+	}
+}
+
+// placedBounds are the lease times of a subnet or a pool.
+type placedBounds struct {
+	leaseBounds
+	where string
+}
+
+// minimumsAboveMaximums warns of reservations whose lease.min exceeds the longest lease time in a subnet or a
+// pool where they apply. Validation compares a reservation only with the level that lists it.
+func (v *validator) minimumsAboveMaximums() {
+	const site = ""
+	linkOf := func(s *Subnet) string {
+		if n, shared := v.networkOf[s.Prefix]; shared {
+			return v.config.SharedNetworks[n].Name
+		}
+		return s.Prefix.String()
+	}
+	placesOn := map[string][]placedBounds{} // one place for each set of times
+	v.eachLeaseBounds(func(s *Subnet, where string, b leaseBounds) {
+		for _, link := range []string{site, linkOf(s)} {
+			known := slices.ContainsFunc(placesOn[link], func(p placedBounds) bool { return p.leaseBounds == b })
+			if !known && s.Prefix.Addr().Is4() { // A DHCPv6 client requests no lease time.
+				placesOn[link] = append(placesOn[link], placedBounds{b, where})
+			}
+		}
+	})
+	v.minimumsIn("reservations", v.config.Reservations, placesOn[site])
+	for i := range v.config.Subnets {
+		if s := &v.config.Subnets[i]; s.Prefix.Addr().Is4() {
+			v.minimumsIn(fmt.Sprintf("subnets[%d].reservations", i), s.Reservations, placesOn[linkOf(s)])
+		}
+	}
+}
+
+// minimumsIn is minimumsAboveMaximums for one list of reservations, which apply in places.
+func (v *validator) minimumsIn(path string, list []Reservation, places []placedBounds) {
+	for i := range list {
+		if list[i].Lease.Min == nil {
+			continue
+		}
+		for _, p := range places {
+			b := p.under(&list[i].Lease)
+			if most := max(b.most, b.usual); b.least > most {
+				v.problem(fmt.Sprintf("%s[%d].lease.min", path, i), "%s is longer than %s, the longest lease time in "+
+					"%s, so the client gets at most %[2]s there: also set default and max in the reservation",
+					FormatSeconds(b.least), FormatSeconds(most), p.where)
+				break
+			}
+		}
 	}
 }
 

@@ -139,10 +139,12 @@ func (c *Config) HasIPv6() bool {
 
 // AsOf makes c behave like all members of a cluster at that feature level: below level 3, the settings of a
 // template take precedence over the settings of its values. Below level 4, no hardware address is read from a
-// DUID. Below level 5, a client identifier has no other forms. c must not be shared yet.
+// DUID. Below level 5, a client identifier has no other forms. Below level 10, lease.min prevails over a
+// shorter lease.max. c must not be shared yet.
 func (c *Compiled) AsOf(level uint32) *Compiled {
 	c.opaqueDUIDs, c.exactIDs = level < feature.HardwareInDUID, level < feature.OtherForms
 	c.exactPrefixes = level < feature.Together
+	c.beforeCeilings = level < feature.Ceilings
 	if level < feature.ByClass {
 		var inFile []*Class
 		for i := range c.Config.Classes {

@@ -249,13 +249,19 @@ func (r *CompiledReservation) Is(o *CompiledReservation) bool {
 func (c *Compiled) Reassigned(old *Compiled) []netip.Addr {
 	changed := old.byAddress()
 	for a, r := range c.byAddress() { //tidy:sorted the caller sorts the result
-		if o := changed[a]; o != nil && r.SameClient(o.Reservation) {
+		if o := changed[a]; o != nil && r.sameGrant(o, c.beforeCeilings && old.beforeCeilings) {
 			delete(changed, a)
 		} else {
 			changed[a] = r
 		}
 	}
 	return slices.Collect(maps.Keys(changed)) //tidy:sorted the caller sorts the result
+}
+
+// sameGrant reports whether r and o give the same prefix, if any, to the same clients. If loosely is set, it
+// compares neither their classes nor their prefixes.
+func (r *CompiledReservation) sameGrant(o *CompiledReservation, loosely bool) bool {
+	return r.SameClient(o.Reservation) && (loosely || slices.Equal(r.Class, o.Class) && r.Prefix == o.Prefix)
 }
 
 // byAddress returns the reservations of c, which may be nil, by address or first address.

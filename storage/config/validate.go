@@ -192,7 +192,7 @@ func (v *validator) lifetimes(path string, s *Settings, e *Effective) {
 func (v *validator) leaseOfClasses() {
 	outer := defaultSettings().leaseBounds().under(&v.config.Lease)
 	known := map[leaseBounds]bool{outer: true}
-	check := func(where string, b leaseBounds) {
+	v.eachLeaseBounds(func(_ *Subnet, where string, b leaseBounds) {
 		if known[b] {
 			return
 		}
@@ -205,16 +205,21 @@ func (v *validator) leaseOfClasses() {
 					FormatSeconds(in.least), FormatSeconds(in.usual), FormatSeconds(in.most))
 			}
 		}
-	}
+	})
+}
+
+// eachLeaseBounds calls check with the lease times of each subnet and each pool, for clients of no class.
+func (v *validator) eachLeaseBounds(check func(s *Subnet, where string, b leaseBounds)) {
+	outer := defaultSettings().leaseBounds().under(&v.config.Lease)
 	for i := range v.config.Subnets {
 		s, b := &v.config.Subnets[i], outer
 		if n, ok := v.networkOf[s.Prefix]; ok {
 			b = b.under(&v.config.SharedNetworks[n].Lease)
 		}
 		b = b.under(&s.Lease)
-		check("subnet "+s.Prefix.String(), b)
+		check(s, "subnet "+s.Prefix.String(), b)
 		for j := range s.Pools {
-			check("pool "+s.Pools[j].Range.String(), b.under(&s.Pools[j].Lease))
+			check(s, "pool "+s.Pools[j].Range.String(), b.under(&s.Pools[j].Lease))
 		}
 	}
 }

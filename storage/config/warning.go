@@ -24,6 +24,8 @@ func (c *Config) WarningsExcept(withheld func(netip.Addr) bool) []Problem {
 	v.ignoredIdentities()
 	v.links()
 	v.agents()
+	v.coveredSubnets()
+	v.minimumsAboveMaximums()
 	v.uselessZones(c)
 	v.exposedReceivers(c)
 	v.exposedSources(c)

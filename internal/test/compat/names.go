@@ -10,7 +10,12 @@ import (
 // each with the reason why it cannot be private. An entry for a package or a type includes its contents.
 // Write a name as make compat prints it. The list is emptied at each release.
 func newNames() map[string]string {
-	return map[string]string{}
+	return map[string]string{
+		"port67/storage/config.Compiled.Ceilings":         "only this package knows the inheritance",
+		"port67/storage/config.Compiled.CoveringPrefixes": "the warning and the recovery must agree",
+		"port67/storage.RestoreWait":                      "it runs the private code of the recovery",
+		"port67/storage.ClosedBy":                         "it runs the private code of the recovery",
+	}
 }
 
 func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }

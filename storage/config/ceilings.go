@@ -1,0 +1,208 @@
+package config
+
+import (
+	"slices"
+
+	"port67/internal/storage/ceiling"
+	"port67/storage/lease"
+)
+
+// reach holds the longest times that any client can have inherited down to some level. It follows
+// EffectiveFor for all clients at once: a layer that applies only to some clients yields the higher of the
+// values with and without that layer. That is an upper bound, because no rule of inheritance turns a longer
+// outer time into a shorter inner time.
+type reach struct {
+	leaseBounds
+	keepExpiry bool
+	// bootpOn and bootpOff are bootp.lease of the clients with and without bootp.dynamic, or 0 if there are no
+	// such clients.
+	bootpOn, bootpOff lease.Seconds
+}
+
+// under returns the result of applying s to all clients.
+func (r reach) under(s *Settings) reach {
+	r.leaseBounds = r.leaseBounds.under(&s.Lease)
+	override(&r.keepExpiry, s.KeepExpiry)
+	if r.bootpOn != 0 {
+		override(&r.bootpOn, s.BOOTP.Lease)
+	}
+	if r.bootpOff != 0 {
+		override(&r.bootpOff, s.BOOTP.Lease)
+	}
+	if s.BOOTP.Dynamic != nil {
+		r.setBOOTP(*s.BOOTP.Dynamic, max(r.bootpOn, r.bootpOff))
+	}
+	return r
+}
+
+// setBOOTP gives all clients the same BOOTP settings.
+func (r *reach) setBOOTP(dynamic bool, span lease.Seconds) {
+	r.bootpOn = 0
+	r.bootpOff = 0
+	if dynamic {
+		r.bootpOn = span
+	} else {
+		r.bootpOff = span
+	}
+}
+
+// or returns the reach of the clients of r and other together.
+func (r reach) or(other reach) reach {
+	return reach{
+		leaseBounds: leaseBounds{
+			least:  max(r.least, other.least),
+			usual:  max(r.usual, other.usual),
+			most:   max(r.most, other.most),
+			single: r.single || other.single,
+		},
+		keepExpiry: r.keepExpiry || other.keepExpiry,
+		bootpOn:    max(r.bootpOn, other.bootpOn),
+		bootpOff:   max(r.bootpOff, other.bootpOff),
+	}
+}
+
+// underLevel returns the result of applying s to all clients, and its by-class settings to any of them.
+func (r reach) underLevel(s *Settings) reach {
+	r = r.under(s)
+	for i := len(s.ByClass) - 1; i >= 0; i-- {
+		r = r.or(r.under(&s.ByClass[i].Settings))
+	}
+	return r
+}
+
+// ceiling returns the longest times that the clients of r can get for an address of that family.
+func (r reach) ceiling(family Family) ceiling.Ceiling {
+	c := ceiling.Ceiling{Usual: r.usual, Asked: max(r.usual, r.most), Least: r.least}
+	if family != IPv6Only {
+		c.BOOTP = r.bootpOn
+		c.KeepsExpiry = r.keepExpiry
+	}
+	return c
+}
+
+// reachCache remembers the reach below layers that many pools share. A large site has thousands of pools,
+// classes and reservations, but few different lease times.
+type reachCache struct {
+	config      *Compiled
+	inherited   map[*Effective]reach
+	classes     map[reach]reach
+	global      map[reach]reach // below the global reservations
+	reservation map[reach]reach // below the reservations of one link
+}
+
+// of returns the reach of e, with all by-class settings of its levels.
+func (x *reachCache) of(e *Effective) reach {
+	if e.overrides == nil {
+		r := reach{leaseBounds: e.leaseBounds(), keepExpiry: e.KeepExpiry}
+		r.setBOOTP(e.BOOTP.Dynamic, e.BOOTP.Lease)
+		return r
+	}
+	return cached(x.inherited, e, func() reach { return x.of(e.overrides.outer).underLevel(e.overrides.level) })
+}
+
+// inClasses returns the reach of the clients of outer in any combination of classes.
+func (x *reachCache) inClasses(outer reach) reach {
+	return cached(x.classes, outer, func() reach {
+		r := outer
+		for _, l := range slices.Backward(x.config.layers) {
+			r = r.or(r.under(l.Settings))
+		}
+		return r
+	})
+}
+
+// withGlobal returns the reach of the clients of outer with at most one global reservation.
+func (x *reachCache) withGlobal(outer reach) reach {
+	return cached(x.global, outer, func() reach {
+		r := outer
+		all := x.config.Config.Reservations
+		for i := range all {
+			r = r.or(outer.underLevel(&all[i].Settings))
+		}
+		return r
+	})
+}
+
+// onLink returns the reach of the clients on link that are served with the settings e of a subnet or a pool.
+// The settings of a reservation apply on its whole link. Records have no settings that concern times.
+func (x *reachCache) onLink(link *Link, e *Effective) reach {
+	outer := x.inClasses(x.of(e))
+	return cached(x.reservation, outer, func() reach {
+		r := outer
+		if link.global != nil {
+			r = x.withGlobal(outer)
+		}
+		for _, sub := range link.Subnets {
+			for _, reserved := range sub.Reserved {
+				if sub.counts && reserved.layer.said != 0 {
+					r = r.or(outer.underLevel(reserved.layer.Settings))
+				}
+			}
+		}
+		return r
+	})
+}
+
+func cached[K comparable](cache map[K]reach, key K, compute func() reach) reach {
+	r, known := cache[key]
+	if !known {
+		r = compute()
+		cache[key] = r
+	}
+	return r
+}
+
+// appendSpans appends the ceilings of all addresses of sub.
+func (x *reachCache) appendSpans(spans []ceiling.Span, sub *CompiledSubnet) []ceiling.Span {
+	family := familyOf(sub.Prefix)
+	// A reserved address inherits from the subnet, even inside a pool, and any address can be reserved after a
+	// backup. The BOOTP ceiling concerns only the clients of pools.
+	reserved := x.onLink(sub.Link, sub.Effective).ceiling(family)
+	reserved.BOOTP = 0
+	outside := reserved // A pool can grow after a backup, too.
+	first := len(spans)
+	for _, p := range sub.Pools {
+		own := x.onLink(sub.Link, p.Effective).ceiling(family).Max(reserved)
+		spans = append(spans, ceiling.Span{Range: lease.Range(p.Range), Ceiling: own})
+		outside = outside.Max(own)
+	}
+	pools := spans[first:]
+	slices.SortFunc(pools, func(a, b ceiling.Span) int { return a.First.Compare(b.First) })
+	rest := lease.Range{First: sub.Prefix.Addr(), Last: LastAddr(sub.Prefix)}
+	for _, p := range pools {
+		if rest.First.Less(p.First) {
+			before := lease.Range{First: rest.First, Last: p.First.Prev()}
+			spans = append(spans, ceiling.Span{Range: before, Ceiling: outside})
+		}
+		if p.Last == rest.Last {
+			return spans
+		}
+		rest.First = p.Last.Next()
+	}
+	return append(spans, ceiling.Span{Range: rest, Ceiling: outside})
+}
+
+// compileCeilings fills c.Ceilings. The classes, subnets and reservations must already be compiled.
+func (c *Compiled) compileCeilings() {
+	x := reachCache{
+		config:      c,
+		inherited:   map[*Effective]reach{},
+		classes:     map[reach]reach{},
+		global:      map[reach]reach{},
+		reservation: map[reach]reach{},
+	}
+	spans := make([]ceiling.Span, 0, 3*len(c.bySubnet))
+	for _, link := range c.Links {
+		clear(x.reservation)
+		for _, sub := range link.Subnets {
+			spans = x.appendSpans(spans, sub)
+		}
+	}
+	// A subnet that is added after a backup inherits from the top, or from a shared network.
+	top := x.of(c.Global)
+	added := top
+	for i := range c.Config.SharedNetworks {
+		added = added.or(top.underLevel(&c.Config.SharedNetworks[i].Settings))
+	}
+	c.Ceilings = ceiling.NewTable(spans, x.withGlobal(x.inClasses(added)).ceiling(AnyFamily))
+}

@@ -1,0 +1,65 @@
+package storage
+
+import (
+	"cmp"
+	"net/netip"
+
+	"port67/internal/feature"
+	"port67/internal/storage/ceiling"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// This file holds what a recovery needs for clusters below feature.Ceilings. The rules that such a cluster
+// applies in its log must not change, although they can open an address too early
+// (operations/upgrade-levels.md#until-you-finalize).
+
+// ceilingAsOf returns the longest times that a cluster at the given feature level can have granted under c.
+func ceilingAsOf(c ceiling.Ceiling, level uint32) ceiling.Ceiling {
+	if level >= feature.Ceilings {
+		return c
+	}
+	c.Usual = max(c.Usual, c.Least) // lease.min prevails over a shorter lease.max.
+	c.Asked = max(c.Asked, c.Usual)
+	if c.KeepsExpiry { // The successor of a BOOTP device gets lease.max without a request.
+		c.Usual = c.Asked
+	}
+	return c
+}
+
+// awaitEstimates is awaitCeilings below feature.Ceilings.
+func (s *State) awaitEstimates(c *config.Compiled) {
+	var pools, subnets []rangeWait
+	c.UsualLeases(func(sub *config.CompiledSubnet, pool *config.CompiledPool, usual lease.Seconds) {
+		subnets = append(subnets, rangeWait{rangeOf(sub), s.out(c, usual)})
+		if pool != nil {
+			pools = append(pools, rangeWait{lease.Range(pool.Range), s.out(c, usual)})
+		}
+	})
+	s.closeRanges(pools, subnets, s.out(c, c.UsualLease()))
+	s.doubt = max(s.doubt, s.out(c, c.LongestLease()))
+	s.awaitBOOTP(c, s.clock, c.BOOTPLease)
+}
+
+// awaitLongerEstimates begins all waits again if the new configuration c has longer leases in any subnet. It
+// applies after a take-over that began its recovery below feature.Ceilings.
+func (s *State) awaitLongerEstimates(c *config.Compiled) {
+	if s.config == nil {
+		return
+	}
+	ends := func(c *config.Compiled) map[netip.Prefix]lease.Instant {
+		out := map[netip.Prefix]lease.Instant{}
+		c.UsualLeases(func(sub *config.CompiledSubnet, _ *config.CompiledPool, usual lease.Seconds) {
+			out[sub.Prefix] = max(out[sub.Prefix], s.out(c, usual))
+		})
+		return out
+	}
+	before, after, longest := ends(s.config), ends(c), s.out(s.config, s.config.UsualLease())
+	for _, sub := range c.Subnets() {
+		if after[sub.Prefix] > cmp.Or(before[sub.Prefix], longest) {
+			s.awaitEstimates(c)
+			s.awaitRunning(c, s.longestRunning(c))
+			return
+		}
+	}
+}
