@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +16,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"port67/cluster/logcodec"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/backup"
 )
@@ -256,89 +253,8 @@ func (t *tool) receiveBackup(c *cobra.Command, req *adminv1.CreateBackupRequest,
 	}
 }
 
-// backupVerify returns the command that verifies a backup without a node.
-func (t *tool) backupVerify() *cobra.Command {
-	var keys backup.Keys
-	c := &cobra.Command{
-		Use:   "verify FILE",
-		Short: "Verify a backup",
-		Long: `Verify that a backup is complete and was not changed after the cluster signed it. No
-node is needed. With --ca, also check that your own cluster signed the backup.
-
-With --identity or --passphrase-file, also decrypt the backup and restore it in memory,
-together with the incremental backups in the same directory. Do this regularly to be
-sure that you can restore.`,
-		Example: `  dhcpctl backup verify port67.backup --ca /var/lib/port67/ca.crt
-  dhcpctl backup verify port67.backup --identity key.txt`,
-		Args: exactly("FILE"),
-		RunE: func(c *cobra.Command, args []string) error {
-			if keys.Identity != "" && keys.Passphrase != "" {
-				return usagef(c, "--identity and --passphrase-file cannot be used together")
-			}
-			a, reaches, err := t.checkBackup(args[0], keys)
-			if err == nil {
-				err = t.signedBy(&a.Manifest)
-			}
-			if err != nil {
-				return err
-			}
-			return t.showBackup(args[0], a, &reaches)
-		},
-	}
-	keyFlags(c, &keys)
-	return c
-}
-
-// checkBackup checks the signature of a backup. If keys are given, it also restores the backup in memory and
-// returns the time of the restored state.
-func (t *tool) checkBackup(name string, keys backup.Keys) (a *backup.Archive, reaches time.Time, err error) {
-	line := t.line()
-	defer line.End()
-	watch := func(done, all int64) { line.Bar(done, all, "checked") }
-	if keys != (backup.Keys{}) {
-		r, err := backup.Restore(name, backup.RestoreOptions{Keys: keys, Decode: logcodec.Decode, Watch: watch})
-		if err != nil {
-			return nil, reaches, err
-		}
-		return r.Archive, r.Reaches, nil
-	}
-	a, f, err := backup.Open(name, watch)
-	if err != nil {
-		return nil, reaches, err
-	}
-	return a, reaches, f.Close()
-}
-
-// keyFlags adds the flags for the keys that decrypt a backup.
-func keyFlags(c *cobra.Command, keys *backup.Keys) {
-	c.Flags().StringVar(&keys.Identity, "identity", "",
-		"file with an age identity (private key) to decrypt the backup")
-	c.Flags().StringVar(&keys.Passphrase, "passphrase-file", "", "file with the passphrase in its first line")
-}
-
-// signedBy returns an error if --ca is given and the backup was signed by a different CA.
-func (t *tool) signedBy(m *backup.Manifest) error {
-	if t.link.ca == "" {
-		return nil
-	}
-	authority, err := readPEM(t.link.ca)
-	if err != nil {
-		return fmt.Errorf("CA certificate: %w", err)
-	}
-	block, rest := pem.Decode(authority)
-	for block != nil && !bytes.Equal(block.Bytes, m.Authority) { // During a replacement, the file has two.
-		block, rest = pem.Decode(rest)
-	}
-	if block == nil {
-		return fmt.Errorf("signed by another cluster: its CA certificate is not %s, but has the fingerprint %s",
-			t.link.ca, m.Fingerprint())
-	}
-	return nil
-}
-
-// showBackup prints the details of a backup. reaches is the time of the state that was restored in memory. It
-// is zero if the backup was not decrypted, and nil if the command does not verify the backup.
-func (t *tool) showBackup(name string, a *backup.Archive, reaches *time.Time) error {
+// showBackup prints the details of a backup. trial is nil if the command does not verify the backup.
+func (t *tool) showBackup(name string, a *backup.Archive, trial *trialRestore) error {
 	fields := []field{
 		{"file", scalar(name)}, {"cluster_id", scalar(a.Cluster)}, {"node", scalar(a.Node)},
 		{"version", scalar(a.Version)}, {"create_time", scalar(a.Created.Format(time.RFC3339))},
@@ -346,13 +262,16 @@ func (t *tool) showBackup(name string, a *backup.Archive, reaches *time.Time) er
 		{"leases", scalar(a.Leases)},
 		{"digest", scalar(a.Digest)}, {"authority", scalar(a.Fingerprint())},
 	}
-	status := ""
-	if reaches != nil {
+	status, wait := "", ""
+	if trial != nil {
+		reaches := trial.reaches
+		wait = trial.wait
 		fields = append(fields, field{"opened", scalar(!reaches.IsZero())})
 		status = "signature valid; not decrypted: see --identity"
 		if !reaches.IsZero() {
 			fields = append(fields, field{"reaches", scalar(reaches.Format(time.RFC3339))})
-			status = "valid: decrypted and restored in memory, up to " + clock(timestamppb.New(*reaches))
+			status = "valid: decrypted and restored in memory, up to " + clock(timestamppb.New(reaches))
+			fields = append(fields, field{"restore_wait", scalar(wait)})
 		}
 	}
 	holds := fmt.Sprintf("%s, configuration revision %d, log index %d", count(uint64(a.Leases), "lease"),
@@ -367,7 +286,8 @@ func (t *tool) showBackup(name string, a *backup.Archive, reaches *time.Time) er
 		p.add("cluster", a.Cluster)
 		p.add("created", fmt.Sprintf("%s by %s, version %s", clock(timestamppb.New(a.Created)), a.Node, a.Version))
 		p.add("contains", holds)
-		if wide || reaches != nil {
+		p.add("recovery", wait)
+		if wide || trial != nil {
 			p.add("signed by", a.Fingerprint())
 		}
 		if wide {

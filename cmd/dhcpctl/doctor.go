@@ -25,6 +25,8 @@ On a node's machine, the command also checks which program uses port 67, the fir
 and the routes to relay agents. These checks are complete only if you run the command as
 root.
 
+The command also says how long a restore would close the pools to new clients, and why.
+
 The exit code is 1 if there is a problem, which includes every critical alarm that is not
 muted. Otherwise it is 0, even if there are warnings.`,
 		Example: `  dhcpctl doctor
@@ -68,6 +70,7 @@ func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 		f.NotAsked = append(f.NotAsked, "subnets: "+t.link.describeError(err))
 	}
 	f.Subnets = subnets.GetSubnets()
+	t.addRestoreWait(c, f)
 	if pair, err := keyPair(t.link.cert, t.link.key); err == nil && len(t.link.servers) > 0 {
 		f.OwnCertificate = pair.Leaf.NotAfter
 	}
@@ -91,6 +94,17 @@ func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 		t.addBootFiles(c, f)
 	}
 	return f
+}
+
+// addRestoreWait asks how long a restore would close the pools. That reads all leases, so it is a call of its
+// own, whose failure is not a problem.
+func (t *tool) addRestoreWait(c *cobra.Command, f *doctor.Facts) {
+	status, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
+		adminv1.ClusterServiceClient.GetStatus, &adminv1.GetStatusRequest{RestoreWait: true})
+	if err != nil {
+		f.NotAsked = append(f.NotAsked, "the wait after a restore: "+t.link.describeError(err))
+	}
+	f.Status.RestoreWait = status.GetRestoreWait()
 }
 
 // addBootFiles lets the local node ask the other nodes for their boot files, which can only be compared.

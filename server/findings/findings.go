@@ -110,13 +110,14 @@ func Checks() []Check {
 		{"boot files", checkBoot},
 		{"reservations", checkScripts},
 		{"power cut", checkPowerCut},
+		{"restore", checkRestore},
 		{"access", checkAccess},
 	}
 }
 
 // Examine runs all checks. A check that finds no problem reports that it passed or was skipped. The
-// checks of access, scripts, lease times and power cuts stay silent, and so does the check of boot files if
-// there are none.
+// checks of access, scripts, lease times, power cuts and restores stay silent, and so does the check of boot
+// files if there are none.
 func Examine(f *Facts) (all []Finding) {
 	listed, alarmed := f.Status.GetProblems(), map[string]bool{}
 	for _, a := range listed.GetAlarms() {

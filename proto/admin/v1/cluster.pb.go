@@ -362,7 +362,9 @@ type GetStatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// all_nodes, if true, adds the reports of the other running nodes to unserved_clients and
 	// shared_addresses, and sets problems and devices.
-	AllNodes      bool `protobuf:"varint,1,opt,name=all_nodes,json=allNodes,proto3" json:"all_nodes,omitempty"`
+	AllNodes bool `protobuf:"varint,1,opt,name=all_nodes,json=allNodes,proto3" json:"all_nodes,omitempty"`
+	// restore_wait, if true, sets restore_wait in the response. The node then reads all leases.
+	RestoreWait   bool `protobuf:"varint,2,opt,name=restore_wait,json=restoreWait,proto3" json:"restore_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -400,6 +402,13 @@ func (*GetStatusRequest) Descriptor() ([]byte, []int) {
 func (x *GetStatusRequest) GetAllNodes() bool {
 	if x != nil {
 		return x.AllNodes
+	}
+	return false
+}
+
+func (x *GetStatusRequest) GetRestoreWait() bool {
+	if x != nil {
+		return x.RestoreWait
 	}
 	return false
 }
@@ -496,7 +505,11 @@ type GetStatusResponse struct {
 	AddressLossTime *timestamppb.Timestamp `protobuf:"bytes,55,opt,name=address_loss_time,json=addressLossTime,proto3" json:"address_loss_time,omitempty"`
 	// address_loss explains address_loss_time, or why that field is unset. It is set only while the quorum is
 	// lost.
-	AddressLoss   string `protobuf:"bytes,56,opt,name=address_loss,json=addressLoss,proto3" json:"address_loss,omitempty"`
+	AddressLoss string `protobuf:"bytes,56,opt,name=address_loss,json=addressLoss,proto3" json:"address_loss,omitempty"`
+	// restore_wait says how long the pools would be closed to new clients if the answering node's state were
+	// restored now, and names the setting or the lease that causes the longest wait. It is set only on request,
+	// and not by nodes before release 1.1.0.
+	RestoreWait   string `protobuf:"bytes,57,opt,name=restore_wait,json=restoreWait,proto3" json:"restore_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -828,6 +841,13 @@ func (x *GetStatusResponse) GetAddressLossTime() *timestamppb.Timestamp {
 func (x *GetStatusResponse) GetAddressLoss() string {
 	if x != nil {
 		return x.AddressLoss
+	}
+	return ""
+}
+
+func (x *GetStatusResponse) GetRestoreWait() string {
+	if x != nil {
+		return x.RestoreWait
 	}
 	return ""
 }
@@ -4625,9 +4645,10 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"\awitness\x18\x13 \x01(\bR\awitness\x12\x14\n" +
 	"\x05split\x18\x14 \x01(\bR\x05split\x12\x14\n" +
 	"\x05apart\x18\x15 \x03(\tR\x05apartB\v\n" +
-	"\t_answered\"/\n" +
+	"\t_answered\"R\n" +
 	"\x10GetStatusRequest\x12\x1b\n" +
-	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\"\xac\x0e\n" +
+	"\tall_nodes\x18\x01 \x01(\bR\ballNodes\x12!\n" +
+	"\frestore_wait\x18\x02 \x01(\bR\vrestoreWait\"\xcf\x0e\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -4677,7 +4698,8 @@ const file_admin_v1_cluster_proto_rawDesc = "" +
 	"cleanStops\x12!\n" +
 	"\fserved_alone\x186 \x01(\rR\vservedAlone\x12F\n" +
 	"\x11address_loss_time\x187 \x01(\v2\x1a.google.protobuf.TimestampR\x0faddressLossTime\x12!\n" +
-	"\faddress_loss\x188 \x01(\tR\vaddressLossB\x18\n" +
+	"\faddress_loss\x188 \x01(\tR\vaddressLoss\x12!\n" +
+	"\frestore_wait\x189 \x01(\tR\vrestoreWaitB\x18\n" +
 	"\x16_recovery_closed_pools\"b\n" +
 	"\fDeviceCounts\x12\x1b\n" +
 	"\twith_ipv4\x18\x01 \x01(\x04R\bwithIpv4\x12\x1b\n" +

@@ -97,6 +97,9 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 	resp.Impairments = problems.ImpairmentsOf(slices.Concat(problems.Impairments(s.Backend, e),
 		ahead.Impairments(), s.Finder.BootImpairments()))
 	resp.UnservedClients = problems.UnservedClientsOf(s.Finder.UnservedReports())
+	if req.GetRestoreWait() {
+		resp.RestoreWait = storage.RestoreWait(s.Cluster.Read)
+	}
 	var reports map[storage.NodeID]*problems.NodeReport
 	if req.GetAllNodes() {
 		var asked sync.WaitGroup // Both calls wait for a node that has just frozen.

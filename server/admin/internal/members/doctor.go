@@ -38,7 +38,8 @@ func (s *Doctor) ListFindings(ctx context.Context, req *adminv1.ListFindingsRequ
 		return findingList(alarms), nil
 	}
 	var err error
-	if f.Status, err = s.Clusters.GetStatus(ctx, &adminv1.GetStatusRequest{AllNodes: true}); err != nil {
+	f.Status, err = s.Clusters.GetStatus(ctx, &adminv1.GetStatusRequest{AllNodes: true, RestoreWait: true})
+	if err != nil {
 		return nil, err
 	}
 	for page := (&adminv1.ListSubnetsRequest{Stale: true, PageSize: api.PageSizeMax, LeaseAdvice: true}); ; {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/storage/waitwords"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/problems"
@@ -79,12 +79,7 @@ func heldOutputs(v storage.View) (held []string) {
 // closedPoolWords names a pool that is closed to new clients, and says for how many minutes.
 func closedPoolWords(v storage.View, p *config.CompiledPool) string {
 	words := p.Range.First.String() + "-" + p.Range.Last.String()
-	if until := v.ClosedUntil(p); until != lease.Never {
-		minutes := (int64(v.Clock().Until(until)) + 59) / 60
-		words += " for " + strings.TrimSuffix((time.Duration(minutes)*time.Minute).String(), "0s")
-	} else {
-		words += " until you end the recovery"
-	}
+	words += " " + waitwords.Duration(v.Clock(), v.ClosedUntil(p))
 	if v.IsSlow(p) {
 		words += ", because BOOTP clients do not renew"
 	}
