@@ -3,6 +3,7 @@ package storage
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"port67/internal/feature"
@@ -39,11 +40,22 @@ func RestoreWait(read func(func(View))) string {
 	const start = "a restore would close the pools to new clients"
 	shortest := waitwords.Duration(f.clock, earliest)
 	longest := waitwords.Duration(f.clock, latest)
-	if shortest == longest {
-		return fmt.Sprintf("%s %s, because %s", start, longest, f.cause(last))
+	words := fmt.Sprintf("%s %s, because %s", start, longest, f.cause(last))
+	if shortest != longest {
+		words = fmt.Sprintf("%s %s or longer. The pool %v would stay closed longest, %s, because %s", start,
+			shortest, last.Range, longest, f.cause(last))
 	}
-	return fmt.Sprintf("%s at least %s. The pool %v would stay closed longest, %s, because %s", start, shortest,
-		last.Range, longest, f.cause(last))
+	if slices.ContainsFunc(pools, f.allowsLongerLease) {
+		words += ". Only a probe protects a client that requests a longer lease after the last backup; a single " +
+			"lease time, as in lease: 1h, rules that out"
+	}
+	return words
+}
+
+// allowsLongerLease reports whether a client of p can request a lease that outlasts the wait of p.
+func (f *restoreForecast) allowsLongerLease(p *config.CompiledPool) bool {
+	longest := f.config.Ceilings.At(p.Range.First).Asked
+	return p.Range.First.Is4() && f.clock.Add(longest) > ViewOf(f.State).ClosedUntil(p)
 }
 
 // restoreForecast is a state that has only the waits of a recovery, with the leases that went into them.

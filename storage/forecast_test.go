@@ -14,6 +14,8 @@ func TestRestoreWait_NamesTheCause(t *testing.T) {
 	const (
 		start  = "a restore would close the pools to new clients "
 		factor = ". The wait is that time multiplied by booking.factor (2), plus the grace period"
+		probe  = ". Only a probe protects a client that requests a longer lease after the last backup; a single " +
+			"lease time, as in lease: 1h, rules that out"
 	)
 	phone := selecting(1, "10.67.0.12")
 	phone.AskedLease = 90 * day
@@ -24,7 +26,7 @@ func TestRestoreWait_NamesTheCause(t *testing.T) {
 		want       string
 	}{
 		{"the defaults", officeFile("", "", ""), Level, nil,
-			"for 2h5m, because the lease time is 1h (the default)" + factor},
+			"for 2h5m, because the lease time is 1h (the default)" + factor + probe},
 		{"a phone", officeFile("", "", ""), Level, []Command{phone},
 			"for 48h32m, because the lease time of 10.67.0.12 is 24h (a client can request up to lease.max)" + factor},
 		{"a phone under a single lease time", officeFile("lease: 1h", "", ""), Level, []Command{phone},
@@ -32,11 +34,20 @@ func TestRestoreWait_NamesTheCause(t *testing.T) {
 		{"a printer", officeFile("", `reservations: [{`+cardOne+`, address: 10.67.0.50,
 			lease: {default: infinite, min: infinite, max: infinite}}]`, ""), Level, nil,
 			"until you end the recovery, because the lease time is infinite (set in the reservation for " +
-				"hardware 02:67:00:00:00:01 at 10.67.0.50, which applies on its whole link)"},
+				"hardware 02:67:00:00:00:01 at 10.67.0.50, on the same link)"},
 		{"a class", officeFile(`classes: [{name: a, test: "true", lease: 8h}]`, "", ""), Level, nil,
-			"for 16h13m, because the lease time is 8h (set in class a)" + factor},
+			"for 16h13m, because the lease time is 8h (set in class a)" + factor + probe},
+		{"settings by class", officeFile(`classes: [{name: a, test: "true"}]`,
+			"lease: 1h, by-class: [{classes: [a], lease: 8h}]", ""), Level, nil,
+			"for 16h13m, because the lease time is 8h (set by class for a, in subnet 10.67.0.0/24)" + factor},
+		{"a short pool", officeFile("lease: 8h", "", "lease: 10m"), Level, nil,
+			"for 16h13m, because the lease time is 8h (set at the top of the configuration) for any address that " +
+				"gets reserved" + factor},
+		{"BOOTP with a time", officeFile("", "", "bootp: {dynamic: on, lease: 1d}"), Level, nil,
+			"for 48h32m, because bootp.dynamic is on, and bootp.lease is 24h (set in pool 10.67.0.10-10.67.0.19)" +
+				factor},
 		{"two pools", twoPools(""), Level, nil,
-			"at least for 24m. The pool 10.67.0.20-10.67.0.29 would stay closed longest, for 48h32m, because the " +
+			"for 24m or longer. The pool 10.67.0.20-10.67.0.29 would stay closed longest, for 48h32m, because the " +
 				"lease time is 24h (set in pool 10.67.0.20-10.67.0.29)" + factor},
 		{"BOOTP", officeFile("", "bootp: {dynamic: on}", ""), Level, nil,
 			"until you end the recovery, because bootp.dynamic is on (set in subnet 10.67.0.0/24), and " +

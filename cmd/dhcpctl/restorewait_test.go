@@ -35,7 +35,7 @@ func TestRestoreWait_IsKnownInAdvance(t *testing.T) {
 	}
 	ctl(0, "backup", "create", file, "--recipient", identity.Recipient().String())
 
-	const wait = `a restore would close the pools to new clients at least for 2h5m. The pool 10.68.0.10-10.68.0.19 ` +
+	const wait = `a restore would close the pools to new clients for 2h5m or longer. The pool 10.68.0.10-10.68.0.19 ` +
 		`would stay closed longest, for 48h32m, because the lease time of 10.68.0.19 is 24h`
 	wantMatch(t, "doctor", ctl(0, "doctor"), `(?m)^ok +restore +`+wait)
 	wantMatch(t, "verify", ctl(0, "backup", "verify", file, "--identity", key), `(?m)^recovery +`+wait)

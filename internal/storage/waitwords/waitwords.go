@@ -6,7 +6,9 @@ package waitwords
 
 import (
 	"fmt"
+	"iter"
 	"slices"
+	"strings"
 
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -24,63 +26,75 @@ func Duration(now, end lease.Instant) string {
 	return fmt.Sprintf("for %dh%dm", minutes/60, minutes%60)
 }
 
-// LeaseTime names the setting that gives clients of p that lease time without a request.
+// LeaseTime names the setting that gives clients that lease time for an address of p, without a request.
 func LeaseTime(c *config.Compiled, p *config.CompiledPool, span lease.Seconds) string {
-	return settingWords(c, p, "the lease time", span, func(s *config.Settings) *lease.Seconds {
-		return s.Lease.Default
-	})
+	origin := originOf(c, p, func(s *config.Settings) bool { return is(s.Lease.Default, span) })
+	words := fmt.Sprintf("the lease time is %s (%s)", config.FormatSeconds(span), origin)
+	if p.Effective.LeaseDefault < span && p.Subnet.Effective.LeaseDefault == span {
+		words += " for any address that gets reserved"
+	}
+	return words
 }
 
 // BOOTP names the settings that give BOOTP clients of p that lease.
 func BOOTP(c *config.Compiled, p *config.CompiledPool, span lease.Seconds) string {
-	enables := func(s *config.Settings) bool { return s.BOOTP.Dynamic != nil && *s.BOOTP.Dynamic }
-	words := settingWords(c, p, "bootp.lease", span, func(s *config.Settings) *lease.Seconds {
-		return s.BOOTP.Lease
-	})
-	return fmt.Sprintf("bootp.dynamic is on (%s), and %s", originOf(c, p, enables), words)
+	enabled := originOf(c, p, func(s *config.Settings) bool { return is(s.BOOTP.Dynamic, true) })
+	timed := originOf(c, p, func(s *config.Settings) bool { return is(s.BOOTP.Lease, span) })
+	if enabled == timed {
+		return fmt.Sprintf("bootp.dynamic is on, and bootp.lease is %s (%s)", config.FormatSeconds(span), timed)
+	}
+	return fmt.Sprintf("bootp.dynamic is on (%s), and bootp.lease is %s (%s)", enabled,
+		config.FormatSeconds(span), timed)
 }
 
-// settingWords says that a key has the value span for some clients of p, and where it is set.
-func settingWords(c *config.Compiled, p *config.CompiledPool, key string, span lease.Seconds,
-	value func(*config.Settings) *lease.Seconds,
-) string {
-	sets := func(s *config.Settings) bool { return value(s) != nil && *value(s) == span }
-	return fmt.Sprintf("%s is %s (%s)", key, config.FormatSeconds(span), originOf(c, p, sets))
+// is reports whether a key is set to a value.
+func is[T comparable](key *T, value T) bool { return key != nil && *key == value }
+
+// level is a level of the configuration, with the words that say where it is.
+type level struct {
+	place    string
+	settings *config.Settings
 }
 
-// originOf names a level that can apply to an address of p, and whose settings satisfy sets. It prefers the
-// levels from which p inherits, then classes, then reservations, and then a prefix pool around p.
-func originOf(c *config.Compiled, p *config.CompiledPool, sets func(*config.Settings) bool) string {
-	has := func(s *config.Settings) bool {
-		return sets(s) || slices.ContainsFunc(s.ByClass, func(by config.ClassSettings) bool {
-			return sets(&by.Settings)
-		})
-	}
-	for _, level := range slices.Backward(c.Levels(p.Subnet, p, nil, nil)) {
-		switch {
-		case !has(level.Settings):
-		case level.Settings == &c.Config.Settings:
-			return "set at the top of the configuration"
-		default:
-			return "set in " + level.Name
-		}
-	}
-	for i := range c.Config.Classes {
-		if class := &c.Config.Classes[i]; has(&class.Settings) {
-			return "set in class " + class.Name
-		}
-	}
-	for _, sub := range p.Subnet.Link.Subnets {
-		for _, r := range sub.Reserved {
-			if has(&r.Settings) {
-				return fmt.Sprintf("set in the reservation for %s, which applies on its whole link",
-					reservationWords(r.Reservation))
+// levelsOf yields the levels that can apply to an address of p: those from which p inherits, the classes, and
+// the reservations. A reservation applies on its whole link.
+func levelsOf(c *config.Compiled, p *config.CompiledPool) iter.Seq[level] {
+	return func(yield func(level) bool) {
+		more := true
+		add := func(place string, s *config.Settings) { more = more && yield(level{place, s}) }
+		for _, l := range slices.Backward(c.Levels(p.Subnet, p, nil, nil)) {
+			if l.Settings == &c.Config.Settings {
+				add("at the top of the configuration", l.Settings)
+			} else {
+				add("in "+l.Name, l.Settings)
 			}
 		}
+		for i := range c.Config.Classes {
+			add("in class "+c.Config.Classes[i].Name, &c.Config.Classes[i].Settings)
+		}
+		for _, sub := range p.Subnet.Link.Subnets {
+			for _, r := range sub.Reserved {
+				add("in the reservation for "+reservationWords(r.Reservation)+", on the same link", &r.Settings)
+			}
+		}
+		for i := range c.Config.Reservations {
+			r := &c.Config.Reservations[i]
+			add("in the global reservation for "+reservationWords(r), &r.Settings)
+		}
 	}
-	for i := range c.Config.Reservations {
-		if r := &c.Config.Reservations[i]; has(&r.Settings) {
-			return "set in the global reservation for " + reservationWords(r)
+}
+
+// originOf names the first of the levels of p whose settings satisfy sets. A pool of addresses also waits for
+// a prefix pool around it.
+func originOf(c *config.Compiled, p *config.CompiledPool, sets func(*config.Settings) bool) string {
+	for l := range levelsOf(c, p) {
+		if sets(l.settings) {
+			return "set " + l.place
+		}
+		for i := range l.settings.ByClass {
+			if by := &l.settings.ByClass[i]; sets(&by.Settings) {
+				return fmt.Sprintf("set by class for %s, %s", strings.Join(by.Classes, ", "), l.place)
+			}
 		}
 	}
 	for _, outer := range c.AllPools() {
