@@ -60,9 +60,12 @@ func (r AuditedCluster) Propose(ctx context.Context, c storage.Command) (storage
 
 // Act writes the audit records before and after f, an action that needs several commands, or none. Below
 // feature.Conclusions, without a quorum, or if the result is unknown, only the first record is written.
+// f does not run unless that record is committed within ChangeTime.
 func (r AuditedCluster) Act(ctx context.Context, subject string, f func() error) error {
 	record, _ := audited(ctx, subject, storage.Tick{}).(storage.Audited)
-	if _, err := r.Propose(ctx, record); err != nil {
+	beginning, cancel := context.WithTimeout(ctx, ChangeTime)
+	defer cancel()
+	if _, err := r.Propose(beginning, record); err != nil {
 		return err
 	}
 	err := f()

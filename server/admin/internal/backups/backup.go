@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -76,11 +77,11 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 	if len(req.GetAfter()) > 0 {
 		api.NeedsNoRecord(ctx) // An incremental backup has no keys, and a timer creates one every minute.
 	} else if err := s.record(ctx, req.GetStale()); err != nil {
-		return err
+		return adviseStale(err)
 	}
 	if !req.GetStale() {
 		if err := s.Barrier(ctx); err != nil {
-			return err
+			return adviseStale(err)
 		}
 	}
 	content, key, err := s.content(&m, req.GetAfter())
@@ -96,6 +97,17 @@ func (s *Service) create(req *adminv1.CreateBackupRequest,
 	}
 	s.Memory.Add(problems.BackupNote(time.Now()))
 	return nil
+}
+
+// adviseStale names the way to a backup without a quorum, if err says that no leader has answered. It does
+// not matter whether the audit record was committed, because no backup was made.
+func adviseStale(err error) error {
+	noAnswer := errors.Is(err, storage.ErrUnknown) || errors.Is(err, context.DeadlineExceeded)
+	if !noAnswer && !errors.Is(err, storage.ErrNoLeader) {
+		return err
+	}
+	return api.ErrReason(codes.Unavailable, api.ReasonNoQuorum, "no backup was created, because this node has no "+
+		"quorum: to back up its own copy of the data, which may be outdated, add --stale")
 }
 
 // reserve reserves the memory for a full backup. It streams the leases, but holds the texts of all revisions

@@ -281,14 +281,23 @@ func (f *subscriber) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
 }
 
 // sendExpired periodically sends events for leases whose booking has ended. A caller that disconnects during
-// a scan gets all events of that scan again.
+// a scan gets all events of that scan again. A node that is not current skips the scan and keeps the caller's
+// position, because other nodes may have extended the bookings.
 func (f *subscriber) sendExpired() error {
-	began, now := time.Now(), f.now().expired
-	if began.Before(f.lapsesAt) || now <= f.at.expired || !f.wants(adminv1.EventKind_EVENT_KIND_LEASE) {
+	now := f.now().expired
+	if time.Now().Before(f.lapsesAt) || now <= f.at.expired || !f.wants(adminv1.EventKind_EVENT_KIND_LEASE) {
 		return nil
 	}
-	told := false
 	ctx := f.stream.Context()
+	if f.Barrier(ctx) != nil {
+		f.lapsesAt = time.Now().Add(lapseRest)
+		return ctx.Err()
+	}
+	if err := f.sendJournal(); err != nil { // The barrier may have applied entries, whose events come first.
+		return err
+	}
+	began := time.Now()
+	told := false
 	for l := range f.lapsed(ctx, &f.filter, f.at.expired, now) {
 		entry := f.expired(&l)
 		if e := f.describe(&entry); f.fits(&entry, e.GetLease()) {

@@ -33,8 +33,14 @@ func (t *EventSource) Expired(ctx context.Context, after lease.Instant,
 		entry := t.Events.expired(&l)
 		out = append(out, t.Events.describe(&entry))
 	}
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || len(out) > 0 && !t.stillLeads(ctx) {
 		return nil, 0, math.MaxUint64
 	}
 	return out, now.expired, now.Index
+}
+
+// stillLeads reports whether a majority confirms that this node leads. A leader that was paused may have
+// been replaced, and its successor may have extended the bookings.
+func (t *EventSource) stillLeads(ctx context.Context) bool {
+	return t.Events.Barrier(ctx) == nil && t.Events.Cluster.Status().Leader == t.Events.Cluster.Self()
 }

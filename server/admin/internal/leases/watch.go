@@ -38,6 +38,10 @@ type watch struct {
 	seed   maphash.Seed
 	seen   map[netip.Addr]leaseFingerprint
 	round  uint64
+	// current is the last time at which this node was known to have all committed entries. asked is when the
+	// watch has last tried to confirm that.
+	current lease.Instant
+	asked   time.Time
 }
 
 // leaseFingerprint is a digest of a lease, and the round in which the lease was last seen.
@@ -70,6 +74,7 @@ func (s *Service) WatchLeases(req *adminv1.WatchLeasesRequest,
 // run scans all leases, rescans whenever something may have changed, and sends the changes.
 func (w *watch) run(stream grpc.ServerStreamingServer[adminv1.WatchLeasesResponse]) error {
 	ctx := stream.Context()
+	w.confirm(ctx)
 	index, looked := w.index(), time.Now()
 	if err := w.look(ctx, func(*adminv1.WatchLeasesResponse) error { return nil }); err != nil {
 		return err
@@ -90,16 +95,31 @@ func (w *watch) run(stream grpc.ServerStreamingServer[adminv1.WatchLeasesRespons
 			return api.ErrReason(codes.Unavailable, api.ReasonStopping,
 				"the node is stopping: continue on another node")
 		}
-		next := w.index()
-		if next == index && time.Since(looked) < watchTime {
+		if w.index() == index && time.Since(looked) < watchTime {
 			continue
 		}
-		index, looked = next, time.Now()
+		w.confirm(ctx)
+		index, looked = w.index(), time.Now()
 		if err := w.look(ctx, stream.Send); err != nil {
 			return err
 		}
 		pause = max(watchPause, watchShare*time.Since(looked))
 	}
+}
+
+// confirm advances the time by which leases expire, if this node is current. Otherwise other nodes may have
+// extended the bookings. Time passes in whole seconds, so one attempt per second is enough.
+func (w *watch) confirm(ctx context.Context) {
+	if time.Since(w.asked) < time.Second {
+		return
+	}
+	var now lease.Instant
+	w.Cluster.Read(func(v storage.View) { now = v.Clock() })
+	now = w.EstimateClock(now)
+	if w.Barrier(ctx) == nil {
+		w.current = now
+	}
+	w.asked = time.Now()
 }
 
 // index returns the index of the last entry applied here.
@@ -113,7 +133,7 @@ func (w *watch) look(ctx context.Context, send func(*adminv1.WatchLeasesResponse
 	var conf *config.Compiled
 	var now lease.Instant
 	w.Cluster.Read(func(v storage.View) { conf, now = v.Config(), v.Clock() })
-	now = w.EstimateClock(now)
+	now = max(now, w.current)
 	w.round++
 	lastmessage.AddSenders(ctx, w.Backend, &w.filter.Search)
 	var octets []byte

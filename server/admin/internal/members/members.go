@@ -22,9 +22,7 @@ type refusalFunc func(members []api.MemberStatus, id storage.NodeID) string
 // later does not carry out what the caller has given up. It then goes on if the caller disconnects, because
 // its audit record would otherwise call it failed although steps have taken effect.
 func (s *Service) act(ctx context.Context, subject string, f func(context.Context) error) error {
-	begin, cancel := context.WithTimeout(ctx, api.ChangeTime)
-	defer cancel()
-	return s.Cluster.Act(begin, subject, func() error {
+	return s.Cluster.Act(ctx, subject, func() error {
 		steps, cancel := context.WithTimeout(context.WithoutCancel(ctx), membershipTime)
 		defer cancel()
 		return f(steps)
