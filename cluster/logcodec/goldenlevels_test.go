@@ -96,20 +96,21 @@ func TestGolden_SequencesHaveEveryCommand(t *testing.T) {
 	}
 }
 
-// TestGolden_SequencesHaveEveryReleasedLevel fails if saved results have lost their sequence, or lack a level
-// that the sample of a release has.
+// TestGolden_SequencesHaveEveryReleasedLevel fails if a sequence lacks the results of a released level, or if
+// results have lost their sequence. Otherwise make golden would save an ungated rule as the old behaviour.
 func TestGolden_SequencesHaveEveryReleasedLevel(t *testing.T) {
 	released := releasedLevel(t)
-	files, err := filepath.Glob(filepath.Join(sequenceFolder, "*.results"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("%d files of results, %v", len(files), err)
-	}
-	for _, file := range files {
-		q := readSequence(t, strings.TrimSuffix(file, ".results")+".steps")
+	sequences := readSequences(t)
+	for _, q := range sequences {
 		if _, saved := q.readResults(t); len(saved) < int(released) {
-			t.Errorf("%s ends at level %d, want level %d: run make golden on the released source",
-				file, len(saved), released)
+			t.Errorf("%s ends at level %d, want level %d: let the last release save the results, as %s/README.md says",
+				q.resultsFile(), len(saved), released, sequenceFolder)
 		}
+	}
+	files, err := filepath.Glob(filepath.Join(sequenceFolder, "*.results"))
+	if err != nil || len(files) != len(sequences) {
+		t.Errorf("got %d files of results and the error %v, want one for each of %d sequences", len(files), err,
+			len(sequences))
 	}
 }
 
