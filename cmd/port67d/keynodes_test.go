@@ -134,7 +134,7 @@ func (k *keyNodes) startWitness(t *testing.T) {
 // newNode creates the folder and the node file of a node.
 func (k *keyNodes) newNode(t *testing.T, r role) *keyNode {
 	t.Helper()
-	group, err := user.LookupGroupId(strconv.Itoa(os.Getgid()))
+	group, err := user.LookupGroupId(strconv.Itoa(socketGroup()))
 	must(t, err)
 	n := &keyNode{role: r, variables: map[string]string{
 		"ROLE":      string(r),

@@ -8,11 +8,14 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
+	"os/user"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"port67/client"
+	"port67/internal/test/privilege"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -55,11 +58,20 @@ func observeAdminSocket(t *testing.T, k *keyNodes) {
 	wantEqual(t, "the authentication at the socket", me.GetAuthMethod(), "socket")
 }
 
+// socketGroup returns the ID of admin.group. Only root can give a socket to a group that is not its own.
+func socketGroup() int {
+	const daemon = 1
+	if _, err := user.LookupGroupId(strconv.Itoa(daemon)); err == nil && privilege.Held() {
+		return daemon
+	}
+	return os.Getgid()
+}
+
 func observeAdminGroup(t *testing.T, k *keyNodes) {
 	info, err := os.Stat(k.serving.path("ctl.sock"))
 	must(t, err)
 	wantEqual(t, "the mode of the socket", info.Mode().Perm().String(), fs.FileMode(0o660).String())
-	wantEqual(t, "the group of the socket", int(info.Sys().(*syscall.Stat_t).Gid), os.Getgid())
+	wantEqual(t, "the group of the socket", int(info.Sys().(*syscall.Stat_t).Gid), socketGroup())
 }
 
 func observeAdminNames(t *testing.T, k *keyNodes) {
