@@ -246,7 +246,8 @@ func (j *judge) covered(r *restore, v storage.View, l *lease.Lease) time.Duratio
 		}
 	}
 	for _, c := range configs {
-		told := longestDefault(c, l.Addr, j.reserves[unitOf(l)] != "")
+		mayBeReserved := v.Level() >= feature.Ceilings || j.reserves[unitOf(l)] != ""
+		told := longestDefault(c, l.Addr, mayBeReserved)
 		b := &c.Booking
 		factor := lease.Seconds(cmp.Or(b.FactorPercent, 200))
 		longest = max(longest, max(told, remembered)*factor/100+b.Grace+b.Pause)
