@@ -106,8 +106,9 @@ func adviseStale(err error) error {
 	if !noAnswer && !errors.Is(err, storage.ErrNoLeader) {
 		return err
 	}
-	return api.ErrReason(codes.Unavailable, api.ReasonNoQuorum, "no backup was created, because this node has no "+
-		"quorum: to back up its own copy of the data, which may be outdated, add --stale")
+	return api.ErrReason(codes.Unavailable, api.ReasonNoQuorum,
+		"no backup was created, because this node has no quorum: "+
+			"to back up its own copy of the data, which may be outdated, add --stale")
 }
 
 // reserve reserves the memory for a full backup. It streams the leases, but holds the texts of all revisions
