@@ -49,8 +49,8 @@ func (n *Node) DiskTight() bool {
 	return diskspace.Scarce(space.Free, space.Total, n.DiskNeeded())
 }
 
-// dataFolder is the data folder of this node: its small files, the log and the snapshots. All fields are set
-// by Open and constant afterwards.
+// dataFolder is the data folder of this node: its small files, the log and the snapshots. All fields but lost
+// are set by Open and constant afterwards.
 type dataFolder struct {
 	*localNode
 	folder    *disk.Folder
@@ -62,6 +62,7 @@ type dataFolder struct {
 	// snapshotter takes snapshots, and triggers the compaction of the log.
 	snapshotter *snapshotter
 	space       *spaceMonitor // free disk space
+	lost        atomic.Bool   // the last result of folder.Lost
 }
 
 // measureDisk returns an error if the disk syncs so slowly that the cluster would lose its leader, unless
@@ -91,7 +92,8 @@ func (d *dataFolder) measureDisk(allowed bool) error {
 	return nil
 }
 
-// watch is the goroutine that monitors the disk for low free space, hung writes and failed writes.
+// watch is the goroutine that monitors the disk for low free space, hung writes, failed writes and the loss
+// of the folder.
 func (d *dataFolder) watch(ctx context.Context) error {
 	reading := make(chan struct{}, 1) // full during an update, which never returns if the disk hangs
 	running := gapDetector{gap: d.timing.DiskHung / 2}
@@ -116,11 +118,26 @@ func (d *dataFolder) watch(ctx context.Context) error {
 		select {
 		case reading <- struct{}{}:
 			go func() {
+				d.checkLost()
 				d.space.update()
 				<-reading
 			}()
 		default:
 		}
+	}
+}
+
+// checkLost records whether the folder was emptied or moved. The node keeps running, because its memory may
+// be the last copy of the state. If the disk hangs, checkLost blocks only its caller.
+func (d *dataFolder) checkLost() {
+	lost := d.folder.Lost()
+	was := d.lost.Swap(lost)
+	switch {
+	case lost && !was:
+		d.logger.Error("the data folder was emptied or moved, so this node loses its data when it stops",
+			"folder", d.folder.Dir(), "remedy", "do not stop the node; create a backup, and follow dhcpctl doctor")
+	case was && !lost:
+		d.logger.Info("the data folder is back", "folder", d.folder.Dir())
 	}
 }
 

@@ -311,6 +311,7 @@ func (n *Node) startRaft(listener net.Listener, o Options) error {
 	n.data.snapshotter = &snapshotter{
 		self: n.id, raft: n.raft, store: n.data.store, snapshots: n.data.snapshots, replica: n.replica,
 		space: n.data.space, limits: o.LogLimits.withDefaults(), folder: n.data.folder.Dir(), logger: n.logger,
+		lost: n.data.lost.Load,
 	}
 	return nil
 }

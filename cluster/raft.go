@@ -145,6 +145,7 @@ type snapshotter struct {
 	snapshots *disk.Snapshots
 	replica   *replica
 	space     *spaceMonitor
+	lost      func() bool // reports whether the data folder is lost, so that it accepts no snapshot
 	limits    LogLimits
 	folder    string // for log messages
 	logger    *slog.Logger
@@ -166,7 +167,7 @@ func (s *snapshotter) run(ctx context.Context) error {
 		}
 		place, nodes := s.place()
 		limits := policy.SnapshotLimits{Entries: s.limits.Entries, Octets: s.limits.Octets}
-		if !policy.SnapshotDue(applied, newest, octets, place, nodes, limits) {
+		if s.lost() || !policy.SnapshotDue(applied, newest, octets, place, nodes, limits) {
 			continue
 		}
 		size, fits := s.roomForSnapshot()

@@ -43,6 +43,9 @@ func (n *Node) Status() Status {
 		Causes: n.mesh.Causes(), LeaderOfOthers: n.mesh.LeaderOfOthers(),
 		DisksFull: leader.id == n.id && n.data.space.refusesBindings(),
 	}
+	if n.data.lost.Load() {
+		s.LostFolder = n.data.folder.Dir()
+	}
 	s.Predecessor, s.Successor = n.former.Found()
 	s.Successor = cmp.Or(s.Successor, n.taker.Copy())
 	s.LeadsBecause, s.ServedAlone = n.mesh.Because(s.Term), n.Alone().Len()

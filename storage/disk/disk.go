@@ -64,7 +64,8 @@ type Folder struct {
 	dir      string
 	lock     *os.File
 	warnings []string
-	fresh    *undoLog // from Create to Seal
+	fresh    *undoLog               // from Create to Seal
+	logFiles map[string]fs.FileInfo // by name; set by Log, and constant afterwards
 }
 
 // undoLog records what was created and changed since Create, so that Discard can undo exactly that.

@@ -54,6 +54,7 @@ func (f *Folder) Log(fault Fault, logger hclog.Logger) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data folder %s: log: %w", f.dir, err)
 	}
+	f.noteLogFiles()
 	return NewLog(store, fault), nil
 }
 

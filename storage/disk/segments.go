@@ -34,25 +34,30 @@ const (
 // segments is a log in append-only files. Each batch of entries takes one write and one sync.
 type segments struct {
 	*wal.WAL
+	root     *os.Root           // the folder of the segments
 	meta     *metadb.BoltMetaDB // the list of segments; before promisesFormat also the votes
 	sums     sums
 	promises *stableStore // nil before promisesFormat
 }
 
 func openSegments(dir string, logger hclog.Logger) (*segments, error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
 	meta := &metadb.BoltMetaDB{}
 	w, err := wal.Open(dir,
 		wal.WithSegmentSize(segmentSize),
-		wal.WithSegmentFiler(segment.NewFiler(dir, segmentFS{})),
+		wal.WithSegmentFiler(segment.NewFiler(dir, segmentFS{root})),
 		wal.WithMetaStore(meta),
 		wal.WithLogger(logger))
 	if err == nil { // The library makes the file readable by all.
 		err = os.Chmod(filepath.Join(dir, metadb.FileName), 0o600)
 	}
 	if err != nil {
-		return nil, errors.Join(err, meta.Close())
+		return nil, errors.Join(err, meta.Close(), root.Close())
 	}
-	return &segments{WAL: w, meta: meta}, nil
+	return &segments{WAL: w, root: root, meta: meta}, nil
 }
 
 // Close also closes the files that the library leaves open. When a segment is full, the library starts the
@@ -66,7 +71,7 @@ func (s *segments) Close() error {
 	if s.promises != nil {
 		err = errors.Join(err, s.promises.close())
 	}
-	return errors.Join(err, s.WAL.Close(), s.meta.Close())
+	return errors.Join(err, s.WAL.Close(), s.meta.Close(), s.root.Close())
 }
 
 // GetLog is part of raft.LogStore. It adds two checks, because the library still returns deleted entries of a
@@ -271,8 +276,8 @@ func lastRun(from raft.LogStore) ([]*raft.Log, error) {
 }
 
 // segmentFS is the file system for segments. Its files are readable only by their owner, and only slightly
-// larger than their content.
-type segmentFS struct{}
+// larger than their content. It keeps their folder open, so the log continues if the folder is moved.
+type segmentFS struct{ root *os.Root }
 
 // ListDir is part of types.VFS.
 func (segmentFS) ListDir(dir string) ([]string, error) {
@@ -286,45 +291,62 @@ func (segmentFS) ListDir(dir string) ([]string, error) {
 	return names, err
 }
 
-// Create is part of types.VFS.
-func (segmentFS) Create(dir, name string, _ uint64) (types.WritableFile, error) {
-	file, err := os.OpenFile(filepath.Join(dir, name), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+// Create is part of types.VFS. If the folder was deleted, the segment is in memory: the earlier segments are
+// no longer durable either, and an error would stop a node that may have the last copy of the state.
+func (s segmentFS) Create(_, name string, _ uint64) (types.WritableFile, error) {
+	file, err := s.root.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+	if errors.Is(err, fs.ErrNotExist) {
+		file, err = createInMemory(name)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return &segmentWriter{File: file, dir: dir}, nil
+	return &segmentWriter{File: file, folder: s}, nil
 }
 
 // Delete is part of types.VFS.
-func (segmentFS) Delete(dir, name string) error {
-	if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+func (s segmentFS) Delete(_, name string) error {
+	if err := s.root.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return syncDir(dir)
+	return s.sync()
+}
+
+// sync makes the names in the folder durable.
+func (s segmentFS) sync() error {
+	dir, err := s.root.Open(".")
+	if errors.Is(err, fs.ErrNotExist) { // Some file systems cannot open a deleted folder.
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
 }
 
 // OpenReader is part of types.VFS.
-func (segmentFS) OpenReader(dir, name string) (types.ReadableFile, error) {
-	return os.Open(filepath.Join(dir, name))
+func (s segmentFS) OpenReader(_, name string) (types.ReadableFile, error) {
+	return s.root.Open(name)
 }
 
 // OpenWriter is part of types.VFS.
-func (segmentFS) OpenWriter(dir, name string) (types.WritableFile, error) {
-	file, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR, 0)
+func (s segmentFS) OpenWriter(_, name string) (types.WritableFile, error) {
+	file, err := s.root.OpenFile(name, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
-	s, err := file.Stat()
+	info, err := file.Stat()
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &segmentWriter{File: file, dir: dir, written: s.Size()}, nil
+	return &segmentWriter{File: file, folder: s, written: info.Size()}, nil
 }
 
 // segmentWriter is the segment that is being appended to. Its name becomes durable with its first entries.
 type segmentWriter struct {
 	*os.File
-	dir     string
+	folder  segmentFS
 	named   atomic.Bool
 	written int64 // end of the entries and the zeros after them
 }
@@ -351,7 +373,7 @@ func (w *segmentWriter) Sync() error {
 	if w.named.Load() {
 		return nil
 	}
-	if err := syncDir(w.dir); err != nil {
+	if err := w.folder.sync(); err != nil {
 		return err
 	}
 	w.named.Store(true)

@@ -211,7 +211,12 @@ func TestLog_ATornWriteIsLeftOut(t *testing.T) {
 // Zeros are written after the entries, once for many entries, and never over an entry.
 func TestFiles_ZerosBehindTheEntries(t *testing.T) {
 	dir := t.TempDir()
-	file, err := segmentFS{}.Create(dir, "segment", segmentSize)
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer root.Close()
+	file, err := segmentFS{root}.Create(dir, "segment", segmentSize)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +241,7 @@ func TestFiles_ZerosBehindTheEntries(t *testing.T) {
 	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if file, err = (segmentFS{}).OpenWriter(dir, "segment"); err != nil {
+	if file, err = (segmentFS{root}).OpenWriter(dir, "segment"); err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()

@@ -84,10 +84,14 @@ func (s *Snapshots) note(id string) {
 	}
 }
 
-// Create is part of raft.SnapshotStore.
+// Create is part of raft.SnapshotStore. It fails while the folder is lost. The library would create a new
+// folder that everybody can read, and compact the log, so a folder that is moved back would lack entries.
 func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration,
 	membersIndex uint64, transport raft.Transport,
 ) (raft.SnapshotSink, error) {
+	if s.folder.Lost() {
+		return nil, errLost
+	}
 	sink, err := s.SnapshotStore.Create(version, index, term, members, membersIndex, transport)
 	if err != nil {
 		s.sweep(fmt.Sprintf("%d-%d-", term, index))

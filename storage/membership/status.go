@@ -43,6 +43,9 @@ type Status struct {
 		Free, Total uint64
 		NoFiles     bool
 	}
+	// LostFolder is the path of this node's data folder if the folder was emptied or moved while the node was
+	// running; empty: it was not.
+	LostFolder string
 	// DisksFull is true if this node is the leader, and refuses new leases for lack of disk space.
 	DisksFull bool
 	Members   []Member
