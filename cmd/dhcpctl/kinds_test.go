@@ -195,6 +195,7 @@ func causes() map[string]cause {
 		"node_not_responding": seen(func(st *admin.ClusterStatus) {
 			st.Members[2].Alive, st.Members[2].LastSeen, st.LossesBearable = false, time.Minute, 0
 		}),
+		"data_folder_lost":   seen(func(st *admin.ClusterStatus) { st.LostFolder = "/var/lib/port67" }),
 		"node_drained":       seen(func(st *admin.ClusterStatus) { st.Members, st.Members[1].Node.Drained = st.Members[:2], true }),
 		"room_at_risk":       seen(func(st *admin.ClusterStatus) { st.Members[0].Node.Room, st.Members[1].Node.Room = "east", "east" }),
 		"upgrade_unfinished": seen(func(st *admin.ClusterStatus) { st.Members[1].Node.Version = "v0.0.9" }),

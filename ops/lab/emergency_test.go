@@ -278,6 +278,58 @@ func TestEmergency_MemoryErrors(t *testing.T) {
 	r.steady(healthy.node.Index)
 }
 
+// TestEmergency_LostDataFolders follows the alarm about a data folder that is moved, then about one that is
+// emptied, and then about all three.
+func TestEmergency_LostDataFolders(t *testing.T) {
+	r := newRig(t, Options{}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)}})
+	n1, n2, n3 := r.at(1), r.at(2), r.at(3)
+	n1.types(addReservation)
+	r.holding(r.load.Add(load.Group{Clients: 10}), 10)
+	before := r.holders(1)
+	const empty, passphrase = "find data -mindepth 1 -delete", "echo a long passphrase >secret\n"
+
+	t.Log("A folder is moved, and moved back.")
+	n2.types("mv data moved")
+	n1.sees("dhcpctl check cluster", `CRITICAL.*data folder.* n2`)
+	n2.types("mv moved data")
+	n1.sees("dhcpctl check cluster", `^[A-Z ]*OK`)
+
+	t.Log("The folder of the leader is emptied.")
+	if r.leader() != 2 {
+		n1.types("dhcpctl cluster transfer n2")
+	}
+	n2.types(empty)
+	advice := n1.sees("dhcpctl doctor", `→ (do not stop the node.*)`)
+	backup := n1.finds(advice, `(dhcpctl backup create .*?) \(`)
+	if page := n1.page("dhcpctl backup create"); page != backup+"\n" {
+		t.Errorf("doctor says %q, and the page %q", backup, page)
+	}
+	n2.types(passphrase + backup)
+	n1.types("dhcpctl cluster transfer n1")
+	token := n1.types(n1.finds(advice, `(dhcpctl cluster remove n2)`) + "\ndhcpctl cluster token")
+	_ = n2.node.Kill() // The node may have ended by itself.
+	n2.moveDataAside()
+	n2.joins(token)
+	r.stillHas(2, before)
+	r.must(r.WaitVoters(t.Context(), 1, 3))
+	r.must(os.RemoveAll(n2.node.Data() + ".aside"))
+
+	t.Log("The folders of all nodes are emptied.")
+	all := []operator{n1, n2, n3}
+	for _, o := range all {
+		o.types(empty)
+	}
+	restore := n1.sees("dhcpctl doctor", `(port67d init --restore .*?) on one`)
+	n1.types(passphrase + backup)
+	for _, o := range all {
+		o.types("systemctl stop port67")
+		o.moveDataAside()
+	}
+	n1.types(restore + "\nsystemctl start port67")
+	n2.joins(n1.types("dhcpctl cluster token"))
+	r.stillHas(2, before)
+}
+
 // TestEmergency_SingleNode follows the advice on a node that is alone, from its first start to a damaged disk.
 func TestEmergency_SingleNode(t *testing.T) {
 	r := newRig(t, Options{Nodes: 1, Members: -1}, load.Options{Relays: []load.Relay{via("10.70.0.1", 1)}})

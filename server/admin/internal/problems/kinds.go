@@ -20,6 +20,8 @@ const (
 	// the whole cluster or in a part of the network.
 	stopsAll effect = iota
 	stopsSome
+	// losesData: such devices get addresses, but a restart would lose their leases.
+	losesData
 	// weakens: such devices get addresses, but the service is at risk or incomplete.
 	weakens
 	// sparesDevices: no such device is affected.
@@ -28,7 +30,7 @@ const (
 
 func (e effect) severity() adminv1.AlarmSeverity {
 	switch {
-	case e <= stopsSome:
+	case e <= losesData:
 		return critical
 	case e == weakens:
 		return warning
@@ -59,6 +61,7 @@ const (
 	addressShared
 	addressesShared
 	reservationBlocked
+	dataFolderLost
 	reservationBooked
 	addressesWait
 	nodeNotResponding
@@ -159,6 +162,8 @@ var alarmKinds = [...]struct {
 	reservationBlocked: {"reservation_blocked", stopsSome, "pools",
 		"Another device uses the reserved address NAME", "operations/conflicts.md#addresses-in-use",
 		"find the other device"},
+	dataFolderLost: {"data_folder_lost", losesData, "cluster", "The data folder of node NAME is gone",
+		"operations/emergency.md#a-data-folder-is-gone", lostFolderRemedy},
 	reservationBooked: {"reservation_booked", weakens, "reservations",
 		"Reserved devices in NAME have other addresses",
 		"operations/reservations.md#a-reserved-device-has-another-address",

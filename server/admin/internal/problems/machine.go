@@ -24,6 +24,13 @@ import (
 
 const freeRemedy = "free some space, enlarge the disk, or set a smaller history.size in the node file"
 
+const lostFolderRemedy = "do not stop the node. First write a passphrase into the file secret, and run " +
+	"dhcpctl backup create port67.backup --passphrase-file secret (without a quorum, add --stale). If the " +
+	"folder was moved, move it back. Otherwise, if another node has its folder, replace this node: run " +
+	"dhcpctl cluster remove NAME and dhcpctl cluster token there, stop this node, move the rest of its data " +
+	"aside, and join with the token. If no node has its folder, stop all nodes, move the rest of their data " +
+	"aside, run port67d init --restore port67.backup --passphrase-file secret on one, and let the others join"
+
 // ownAlarms returns the alarms that only this node can raise. reports describes its unserved clients.
 func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) raised {
 	alarms, self := raised{}, fi.SelfName()
@@ -45,6 +52,7 @@ func (fi *Finder) ownAlarms(st *api.ClusterStatus, reports []unservedReport) rai
 	}
 	fi.addForeign(alarms, self)
 	fi.addDisk(alarms, st, self)
+	addLostFolder(alarms, st, self)
 	fi.addOutputs(alarms, self)
 	if fi.Describe != nil {
 		x := fi.Describe()
@@ -124,6 +132,20 @@ func (fi *Finder) addDisk(alarms raised, st *api.ClusterStatus, self string) {
 			Text:    "new clients get no address, because too few nodes have enough disk space; renewals continue",
 		}))
 	}
+}
+
+// addLostFolder adds the alarm about a data folder that was emptied or moved while this node was running.
+func addLostFolder(alarms raised, st *api.ClusterStatus, self string) {
+	if st.LostFolder == "" {
+		return
+	}
+	const text = "was emptied or moved, so the node loses its data when it stops: create a backup first"
+	alarms.add(dataFolderLost.of(self, &Alarm{
+		Subject: "data folder of " + self,
+		Text:    "it " + text,
+		Details: "the data folder " + st.LostFolder + " of node " + self + " " + text,
+		Node:    self,
+	}))
 }
 
 // addInterfaces adds the alarms about the interfaces of this node, which x describes.

@@ -17,9 +17,14 @@ func verdictOf(list []*Alarm) (worst adminv1.AlarmSeverity, verdict string) {
 	for _, a := range list {
 		worst = max(worst, weight(a))
 	}
+	stopsDevices := func(a *Alarm) bool {
+		return weight(a) >= critical && alarmKinds[kindOf(a)].effect != losesData
+	}
 	switch {
-	case worst >= adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL:
+	case slices.ContainsFunc(list, stopsDevices):
 		return worst, "devices get no address, or a wrong one"
+	case worst >= critical:
+		return worst, "a node would lose its data at a restart"
 	case worst == adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING:
 		return worst, "the service is at risk, or incomplete"
 	case slices.ContainsFunc(list, func(a *Alarm) bool { return a.GetMute() != nil }):

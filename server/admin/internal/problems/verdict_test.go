@@ -7,6 +7,19 @@ import (
 	"port67/server/admin/internal/api"
 )
 
+// A lost data folder is critical, but the verdict must not claim that devices get no address.
+func TestVerdict_OfALostDataFolder(t *testing.T) {
+	lost := dataFolderLost.of("n1", &Alarm{})
+	for want, list := range map[string][]*Alarm{
+		"a node would lose its data at a restart": {lost, noMargin.of("", &Alarm{})},
+		"devices get no address, or a wrong one":  {lost, quorumLost.of("", &Alarm{})},
+	} {
+		if severity, got := verdictOf(list); got != want || severity != critical {
+			t.Errorf("got %v, %q, want a critical %q", severity, got, want)
+		}
+	}
+}
+
 // The margin names a failure that clients would notice, but not a failure whose effect is only unproven.
 func TestMarginWith(t *testing.T) {
 	for want, loss := range map[string]*adminv1.Loss{
