@@ -6,7 +6,8 @@ import "port67/server"
 func (m *Metrics) newNames(r server.Reader) {
 	m.queries = m.counters("dns_questions_total",
 		"DNS queries for client names, by response code. The code none means that the datagram was not a "+
-			"DNS message.", "rcode")
+			"DNS message. The codes queue_full and too_long count queries that a node without a quorum has "+
+			"dropped.", "rcode")
 	m.transfers = m.counters("dns_transfers_total",
 		"Zone transfers requested by secondary servers, by result: done, slow (the server did not read "+
 			"the zone in time), broken (the server closed the connection) or busy (other transfers were running "+
@@ -31,7 +32,7 @@ func (m *Metrics) NamesWaiting(zone string, count int) {
 	m.waiting.WithLabelValues(zone).Set(float64(count))
 }
 
-// Asked counts a DNS query by its response code.
+// Asked counts a DNS query by its response code, or by the reason why it was dropped.
 func (m *Metrics) Asked(rcode string) { m.queries.WithLabelValues(rcode).Inc() }
 
 // Transferred counts a zone transfer to a secondary server by its result.

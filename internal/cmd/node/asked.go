@@ -80,6 +80,8 @@ func (n *Node) newNames() *dns.Listener {
 			}, false
 		},
 		Transferred: n.counts.Transferred,
+		Outdated:    func() bool { return !n.cluster.InTouch() },
+		Dropped:     n.counts.Asked,
 		Wanted:      n.hasNames, Log: n.log,
 		Opened: func(err error) { n.closed.Note("DNS names", err) },
 		Addresses: func() []netip.Addr {

@@ -48,6 +48,11 @@ type Options struct {
 	Answers func(message []byte, from netip.Addr) (replies iter.Seq[[]byte], whole bool)
 	// Transferred counts zone transfers by result. It may be nil.
 	Transferred func(result string)
+	// Outdated reports whether other nodes may have newer names. UDP queries then wait: see late.go. It may be
+	// nil.
+	Outdated func() bool
+	// Dropped counts the queries that could not wait, by reason. It may be nil.
+	Dropped func(reason string)
 	// Opened is told at each look why a port cannot be opened, or nil. It may be nil.
 	Opened func(error)
 	// Wanted reports whether there are names to serve.
@@ -75,6 +80,12 @@ func New(o Options) *Listener {
 	o.Patience = cmp.Or(o.Patience, timeoutDefault)
 	if o.Transferred == nil {
 		o.Transferred = func(string) {}
+	}
+	if o.Outdated == nil {
+		o.Outdated = func() bool { return false }
+	}
+	if o.Dropped == nil {
+		o.Dropped = func(string) {}
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -155,7 +166,9 @@ func (l *Listener) listen(ctx context.Context, at netip.AddrPort) (*sockets, err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	s := &sockets{udp: udp, tcp: tcp, stop: stop}
-	s.all.Go(func() { l.datagrams(udp) })
+	waiting := make(chan query, waitingMax)
+	s.all.Go(func() { l.datagrams(udp, waiting) })
+	s.all.Go(func() { l.answerLate(ctx, udp, waiting) })
 	s.all.Go(func() { l.connections(ctx, s) })
 	return s, nil
 }
@@ -167,8 +180,8 @@ func (s *sockets) close() {
 	s.all.Wait()
 }
 
-// datagrams answers UDP queries until the socket is closed.
-func (l *Listener) datagrams(conn *net.UDPConn) {
+// datagrams answers UDP queries until the socket is closed. An outdated node adds them to waiting instead.
+func (l *Listener) datagrams(conn *net.UDPConn, waiting chan<- query) {
 	b := make([]byte, messageMax)
 	for {
 		n, from, err := conn.ReadFromUDPAddrPort(b)
@@ -178,9 +191,18 @@ func (l *Listener) datagrams(conn *net.UDPConn) {
 		if err != nil {
 			continue // An earlier reply could not be delivered.
 		}
-		if reply := l.opt.Answer(b[:n], from.Addr()); reply != nil {
-			_, _ = conn.WriteToUDPAddrPort(reply, from) // The resolver retries if the reply is lost.
+		if l.opt.Outdated() {
+			l.postpone(waiting, b[:n], from)
+			continue
 		}
+		l.answer(conn, b[:n], from)
+	}
+}
+
+// answer sends the reply to a UDP query.
+func (l *Listener) answer(conn *net.UDPConn, message []byte, from netip.AddrPort) {
+	if reply := l.opt.Answer(message, from.Addr()); reply != nil {
+		_, _ = conn.WriteToUDPAddrPort(reply, from) // The resolver retries if the reply is lost.
 	}
 }
 
