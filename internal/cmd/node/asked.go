@@ -80,7 +80,7 @@ func (n *Node) newNames() *dns.Listener {
 			}, false
 		},
 		Transferred: n.counts.Transferred,
-		Outdated:    func() bool { return !n.cluster.InTouch() },
+		Outdated:    n.answerMayBeOutdated,
 		Dropped:     n.counts.Asked,
 		Wanted:      n.hasNames, Log: n.log,
 		Opened: func(err error) { n.closed.Note("DNS names", err) },
@@ -92,6 +92,12 @@ func (n *Node) newNames() *dns.Listener {
 			return own
 		},
 	})
+}
+
+// answerMayBeOutdated reports whether other nodes may have a newer answer to a query. Inner reverse names do
+// not depend on leases, and a resolver asks for up to ten of them in one lookup, so their delays would add up.
+func (n *Node) answerMayBeOutdated(message []byte) bool {
+	return !n.cluster.InTouch() && !zones.AsksForInnerName(message)
 }
 
 // asksForZone reports whether a message is answered with a zone transfer.

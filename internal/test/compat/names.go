@@ -17,6 +17,7 @@ func newNames() map[string]string {
 		"port67/storage/membership.Status.LostFolder":     "the admin API may not import package disk",
 		"port67/server/listen/dns.Options.Outdated":       "only the listener can send a reply later",
 		"port67/server/listen/dns.Options.Dropped":        "the listener does not know the metrics",
+		"port67/server/names/zones.AsksForInnerName":      "only this package parses queries",
 		"port67/storage.RestoreWait":                      "it runs the private code of the recovery",
 		"port67/storage.ClosedBy":                         "it runs the private code of the recovery",
 	}

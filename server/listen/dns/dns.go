@@ -48,9 +48,9 @@ type Options struct {
 	Answers func(message []byte, from netip.Addr) (replies iter.Seq[[]byte], whole bool)
 	// Transferred counts zone transfers by result. It may be nil.
 	Transferred func(result string)
-	// Outdated reports whether other nodes may have newer names. UDP queries then wait: see late.go. It may be
-	// nil.
-	Outdated func() bool
+	// Outdated reports whether other nodes may have a newer answer to a UDP query. The query then waits: see
+	// late.go. It may be nil.
+	Outdated func(message []byte) bool
 	// Dropped counts the queries that could not wait, by reason. It may be nil.
 	Dropped func(reason string)
 	// Opened is told at each look why a port cannot be opened, or nil. It may be nil.
@@ -82,7 +82,7 @@ func New(o Options) *Listener {
 		o.Transferred = func(string) {}
 	}
 	if o.Outdated == nil {
-		o.Outdated = func() bool { return false }
+		o.Outdated = func([]byte) bool { return false }
 	}
 	if o.Dropped == nil {
 		o.Dropped = func(string) {}
@@ -191,7 +191,7 @@ func (l *Listener) datagrams(conn *net.UDPConn, waiting chan<- query) {
 		if err != nil {
 			continue // An earlier reply could not be delivered.
 		}
-		if l.opt.Outdated() {
+		if l.opt.Outdated(b[:n]) {
 			l.postpone(waiting, b[:n], from)
 			continue
 		}

@@ -56,15 +56,15 @@ func (l *Listener) answerLate(ctx context.Context, conn *net.UDPConn, waiting <-
 		case <-ctx.Done():
 			return
 		case q := <-waiting:
-			l.awaitCurrent(ctx, q.due)
+			l.awaitCurrent(ctx, q)
 			l.answer(conn, q.message, q.from)
 		}
 	}
 }
 
-// awaitCurrent returns when the node is no longer outdated, at the time due, or when ctx ends.
-func (l *Listener) awaitCurrent(ctx context.Context, due time.Time) {
-	for ctx.Err() == nil && time.Now().Before(due) && l.opt.Outdated() {
-		time.Sleep(min(recheckEvery, time.Until(due)))
+// awaitCurrent returns when the node is no longer outdated, when q is due, or when ctx ends.
+func (l *Listener) awaitCurrent(ctx context.Context, q query) {
+	for ctx.Err() == nil && time.Now().Before(q.due) && l.opt.Outdated(q.message) {
+		time.Sleep(min(recheckEvery, time.Until(q.due)))
 	}
 }

@@ -16,7 +16,7 @@ func TestListener_OutdatedAnswersLate(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
 	l := New(Options{
-		Outdated: func() bool { return true },
+		Outdated: func([]byte) bool { return true },
 		Answer: func(message []byte, _ netip.Addr) []byte {
 			return fmt.Appendf(nil, "%s waited: %t", message, time.Since(began) >= lateBy)
 		},
@@ -57,7 +57,7 @@ func TestListener_WaitEnds(t *testing.T) {
 			began := time.Now()
 			waits := make(chan time.Duration)
 			l := New(Options{
-				Outdated: func() bool { return time.Since(began) < c.outdatedFor },
+				Outdated: func([]byte) bool { return time.Since(began) < c.outdatedFor },
 				Answer: func([]byte, netip.Addr) []byte {
 					waits <- time.Since(began)
 					return nil

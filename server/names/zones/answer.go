@@ -136,6 +136,16 @@ func Answer(v storage.View, message []byte, from netip.Addr, udp bool) []byte {
 	return packed(&r.reply, r.size, udp)
 }
 
+// AsksForInnerName reports whether a message asks for a reverse name that is not that of a single address.
+func AsksForInnerName(message []byte) bool {
+	r := read(message)
+	if r == nil || len(r.reply.Questions) == 0 {
+		return false
+	}
+	_, whole, ok := config.ParseReverseName(textOf(r.reply.Questions[0].Name))
+	return ok && !whole
+}
+
 // Code returns the mnemonic of a reply's response code, or "none" if there is no reply.
 func Code(reply []byte) string {
 	words := map[byte]string{
