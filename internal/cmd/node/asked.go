@@ -95,7 +95,7 @@ func (n *Node) newNames() *dns.Listener {
 }
 
 // answerMayBeOutdated reports whether other nodes may have a newer answer to a query. Inner reverse names do
-// not depend on leases, and a resolver asks for up to ten of them in one lookup, so their delays would add up.
+// not depend on leases, and a resolver asks for up to ten of them in one lookup, so delays would add up.
 func (n *Node) answerMayBeOutdated(message []byte) bool {
 	return !n.cluster.InTouch() && !zones.AsksForInnerName(message)
 }
