@@ -38,6 +38,11 @@
   path: '^/out/11$'
   optional: true
 
+# Additions to lists
+- why: The doctor also says how long a restore would close the pools. This finding changes no exit code.
+  path: '/findings/restore$'
+  optional: true
+
 # The clock
 - why: Kea's lifetime of a stored lease includes the time for which the copy was stopped.
   question: '^kea[46] lease'
@@ -71,7 +76,7 @@
   part: '.+'
   optional: true
 - why: The node samples the usage of pools at fixed times of the day.
-  path: '/(samples/\d+(/\w+)?|forecast/observed)$'
+  path: '/(samples/\d+(/\w+)?|forecast/observed|OBSERVED)$'
   part: '.+'
   optional: true
 
