@@ -13,13 +13,17 @@ func newNames() map[string]string {
 	return map[string]string{
 		"port67/storage/config.Compiled.Ceilings":         "only this package knows the inheritance",
 		"port67/storage/config.Compiled.CoveringPrefixes": "the warning and the recovery must agree",
-		"port67/storage/disk.Folder.Lost":                 "only this package knows the files of the log",
-		"port67/storage/membership.Status.LostFolder":     "the admin API may not import package disk",
-		"port67/server/listen/dns.Options.Outdated":       "only the listener can send a reply later",
-		"port67/server/listen/dns.Options.Dropped":        "the listener does not know the metrics",
-		"port67/server/names/zones.AsksForInnerName":      "only this package parses queries",
 		"port67/storage.RestoreWait":                      "it runs the private code of the recovery",
 		"port67/storage.ClosedBy":                         "it runs the private code of the recovery",
+
+		"port67/storage/disk.Folder.Lost":              "only this package knows the files of the log",
+		"port67/storage/membership.Status.LostFolder":  "the admin API may not import package disk",
+		"port67/cluster.Status.LostFolder":             "the type is an alias of membership.Status",
+		"port67/server/admin.ClusterStatus.LostFolder": "the type is an alias of membership.Status",
+
+		"port67/server/listen/dns.Options.Outdated":  "only the listener can send a reply later",
+		"port67/server/listen/dns.Options.Dropped":   "the listener does not know the metrics",
+		"port67/server/names/zones.AsksForInnerName": "only this package parses queries",
 	}
 }
 
