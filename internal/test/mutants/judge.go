@@ -95,6 +95,8 @@ func (p *programs) judge(ctx context.Context, m mutant, seeds uint64) mutantResu
 		f.broke, f.world = string(seen[2]), string(seen[1])
 	case failed != nil:
 		f.broke, f.world = string(failed[1]), "tests"
+	case m.tests[0] != "" && strings.Contains(string(out), "--- FAIL: "): // Its name has no guarantee.
+		f.broke, f.world = "a test", "tests"
 	case errors.As(err, &ended) && ended.ExitCode() == exitBroken:
 		f.world, f.broke, _ = strings.Cut(string(out), " ")
 		f.broke, _, _ = strings.Cut(strings.TrimSpace(f.broke), ":")
