@@ -212,6 +212,7 @@ func (r *drawnRun) granted(c *drawnClient, a netip.Addr, bits uint8, told lease.
 		k.uplink = uplinkOf(k.unit, sub.Pools[0].Uplink)
 	}
 	r.excuse(k, reserved)
+	r.excuseMove(k)
 	for _, other := range r.held {
 		if k.conflicts(other) {
 			r.fail(k.origin+" overlaps "+other.origin, "%v, and %v", k, other)
@@ -255,6 +256,20 @@ func (r *drawnRun) excuse(k *heldLease, reserved *config.CompiledReservation) {
 	if k.until <= r.requested[k.unit] {
 		k.until = min(k.until, k.from.Add(settings.LeaseDefault))
 	}
+}
+
+// excuseMove applies the exception for early-reuse to one-lease-per-client, which releases the leases that
+// the client of k has in other subnets.
+func (r *drawnRun) excuseMove(k *heldLease) {
+	sub, _ := r.s.config.SubnetOf(k.unit.Addr())
+	if !sub.Link.Identity.OneLease {
+		return
+	}
+	r.held = slices.DeleteFunc(r.held, func(o *heldLease) bool {
+		left, ok := r.s.config.SubnetOf(o.unit.Addr())
+		return ok && left != sub && o.card == k.card && o.kind == k.kind &&
+			left.EarlyReuse && left.Link.Identity.OneLease
+	})
 }
 
 // sendStranger removes all reservations and guards from a copy of the state. A stranger then asks for the
