@@ -23,6 +23,7 @@ type record struct {
 	began    time.Time
 	exchange answering.Exchange
 	turn     turn.Verdict      // of the first decision
+	lone     lonePeers         // if the node had no quorum at the first decision
 	result   storage.Result    // on which the reply is based
 	given    [2]lastseen.Lease // in the reply
 	bootFile bool              // the reply names a boot file
@@ -41,7 +42,6 @@ type diagnosis struct {
 	clones     *exchange.Clones
 	sightings  sightings
 	foreign    foreignTable
-	rival      rivalSigns
 	omissions  omissionTable
 	waiting    waiting.Table
 }
@@ -57,7 +57,7 @@ func (s *diagnosis) observe4(b *buffers4) {
 	s.remember4(b)
 	r := s.notePath(&b.record)
 	s.waiting.Read4(&r, q, d)
-	s.noteRival(b.exchange.Client, accepts4(q), b.outcome, b.in.Heard)
+	s.noteRival(&b.record, d.Path.Link, accepts4(q))
 	s.noteOmitted(b)
 	s.overhearNamed(b)
 }
@@ -70,7 +70,7 @@ func (s *diagnosis) observe6(b *buffers6) {
 	s.remember6(b)
 	r := s.notePath(&b.record)
 	s.waiting.Read6(&r, q, d, b.noPrefix)
-	s.noteRival(b.exchange.Client, q.Type == dhcp6.Request, b.outcome, b.in.Heard)
+	s.noteRival(&b.record, d.Path.Link, q.Type == dhcp6.Request)
 }
 
 // notePath records the reply for its path, and returns the record for the table of waiting devices.

@@ -52,6 +52,7 @@ func (s *Server) double(x *explanation.Explanation, of answering.Exchange) *Serv
 	})
 	double.trace, double.classes, double.balancer = &x.Trace, s.classes, s.balancer
 	double.lone, double.loneClasses = s.lone, s.loneClasses
+	double.rival = s.rival
 	double.offers, double.peers, double.probes = s.offers.Copy(), s.peers.Copy(of, r), s.probes.copied(r, r)
 	return double
 }

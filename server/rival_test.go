@@ -14,6 +14,12 @@ type quorum struct {
 
 func (q *quorum) InTouch() bool { return q.has }
 
+func endOf(client uint64, o outcome.Outcome, heard time.Time) *record {
+	r := record{in: Datagram{Heard: heard}, outcome: o}
+	r.exchange.Client = client
+	return &r
+}
+
 func TestServedElsewhere_P1(t *testing.T) {
 	type message struct {
 		after   time.Duration
@@ -41,13 +47,13 @@ func TestServedElsewhere_P1(t *testing.T) {
 		s := New(Options{Timekeeper: q})
 		for _, m := range c.messages {
 			at = at.Add(m.after)
-			s.noteRival(67, m.accepts, m.ends, at)
+			s.noteRival(endOf(67, m.ends, at), "floor", m.accepts)
 		}
 		if got := s.ServedElsewhere(); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 		q.has = true
-		if s.noteRival(68, false, outcome.Offered, at); s.ServedElsewhere() {
+		if s.noteRival(endOf(68, outcome.Offered, at), "floor", false); s.ServedElsewhere() {
 			t.Errorf("%s: the sign outlasts the return of the quorum", name)
 		}
 	}

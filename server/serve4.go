@@ -128,6 +128,9 @@ func (s *Server) decide4(b *buffers4, waited bool) {
 		Peers:      s.peers,
 		Trace:      s.trace,
 	}
+	if !self.InTouch {
+		self.Peers = s.peersWithoutQuorum(&b.record, waited)
+	}
 	self.Upper, self.Anchored = s.time.Upper()
 	if s.probes.port != nil {
 		self.Probes = s.probes

@@ -114,6 +114,9 @@ func (s *Server) decide6(b *buffers6, waited, offerOnly bool) {
 		Node: s.self, Exchange: b.exchange, InTouch: s.time.InTouch(), Leader: s.time.Leader(),
 		Waited: waited, CannotBoot: s.cannotBoot(), Peers: s.peers, OfferOnly: offerOnly,
 	}
+	if !self.InTouch {
+		self.Peers = s.peersWithoutQuorum(&b.record, waited)
+	}
 	self.Upper, self.Anchored = s.time.Upper()
 	for range offerTries {
 		now := s.clock.Now()

@@ -221,6 +221,7 @@ type common struct {
 
 	offers    *exchange.Offers
 	peers     *exchange.Peers
+	rival     *rivalSigns
 	overrides overrideTable
 	warnings  warnings.Limiter
 }
@@ -243,6 +244,7 @@ func New(o Options) *Server {
 		clock: o.Clock, log: o.Logger, changes: o.Changes, boot: o.Boot,
 		offers: exchange.NewOffers(limit(o.OffersMax, 65_536)),
 		peers:  exchange.NewPeers(limit(o.MessagesMax, 65_536), o.Clock),
+		rival:  &rivalSigns{},
 	}
 	s := &Server{
 		common: c,

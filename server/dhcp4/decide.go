@@ -97,6 +97,9 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 		return Decision{Silence: o, Sender: Sender{Key: key}}
 	}
 	d := c.decide()
+	if c.holdsBack(&d) {
+		d = noAnswer(outcome.OutOfTouch)
+	}
 	if c.missesSelection(q, d.Silence) {
 		d.Silence = outcome.UntrustedRelay
 		c.Path = answering.Path{}

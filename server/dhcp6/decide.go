@@ -64,6 +64,9 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 			d = c.decide()
 			d.propose()
 		}
+		if c.holdsBack(&d, &facts) {
+			d = noAnswer(outcome.OutOfTouch)
+		}
 		if last := verdict.Why == turn.NoQuorum; !last || d.Reply != 0 {
 			d.Turn, d.Ahead, d.Last = verdict, verdict.Ahead, last
 		}

@@ -1,0 +1,35 @@
+package turn
+
+import "time"
+
+// RetryMax is the longest pause between two attempts of a client that boots (RFC 2131 §4.1), or between the
+// first two attempts of a DHCPv6 client.
+const RetryMax = 64 * time.Second
+
+// Signs is implemented by the answering.Peers of a node without a quorum.
+type Signs interface {
+	// ServedElsewhere reports whether other nodes have recently granted a lease on link. This is a guess
+	// (design/cut-off.md#dhcp).
+	ServedElsewhere(link string) bool
+}
+
+// ServedElsewhere reports whether this node has no quorum, and has a sign that others serve the client's
+// link.
+func (f *Facts) ServedElsewhere() bool {
+	s, ok := f.Peers.(Signs)
+	return ok && s.ServedElsewhere(f.Path.Link)
+}
+
+// FirstAttempt reports whether other nodes may have received the message, and nothing shows that the client
+// has asked them in vain. The client repeats its message within pauseMax.
+func (f *Facts) FirstAttempt(pauseMax time.Duration) bool {
+	if f.Private || f.Named == f.Node || f.Trying >= Patience {
+		return false
+	}
+	p := f.previous()
+	if !p.SameKind {
+		offeredHere := p.Answered && p.Age <= RetryMax // Only a client that repeats gets such an offer.
+		return !offeredHere
+	}
+	return p.Age < anewAfter || p.Age > pauseMax
+}

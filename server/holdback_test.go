@@ -1,0 +1,270 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/insomniacslk/dhcp/dhcpv6"
+
+	"port67/internal/storage/alone"
+	"port67/server/outcome"
+	"port67/storage"
+	"port67/storage/lease"
+)
+
+// twoFloors books exactly one lease time. Client 1 has a reservation.
+const twoFloors = `
+lease: {default: 1h}
+booking: {factor: 1}
+subnets:
+  - prefix: 10.67.0.0/24
+    service-address: 10.67.0.67
+    reservations: [{hardware: "02:67:00:00:00:01", address: 10.67.0.200}]
+    pools: [10.67.0.100-10.67.0.150]
+  - prefix: 10.68.0.0/24
+    pools: [10.68.0.100-10.68.0.150]
+`
+
+// The messages of client 1. Like most real clients, it counts the seconds of a rebind from its first renewal.
+const (
+	renews   = "REQUEST xid=10 ciaddr=10.67.0.200 src=10.67.0.200 dst=10.67.0.2"
+	rebinds  = "REQUEST xid=11 secs=900 ciaddr=10.67.0.200 src=10.67.0.200"
+	reboots  = "REQUEST xid=12 ip=10.67.0.200"
+	seeksOne = "DISCOVER xid=13"
+	selects  = "REQUEST xid=13 ip=10.67.0.200 sid=10.67.0.67"
+)
+
+// loneScene is a scene in which client 1 has its address, and the node then loses its peers.
+type loneScene struct {
+	*scene
+	copy *alone.Copy
+}
+
+func newLoneScene(t *testing.T, text string) *loneScene {
+	s := &loneScene{scene: newScene(t, "dhcp.yaml", []byte(text))}
+	s.unexplained = true
+	s.server.lone = s
+	if s.answer(seeksOne) == "none" || s.answer(selects) == "none" {
+		t.Fatalf("client 1 gets no lease: %v", s.ended)
+	}
+	s.touch = false
+	s.quorum = storage.ErrNoLeader
+	s.copy = alone.Build(s.State, "n1", s.Index, func(func(uint64, storage.Entry) bool) {})
+	return s
+}
+
+func (s *loneScene) Alone() *alone.Copy       { return s.copy }
+func (s *loneScene) GrantedAlone(lease.Lease) {}
+
+// answer delivers a message, and returns the type of the reply, or "none".
+func (s *loneScene) answer(line string) string {
+	s.hear(strings.Fields(line))
+	if s.sent == nil {
+		return "none"
+	}
+	return strings.Fields(describeReply(s.sent))[0]
+}
+
+// overhear lets a new client accept an offer of node n2. via is empty for the node's own link.
+func (s *loneScene) overhear(client int, via string) {
+	s.answer(fmt.Sprint("DISCOVER xid=1 client=", client, via))
+	s.answer(fmt.Sprint("REQUEST xid=1 sid=10.67.0.3 ip=10.67.0.120 client=", client, via))
+}
+
+// attempts sends the messages with a pause before each, and returns the types of the replies.
+func (s *loneScene) attempts(pause time.Duration, lines ...string) string {
+	var replies []string
+	for _, line := range lines {
+		s.pass(pause)
+		replies = append(replies, s.answer(line))
+	}
+	return strings.Join(replies, " ")
+}
+
+func TestServe4_P10_ASignHoldsBackShortAnswers(t *testing.T) {
+	const seconds, minutes = 4 * time.Second, 3 * time.Minute
+	for name, c := range map[string]struct {
+		pause         time.Duration
+		messages      []string
+		without, with string
+	}{
+		"renewals":            {seconds, []string{renews, renews}, "ACK ACK", "none none"},
+		"quick rebinds":       {time.Second, []string{rebinds, rebinds}, "ACK ACK", "none ACK"},
+		"slow rebinds":        {minutes, []string{rebinds, rebinds}, "ACK ACK", "none ACK"},
+		"a reboot":            {seconds, []string{reboots, reboots}, "ACK ACK", "none ACK"},
+		"two reboots":         {minutes, []string{reboots, reboots}, "ACK ACK", "none none"},
+		"a reboot heard late": {seconds, []string{reboots + " secs=4"}, "ACK", "ACK"},
+		"the offer of others": {seconds, []string{seeksOne, selects, selects}, "none ACK ACK", "none none ACK"},
+		"its own offer":       {seconds, []string{seeksOne, seeksOne, selects}, "none OFFER ACK", "none OFFER ACK"},
+		"it is chosen":        {seconds, []string{"REQUEST ip=10.67.0.200 sid=10.67.0.2"}, "ACK", "ACK"},
+	} {
+		for sign, want := range map[bool]string{false: c.without, true: c.with} {
+			s := newLoneScene(t, twoFloors)
+			if sign {
+				s.overhear(2, "")
+			}
+			s.pass(50 * time.Minute)
+			if got := s.attempts(c.pause, c.messages...); got != want {
+				t.Errorf("%s, sign %v: got %q, want %q", name, sign, got, want)
+			}
+		}
+	}
+}
+
+func TestServe4_P10_WhenASignCounts(t *testing.T) {
+	long := strings.Replace(twoFloors, "1h", "8h", 1)
+	for name, c := range map[string]struct {
+		story func(s *loneScene)
+		want  string
+	}{
+		"after 20 s":      {func(s *loneScene) { s.overhear(2, ""); s.pass(20 * time.Second) }, "none"},
+		"not sooner":      {func(s *loneScene) { s.overhear(2, ""); s.pass(18 * time.Second) }, "ACK"},
+		"for an hour":     {func(s *loneScene) { s.overhear(2, ""); s.pass(59 * time.Minute) }, "none"},
+		"not longer":      {func(s *loneScene) { s.overhear(2, ""); s.pass(time.Hour) }, "ACK"},
+		"not for another": {func(s *loneScene) { s.overhear(2, " giaddr=10.68.0.1"); s.pass(time.Minute) }, "ACK"},
+		"the same client gives a new one": {func(s *loneScene) {
+			for range 3 {
+				s.overhear(2, "")
+				s.pass(40 * time.Minute)
+			}
+		}, "none"},
+		"a busy link leaves room for it": {func(s *loneScene) {
+			for client := range 3000 {
+				s.overhear(3, fmt.Sprintf(" giaddr=10.68.0.1 cid=00%08x", client))
+				s.clock.now = s.clock.now.Add(20 * time.Millisecond)
+			}
+			s.overhear(2, "")
+			s.pass(time.Minute)
+		}, "none"},
+		"not after a quorum": {func(s *loneScene) {
+			s.overhear(2, "")
+			s.pass(time.Minute)
+			s.touch = true
+			s.answer("DISCOVER client=3")
+			s.touch = false
+		}, "ACK"},
+	} {
+		s := newLoneScene(t, long)
+		s.pass(5 * time.Hour)
+		c.story(s)
+		if got := s.answer(renews); got != c.want {
+			t.Errorf("%s: the renewal gets %s (%v), want %s", name, got, s.ended, c.want)
+		}
+	}
+}
+
+func TestServe4_P10_ASignHoldsBackNoLongAnswer(t *testing.T) {
+	s := newLoneScene(t, twoFloors)
+	s.overhear(2, "")
+	if got := s.attempts(9*time.Minute, renews, rebinds, seeksOne, renews); got != "ACK ACK none none" {
+		t.Errorf("got %q, want answers only in the first half of the booking", got)
+	}
+	if got := s.explainedOutcome(renews); got != outcome.OutOfTouch {
+		t.Errorf("the renewal is explained as %v", got)
+	}
+}
+
+func (s *loneScene) explainedOutcome(line string) outcome.Outcome {
+	payload, in := parseScript(s.t, strings.Fields(line))
+	return s.server.Explain4(s.t.Context(), Datagram{Payload: payload, Ingress: in, Heard: s.clock.now}).Outcome
+}
+
+// A lease under without-quorum is never booked, so it would keep the device away from the majority for good.
+func TestServe4_P10_ASignSendsReservedDevicesToTheMajority(t *testing.T) {
+	for _, c := range []struct{ usual, alone, want string }{
+		{"1h", "10m", "none none ACK"},
+		{"10m", "10m", "none none ACK"},
+		{"1h", "5m", "none ACK ACK"}, // A client that waits for a minute could not repeat its rebind.
+	} {
+		text := strings.Replace(twoFloors, "1h", c.usual, 1)
+		text = strings.Replace(text, "    service",
+			"    without-quorum: {reservations: on, lease: "+c.alone+"}\n    service", 1)
+		s := newLoneScene(t, text)
+		s.pass(2 * time.Hour)
+		if s.answer(renews); s.ended != outcome.ServedAlone {
+			t.Fatalf("%+v: without a sign, the renewal ends as %v", c, s.ended)
+		}
+		s.overhear(2, "")
+		if got := s.attempts(time.Minute, renews, rebinds, rebinds); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+// leaderless is a site whose proposals fail at once.
+type leaderless struct{ *site }
+
+func (leaderless) Propose(context.Context, storage.Command) (storage.Result, error) {
+	return storage.Result{}, storage.ErrNoLeader
+}
+
+// loseLeaderAt returns the clock of a server that is out of touch.
+func (s *site6) loseLeaderAt(now time.Time) *stubClock {
+	lone := outOfTouch{cutOff{s.site}}
+	clock := &stubClock{now: now}
+	s.server = New(Options{
+		Self: "n1", Cluster: "test", Reader: s, Proposer: leaderless{s.site}, Timekeeper: lone, Notifier: s,
+		Sender6: s, Observer: s, Clock: clock, Logger: slog.New(slog.DiscardHandler),
+	})
+	return clock
+}
+
+func TestServe6_P10_ASignHoldsBackShortAnswers(t *testing.T) {
+	const (
+		renew, rebind    = dhcpv6.MessageTypeRenew, dhcpv6.MessageTypeRebind
+		solicit, request = dhcpv6.MessageTypeSolicit, dhcpv6.MessageTypeRequest
+	)
+	for name, c := range map[string]struct {
+		booked        time.Duration
+		unicast       bool
+		messages      []dhcpv6.MessageType
+		without, with string
+	}{
+		"renewals":            {20 * time.Minute, false, []dhcpv6.MessageType{renew, renew}, "++", "-+"},
+		"unicast renewals":    {20 * time.Minute, true, []dhcpv6.MessageType{renew, renew}, "++", "--"},
+		"rebinds":             {20 * time.Minute, false, []dhcpv6.MessageType{rebind, rebind}, "++", "-+"},
+		"the offer of others": {20 * time.Minute, false, []dhcpv6.MessageType{solicit, request, request}, "-++", "--+"},
+		"its own offer":       {20 * time.Minute, false, []dhcpv6.MessageType{solicit, solicit, request}, "-++", "-++"},
+		"a long booking":      {40 * time.Minute, false, []dhcpv6.MessageType{solicit, request}, "-+", "-+"},
+	} {
+		for kind, ia := range map[string]func(byte, ...string) dhcpv6.Option{"address": na, "prefix": pd} {
+			for sign, want := range map[bool]string{false: c.without, true: c.with} {
+				s := newSite6(t, "unicast: answer"+floor6)
+				had, server := s.bind(1, ia(1))
+				s.alone.Pass(2*time.Hour - c.booked)
+				clock := s.loseLeaderAt(s.Now())
+				answer := func(m *dhcpv6.Message) string {
+					s.sent = nil
+					s.server.Serve6(t.Context(), Datagram{Payload: m.ToBytes(), Ingress: s.in, Heard: clock.now})
+					return map[bool]string{true: "+", false: "-"}[s.sent != nil]
+				}
+				if sign {
+					answer(message(solicit, 2, ia(1)))
+					answer(message(request, 2, server, ia(1)))
+				}
+				clock.now = clock.now.Add(time.Minute)
+				if c.unicast {
+					s.in.Src = netip.MustParseAddrPort("[2001:db8:67::77]:546")
+					s.in.Dst = netip.MustParseAddr("2001:db8:67::2")
+				}
+				got := ""
+				for _, kind := range c.messages {
+					m := message(kind, 1, ia(1, had...))
+					if kind == renew || kind == request {
+						m.AddOption(server)
+					}
+					got += answer(m)
+					clock.now = clock.now.Add(time.Second)
+				}
+				if got != want {
+					t.Errorf("%s, %s, sign %v: got %q, want %q", name, kind, sign, got, want)
+				}
+			}
+		}
+	}
+}
