@@ -144,6 +144,7 @@ func (s lossStory) play(t *testing.T, seed uint64, omitted map[string]bool) *dra
 		r.edit(2, 4)
 	}
 	if s.restore || s.takeOver {
+		r.checkForecast()
 		r.lose(s)
 		r.sendStranger()
 	}
@@ -159,6 +160,15 @@ func (s lossStory) play(t *testing.T, seed uint64, omitted map[string]bool) *dra
 		r.fail("the state is inconsistent", "%v", err)
 	}
 	return r
+}
+
+// checkForecast fails if the forecast blames a recovery before the first one. It then does not know the cause
+// of a wait.
+func (r *drawnRun) checkForecast() {
+	forecast := RestoreWait(func(read func(View)) { read(ViewOf(r.s)) })
+	if strings.Contains(forecast, "an earlier recovery") {
+		r.fail("the forecast names a wrong cause", "%s", forecast)
+	}
 }
 
 func (r *drawnRun) apply(after lease.Seconds, c Command) Result {

@@ -52,7 +52,7 @@ type leaseFingerprint struct {
 }
 
 // WatchLeases streams changes to leases until the caller disconnects. It uses only the entries that this node
-// applies, and contacts no other node.
+// applies, so it needs no quorum.
 func (s *Service) WatchLeases(req *adminv1.WatchLeasesRequest,
 	stream grpc.ServerStreamingServer[adminv1.WatchLeasesResponse],
 ) error {
