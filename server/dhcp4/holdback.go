@@ -1,8 +1,6 @@
 package dhcp4
 
 import (
-	"time"
-
 	"port67/internal/server/turn"
 	"port67/server/timers"
 	"port67/storage"
@@ -33,7 +31,7 @@ func (c *chooser) holdsBack(d *Decision) bool {
 		}
 		f.Trying = 0 // Most clients count from their first renewal.
 		// A client waits for half of the time that it has left, so the rest of its booking exceeds the pause.
-		return f.FirstAttempt(2 * time.Duration(told) * time.Second)
+		return f.FirstAttempt(2 * told)
 	}
 	return f.FirstAttempt(turn.RetryMax)
 }

@@ -10,6 +10,7 @@
 //	link.go relay.go                 the client's link, and whether its relay agent is trusted
 //	responder.go                     which node answers first
 //	alone.go                         the answers of a node that serves reservations alone
+//	holdback.go                      the short answers that a node without a quorum leaves to others
 //	discover.go without.go           which address is offered, or what is sent instead
 //	request.go deny.go               REQUEST, and when a client gets a NAK
 //	leaving.go                       DECLINE, RELEASE and INFORM

@@ -8,6 +8,7 @@
 //	decision.go decide.go              what a Decision is, and the steps that all messages share
 //	query.go client.go link.go         a client's message, its identity, and its link
 //	solicit.go renew.go leaving.go     the decision about each IA
+//	holdback.go                        the short answers that a node without a quorum leaves to others
 //	reply.go options.go message.go     the reply
 //	template.go                        the values for its templates
 //

@@ -1,10 +1,10 @@
 package turn
 
-import "time"
+import "port67/storage/lease"
 
 // RetryMax is the longest pause between two attempts of a client that boots (RFC 2131 §4.1), or between the
 // first two attempts of a DHCPv6 client.
-const RetryMax = 64 * time.Second
+const RetryMax lease.Seconds = 64
 
 // Signs is implemented by the answering.Peers of a node without a quorum.
 type Signs interface {
@@ -22,14 +22,14 @@ func (f *Facts) ServedElsewhere() bool {
 
 // FirstAttempt reports whether other nodes may have received the message, and nothing shows that the client
 // has asked them in vain. The client repeats its message within pauseMax.
-func (f *Facts) FirstAttempt(pauseMax time.Duration) bool {
+func (f *Facts) FirstAttempt(pauseMax lease.Seconds) bool {
 	if f.Private || f.Named == f.Node || f.Trying >= Patience {
 		return false
 	}
 	p := f.previous()
 	if !p.SameKind {
-		offeredHere := p.Answered && p.Age <= RetryMax // Only a client that repeats gets such an offer.
+		offeredHere := p.Answered && p.Age <= duration(RetryMax) // Only a client that repeats gets such an offer.
 		return !offeredHere
 	}
-	return p.Age < anewAfter || p.Age > pauseMax
+	return p.Age < anewAfter || p.Age > duration(pauseMax)
 }
