@@ -203,65 +203,78 @@ func (leaderless) Propose(context.Context, storage.Command) (storage.Result, err
 	return storage.Result{}, storage.ErrNoLeader
 }
 
-// loseLeaderAt returns the clock of a server that is out of touch.
-func (s *site6) loseLeaderAt(now time.Time) *stubClock {
-	lone := outOfTouch{cutOff{s.site}}
-	clock := &stubClock{now: now}
+// loneSite6 is a site6 on which client 1 has one lease, and whose node then loses its peers.
+type loneSite6 struct {
+	*site6
+	clock    *stubClock
+	ia       dhcpv6.Option // with the lease
+	serverID dhcpv6.Option
+}
+
+// newLoneSite6 returns a site on which booked is left of the booking of an IA of one kind.
+func newLoneSite6(t *testing.T, kind func(byte, ...string) dhcpv6.Option, booked time.Duration) *loneSite6 {
+	s := &loneSite6{site6: newSite6(t, "unicast: answer"+floor6)}
+	had, serverID := s.bind(1, kind(1))
+	s.ia = kind(1, had...)
+	s.serverID = serverID
+	s.alone.Pass(2*time.Hour - booked)
+	s.clock = &stubClock{now: s.Now()}
 	s.server = New(Options{
-		Self: "n1", Cluster: "test", Reader: s, Proposer: leaderless{s.site}, Timekeeper: lone, Notifier: s,
-		Sender6: s, Observer: s, Clock: clock, Logger: slog.New(slog.DiscardHandler),
+		Self: "n1", Cluster: "test", Reader: s, Proposer: leaderless{s.site}, Timekeeper: outOfTouch{cutOff{s.site}},
+		Notifier: s, Sender6: s, Observer: s, Clock: s.clock, Logger: slog.New(slog.DiscardHandler),
 	})
-	return clock
+	return s
+}
+
+// attempts sends messages of a client with a pause before each. It returns + for each reply, and - for
+// silence.
+func (s *loneSite6) attempts(client byte, pause time.Duration, kinds ...dhcpv6.MessageType) (replies string) {
+	for _, kind := range kinds {
+		m := message(kind, client, s.ia)
+		if kind == dhcpv6.MessageTypeRenew || kind == dhcpv6.MessageTypeRequest {
+			m.AddOption(s.serverID)
+		}
+		s.clock.now = s.clock.now.Add(pause)
+		s.sent = nil
+		s.server.Serve6(s.t.Context(), Datagram{Payload: m.ToBytes(), Ingress: s.in, Heard: s.clock.now})
+		replies += map[bool]string{true: "+", false: "-"}[s.sent != nil]
+	}
+	return replies
 }
 
 func TestServe6_P10_ASignHoldsBackShortAnswers(t *testing.T) {
+	type messages = []dhcpv6.MessageType
 	const (
 		renew, rebind    = dhcpv6.MessageTypeRenew, dhcpv6.MessageTypeRebind
 		solicit, request = dhcpv6.MessageTypeSolicit, dhcpv6.MessageTypeRequest
+		short, long      = 20 * time.Minute, 40 * time.Minute
 	)
 	for name, c := range map[string]struct {
-		booked        time.Duration
+		booked, pause time.Duration
 		unicast       bool
-		messages      []dhcpv6.MessageType
+		messages      messages
 		without, with string
 	}{
-		"renewals":            {20 * time.Minute, false, []dhcpv6.MessageType{renew, renew}, "++", "-+"},
-		"unicast renewals":    {20 * time.Minute, true, []dhcpv6.MessageType{renew, renew}, "++", "--"},
-		"rebinds":             {20 * time.Minute, false, []dhcpv6.MessageType{rebind, rebind}, "++", "-+"},
-		"the offer of others": {20 * time.Minute, false, []dhcpv6.MessageType{solicit, request, request}, "-++", "--+"},
-		"its own offer":       {20 * time.Minute, false, []dhcpv6.MessageType{solicit, solicit, request}, "-++", "-++"},
-		"a long booking":      {40 * time.Minute, false, []dhcpv6.MessageType{solicit, request}, "-+", "-+"},
+		"a renewal":           {short, 11 * time.Second, false, messages{renew, renew}, "++", "-+"},
+		"two renewals":        {short, 30 * time.Second, false, messages{renew, renew}, "++", "--"},
+		"a unicast renewal":   {short, 11 * time.Second, true, messages{renew, renew}, "++", "--"},
+		"a rebind":            {short, 11 * time.Second, false, messages{rebind, rebind}, "++", "-+"},
+		"the offer of others": {short, time.Second, false, messages{solicit, request, request}, "-++", "--+"},
+		"its own offer":       {short, time.Second, false, messages{solicit, solicit, request}, "-++", "-++"},
+		"a long booking":      {long, time.Second, false, messages{solicit, request}, "-+", "-+"},
 	} {
 		for kind, ia := range map[string]func(byte, ...string) dhcpv6.Option{"address": na, "prefix": pd} {
 			for sign, want := range map[bool]string{false: c.without, true: c.with} {
-				s := newSite6(t, "unicast: answer"+floor6)
-				had, server := s.bind(1, ia(1))
-				s.alone.Pass(2*time.Hour - c.booked)
-				clock := s.loseLeaderAt(s.Now())
-				answer := func(m *dhcpv6.Message) string {
-					s.sent = nil
-					s.server.Serve6(t.Context(), Datagram{Payload: m.ToBytes(), Ingress: s.in, Heard: clock.now})
-					return map[bool]string{true: "+", false: "-"}[s.sent != nil]
-				}
+				s := newLoneSite6(t, ia, c.booked)
 				if sign {
-					answer(message(solicit, 2, ia(1)))
-					answer(message(request, 2, server, ia(1)))
+					s.attempts(2, 0, solicit, request)
 				}
-				clock.now = clock.now.Add(time.Minute)
+				s.clock.now = s.clock.now.Add(time.Minute)
 				if c.unicast {
 					s.in.Src = netip.MustParseAddrPort("[2001:db8:67::77]:546")
 					s.in.Dst = netip.MustParseAddr("2001:db8:67::2")
 				}
-				got := ""
-				for _, kind := range c.messages {
-					m := message(kind, 1, ia(1, had...))
-					if kind == renew || kind == request {
-						m.AddOption(server)
-					}
-					got += answer(m)
-					clock.now = clock.now.Add(time.Second)
-				}
-				if got != want {
+				if got := s.attempts(1, c.pause, c.messages...); got != want {
 					t.Errorf("%s, %s, sign %v: got %q, want %q", name, kind, sign, got, want)
 				}
 			}

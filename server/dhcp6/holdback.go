@@ -5,7 +5,12 @@ import (
 
 	"port67/internal/server/turn"
 	"port67/storage"
+	"port67/storage/lease"
 )
+
+// firstPauseMax exceeds the time after which a client first repeats a message (RFC 9915 §7.6). A later
+// message of the same type without an elapsed time begins a new exchange.
+const firstPauseMax lease.Seconds = 15
 
 // holdsBack reports whether a node without a quorum leaves the client to the other nodes, instead of sending
 // a REPLY with a short lease (design/cut-off.md#dhcp).
@@ -16,7 +21,7 @@ func (c *chooser) holdsBack(d *Decision, f *turn.Facts) bool {
 	if c.Private {
 		return c.query.Type == Renew
 	}
-	return c.query.Elapsed() < repeatsAfter && f.FirstAttempt(turn.RetryMax)
+	return c.query.Elapsed() < repeatsAfter && f.FirstAttempt(firstPauseMax)
 }
 
 // short reports whether an IA gets a lease with at most half of its lease time.

@@ -2,8 +2,7 @@ package turn
 
 import "port67/storage/lease"
 
-// RetryMax is the longest pause between two attempts of a client that boots (RFC 2131 §4.1), or between the
-// first two attempts of a DHCPv6 client.
+// RetryMax is the longest pause between two attempts of a client that boots (RFC 2131 §4.1).
 const RetryMax lease.Seconds = 64
 
 // Signs is implemented by the answering.Peers of a node without a quorum.
