@@ -28,6 +28,7 @@ import (
 
 	"port67/client/internal/dial"
 	"port67/internal/certs"
+	"port67/internal/client/quorum"
 )
 
 // Options specify how to reach a cluster: through the socket of the local node, or over the network.
@@ -37,6 +38,11 @@ type Options struct {
 
 	// Servers are the admin.listen addresses of nodes, each as HOST:PORT. The first server that answers is used
 	// until its connection breaks. Then the list is tried again from the start.
+	//
+	// If that server has no quorum and another one has, calls go to the other server, and streams that watch
+	// end with the code Unavailable, so that the caller resumes there. A change is never sent twice. Stale
+	// reads, TakeOver, and calls about the answering node, such as Explain, do not move. To address one node
+	// with all calls, list only that node.
 	Servers []string
 	// CA is the cluster's CA certificate in PEM format.
 	CA []byte
@@ -51,6 +57,25 @@ const messageLenMax = 64 << 20
 
 // Dial returns a connection to the cluster that o describes. It does not block: the first call connects.
 func Dial(o Options, more ...grpc.DialOption) (*grpc.ClientConn, error) {
+	options, err := o.dialOptions()
+	if err != nil {
+		return nil, err
+	}
+	more = slices.Clone(more)
+	preference := quorum.Prefer(quorum.Options{
+		Servers: o.Servers,
+		Stays:   quorum.AboutOneNode(),
+		Dial: func(server string) (*grpc.ClientConn, error) {
+			one := o
+			one.Servers = []string{server}
+			return Dial(one, more...)
+		},
+	})
+	return grpc.NewClient("passthrough:///"+certs.NodeServerName, slices.Concat(options, more, preference)...)
+}
+
+// dialOptions returns the options for a connection to the socket, or to the first server that answers.
+func (o *Options) dialOptions() ([]grpc.DialOption, error) {
 	creds, dialer := insecure.NewCredentials(), func(ctx context.Context, _ string) (net.Conn, error) {
 		var d net.Dialer
 		return d.DialContext(ctx, "unix", o.Socket)
@@ -79,9 +104,8 @@ func Dial(o Options, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 			options = append(options, grpc.WithPerRPCCredentials(bearer(o.Token)))
 		}
 	}
-	options = append(options, grpc.WithTransportCredentials(creds), grpc.WithContextDialer(dialer),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageLenMax)))
-	return grpc.NewClient("passthrough:///"+certs.NodeServerName, append(options, more...)...)
+	return append(options, grpc.WithTransportCredentials(creds), grpc.WithContextDialer(dialer),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageLenMax))), nil
 }
 
 // check validates the options for a network connection.

@@ -3,18 +3,24 @@
 package client_test
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
 
 	"port67/client"
 	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/storage"
 )
 
 // serve starts the API of a node with a few subnets, and returns its socket and TCP address.
@@ -67,6 +73,50 @@ func TestDial(t *testing.T) {
 		if err := conn.Close(); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// A program reads from a node with a quorum, but a stale read stays with the first node. The program's
+// interceptors see only its own calls.
+func TestDial_PrefersAQuorum(t *testing.T) {
+	authority := admintest.NewAuthority(t)
+	node := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
+	own := authority.Named(t, "port67://"+admintest.ClusterID+"/admin/ada")
+	_, _, file := authority.Files(t, own)
+	ca, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	minority := fixture.Sample(t)
+	minority.Lose(storage.ErrNoLeader)
+	cutOff := admintest.Serve(t, admin.Options{
+		Cluster: minority, Listen: "127.0.0.1:0",
+		Identity: func() (tls.Certificate, *x509.CertPool, error) { return node, authority.Pool(), nil },
+	}).Addr().String()
+	_, healthy := serve(t, authority, node)
+	var seen atomic.Int32
+	count := func(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn,
+		next grpc.UnaryInvoker, opts ...grpc.CallOption,
+	) error {
+		seen.Add(1)
+		return next(ctx, method, req, reply, conn, opts...)
+	}
+	conn, err := client.Dial(client.Options{Servers: []string{cutOff, healthy}, CA: ca, Certificate: &own},
+		grpc.WithChainUnaryInterceptor(count))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	for stale, want := range map[bool]string{false: healthy, true: cutOff} {
+		var from peer.Peer
+		_, err := adminv1.NewSubnetServiceClient(conn).ListSubnets(t.Context(),
+			&adminv1.ListSubnetsRequest{Stale: stale}, grpc.Peer(&from))
+		if err != nil || from.Addr.String() != want {
+			t.Errorf("stale %t: %v from %v, want an answer from %s", stale, err, from.Addr, want)
+		}
+	}
+	if n := seen.Load(); n != 2 {
+		t.Errorf("the interceptor has seen %d calls, want 2", n)
 	}
 }
 

@@ -79,21 +79,14 @@ programs.`,
 
 // check sets up c as a monitoring check without arguments.
 func (t *tool) check(c *cobra.Command, run func(*cobra.Command) (checkResult, error)) *cobra.Command {
-	attempt := func(c *cobra.Command) checkResult {
-		out, err := run(c)
-		if err != nil {
-			return t.errorResult(err)
-		}
-		return out
-	}
 	c.Args = cobra.ArbitraryArgs
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := exactly()(c, args); err != nil {
 			return t.printResult(unknownResult(err))
 		}
-		out := attempt(c)
-		if (out.level == levelCritical || out.level == levelUnknown) && t.switchToMajority(c.Context()) {
-			out = attempt(c)
+		out, err := run(c)
+		if err != nil {
+			out = t.errorResult(err)
 		}
 		return t.printResult(out)
 	}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,6 +48,7 @@ type link struct {
 	key      string
 	ca       string
 	token    string // file with a token, instead of cert and key
+	bearer   bearer // reads that file; set by the first connection
 	context  string // name of the context that supplied some of the settings; empty if none did
 	notLinux bool   // no node can run on this machine
 	// dialErr is the error of the last connection attempt, and trustErr is the last certificate error of either
@@ -66,7 +68,7 @@ func (l *link) flags(f *pflag.FlagSet, getenv func(string) string) {
 	}
 	f.StringVar(&l.socket, "socket", socket, "local socket of the node on this machine (DHCPCTL_SOCKET)")
 	f.StringSliceVar(&l.servers, "server", servers,
-		"HOST:PORT of one or more nodes, tried in order, instead of the socket (DHCPCTL_SERVER)")
+		"HOST:PORT of one or more nodes, instead of the socket; the first with a quorum is used (DHCPCTL_SERVER)")
 	f.StringVar(&l.cert, "cert", getenv("DHCPCTL_CERT"),
 		"client certificate, for --server (DHCPCTL_CERT)")
 	f.StringVar(&l.key, "key", getenv("DHCPCTL_KEY"), "private key of the client certificate (DHCPCTL_KEY)")
@@ -92,13 +94,13 @@ func (t *tool) dial(c *cobra.Command) (*grpc.ClientConn, error) {
 	if err := t.link.checkServers(c); err != nil {
 		return nil, err
 	}
-	conn, err := t.link.connect()
+	conn, err := t.link.connect(t.preference(c)...)
 	t.conn = conn
 	return conn, err
 }
 
 // connect returns a connection with the settings of l. The first RPC establishes it.
-func (l *link) connect() (*grpc.ClientConn, error) {
+func (l *link) connect(more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds, dialer, options := insecure.NewCredentials(), l.dialSocket, []grpc.DialOption{}
 	if len(l.servers) > 0 {
 		conf, err := l.tlsConfig()
@@ -114,12 +116,16 @@ func (l *link) connect() (*grpc.ClientConn, error) {
 		}
 		creds, dialer = &recordingCredentials{credentials.NewTLS(conf), l}, l.dialServers
 		if l.token != "" {
-			options = append(options, grpc.WithPerRPCCredentials(bearer(l.token)))
+			if l.bearer == nil {
+				l.bearer = newBearer(l.token)
+			}
+			options = append(options, grpc.WithPerRPCCredentials(l.bearer))
 		}
 	}
-	return grpc.NewClient("passthrough:///port67", append(options, grpc.WithTransportCredentials(creds),
-		grpc.WithContextDialer(dialer), grpc.WithUserAgent("dhcpctl/"+version()),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageLenMax)))...)
+	options = append(options, grpc.WithTransportCredentials(creds), grpc.WithContextDialer(dialer),
+		grpc.WithUserAgent("dhcpctl/"+version()),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageLenMax)))
+	return grpc.NewClient("passthrough:///port67", append(options, more...)...)
 }
 
 // to returns a link to another node, with the same certificate or token.
@@ -140,6 +146,7 @@ func (l *link) to(n *adminv1.Node) (*link, error) {
 func (l *link) at(server string) *link {
 	return &link{
 		servers: []string{server}, cert: l.cert, key: l.key, ca: l.ca, token: l.token, context: l.context,
+		bearer: l.bearer,
 	}
 }
 
@@ -182,12 +189,22 @@ func (t *tool) deadline(c *cobra.Command, def time.Duration) (context.Context, c
 	return context.WithTimeout(ctx, def)
 }
 
-// bearer is the path of a file with a token that is sent with each call.
-type bearer string
+// bearer reads the token that is sent with each call.
+type bearer func() ([]byte, error)
+
+// newBearer returns the bearer for a file. A regular file is read for each call, because its token may be
+// replaced while a command runs. A pipe can be read only once.
+func newBearer(file string) bearer {
+	read := func() ([]byte, error) { return os.ReadFile(file) }
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+		return sync.OnceValues(read)
+	}
+	return read
+}
 
 // GetRequestMetadata implements credentials.PerRPCCredentials.
 func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
-	token, err := os.ReadFile(string(b))
+	token, err := b()
 	if err != nil {
 		return nil, status.Errorf(codes.Unauthenticated, "token: %v", err)
 	}

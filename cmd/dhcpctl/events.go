@@ -45,10 +45,10 @@ func (t *tool) eventsCommand() *cobra.Command {
 per line, until you press Ctrl-C. -o json prints one object per line, for other
 programs.
 
-If the node fails, dhcpctl continues with another node from --server without missing an
-event. To resume after you have stopped the command, give the position of the last event
-with --after; -o wide and -o json show positions. If the node no longer stores all
-events since that position, dhcpctl reports this.`,
+If the node fails or is cut off, dhcpctl continues with another node from --server without
+missing an event. To resume after you have stopped the command, give the position of the
+last event with --after; -o wide and -o json show positions. If the node no longer stores
+all events since that position, dhcpctl reports this.`,
 		Example: `  dhcpctl events
   dhcpctl events --kind node,config,alarm
   dhcpctl events --after 4711.0@86400 -o json | jq -r .text`,

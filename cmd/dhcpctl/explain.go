@@ -85,7 +85,7 @@ client that accepts an offer.`,
 		},
 	}
 	d.flags(c)
-	return renamed(c, map[string]string{"asked": "requested-address"})
+	return aboutOneNode(renamed(c, map[string]string{"asked": "requested-address"}))
 }
 
 // flags adds the flags that describe a message and its path.

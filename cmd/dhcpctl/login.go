@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -23,6 +24,7 @@ import (
 	"port67/client"
 	"port67/client/contexts"
 	"port67/internal/certs"
+	"port67/internal/client/quorum"
 	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 )
@@ -89,7 +91,7 @@ node can be reached, the token is still deleted, and the exit code is not 0.`,
 				return t.report(&adminv1.LogoutResponse{}, "already logged out of context %s", name)
 			}
 			t.link.take(&file.Contexts[file.Find(name)], func(string, string) bool { return false })
-			if t.conn, err = t.link.connect(); err == nil {
+			if t.conn, err = t.link.connect(t.preference(c)...); err == nil {
 				_, err = call(t, c, waitDefault, adminv1.NewAccessServiceClient, adminv1.AccessServiceClient.Logout,
 					&adminv1.LogoutRequest{})
 			}
@@ -104,6 +106,10 @@ node can be reached, the token is still deleted, and the exit code is not 0.`,
 		},
 	}
 }
+
+// otherLoginsWait is the time that a login spends at the other servers, after a node without a quorum has
+// refused it. Without any majority, the refusal is reported that much later.
+const otherLoginsWait = 2 * time.Second
 
 const fingerprintCommand = "openssl x509 -in /var/lib/port67/ca.crt -noout -fingerprint -sha256"
 
@@ -133,7 +139,7 @@ func (l *login) run(addresses string) error {
 		return err
 	}
 	l.link.take(&l.saved, func(string, string) bool { return false })
-	if l.conn, err = l.link.connect(); err != nil {
+	if l.conn, err = l.link.connect(l.preference(l.c)...); err != nil {
 		return err
 	}
 	me, err := call(l.tool, l.c, waitDefault, adminv1.NewAccessServiceClient, adminv1.AccessServiceClient.WhoAmI,
@@ -327,16 +333,33 @@ func (l *login) withPassword(conf *tls.Config) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	req := &adminv1.LoginRequest{Name: l.user, Password: password}
+	ctx, cancel := l.deadline(l.c, waitDefault)
+	defer cancel()
+	token, err := l.link.logIn(ctx, conf, req)
+	if !quorum.IsMissing(err) {
+		return token, err
+	}
+	// Without a token, only a login shows whether a node has a quorum.
+	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), otherLoginsWait)
+	defer cancel()
+	for _, server := range l.link.servers[1:] {
+		token, other := l.link.at(server).logIn(ctx, conf, req)
+		if other == nil || status.Code(other) != codes.Unavailable && ctx.Err() == nil {
+			return token, other
+		}
+	}
+	return "", err
+}
+
+// logIn sends a login to the first server that answers, and returns the token.
+func (l *link) logIn(ctx context.Context, conf *tls.Config, req *adminv1.LoginRequest) (string, error) {
 	conn, err := grpc.NewClient("passthrough:///"+certs.NodeServerName,
-		grpc.WithTransportCredentials(credentials.NewTLS(conf)),
-		grpc.WithContextDialer(l.link.dialServers))
+		grpc.WithTransportCredentials(credentials.NewTLS(conf)), grpc.WithContextDialer(l.dialServers))
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	ctx, cancel := l.deadline(l.c, waitDefault)
-	defer cancel()
-	resp, err := adminv1.NewAccessServiceClient(conn).Login(ctx,
-		&adminv1.LoginRequest{Name: l.user, Password: password})
+	resp, err := adminv1.NewAccessServiceClient(conn).Login(ctx, req)
 	return resp.GetToken(), err
 }

@@ -1,55 +1,33 @@
 package main
 
 import (
-	"context"
-	"slices"
-	"sync"
-	"time"
-
+	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	adminv1 "port67/proto/admin/v1"
+	"port67/internal/client/quorum"
 )
 
-// majorityWait is the time for which a check looks for a node with a quorum. Monitoring systems usually end a
-// check after ten seconds.
-const majorityWait = 3 * time.Second
+// oneNode is the annotation of a command that is about the node to which dhcpctl is connected.
+const oneNode = "one-node"
 
-// switchToMajority connects to another of the given servers, if that server has a quorum and the current one
-// has none. A node that is starting or cut off cannot judge the cluster. It reports whether it has switched.
-func (t *tool) switchToMajority(ctx context.Context) bool {
-	if t.conn == nil || len(t.link.servers) < 2 {
-		return false
-	}
-	conns := []*grpc.ClientConn{t.conn}
-	for _, server := range t.link.servers {
-		if conn, err := t.link.at(server).connect(); err == nil {
-			conns = append(conns, conn)
-		}
-	}
+// aboutOneNode marks a command that uses the first server that answers, with or without a quorum. If the
+// command accepts an argument, that argument names the node, and any server can answer.
+func aboutOneNode(c *cobra.Command) *cobra.Command { return annotate(c, oneNode) }
 
-	chosen := max(0, slices.Index(haveQuorum(ctx, conns), true))
-	for i, conn := range conns {
-		if i != chosen {
-			_ = conn.Close() // No call is running.
-		}
-	}
-	t.conn = conns[chosen]
-	return chosen > 0
+// staysWithFirst reports whether a command line uses the first server that answers.
+func (t *tool) staysWithFirst(c *cobra.Command) bool {
+	return t.stale || c.Flags().Changed("node") || c.Annotations[oneNode] != "" && c.Flags().NArg() == 0
 }
 
-// haveQuorum asks several nodes at the same time. A node that gives no answer has no quorum.
-func haveQuorum(ctx context.Context, conns []*grpc.ClientConn) []bool {
-	ctx, cancel := context.WithTimeout(ctx, majorityWait)
-	defer cancel()
-	has := make([]bool, len(conns))
-	var calls sync.WaitGroup
-	for i, conn := range conns {
-		calls.Go(func() {
-			st, err := adminv1.NewClusterServiceClient(conn).GetStatus(ctx, &adminv1.GetStatusRequest{})
-			has[i] = err == nil && st.GetHasQuorum()
-		})
+// preference returns the options with which the connection of a command prefers a node with a quorum. The
+// other nodes get links of their own, so that their errors do not appear in messages about the first.
+func (t *tool) preference(c *cobra.Command) []grpc.DialOption {
+	if t.staysWithFirst(c) {
+		return nil
 	}
-	calls.Wait()
-	return has
+	l := t.link
+	return quorum.Prefer(quorum.Options{
+		Servers: l.servers,
+		Dial:    func(server string) (*grpc.ClientConn, error) { return l.at(server).connect() },
+	})
 }

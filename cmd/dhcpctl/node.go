@@ -111,7 +111,7 @@ func enumWord(e fmt.Stringer, prefix string) string {
 
 // nodeShow returns the command that shows one node.
 func (t *tool) nodeShow() *cobra.Command {
-	return &cobra.Command{
+	return aboutOneNode(&cobra.Command{
 		Use:     "show [NODE]",
 		Short:   "Show one node",
 		Long:    "Show one node by name or ID. Without NODE, show the node that dhcpctl is connected to.",
@@ -147,7 +147,7 @@ func (t *tool) nodeShow() *cobra.Command {
 				return p.print(t.out)
 			})
 		},
-	}
+	})
 }
 
 // nodeForeignServers returns the command that lists other DHCP servers.
@@ -190,7 +190,7 @@ Each node knows only its own links: ask the other nodes with --node.`,
 		},
 	}
 	c.Flags().StringVar(&node, "node", "", "ask this node (default: the node that dhcpctl is connected to)")
-	return c
+	return aboutOneNode(c)
 }
 
 // foreignStatus returns the STATUS column for another DHCP server.

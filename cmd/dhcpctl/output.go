@@ -46,8 +46,14 @@ func (t *tool) checkFlags(c *cobra.Command) error {
 const formatCSV = "csv"
 
 // tabular marks a command as supporting -o csv.
-func tabular(c *cobra.Command) *cobra.Command {
-	c.Annotations = map[string]string{formatCSV: "yes"}
+func tabular(c *cobra.Command) *cobra.Command { return annotate(c, formatCSV) }
+
+// annotate gives a command a property.
+func annotate(c *cobra.Command, property string) *cobra.Command {
+	if c.Annotations == nil {
+		c.Annotations = map[string]string{}
+	}
+	c.Annotations[property] = "yes"
 	return c
 }
 

@@ -90,7 +90,7 @@ If you cannot rule out that the absent nodes served alone before they failed, us
 		"begin a recovery in any case, because the absent nodes may have served alone")
 	c.Flags().BoolVar(&request.AfterRestart, "after-restart", false,
 		"below feature level 6: state that no lease is missing, although this node cannot prove it")
-	return c
+	return aboutOneNode(c)
 }
 
 func takeOverQuestion(r *adminv1.TakeOverResponse) string {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"port67/internal/apijson"
+	"port67/internal/client/quorum"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -31,7 +32,7 @@ func (t *tool) leaseWatch() *cobra.Command {
 one object per line. Each line shows a lease that was added, changed or removed.
 
 dhcpctl events shows more kinds of events, and continues with another node if a node
-fails.`,
+fails or is cut off. This command then ends with exit code 3.`,
 		Example: "  dhcpctl lease watch --subnet 10.67.0.0/16\n  dhcpctl lease watch -o json | jq .lease.address",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -55,6 +56,11 @@ fails.`,
 			}
 			if ctx.Err() != nil || errors.Is(err, io.EOF) {
 				return nil
+			}
+			if errors.Is(err, quorum.ErrLeft) { // A watch has no position, so it cannot continue without a gap.
+				fmt.Fprintln(t.err, "dhcpctl: the node has lost its quorum, so changes are missing: repeat the "+
+					"command to watch another node, or use dhcpctl events, which misses nothing")
+				return &doneError{exitUnreachable}
 			}
 			return err
 		},

@@ -56,7 +56,7 @@ func (port67) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider
 		Attributes: map[string]schema.Attribute{
 			"servers": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
-				Description: "HOST:PORT of one or more nodes, tried in order (DHCPCTL_SERVER, with commas).",
+				Description: "HOST:PORT of nodes. The first with a quorum is used (DHCPCTL_SERVER, with commas).",
 			},
 			"ca":         text("The CA certificate of the cluster: a path or PEM text (DHCPCTL_CA)."),
 			"token":      secret("An API token."),

@@ -287,7 +287,8 @@ var table = []row{
 	},
 
 	{"client/internal/dial", shell, nil, nil, ""},
-	{"client", shell, []string{"client/internal/dial", "internal/certs"}, []string{"google.golang.org/..."}, "for third-party Go programs"},
+	{"internal/client/quorum", shell, []string{"proto/admin/v1"}, []string{"google.golang.org/..."}, "interceptors for package client and dhcpctl"},
+	{"client", shell, []string{"client/internal/dial", "internal/certs", "internal/client/quorum"}, []string{"google.golang.org/..."}, "for third-party Go programs"},
 	{"client/contexts", shell, []string{"storage/text"}, []string{"github.com/goccy/go-yaml"}, "contexts are YAML"},
 	{
 		"internal/cmd/node", shell,
@@ -309,7 +310,7 @@ var table = []row{
 	{
 		"cmd/dhcpctl", shell,
 		[]string{"storage",
-			"internal/storage/schema", "client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/certs", "internal/handback", "internal/origin", "internal/progress", "internal/storage/survival", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
+			"internal/storage/schema", "client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/certs", "internal/client/quorum", "internal/handback", "internal/origin", "internal/progress", "internal/storage/survival", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
 			"internal/thousands", "server/classify", "internal/server/checkup", "server/findings", "server/reservationapi", "server/spreadsheet", "internal/server/sheet",
 			"ops/migration", "server/rehearsal",
 			"storage/access",
