@@ -133,14 +133,6 @@ func TestServe4_P10_WhenASignCounts(t *testing.T) {
 				s.pass(40 * time.Minute)
 			}
 		}, "none"},
-		"a busy link leaves room for it": {func(s *loneScene) {
-			for client := range 3000 {
-				s.overhear(3, fmt.Sprintf(" giaddr=10.68.0.1 cid=00%08x", client))
-				s.clock.now = s.clock.now.Add(20 * time.Millisecond)
-			}
-			s.overhear(2, "")
-			s.pass(time.Minute)
-		}, "none"},
 		"not after a quorum": {func(s *loneScene) {
 			s.overhear(2, "")
 			s.pass(time.Minute)
@@ -169,6 +161,18 @@ func TestServe4_P10_ASignHoldsBackNoLongAnswer(t *testing.T) {
 	}
 }
 
+// Without the flag of RFC 5010, a renewal through a relay agent looks like a rebind. The majority answers
+// each.
+func TestServe4_P10_TheNextRelayedRenewalIsNoRepeat(t *testing.T) {
+	s := newLoneScene(t, strings.Replace(twoFloors, "factor: 1", "factor: 2", 1))
+	s.pass(31 * time.Minute)
+	s.overhear(2, "")
+	const relayed = "REQUEST xid=20 ciaddr=10.67.0.200 giaddr=10.67.0.1"
+	if got := s.attempts(29*time.Minute+45*time.Second, relayed, relayed); got != "ACK none" {
+		t.Errorf("got %q, want only the answer that has more than half of the lease time", got)
+	}
+}
+
 func (s *loneScene) explainedOutcome(line string) outcome.Outcome {
 	payload, in := parseScript(s.t, strings.Fields(line))
 	return s.server.Explain4(s.t.Context(), Datagram{Payload: payload, Ingress: in, Heard: s.clock.now}).Outcome
@@ -176,21 +180,27 @@ func (s *loneScene) explainedOutcome(line string) outcome.Outcome {
 
 // A lease under without-quorum is never booked, so it would keep the device away from the majority for good.
 func TestServe4_P10_ASignSendsReservedDevicesToTheMajority(t *testing.T) {
-	for _, c := range []struct{ usual, alone, want string }{
-		{"1h", "10m", "none none ACK"},
-		{"10m", "10m", "none none ACK"},
-		{"1h", "5m", "none ACK ACK"}, // A client that waits for a minute could not repeat its rebind.
+	for _, c := range []struct {
+		usual, alone string
+		pause        time.Duration
+		want         string
+	}{
+		{"1h", "10m", time.Minute, "none none ACK"},
+		{"10m", "10m", time.Minute, "none none ACK"},
+		{"1h", "5m", time.Minute, "none ACK ACK"},       // A client that waits for a minute could not repeat its rebind.
+		{"4m", "10m", time.Minute, "ACK ACK ACK"},       // It would not even rebind.
+		{"8h", "9m", 19 * time.Minute, "none none ACK"}, // The client still has the long lease of the majority.
 	} {
 		text := strings.Replace(twoFloors, "1h", c.usual, 1)
 		text = strings.Replace(text, "    service",
 			"    without-quorum: {reservations: on, lease: "+c.alone+"}\n    service", 1)
 		s := newLoneScene(t, text)
-		s.pass(2 * time.Hour)
+		s.pass(9 * time.Hour)
 		if s.answer(renews); s.ended != outcome.ServedAlone {
 			t.Fatalf("%+v: without a sign, the renewal ends as %v", c, s.ended)
 		}
 		s.overhear(2, "")
-		if got := s.attempts(time.Minute, renews, rebinds, rebinds); got != c.want {
+		if got := s.attempts(c.pause, renews, rebinds, rebinds); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,26 +19,31 @@ const (
 	askAgainMax = 20 * time.Second
 )
 
-// A sign counts for its link during signLife. It is renewed only after signRefresh, so that the clients of
-// busy links leave room in the table for those of quiet links.
 const (
-	signLife    = time.Hour
-	signRefresh = 5 * time.Minute
+	// signLife is the time for which a sign counts for its link.
+	signLife = time.Hour
+	// turnedAwayFor is the time within which a client accepts an offer, if it gets one.
+	turnedAwayFor = time.Minute
+	// turnedAwayMax bounds the clients that are watched at once. A client that gives a sign stays for
+	// askAgainMax.
+	turnedAwayMax = 16_384
+	// sweepEvery is the shortest time between two walks through these clients.
+	sweepEvery = time.Second
 )
 
 // rivalSigns notices that other members grant new leases while this node has no quorum, because they are the
 // majority or have taken over. The sign is a client that this node could not serve, that then accepts an
 // offer of the cluster, and that does not ask again.
 type rivalSigns struct {
-	used atomic.Bool // clients is not empty
+	used atomic.Bool // the maps exist
 
 	mu      sync.Mutex
-	clients [256]turnedAway      // by the hash of the client
-	links   map[string]time.Time // the latest acceptance that was not followed by another attempt
+	clients map[uint64]turnedAway // by the hash of the client
+	links   map[string]time.Time  // the latest acceptance that was not followed by another attempt
+	swept   time.Time
 }
 
 type turnedAway struct {
-	client   uint64
 	link     string
 	asked    time.Time // when it was turned away
 	accepted time.Time // when it accepted an offer; zero: it has not
@@ -64,57 +68,72 @@ func (s *diagnosis) noteRival(ended *record, link string, accepts bool) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := &r.clients[client%uint64(len(r.clients))]
-	r.confirm(c, at)
-	switch {
+	r.sweep(at)
+	seeks := o == outcome.OutOfTouch && !accepts
+	switch c, known := r.clients[client]; {
 	case o != outcome.OutOfTouch && s.time.InTouch():
-		clear(r.clients[:])
-		clear(r.links)
+		r.clients, r.links = nil, nil
 		r.used.Store(false)
 	case !c.accepted.IsZero():
-		if c.client == client && at.Sub(c.accepted) > askAgainMin {
-			*c = turnedAway{}
-			if o == outcome.OutOfTouch && !accepts { // It begins again, and may accept the next offer.
-				*c = turnedAway{client: client, link: link, asked: at}
+		if at.Sub(c.accepted) > askAgainMin {
+			delete(r.clients, client)
+			if seeks { // It begins again, and may accept the next offer.
+				r.turnAway(client, link, at)
 			}
 		}
-	case at.Sub(r.links[link]) < signRefresh:
-	case o == outcome.OutOfTouch && !accepts:
-		*c = turnedAway{client: client, link: link, asked: at}
-		r.used.Store(true)
-	case c.client != client, o == outcome.Duplicate:
+	case seeks:
+		r.turnAway(client, link, at)
+	case !known, o == outcome.Duplicate:
 	case at.Before(c.asked):
 		// The exchange of an earlier message has waited for the quorum until now.
 	case accepts && o != outcome.OtherServer:
 		c.accepted = at
+		r.clients[client] = c
 	default: // It has a booking that any node may repeat, or belongs to another server.
-		*c = turnedAway{}
+		delete(r.clients, client)
 	}
 }
 
-// confirm turns c into a sign for its link, if the client has accepted an offer and has not asked again in
-// time.
-func (r *rivalSigns) confirm(c *turnedAway, now time.Time) {
-	if c.accepted.IsZero() || now.Sub(c.accepted) < askAgainMax {
-		return
-	}
-	if r.links == nil {
+// turnAway begins to watch a client, if there is room.
+func (r *rivalSigns) turnAway(client uint64, link string, at time.Time) {
+	if !r.used.Swap(true) {
+		r.clients = map[uint64]turnedAway{}
 		r.links = map[string]time.Time{}
 	}
-	if c.accepted.After(r.links[c.link]) {
-		r.links[c.link] = c.accepted
+	if _, known := r.clients[client]; known || len(r.clients) < turnedAwayMax {
+		r.clients[client] = turnedAway{link: link, asked: at}
 	}
-	*c = turnedAway{}
 }
 
-// serves reports whether a confirmed sign counts for link.
+// sweep turns each client that has accepted an offer, and has not asked again in time, into a sign for its
+// link. It forgets the clients that have accepted none.
+func (r *rivalSigns) sweep(now time.Time) {
+	// Exchanges end out of order, so only a much earlier time means that the clock was set back.
+	if since := now.Sub(r.swept); since < sweepEvery && since > -turnedAwayFor {
+		return
+	}
+	r.swept = now
+	for client, c := range r.clients {
+		switch {
+		case c.accepted.IsZero():
+			if now.Sub(c.asked).Abs() > turnedAwayFor {
+				delete(r.clients, client)
+			}
+		case now.Sub(c.accepted) >= askAgainMax:
+			if c.accepted.After(r.links[c.link]) {
+				r.links[c.link] = c.accepted
+			}
+			delete(r.clients, client)
+		}
+	}
+}
+
+// serves reports whether a sign counts for link.
 func (r *rivalSigns) serves(link string, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i := range r.clients {
-		r.confirm(&r.clients[i], now)
-	}
-	return now.Sub(r.links[link]) < signLife
+	r.sweep(now)
+	return now.Sub(r.links[link]).Abs() < signLife
 }
 
 // ServedElsewhere reports whether new clients have evidently got addresses from another member since this
@@ -123,8 +142,12 @@ func (s *Server) ServedElsewhere() bool {
 	r := s.rival
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	hasAccepted := func(c turnedAway) bool { return !c.accepted.IsZero() }
-	return len(r.links) > 0 || slices.ContainsFunc(r.clients[:], hasAccepted)
+	for _, c := range r.clients {
+		if !c.accepted.IsZero() {
+			return true
+		}
+	}
+	return len(r.links) > 0
 }
 
 // lonePeers is what a node without a quorum knows about the other nodes during one exchange.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -55,6 +56,26 @@ func TestServedElsewhere_P1(t *testing.T) {
 		q.has = true
 		if s.noteRival(endOf(68, outcome.Offered, at), "floor", false); s.ServedElsewhere() {
 			t.Errorf("%s: the sign outlasts the return of the quorum", name)
+		}
+	}
+}
+
+// A REQUEST ends after seconds, because its proposal waits for a leader. The clients that are turned away
+// meanwhile must not displace it.
+func TestServedElsewhere_OnEveryLinkOfALargeSite(t *testing.T) {
+	const links, bootsPerSecond, waitingBoots = 4000, 500, 1250
+	s := New(Options{Timekeeper: &quorum{}})
+	began := time.Unix(1e9, 0)
+	heard := func(boot int) time.Time { return began.Add(time.Duration(boot) * time.Second / bootsPerSecond) }
+	for boot := range links + waitingBoots {
+		s.noteRival(endOf(uint64(boot), outcome.OutOfTouch, heard(boot)), fmt.Sprint(boot), false)
+		if ended := boot - waitingBoots; ended >= 0 {
+			s.noteRival(endOf(uint64(ended), outcome.NoQuorum, heard(ended)), fmt.Sprint(ended), true)
+		}
+	}
+	for link := range links {
+		if !s.rival.serves(fmt.Sprint(link), began.Add(time.Minute)) {
+			t.Fatalf("link %d has no sign", link)
 		}
 	}
 }

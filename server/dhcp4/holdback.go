@@ -7,39 +7,44 @@ import (
 	"port67/storage/lease"
 )
 
-// retransmissionMin is the shortest time for which a client that renews or rebinds should wait before it
-// repeats its message (RFC 2131 §4.4.5).
-const retransmissionMin lease.Seconds = 60
+const (
+	// retransmissionMin is the shortest time for which a client that renews or rebinds should wait before it
+	// repeats its message (RFC 2131 §4.4.5).
+	retransmissionMin lease.Seconds = 60
+	// rebindableMin is the shortest lease during which a client that counts whole minutes still rebinds.
+	rebindableMin lease.Seconds = 300
+)
 
 // holdsBack reports whether a node without a quorum leaves the client to the other nodes, instead of sending
 // the short ACK of d (design/cut-off.md#dhcp).
+//
+// A short rest of a booking ends about when the client's lease ends anyway. A lease under without-quorum adds
+// time, so the client must be able to get it later if the sign is wrong.
 func (c *chooser) holdsBack(d *Decision) bool {
 	if d.Reply != ACK || !d.Answer.Booked {
 		return false
 	}
 	f := c.ownFacts()
-	if !f.ServedElsewhere() || !c.short(&d.Answer) {
+	if !f.ServedElsewhere() {
 		return false
 	}
-	told := d.Answer.Result.Told
+	told, alone := d.Answer.Result.Told, d.Answer.Alone
+	usual := c.settingsFor(c.named).LeaseTimeAt(c.query.asked(), c.use(c.named))
+	if !alone && told > usual/2 {
+		return false
+	}
 	switch c.mode {
 	case storage.Renewing:
-		return true
+		return !alone || told >= rebindableMin
 	case storage.Rebinding:
-		if d.Answer.Alone && !c.canRebindTwice(told) {
+		if alone && !c.canRebindTwice(told) {
 			return false
 		}
 		f.Trying = 0 // Most clients count from their first renewal.
-		// A client waits for half of the time that it has left, so the rest of its booking exceeds the pause.
-		return f.FirstAttempt(2 * told)
+		// A renewal through a relay agent can look like a rebind. The next one comes after half of the lease.
+		return f.FirstAttempt(max(usual/5*2, 2*retransmissionMin))
 	}
 	return f.FirstAttempt(turn.RetryMax)
-}
-
-// short reports whether an answer has at most half of the client's lease time, or is not even booked.
-func (c *chooser) short(a *Answer) bool {
-	usual := c.settingsFor(c.named).LeaseTimeAt(c.query.asked(), c.use(c.named))
-	return a.Alone || a.Result.Told <= usual/2
 }
 
 // canRebindTwice reports whether a lease of told seconds leaves the client the time to repeat its rebind.
