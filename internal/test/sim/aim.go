@@ -17,6 +17,7 @@ type aim struct {
 	pool    int           // the addresses on each link; by default, there are fewer than clients
 	nodes   []int         // the sizes of the cluster; by default, it has three nodes
 	pace    time.Duration // the mean time between two faults; by default, 8 s
+	lasts   time.Duration // by default, 5 minutes
 	ipv6    bool          // most worlds have DHCPv6 machines; by default, few do
 	lease   lease.Seconds // the minimum lease time
 	// weights replaces what the devices do, and set changes what else was drawn. Both are optional.
@@ -25,7 +26,15 @@ type aim struct {
 }
 
 var aims = map[string]aim{
-	plainAim: {}, // Its story decides everything.
+	plainAim:    {}, // Its story decides everything.
+	plainCutAim: {},
+	"long-cuts": {
+		faults:  []string{"long cut", "long cut", "false sign", "false sign", "false sign", "new configuration"},
+		pool:    6,
+		weights: &actionWeights{renews: 75, sleeps: 90, forgets: 100},
+		set:     func(c *cluster) { c.paced, c.pace = true, 4 },
+		pace:    20 * time.Second, lasts: 15 * time.Minute, ipv6: true, lease: 150,
+	},
 	"settings": {
 		faults:  []string{"new configuration", "new configuration", "partition", "lease released by an operator"},
 		weights: &actionWeights{hurries: 50, sleeps: 55, forgets: 60, leaves: 100},
@@ -149,7 +158,8 @@ func (o *Options) sizeForAim(w *world) {
 		o.Nodes = cmp.Or(o.Nodes, sizes[w.chance.IntN(len(sizes))])
 	}
 	o.Nodes, o.Devices = cmp.Or(o.Nodes, 3), cmp.Or(o.Devices, aims[o.Aim].devices, 4+w.chance.IntN(5))
-	o.Pool, o.Lasts = cmp.Or(o.Pool, aims[o.Aim].pool, 1+w.chance.IntN(3)), cmp.Or(o.Lasts, 5*time.Minute)
+	o.Pool = cmp.Or(o.Pool, aims[o.Aim].pool, 1+w.chance.IntN(3))
+	o.Lasts = cmp.Or(o.Lasts, aims[o.Aim].lasts, 5*time.Minute)
 	o.faultPace = cmp.Or(aims[o.Aim].pace, 8*time.Second)
 	o.IPv4Only = !w.oneIn(4) && !aims[o.Aim].ipv6 || o.IPv4Only
 }

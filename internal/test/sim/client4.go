@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"encoding/binary"
 	"math/bits"
 	"net"
 	"net/netip"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"port67/internal/test/clients"
 	"port67/server/answering"
 )
 
@@ -65,6 +67,8 @@ type actor struct {
 	only   *node // the only node that its messages reach; nil if they reach all
 	phase  phase
 	turn   int // incremented at each change, which cancels the actions scheduled earlier
+	tries  int // the messages of its exchange so far
+	pacing clients.Pacing
 }
 
 // later schedules do, unless the actor changes its state first. span is measured by the actor's clock.
@@ -98,13 +102,13 @@ type device struct {
 	cloned  bool // another device sends the same identifier
 
 	xid    [4]byte
-	tries  int
 	began  time.Duration
 	sent   time.Duration
 	addr   netip.Addr
 	server netip.Addr
 	t1, t2 time.Duration
 	until  time.Duration
+	timers clients.Timers // of its last ACK
 	// offered is the time when it accepted the OFFER that its REQUEST answers, or 0 if it invented the offer.
 	offered time.Duration
 	terms   uint64 // the oldest configuration under which it got an offer in this exchange
@@ -159,13 +163,14 @@ func (d *device) restart(p phase) {
 	}
 	d.become(p)
 	d.tries, d.began, d.offered, d.terms = 0, d.c.w.now, 0, 1<<63
-	v := d.c.w.chance.Uint32() & 0x7fffffff
-	d.xid = [4]byte{byte(v >> 24), byte(v >> 16), byte(v >> 8), byte(v)}
+	d.newXID()
 	if p == selecting && d.asksRapid() {
 		d.c.judge.discovers(d)
 	}
 	d.transmit()
 }
+
+func (d *device) newXID() { binary.BigEndian.PutUint32(d.xid[:], d.c.w.chance.Uint32()&0x7fffffff) }
 
 // transmit sends the message of the current phase, and schedules its retransmission.
 func (d *device) transmit() {
@@ -302,6 +307,7 @@ func (a *actor) carryFrame(n *node, payload []byte, src netip.AddrPort, dst neti
 	if a.only != nil && a.only != n {
 		return
 	}
+	a.c.uses.asks(a, n)
 	a.c.net.pass(outside, n.index, func() {
 		in := n.ingress()
 		in.Src, in.Dst, in.Hardware = src, dst, hardware
@@ -382,8 +388,9 @@ func (d *device) take(addr, server netip.Addr, m *dhcpv4.DHCPv4) {
 		told = forever // The lease is infinite.
 	}
 	d.addr, d.server = addr, server
+	d.timers = clients.TimersOf(m)
 	d.until = from + span(told)
-	d.t1, d.t2 = from+span(m.IPAddressRenewalTime(told/2)), from+span(m.IPAddressRebindingTime(told/8*7))
+	d.t1, d.t2 = from+span(d.timers.T1), from+span(d.timers.T2)
 	d.c.w.note("d%-4d has %v for %v from %v", d.id, addr, told, server)
 	d.c.uses.held(d)
 	d.become(bound)
@@ -409,7 +416,7 @@ func (d *device) live() {
 	case d.c.swaps && (n%4 == 0 || n >= d.c.weights.declines):
 		d.later(d.c.w.between(0, max(time.Second, d.t1-now)), d.swap)
 	case n < d.c.weights.renews:
-		d.later(max(0, d.t1-now), func() { d.restart(renewing) })
+		d.renewOnTime()
 	case n < d.c.weights.hurries:
 		d.later(d.c.w.between(0, max(time.Second, d.t1-now)), func() { d.restart(renewing) })
 	case n < d.c.weights.sleeps: // It is switched off, and later boots with its old address, maybe expired.

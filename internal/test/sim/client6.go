@@ -28,7 +28,6 @@ type machine struct {
 	quirks6
 
 	xid    dhcpv6.TransactionID // begins with the type of the message, for the judge
-	tries  int
 	began  time.Duration
 	asked  time.Duration // when it sent its last message
 	server dhcpv6.DUID
@@ -383,8 +382,8 @@ func (m *machine) take(server dhcpv6.DUID, answers []clients.IA) {
 			}
 			a.has, a.last = append(a.has, h), l.Unit
 			m.c.w.note("m%-4d has %v for %v", m.id, l.Unit, l.Valid)
-			m.c.uses.held6(a, h)
 			m.t1, m.t2 = min(m.t1, now+span(t.T1)), min(m.t2, now+span(t.T2))
+			m.c.uses.held6(a, h)
 		}
 	}
 	if taken {
@@ -405,7 +404,7 @@ func (m *machine) live() {
 	now, until, w := m.c.w.now, m.until(), m.c.w
 	switch n := w.chance.IntN(100); {
 	case n < m.c.weights.renews:
-		m.later(max(0, m.t1-now), func() { m.restart(renewing) })
+		m.renewOnTime()
 	case n < m.c.weights.hurries:
 		m.later(w.between(0, max(time.Second, m.t1-now)), func() { m.restart(renewing) })
 	case n < m.c.weights.sleeps: // It is switched off, and later boots again, in time or much too late.

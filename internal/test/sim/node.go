@@ -346,7 +346,7 @@ func (n *node) dispatch(deliver func()) error {
 	if n.c.w.oneIn(50) {
 		n.c.w.sleep(n.c.w.between(0, 200*time.Millisecond))
 	}
-	if n.c.w.oneIn(200) && !n.c.faults.over {
+	if n.c.w.oneIn(200) && !n.c.faults.over && !n.c.plain.comparesCut() {
 		return errors.New("no buffer space available")
 	}
 	n.c.net.pass(n.index, outside, deliver)

@@ -9,6 +9,8 @@ var outages = []fault{
 	{"promise moved", func(c *cluster) { c.operate(c.movePromise) }},
 	{"lease copied", (*cluster).copyLease},
 	{"clean stop", (*cluster).stopCleanly},
+	{"long cut", (*cluster).cutForLong},
+	{"false sign", (*cluster).misleadLoneNode},
 }
 
 // cutOff cuts a node off from all others, until the network heals.

@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
+	"math/bits"
 	"net/netip"
 	"runtime/debug"
 	"slices"
@@ -19,9 +21,10 @@ import (
 const plainAim = "plain"
 
 const (
-	pauseAllowance = time.Minute      // the default of the product (safety.md §2)
-	recoverWithin  = 20 * time.Second // from the end of the last fault to the last check
-	servedWithin   = 10 * time.Second // safety.md L1
+	pauseAllowance = time.Minute          // the default of the product (safety.md §2)
+	recoverWithin  = 20 * time.Second     // from the end of the last fault to the last check
+	servedWithin   = 10 * time.Second     // safety.md L1
+	plainDelay     = 2 * time.Millisecond // the longest delay of a normal message
 )
 
 // plainMessages is the size of a node's table of recent messages. No plain world fills it, and a table of the
@@ -44,6 +47,8 @@ type plainWorld struct {
 	story   *story
 	judge   promise.Judge
 	clients []*plainClient // by ID
+	cut     promise.Cut
+	lone    *node // while it has lost its peers; otherwise nil
 }
 
 // plainClient is a device or a machine of a plain world. It renews on time, and otherwise follows the story.
@@ -52,6 +57,7 @@ type plainClient struct {
 	name    string
 	restart func(phase)
 	release func()
+	mislead func(*node)
 	leases  func() []heldLease             // including those that have ended
 	granted map[netip.Prefix]time.Duration // when it last got each address
 }
@@ -66,7 +72,7 @@ func (s *story) play(o Options, words bool) (v Verdict) {
 		}
 		v = c.finish()
 		v.story, v.ACKs, v.Reuses = s, p.judge.Acks, p.judge.Reuses
-		v.Failures = append(v.Failures, p.judge.Failures...)
+		v.Failures = slices.Concat(v.Failures, p.judge.Failures, p.cut.Failures)
 		v.Entries = len(c.nodes[0].log)
 	}()
 	earlier := map[time.Duration]uint64{} // Steps at the same time must not get the same random numbers.
@@ -78,7 +84,7 @@ func (s *story) play(o Options, words bool) (v Verdict) {
 	}
 	c.w.after(end, c.faults.stop)
 	c.w.after(end+recoverWithin, p.checkService)
-	failed := func() bool { return len(p.judge.Failures)+len(c.judge.failures) > 0 }
+	failed := func() bool { return len(p.judge.Failures)+len(p.cut.Failures)+len(c.judge.failures) > 0 }
 	c.w.run(end+recoverWithin+servedWithin, failed)
 	return v
 }
@@ -87,12 +93,12 @@ func (s *story) play(o Options, words bool) (v Verdict) {
 func (s *story) build(o Options, words bool) *plainWorld {
 	w := newWorld(s.chance)
 	w.trace.words, w.trace.tell = words, o.Verbose
-	o.Aim, o.Nodes, o.Devices, o.TrailingLogs = plainAim, s.nodes, 0, 8
+	o.Aim, o.Nodes, o.Devices, o.TrailingLogs = cmp.Or(o.Aim, plainAim), s.nodes, 0, 8
 	c := &cluster{
 		o: o, w: w, byHW: map[string]*device{}, pace: 4, stillMax: pauseAllowance,
 		sharing: sharing{current: true}, weights: actionWeights{renews: 100},
 		net: &net4{
-			w: w, slow: 2 * time.Millisecond, slowest: 10 * time.Second,
+			w: w, slow: plainDelay, slowest: 10 * time.Second,
 			cut: map[[2]int]bool{}, blocks: map[[2]int]int{},
 		},
 	}
@@ -117,7 +123,7 @@ func (p *plainWorld) config(factor int) *config.Config {
 	out.Lease.Default = new(lease.Seconds(factor * p.story.lease))
 	out.Lease.Min = out.Lease.Default
 	for _, s := range []*site{p.c.sites[p.story.relays], p.c.sites[2]} {
-		area := netip.PrefixFrom(s.area6().Addr(), delegated-last)
+		area := netip.PrefixFrom(s.area6().Addr(), delegated-bits.Len(uint(last)))
 		out.Subnets = append(out.Subnets, config.Subnet{
 			Prefix: s.prefix, Pools: []config.Pool{{Range: config.AddrRange{First: s.nth(0), Last: s.nth(last)}}},
 		}, config.Subnet{Prefix: s.prefix6(), Pools: []config.Pool{
@@ -132,12 +138,23 @@ func (p *plainWorld) config(factor int) *config.Config {
 	return out
 }
 
+// client returns the client with a name. A resident exists from its first step on.
+func (p *plainWorld) client(name string) *plainClient {
+	if i := slices.IndexFunc(p.clients, func(c *plainClient) bool { return c.name == name }); i >= 0 {
+		return p.clients[i]
+	}
+	added := p.addClient(name, p.c.sites[p.story.relays])
+	added.pacing = residents[name]
+	return added
+}
+
 // addClient creates a client that is switched off. Its name gives its kind, as in cast.
 func (p *plainWorld) addClient(name string, at *site) *plainClient {
 	c, id := p.c, len(p.clients)
 	out := &plainClient{name: name, granted: map[netip.Prefix]time.Duration{}}
 	p.clients = append(p.clients, out)
-	if router := strings.HasPrefix(name, "router"); router || strings.HasPrefix(name, "host") {
+	router := strings.HasPrefix(name, "router") || strings.HasPrefix(name, "gateway")
+	if router || strings.HasPrefix(name, "host") {
 		m := c.makeMachine(id)
 		m.site = at
 		if router {
@@ -145,6 +162,7 @@ func (p *plainWorld) addClient(name string, at *site) *plainClient {
 		}
 		out.actor, out.restart, out.leases = &m.actor, m.restart, m.leases
 		out.release = func() { m.giveBack(dhcpv6.MessageTypeRelease) }
+		out.mislead = m.mislead
 		return out
 	}
 	d := &device{actor: actor{c: c, site: at, ppm: c.w.ppm()}, id: id, hw: hardware(id)}
@@ -154,6 +172,7 @@ func (p *plainWorld) addClient(name string, at *site) *plainClient {
 	c.devices = append(c.devices, d)
 	c.byHW[string(d.hw)] = d
 	out.actor, out.restart, out.release = &d.actor, d.restart, d.release
+	out.mislead = d.mislead
 	out.leases = func() []heldLease { return []heldLease{d.lease()} }
 	return out
 }
@@ -231,9 +250,15 @@ func (p *plainWorld) granted(id int, h heldLease) {
 	p.judge.Granted(p.c.w.now, p.clients[id].name, h.unit, h.until)
 }
 
-func (p *plainWorld) held(d *device) { p.granted(d.id, d.lease()) }
+func (p *plainWorld) held(d *device) {
+	p.granted(d.id, d.lease())
+	p.timed4(d)
+}
 
-func (p *plainWorld) held6(a *ia, h heldLease) { p.granted(a.m.id, h) }
+func (p *plainWorld) held6(a *ia, h heldLease) {
+	p.granted(a.m.id, h)
+	p.timed6(a.m, h)
+}
 
 // gaveUp counts as a denial, because leave has already reported a client's own decision.
 func (p *plainWorld) gaveUp(d *device) {

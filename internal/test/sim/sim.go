@@ -6,7 +6,7 @@
 // snapshots and cluster time. An exchange is a coroutine. It is suspended when it calls a port, and the world
 // decides when it resumes or dies. Read world.go, node.go, raftlog.go and oracle.go in this order. swarm.go
 // varies the worlds, and faults.go, outages.go and restore.go inject the faults. Plain worlds have their own
-// judge and faults: read plain.go, story.go and steps.go.
+// judge and faults: read plain.go, story.go, steps.go and plaincut.go.
 //
 // This package is test machinery.
 package sim
@@ -120,6 +120,7 @@ type cluster struct {
 	// promises means that reservations are served without a quorum.
 	promises bool
 	oneLink  bool // all devices begin on the first link
+	paced    bool // most clients have a clients.Pacing
 	// stranded is a node that is left alone, and withIt the set of devices that reach only this node.
 	stranded *node
 	withIt   uint32
@@ -143,8 +144,9 @@ type cluster struct {
 	stillMax time.Duration
 }
 
-// addressUses is told when a client begins and stops to use an address.
+// addressUses is told when a client begins and stops to use an address, and when it sends to a node.
 type addressUses interface {
+	asks(*actor, *node)
 	held(*device)
 	gaveUp(*device)
 	held6(*ia, heldLease)
@@ -166,8 +168,11 @@ func Run(o Options) Verdict {
 
 // play runs a world. A panic of the product is reported like any other failure.
 func play(o Options, words bool) (v Verdict) {
-	if o.Aim == plainAim {
+	switch o.Aim {
+	case plainAim:
 		return drawStory(o.Seed).play(o, words)
+	case plainCutAim:
+		return drawCutStory(o.Seed).play(o, words)
 	}
 	c := build(o, words)
 	defer func() {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -32,7 +33,7 @@ type action struct {
 }
 
 var actions = map[string]action{
-	"boots":               {client: func(p *plainClient) { p.restart(rebooting) }},
+	"boots":               {client: (*plainClient).boot},
 	"starts afresh":       {client: func(p *plainClient) { p.restart(selecting) }},
 	"rebinds":             {client: (*plainClient).rebind},
 	"releases":            {client: (*plainClient).leave},
@@ -79,11 +80,20 @@ var actions = map[string]action{
 	}},
 }
 
+// actionCalled returns the meaning of a step's words, and whether they have one.
+func actionCalled(words string) (action, bool) {
+	if a, known := cutActions[words]; known {
+		return a, true
+	}
+	a, known := actions[words]
+	return a, known
+}
+
 // subjects returns the names of those that can take an action.
 func (s *story) subjects(a action) []string {
 	switch {
 	case a.client != nil:
-		return cast
+		return slices.AppendSeq(slices.Clone(cast), maps.Keys(residents))
 	case a.cluster != nil:
 		return []string{"cluster"}
 	}
@@ -97,9 +107,9 @@ func (s *story) subjects(a action) []string {
 // take carries out a step.
 func (p *plainWorld) take(s step) {
 	p.c.w.note("STEP  %s %s", s.who, s.does)
-	switch a := actions[s.does]; {
+	switch a, _ := actionCalled(s.does); {
 	case a.client != nil:
-		a.client(p.clients[slices.Index(cast, s.who)])
+		a.client(p.client(s.who))
 	case a.cluster != nil:
 		p.c.faults.counts["cluster "+s.does]++
 		a.cluster(p.c, s.lasts)

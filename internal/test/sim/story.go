@@ -84,9 +84,9 @@ func (s *story) parseStep(line string) (err error) {
 	if next.lasts, err = time.ParseDuration(cmp.Or(parts[4], "0")); err != nil {
 		return err
 	}
-	a, known := actions[next.does]
+	a, known := actionCalled(next.does)
 	if !known || !slices.Contains(s.subjects(a), next.who) {
-		return fmt.Errorf("%q is not a step: use a subject and an action of steps.go", line)
+		return fmt.Errorf("%q is not a step: use a subject and an action of steps.go or plaincut.go", line)
 	}
 	s.steps = append(s.steps, next)
 	return nil
@@ -114,8 +114,12 @@ func drawStory(seed uint64) *story {
 		s.drawClient(w, who, i < earlyClients, stays)
 	}
 	s.drawFaults(w, s.nodes < 3 || divided)
-	slices.SortStableFunc(s.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
+	s.sort()
 	return s
+}
+
+func (s *story) sort() {
+	slices.SortStableFunc(s.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 }
 
 func pick[T any](w *world, choices ...T) T { return choices[w.chance.IntN(len(choices))] }

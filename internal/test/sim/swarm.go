@@ -57,6 +57,9 @@ func build(o Options, words bool) *cluster {
 	c.makeNodes()
 	c.found(c.config())
 	c.makeDevices()
+	if c.paced {
+		c.paceClients()
+	}
 	c.faults = newFaults(c)
 	if c.oneLink {
 		w.after(10*time.Second, c.hurry)
