@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"port67/internal/test/clients"
 )
 
 // reply passes a node's DHCPv4 reply to its client.
@@ -87,7 +89,9 @@ func (c *client) accept(r *dhcpv4.DHCPv4) {
 		c.denied(*c.last.Load())
 	default:
 		c.server = netip.AddrFrom4([4]byte(r.ServerIdentifier().To4()))
-		c.granted(givenIn(r), r.IPAddressLeaseTime(0))
+		c.xid = r.TransactionID
+		c.timers = clients.TimersOf(r)
+		c.granted(givenIn(r), c.timers.Lease)
 	}
 }
 
@@ -106,20 +110,25 @@ func (c *client) message(kind dhcpv4.MessageType, fields ...dhcpv4.Modifier) *dh
 
 // broadcast asks through the relay agent.
 func (c *client) broadcast(kind dhcpv4.MessageType, fields ...dhcpv4.Modifier) *dhcpv4.DHCPv4 {
-	relay := netip.AddrFrom4([4]byte{10, c.link, 0, 1})
 	m := c.message(kind, fields...)
-	m.GatewayIPAddr, m.HopCount = relay.AsSlice(), 1
+	return c.ask(c.relay(m), c.only, m)
+}
+
+// relay adds to m what the relay agent adds, and returns the address from which the agent sends.
+func (c *client) relay(m *dhcpv4.DHCPv4) netip.AddrPort {
+	agent := netip.AddrFrom4([4]byte{10, c.link, 0, 1})
+	m.GatewayIPAddr, m.HopCount = agent.AsSlice(), 1
 	if port := c.currentPort(); port != "" {
 		m.UpdateOption(dhcpv4.OptRelayAgentInfo(dhcpv4.OptGeneric(dhcpv4.AgentCircuitIDSubOption, []byte(port))))
 	}
-	return c.ask(netip.AddrPortFrom(relay, 67), c.only, m)
+	return netip.AddrPortFrom(agent, 67)
 }
 
 // ask sends a message up to twice, and returns the first answer or nil. It never renews an expired lease.
 func (c *client) ask(from netip.AddrPort, to netip.Addr, m *dhcpv4.DHCPv4) *dhcpv4.DHCPv4 {
 	for try := 0; try < 2 && (m.ClientIPAddr.IsUnspecified() || c.bound()); try++ {
 		c.send4(from, to, m)
-		if r := c.await(m); r != nil {
+		if r := c.await(m, replyWait); r != nil {
 			return r
 		}
 		m.NumSeconds += uint16(replyWait / time.Second)
@@ -132,9 +141,9 @@ func (c *client) send4(from netip.AddrPort, to netip.Addr, m *dhcpv4.DHCPv4) {
 	c.w.send(from, to, m.ToBytes())
 }
 
-func (c *client) await(m *dhcpv4.DHCPv4) *dhcpv4.DHCPv4 {
+func (c *client) await(m *dhcpv4.DHCPv4, limit time.Duration) *dhcpv4.DHCPv4 {
 	defer c.endIfOff()
-	timeout, discovers := time.After(replyWait), m.MessageType() == dhcpv4.MessageTypeDiscover
+	timeout, discovers := time.After(limit), m.MessageType() == dhcpv4.MessageTypeDiscover
 	for {
 		select {
 		case r := <-c.replies:

@@ -10,6 +10,8 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
+
+	"port67/internal/test/clients"
 )
 
 // reply6 passes a node's DHCPv6 reply to its client.
@@ -92,6 +94,7 @@ func (c *client) accept6(r *dhcpv6.Message) {
 		for _, a := range ia.Options.Addresses() {
 			if a.PreferredLifetime > 0 { // The others are deprecated.
 				c.last.Store(new(addressIn(a)))
+				c.timers = clients.Timers{T1: ia.T1, T2: ia.T2, Lease: a.ValidLifetime}
 			}
 		}
 	}
@@ -144,32 +147,37 @@ func (c *client) message6(kind dhcpv6.MessageType, named map[netip.Prefix]time.D
 // ask6 sends a message up to twice, and returns the first answer or nil. It never renews an expired lease.
 func (c *client) ask6(kind dhcpv6.MessageType, named map[netip.Prefix]time.Duration) *dhcpv6.Message {
 	m := c.message6(kind, named)
-	relay := netip.MustParseAddr(fmt.Sprintf("2001:db8:%d::1", c.link))
-	peer := net.IP{0xfe, 0x80, 14: c.card[4], 15: c.card[5]}
 	expiresSoon := c.bound() && c.remaining() <= replyWait
 	var earlier time.Duration
 	if kind == dhcpv6.MessageTypeRebind { // The client runs, so it has rebound for longer than a router that boots.
 		earlier = 30 * time.Second
 	}
 	for try := range 2 {
-		m.UpdateOption(dhcpv6.OptElapsedTime(earlier + time.Duration(try)*replyWait))
-		forward, _ := dhcpv6.EncapsulateRelay(m, dhcpv6.MessageTypeRelayForward, relay.AsSlice(), peer)
-		forward.AddOption(dhcpv6.OptClientLinkLayerAddress(iana.HWTypeEthernet, c.card))
-		if port := c.currentPort(); port != "" {
-			forward.AddOption(dhcpv6.OptInterfaceID([]byte(port)))
-		}
-		c.logMessage6("SENDS", m, "to", receivers(c.only))
-		c.w.send(netip.AddrPortFrom(relay, 547), c.only, forward.ToBytes())
-		if r := c.await6(m); r != nil || expiresSoon {
+		c.send6(m, earlier+time.Duration(try)*replyWait)
+		if r := c.await6(m, replyWait); r != nil || expiresSoon {
 			return r
 		}
 	}
 	return nil
 }
 
-func (c *client) await6(m *dhcpv6.Message) *dhcpv6.Message {
+// send6 sends a message through the relay agent.
+func (c *client) send6(m *dhcpv6.Message, elapsed time.Duration) {
+	relay := netip.MustParseAddr(fmt.Sprintf("2001:db8:%d::1", c.link))
+	peer := net.IP{0xfe, 0x80, 14: c.card[4], 15: c.card[5]}
+	m.UpdateOption(dhcpv6.OptElapsedTime(elapsed))
+	forward, _ := dhcpv6.EncapsulateRelay(m, dhcpv6.MessageTypeRelayForward, relay.AsSlice(), peer)
+	forward.AddOption(dhcpv6.OptClientLinkLayerAddress(iana.HWTypeEthernet, c.card))
+	if port := c.currentPort(); port != "" {
+		forward.AddOption(dhcpv6.OptInterfaceID([]byte(port)))
+	}
+	c.logMessage6("SENDS", m, "to", receivers(c.only))
+	c.w.send(netip.AddrPortFrom(relay, 547), c.only, forward.ToBytes())
+}
+
+func (c *client) await6(m *dhcpv6.Message, limit time.Duration) *dhcpv6.Message {
 	defer c.endIfOff()
-	timeout := time.After(replyWait)
+	timeout := time.After(limit)
 	for {
 		select {
 		case r := <-c.replies6:
