@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/insomniacslk/dhcp/dhcpv4"
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
 	"port67/internal/storage/alone"
@@ -178,6 +180,12 @@ func (s *loneScene) explainedOutcome(line string) outcome.Outcome {
 	return s.server.Explain4(s.t.Context(), Datagram{Payload: payload, Ingress: in, Heard: s.clock.now}).Outcome
 }
 
+// withoutQuorum returns twoFloors with the usual lease time, and with that of without-quorum.
+func withoutQuorum(usual, alone string) string {
+	setting := "    without-quorum: {reservations: on, lease: " + alone + "}\n"
+	return strings.NewReplacer("1h", usual, "    service", setting+"    service").Replace(twoFloors)
+}
+
 // A lease under without-quorum is never booked, so it would keep the device away from the majority for good.
 func TestServe4_P10_ASignSendsReservedDevicesToTheMajority(t *testing.T) {
 	for _, c := range []struct {
@@ -186,15 +194,12 @@ func TestServe4_P10_ASignSendsReservedDevicesToTheMajority(t *testing.T) {
 		want         string
 	}{
 		{"1h", "10m", time.Minute, "none none ACK"},
-		{"10m", "10m", time.Minute, "none none ACK"},
-		{"1h", "5m", time.Minute, "none ACK ACK"},       // A client that waits for a minute could not repeat its rebind.
+		{"1h", "5m", time.Minute, "none none ACK"},
+		{"15m", "10m", time.Minute, "none ACK ACK"},     // A client that counts whole minutes could not repeat its rebind.
 		{"4m", "10m", time.Minute, "ACK ACK ACK"},       // It would not even rebind.
 		{"8h", "9m", 19 * time.Minute, "none none ACK"}, // The client still has the long lease of the majority.
 	} {
-		text := strings.Replace(twoFloors, "1h", c.usual, 1)
-		text = strings.Replace(text, "    service",
-			"    without-quorum: {reservations: on, lease: "+c.alone+"}\n    service", 1)
-		s := newLoneScene(t, text)
+		s := newLoneScene(t, withoutQuorum(c.usual, c.alone))
 		s.pass(9 * time.Hour)
 		if s.answer(renews); s.ended != outcome.ServedAlone {
 			t.Fatalf("%+v: without a sign, the renewal ends as %v", c, s.ended)
@@ -202,6 +207,38 @@ func TestServe4_P10_ASignSendsReservedDevicesToTheMajority(t *testing.T) {
 		s.overhear(2, "")
 		if got := s.attempts(c.pause, renews, rebinds, rebinds); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+// A client that counts whole minutes, or waits for a minute, must have the time to rebind twice.
+func TestServe4_P10_AShortenedLeaseLeavesTimeToRebind(t *testing.T) {
+	for _, c := range []struct {
+		text   string
+		passed time.Duration
+		want   []uint32 // T1, T2, lease time
+	}{
+		{twoFloors, 28 * time.Minute, []uint32{960, 1680, 1920}},
+		{twoFloors, 52 * time.Minute, []uint32{240, 360, 480}},
+		{twoFloors, 57 * time.Minute, []uint32{45, 90, 180}},
+		{withoutQuorum("1h", "10m"), 2 * time.Hour, []uint32{300, 480, 600}},
+		{withoutQuorum("8m", "10m"), 2 * time.Hour, []uint32{240, 420, 480}}, // The usual lease keeps its timers.
+	} {
+		s := newLoneScene(t, c.text)
+		s.pass(c.passed)
+		s.answer(renews)
+		ack, err := dhcpv4.FromBytes(s.sent)
+		if err != nil {
+			t.Fatalf("after %v: %v (%v)", c.passed, err, s.ended)
+		}
+		var got []uint32
+		for _, d := range []time.Duration{
+			ack.IPAddressRenewalTime(0), ack.IPAddressRebindingTime(0), ack.IPAddressLeaseTime(0),
+		} {
+			got = append(got, uint32(d.Seconds()))
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("after %v: got the times %v, want %v", c.passed, got, c.want)
 		}
 	}
 }

@@ -97,9 +97,7 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 		return Decision{Silence: o, Sender: Sender{Key: key}}
 	}
 	d := c.decide()
-	if c.holdsBack(&d) {
-		d = noAnswer(outcome.OutOfTouch)
-	}
+	c.leaveToOthers(&d)
 	if c.missesSelection(q, d.Silence) {
 		d.Silence = outcome.UntrustedRelay
 		c.Path = answering.Path{}

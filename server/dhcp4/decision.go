@@ -76,6 +76,8 @@ type Answer struct {
 	use config.Permille
 	// afterBOOTP limits the rest of a lease in Result.Told to the usual lease time.
 	afterBOOTP bool
+	// shortened is true if a node without a quorum gives less than the client's lease time.
+	shortened bool
 }
 
 // Sender describes the client that sent a message, its link, and the configuration that applies to it. Decide

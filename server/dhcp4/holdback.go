@@ -2,54 +2,73 @@ package dhcp4
 
 import (
 	"port67/internal/server/turn"
+	"port67/server/outcome"
 	"port67/server/timers"
 	"port67/storage"
 	"port67/storage/lease"
 )
 
 const (
-	// retransmissionMin is the shortest time for which a client that renews or rebinds should wait before it
-	// repeats its message (RFC 2131 §4.4.5).
-	retransmissionMin lease.Seconds = 60
-	// rebindableMin is the shortest lease during which a client that counts whole minutes still rebinds.
+	// twoRebinds is the time from T2 in which a client rebinds twice, if it counts whole minutes or waits for a
+	// minute between two requests (RFC 2131 §4.4.5).
+	twoRebinds lease.Seconds = 120
+	// rebindableMin is the shortest lease in which such a client rebinds at all, with the default timers.
 	rebindableMin lease.Seconds = 300
 )
 
-// holdsBack reports whether a node without a quorum leaves the client to the other nodes, instead of sending
-// the short ACK of d (design/cut-off.md#dhcp).
+// leaveToOthers adapts the decision of a node without a quorum, so that the client reaches the other nodes if
+// they serve (design/cut-off.md#dhcp).
+func (c *chooser) leaveToOthers(d *Decision) {
+	if c.self.InTouch || d.Reply != ACK || d.Proposal.Command != nil || d.Answer.Result.Told == 0 {
+		return
+	}
+	usual := c.settingsFor(c.named).LeaseTimeAt(c.query.asked(), c.use(c.named))
+	d.Answer.shortened = d.Answer.Result.Told < usual
+	if c.holdsBack(&d.Answer, usual) {
+		*d = noAnswer(outcome.OutOfTouch)
+	}
+}
+
+// holdsBack reports whether the client does not get an answer for now. usual is its lease time.
 //
 // A short rest of a booking ends about when the client's lease ends anyway. A lease under without-quorum adds
 // time, so the client must be able to get it later if the sign is wrong.
-func (c *chooser) holdsBack(d *Decision) bool {
-	if d.Reply != ACK || !d.Answer.Booked {
-		return false
-	}
+func (c *chooser) holdsBack(a *Answer, usual lease.Seconds) bool {
+	short := a.Alone || a.Booked && a.Result.Told <= usual/2
 	f := c.ownFacts()
-	if !f.ServedElsewhere() {
-		return false
-	}
-	told, alone := d.Answer.Result.Told, d.Answer.Alone
-	usual := c.settingsFor(c.named).LeaseTimeAt(c.query.asked(), c.use(c.named))
-	if !alone && told > usual/2 {
+	if !short || !f.ServedElsewhere() {
 		return false
 	}
 	switch c.mode {
 	case storage.Renewing:
-		return !alone || told >= rebindableMin
+		return !a.Alone || a.Result.Told >= rebindableMin
 	case storage.Rebinding:
-		if alone && !c.canRebindTwice(told) {
-			return false
-		}
 		f.Trying = 0 // Most clients count from their first renewal.
 		// A renewal through a relay agent can look like a rebind. The next one comes after half of the lease.
-		return f.FirstAttempt(max(usual/5*2, 2*retransmissionMin))
+		return c.afterT2(usual) >= twoRebinds && f.FirstAttempt(usual/5*2)
 	}
 	return f.FirstAttempt(turn.RetryMax)
 }
 
-// canRebindTwice reports whether a lease of told seconds leaves the client the time to repeat its rebind.
-func (c *chooser) canRebindTwice(told lease.Seconds) bool {
+// afterT2 returns the time from T2 to the end of a lease of valid seconds.
+func (c *chooser) afterT2(valid lease.Seconds) lease.Seconds {
 	settings := c.settingsFor(c.named)
-	_, t2 := timers.Of(told, settings, timers.ShareOf(c.Key, settings.TimerSpread))
-	return told-t2 > retransmissionMin
+	_, t2 := timers.Of(valid, settings, timers.ShareOf(c.Key, settings.TimerSpread))
+	if t2 == 0 || settings.NeverSend[optT2] {
+		return valid / 8 // The client uses its default.
+	}
+	return valid - t2
+}
+
+// leaveTimeToRebind moves the timers of a shortened lease forward, so that twoRebinds or half of the lease is
+// left after T2.
+func leaveTimeToRebind(told, t1, t2 lease.Seconds) (lease.Seconds, lease.Seconds) {
+	latest := told - min(twoRebinds, told/2)
+	if t2 <= latest {
+		return t1, t2
+	}
+	if t1 >= latest {
+		return latest / 2, latest
+	}
+	return t1, latest
 }

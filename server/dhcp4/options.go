@@ -140,6 +140,9 @@ func (b *builder) alwaysSent() {
 func (b *builder) times() {
 	b.put(optLeaseTime, RankKeep, b.short(seconds(b.g.told)...))
 	t1, t2 := timers.Of(b.g.told, b.g.Effective, timers.ShareOf(b.d.Key, b.g.TimerSpread))
+	if b.d.Answer.shortened {
+		t1, t2 = leaveTimeToRebind(b.g.told, t1, t2)
+	}
 	if t1 != 0 && !b.g.NeverSend[optT1] {
 		b.put(optT1, RankKeep, b.short(seconds(t1)...))
 	}
