@@ -30,8 +30,20 @@ type Definitions struct {
 
 // NewDefinitions returns the registry extended by user-defined options and spaces. A user-defined option may
 // replace an option that is not reserved (see Reserved), and a user-defined space may replace a standard
-// space. If two have the same name or code, the first is kept.
+// space. If two have the same name or code, the first is kept. The caller must not change the result.
 func NewDefinitions(own []Def, spaces []Space) *Definitions {
+	if len(own) == 0 && len(spaces) == 0 {
+		return registryAlone
+	}
+	return extendRegistry(own, spaces)
+}
+
+// registryAlone holds the definitions that all configurations without user-defined options share. Each
+// step from a file to an answer asks for the definitions, and building them costs more than a small file.
+var registryAlone = extendRegistry(nil, nil)
+
+// extendRegistry builds the result of NewDefinitions.
+func extendRegistry(own []Def, spaces []Space) *Definitions {
 	d := &Definitions{byName: make(map[string]uint8)}
 	for _, def := range own {
 		if d.byCode[def.Code].Code == 0 && !Reserved(def.Code) {

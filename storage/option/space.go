@@ -331,7 +331,7 @@ func (d *Definitions) byEnterprise(n uint32) (*Space, string) {
 	return &Space{Name: "enterprise " + digits, Enterprise: n}, digits
 }
 
-// Space returns the space with that name.
+// Space returns the space with that name. The caller must not change it.
 func (d *Definitions) Space(name string) (*Space, error) {
 	names := make([]string, 0, len(d.spaces))
 	for i := range d.spaces {
