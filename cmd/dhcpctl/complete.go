@@ -48,6 +48,12 @@ revisions.`,
 	}
 }
 
+// asksForCompletions reports whether an argument is the hidden command with which a shell asks for
+// completions. Other calls need none, and cobra keeps the completions of flags until the process ends.
+func asksForCompletions(arg string) bool {
+	return arg == cobra.ShellCompRequestCmd || arg == cobra.ShellCompNoDescRequestCmd
+}
+
 // complete adds completions to a command and its subcommands. Arguments are recognized by their name in the
 // usage line, and flags by the flag name. Existing completions are kept.
 func (t *tool) complete(c *cobra.Command) {

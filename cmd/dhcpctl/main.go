@@ -65,6 +65,9 @@ func run(args []string, term terminal) int {
 	term.out, term.err = &inert{to: term.out}, &inert{to: term.err}
 	t := &tool{terminal: term}
 	root := t.root()
+	if slices.ContainsFunc(args, asksForCompletions) {
+		t.complete(root)
+	}
 	root.SetArgs(trimAddresses(args))
 	code := t.explain(root.Execute()) // explain may send another request to the node.
 	if t.conn != nil {
@@ -143,7 +146,6 @@ be reached; 4 dhcpctl rehearse found differences.`,
 	root.PersistentFlags().DurationVar(&t.wait, "timeout", 0,
 		"how long to wait for an answer (default 15s, longer for some commands)")
 	t.addGroups(root)
-	t.complete(root)
 	return root
 }
 
