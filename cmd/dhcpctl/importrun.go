@@ -64,7 +64,9 @@ func (t *tool) runImport(c *cobra.Command, k *importJob) error {
 	if k.config == "" && len(k.hosts) > 0 {
 		return usagef(c, "%s: --hosts requires FILE", c.CommandPath())
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(importGarbage))
+	if t.ownsProcess {
+		defer debug.SetGCPercent(debug.SetGCPercent(importGarbage))
+	}
 	var leases kea.Leases
 	if err := k.read(&leases); err != nil {
 		return err
@@ -297,8 +299,10 @@ func (t *tool) importLeases(c *cobra.Command, k *importJob, leases *kea.Leases) 
 	}
 	all, named := leases.All(), leases.InDNS()
 	*leases = kea.Leases{} // This frees the second copy of all leases.
-	runtime.GC()
-	debug.SetGCPercent(100) // Garbage may use that memory, until runImport restores the setting.
+	if t.ownsProcess {
+		runtime.GC()
+		debug.SetGCPercent(100) // Garbage may use that memory, until runImport restores the setting.
+	}
 	line := t.line()
 	var calls []*importCall
 	for sent, done := 0, 0; done < sent || sent < len(all) && err == nil; calls = calls[1:] {

@@ -34,6 +34,7 @@ func main() {
 	os.Exit(run(os.Args[1:], terminal{
 		in: os.Stdin, out: os.Stdout, err: os.Stderr, getenv: os.Getenv,
 		interactive: isTerminal(os.Stdin) && isTerminal(os.Stderr), notLinux: runtime.GOOS != "linux",
+		ownsProcess: true,
 	}))
 }
 
@@ -44,6 +45,7 @@ type terminal struct {
 	getenv      func(string) string
 	interactive bool // a user is present and can answer prompts
 	notLinux    bool // no node can run on this machine
+	ownsProcess bool // nothing else runs in this process, so a command may tune the garbage collector
 }
 
 // tool holds the state of one invocation.
