@@ -3,10 +3,12 @@ package cluster
 import (
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"regexp"
 	"sync"
@@ -14,11 +16,22 @@ import (
 	"time"
 
 	"port67/internal/beat"
+	"port67/internal/test/ramdisk"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
+
+// TestMain keeps the data folders of a short run in memory, because the syncs of a disk would cost a third of
+// its processor time. make ci plays the same tests on the disk.
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if dir := ramdisk.Folder(); dir != "" && testing.Short() {
+		_ = os.Setenv("TMPDIR", dir) // The name and the value are valid.
+	}
+	m.Run()
+}
 
 // patience is the time that a test waits for something that must happen eventually. It is not a limit of the
 // product.
@@ -30,6 +43,7 @@ func quick() Timing {
 		ElectionTimeout: 500 * time.Millisecond, // All nodes share a few busy processors.
 		ReportInterval:  50 * time.Millisecond, ContactTimeout: 800 * time.Millisecond, StableAfter: 50 * time.Millisecond,
 		PromoteAfter: 100 * time.Millisecond, Checkpoint: 300 * time.Millisecond, Extend: 5 * time.Millisecond, StartupTimeout: 500 * time.Millisecond,
+		DiskTest: time.Nanosecond, // One sync is enough, because members allow a slow disk.
 	}
 }
 

@@ -493,5 +493,6 @@ var table = []row{
 	{"internal/test/promise", machinery, nil, nil, ""},
 	{"internal/test/whole", machinery, nil, nil, ""},
 	{"internal/test/bubble", machinery, nil, nil, ""},
+	{"internal/test/ramdisk", machinery, nil, []string{"golang.org/x/sys/unix"}, "reads the free space"},
 	{"internal/test/tidy", machinery, nil, nil, ""},
 }
