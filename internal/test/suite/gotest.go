@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"os/exec"
 	"runtime"
 	"slices"
@@ -86,7 +87,17 @@ func (g goTest) command(ctx context.Context, argv []string) *exec.Cmd {
 	} else {
 		cmd.Env = append(cmd.Env, lessCollection)
 	}
+	if g.short {
+		cmd.Env = append(cmd.Env, thriftyRuntime())
+	}
 	return cmd
+}
+
+// thriftyRuntime returns the environment in which programs record no heap profile, which no test reads, and
+// reuse freed pages without page faults. Such pages still count as resident, so the lab, which measures
+// memory, must not use it. The caller's settings come last, so they win.
+func thriftyRuntime() string {
+	return "GODEBUG=memprofilerate=0,madvdontneed=0," + os.Getenv("GODEBUG")
 }
 
 // repeat returns the command that runs one test of a package, or all tests if test is empty.
