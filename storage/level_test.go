@@ -245,13 +245,14 @@ func TestLevel_P16_EveryCommandFieldAndKeyHasItsLevel(t *testing.T) {
 // another part of a Batch.
 func TestLevel_P16_RefusedNextToEveryLowerFeature(t *testing.T) {
 	r, combinations := readReleased(t), 0
-	check := func(c Command, u use, with string) {
+	// check builds a command only if the command is in the sample, because building takes most of the time.
+	check := func(build func() Command, u use, with string) {
 		t.Helper()
 		combinations++
 		if combinations%bulk.Size(1, 53) != 0 {
 			return
 		}
-		if err := gated(c, u.level); err != nil {
+		if err := gated(build(), u.level); err != nil {
 			t.Fatalf("%s, with %s: %v", u.name, with, err)
 		}
 	}
@@ -265,9 +266,10 @@ func TestLevel_P16_RefusedNextToEveryLowerFeature(t *testing.T) {
 		for _, u := range uses {
 			lower := slices.DeleteFunc(slices.Clone(uses), func(o use) bool { return o.level >= u.level })
 			for _, o := range lower {
-				check(commandWith(kind, o, u), u, o.name)
+				check(func() Command { return commandWith(kind, o, u) }, u, o.name)
 			}
-			check(Audited{Command: commandWith(kind, append(lower, u)...)}, u, "all lower features")
+			withAll := func() Command { return Audited{Command: commandWith(kind, append(lower, u)...)} }
+			check(withAll, u, "all lower features")
 			if joins(kind) {
 				parts = append(parts, part{u, commandWith(kind, u)})
 			}
@@ -277,8 +279,8 @@ func TestLevel_P16_RefusedNextToEveryLowerFeature(t *testing.T) {
 		p.level = max(p.level, r.level("storage.Batch"))
 		for _, o := range parts {
 			if o.level < p.level {
-				check(Batch{[]Command{o.command, p.command}}, p.use, o.name+" before it")
-				check(Batch{[]Command{p.command, o.command}}, p.use, o.name+" after it")
+				check(func() Command { return Batch{[]Command{o.command, p.command}} }, p.use, o.name+" before it")
+				check(func() Command { return Batch{[]Command{p.command, o.command}} }, p.use, o.name+" after it")
 			}
 		}
 	}
