@@ -8,8 +8,6 @@ import (
 	"runtime"
 	"slices"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // facetValues are the values that randomFacets draws from, by facet.
@@ -107,7 +105,7 @@ func compareHaving(t *testing.T, table *Table, f Facet, value string) {
 		}
 		from = page[len(page)-1].Addr.Next()
 	}
-	if diff := cmp.Diff(want, got, sameAddr); diff != "" {
+	if diff := diffLeases(want, got); diff != "" {
 		t.Errorf("facet %d, value %q: want (-), got (+):\n%s", f, value, diff)
 	}
 	want = slices.DeleteFunc(want, func(l Lease) bool { return !table.sets(&l).in(bound) })

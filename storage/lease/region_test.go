@@ -11,7 +11,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )
 
@@ -92,7 +91,7 @@ func TestTable_P1_P3_PrefixesOfAnyLengthNeverOverlap(t *testing.T) {
 			}
 			compareUnits(t, r, table, model, now)
 		}
-		if diff := cmp.Diff(model.sorted(), slices.Collect(table.All(netip.Addr{})), sameAddr); diff != "" {
+		if diff := diffLeases(model.sorted(), slices.Collect(table.All(netip.Addr{}))); diff != "" {
 			t.Fatalf("leases: want (-), got (+):\n%s", diff)
 		}
 		for _, err := range table.Check() {

@@ -15,6 +15,14 @@ import (
 
 var sameAddr = cmpopts.EquateComparable(netip.Addr{})
 
+// diffLeases is cmp.Diff with a fast path for equal lists, which the model tests compare after every step.
+func diffLeases(want, got []Lease) string {
+	if (want == nil) == (got == nil) && slices.Equal(want, got) {
+		return ""
+	}
+	return cmp.Diff(want, got, sameAddr)
+}
+
 // naive is a model of Table that scans all leases.
 type naive map[netip.Addr]Lease
 
@@ -101,13 +109,13 @@ func compareMachines(t rapid.TB, table *Table, want []Lease) {
 				of[l.Client.Kind()] = append(of[l.Client.Kind()], l)
 			}
 		}
-		if diff := cmp.Diff(all, table.ByClient(machine), sameAddr); diff != "" {
+		if diff := diffLeases(all, table.ByClient(machine)); diff != "" {
 			t.Fatalf("leases of %v: want (-), got (+):\n%s", machine, diff)
 		}
 		for kind, ia := range map[Kind]Key{
 			Addresses6: AddressesKey(9, []byte{0, 4, n}), Prefixes: PrefixesKey(9, []byte{0, 4, n}),
 		} {
-			if diff := cmp.Diff(of[kind], table.ByMachine(ia), sameAddr); diff != "" {
+			if diff := diffLeases(of[kind], table.ByMachine(ia)); diff != "" {
 				t.Fatalf("leases of the kind of %v: want (-), got (+):\n%s", ia, diff)
 			}
 		}
@@ -195,7 +203,7 @@ func compareSearch(t rapid.TB, r *rand.Rand, table *Table, model naive, now Inst
 func compareAll(t rapid.TB, table *Table, model naive) {
 	t.Helper()
 	want := model.sorted()
-	if diff := cmp.Diff(want, slices.Collect(table.All(netip.Addr{})), sameAddr); diff != "" {
+	if diff := diffLeases(want, slices.Collect(table.All(netip.Addr{}))); diff != "" {
 		t.Fatalf("leases: want (-), got (+):\n%s", diff)
 	}
 	for _, err := range table.Check() {
@@ -212,7 +220,7 @@ func compareAll(t rapid.TB, table *Table, model naive) {
 				held = append(held, l)
 			}
 		}
-		if diff := cmp.Diff(held, table.ByClient(key), sameAddr); diff != "" {
+		if diff := diffLeases(held, table.ByClient(key)); diff != "" {
 			t.Fatalf("leases of %q: want (-), got (+):\n%s", key, diff)
 		}
 	}
@@ -224,7 +232,7 @@ func compareAll(t rapid.TB, table *Table, model naive) {
 				has = append(has, l)
 			}
 		}
-		if diff := cmp.Diff(has, table.ByHardware(HardwareKey(1, []byte{n}), Addresses4), sameAddr); diff != "" {
+		if diff := diffLeases(has, table.ByHardware(HardwareKey(1, []byte{n}), Addresses4)); diff != "" {
 			t.Fatalf("leases of hardware address %d: want (-), got (+):\n%s", n, diff)
 		}
 	}
