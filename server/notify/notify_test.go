@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"testing"
@@ -99,11 +100,8 @@ func (w *world) follow(after history.Position) func() ([]history.Record, error) 
 	return func() (out []history.Record, err error) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		for _, r := range w.journal {
-			if after.Before(r.Position) && len(out) < 2 {
-				out = append(out, r)
-			}
-		}
+		next := sort.Search(len(w.journal), func(i int) bool { return after.Before(w.journal[i].Position) })
+		out = append(out, w.journal[next:min(next+2, len(w.journal))]...)
 		if len(out) > 0 {
 			after = out[len(out)-1].Position
 		}
