@@ -66,7 +66,7 @@ func forEachKind(t *testing.T, settings string, test func(*testing.T, *kindSite)
 			s.replies = map[uint32][]byte{}
 			s.server = New(Options{
 				Self: "n1", Cluster: "test", Reader: s, Proposer: s, Timekeeper: s, Notifier: s, Sender: s,
-				Sender6: s, Observer: s, Clock: s, Logger: slog.New(slog.DiscardHandler),
+				Sender6: s, Observer: s, Clock: s, Logger: slog.New(slog.DiscardHandler), MessagesMax: fewMessages,
 			})
 			test(t, s)
 		})

@@ -140,10 +140,13 @@ func newScene(t testing.TB, file string, yaml []byte) *scene {
 func (s *scene) restart() {
 	s.server = New(Options{
 		Self: "n1", Cluster: "test", Reader: s, Proposer: s, Timekeeper: s, Notifier: s, Sender: s, Observer: s,
-		Clock: s.clock, Prober: s,
+		Clock: s.clock, Prober: s, MessagesMax: fewMessages,
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	})
 }
+
+// fewMessages is enough memory for the clients of a fixture. The usual table has megabytes.
+const fewMessages = 4096
 
 // found creates the cluster of three nodes that these tests use.
 func found(a *storagetest.Alone) error {

@@ -68,7 +68,7 @@ func newSite6(t testing.TB, text string) *site6 {
 	must(s.alone.Must(storage.SetConfig{Config: c, Author: "test"}))
 	s.server = New(Options{
 		Self: "n1", Cluster: "test", Reader: s, Proposer: s, Timekeeper: s, Notifier: s, Sender: s, Sender6: s,
-		Observer: s, Clock: s, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
+		Observer: s, Clock: s, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), MessagesMax: fewMessages,
 	})
 	return s
 }

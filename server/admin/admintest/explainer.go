@@ -26,7 +26,8 @@ type Explainer struct {
 func (c *Cluster) Explainer() *Explainer {
 	return &Explainer{Server: server.New(server.Options{
 		Self: Self, Cluster: ClusterID, Reader: c, Timekeeper: timekeeper{c}, Clock: clock.System{},
-		Logger: slog.New(slog.DiscardHandler),
+		Logger:      slog.New(slog.DiscardHandler),
+		MessagesMax: 1024, WatchedMax: 1024, // It answers no clients, and the usual tables have megabytes.
 	})}
 }
 
