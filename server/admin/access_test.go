@@ -58,6 +58,15 @@ func staff(t *testing.T, root adminv1.AccessServiceClient, name string, role adm
 	}
 }
 
+// robot adds an account without a password, which saves the time for a hash.
+func robot(t *testing.T, root adminv1.AccessServiceClient, name string, role adminv1.Role) {
+	t.Helper()
+	req := &adminv1.CreateAccountRequest{Account: &adminv1.Account{Name: name, Role: role}}
+	if _, err := root.CreateAccount(deadline(t), req); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // login logs in and returns a context that carries the token.
 func login(t *testing.T, conn *grpc.ClientConn, name string) context.Context {
 	t.Helper()

@@ -67,7 +67,7 @@ func TestOutage_LeasesKeepTheirDates(t *testing.T) {
 func TestOutage_CountsAgainstTokens(t *testing.T) {
 	c, lead := dated(t)
 	root := adminv1.NewAccessServiceClient(serve(t, c))
-	staff(t, root, "robot", adminv1.Role_ROLE_VIEWER)
+	robot(t, root, "robot", adminv1.Role_ROLE_VIEWER)
 	short, long := tokenFor(t, root, time.Hour), tokenFor(t, root, 100*time.Hour)
 	c.Stand(72 * time.Hour)
 	wantCode(t, second(root.WhoAmI(bearing(t, short.GetToken()), &adminv1.WhoAmIRequest{})), codes.Unauthenticated)
@@ -86,7 +86,7 @@ func TestExpiry_OnlyTokensInUseRaiseAnAlarm(t *testing.T) {
 	c := sample(t)
 	conn := serve(t, c)
 	root := adminv1.NewAccessServiceClient(conn)
-	staff(t, root, "robot", adminv1.Role_ROLE_VIEWER)
+	robot(t, root, "robot", adminv1.Role_ROLE_VIEWER)
 	use := func(made *adminv1.CreateAPITokenResponse) {
 		if _, err := root.WhoAmI(bearing(t, made.GetToken()), &adminv1.WhoAmIRequest{}); err != nil {
 			t.Fatal(err)
@@ -121,7 +121,7 @@ func TestExpiry_AlarmOutlastsTheToken(t *testing.T) {
 	c, _ := dated(t)
 	conn, ctx := serve(t, c), deadline(t)
 	root := adminv1.NewAccessServiceClient(conn)
-	staff(t, root, "robot", adminv1.Role_ROLE_VIEWER)
+	robot(t, root, "robot", adminv1.Role_ROLE_VIEWER)
 	made := tokenFor(t, root, 240*time.Hour)
 	c.Advance(241 * time.Hour)
 	wantCode(t, second(root.WhoAmI(bearing(t, made.GetToken()), &adminv1.WhoAmIRequest{})), codes.Unauthenticated)

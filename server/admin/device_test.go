@@ -139,7 +139,7 @@ func TestWatchMessages(t *testing.T) {
 	atLoopback(t, c, map[string]string{"n2": far.Addr().String(), "n3": ""})
 
 	root := adminv1.NewAccessServiceClient(conn)
-	staff(t, root, "robot", adminv1.Role_ROLE_OPERATOR)
+	robot(t, root, "robot", adminv1.Role_ROLE_OPERATOR)
 	made, err := root.CreateAPIToken(deadline(t), &adminv1.CreateAPITokenRequest{
 		Account: "robot", Name: "console", Role: adminv1.Role_ROLE_OPERATOR, ValidFor: durationpb.New(time.Hour),
 	})

@@ -88,7 +88,7 @@ func TestListFindings_Nodes(t *testing.T) {
 		adminv1.Role_ROLE_VIEWER: codes.PermissionDenied, adminv1.Role_ROLE_OPERATOR: codes.OK,
 	} {
 		name := strings.ToLower(strings.TrimPrefix(role.String(), "ROLE_"))
-		staff(t, root, name, role)
+		robot(t, root, name, role)
 		made, err := root.CreateAPIToken(deadline(t), &adminv1.CreateAPITokenRequest{
 			Account: name, Name: "console", Role: role, ValidFor: durationpb.New(time.Hour),
 		})

@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,12 +34,17 @@ import (
 
 const password = "correct horse"
 
+// passwordHash is computed once, because a hash is expensive on purpose.
+var passwordHash = sync.OnceValues(func() (string, error) {
+	return gate.NewPasswords().Hash(context.Background(), password)
+})
+
 // serve runs a node that uses p for sign-ins, with accounts for its groups and a local account for ada. It
 // returns the node's address.
 func serve(t *testing.T, p *provider) string {
 	t.Helper()
 	cluster := fixture.Sample(t)
-	hash, err := gate.NewPasswords().Hash(t.Context(), password)
+	hash, err := passwordHash()
 	if err != nil {
 		t.Fatal(err)
 	}
