@@ -47,6 +47,7 @@ func TestRemains_EveryFormat(t *testing.T) {
 		if got, want := remainsOf(t, f), "[1 2 3 4]"; got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
+		f.noteLogFiles() // Remains has rewritten the list of segments, so the folder would count as lost.
 		snapshotAt(t, f, 2)
 		if got, want := remainsOf(t, f), "snapshot [3 4]"; got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
