@@ -105,8 +105,8 @@ func (f *restoreForecast) cause(p *config.CompiledPool) string {
 	}
 	highest := c.Ceilings.At(first)
 	usual := f.grantsUnder(c).longest(highest)
-	running := f.running.ofPool[p]
 	until := ViewOf(f.State).ClosedUntil(p)
+	running, blamed := f.leaseBehind(p, until)
 	var words string
 	switch {
 	case f.out(c, 0) == lease.Never:
@@ -115,7 +115,7 @@ func (f *restoreForecast) cause(p *config.CompiledPool) string {
 		words = waitwords.LeaseTime(c, p, highest.Usual)
 	case highest.BOOTP != 0 && f.out(c, highest.BOOTP) == until:
 		words = waitwords.BOOTP(c, p, highest.BOOTP)
-	case running.told != 0 && f.out(c, running.told) == until:
+	case blamed:
 		words = fmt.Sprintf("the lease time of %v is %s", running.addr, config.FormatSeconds(running.told))
 		if running.addr.Is4() && running.told <= highest.Asked {
 			words += " (a client can request up to lease.max)"
@@ -137,6 +137,18 @@ func (f *restoreForecast) cause(p *config.CompiledPool) string {
 	times := strings.TrimSuffix(fmt.Sprintf("%d.%02d", factor/100, factor%100), ".00")
 	return fmt.Sprintf("%s. The wait is that time multiplied by booking.factor (%s), plus the grace period",
 		words, times)
+}
+
+// leaseBehind returns the running lease that closes p until the given time. It can belong to a prefix pool
+// that surrounds the subnet of p.
+func (f *restoreForecast) leaseBehind(p *config.CompiledPool, until lease.Instant) (runningLease, bool) {
+	for _, pool := range f.config.AllPools() {
+		running, has := f.running.ofPool[pool]
+		if has && pool.Range.Contains(p.Range.First) && f.out(f.config, running.told) == until {
+			return running, true
+		}
+	}
+	return runningLease{}, false
 }
 
 // onlyWaits returns a state with the fields of s that decide how long the pools are closed, and with no

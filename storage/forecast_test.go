@@ -2,6 +2,7 @@ package storage
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -72,6 +73,24 @@ subnets:
 		if w.s.Digest() != digest {
 			t.Errorf("%s: the forecast has changed the state", c.name)
 		}
+	}
+}
+
+func TestRestoreWait_NamesALeaseOfASurroundingPool(t *testing.T) {
+	const file = `
+subnets:
+  - {prefix: "2001:db8:1::/64", pools: [{range: "2001:db8:100::/48", length: 56, lease: 8h}],
+     exclude: ["2001:db8:100::/64"]}
+  - {prefix: "2001:db8:100::/64", pools: ["2001:db8:100::1-2001:db8:100::9"]}`
+	w := newWorld(t, decoded(t, file))
+	if !w.gets(router(1), "2001:db8:1::/64", "2001:db8:100:100::/56") {
+		t.Fatal("the router gets no prefix")
+	}
+	shorter := decoded(t, strings.Replace(file, "8h", "1h", 1))
+	slices.Reverse(shorter.Subnets) // The forecast explains the first of the pools that wait longest.
+	w.apply(shorter)
+	if got := w.restoreWait(); !strings.Contains(got, "because the lease time of 2001:db8:100:100:: is 8h") {
+		t.Errorf("got %q", got)
 	}
 }
 
