@@ -163,6 +163,21 @@ func TestServe4_P10_ASignHoldsBackNoLongAnswer(t *testing.T) {
 	}
 }
 
+// The device has booted from this node, and so rebinds long before a usual lease would be renewed.
+func TestServe4_P10_ARebindDoesNotRepeatABoot(t *testing.T) {
+	s := newLoneScene(t, withoutQuorum("1h", "10m"))
+	s.pass(2 * time.Hour)
+	s.overhear(2, "")
+	if got := s.attempts(4*time.Second, seeksOne, seeksOne, selects, selects); got != "none OFFER ACK ACK" {
+		t.Fatalf("the boot gets %q", got)
+	}
+	s.pass(2 * time.Minute)
+	s.attempts(time.Second, seeksOne, seeksOne, selects)
+	if got := s.attempts(4*time.Minute, renews, rebinds, rebinds); got != "none none ACK" {
+		t.Errorf("got %q", got)
+	}
+}
+
 // Without the flag of RFC 5010, a renewal through a relay agent looks like a rebind. The majority answers
 // each.
 func TestServe4_P10_TheNextRelayedRenewalIsNoRepeat(t *testing.T) {

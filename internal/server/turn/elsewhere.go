@@ -30,5 +30,8 @@ func (f *Facts) FirstAttempt(pauseMax lease.Seconds) bool {
 		offeredHere := p.Answered && p.Age <= duration(RetryMax) // Only a client that repeats gets such an offer.
 		return !offeredHere
 	}
+	if p.NextStep && p.Answered { // That message has completed a boot.
+		pauseMax = min(pauseMax, RetryMax)
+	}
 	return p.Age < anewAfter || p.Age > duration(pauseMax)
 }
