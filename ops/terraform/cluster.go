@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/client/quorum"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -109,6 +110,10 @@ func (c *cluster) change(ctx context.Context, change *adminv1.ReservationChange,
 // inWords converts an error into the summary and detail of a diagnostic.
 func inWords(err error) (summary, detail string) {
 	s := status.Convert(err)
+	if quorum.IsMissing(err) {
+		return "The node has no quorum", s.Message() +
+			"\n\nIf the provider lists further nodes, try again. Otherwise run on a node: dhcpctl cluster status"
+	}
 	switch s.Code() {
 	case codes.Unavailable, codes.DeadlineExceeded:
 		return "No node of the cluster answers", s.Message() +

@@ -417,7 +417,7 @@ var table = []row{
 		"builds the image and validates the manifests, with the modules in .ci/deploy.mod",
 	},
 	{
-		"ops/terraform", shell, []string{"client", "client/contexts", "proto/admin/v1", "server/reservationapi", "storage/config", "storage/text"},
+		"ops/terraform", shell, []string{"client", "client/contexts", "internal/client/quorum", "proto/admin/v1", "server/reservationapi", "storage/config", "storage/text"},
 		[]string{"github.com/hashicorp/terraform-plugin-framework/...", "google.golang.org/genproto/googleapis/rpc/errdetails", "google.golang.org/grpc/..."},
 		"a program for users of Terraform; a module of its own, so that its libraries are not the product's",
 	},
