@@ -181,11 +181,12 @@ func TestServe4_P10_ARebindDoesNotRepeatABoot(t *testing.T) {
 // Without the flag of RFC 5010, a renewal through a relay agent looks like a rebind. The majority answers
 // each.
 func TestServe4_P10_TheNextRelayedRenewalIsNoRepeat(t *testing.T) {
-	s := newLoneScene(t, strings.Replace(twoFloors, "factor: 1", "factor: 2", 1))
-	s.pass(31 * time.Minute)
+	s := newLoneScene(t, twoFloors)
+	s.pass(10 * time.Minute)
 	s.overhear(2, "")
 	const relayed = "REQUEST xid=20 ciaddr=10.67.0.200 giaddr=10.67.0.1"
-	if got := s.attempts(29*time.Minute+45*time.Second, relayed, relayed); got != "ACK none" {
+	// A client that has got the rest of its booking renews after half of that time.
+	if got := s.attempts(16*time.Minute, relayed, relayed); got != "ACK none" {
 		t.Errorf("got %q, want only the answer that has more than half of the lease time", got)
 	}
 }

@@ -44,8 +44,8 @@ func (c *chooser) holdsBack(a *Answer, usual lease.Seconds) bool {
 		return !a.Alone || a.Result.Told >= rebindableMin
 	case storage.Rebinding:
 		f.Trying = 0 // Most clients count from their first renewal.
-		// A renewal through a relay agent can look like a rebind. The next one comes after half of the lease.
-		return c.afterT2(usual) >= twoRebinds && f.FirstAttempt(usual/5*2)
+		rebindsFor := c.afterT2(usual)
+		return rebindsFor >= twoRebinds && f.FirstAttempt(rebindsFor)
 	}
 	return f.FirstAttempt(turn.RetryMax)
 }
