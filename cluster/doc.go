@@ -43,7 +43,7 @@
 //	status.go              the cluster as this node sees it, and its lease history
 //	compat.go              superseded options
 //
-// Comments cite the guards against weaknesses of hashicorp/raft by their numbers in safety.md §5 (G1 … G25).
+// Comments cite the guards against weaknesses of hashicorp/raft by their numbers in safety.md §5 (G1 … G26).
 //
 // This package is a shell.
 package cluster

@@ -33,7 +33,7 @@ func NewNetwork(listener net.Listener, dial Dialer, opened <-chan struct{},
 		ServerAddressProvider: addresses,
 		Logger:                logger,
 		Stream:                &stream{Listener: listener, dial: dial, opened: opened, closed: make(chan struct{})},
-		MaxPool:               3,
+		MaxPool:               poolMax,
 		MaxRPCsInFlight:       1,
 		Timeout:               rpcTimeout,
 	})
@@ -81,7 +81,7 @@ func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, e
 	defer cancel()
 	conn, err := s.dial(ctx, addr, id, trust.ProtoRaft)
 	if err != nil {
-		return nil, err
+		return nil, dialError{err}
 	}
 	return &deadlineConn{Conn: conn}, nil
 }

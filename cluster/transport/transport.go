@@ -1,6 +1,6 @@
 // Package transport carries the calls of the Raft library between nodes. It wraps the library's network
 // transport in the guards of safety.md §5 against faults of the library: G1, G2, G3, G5, G9, G11, G17, G21,
-// G23 and G24.
+// G23, G24 and G26.
 //
 // This package is a shell.
 package transport
@@ -345,7 +345,7 @@ func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress,
 	if err := t.mayVote(); err != nil {
 		return err
 	}
-	err := t.Network.RequestVote(id, to, args, reply)
+	err := pastClosed(func() error { return t.Network.RequestVote(id, to, args, reply) })
 	if err == nil && reply.Granted {
 		err = t.guards.OnVote(storage.NodeID(id), args.Term)
 	}
@@ -365,7 +365,7 @@ func (t *Transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress,
 		return err
 	}
 	for end := time.Now().Add(2*t.guards.IdleHeartbeat + t.slack(id)/4); ; time.Sleep(askAgain) {
-		err := t.Network.RequestPreVote(id, to, args, reply)
+		err := pastClosed(func() error { return t.Network.RequestPreVote(id, to, args, reply) })
 		if err != nil || reply.Granted || reply.Term > args.Term || !time.Now().Before(end) {
 			return err
 		}
@@ -379,7 +379,7 @@ func (t *Transport) TimeoutNow(id raft.ServerID, to raft.ServerAddress,
 	if err := t.checkDisk(); err != nil {
 		return err
 	}
-	return t.Network.TimeoutNow(id, to, args, reply)
+	return pastClosed(func() error { return t.Network.TimeoutNow(id, to, args, reply) })
 }
 
 // InstallSnapshot is part of raft.Transport. It counts the calls, because sending the same snapshot to a node
