@@ -127,13 +127,11 @@ func (s *Server) Sweep() (due []Datagram, more bool) {
 			kept = append(kept, m)
 			continue
 		}
-		progress := s.peers.Progress(m.exchange, m.in.Heard, m.path, m.first, now)
-		if progress == exchange.Pending && moved {
+		if moved { // The former first node may have left the message to this node.
 			m.roles = current
 			s.assign(m)
-			progress = s.peers.Progress(m.exchange, m.in.Heard, m.path, m.first, now)
 		}
-		switch progress {
+		switch s.peers.Progress(m.exchange, m.in.Heard, m.path, m.first, now) {
 		case exchange.Pending:
 			kept = append(kept, m)
 		case exchange.Answered, exchange.Repeated:
@@ -144,6 +142,16 @@ func (s *Server) Sweep() (due []Datagram, more bool) {
 		}
 	}
 	return due, b.putBack(kept)
+}
+
+// anotherIsFirst reports whether another node should answer a datagram under the current roles.
+func (s *Server) anotherIsFirst(in Datagram) bool {
+	m := s.standby.unused.Get().(*pendingMessage)
+	defer s.standby.unused.Put(m)
+	m.in = in
+	m.roles = s.roles(s.clock.Now())
+	s.assign(m)
+	return m.first != ""
 }
 
 // count ends a message that this node does not serve.

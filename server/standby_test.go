@@ -35,6 +35,8 @@ type watcher struct {
 	asked   int
 	notices int // that this node has sent
 	ended   map[outcome.Outcome]int
+
+	duringWait func() // may be nil
 }
 
 func newWatcher(tb testing.TB) *watcher {
@@ -79,8 +81,14 @@ func (w *watcher) Leader() storage.NodeID                                     { 
 func (w *watcher) Ask(answering.Exchange, []storage.NodeID)                   { w.asked++ }
 func (w *watcher) Handled(answering.Exchange, netip.Addr)                     { w.notices++ }
 func (w *watcher) Send6(context.Context, []byte, answering.Dest) error        { return nil }
-func (w *watcher) Wait(_ context.Context, d time.Duration, _ <-chan struct{}) { w.waited += d }
 func (w *watcher) Ended(_ answering.Kind, o outcome.Outcome, _ time.Duration) { w.ended[o]++ }
+
+func (w *watcher) Wait(_ context.Context, d time.Duration, _ <-chan struct{}) {
+	w.waited += d
+	if w.duringWait != nil {
+		w.duringWait()
+	}
+}
 
 func (w *watcher) datagram(line string) Datagram {
 	payload, in := parseScript(&testing.T{}, strings.Fields(line+" giaddr=10.67.0.1"))

@@ -117,10 +117,13 @@ func (s *Server) awaitTurn(ctx context.Context, r *record, p answering.Path) out
 	}
 	s.turns.Rest()
 	defer s.turns.Resume(false)
-	if s.peers.AwaitRest(ctx, r.exchange, r.in.Heard, p, r.turn.Ahead, r.in.stoodBy) {
-		return outcome.HandledElsewhere
+	if !s.peers.AwaitRest(ctx, r.exchange, r.in.Heard, p, r.turn.Ahead, r.in.stoodBy) {
+		return 0
 	}
-	return 0
+	if !s.peers.ReportedSince(r.exchange) && !s.anotherIsFirst(r.in) {
+		return 0 // The overloaded node ahead has left the message to this node meanwhile.
+	}
+	return outcome.HandledElsewhere
 }
 
 // speakLast waits, if last is set, until a message is turn.Last old. Other exchanges run meanwhile.

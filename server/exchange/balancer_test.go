@@ -73,6 +73,9 @@ func TestPeers_OverloadedNodeKeepsItsClients(t *testing.T) {
 		_, _, x := said("client", 1)
 		heard := clock.now.Add(-3 * time.Second)
 		n.Queued("n2", swampedFrom)
+		for range stormFrom {
+			n.leaveTo("n2")
+		}
 		c.change(n, &clock.now)
 		if a, b := n.StandBy(x, heard, relayPath, "n2"), n.Progress(x, heard, relayPath, "n2", clock.now); a != c.want ||
 			b != c.want {

@@ -4,6 +4,7 @@
 //
 //	inprogress.go         which messages are being answered now
 //	peers.go              what the other nodes have answered, and which paths do not reach them
+//	overload.go           which other nodes have long queues, and which of them keep their clients
 //	repeats.go            what a client has sent before
 //	standby.go            messages that this node has left to another node
 //	balancer.go           how busy the nodes are, and how many clients the leader hands over

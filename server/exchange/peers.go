@@ -35,9 +35,6 @@ const (
 	// other nodes wait for a busy node, since they have capacity to help.
 	lateFrom = 50 * time.Millisecond
 	lateMax  = time.Second
-	// A node whose messages wait for swampedFrom keeps its clients for swampedFor, however late it answers.
-	// Otherwise all nodes would work on the same clients when none has time to spare.
-	swampedFrom, swampedFor = 100 * time.Millisecond, 1500 * time.Millisecond
 )
 
 // Clock is this machine's clock.
@@ -56,7 +53,7 @@ type Peers struct {
 	misses   *recent.Map[peerPath, int]        // consecutive misses; no entry means that nothing is known
 	gone     map[storage.NodeID]bool           // nodes whose connection to this one has ended
 	pace     map[uint64]delayStats             // by hash of the node's ID
-	swamped  map[storage.NodeID]int64          // when a node last reported a long queue
+	swamped  map[storage.NodeID]overload       // nodes that have reported a long queue
 	seed     maphash.Seed                      // of the hashes in peerPath
 	silences uint64                            // see Silences
 	clock    Clock
@@ -117,7 +114,7 @@ func NewPeers(limit int, clock Clock) *Peers {
 	return &Peers{
 		messages: make([][4]message, setsFor(limit)), waits: map[conversation]*pendingExchange{},
 		misses: recent.NewMap[peerPath, int](peerPathsMax), seed: maphash.MakeSeed(),
-		gone: map[storage.NodeID]bool{}, pace: map[uint64]delayStats{}, swamped: map[storage.NodeID]int64{},
+		gone: map[storage.NodeID]bool{}, pace: map[uint64]delayStats{}, swamped: map[storage.NodeID]overload{},
 		clock: clock,
 	}
 }
@@ -322,7 +319,7 @@ func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.
 	steps, late := len(w.ahead), time.Duration(0)
 	if steps > 0 {
 		n.waits[t] = w
-		late = n.late(w.ahead[0])
+		late = n.patience(w.ahead[0])
 	}
 	n.mu.Unlock()
 
@@ -333,7 +330,7 @@ func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.
 	if n.waits[t] == w {
 		delete(n.waits, t)
 	}
-	if n.reported(x, heard) || len(w.ahead) > 0 && n.overloaded(w.ahead[0]) {
+	if n.reported(x, heard) || len(w.ahead) > 0 && n.keepsClients(w.ahead[0]) {
 		return true
 	}
 	for _, id := range w.ahead {
@@ -360,21 +357,6 @@ func (n *Peers) Busy(id storage.NodeID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.late(id) > 0 || n.overloaded(id)
-}
-
-// Queued records for how long a node's messages wait in its queue.
-func (n *Peers) Queued(id storage.NodeID, delay time.Duration) {
-	if delay >= swampedFrom {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.swamped[id] = n.clock.Now().UnixNano()
-	}
-}
-
-// overloaded reports whether a node answers clients, but has a long queue.
-func (n *Peers) overloaded(id storage.NodeID) bool {
-	at, was := n.swamped[id]
-	return was && !n.gone[id] && time.Duration(n.clock.Now().UnixNano()-at).Abs() < swampedFor
 }
 
 // Overtaken reports whether another node has answered x while x was queued here. It returns false for a

@@ -15,7 +15,7 @@ type Progress uint8
 const (
 	// Pending means that the other node still has time to answer.
 	Pending Progress = iota
-	// Answered means that another node has answered, or is overloaded and keeps the client.
+	// Answered means that another node has answered, or is in a storm and keeps the client.
 	Answered
 	// Due means that this node has to serve the message, with all steps.
 	Due
@@ -31,7 +31,8 @@ func (n *Peers) StandBy(x answering.Exchange, heard time.Time, p answering.Path,
 	t, path := conversationOf(x), n.path(p)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.overloaded(first) && !n.silent(path, first) {
+	n.leaveTo(first)
+	if n.keepsClients(first) && !n.silent(path, first) {
 		return Answered
 	}
 	if misses, known := n.misses.Get(peerPath{path, n.node(first)}); !known || misses > 0 || n.gone[first] {
@@ -65,11 +66,11 @@ func (n *Peers) Progress(x answering.Exchange, heard time.Time, p answering.Path
 	if ok && (m.reportedFor(x.XID, heard) || m.xid != x.XID && m.reported >= heard.UnixNano()) {
 		return Answered
 	}
-	if n.overloaded(first) && !n.silent(n.path(p), first) {
+	if n.keepsClients(first) && !n.silent(n.path(p), first) {
 		return Answered
 	}
 	age := now.Sub(heard)
-	if first != "" && age >= 0 && age < turn.Step+n.late(first) && !n.silent(n.path(p), first) {
+	if first != "" && age >= 0 && age < turn.Step+n.patience(first) && !n.silent(n.path(p), first) {
 		return Pending
 	}
 	if ok && m.heard == heard.UnixNano() {

@@ -28,10 +28,7 @@ const (
 	// freshLeast newer ones. Otherwise it is served until staleMax, because the client may wait for a minute.
 	discoverMax, staleMax = 3 * time.Second, 9 * time.Second
 	freshLeast            = 256
-	// A reader is behind if a full batch has waited for behindFrom. That is more than the time for which a
-	// limit of processor time usually stops a process.
-	behindFrom = 200 * time.Millisecond
-	doorEvery  = 25 * time.Millisecond
+	doorEvery             = 25 * time.Millisecond
 )
 
 // urgency is the priority of a datagram. Datagrams with the lowest priority are shed first.

@@ -112,6 +112,7 @@ func (b *batch) take(i int) *packet {
 // read reads datagrams of one socket until ctx ends and hands them to workers.
 func (l *Listener) read(ctx context.Context, from *socket) error {
 	b := newBatch(from)
+	var behind lag
 	for errorsInRow := 0; ; {
 		n, err := b.read(&l.buffers)
 		if err != nil {
@@ -129,10 +130,11 @@ func (l *Listener) read(ctx context.Context, from *socket) error {
 		l.reading.Lock()
 		l.dispatch(b, n, from)
 		l.reading.Unlock()
+		if behind.inStorm(n == batchMax, b.heard, time.Now()) {
+			l.refuseNew(ctx, from)
+		}
 		if n < batchMax && b.pacer.pauses() {
 			from.conn.Sleep(readPause)
-		} else if n == batchMax && !b.heard.IsZero() && time.Since(b.heard) > behindFrom {
-			l.refuseNew(ctx, from)
 		}
 	}
 }

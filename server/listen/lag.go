@@ -1,0 +1,35 @@
+package listen
+
+import "time"
+
+const (
+	// A reader is behind if a full batch has waited for behindFrom. That is more than the time for which a
+	// limit of processor time usually stops a process.
+	behindFrom = 200 * time.Millisecond
+	// stormFor is the time for which a storm is assumed to go on after the reader has last fallen behind.
+	stormFor = discoverMax + time.Second
+)
+
+// lag tells a storm from a stall. After a stall, a reader is behind only with the messages that have arrived
+// during the stall. In a storm, it is also behind with those that have arrived since.
+type lag struct {
+	since time.Time // when the reader has fallen behind; zero: it is not behind
+	storm time.Time // when a storm was last found
+}
+
+// inStorm reports whether a storm keeps the reader behind. The reader has just read a batch, whose last
+// message has arrived at heard; heard is zero if the batch had no valid message.
+func (l *lag) inStorm(full bool, heard, now time.Time) bool {
+	if !full || heard.IsZero() || now.Sub(heard) <= behindFrom {
+		l.since = time.Time{}
+		return false
+	}
+	if l.since.IsZero() {
+		l.since = now
+	}
+	if heard.Before(l.since) && now.Sub(l.storm) >= stormFor {
+		return false
+	}
+	l.storm = now
+	return true
+}
