@@ -42,7 +42,16 @@ func (l *leadership) conditionOf(id storage.NodeID) condition.Member {
 	if l.deaf(id) {
 		c = c.With(condition.Deaf, deafText)
 	}
+	if l.stillAbsent(id) {
+		c = c.With(condition.Absent, "")
+	}
 	return c
+}
+
+// stillAbsent reports whether this leader has replaced the member because of its absence, and has had no
+// contact with it since. A new leader assumes for a moment that all other members run.
+func (l *leadership) stillAbsent(id storage.NodeID) bool {
+	return id == l.absence.Absence().Leader && l.health.Peer(id).LastContact.Before(l.leader.current().since)
 }
 
 // deaf reports whether a member does not acknowledge the leader's entries. A leader knows that from its own

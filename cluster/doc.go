@@ -14,6 +14,7 @@
 // the simulator also calls. The other parts are types of this package:
 //
 //	node.go options.go     the parts and options of a Node; its start and shutdown
+//	reads.go               what other packages read: the state, the log, the leader and cluster time
 //	localnode.go           localNode: this node's identity, and whether it serves clients
 //	datafolder.go          dataFolder: the disk and its free space; refuses commands when it is low
 //	certificates.go        certificates: issues and renews node certificates; identifies callers
@@ -26,6 +27,7 @@
 //	raft.go                raftNode: the Raft library and its settings; snapshotter: takes snapshots
 //	timeouts.go            changes to the timeouts of the running library
 //	rivals.go              candidates take turns, so that they do not split the vote
+//	succession.go          connects package absence, which notices that the leader is gone
 //	lead.go                leaderLoop: the leader's periodic tasks
 //	dates.go               the leader's comparison of its clock with the calendar
 //	holders.go             the exchanges of buckets that keep or move service addresses

@@ -15,7 +15,7 @@ func replaceLeader(t *testing.T, c *trio, delay time.Duration) (took time.Durati
 	leader, others := c.lead()
 	pass(time.Second)
 	for _, s := range others {
-		go func() { _ = s.raft.watchLeader(t.Context()) }()
+		go func() { _ = s.raft.watchLeader(t.Context(), s.timing.silence()) }()
 		c.delay(s, delay)
 		c.sever(leader, s, false)
 	}
@@ -74,7 +74,7 @@ func TestG24_FollowerNoticesEverySilenceInTime(t *testing.T) {
 			t.Helper()
 			leader, others := c.lead()
 			watcher := others[0].raft
-			go func() { _ = watcher.watchLeader(t.Context()) }()
+			go func() { _ = watcher.watchLeader(t.Context(), leader.timing.silence()) }()
 			for began := time.Now(); time.Since(began) < lives; pass(10 * time.Millisecond) {
 				if err := leader.raft.Barrier(0).Error(); err != nil {
 					t.Fatal(err)

@@ -91,6 +91,9 @@ func (n *Node) lead(ctx context.Context) {
 	n.leader.setReady(n.id, true)
 	now := time.Now()
 	l := &leaderLoop{n: n, began: now, listening: now, lastRound: now, checked: now}
+	if n.Serving() {
+		l.shareBuckets(ctx) // The buckets of an absent leader do not wait for the first round.
+	}
 	for beat.Sleep(ctx, beat.Until(n.timing.ReportInterval)) {
 		l.round(ctx)
 	}

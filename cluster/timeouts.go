@@ -68,12 +68,13 @@ func (n *Node) watchLeader(ctx context.Context) error {
 		r.held.Store(false)
 		r.stretch(n.timing.silence(), n.timing.silence())
 	}
-	return r.watchLeader(ctx)
+	return r.watchLeader(ctx, n.timing.silence())
 }
 
 // watchLeader begins an election as soon as the leader has been silent for the timeout.
-// The library looks so rarely that it takes up to three times as long (G24).
-func (r *raftNode) watchLeader(ctx context.Context) error {
+// The library looks so rarely that it takes up to three times as long (G24). A timeout that is longer than
+// usual can become shorter at any moment, so watchLeader never sleeps for more than the usual timeout.
+func (r *raftNode) watchLeader(ctx context.Context, usual time.Duration) error {
 	for {
 		timeout, last := r.ReloadableConfig().HeartbeatTimeout, r.LastContact()
 		wait := timeout - time.Since(last)
@@ -83,7 +84,7 @@ func (r *raftNode) watchLeader(ctx context.Context) error {
 			}
 			wait = timeout
 		}
-		if !beat.Sleep(ctx, wait+rand.N(timeout/5)) { // The random part makes rivals rare.
+		if !beat.Sleep(ctx, min(wait, usual)+rand.N(usual/5)) { // The random part makes rivals rare.
 			return ctx.Err()
 		}
 	}

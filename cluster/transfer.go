@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"port67/cluster/health"
+	"port67/cluster/internal/absence"
 	"port67/cluster/internal/former"
 	"port67/cluster/internal/mesh"
 	"port67/cluster/members"
@@ -45,6 +46,7 @@ type leadership struct {
 	health  *health.Table
 	peers   *peers
 	mesh    *mesh.Mesh
+	absence *absence.Watch
 }
 
 // stepDown asks the node id to transfer leadership if it leads. It does not use callLeader, because another
@@ -209,6 +211,7 @@ func newMesh(n *Node) *mesh.Mesh {
 		Rejected: func() { n.port.Recheck() },
 		Removed:  n.removedBy,
 		HandOver: n.leadership.handOver,
+		Stand:    n.inbox.Stand,
 		Stretch:  func(silence, ballot time.Duration) { n.raft.stretch(n.timing.silence()+silence, ballot) },
 	})
 }
@@ -217,6 +220,11 @@ func newMesh(n *Node) *mesh.Mesh {
 func (n *Node) facts() mesh.Local {
 	l := mesh.Local{Nodes: n.members.All(), Writing: n.data.store.Stuck(), Standing: n.taker.Standing()}
 	l.Leader, l.Term, l.Busy = n.Leader(), n.raft.CurrentTerm(), n.peers.busy()
+	l.Absence = n.leadership.absence.Absence()
+	if l.Absence.Ended {
+		end := n.raft.end()
+		l.Log = leading.LogEnd{Term: end.Term, Index: end.Index}
+	}
 	voters, records := n.members.Voters(), map[storage.NodeID]storage.Node{}
 	for id := range voters { // A voter's record may not be applied yet.
 		records[id] = storage.Node{}

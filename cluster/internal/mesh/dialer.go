@@ -30,8 +30,10 @@ const (
 type Dialer struct {
 	// Connect connects to the member want at an IP address and port.
 	Connect func(ctx context.Context, addr, want, proto string) (net.Conn, error)
-	LookUp  func(ctx context.Context, network, host string) ([]netip.Addr, error)
-	Logger  *slog.Logger
+	// TCP connects to an IP address and port without a handshake.
+	TCP    func(ctx context.Context, addr string) (net.Conn, error)
+	LookUp func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	Logger *slog.Logger
 
 	mu     sync.Mutex
 	hosts  map[string]*host
@@ -75,6 +77,26 @@ func (d *Dialer) Dial(ctx context.Context, addr, want, proto string) (conn net.C
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return conn, nil
+}
+
+// Touch opens a TCP connection to addr, and closes it. It omits the handshake, which a node in a storm cannot
+// afford. For a host name it uses the address of the last connection, and does nothing if there was none.
+func (d *Dialer) Touch(ctx context.Context, addr string) error {
+	name, port, err := net.SplitHostPort(addr)
+	if _, notIP := netip.ParseAddr(name); err == nil && notIP != nil {
+		d.mu.Lock()
+		good := d.host(name).good
+		d.mu.Unlock()
+		if !good.IsValid() {
+			return nil
+		}
+		addr = net.JoinHostPort(good.String(), port)
+	}
+	conn, err := d.TCP(ctx, addr)
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err
 }
 
 // addresses returns the addresses to try for a name. It starts a lookup if one is due, and returns a channel

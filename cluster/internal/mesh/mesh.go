@@ -36,6 +36,8 @@ const (
 	largeTries  = 3
 	// retransmitAfter is the shortest time after which TCP repeats a lost packet.
 	retransmitAfter = 200 * time.Millisecond
+	// vacantEvery is the time between two verdicts while this node states a vacancy.
+	vacantEvery = 4 * time.Millisecond
 )
 
 // Local holds the facts that a node knows without calling another node.
@@ -70,6 +72,8 @@ type Options struct {
 	// HandOver transfers this node's leadership to the first of some nodes that is fit to lead. It calls
 	// Announce first.
 	HandOver func(why leading.Reason, to []storage.NodeID) (storage.NodeID, error)
+	// Stand begins an election, unless a Raft call has arrived after since. It reports whether it has.
+	Stand func(since time.Time) bool
 	// Stretch is told after each verdict how much longer the leader may be silent, and how long an election of
 	// this node may take.
 	Stretch func(silence, ballot time.Duration)
@@ -80,6 +84,7 @@ type Mesh struct {
 	o        Options
 	started  time.Time
 	warnings warnings.Limiter
+	news     chan struct{} // signals that a verdict is due; capacity 1
 
 	mu    sync.Mutex
 	local Local
@@ -107,6 +112,7 @@ func New(o Options) *Mesh {
 	return &Mesh{
 		o: o, started: time.Now(), own: &peerv1.Vitals{}, peers: map[storage.NodeID]*peer{},
 		judge: leading.Judge{Patience: o.Patience, Slow: o.Slow},
+		news:  make(chan struct{}, 1),
 	}
 }
 
@@ -120,8 +126,14 @@ func (m *Mesh) Run(ctx context.Context) error {
 		}
 	}
 	var probing, leaving atomic.Bool
-	for beat.Wait(ctx, m.o.Interval) {
-		v, due := m.round(m.o.Local())
+	interval := m.o.Interval
+	for m.wait(ctx, interval) {
+		local := m.o.Local()
+		v, due := m.round(local)
+		interval = m.o.Interval
+		if v.Tell.Vacancy.Term != 0 {
+			interval = vacantEvery
+		}
 		for _, id := range due {
 			wg.Go(func() { m.call(ctx, id) })
 		}
@@ -130,6 +142,9 @@ func (m *Mesh) Run(ctx context.Context) error {
 			m.o.Logger.Info("this node has replaced the leader", "because", m.Because(v.Succeeded.Term))
 		}
 		switch {
+		case v.Stand && m.o.Stand(local.Absence.Since):
+			m.o.Logger.Info("the process of the leader has ended, so this node begins an election",
+				"leader", m.name(local.Leader))
 		case v.Reject != "":
 			m.o.Logger.Warn("a majority cannot get commands committed through the leader, and elects another one",
 				"leader", m.name(v.Reject), "remedy", "dhcpctl cluster status names the cause")
@@ -146,6 +161,25 @@ func (m *Mesh) Run(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// JudgeNow makes Run judge the leader without waiting for the next interval.
+func (m *Mesh) JudgeNow() {
+	select {
+	case m.news <- struct{}{}:
+	default:
+	}
+}
+
+// wait waits until a verdict is due. It returns false if ctx is done first.
+func (m *Mesh) wait(ctx context.Context, interval time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-m.news:
+	case <-beat.After(interval):
+	}
+	return true
 }
 
 // round judges the leader, publishes this node's measurements, and returns the members to call now.

@@ -16,7 +16,19 @@ func toProto(v *leading.Vitals) *peerv1.Vitals {
 		Leaves: proto.String(string(v.Leaves)), LeftTerm: v.LeftTerm, SyncMicros: v.Sync.Microseconds(),
 		AsLeaderMicros: v.AsLeader.Microseconds(), SendingMicros: v.Sending.Microseconds(),
 		Running: convert[string](v.Running), Reaches: convert[string](v.Reaches),
+		Vacancy: vacancyToProto(v.Vacancy),
 	}
+}
+
+func vacancyToProto(v leading.Vacancy) *peerv1.Vacancy {
+	if v.Term == 0 {
+		return nil
+	}
+	return &peerv1.Vacancy{Term: v.Term, LogTerm: v.Log.Term, LogIndex: v.Log.Index}
+}
+
+func vacancyFromProto(v *peerv1.Vacancy) leading.Vacancy {
+	return leading.Vacancy{Term: v.GetTerm(), Log: leading.LogEnd{Term: v.GetLogTerm(), Index: v.GetLogIndex()}}
 }
 
 // fromProto returns nil for a node that sends no measurements.
@@ -30,6 +42,7 @@ func fromProto(v *peerv1.Vitals) *leading.Vitals {
 		Leaves:   leading.Reason(v.GetLeaves()), LeftTerm: v.GetLeftTerm(), Explains: v.Leaves != nil,
 		Sync: micros(v.GetSyncMicros()), AsLeader: micros(v.GetAsLeaderMicros()),
 		Sending: micros(v.GetSendingMicros()), Reaches: convert[storage.NodeID](v.GetReaches()),
+		Vacancy: vacancyFromProto(v.GetVacancy()),
 	}
 }
 

@@ -2,13 +2,14 @@
 // Judge.Decide first, and then the scripts in testdata.
 //
 // A wrong verdict costs an election. It cannot affect an address, because its only effects are refused Raft
-// calls and transfers of leadership.
+// calls, early elections and transfers of leadership.
 //
-//	facts.go     the input: one table of members, and one reading of the commit path
-//	verdict.go   the output, and Decide
-//	follower.go  when followers reject their leader
-//	leader.go    when the leader hands over, and to whom
-//	timeouts.go  how measured delays lengthen Raft's timeouts
+//	facts.go       the input: one table of members, and one reading of the commit path
+//	verdict.go     the output, and Decide
+//	follower.go    when followers reject their leader
+//	succession.go  which follower stands when the leader's process has ended
+//	leader.go      when the leader hands over, and to whom
+//	timeouts.go    how measured delays lengthen Raft's timeouts
 //
 // This package is pure.
 package leading
@@ -40,6 +41,8 @@ type Facts struct {
 	// Sending is the time that this leader's current entries need on the slowest supported link.
 	Sending time.Duration
 	Busy    bool // the cluster is short of processor time
+	Absence Absence
+	Log     LogEnd // of this node; needed only if Absence.Ended
 }
 
 // Member is a row in the table of members. Followers learn Troubled, DiskLow and Applied from the leader.
@@ -78,6 +81,7 @@ type Vitals struct {
 	// Running lists the members with which it has a lasting contact, and Reaches those of them with which calls
 	// succeed in both directions.
 	Running, Reaches []storage.NodeID
+	Vacancy          Vacancy
 }
 
 // Commits is a reading of this node's commit path.

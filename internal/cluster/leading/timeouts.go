@@ -34,9 +34,10 @@ func (f *Facts) Slack(c *Contact, now time.Time) time.Duration {
 }
 
 // starved returns how much longer any node may be silent because the cluster is short of processor time. A
-// leader that is silent for longer no longer counts as busy, so it is replaced about as soon as ever.
+// leader that is silent for longer no longer counts as busy. An absent leader gets no extra time, because a
+// lack of processor time does not explain its absence.
 func (f *Facts) starved() time.Duration {
-	if f.Busy {
+	if f.Busy && !f.leaderAbsent() {
 		return busySlack
 	}
 	return 0

@@ -32,6 +32,8 @@ type Verdict struct {
 	// HandOver lists the nodes that may take over from this leader, best first.
 	HandOver []storage.NodeID
 	Reason   Reason // for Reject or HandOver
+	// Stand is true if this node must begin an election now, because its leader's process has ended.
+	Stand bool
 	// Succeeded says whom this node has just replaced as leader, if the reason is known.
 	Succeeded Change
 
@@ -89,8 +91,12 @@ func (j *Judge) Decide(f *Facts) (v Verdict) {
 	} else if j.outranked, j.outserved = f.Now, f.Now; stalled {
 		v.Reject, v.Reason = j.reject(f)
 	}
-	v.Probe, v.Urgent = j.probes(f), doubts || stalled
+	vacancy := j.vacancy(f)
+	vacant := vacancy != Vacancy{}
+	v.Stand = vacant && f.stands(vacancy)
+	v.Probe, v.Urgent = j.probes(f), doubts || stalled || vacant
 	v.Tell = j.vitals(f, doubts, stalled)
+	v.Tell.Vacancy = vacancy
 	return v
 }
 

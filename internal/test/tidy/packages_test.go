@@ -84,6 +84,10 @@ var table = []row{
 	{"internal/server/hearing", shell, []string{"internal/chanlock", "internal/output", "internal/beat", "internal/server/results", "internal/storage/survival", "server/answering", "storage", "storage/config", "storage/membership"}, nil, ""},
 	{"internal/server/hearing/routes", shell, nil, []string{"github.com/vishvananda/netlink/...", "golang.org/x/sys/unix"}, "reads routes and neighbours from the kernel"},
 	{
+		"cluster/internal/absence", shell, []string{"cluster/trust", "internal/beat", "internal/cluster/leading", "storage"},
+		[]string{"github.com/hashicorp/raft"}, "passes Raft's calls to the library",
+	},
+	{
 		"cluster/internal/former", shell,
 		[]string{"internal/storage/survival", "cluster/transport", "cluster/trust", "internal/cluster/dial", "internal/beat", "proto/peer/v1", "storage", "storage/disk"},
 		[]string{"google.golang.org/grpc/..."}, "calls nodes of another cluster",
@@ -117,7 +121,7 @@ var table = []row{
 	{
 		"cluster", shell,
 		[]string{
-			"internal/storage/drain", "internal/storage/alone", "cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/former", "cluster/internal/mesh", "cluster/internal/takeover", "internal/cluster/...", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
+			"internal/storage/drain", "internal/storage/alone", "cluster/ctime", "cluster/feed", "cluster/fence", "cluster/health", "cluster/internal/absence", "cluster/internal/former", "cluster/internal/mesh", "cluster/internal/takeover", "internal/cluster/...", "internal/storage/diskspace", "internal/storage/survival", "cluster/journal", "cluster/logcodec",
 			"cluster/members", "cluster/policy", "cluster/salvage", "cluster/transport", "cluster/trust", "internal/beat", "internal/storage/consent", "internal/warnings", "proto/peer/v1", "storage", "storage/config", "storage/disk", "storage/history", "storage/lease",
 			"storage/access", "storage/membership",
 		},

@@ -196,7 +196,7 @@ func (x ReportRequest_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ReportRequest_Kind.Descriptor instead.
 func (ReportRequest_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50, 0}
 }
 
 type MeetRequest struct {
@@ -1324,8 +1324,9 @@ type Vitals struct {
 	Standing       *Standing              `protobuf:"bytes,13,opt,name=standing,proto3" json:"standing,omitempty"`                                                                                                     // unset before release 0.6.0, which knows only the claim
 	// Why it has just tried to hand over its leadership, in words that follow its name; empty: it has not.
 	// The field is unset before release 0.6.0.
-	Leaves        *string `protobuf:"bytes,14,opt,name=leaves,proto3,oneof" json:"leaves,omitempty"`
-	LeftTerm      uint64  `protobuf:"varint,15,opt,name=left_term,json=leftTerm,proto3" json:"left_term,omitempty"` // the term in which it has tried that
+	Leaves        *string  `protobuf:"bytes,14,opt,name=leaves,proto3,oneof" json:"leaves,omitempty"`
+	LeftTerm      uint64   `protobuf:"varint,15,opt,name=left_term,json=leftTerm,proto3" json:"left_term,omitempty"` // the term in which it has tried that
+	Vacancy       *Vacancy `protobuf:"bytes,16,opt,name=vacancy,proto3" json:"vacancy,omitempty"`                    // unset unless it has just found that the process of its leader has ended
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1465,6 +1466,74 @@ func (x *Vitals) GetLeftTerm() uint64 {
 	return 0
 }
 
+func (x *Vitals) GetVacancy() *Vacancy {
+	if x != nil {
+		return x.Vacancy
+	}
+	return nil
+}
+
+// Vacancy says that the connections of a leader have ended, and that its machine refuses new ones.
+type Vacancy struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`                         // of that leader
+	LogTerm       uint64                 `protobuf:"varint,2,opt,name=log_term,json=logTerm,proto3" json:"log_term,omitempty"`    // of the last entry in the sender's log
+	LogIndex      uint64                 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"` // of that entry
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Vacancy) Reset() {
+	*x = Vacancy{}
+	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Vacancy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Vacancy) ProtoMessage() {}
+
+func (x *Vacancy) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Vacancy.ProtoReflect.Descriptor instead.
+func (*Vacancy) Descriptor() ([]byte, []int) {
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Vacancy) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *Vacancy) GetLogTerm() uint64 {
+	if x != nil {
+		return x.LogTerm
+	}
+	return 0
+}
+
+func (x *Vacancy) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
 // Standing is a node's position towards take-overs.
 type Standing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1480,7 +1549,7 @@ type Standing struct {
 
 func (x *Standing) Reset() {
 	*x = Standing{}
-	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1492,7 +1561,7 @@ func (x *Standing) String() string {
 func (*Standing) ProtoMessage() {}
 
 func (x *Standing) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1505,7 +1574,7 @@ func (x *Standing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Standing.ProtoReflect.Descriptor instead.
 func (*Standing) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Standing) GetClaim() *TakeOverClaim {
@@ -1571,7 +1640,7 @@ type TakeOverClaim struct {
 
 func (x *TakeOverClaim) Reset() {
 	*x = TakeOverClaim{}
-	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1583,7 +1652,7 @@ func (x *TakeOverClaim) String() string {
 func (*TakeOverClaim) ProtoMessage() {}
 
 func (x *TakeOverClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1596,7 +1665,7 @@ func (x *TakeOverClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverClaim.ProtoReflect.Descriptor instead.
 func (*TakeOverClaim) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TakeOverClaim) GetAbsent() []string {
@@ -1680,7 +1749,7 @@ type TakeOverRequest struct {
 
 func (x *TakeOverRequest) Reset() {
 	*x = TakeOverRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +1761,7 @@ func (x *TakeOverRequest) String() string {
 func (*TakeOverRequest) ProtoMessage() {}
 
 func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +1774,7 @@ func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverRequest.ProtoReflect.Descriptor instead.
 func (*TakeOverRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TakeOverRequest) GetVoters() []string {
@@ -1739,7 +1808,7 @@ type SourcesRequest struct {
 
 func (x *SourcesRequest) Reset() {
 	*x = SourcesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1751,7 +1820,7 @@ func (x *SourcesRequest) String() string {
 func (*SourcesRequest) ProtoMessage() {}
 
 func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1764,7 +1833,7 @@ func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesRequest.ProtoReflect.Descriptor instead.
 func (*SourcesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SourcesRequest) GetNode() string {
@@ -1790,7 +1859,7 @@ type SourcesReply struct {
 
 func (x *SourcesReply) Reset() {
 	*x = SourcesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1802,7 +1871,7 @@ func (x *SourcesReply) String() string {
 func (*SourcesReply) ProtoMessage() {}
 
 func (x *SourcesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1815,7 +1884,7 @@ func (x *SourcesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesReply.ProtoReflect.Descriptor instead.
 func (*SourcesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SourcesReply) GetReport() []byte {
@@ -1841,7 +1910,7 @@ type TakeOverRecord struct {
 
 func (x *TakeOverRecord) Reset() {
 	*x = TakeOverRecord{}
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1853,7 +1922,7 @@ func (x *TakeOverRecord) String() string {
 func (*TakeOverRecord) ProtoMessage() {}
 
 func (x *TakeOverRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1866,7 +1935,7 @@ func (x *TakeOverRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeOverRecord.ProtoReflect.Descriptor instead.
 func (*TakeOverRecord) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TakeOverRecord) GetCommitted() uint64 {
@@ -1920,7 +1989,7 @@ type PrepareRequest struct {
 
 func (x *PrepareRequest) Reset() {
 	*x = PrepareRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1932,7 +2001,7 @@ func (x *PrepareRequest) String() string {
 func (*PrepareRequest) ProtoMessage() {}
 
 func (x *PrepareRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1945,7 +2014,7 @@ func (x *PrepareRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PrepareRequest) GetCommand() []byte {
@@ -1963,7 +2032,7 @@ type PrepareReply struct {
 
 func (x *PrepareReply) Reset() {
 	*x = PrepareReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1975,7 +2044,7 @@ func (x *PrepareReply) String() string {
 func (*PrepareReply) ProtoMessage() {}
 
 func (x *PrepareReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1988,7 +2057,7 @@ func (x *PrepareReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareReply.ProtoReflect.Descriptor instead.
 func (*PrepareReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 type ForwardRequest struct {
@@ -2000,7 +2069,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2012,7 +2081,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2025,7 +2094,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ForwardRequest) GetCommands() [][]byte {
@@ -2044,7 +2113,7 @@ type ForwardReply struct {
 
 func (x *ForwardReply) Reset() {
 	*x = ForwardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2056,7 +2125,7 @@ func (x *ForwardReply) String() string {
 func (*ForwardReply) ProtoMessage() {}
 
 func (x *ForwardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2069,7 +2138,7 @@ func (x *ForwardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardReply.ProtoReflect.Descriptor instead.
 func (*ForwardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ForwardReply) GetResults() []*ForwardedResult {
@@ -2091,7 +2160,7 @@ type ForwardedResult struct {
 
 func (x *ForwardedResult) Reset() {
 	*x = ForwardedResult{}
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2103,7 +2172,7 @@ func (x *ForwardedResult) String() string {
 func (*ForwardedResult) ProtoMessage() {}
 
 func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2116,7 +2185,7 @@ func (x *ForwardedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardedResult.ProtoReflect.Descriptor instead.
 func (*ForwardedResult) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ForwardedResult) GetStatus() ForwardedStatus {
@@ -2152,7 +2221,7 @@ type ExchangesRequest struct {
 
 func (x *ExchangesRequest) Reset() {
 	*x = ExchangesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2164,7 +2233,7 @@ func (x *ExchangesRequest) String() string {
 func (*ExchangesRequest) ProtoMessage() {}
 
 func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2177,7 +2246,7 @@ func (x *ExchangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesRequest.ProtoReflect.Descriptor instead.
 func (*ExchangesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ExchangesRequest) GetExchanges() []*Exchange {
@@ -2223,7 +2292,7 @@ type Exchange struct {
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2235,7 +2304,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2248,7 +2317,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Exchange) GetClient() uint64 {
@@ -2301,7 +2370,7 @@ type ExchangesReply struct {
 
 func (x *ExchangesReply) Reset() {
 	*x = ExchangesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2313,7 +2382,7 @@ func (x *ExchangesReply) String() string {
 func (*ExchangesReply) ProtoMessage() {}
 
 func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2326,7 +2395,7 @@ func (x *ExchangesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangesReply.ProtoReflect.Descriptor instead.
 func (*ExchangesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 type HeardRequest struct {
@@ -2338,7 +2407,7 @@ type HeardRequest struct {
 
 func (x *HeardRequest) Reset() {
 	*x = HeardRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2350,7 +2419,7 @@ func (x *HeardRequest) String() string {
 func (*HeardRequest) ProtoMessage() {}
 
 func (x *HeardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2363,7 +2432,7 @@ func (x *HeardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardRequest.ProtoReflect.Descriptor instead.
 func (*HeardRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *HeardRequest) GetExchange() *Exchange {
@@ -2382,7 +2451,7 @@ type HeardReply struct {
 
 func (x *HeardReply) Reset() {
 	*x = HeardReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2394,7 +2463,7 @@ func (x *HeardReply) String() string {
 func (*HeardReply) ProtoMessage() {}
 
 func (x *HeardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2407,7 +2476,7 @@ func (x *HeardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReply.ProtoReflect.Descriptor instead.
 func (*HeardReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *HeardReply) GetHeard() bool {
@@ -2426,7 +2495,7 @@ type DigestAtRequest struct {
 
 func (x *DigestAtRequest) Reset() {
 	*x = DigestAtRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2438,7 +2507,7 @@ func (x *DigestAtRequest) String() string {
 func (*DigestAtRequest) ProtoMessage() {}
 
 func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2451,7 +2520,7 @@ func (x *DigestAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtRequest.ProtoReflect.Descriptor instead.
 func (*DigestAtRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DigestAtRequest) GetIndex() uint64 {
@@ -2472,7 +2541,7 @@ type DigestAtReply struct {
 
 func (x *DigestAtReply) Reset() {
 	*x = DigestAtReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2484,7 +2553,7 @@ func (x *DigestAtReply) String() string {
 func (*DigestAtReply) ProtoMessage() {}
 
 func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2497,7 +2566,7 @@ func (x *DigestAtReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAtReply.ProtoReflect.Descriptor instead.
 func (*DigestAtReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *DigestAtReply) GetKnown() bool {
@@ -2532,7 +2601,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2613,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2626,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *JoinRequest) GetSecret() []byte {
@@ -2596,7 +2665,7 @@ type JoinReply struct {
 
 func (x *JoinReply) Reset() {
 	*x = JoinReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2608,7 +2677,7 @@ func (x *JoinReply) String() string {
 func (*JoinReply) ProtoMessage() {}
 
 func (x *JoinReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2621,7 +2690,7 @@ func (x *JoinReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinReply.ProtoReflect.Descriptor instead.
 func (*JoinReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *JoinReply) GetCertificate() []byte {
@@ -2668,7 +2737,7 @@ type UpdateTrustRequest struct {
 
 func (x *UpdateTrustRequest) Reset() {
 	*x = UpdateTrustRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2680,7 +2749,7 @@ func (x *UpdateTrustRequest) String() string {
 func (*UpdateTrustRequest) ProtoMessage() {}
 
 func (x *UpdateTrustRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2693,7 +2762,7 @@ func (x *UpdateTrustRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTrustRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTrustRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UpdateTrustRequest) GetRenew() bool {
@@ -2712,7 +2781,7 @@ type UpdateTrustReply struct {
 
 func (x *UpdateTrustReply) Reset() {
 	*x = UpdateTrustReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2724,7 +2793,7 @@ func (x *UpdateTrustReply) String() string {
 func (*UpdateTrustReply) ProtoMessage() {}
 
 func (x *UpdateTrustReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2737,7 +2806,7 @@ func (x *UpdateTrustReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTrustReply.ProtoReflect.Descriptor instead.
 func (*UpdateTrustReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UpdateTrustReply) GetCertificate() []byte {
@@ -2757,7 +2826,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2769,7 +2838,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2782,7 +2851,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RenewRequest) GetCsr() []byte {
@@ -2808,7 +2877,7 @@ type RenewReply struct {
 
 func (x *RenewReply) Reset() {
 	*x = RenewReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2820,7 +2889,7 @@ func (x *RenewReply) String() string {
 func (*RenewReply) ProtoMessage() {}
 
 func (x *RenewReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2833,7 +2902,7 @@ func (x *RenewReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewReply.ProtoReflect.Descriptor instead.
 func (*RenewReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RenewReply) GetCertificate() []byte {
@@ -2852,7 +2921,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2864,7 +2933,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2877,7 +2946,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -2895,7 +2964,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2907,7 +2976,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2920,7 +2989,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 type TransferRequest struct {
@@ -2932,7 +3001,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2944,7 +3013,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2957,7 +3026,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *TransferRequest) GetId() string {
@@ -2975,7 +3044,7 @@ type TransferReply struct {
 
 func (x *TransferReply) Reset() {
 	*x = TransferReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2987,7 +3056,7 @@ func (x *TransferReply) String() string {
 func (*TransferReply) ProtoMessage() {}
 
 func (x *TransferReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3000,7 +3069,7 @@ func (x *TransferReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferReply.ProtoReflect.Descriptor instead.
 func (*TransferReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 type HistoryRequest struct {
@@ -3014,7 +3083,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3026,7 +3095,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3039,7 +3108,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *HistoryRequest) GetIndex() uint64 {
@@ -3073,7 +3142,7 @@ type HistoryReply struct {
 
 func (x *HistoryReply) Reset() {
 	*x = HistoryReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3085,7 +3154,7 @@ func (x *HistoryReply) String() string {
 func (*HistoryReply) ProtoMessage() {}
 
 func (x *HistoryReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3098,7 +3167,7 @@ func (x *HistoryReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryReply.ProtoReflect.Descriptor instead.
 func (*HistoryReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *HistoryReply) GetEvents() []*HistoryEvent {
@@ -3129,7 +3198,7 @@ type HistoryEvent struct {
 
 func (x *HistoryEvent) Reset() {
 	*x = HistoryEvent{}
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3141,7 +3210,7 @@ func (x *HistoryEvent) String() string {
 func (*HistoryEvent) ProtoMessage() {}
 
 func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3154,7 +3223,7 @@ func (x *HistoryEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryEvent.ProtoReflect.Descriptor instead.
 func (*HistoryEvent) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *HistoryEvent) GetIndex() uint64 {
@@ -3218,7 +3287,7 @@ type LastMessagesRequest struct {
 
 func (x *LastMessagesRequest) Reset() {
 	*x = LastMessagesRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3230,7 +3299,7 @@ func (x *LastMessagesRequest) String() string {
 func (*LastMessagesRequest) ProtoMessage() {}
 
 func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3243,7 +3312,7 @@ func (x *LastMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesRequest.ProtoReflect.Descriptor instead.
 func (*LastMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *LastMessagesRequest) GetHolders() []*LeaseHolder {
@@ -3320,7 +3389,7 @@ type LeaseHolder struct {
 
 func (x *LeaseHolder) Reset() {
 	*x = LeaseHolder{}
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3332,7 +3401,7 @@ func (x *LeaseHolder) String() string {
 func (*LeaseHolder) ProtoMessage() {}
 
 func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3345,7 +3414,7 @@ func (x *LeaseHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseHolder.ProtoReflect.Descriptor instead.
 func (*LeaseHolder) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LeaseHolder) GetClient() []byte {
@@ -3373,7 +3442,7 @@ type LastMessagesReply struct {
 
 func (x *LastMessagesReply) Reset() {
 	*x = LastMessagesReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3385,7 +3454,7 @@ func (x *LastMessagesReply) String() string {
 func (*LastMessagesReply) ProtoMessage() {}
 
 func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3398,7 +3467,7 @@ func (x *LastMessagesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastMessagesReply.ProtoReflect.Descriptor instead.
 func (*LastMessagesReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LastMessagesReply) GetMessages() []byte {
@@ -3428,7 +3497,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3440,7 +3509,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3453,7 +3522,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReportRequest) GetKind() ReportRequest_Kind {
@@ -3506,7 +3575,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3518,7 +3587,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3531,7 +3600,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReportReply) GetResponse() []byte {
@@ -3607,7 +3676,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3619,7 +3688,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3632,7 +3701,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Note) GetKey() string {
@@ -3729,7 +3798,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3741,7 +3810,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3754,7 +3823,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Span) GetStart() int64 {
@@ -3782,7 +3851,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3794,7 +3863,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_peer_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3807,7 +3876,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Tally) GetCount() uint32 {
@@ -3838,7 +3907,7 @@ type PendingAudit struct {
 
 func (x *PendingAudit) Reset() {
 	*x = PendingAudit{}
-	mi := &file_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_peer_v1_peer_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3850,7 +3919,7 @@ func (x *PendingAudit) String() string {
 func (*PendingAudit) ProtoMessage() {}
 
 func (x *PendingAudit) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[54]
+	mi := &file_peer_v1_peer_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3863,7 +3932,7 @@ func (x *PendingAudit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PendingAudit.ProtoReflect.Descriptor instead.
 func (*PendingAudit) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{54}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PendingAudit) GetAuthor() string {
@@ -3917,7 +3986,7 @@ type ActivitySample struct {
 
 func (x *ActivitySample) Reset() {
 	*x = ActivitySample{}
-	mi := &file_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3929,7 +3998,7 @@ func (x *ActivitySample) String() string {
 func (*ActivitySample) ProtoMessage() {}
 
 func (x *ActivitySample) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[55]
+	mi := &file_peer_v1_peer_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3942,7 +4011,7 @@ func (x *ActivitySample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivitySample.ProtoReflect.Descriptor instead.
 func (*ActivitySample) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{55}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ActivitySample) GetNode() string {
@@ -4002,7 +4071,7 @@ type AlarmsRequest struct {
 
 func (x *AlarmsRequest) Reset() {
 	*x = AlarmsRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_peer_v1_peer_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4014,7 +4083,7 @@ func (x *AlarmsRequest) String() string {
 func (*AlarmsRequest) ProtoMessage() {}
 
 func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[56]
+	mi := &file_peer_v1_peer_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4027,7 +4096,7 @@ func (x *AlarmsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsRequest.ProtoReflect.Descriptor instead.
 func (*AlarmsRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{56}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{57}
 }
 
 type AlarmsReply struct {
@@ -4048,7 +4117,7 @@ type AlarmsReply struct {
 
 func (x *AlarmsReply) Reset() {
 	*x = AlarmsReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_peer_v1_peer_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4060,7 +4129,7 @@ func (x *AlarmsReply) String() string {
 func (*AlarmsReply) ProtoMessage() {}
 
 func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[57]
+	mi := &file_peer_v1_peer_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4073,7 +4142,7 @@ func (x *AlarmsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmsReply.ProtoReflect.Descriptor instead.
 func (*AlarmsReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{57}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AlarmsReply) GetAlarms() map[string]string {
@@ -4128,7 +4197,7 @@ type WaitingDevices struct {
 
 func (x *WaitingDevices) Reset() {
 	*x = WaitingDevices{}
-	mi := &file_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_peer_v1_peer_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +4209,7 @@ func (x *WaitingDevices) String() string {
 func (*WaitingDevices) ProtoMessage() {}
 
 func (x *WaitingDevices) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[58]
+	mi := &file_peer_v1_peer_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +4222,7 @@ func (x *WaitingDevices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingDevices.ProtoReflect.Descriptor instead.
 func (*WaitingDevices) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WaitingDevices) GetDevices() []*WaitingDevices_Device {
@@ -4177,7 +4246,7 @@ type SeenShared struct {
 
 func (x *SeenShared) Reset() {
 	*x = SeenShared{}
-	mi := &file_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_peer_v1_peer_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4189,7 +4258,7 @@ func (x *SeenShared) String() string {
 func (*SeenShared) ProtoMessage() {}
 
 func (x *SeenShared) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[59]
+	mi := &file_peer_v1_peer_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4202,7 +4271,7 @@ func (x *SeenShared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared.ProtoReflect.Descriptor instead.
 func (*SeenShared) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SeenShared) GetAddr() []byte {
@@ -4250,7 +4319,7 @@ type ProgramRequest struct {
 
 func (x *ProgramRequest) Reset() {
 	*x = ProgramRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4262,7 +4331,7 @@ func (x *ProgramRequest) String() string {
 func (*ProgramRequest) ProtoMessage() {}
 
 func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[60]
+	mi := &file_peer_v1_peer_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4275,7 +4344,7 @@ func (x *ProgramRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramRequest.ProtoReflect.Descriptor instead.
 func (*ProgramRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ProgramRequest) GetCheck() bool {
@@ -4304,7 +4373,7 @@ type ProgramReply struct {
 
 func (x *ProgramReply) Reset() {
 	*x = ProgramReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_peer_v1_peer_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4316,7 +4385,7 @@ func (x *ProgramReply) String() string {
 func (*ProgramReply) ProtoMessage() {}
 
 func (x *ProgramReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[61]
+	mi := &file_peer_v1_peer_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4329,7 +4398,7 @@ func (x *ProgramReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramReply.ProtoReflect.Descriptor instead.
 func (*ProgramReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{61}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ProgramReply) GetStopping() bool {
@@ -4370,7 +4439,7 @@ type RestartRequest struct {
 
 func (x *RestartRequest) Reset() {
 	*x = RestartRequest{}
-	mi := &file_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_peer_v1_peer_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4382,7 +4451,7 @@ func (x *RestartRequest) String() string {
 func (*RestartRequest) ProtoMessage() {}
 
 func (x *RestartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[62]
+	mi := &file_peer_v1_peer_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4395,7 +4464,7 @@ func (x *RestartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRequest.ProtoReflect.Descriptor instead.
 func (*RestartRequest) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{62}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RestartRequest) GetId() string {
@@ -4420,7 +4489,7 @@ type RestartReply struct {
 
 func (x *RestartReply) Reset() {
 	*x = RestartReply{}
-	mi := &file_peer_v1_peer_proto_msgTypes[63]
+	mi := &file_peer_v1_peer_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4432,7 +4501,7 @@ func (x *RestartReply) String() string {
 func (*RestartReply) ProtoMessage() {}
 
 func (x *RestartReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[63]
+	mi := &file_peer_v1_peer_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4445,7 +4514,7 @@ func (x *RestartReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartReply.ProtoReflect.Descriptor instead.
 func (*RestartReply) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{63}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{64}
 }
 
 type WaitingDevices_Device struct {
@@ -4465,7 +4534,7 @@ type WaitingDevices_Device struct {
 
 func (x *WaitingDevices_Device) Reset() {
 	*x = WaitingDevices_Device{}
-	mi := &file_peer_v1_peer_proto_msgTypes[67]
+	mi := &file_peer_v1_peer_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4477,7 +4546,7 @@ func (x *WaitingDevices_Device) String() string {
 func (*WaitingDevices_Device) ProtoMessage() {}
 
 func (x *WaitingDevices_Device) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[67]
+	mi := &file_peer_v1_peer_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4490,7 +4559,7 @@ func (x *WaitingDevices_Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingDevices_Device.ProtoReflect.Descriptor instead.
 func (*WaitingDevices_Device) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{58, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59, 0}
 }
 
 func (x *WaitingDevices_Device) GetOutcome() uint32 {
@@ -4567,7 +4636,7 @@ type SeenShared_Machine struct {
 
 func (x *SeenShared_Machine) Reset() {
 	*x = SeenShared_Machine{}
-	mi := &file_peer_v1_peer_proto_msgTypes[68]
+	mi := &file_peer_v1_peer_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4579,7 +4648,7 @@ func (x *SeenShared_Machine) String() string {
 func (*SeenShared_Machine) ProtoMessage() {}
 
 func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_v1_peer_proto_msgTypes[68]
+	mi := &file_peer_v1_peer_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4592,7 +4661,7 @@ func (x *SeenShared_Machine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenShared_Machine.ProtoReflect.Descriptor instead.
 func (*SeenShared_Machine) Descriptor() ([]byte, []int) {
-	return file_peer_v1_peer_proto_rawDescGZIP(), []int{59, 0}
+	return file_peer_v1_peer_proto_rawDescGZIP(), []int{60, 0}
 }
 
 func (x *SeenShared_Machine) GetHardware() []byte {
@@ -4726,7 +4795,7 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\bdisk_low\x18\n" +
 	" \x01(\bR\adiskLow\x12\x1a\n" +
 	"\bfindings\x18\v \x01(\rR\bfindingsB\v\n" +
-	"\t_answered\"\xf0\x04\n" +
+	"\t_answered\"\xa3\x05\n" +
 	"\x06Vitals\x12\x16\n" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x16\n" +
 	"\x06doubts\x18\x02 \x01(\bR\x06doubts\x12\x18\n" +
@@ -4744,11 +4813,16 @@ const file_peer_v1_peer_proto_rawDesc = "" +
 	"\x05claim\x18\f \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x124\n" +
 	"\bstanding\x18\r \x01(\v2\x18.port67.peer.v1.StandingR\bstanding\x12\x1b\n" +
 	"\x06leaves\x18\x0e \x01(\tH\x00R\x06leaves\x88\x01\x01\x12\x1b\n" +
-	"\tleft_term\x18\x0f \x01(\x04R\bleftTerm\x1aT\n" +
+	"\tleft_term\x18\x0f \x01(\x04R\bleftTerm\x121\n" +
+	"\avacancy\x18\x10 \x01(\v2\x17.port67.peer.v1.VacancyR\avacancy\x1aT\n" +
 	"\vFaultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\x0e2\x19.port67.peer.v1.CallFaultR\x05value:\x028\x01B\t\n" +
-	"\a_leaves\"\xbd\x01\n" +
+	"\a_leaves\"U\n" +
+	"\aVacancy\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x19\n" +
+	"\blog_term\x18\x02 \x01(\x04R\alogTerm\x12\x1b\n" +
+	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\"\xbd\x01\n" +
 	"\bStanding\x123\n" +
 	"\x05claim\x18\x01 \x01(\v2\x1d.port67.peer.v1.TakeOverClaimR\x05claim\x12\x1a\n" +
 	"\baccepted\x18\x02 \x03(\x06R\baccepted\x12\x16\n" +
@@ -5042,7 +5116,7 @@ func file_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_peer_v1_peer_proto_goTypes = []any{
 	(CallFault)(0),                // 0: port67.peer.v1.CallFault
 	(ForwardedStatus)(0),          // 1: port67.peer.v1.ForwardedStatus
@@ -5062,60 +5136,61 @@ var file_peer_v1_peer_proto_goTypes = []any{
 	(*ReplaceReply)(nil),          // 15: port67.peer.v1.ReplaceReply
 	(*MemberHealth)(nil),          // 16: port67.peer.v1.MemberHealth
 	(*Vitals)(nil),                // 17: port67.peer.v1.Vitals
-	(*Standing)(nil),              // 18: port67.peer.v1.Standing
-	(*TakeOverClaim)(nil),         // 19: port67.peer.v1.TakeOverClaim
-	(*TakeOverRequest)(nil),       // 20: port67.peer.v1.TakeOverRequest
-	(*SourcesRequest)(nil),        // 21: port67.peer.v1.SourcesRequest
-	(*SourcesReply)(nil),          // 22: port67.peer.v1.SourcesReply
-	(*TakeOverRecord)(nil),        // 23: port67.peer.v1.TakeOverRecord
-	(*PrepareRequest)(nil),        // 24: port67.peer.v1.PrepareRequest
-	(*PrepareReply)(nil),          // 25: port67.peer.v1.PrepareReply
-	(*ForwardRequest)(nil),        // 26: port67.peer.v1.ForwardRequest
-	(*ForwardReply)(nil),          // 27: port67.peer.v1.ForwardReply
-	(*ForwardedResult)(nil),       // 28: port67.peer.v1.ForwardedResult
-	(*ExchangesRequest)(nil),      // 29: port67.peer.v1.ExchangesRequest
-	(*Exchange)(nil),              // 30: port67.peer.v1.Exchange
-	(*ExchangesReply)(nil),        // 31: port67.peer.v1.ExchangesReply
-	(*HeardRequest)(nil),          // 32: port67.peer.v1.HeardRequest
-	(*HeardReply)(nil),            // 33: port67.peer.v1.HeardReply
-	(*DigestAtRequest)(nil),       // 34: port67.peer.v1.DigestAtRequest
-	(*DigestAtReply)(nil),         // 35: port67.peer.v1.DigestAtReply
-	(*JoinRequest)(nil),           // 36: port67.peer.v1.JoinRequest
-	(*JoinReply)(nil),             // 37: port67.peer.v1.JoinReply
-	(*UpdateTrustRequest)(nil),    // 38: port67.peer.v1.UpdateTrustRequest
-	(*UpdateTrustReply)(nil),      // 39: port67.peer.v1.UpdateTrustReply
-	(*RenewRequest)(nil),          // 40: port67.peer.v1.RenewRequest
-	(*RenewReply)(nil),            // 41: port67.peer.v1.RenewReply
-	(*RemoveRequest)(nil),         // 42: port67.peer.v1.RemoveRequest
-	(*RemoveReply)(nil),           // 43: port67.peer.v1.RemoveReply
-	(*TransferRequest)(nil),       // 44: port67.peer.v1.TransferRequest
-	(*TransferReply)(nil),         // 45: port67.peer.v1.TransferReply
-	(*HistoryRequest)(nil),        // 46: port67.peer.v1.HistoryRequest
-	(*HistoryReply)(nil),          // 47: port67.peer.v1.HistoryReply
-	(*HistoryEvent)(nil),          // 48: port67.peer.v1.HistoryEvent
-	(*LastMessagesRequest)(nil),   // 49: port67.peer.v1.LastMessagesRequest
-	(*LeaseHolder)(nil),           // 50: port67.peer.v1.LeaseHolder
-	(*LastMessagesReply)(nil),     // 51: port67.peer.v1.LastMessagesReply
-	(*ReportRequest)(nil),         // 52: port67.peer.v1.ReportRequest
-	(*ReportReply)(nil),           // 53: port67.peer.v1.ReportReply
-	(*Note)(nil),                  // 54: port67.peer.v1.Note
-	(*Span)(nil),                  // 55: port67.peer.v1.Span
-	(*Tally)(nil),                 // 56: port67.peer.v1.Tally
-	(*PendingAudit)(nil),          // 57: port67.peer.v1.PendingAudit
-	(*ActivitySample)(nil),        // 58: port67.peer.v1.ActivitySample
-	(*AlarmsRequest)(nil),         // 59: port67.peer.v1.AlarmsRequest
-	(*AlarmsReply)(nil),           // 60: port67.peer.v1.AlarmsReply
-	(*WaitingDevices)(nil),        // 61: port67.peer.v1.WaitingDevices
-	(*SeenShared)(nil),            // 62: port67.peer.v1.SeenShared
-	(*ProgramRequest)(nil),        // 63: port67.peer.v1.ProgramRequest
-	(*ProgramReply)(nil),          // 64: port67.peer.v1.ProgramReply
-	(*RestartRequest)(nil),        // 65: port67.peer.v1.RestartRequest
-	(*RestartReply)(nil),          // 66: port67.peer.v1.RestartReply
-	nil,                           // 67: port67.peer.v1.Vitals.FaultsEntry
-	nil,                           // 68: port67.peer.v1.Note.TalliesEntry
-	nil,                           // 69: port67.peer.v1.AlarmsReply.AlarmsEntry
-	(*WaitingDevices_Device)(nil), // 70: port67.peer.v1.WaitingDevices.Device
-	(*SeenShared_Machine)(nil),    // 71: port67.peer.v1.SeenShared.Machine
+	(*Vacancy)(nil),               // 18: port67.peer.v1.Vacancy
+	(*Standing)(nil),              // 19: port67.peer.v1.Standing
+	(*TakeOverClaim)(nil),         // 20: port67.peer.v1.TakeOverClaim
+	(*TakeOverRequest)(nil),       // 21: port67.peer.v1.TakeOverRequest
+	(*SourcesRequest)(nil),        // 22: port67.peer.v1.SourcesRequest
+	(*SourcesReply)(nil),          // 23: port67.peer.v1.SourcesReply
+	(*TakeOverRecord)(nil),        // 24: port67.peer.v1.TakeOverRecord
+	(*PrepareRequest)(nil),        // 25: port67.peer.v1.PrepareRequest
+	(*PrepareReply)(nil),          // 26: port67.peer.v1.PrepareReply
+	(*ForwardRequest)(nil),        // 27: port67.peer.v1.ForwardRequest
+	(*ForwardReply)(nil),          // 28: port67.peer.v1.ForwardReply
+	(*ForwardedResult)(nil),       // 29: port67.peer.v1.ForwardedResult
+	(*ExchangesRequest)(nil),      // 30: port67.peer.v1.ExchangesRequest
+	(*Exchange)(nil),              // 31: port67.peer.v1.Exchange
+	(*ExchangesReply)(nil),        // 32: port67.peer.v1.ExchangesReply
+	(*HeardRequest)(nil),          // 33: port67.peer.v1.HeardRequest
+	(*HeardReply)(nil),            // 34: port67.peer.v1.HeardReply
+	(*DigestAtRequest)(nil),       // 35: port67.peer.v1.DigestAtRequest
+	(*DigestAtReply)(nil),         // 36: port67.peer.v1.DigestAtReply
+	(*JoinRequest)(nil),           // 37: port67.peer.v1.JoinRequest
+	(*JoinReply)(nil),             // 38: port67.peer.v1.JoinReply
+	(*UpdateTrustRequest)(nil),    // 39: port67.peer.v1.UpdateTrustRequest
+	(*UpdateTrustReply)(nil),      // 40: port67.peer.v1.UpdateTrustReply
+	(*RenewRequest)(nil),          // 41: port67.peer.v1.RenewRequest
+	(*RenewReply)(nil),            // 42: port67.peer.v1.RenewReply
+	(*RemoveRequest)(nil),         // 43: port67.peer.v1.RemoveRequest
+	(*RemoveReply)(nil),           // 44: port67.peer.v1.RemoveReply
+	(*TransferRequest)(nil),       // 45: port67.peer.v1.TransferRequest
+	(*TransferReply)(nil),         // 46: port67.peer.v1.TransferReply
+	(*HistoryRequest)(nil),        // 47: port67.peer.v1.HistoryRequest
+	(*HistoryReply)(nil),          // 48: port67.peer.v1.HistoryReply
+	(*HistoryEvent)(nil),          // 49: port67.peer.v1.HistoryEvent
+	(*LastMessagesRequest)(nil),   // 50: port67.peer.v1.LastMessagesRequest
+	(*LeaseHolder)(nil),           // 51: port67.peer.v1.LeaseHolder
+	(*LastMessagesReply)(nil),     // 52: port67.peer.v1.LastMessagesReply
+	(*ReportRequest)(nil),         // 53: port67.peer.v1.ReportRequest
+	(*ReportReply)(nil),           // 54: port67.peer.v1.ReportReply
+	(*Note)(nil),                  // 55: port67.peer.v1.Note
+	(*Span)(nil),                  // 56: port67.peer.v1.Span
+	(*Tally)(nil),                 // 57: port67.peer.v1.Tally
+	(*PendingAudit)(nil),          // 58: port67.peer.v1.PendingAudit
+	(*ActivitySample)(nil),        // 59: port67.peer.v1.ActivitySample
+	(*AlarmsRequest)(nil),         // 60: port67.peer.v1.AlarmsRequest
+	(*AlarmsReply)(nil),           // 61: port67.peer.v1.AlarmsReply
+	(*WaitingDevices)(nil),        // 62: port67.peer.v1.WaitingDevices
+	(*SeenShared)(nil),            // 63: port67.peer.v1.SeenShared
+	(*ProgramRequest)(nil),        // 64: port67.peer.v1.ProgramRequest
+	(*ProgramReply)(nil),          // 65: port67.peer.v1.ProgramReply
+	(*RestartRequest)(nil),        // 66: port67.peer.v1.RestartRequest
+	(*RestartReply)(nil),          // 67: port67.peer.v1.RestartReply
+	nil,                           // 68: port67.peer.v1.Vitals.FaultsEntry
+	nil,                           // 69: port67.peer.v1.Note.TalliesEntry
+	nil,                           // 70: port67.peer.v1.AlarmsReply.AlarmsEntry
+	(*WaitingDevices_Device)(nil), // 71: port67.peer.v1.WaitingDevices.Device
+	(*SeenShared_Machine)(nil),    // 72: port67.peer.v1.SeenShared.Machine
 }
 var file_peer_v1_peer_proto_depIdxs = []int32{
 	7,  // 0: port67.peer.v1.HealthReportRequest.self:type_name -> port67.peer.v1.Member
@@ -5123,95 +5198,96 @@ var file_peer_v1_peer_proto_depIdxs = []int32{
 	16, // 2: port67.peer.v1.HealthReportReply.health:type_name -> port67.peer.v1.MemberHealth
 	10, // 3: port67.peer.v1.HighWaterMarks.marks:type_name -> port67.peer.v1.HighWaterMark
 	10, // 4: port67.peer.v1.HighWaterMarkReply.mark:type_name -> port67.peer.v1.HighWaterMark
-	18, // 5: port67.peer.v1.HighWaterMarkReply.standing:type_name -> port67.peer.v1.Standing
+	19, // 5: port67.peer.v1.HighWaterMarkReply.standing:type_name -> port67.peer.v1.Standing
 	7,  // 6: port67.peer.v1.ReplaceRequest.node:type_name -> port67.peer.v1.Member
 	7,  // 7: port67.peer.v1.ReplaceReply.members:type_name -> port67.peer.v1.Member
 	10, // 8: port67.peer.v1.MemberHealth.mark:type_name -> port67.peer.v1.HighWaterMark
-	67, // 9: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
-	19, // 10: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
-	18, // 11: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
-	19, // 12: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
-	10, // 13: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
-	19, // 14: port67.peer.v1.TakeOverClaim.earlier:type_name -> port67.peer.v1.TakeOverClaim
-	19, // 15: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
-	19, // 16: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
-	28, // 17: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
-	1,  // 18: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
-	30, // 19: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
-	30, // 20: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
-	7,  // 21: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
-	7,  // 22: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
-	48, // 23: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
-	50, // 24: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
-	2,  // 25: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
-	54, // 26: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
-	58, // 27: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
-	54, // 28: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
-	68, // 29: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
-	55, // 30: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
-	69, // 31: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
-	62, // 32: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
-	61, // 33: port67.peer.v1.AlarmsReply.waiting:type_name -> port67.peer.v1.WaitingDevices
-	70, // 34: port67.peer.v1.WaitingDevices.devices:type_name -> port67.peer.v1.WaitingDevices.Device
-	71, // 35: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
-	71, // 36: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
-	0,  // 37: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
-	56, // 38: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
-	8,  // 39: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
-	26, // 40: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
-	24, // 41: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
-	29, // 42: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
-	32, // 43: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
-	34, // 44: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
-	36, // 45: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
-	40, // 46: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
-	38, // 47: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
-	42, // 48: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
-	44, // 49: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
-	12, // 50: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
-	14, // 51: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
-	46, // 52: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
-	49, // 53: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
-	59, // 54: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
-	52, // 55: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
-	17, // 56: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
-	21, // 57: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
-	20, // 58: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
-	5,  // 59: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
-	63, // 60: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
-	65, // 61: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
-	36, // 62: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
-	3,  // 63: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
-	9,  // 64: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
-	27, // 65: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
-	25, // 66: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
-	31, // 67: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
-	33, // 68: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
-	35, // 69: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
-	37, // 70: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
-	41, // 71: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
-	39, // 72: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
-	43, // 73: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
-	45, // 74: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
-	13, // 75: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
-	15, // 76: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
-	47, // 77: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
-	51, // 78: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
-	60, // 79: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
-	53, // 80: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
-	17, // 81: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
-	22, // 82: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
-	19, // 83: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
-	6,  // 84: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
-	64, // 85: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
-	66, // 86: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
-	37, // 87: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
-	4,  // 88: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
-	64, // [64:89] is the sub-list for method output_type
-	39, // [39:64] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	68, // 9: port67.peer.v1.Vitals.faults:type_name -> port67.peer.v1.Vitals.FaultsEntry
+	20, // 10: port67.peer.v1.Vitals.claim:type_name -> port67.peer.v1.TakeOverClaim
+	19, // 11: port67.peer.v1.Vitals.standing:type_name -> port67.peer.v1.Standing
+	18, // 12: port67.peer.v1.Vitals.vacancy:type_name -> port67.peer.v1.Vacancy
+	20, // 13: port67.peer.v1.Standing.claim:type_name -> port67.peer.v1.TakeOverClaim
+	10, // 14: port67.peer.v1.TakeOverClaim.positions:type_name -> port67.peer.v1.HighWaterMark
+	20, // 15: port67.peer.v1.TakeOverClaim.earlier:type_name -> port67.peer.v1.TakeOverClaim
+	20, // 16: port67.peer.v1.TakeOverRequest.claim:type_name -> port67.peer.v1.TakeOverClaim
+	20, // 17: port67.peer.v1.TakeOverRecord.claim:type_name -> port67.peer.v1.TakeOverClaim
+	29, // 18: port67.peer.v1.ForwardReply.results:type_name -> port67.peer.v1.ForwardedResult
+	1,  // 19: port67.peer.v1.ForwardedResult.status:type_name -> port67.peer.v1.ForwardedStatus
+	31, // 20: port67.peer.v1.ExchangesRequest.exchanges:type_name -> port67.peer.v1.Exchange
+	31, // 21: port67.peer.v1.HeardRequest.exchange:type_name -> port67.peer.v1.Exchange
+	7,  // 22: port67.peer.v1.JoinRequest.node:type_name -> port67.peer.v1.Member
+	7,  // 23: port67.peer.v1.JoinReply.members:type_name -> port67.peer.v1.Member
+	49, // 24: port67.peer.v1.HistoryReply.events:type_name -> port67.peer.v1.HistoryEvent
+	51, // 25: port67.peer.v1.LastMessagesRequest.holders:type_name -> port67.peer.v1.LeaseHolder
+	2,  // 26: port67.peer.v1.ReportRequest.kind:type_name -> port67.peer.v1.ReportRequest.Kind
+	55, // 27: port67.peer.v1.ReportRequest.notes:type_name -> port67.peer.v1.Note
+	59, // 28: port67.peer.v1.ReportReply.samples:type_name -> port67.peer.v1.ActivitySample
+	55, // 29: port67.peer.v1.ReportReply.notes:type_name -> port67.peer.v1.Note
+	69, // 30: port67.peer.v1.Note.tallies:type_name -> port67.peer.v1.Note.TalliesEntry
+	56, // 31: port67.peer.v1.Note.spans:type_name -> port67.peer.v1.Span
+	70, // 32: port67.peer.v1.AlarmsReply.alarms:type_name -> port67.peer.v1.AlarmsReply.AlarmsEntry
+	63, // 33: port67.peer.v1.AlarmsReply.shared:type_name -> port67.peer.v1.SeenShared
+	62, // 34: port67.peer.v1.AlarmsReply.waiting:type_name -> port67.peer.v1.WaitingDevices
+	71, // 35: port67.peer.v1.WaitingDevices.devices:type_name -> port67.peer.v1.WaitingDevices.Device
+	72, // 36: port67.peer.v1.SeenShared.first:type_name -> port67.peer.v1.SeenShared.Machine
+	72, // 37: port67.peer.v1.SeenShared.second:type_name -> port67.peer.v1.SeenShared.Machine
+	0,  // 38: port67.peer.v1.Vitals.FaultsEntry.value:type_name -> port67.peer.v1.CallFault
+	57, // 39: port67.peer.v1.Note.TalliesEntry.value:type_name -> port67.peer.v1.Tally
+	8,  // 40: port67.peer.v1.Peer.Pulse:input_type -> port67.peer.v1.HealthReportRequest
+	27, // 41: port67.peer.v1.Peer.Forward:input_type -> port67.peer.v1.ForwardRequest
+	25, // 42: port67.peer.v1.Peer.Prepare:input_type -> port67.peer.v1.PrepareRequest
+	30, // 43: port67.peer.v1.Peer.Tell:input_type -> port67.peer.v1.ExchangesRequest
+	33, // 44: port67.peer.v1.Peer.Heard:input_type -> port67.peer.v1.HeardRequest
+	35, // 45: port67.peer.v1.Peer.DigestAt:input_type -> port67.peer.v1.DigestAtRequest
+	37, // 46: port67.peer.v1.Peer.Admit:input_type -> port67.peer.v1.JoinRequest
+	41, // 47: port67.peer.v1.Peer.Renew:input_type -> port67.peer.v1.RenewRequest
+	39, // 48: port67.peer.v1.Peer.UpdateTrust:input_type -> port67.peer.v1.UpdateTrustRequest
+	43, // 49: port67.peer.v1.Peer.Remove:input_type -> port67.peer.v1.RemoveRequest
+	45, // 50: port67.peer.v1.Peer.Transfer:input_type -> port67.peer.v1.TransferRequest
+	12, // 51: port67.peer.v1.Peer.Recall:input_type -> port67.peer.v1.HighWaterMarkRequest
+	14, // 52: port67.peer.v1.Peer.Replace:input_type -> port67.peer.v1.ReplaceRequest
+	47, // 53: port67.peer.v1.Peer.History:input_type -> port67.peer.v1.HistoryRequest
+	50, // 54: port67.peer.v1.Peer.LastMessages:input_type -> port67.peer.v1.LastMessagesRequest
+	60, // 55: port67.peer.v1.Peer.Alarms:input_type -> port67.peer.v1.AlarmsRequest
+	53, // 56: port67.peer.v1.Peer.Report:input_type -> port67.peer.v1.ReportRequest
+	17, // 57: port67.peer.v1.Peer.Check:input_type -> port67.peer.v1.Vitals
+	22, // 58: port67.peer.v1.Peer.Sources:input_type -> port67.peer.v1.SourcesRequest
+	21, // 59: port67.peer.v1.Peer.TakeOver:input_type -> port67.peer.v1.TakeOverRequest
+	5,  // 60: port67.peer.v1.Peer.Abstain:input_type -> port67.peer.v1.AbstainRequest
+	64, // 61: port67.peer.v1.Peer.Program:input_type -> port67.peer.v1.ProgramRequest
+	66, // 62: port67.peer.v1.Peer.Restart:input_type -> port67.peer.v1.RestartRequest
+	37, // 63: port67.peer.v1.Joining.Join:input_type -> port67.peer.v1.JoinRequest
+	3,  // 64: port67.peer.v1.Joining.Meet:input_type -> port67.peer.v1.MeetRequest
+	9,  // 65: port67.peer.v1.Peer.Pulse:output_type -> port67.peer.v1.HealthReportReply
+	28, // 66: port67.peer.v1.Peer.Forward:output_type -> port67.peer.v1.ForwardReply
+	26, // 67: port67.peer.v1.Peer.Prepare:output_type -> port67.peer.v1.PrepareReply
+	32, // 68: port67.peer.v1.Peer.Tell:output_type -> port67.peer.v1.ExchangesReply
+	34, // 69: port67.peer.v1.Peer.Heard:output_type -> port67.peer.v1.HeardReply
+	36, // 70: port67.peer.v1.Peer.DigestAt:output_type -> port67.peer.v1.DigestAtReply
+	38, // 71: port67.peer.v1.Peer.Admit:output_type -> port67.peer.v1.JoinReply
+	42, // 72: port67.peer.v1.Peer.Renew:output_type -> port67.peer.v1.RenewReply
+	40, // 73: port67.peer.v1.Peer.UpdateTrust:output_type -> port67.peer.v1.UpdateTrustReply
+	44, // 74: port67.peer.v1.Peer.Remove:output_type -> port67.peer.v1.RemoveReply
+	46, // 75: port67.peer.v1.Peer.Transfer:output_type -> port67.peer.v1.TransferReply
+	13, // 76: port67.peer.v1.Peer.Recall:output_type -> port67.peer.v1.HighWaterMarkReply
+	15, // 77: port67.peer.v1.Peer.Replace:output_type -> port67.peer.v1.ReplaceReply
+	48, // 78: port67.peer.v1.Peer.History:output_type -> port67.peer.v1.HistoryReply
+	52, // 79: port67.peer.v1.Peer.LastMessages:output_type -> port67.peer.v1.LastMessagesReply
+	61, // 80: port67.peer.v1.Peer.Alarms:output_type -> port67.peer.v1.AlarmsReply
+	54, // 81: port67.peer.v1.Peer.Report:output_type -> port67.peer.v1.ReportReply
+	17, // 82: port67.peer.v1.Peer.Check:output_type -> port67.peer.v1.Vitals
+	23, // 83: port67.peer.v1.Peer.Sources:output_type -> port67.peer.v1.SourcesReply
+	20, // 84: port67.peer.v1.Peer.TakeOver:output_type -> port67.peer.v1.TakeOverClaim
+	6,  // 85: port67.peer.v1.Peer.Abstain:output_type -> port67.peer.v1.AbstainReply
+	65, // 86: port67.peer.v1.Peer.Program:output_type -> port67.peer.v1.ProgramReply
+	67, // 87: port67.peer.v1.Peer.Restart:output_type -> port67.peer.v1.RestartReply
+	38, // 88: port67.peer.v1.Joining.Join:output_type -> port67.peer.v1.JoinReply
+	4,  // 89: port67.peer.v1.Joining.Meet:output_type -> port67.peer.v1.MeetReply
+	65, // [65:90] is the sub-list for method output_type
+	40, // [40:65] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_peer_v1_peer_proto_init() }
@@ -5223,16 +5299,16 @@ func file_peer_v1_peer_proto_init() {
 	file_peer_v1_peer_proto_msgTypes[6].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[13].OneofWrappers = []any{}
 	file_peer_v1_peer_proto_msgTypes[14].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[46].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[48].OneofWrappers = []any{}
-	file_peer_v1_peer_proto_msgTypes[57].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[47].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[49].OneofWrappers = []any{}
+	file_peer_v1_peer_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_v1_peer_proto_rawDesc), len(file_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   69,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
