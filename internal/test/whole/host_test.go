@@ -47,7 +47,7 @@ func (p *process) adapt(o cluster.Options) cluster.Options {
 	o.Listener = p.peer
 	o.Clock = virtualClock{}
 	o.Node.Level = p.m.w.level
-	o.Timing = cluster.Timing{PromoteAfter: 3 * time.Second, DiskTest: -1}
+	o.Timing = cluster.Timing{PromoteAfter: 3 * time.Second, DiskTest: -1, RoundTrip: o.Timing.RoundTrip}
 	o.LogLimits.Entries = 64
 	o.Space = p.m.space
 	return o

@@ -26,6 +26,9 @@ type network struct {
 	ports map[string]*port // the latest one at each address
 	sides map[string]int   // addresses reach each other if they are on the same side
 	cuts  int
+	// rejected holds the pairs of addresses between which a firewall answers each packet with a reset.
+	rejected map[[2]string]bool
+	conns    map[*conn]bool // the ends that are not closed
 }
 
 // cut puts addresses on a side of their own.
@@ -42,6 +45,20 @@ func (n *network) mend() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.sides)
+	clear(n.rejected)
+}
+
+// reject ends the connections between two addresses, and refuses new ones until mend.
+func (n *network) reject(a, b string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.rejected[[2]string{a, b}] = true
+	n.rejected[[2]string{b, a}] = true
+	for c := range n.conns {
+		if n.rejected[[2]string{c.addr, c.peer.addr}] {
+			c.end(syscall.ECONNRESET)
+		}
+	}
 }
 
 // port is a TCP port of one process, and the source of its calls.
@@ -49,6 +66,7 @@ type port struct {
 	n        *network
 	addr     string
 	off      bool // the machine has lost its power
+	refuses  bool // the process has ended, or a firewall makes it look so
 	accepted chan net.Conn
 	closed   chan struct{}
 	once     sync.Once
@@ -65,6 +83,18 @@ func (p *port) switchOff() {
 	p.n.mu.Lock()
 	defer p.n.mu.Unlock()
 	p.off = true
+}
+
+// refuse closes all connections of the port and refuses new ones in both directions, or allows them again.
+func (p *port) refuse(on bool) {
+	p.n.mu.Lock()
+	defer p.n.mu.Unlock()
+	p.refuses = on
+	for c := range p.n.conns {
+		if on && c.port == p {
+			c.close()
+		}
+	}
 }
 
 func (p *port) reaches(to *port) bool {
@@ -95,12 +125,15 @@ func (p *port) DialPeer(ctx context.Context, addr string) (net.Conn, error) {
 		p.n.mu.Lock()
 		to := p.n.ports[addr]
 		reached := p.reaches(to)
+		refused := p.refuses || reached && (to.refuses || p.n.rejected[[2]string{p.addr, addr}])
 		p.n.mu.Unlock()
+		if refused {
+			return nil, syscall.ECONNREFUSED
+		}
 		if !reached {
 			continue
 		}
-		near, far := newConn(p), newConn(to)
-		near.peer, far.peer = far, near
+		near, far := p.connect(to)
 		select {
 		case to.accepted <- far:
 			return near, nil
@@ -110,6 +143,18 @@ func (p *port) DialPeer(ctx context.Context, addr string) (net.Conn, error) {
 		}
 	}
 	return nil, ctx.Err()
+}
+
+// connect returns both ends of a new connection.
+func (p *port) connect(to *port) (near, far *conn) {
+	p.n.mu.Lock()
+	defer p.n.mu.Unlock()
+	near = newConn(p)
+	far = newConn(to)
+	near.peer, far.peer = far, near
+	p.n.conns[near] = true
+	p.n.conns[far] = true
+	return near, far
 }
 
 // conn is one end of a connection.
@@ -213,12 +258,17 @@ func (c *conn) Write(b []byte) (int, error) {
 func (c *conn) Close() error {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()
+	c.close()
+	return nil
+}
+
+func (c *conn) close() {
 	if c.ended == nil {
 		c.send(nil)
 	}
 	c.received.Reset()
 	c.end(net.ErrClosed)
-	return nil
+	delete(c.n.conns, c)
 }
 
 func (c *conn) SetReadDeadline(t time.Time) error {
