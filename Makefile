@@ -23,7 +23,7 @@
 # make corpora    save the inputs that fuzzing has found, so that later runs on any machine start from them
 # make sim        run simulations with faults: make sim SEEDS=100000 FROM=1
 # make chaos      inject faults into real processes, and check the guarantees: make chaos TIME=10m SEED=67 (root)
-# make bench      measure rates, delays and storms against a Kea pair and one Kea; writes docs/performance.md (root)
+# make bench      measure rates, delays and storms against a Kea pair and one Kea; writes docs/performance.md; one part: ONLY=failovers (root)
 # make stages     compare the processor time of each stage of an exchange with the last release
 # make conformance  send the same packets to Port67, Kea, ISC dhcpd and dnsmasq; writes docs/conformance.md (root)
 # make firmware    boot BIOS, UEFI, Secure Boot and U-Boot in QEMU (root)
@@ -157,7 +157,9 @@ chaos: packages-run
 	@for seed in $(SEED); do $(GO) run ./ops/chaos -time $(TIME) -seed $$seed || exit; done
 
 bench: packages-verify
-	$(GO) run ./ops/bench -rounds 3 -v -page docs/performance.md
+	.ci/last
+	$(GO) build -C build/last -buildvcs=false -o bin/ ./cmd/...
+	$(GO) run ./ops/bench -beside '$(CURDIR)/build/last/bin' -rounds 3 -v $(if $(ONLY),-only '$(ONLY)') -page docs/performance.md
 
 stages:
 	@GO=$(GO) .ci/stages

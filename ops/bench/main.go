@@ -48,6 +48,8 @@ func main() {
 		"manual advises")
 	flag.IntVar(&opts.racks, "racks", 2000, "number of subnets of the large data centre")
 	flag.StringVar(&opts.bin, "bin", "", "measure port67d and dhcpctl of this folder; empty: build them")
+	flag.StringVar(&opts.beside, "beside", "", "folder with the programs of the last release, whose failovers "+
+		"are measured too")
 	flag.BoolVar(&opts.rates, "rates", false, "look for the clean rate only")
 	flag.BoolVar(&opts.delays, "delays", false, "measure only how long clients wait, at equal rates")
 	flag.DurationVar(&opts.idle, "idle", 0, "measure only the processor time of our nodes without clients, "+
@@ -77,6 +79,7 @@ type options struct {
 	memory   int
 	racks    int
 	bin      string
+	beside   string
 	hold     int
 	idle     time.Duration
 	profiles string
@@ -84,6 +87,9 @@ type options struct {
 
 // wants reports whether a subject is selected.
 func (o *options) wants(s subject) bool {
+	if o.beside == "" && strings.HasSuffix(s.name, besideFailovers) {
+		return false
+	}
 	if o.only == "" {
 		return !s.extra
 	}
@@ -155,6 +161,10 @@ func subjects() []subject {
 		{name: keaSingle, commit: "written, not synced", start: single, needs: "kea-dhcp4"},
 		{name: six + "three nodes", commit: "majority, synced", start: startCluster6(3, multicast)},
 		{name: six + keaPair, commit: "partner's memory", start: starter(2, true, startKea), needs: "kea-dhcp6"},
+		{name: "three nodes" + inFailovers, start: startCluster(3, broadcast)},
+		{name: "three nodes" + besideFailovers, start: withBeside(startCluster(3, broadcast))},
+		{name: six + "three nodes" + inFailovers, start: startCluster6(3, multicast)},
+		{name: six + "three nodes" + besideFailovers, start: withBeside(startCluster6(3, multicast))},
 		{name: "three nodes" + inStorm, start: startCluster(3, broadcast)},
 		{name: "one node" + inStorm, start: startCluster(1, broadcast)},
 		{name: six + "three nodes" + inStorm, start: startCluster6(3, multicast)},
@@ -285,6 +295,10 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 		f, err := storms(ctx, s.name, b, opts)
 		return f, errors.Join(err, b.stop())
 	}
+	if strings.Contains(s.name, inFailovers) {
+		f, err := failovers(ctx, s.name, b, opts)
+		return f, errors.Join(err, b.stop())
+	}
 	if s.name == costsSubject {
 		f, err := costs(ctx, b, opts)
 		return f, errors.Join(err, b.stop())
@@ -311,9 +325,6 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 		return waited, errors.Join(err, b.stop())
 	}
 	f, err := ramp(s.name, opts.first, opts, func(rate int) (runResult, error) { return perfdhcp(ctx, b, rate, opts) })
-	if err == nil && f.Clean > 0 && !opts.rates && len(b.nodes) > 1 { // It kills a node.
-		f.Failover, err = failover(ctx, b, f.Clean*8/10)
-	}
 	f.Equal, f.Hall = waited.Equal, waited.Hall
 	return f, errors.Join(err, b.stop())
 }

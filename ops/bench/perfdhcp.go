@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,14 +13,14 @@ import (
 
 // figures are the results for a subject. Rates are completed exchanges per second.
 type figures struct {
-	Clean    int
-	Failover time.Duration
-	Storms   []stormResult // for each of stormRates
-	Equal    []rateDelays  // for each of equalRates
-	Hall     time.Duration // the longest wait after a power-on
-	Costs    []cost
-	Replies  float64 // per message, with the recorded values of secs
-	SecsCost float64 // the processor time with these values, divided by that with secs 0
+	Clean     int
+	Failovers []failoverResult // for each of leaderFaults
+	Storms    []stormResult    // for each of stormRates
+	Equal     []rateDelays     // for each of equalRates
+	Hall      time.Duration    // the longest wait after a power-on
+	Costs     []cost
+	Replies   float64 // per message, with the recorded values of secs
+	SecsCost  float64 // the processor time with these values, divided by that with secs 0
 }
 
 // runResult is the result of a run at one rate.
@@ -30,7 +29,6 @@ type runResult struct {
 	offerDrops float64 // percent
 	ackDrops   float64
 	offer, ack []time.Duration // delays
-	acked      []time.Duration // the arrival times of the ACKs
 	clients    int             // that have sent a message; only if all messages were captured
 	whole      []time.Duration // from the first message of a client to its ACK; likewise
 }
@@ -108,56 +106,6 @@ func ramp(name string, first int, opts options, hold func(rate int) (runResult, 
 		}
 	}
 	return f, nil
-}
-
-// failover kills the leader under load, and returns the longest time in which no
-// client got an address.
-func failover(ctx context.Context, b *testbed, rate int) (time.Duration, error) {
-	const leader = 2
-	if _, err := b.lab.Ctl(ctx, 1, "cluster", "transfer", b.lab.Node(leader).Name); err != nil {
-		return 0, err
-	}
-	killed := make(chan error, 1)
-	timer := time.AfterFunc(3*time.Second, func() { killed <- b.lab.Node(leader).Kill() })
-	defer timer.Stop()
-	const period = 8 * time.Second
-	end := time.Duration(time.Now().Add(period).UnixNano()) // on the clock of the sample
-	o, err := sampled(b, func() (runResult, error) {
-		return hit(ctx, b, period, "-r", strconv.Itoa(rate), "-R", strconv.Itoa(1<<22), "-W", "3000000", "-p", "8",
-			"-d", "5")
-	})
-	if err != nil {
-		return 0, err
-	}
-	return longestPause(o.acked, end), <-killed
-}
-
-// longestPause returns the longest time between two ACKs, or between the last ACK and the end of the load.
-func longestPause(acked []time.Duration, end time.Duration) (pause time.Duration) {
-	instants := append(slices.Clone(acked), end)
-	slices.Sort(instants)
-	for i := 1; i < len(instants); i++ {
-		pause = max(pause, instants[i]-instants[i-1])
-	}
-	return pause
-}
-
-// failoverMedianMax is the usual duration of a failover that the README states. A single failover under load
-// may take 2 s, and the lab judges that limit.
-const failoverMedianMax = 1500 * time.Millisecond
-
-func failoverSeconds(f figures) float64 { return f.Failover.Seconds() }
-
-// checkFailover returns an error for each subject whose median failover exceeds its limit.
-func checkFailover(found map[string][]figures) (err error) {
-	each(found, func(s subject, _ string, rounds []figures) {
-		median := seriesOf(rounds, failoverSeconds).median()
-		if median > failoverMedianMax.Seconds() {
-			err = errors.Join(err, fmt.Errorf("%s: the median of %d failovers is %.2f s, want at most %v",
-				s.name, len(rounds), median, failoverMedianMax))
-		}
-	})
-	return err
 }
 
 // perfdhcp runs one rate for a while.

@@ -11,12 +11,13 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-// tell prints the results, and also writes them into a page if one is given. The large site and the data
-// centre have their own sections, so that each can be measured alone.
+// tell prints the results, and also writes them into a page if one is given. The failovers, the large site
+// and the data centre have their own sections, so that each can be measured alone.
 func tell(found map[string][]figures, opts options) error {
 	return errors.Join(
 		tellSection(opts.page, "measured",
 			rates(found), waits(found), stormTable(found), costTable(found), secsTable(found), capacities(found)),
+		tellSection(opts.page, "failovers", failoverTable(found)),
 		tellSection(opts.page, "large site", siteTable(found, opts.size)),
 		tellSection(opts.page, "data centre", centreTable(found, opts.racks)))
 }
@@ -113,10 +114,9 @@ func newTable(header ...any) table.Writer {
 
 func cleanRate(f figures) float64 { return float64(f.Clean) }
 
-// rates returns the table of clean rates, power-on times and failovers.
+// rates returns the table of clean rates and power-on times.
 func rates(found map[string][]figures) table.Writer {
-	t := newTable("server", "clean /s", "÷ Kea pair", "÷ Kea single", "power-on, s", "failover, s",
-		"lease at the ACK")
+	t := newTable("server", "clean /s", "÷ Kea pair", "÷ Kea single", "power-on, s", "lease at the ACK")
 	each(found, func(s subject, protocol string, rounds []figures) {
 		if clean := seriesOf(rounds, cleanRate); s.commit != "" && clean.median() > 0 {
 			t.AppendRow(table.Row{
@@ -124,7 +124,7 @@ func rates(found map[string][]figures) table.Writer {
 				clean.ratio(seriesOf(found[protocol+keaSingle], cleanRate)),
 				strings.ReplaceAll(seriesOf(rounds, func(f figures) float64 { return f.Hall.Seconds() }).orNone(1),
 					fmt.Sprintf("%.1f", hallMax.Seconds()), fmt.Sprint("over ", hallMax.Seconds())),
-				seriesOf(rounds, failoverSeconds).orNone(2), s.commit,
+				s.commit,
 			})
 		}
 	})

@@ -73,7 +73,7 @@ type pendingMessage struct {
 	client uint32
 }
 
-// tell records the arrival times of ACKs, and the delay of the first answer to each DISCOVER and REQUEST.
+// tell records the delay of the first answer to each DISCOVER and REQUEST.
 // DHCPv6 is handled in the same way.
 func (s *sample) tell(into *runResult) error {
 	asked := map[uint32]pendingMessage{}
@@ -112,7 +112,6 @@ func (s *sample) tell(into *runResult) error {
 		case is == confirms:
 			into.ack = append(into.ack, at-q.at)
 			into.whole = append(into.whole, at-first[q.client])
-			into.acked = append(into.acked, at)
 		}
 		delete(asked, xid)
 	}
