@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -125,7 +126,7 @@ func (l *link) connect(more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	options = append(options, grpc.WithTransportCredentials(creds), grpc.WithContextDialer(dialer),
 		grpc.WithUserAgent("dhcpctl/"+version()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageLenMax)))
-	return grpc.NewClient("passthrough:///port67", append(options, more...)...)
+	return grpc.NewClient("passthrough:///port67", slices.Concat(options, more, noticeLostAnswers())...)
 }
 
 // to returns a link to another node, with the same certificate or token.

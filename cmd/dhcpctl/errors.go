@@ -60,7 +60,8 @@ func (t *tool) explain(err error) int {
 		return exitUsage
 	}
 	if s, ok := status.FromError(err); ok {
-		return t.explainStatus(withoutPrefix(s, err))
+		var lost *lostAnswerError
+		return t.explainStatus(withoutPrefix(s, err), errors.As(err, &lost))
 	}
 	fmt.Fprintf(t.err, "dhcpctl: %v\n", err)
 	return exitRefused
@@ -79,8 +80,9 @@ func withoutPrefix(s *status.Status, err error) *status.Status {
 	return status.FromProto(p)
 }
 
-// explainStatus prints the error status of a call, and returns the exit code.
-func (t *tool) explainStatus(s *status.Status) int {
+// explainStatus prints the error status of a call, and returns the exit code. answerLost is true if
+// the status is that of a lostAnswerError.
+func (t *tool) explainStatus(s *status.Status, answerLost bool) int {
 	reason, lines := "", []string{}
 	for _, d := range s.Details() {
 		switch d := d.(type) {
@@ -104,6 +106,9 @@ func (t *tool) explainStatus(s *status.Status) int {
 		fmt.Fprintf(t.err, "dhcpctl cluster status still works%s. If only this node has lost contact, use "+
 			"another node.\n", copied)
 		t.showWayBack()
+		return exitUnreachable
+	case answerLost && s.Code() != codes.Canceled:
+		fmt.Fprintf(t.err, "dhcpctl: %s\n", s.Message())
 		return exitUnreachable
 	case s.Code() == codes.Unavailable && reason == "" && t.link.trustErr.Load() != nil:
 		fmt.Fprintf(t.err, "dhcpctl: no trusted connection to %s: %v\n%s\n", joinWords(t.link.servers),

@@ -2,8 +2,8 @@
 //
 // Each noun of the command line has a file that contains its verbs. The other files are shared: connect.go
 // connects to a node, context.go saves connection settings, output.go and encode.go print responses,
-// errors.go prints errors and chooses exit codes, complete.go provides shell completion, and capturestream.go
-// merges captures.
+// errors.go prints errors and chooses exit codes, lostanswer.go recognises an unknown outcome, complete.go
+// provides shell completion, and capturestream.go merges captures.
 //
 // This package is a shell.
 package main
