@@ -34,3 +34,21 @@ func TestReservationForms(t *testing.T) {
 		}
 	}
 }
+
+// An option code with leading zeros, as Windows writes it, is decimal in the text and in the forms' requests.
+func TestOptionCodeWithZeros(t *testing.T) {
+	n := serve(t)
+	ada := n.client(t, "ada")
+	for _, c := range []struct{ path, body, want string }{
+		{"/v1/config:apply", `{"source":"subnets:\n  - prefix: 10.67.0.0/16\n    options: {042: [10.67.0.9]}\n"}`, "revision"},
+		{"/v1/subnets:draft", `{"prefix":"10.67.0.0/16","update_mask":"","options":{"042":"10.67.0.8"}}`, "{042: 10.67.0.8}"},
+		{
+			"/v1/reservations", `{"address":"10.67.0.7","hardware":["02:67:00:00:02:01"],` +
+				`"options":[{"name":"042","value":"10.67.0.8"}]}`, "ntp-servers",
+		},
+	} {
+		if code, text := n.ask(t, ada, "POST", c.path, c.body); code != http.StatusOK || !strings.Contains(text, c.want) {
+			t.Errorf("%s: got %d %s, want %s", c.path, code, text, c.want)
+		}
+	}
+}

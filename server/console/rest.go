@@ -17,7 +17,12 @@ import (
 // as dhcpctl. Authorization is the only header that it forwards.
 func newREST(api *grpc.ClientConn) (http.Handler, error) {
 	json := &runtime.JSONPb{MarshalOptions: marshal}
-	mux := runtime.NewServeMux(
+	var mux *runtime.ServeMux
+	refuse := func(w http.ResponseWriter, r *http.Request, err error) {
+		runtime.HTTPError(r.Context(), mux, json, w, r, err)
+	}
+	mux = runtime.NewServeMux(
+		runtime.WithMiddlewares(withoutResends(refuse), withGuards(refuse)),
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, json),
 		runtime.WithMarshalerOption(eventStream, &eventWriter{json}),
 		runtime.WithIncomingHeaderMatcher(func(string) (string, bool) { return "", false }),
@@ -25,6 +30,9 @@ func newREST(api *grpc.ClientConn) (http.Handler, error) {
 	)
 	return withResume(mux), rest.Register(context.Background(), mux, api)
 }
+
+// refuseFunc answers a request with an error, in the form of the gateway.
+type refuseFunc func(http.ResponseWriter, *http.Request, error)
 
 // eventStream is the media type of server-sent events.
 const eventStream = "text/event-stream"

@@ -974,7 +974,8 @@ type UpdateReservationRequest struct {
 	// expected_revision, if set, must be the current revision of the configuration, and a record must not have
 	// been changed since that revision was written. Otherwise the call returns FAILED_PRECONDITION: read the
 	// reservation and the revision again. For a record, reservation.record_revision is the better guard,
-	// because it creates no revision of the configuration.
+	// because it creates no revision of the configuration. Over REST, record_revision can be in the body or in
+	// the URL.
 	ExpectedRevision *uint64 `protobuf:"varint,5,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	// comment is stored with the new revision. For a record, it is stored in the audit trail.
 	Comment      string `protobuf:"bytes,6,opt,name=comment,proto3" json:"comment,omitempty"`
@@ -2035,8 +2036,11 @@ type DeleteReservationRequest struct {
 	ExpectedRevision *uint64 `protobuf:"varint,3,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	Comment          string  `protobuf:"bytes,4,opt,name=comment,proto3" json:"comment,omitempty"`
 	ValidateOnly     bool    `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// record_revision, if set, must be the current record_revision of the reservation. Nodes before release
+	// 1.1.0 ignore this field.
+	RecordRevision uint64 `protobuf:"varint,6,opt,name=record_revision,json=recordRevision,proto3" json:"record_revision,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DeleteReservationRequest) Reset() {
@@ -2102,6 +2106,13 @@ func (x *DeleteReservationRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *DeleteReservationRequest) GetRecordRevision() uint64 {
+	if x != nil {
+		return x.RecordRevision
+	}
+	return 0
 }
 
 type DeleteReservationResponse struct {
@@ -2339,13 +2350,14 @@ const file_admin_v1_reservation_proto_rawDesc = "" +
 	"\x05after\x18\x03 \x01(\tR\x05after\";\n" +
 	"\rColumnProblem\x12\x16\n" +
 	"\x06column\x18\x01 \x01(\tR\x06column\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\"\xcb\x01\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"\xf4\x01\n" +
 	"\x18DeleteReservationRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06subnet\x18\x02 \x01(\tR\x06subnet\x120\n" +
 	"\x11expected_revision\x18\x03 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12\x18\n" +
 	"\acomment\x18\x04 \x01(\tR\acomment\x12#\n" +
-	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnlyB\x14\n" +
+	"\rvalidate_only\x18\x05 \x01(\bR\fvalidateOnly\x12'\n" +
+	"\x0frecord_revision\x18\x06 \x01(\x04R\x0erecordRevisionB\x14\n" +
 	"\x12_expected_revision\"\x93\x01\n" +
 	"\x19DeleteReservationResponse\x12>\n" +
 	"\vreservation\x18\x01 \x01(\v2\x1c.port67.admin.v1.ReservationR\vreservation\x12\x1a\n" +

@@ -37,6 +37,9 @@ func (s *Service) updateInFile(ctx context.Context, req *adminv1.UpdateReservati
 		})
 	}
 	change := one(ctx, req, configfile.Change, func(c *config.Config, in configs.ReservationList, i int) error {
+		if err := checkRecordRevision(req.GetReservation().GetRecordRevision(), 0); err != nil {
+			return err
+		}
 		was, from, to = (*in.List)[i], in.Scope, in.Scope
 		now = reservationapi.Entry{Reservation: was}
 		if err := setMasked(&now, req, c, from.Prefix, false); err != nil {

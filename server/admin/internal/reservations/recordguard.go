@@ -47,6 +47,16 @@ func (s *Service) changeGuarded(ctx context.Context, old *reservation.Record,
 // which is the more exact guard.
 func (g recordGuard) applies(seen uint64) bool { return g.expected != nil && seen == 0 }
 
+// checkRecordRevision refuses a request that has seen another record revision than the current one. A
+// reservation in the configuration file has none, so it has replaced any record that the caller has seen.
+func checkRecordRevision(seen, current uint64) error {
+	if seen == 0 || seen == current {
+		return nil
+	}
+	return api.ErrField("record_revision",
+		"the reservation has been changed in the meantime: check it and try again")
+}
+
 // checkGuard returns the current configuration, or the reason why the caller cannot change the record old.
 func (s *Service) checkGuard(ctx context.Context, old *reservation.Record, seen uint64, g recordGuard,
 ) (*configs.State, error) {

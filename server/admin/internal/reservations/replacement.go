@@ -78,6 +78,9 @@ func (s *Service) createOnce(ctx context.Context, req *adminv1.CreateReservation
 // the old device is gone.
 func (s *Service) UpdateReservation(ctx context.Context, req *adminv1.UpdateReservationRequest,
 ) (*adminv1.UpdateReservationResponse, error) {
+	if mask := req.GetUpdateMask(); mask != nil { // Over REST, the mask names every field of the body.
+		mask.Paths = slices.DeleteFunc(mask.Paths, func(name string) bool { return name == "record_revision" })
+	}
 	if len(req.GetUpdateMask().GetPaths()) == 0 && !req.GetOldDeviceGone() {
 		return nil, api.ErrField("update_mask", "empty: it must name the fields to change")
 	}

@@ -184,6 +184,7 @@ func (s *Service) update(ctx context.Context, req *adminv1.UpdateReservationRequ
 		if err == nil && req.ExpectedRevision != nil && req.GetExpectedRevision() != revision {
 			err = api.ErrRevision(req.GetExpectedRevision(), revision)
 		}
+		err = cmp.Or(err, checkRecordRevision(req.GetReservation().GetRecordRevision(), r.GetRecordRevision()))
 		return &adminv1.UpdateReservationResponse{Reservation: r, Revision: revision}, err
 	}
 	switch r, ok, err := s.findRecord(ctx, req.GetKey(), req.GetSubnet()); {
@@ -205,7 +206,11 @@ func (s *Service) DeleteReservation(ctx context.Context, req *adminv1.DeleteRese
 	case ok:
 		resp.Warnings = s.foresee(ctx, transition{was: config.FromRecord(&r), record: r.Number})
 		resp.Warnings = append(resp.Warnings, s.copyWarnings(&r)...)
-		change := storage.ReservationChange{Delete: true, Record: reservation.Record{Number: r.Number}}
+		change := storage.ReservationChange{
+			Delete:   true,
+			Record:   reservation.Record{Number: r.Number},
+			Expected: req.GetRecordRevision(),
+		}
 		resp.Reservation, resp.Revision, err = s.changeGuarded(ctx, &r, change,
 			recordGuard{req.ExpectedRevision, req.GetComment(), req.GetValidateOnly()})
 		return resp, err
@@ -216,7 +221,7 @@ func (s *Service) DeleteReservation(ctx context.Context, req *adminv1.DeleteRese
 			was := (*in.List)[i]
 			*in.List = slices.Delete(*in.List, i, i+1)
 			resp.Warnings = s.foresee(ctx, transition{was: &was, file: c})
-			return nil
+			return checkRecordRevision(req.GetRecordRevision(), 0)
 		}))
 	resp.Revision = revision
 	return resp, err
