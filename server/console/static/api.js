@@ -25,16 +25,45 @@ export class Refused extends Error {
 /** wrong returns a Refused for a field that a form rejects before sending anything. */
 export const wrong = (field, description) => new Refused(0, { message: description, details: [{ field_violations: [{ field, description }] }] });
 
+const patience = 10_000; // ms that a node has to show that it is responding
+
+/** readingPosts matches the paths that change nothing in the cluster, although their method is not GET. */
+const readingPosts = /^\/(session|dev\/|v1\/(explain|examine|config:diff|\w+:draft))/;
+
+/** @type {(method: string, path: string, body?: {validate_only?: boolean}) => boolean} */
+const isChange = (method, path, body) => method !== "GET" && !readingPosts.test(path) && !body?.validate_only && !/[?&]validate_only=true/.test(path);
+
+const responds = () => fetch("/icon.svg", { method: "HEAD", signal: AbortSignal.timeout(patience) }).then((answer) => answer.ok, () => false);
+
+const notResponding = (effect = "") => new Error(`This node is not responding${effect}. Try again, or open the console of another node.`);
+
+const unknownOutcome = () => new Refused(504, { message: "Outcome unknown: the change was sent, but no answer has arrived. Check whether the change was made before you repeat it." });
+
 async function send(method, path, body, signal) {
-  let answer;
-  try {
-    answer = await fetch(path, { method, body: body && JSON.stringify(body), signal });
-  } catch {
-    throw new Error("This node is not responding. Try again, or open the console of another node.");
-  }
-  const value = read(await answer.text());
-  if (answer.ok) return value;
-  throw refusal(path, answer.status, value);
+  const exchange = async (headers) => {
+    const answer = await fetch(path, { method, headers, body: body && JSON.stringify(body), signal });
+    return { ok: answer.ok, status: answer.status, value: read(await answer.text()) };
+  };
+  const { ok, status, value } = await (isChange(method, path, body) ? watched(exchange) : exchange().catch(() => Promise.reject(notResponding())));
+  if (ok) return value;
+  throw refusal(path, status, value);
+}
+
+/**
+ * watched runs the exchange of a change, and tells a change that was not sent from a lost answer (design/admin.md#lost-answers).
+ * @param {(headers: Record<string, string>) => Promise<{ok: boolean, status: number, value: any}>} exchange
+ */
+async function watched(exchange) {
+  if (!await responds()) throw notResponding(", so the change was not sent");
+  let timer;
+  const silence = new Promise((resolve) => {
+    timer = setInterval(async () => await responds() || resolve(null), patience);
+  });
+  const answer = await Promise.race([exchange({ "Port67-Change": crypto.getRandomValues(new Uint32Array(4)).join("-") }).catch(() => null), silence]);
+  clearInterval(timer);
+  const cutOff = [502, 503, 504].includes(answer?.status) && !answer.value.details?.length; // The node's own errors have details, unlike those of a proxy.
+  if (!answer || cutOff) throw unknownOutcome();
+  return answer;
 }
 
 function read(text) {

@@ -3,6 +3,7 @@ import { get, may, remove } from "./api.js";
 import { capitalised } from "./doctor.js";
 import { ask, el, fill, when } from "./dom.js";
 import { pageOf } from "./links.js";
+import { mayAt } from "./rights.js";
 
 /**
  * @typedef {object} Blocked A BlockedAddress of the API.
@@ -91,7 +92,7 @@ export const cautions = (freed, values) => freed.flatMap((b) => [
  * @param {() => void} again
  */
 export function freeButton(blocked, again) {
-  const booked = blocked.filter(isBooked);
+  const booked = blocked.filter((b) => isBooked(b) && mayAt("ROLE_OPERATOR", b.address));
   const free = async (/** @type {Record<string, string>} */ values) => {
     const send = (/** @type {Blocked} */ b, /** @type {boolean} */ dry) => remove("/v1/leases/" + encodeURIComponent(b.address),
       { force: true, expected_client: b.client, without_nodes: values.without_nodes?.split(" "), validate_only: dry });
@@ -105,5 +106,5 @@ export function freeButton(blocked, again) {
       el("p", {}, "Then restart the reserved device."), withoutNodes()], "Free", free, true);
     again(); // Even a failed attempt may have freed one of several addresses.
   };
-  return booked.length > 0 && may("ROLE_OPERATOR") && el("p", {}, el("button", { onclick }, "The old device is gone…"));
+  return booked.length > 0 && el("p", {}, el("button", { onclick }, "The old device is gone…"));
 }

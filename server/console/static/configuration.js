@@ -4,6 +4,7 @@ import { ago, ask, count, el, fill, many, person, problem, when, word } from "./
 import { newEditor } from "./editor.js";
 import { manual } from "./manual.js";
 import { preview } from "./preview.js";
+import { rebased } from "./rebase.js";
 import { table } from "./table.js";
 
 export const fileName = "dhcp.yaml";
@@ -32,12 +33,13 @@ export async function configuration(place) {
   const unapplied = () => fill(state, "Your changes", from && ` to revision ${from}`, " are not applied yet. ", el("button.plain", { onclick: actions.show({}) }, "Discard"));
   const editor = newEditor((source) => {
     if (!draft) unapplied();
-    draft = { source, from };
+    draft = { source, from, wasInForce };
   });
   const answer = el("div", { "aria-live": "polite" });
   const past = el("div", {});
   let inForce; // the latest revision that this page has seen
   let from; // the revision on which the text in the editor is based
+  let wasInForce; // from was in force when it was loaded, so the user does not mean to undo later revisions
 
   const load = async (revision) => {
     const { revision: r } = await known("/v1/config", { revision }).catch((e) => {
@@ -52,6 +54,7 @@ export async function configuration(place) {
     }
     if (!revision) inForce = r.revision;
     from = r.revision;
+    wasInForce = from === inForce;
     forget();
     editor.set(r.source);
     state.textContent = `Revision ${r.revision}` + (revision && revision !== inForce ? ", not in force" : ", in force") +
@@ -81,9 +84,9 @@ export async function configuration(place) {
     }
   };
   const finish = async (words) => {
-    await load();
-    await list(); // The history marks the active revision.
-    fill(answer, el("p.done", {}, words));
+    forget();
+    const failure = await load().then(list).then(() => null, problem); // The change was made, even if the page cannot show it.
+    fill(answer, el("p.done", {}, words), failure);
     scrollTo(0, 0);
   };
   const list = async () => {
@@ -107,25 +110,35 @@ export async function configuration(place) {
       if (change) await preview({ ...change, title: `Roll back to revision ${r.revision}?`, action: "Roll back",
         note: [el("p", {}, "The old configuration is applied to all nodes at once, as a new revision."), draft && lost()],
         apply: anew(async (values) => {
-          const { revision } = await post("/v1/config:rollback", { revision: r.revision, expected_revision: change.diff.revision, overwrite: true, ...values });
+          const { revision } = await post("/v1/config:rollback", { revision: r.revision, ...values });
           await finish(`Revision ${r.revision} is in force again, as revision ${revision}.`);
         }) });
     })),
   };
 
   const check = attempt(async () => {
-    const change = await compare({ source: editor.text(), name: fileName });
+    let change = await compare({ source: editor.text(), name: fileName });
     editor.mark([]);
+    const overtaken = change && wasInForce && change.diff.base_revision === from && change.diff.revision !== from;
+    if (overtaken) change = await rebased(change.request, from);
     if (change) await preview({ ...change, title: mayChange ? "Apply this configuration to all nodes?" : "Preview", action: mayChange && "Apply",
-      note: !mayChange && el("p.faint", {}, `To apply a configuration, you need the editor role without a restriction to subnets. Your role is ${word(me.role, "ROLE_")}.`),
+      note: [overtaken && el("p", {}, `Revision ${change.diff.revision} was applied while you were editing. Its changes stay, unless they are listed below.`), !mayChange && whyNot()],
       apply: anew(async (values) => {
-        const { revision, unchanged } = await post("/v1/config:apply", {
-          ...change.request, expected_revision: change.diff.revision, overwrite: change.diff.overwritten.length > 0, ...values });
+        const { revision, unchanged } = await post("/v1/config:apply", { ...change.request, ...values });
         await finish(unchanged ? "Nothing was changed." : `Revision ${revision} is in force.`);
       }) });
   });
 
-  place.append(el("div.row.bar", {}, state, el("button.main", { onclick: check }, "Preview")), answer, editor.element,
+  const previewing = el("button.main", { onclick: check }, "Preview");
+  const unlock = () => {
+    editor.lock(false);
+    trying.replaceWith(previewing);
+    editor.go({ line: 1, column: 1 });
+  };
+  const trying = el("button", { onclick: unlock }, "Try changes without saving");
+  const locked = !mayChange && !draft;
+  editor.lock(locked);
+  place.append(el("div.row.bar", {}, state, locked ? trying : previewing), answer, editor.element, mayChange ? "" : whyNot(),
     el("p.faint", {}, "In the manual: ", manual("configuration.md", "all keys"), ", ", manual("options.md", "DHCP options"), ", ", manual("operations/classes.md", "classes"), "."),
     el("h2", {}, "History"), past);
   const begun = draft;
@@ -133,11 +146,15 @@ export async function configuration(place) {
     if (!begun) return;
     draft = begun;
     from = begun.from;
+    wasInForce = begun.wasInForce;
     editor.set(begun.source);
     unapplied();
   });
   await list();
 }
+
+const whyNot = () => el("p.faint", {}, may("ROLE_EDITOR") ? "You cannot apply a configuration, because your account is restricted to subnets."
+  : `To apply a configuration, you need the editor role. Your role is ${word(me.role, "ROLE_")}.`);
 
 const lost = () => el("p.warn", {}, "Your changes are not applied, and will be lost.");
 

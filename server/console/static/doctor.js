@@ -44,7 +44,7 @@ const findingTable = (list, none) => dense(table("Findings", ["Verdict", "Check"
   const verdict = f.alarm?.mute ? "muted" : f.alarm?.severity === "ALARM_SEVERITY_NOTICE" ? "notice" : word(f.verdict, "VERDICT_");
   return [el("span", { class: colours[verdict] ?? "faint" }, verdict), el("span.tight", {}, f.check),
     [f.text, f.subnets.map((s) => [" ", el("a.mono", { href: pageOfSubnet(s) }, s)])],
-    f.remedy && [el("span.lines", {}, capitalised(f.remedy)), f.suggested_prefix && [" ", el("a", { href: newSubnet(f) }, `Add subnet ${f.suggested_prefix}…`)]]];
+    f.remedy && [el("span.lines", {}, capitalised(f.remedy)), f.suggested_prefix && may("ROLE_EDITOR", true) && [" ", el("a", { href: newSubnet(f) }, `Add subnet ${f.suggested_prefix}…`)]]];
 }), none));
 
 /** newSubnet returns the address of the form for the subnet that a finding suggests. DHCPv6 has no option for routers, and a relay agent may name a link by its network address. */

@@ -125,6 +125,7 @@ export function ask(title, content, action, act, grave = false, top = false) {
       done = true;
       dialog.close();
     } catch (e) {
+      if (!dialog.open && e.status === 504) return document.querySelector("main").prepend(problem(e)); // The outcome is unknown, although the user has cancelled.
       const others = markFields(form, e.fields ?? []);
       fill(answer, (others.length || !e.fields?.length) && problem(e), others.filter((text) => text && !e.message.includes(text)).map((text) => el("p", {}, text)));
       yes.disabled = false;

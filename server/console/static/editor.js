@@ -55,6 +55,10 @@ export function newEditor(written) {
   return {
     element,
     text: () => area.value,
+    /** @param {boolean} locked */
+    lock(locked) {
+      area.readOnly = locked;
+    },
     /** @param {string} text */
     set(text) {
       area.value = text;

@@ -1,11 +1,12 @@
 // The lease search, and the page of one address with its history and actions.
-import { all, get, known, may, post, remove } from "./api.js";
+import { all, get, known, post, remove } from "./api.js";
 import { answerOf, freeButton } from "./blocked.js";
 import { ago, ask, count, el, facts, fill, many, person, span, when, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
 import { menu } from "./menu.js";
 import { change, clientOf, end, relayValue, reservationOf, reserve } from "./reservations.js";
+import { mayAt, mayChangeReservation } from "./rights.js";
 import { allSubnets, begin, remember, search, subnetChoice } from "./search.js";
 import { dense, remoteTable, table } from "./table.js";
 
@@ -130,22 +131,23 @@ export function leaseActions(address, l, reserved, again) {
   const at = "/v1/leases/" + encodeURIComponent(address);
   const holder = l && (l.device_name || l.hardware_address || l.client);
   const prefix = address.includes("/");
+  const place = (prefix && l?.subnet) || address; // The rights for a delegated prefix are those for its subnet.
   const bound = l?.status === "LEASE_STATUS_BOUND";
   const declined = l?.status === "LEASE_STATUS_DECLINED";
   const booked = l && !bound && !declined && new Date(l.reusable_time) > Date.now(); // still booked for its last client
   const action = (title, question, content, call, grave) => [title, async () => await ask(question, content, title, call, grave) && again(), grave];
   return [
-    may("ROLE_EDITOR") && !reserved && !declined && ["Reserve", () => reserve(reservationOf(address, l), again)],
-    may("ROLE_OPERATOR") && bound && action("Release", `Release ${address}?`,
+    mayAt("ROLE_EDITOR", place) && !reserved && !declined && ["Reserve", () => reserve(reservationOf(address, l), again)],
+    mayAt("ROLE_OPERATOR", place) && bound && action("Release", `Release ${address}?`,
       el("p", {}, `This has the same effect as a release by ${holder}. A device that is still on keeps using the address until it renews.`),
       () => post(at + ":release", { expected_client: l.client })),
-    may("ROLE_OPERATOR") && !prefix && !declined && !booked && action("Quarantine", `Take ${address} out of service?`,
+    mayAt("ROLE_OPERATOR", place) && !prefix && !declined && !booked && action("Quarantine", `Take ${address} out of service?`,
       el("p", {}, "No client gets it until the quarantine ends." + (bound ? ` ${holder} gets another address when it renews.` : "")),
       () => post(at + ":quarantine", { expected_client: l?.client })),
-    may("ROLE_OPERATOR") && declined && action("End quarantine", `End the quarantine of ${address}?`,
+    mayAt("ROLE_OPERATOR", place) && declined && action("End quarantine", `End the quarantine of ${address}?`,
       el("p", {}, "This address was in use by another device. Make sure that the device no longer uses it."),
       () => post("/v1/leases:clearDeclined", { address })),
-    may("ROLE_OPERATOR") && l && !declined && action("Delete", `Delete the lease of ${address}?`, [
+    mayAt("ROLE_OPERATOR", place) && l && !declined && action("Delete", `Delete the lease of ${address}?`, [
       el("p", {}, `The cluster forgets that ${holder} had this address. The history is kept.`),
       el("label", {}, el("input.check", { type: "checkbox", name: "force", value: "true" }),
         "Delete it even if the address is still booked. The device must be switched off, otherwise two devices may use the same address."),
@@ -156,7 +158,7 @@ export function leaseActions(address, l, reserved, again) {
 function actions(address, l, r, show) {
   return el("div.row", {},
     leaseActions(address, l, r, show).map(([title, act, grave]) => el(grave ? "button.grave" : "button", { onclick: act }, title)),
-    r && may("ROLE_EDITOR") && [el("button", { onclick: () => change(r, show) }, "Change reservation"),
+    r && mayChangeReservation(r) && [el("button", { onclick: () => change(r, show) }, "Change reservation"),
       el("button", { onclick: () => end(r, show) }, "Delete reservation")],
     l?.client && el("a", { href: deviceOf(l.hardware_address || l.client) }, "Device details"));
 }

@@ -19,8 +19,9 @@ export const optionValues = (known, except = []) => Object.fromEntries(known.fil
 function matches(known, text) {
   const words = text.toLowerCase().replace(/^option\s+/, "").split(/[\s_-]+/).filter(Boolean);
   if (!words.length) return [];
-  if (words.length === 1 && /^[1-9]\d*$/.test(words[0])) {
-    return [known.find((o) => o.code === Number(words[0])) ?? { code: words[0], name: words[0], title: "an option without a name", type: "octets", example: "hex:0a0b" }];
+  if (words.length === 1 && /^0*[1-9]\d*$/.test(words[0])) {
+    const code = Number(words[0]); // Windows writes codes with three digits.
+    return [known.find((o) => o.code === code) ?? { code, name: String(code), title: "an option without a name", type: "octets", example: "hex:0a0b" }];
   }
   const rank = (o) => (o.name === words.join("-") ? 0 : o.name.startsWith(words[0]) ? 1 : 2);
   return known.filter((o) => words.every((w) => `${o.name} ${o.title} ${synonyms[o.name] ?? ""}`.toLowerCase().includes(w))).sort((a, b) => rank(a) - rank(b));

@@ -1,7 +1,9 @@
 // The preview of a change to the configuration, for the editor, the forms and rollbacks. The button and the verdict come first, then the details.
-import { ask, count, el, field, fill, many } from "./dom.js";
+import { Refused } from "./api.js";
+import { ask, count, el, field, fill, many, person } from "./dom.js";
 import { pageOf } from "./links.js";
 import { manual } from "./manual.js";
+import { rebased } from "./rebase.js";
 import { rehearsal } from "./rehearsal.js";
 import { table } from "./table.js";
 
@@ -21,19 +23,53 @@ import { table } from "./table.js";
 /** @typedef {{summary: string, affected_count: string, groups: Group[], failure: string, missing_nodes: string[], not_played?: {reason: string}[]}} Rehearsal A Rehearsal of the API. */
 
 /**
- * preview shows the effects of a change in a dialog, and returns whether the change was applied.
- * @param {object} change
- * @param {string} change.title
- * @param {object} change.request the request for /v1/config:diff
- * @param {Diff} change.diff its response without the forecast
- * @param {string} [change.action] the label of the button; without it, the dialog can only be closed
- * @param {(values: {comment: string}) => Promise<unknown>} change.apply
- * @param {unknown} [change.note] is shown below the verdict
- * @param {unknown} [change.lines] the changed lines of the text
- * @param {boolean} [change.grave]
+ * @typedef {object} Change
+ * @property {string} title
+ * @property {import("./rebase.js").Request} request the request for /v1/config:diff
+ * @property {Diff} diff its response without the forecast
+ * @property {string} [action] the label of the button; without it, the dialog can only be closed
+ * @property {(values: {comment: string}) => Promise<unknown>} apply gets the comment, and the fields of the request that fit the preview: expected_revision,
+ *   overwrite and source. They must take precedence over the caller's own.
+ * @property {unknown} [note] is shown below the verdict
+ * @property {unknown} [lines] the changed lines of the text
+ * @property {boolean} [grave] is set for a deletion. Its undo returns to the revision of the first preview, so it gets no fresh preview.
+ */
+
+/**
+ * preview shows the effects of a change in a dialog, and returns whether the change was applied. If another revision comes first, it shows a fresh
+ * preview of the same change.
+ * @param {Change} change
  * @returns {Promise<boolean>}
  */
-export function preview({ title, request, diff, action, apply, note, lines, grave }) {
+export async function preview(change, comment = "", refreshed = false) {
+  const { request, diff } = change;
+  /** @type {(() => Promise<boolean>) | undefined} */
+  let next;
+  const apply = async (/** @type {{comment: string}} */ values) => {
+    const fitting = { ...values, source: request.source, expected_revision: diff.revision, overwrite: diff.overwritten.length > 0 };
+    try {
+      await change.apply(fitting);
+    } catch (e) {
+      if (!isOvertaken(e) || change.grave) throw e;
+      const fresh = await rebased(request, diff.revision);
+      next = () => preview({ ...change, ...fresh }, values.comment, true);
+    }
+  };
+  const notice = refreshed && el("p.warn", { role: "alert" }, `Nothing was applied, because revision ${diff.revision} came first. This is a fresh preview: check it, and confirm again.`);
+  const done = await show({ ...change, apply, note: [notice, change.note] }, comment);
+  return done && next ? next() : done;
+}
+
+/** @type {(e: unknown) => boolean} */
+const isOvertaken = (e) => e instanceof Refused && e.details.some((/** @type {{violations?: {type: string}[]}} */ d) => d.violations?.some((v) => v.type === "REVISION"));
+
+/**
+ * show shows one preview, and returns whether apply has succeeded.
+ * @param {Change} change
+ * @param {string} comment
+ * @returns {Promise<boolean>}
+ */
+function show({ title, request, diff, action, apply, note, lines, grave }, comment) {
   const verdict = el("div", { role: "status" });
   const [warned, lost] = [el("div", {}, warnings(diff)), el("div", {})];
   let harms = false;
@@ -49,7 +85,7 @@ export function preview({ title, request, diff, action, apply, note, lines, grav
     if (harms && !shown) throw new Error("The check of the clients has just finished, and clients may lose their addresses. Read the result, and confirm again.");
     return apply(values);
   };
-  return ask(title, el("div.preview", {}, verdict, note, action && field("comment", { maxlength: 200 }, "Comment"),
+  return ask(title, el("div.preview", {}, verdict, note, action && field("comment", { maxlength: 200, value: comment }, "Comment"),
     undone(diff), warned, clients, lost, changes(diff), lines && [el("h2", {}, "In the text"), lines],
     el("p", {}, manual("operations/configuration-details.md#the-report-of-config-diff", "How to read this preview"))), action, informed, grave, true);
 }
@@ -84,7 +120,8 @@ const byOthers = (diff) => diff.overwritten.filter((o) => !o.outside_file);
 /** @param {Diff} diff */
 const undone = (diff) => byOthers(diff).length > 0 && [
   el("h2.bad", {}, Number(diff.base_revision) ? `Changes by other users since revision ${diff.base_revision}` : "Changes by other users; this text is not based on a known revision"),
-  table("Changes that would be undone", ["Where", "Details", "User", "#Revision"], byOthers(diff).map((o) => [o.path, o.text, o.author || "unknown", Number(o.revision) || ""]))];
+  table("Changes that would be undone", ["Where", "Effect of your change", "Undoes"], byOthers(diff).map((o) => [o.path, o.text.replace(/^(added|removed|changed)\b/, "would be $1"),
+    Number(o.revision) ? ["the change by ", person(o.author) || "an unknown user", ` in revision ${o.revision}`] : "a change by an unknown user"]))];
 
 /** @param {Diff} diff */
 const warnings = (diff) => diff.warnings.length > 0 && [el("h2.warn", {}, "Warnings"), el("ul", {}, diff.warnings.map((w) => el("li", {}, w)))];

@@ -1,13 +1,18 @@
 // The reservations page, and the dialogs that change reservations. The lease pages also use these dialogs.
-import { get, may, patch, post, query, remove, wrong } from "./api.js";
+import { may, post, query, remove } from "./api.js";
 import { blockedLine, cautions, forForm, forStatement, goneFields, statementOf } from "./blocked.js";
 import { ask, el, field, fill, lines, listed, revocable } from "./dom.js";
+import { labeled, labelsOf } from "./labels.js";
 import { menu } from "./menu.js";
+import { Conflict, discard, editsBetween, keyOf, save } from "./reservationedits.js";
 import { columns } from "./reservationfields.js"; // The node generates this module.
 import { importTable } from "./reservationtable.js";
 import { optionFields, optionsOf } from "./options.js";
+import { mayChangeReservation, mayIn } from "./rights.js";
 import { allSubnets, begin, search, subnetChoice } from "./search.js";
 import { dense, table } from "./table.js";
+
+export { labeled };
 
 export async function reservations(place, _, parameters, left) {
   const form = el("form.row", { role: "search" }, el("input.grow", {
@@ -42,7 +47,7 @@ export function reservationTable(list, again, none = "No matching reservations."
     [el("span", { title: r.note }, r.name || r.hostname), r.name && r.hostname && el("span.faint", {}, " · ", r.hostname),
       r.source && el("span.faint", { title: "Change this reservation in its source, or pause the source." }, " · from ", r.source)].filter(Boolean),
     [el("span.mono", {}, clientOf(r)), r.blocked && blockedLine(r.blocked)], el("span.mono", {}, r.subnet),
-    may("ROLE_EDITOR") && menu(nameOf(r), () => [["Change", () => change(r, again)], ["Delete", () => end(r, again), true]]),
+    mayChangeReservation(r) && menu(nameOf(r), () => [["Change", () => change(r, again)], ["Delete", () => end(r, again), true]]),
   ] }));
 }
 
@@ -51,28 +56,6 @@ export const clientOf = (r) => [r.hardware, r.client_id.map((id) => (id.startsWi
   r.remote_id.map((id) => "remote ID " + id), r.relay_id.map((id) => "relay " + id), r.class.map((name) => "class " + name)].flat().join(", ");
 
 const nameOf = (r) => r.address || r.prefix || r.hostname || clientOf(r);
-
-/** keyOf returns the API path of a reservation. */
-function keyOf(r) {
-  const duid = r.client_id[0]?.startsWith("duid:");
-  const [kind, value] = Object.entries({ "": r.address || r.hardware[0], [duid ? "duid:" : "id:"]: r.client_id[0]?.replace("duid:", ""), "circuit-id:": r.circuit_id[0],
-    "remote-id:": r.remote_id[0], "relay-id:": r.relay_id[0], "class:": r.class[0] }).find(([, v]) => v);
-  return "/v1/reservations/" + encodeURIComponent(kind + value);
-}
-
-/**
- * seen returns the current revision if the reservation is still as this page shows it. Otherwise it throws an error, so that users cannot overwrite a
- * change that they have not seen.
- */
-async function seen(r) {
-  const search = r.address || [r.hardware, r.client_id, r.circuit_id, r.remote_id, r.relay_id, r.class].flat()[0];
-  const { reservations: found, revision } = await get("/v1/reservations", { subnet: r.subnet, search });
-  const stored = (x) => JSON.stringify({ ...x, blocked: null });
-  if (found.some((now) => stored(now) === stored(r))) return r.number === "0" ? revision : null;
-  const now = found.find((now) => keyOf(now) === keyOf(r));
-  throw new Error("Somebody else has changed this reservation in the meantime. " + (now ? `It is now for ${clientOf(now)}, ${now.hostname ? "with the name " + now.hostname
-    : "without a name"}. ` : "It was deleted, or has another address. ") + "Cancel, reload the page, and check it first.");
-}
 
 /** furtherTexts lists the text fields for which the form has no place of its own. */
 const furtherTexts = columns.filter((c) => c.kind === "text" && !["hostname", "name", "note"].includes(c.name)).map((c) => c.name);
@@ -87,7 +70,7 @@ const fieldsOf = (r) => el("div.fields", {},
   furtherTexts.map((name) => field(name, { value: r[name] }, name[0].toUpperCase() + name.slice(1).replaceAll("_", " "))),
   r.number !== "0" && [ // A reservation in the configuration file has comments instead of these fields.
     field("name", { value: r.name, example: "Printer, second floor" }, "Display name"),
-    field("labels", { value: labelsOf(r), example: "rack=b12, owner=ada" }, "Labels"), el("div.whole", {}, lines("note", r.note, "Note"))],
+    field("labels", { value: labelsOf(r), example: 'rack=b12, place="hall, left"' }, "Labels"), el("div.whole", {}, lines("note", r.note, "Note"))],
   optionFields(optionsIn(r), () => optionsOf(isIPv6(r) ? "::/0" : "0.0.0.0/0").then(({ options }) => ({ options, inherited: { options: [] } }))),
   goneFields());
 
@@ -101,39 +84,23 @@ const optionsIn = (r) => Object.fromEntries([...r.options ?? [], ...r.options6 ?
 const optionsFrom = (values) => Object.entries(values).filter(([name, value]) => name.startsWith("options.") && value.trim())
   .map(([name, value]) => ({ name: name.slice("options.".length), value }));
 
-const labelsOf = (r) => Object.entries(r.labels ?? {}).map(([key, value]) => `${key}=${value}`).join(", ");
-
-/** labeled parses the format of labelsOf. A comma starts a new label only if key= follows, so "floor=2, left" is one label. */
-export function labeled(text) {
-  const labels = {};
-  for (const label of text.split(/,(?=[^,]*=)/).map((l) => l.trim()).filter(Boolean)) {
-    const [key, ...value] = label.split("=").map((part) => part.trim());
-    if (!key || !value.length) throw wrong("labels", `“${label}” is not a label: use the form rack=b12.`);
-    if (key in labels) throw wrong("labels", `The label “${key}” is listed twice: remove one.`);
-    labels[key] = value.join("=");
-  }
-  return labels;
-}
-
 const bodyOf = ({ subnet, address, prefix, hostname, hardware, client_id: id, name, note, labels, ...rest }) => ({ ...(subnet && { subnet }), address, prefix, hostname,
   ...Object.fromEntries(furtherTexts.map((key) => [key, rest[key]])), options: optionsFrom(rest),
   hardware: listed(hardware), client_id: listed(id), ...(name != null && { name, note, labels: labeled(labels) }) });
 
-/** restored returns the fields that are needed to undo a change or a deletion. */
+/** restored returns the fields that are needed to undo a deletion. */
 const restored = (r) => ({ ...Object.fromEntries(columns.filter((c) => !c.file_only && c.name !== "subnet").map((c) => [c.name, r[c.name]])), options: optionsFrom(optionsIn(r)) });
 
 /** freeAddress returns the address that the cluster would choose now for a new reservation in a subnet. It changes nothing. */
 async function freeAddress(subnet) {
   const hardware = ["02", ...[...crypto.getRandomValues(new Uint8Array(5))].map((n) => n.toString(16).padStart(2, "0"))].join(":"); // The check needs a client.
-  const { reservations: [made], problems: [why] } = await post("/v1/reservations:change",
-    { changes: [{ reservation: { subnet, hardware: [hardware] }, choose_address: true }], validate_only: true });
-  if (why) throw new Error(why.text);
-  return made.address;
+  const { reservation } = await post("/v1/reservations" + query({ choose_address: true, validate_only: true }), { subnet, hardware: [hardware] });
+  return reservation.address;
 }
 
 /** suggestion creates a choice of subnets that writes the next free address of the chosen subnet into input. */
 function suggestion(input, subnet) {
-  const subnets = allSubnets().then((list) => list.filter((s) => s.pools.some((p) => !p.length)));
+  const subnets = allSubnets().then((list) => list.filter((s) => mayIn("ROLE_EDITOR", s.prefix) && s.pools.some((p) => !p.length)));
   const select = subnetChoice(subnet, subnets, "choose a subnet");
   select.removeAttribute("name"); // The address determines the subnet.
   select.ariaLabel = "Next free address in";
@@ -142,7 +109,7 @@ function suggestion(input, subnet) {
     const [chosen, typed] = [select.value, input.value];
     fill(state);
     if (!chosen) return;
-    const [address, why] = await freeAddress(chosen).then((a) => [a], (e) => [null, e.message]);
+    const [address, why] = await freeAddress(chosen).then((a) => [a], (e) => [null, e.fields?.[0]?.description ?? e.message]);
     if (select.value !== chosen || input.value !== typed) return;
     input.value = address ?? "";
     fill(state, why ?? `${address} is the next free address in the pools.`);
@@ -182,48 +149,64 @@ export function warned(send) {
 /** reserve shows the dialog for a new reservation. r holds the initial values. If r has no address, the dialog suggests one, from subnet if it is given. */
 export async function reserve(r, again, subnet = "") {
   const fields = fieldsOf(r);
-  if (!r.address && !r.prefix) fields.prepend(suggestion(fields.querySelector("[name=address]"), subnet));
+  if (!r.address && !r.prefix) fields.prepend(suggestion(fields.querySelector("[name=address]"), mayIn("ROLE_EDITOR", subnet) ? subnet : ""));
   if (await ask(r.address || r.prefix ? `Reserve ${r.address || r.prefix}` : "New reservation", fields, "Reserve",
     warned((values, dry) => post("/v1/reservations" + query({ validate_only: dry || null, ...statementOf(values) }), bodyOf(values))))) again();
 }
 
-const put = async (r, values, parameters) => patch(keyOf(r) + query({ subnet: r.subnet, expected_revision: await seen(r), ...parameters }), values);
+/**
+ * insisting returns an action for ask that calls act with the reservation as the user has seen it. After a conflict the user has seen the other change,
+ * so a second confirmation replaces that change.
+ * @type {(r: object, act: (seen: object, ...rest: any[]) => Promise<any>) => (...rest: any[]) => Promise<any>}
+ */
+function insisting(r, act) {
+  let seen = r;
+  return (...rest) => act(seen, ...rest).catch((e) => {
+    if (!(e instanceof Conflict)) throw e;
+    seen = e.now;
+    throw new Error(e.message + " Confirm again to go on anyway.");
+  });
+}
 
 /** effectsOf says what the update of r has done beyond the fields of the form. */
 const effectsOf = (r, { reservation, other_family: other, freed }) => [reservation.subnet !== r.subnet && ` It is now in ${reservation.subnet}.`,
   other && ` The change also applies to ${nameOf(other)}.`, ...(freed?.addresses ?? []).map((b) => ` The old lease of ${b.address} was deleted permanently.`)].filter(Boolean).join("");
 
-/** change shows the dialog that changes a reservation. */
+/** change shows the dialog that changes a reservation. It sends only the fields that the user has edited. */
 export async function change(r, again) {
-  let now;
+  const fields = fieldsOf(r);
+  const shown = bodyOf(Object.fromEntries([...fields.querySelectorAll("[name]")].map((input) => [input.name, input.value])));
+  let answer;
   let newCard;
-  let effects;
-  const done = await ask(`Change the reservation of ${nameOf(r)}`, fieldsOf(r), "Change", warned(async (values, dry) => {
-    const body = bodyOf({ ...values, subnet: "" });
-    if (JSON.stringify(body.options) === JSON.stringify(optionsFrom(optionsIn(r)))) delete body.options; // The file keeps its text.
-    newCard = String(body.hardware) !== String(r.hardware);
-    // With an identifier in the request, "The old device is gone" would be about the identifier that it replaces.
-    if (!newCard) delete body.hardware;
-    if (String(body.client_id) === String(r.client_id)) delete body.client_id;
-    const answer = await put(r, body, { validate_only: dry || null, both_families: newCard || values.old_device_gone, ...statementOf(values) });
-    now = answer.reservation;
-    effects = effectsOf(r, answer);
+  const done = await ask(`Change the reservation of ${nameOf(r)}`, fields, "Change", warned(insisting(r, async (seen, values, dry) => {
+    const edits = editsBetween(shown, bodyOf(values));
+    answer = null;
+    if (!edits.size && values.old_device_gone) edits.set("address", seen.address); // Without a field, the statement would cover any holder of the address.
+    if (!edits.size) return { warnings: [] };
+    newCard = edits.has("hardware");
+    answer = await save(seen, edits, { validate_only: dry || null, both_families: newCard || values.old_device_gone, ...statementOf(values) });
     return answer;
-  }));
+  })));
   if (!done) return;
   again();
-  if (r.number !== "0") revocable(`The reservation of ${nameOf(r)} was changed.${effects}`, () => put(now, restored(r), { both_families: newCard }), again);
+  if (!answer || r.number === "0") return;
+  const { before, reservation: after } = answer;
+  revocable(`The reservation of ${nameOf(r)} was changed.${effectsOf(before, answer)}`, async () => {
+    const back = editsBetween(after, before);
+    if (back.size) await save(after, back, { both_families: newCard });
+  }, again);
 }
 
 /** end deletes a reservation after a confirmation. */
 export async function end(r, again) {
   const { warnings = [] } = await remove(keyOf(r), { subnet: r.subnet, validate_only: true }).catch(() => ({})); // The deletion reports the error.
+  let deleted;
   const done = await ask(`Delete the reservation of ${nameOf(r)}?`, [noticed(warnings),
     r.address && el("p", {}, "If the address is not in a pool, its client gets another address when it renews."),
-  ], "Delete", async () => remove(keyOf(r), { subnet: r.subnet, expected_revision: await seen(r) }), true);
+  ], "Delete", insisting(r, async (seen) => { deleted = (await discard(seen)).before; }), true);
   if (!done) return;
   again();
-  if (r.number !== "0") revocable(`The reservation of ${nameOf(r)} was deleted.`, () => post("/v1/reservations", { subnet: r.subnet, ...restored(r) }), again);
+  if (r.number !== "0") revocable(`The reservation of ${nameOf(r)} was deleted.`, () => post("/v1/reservations", { subnet: deleted.subnet, ...restored(deleted) }), again);
 }
 
 /**

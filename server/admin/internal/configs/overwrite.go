@@ -369,7 +369,8 @@ func errOverwrites(name string, from base, list []*adminv1.Overwritten) error {
 func overwrittenWords(o *adminv1.Overwritten) string {
 	words := o.GetPath() + ": " + o.GetText()
 	if o.GetRevision() != 0 {
-		words += fmt.Sprintf(" (revision %d by %s)", o.GetRevision(), cmp.Or(o.GetAuthor(), "an unknown author"))
+		author := cmp.Or(o.GetAuthor(), "an unknown author")
+		words += fmt.Sprintf(" (undoes revision %d by %s)", o.GetRevision(), author)
 	}
 	return words
 }

@@ -1,0 +1,40 @@
+// Moves a change of the configuration to the current revision, so that it keeps what others have changed meanwhile (design/admin.md#concurrent-edits-in-forms).
+import { get, post, Refused } from "./api.js";
+import { merge } from "./merge.js";
+
+/** @typedef {import("./preview.js").Diff} Diff */
+/** @typedef {{source?: string, name?: string, expected_revision?: string, rollback_revision?: string}} Request A DiffConfigRequest of the API. */
+
+const heading = /^# Revision \d+ of the configuration.*\n/;
+
+/** @type {(request: Request) => Promise<Diff>} */
+const compared = (request) => post("/v1/config:diff", { ...request, changes_only: true });
+
+/** @type {(revision?: string) => Promise<{revision: string, source: string}>} */
+const stored = async (revision) => (await get("/v1/config", { revision })).revision;
+
+/**
+ * rebased returns the request and its diff for a change that was written for the revision base. If the texts cannot be merged, or the change is a
+ * rollback, the request stays the same, and the diff lists what it would undo.
+ * @param {Request} request
+ * @param {string} base
+ * @returns {Promise<{request: Request, diff: Diff}>}
+ */
+export async function rebased(request, base) {
+  const plain = { request, diff: await compared(request) };
+  if (!request.source) return plain;
+  try {
+    const texts = await Promise.all([stored(base), stored(plain.diff.revision)]);
+    const [old, theirs] = texts.map((r) => r.source.replace(heading, ""));
+    // The text keeps its heading, so that the node still reports the fields that both have changed.
+    const first = request.source.match(heading)?.[0] ?? "";
+    const merged = { ...request, source: first + merge(old, request.source.slice(first.length), theirs) };
+    const diff = await compared(merged);
+    const intended = new Set(plain.diff.changes.map((c) => c.path));
+    const fits = diff.revision === plain.diff.revision && diff.changes.every((c) => intended.has(c.path));
+    return fits ? { request: merged, diff } : plain;
+  } catch (e) {
+    if (e instanceof Refused && [400, 404].includes(e.status)) return plain; // The merged text is invalid, or the base is no longer kept.
+    throw e;
+  }
+}
