@@ -122,13 +122,14 @@ type look struct {
 }
 
 // picture takes screenshots of the page on a phone in dark mode and on a desktop in light mode, and checks
-// that the page is usable on both.
+// that the page is usable on both. It runs axe-core only on the desktop, because that check is slow.
 func (b *browser) picture(name string) {
 	b.t.Helper()
 	for _, l := range []look{{"phone", "dark", 390, 844}, {"desk", "light", 1280, 800}} {
 		b.wear(l)
 		b.judge(name, l)
 	}
+	b.runAxe(name)
 }
 
 // wear sets the tab's screen size and colour scheme.

@@ -152,6 +152,7 @@ func TestPages(t *testing.T) {
 				b.judge("crowded-"+p.name, size)
 				if size.name == "phone-dark" || size.name == "desktop-light" {
 					b.walk(p.name, size)
+					b.runAxe(p.name + " on a " + size.name)
 				}
 				for _, f := range faults.take() {
 					t.Errorf("%s on a %s: %s", p.name, size.name, f)

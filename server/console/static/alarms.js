@@ -170,7 +170,8 @@ function alarmRow() {
   const [body, client, button] = [el("div", {}), el("a.mono", {}), el("a.alarm-button", {})];
   const last = el("p", {}, "Last device: ", client);
   const [page, muting] = [el("a", { target: "_blank" }, "Manual"), el("button", { type: "button", hidden: !may("ROLE_OPERATOR", true) })];
-  const summary = el("summary", {}, el("span.alarm-severity", {}, symbol, " ", severity), " ", title, " ", devices, " ", age);
+  const start = el("span.unseen", {});
+  const summary = el("summary", {}, el("span.alarm-severity", {}, symbol, " ", severity), " ", title, " ", devices, " ", age, start);
   const item = el("li", {}, el("details", {}, summary, el("div.alarm-body", {}, body, last, el("p.row", {}, muting, page))), button);
   /**
    * @param {Alarm} a
@@ -191,7 +192,7 @@ function alarmRow() {
     write(age, a.age ? (a.may_be_older ? "> " : "") + span(a.age).split(" ", 2).join(" ") : "");
     // A screen reader announces each change of the focused element's name, so the name has the start instead of the age.
     const since = a.start_time ? `since ${when(a.start_time)}${a.may_be_older ? " or earlier" : ""}` : "";
-    summary.setAttribute("aria-label", [severityOf(a), a.title, devices.textContent, since].filter(Boolean).join(", "));
+    write(start, since);
     age.setAttribute("aria-hidden", "true");
     age.title = since;
     write(button, label);
@@ -212,7 +213,7 @@ function alarmRow() {
  * @returns {[string, string]}
  */
 function actionOf(a) {
-  if (a.suggested_prefix) return ["Add subnet…", newSubnet({ suggested_prefix: a.suggested_prefix, link_address: a.link_address ?? "" })];
+  if (a.suggested_prefix && may("ROLE_EDITOR", true)) return ["Add subnet…", newSubnet({ suggested_prefix: a.suggested_prefix, link_address: a.link_address ?? "" })];
   if (a.kind === "quorum_lost") return ["Show nodes", "#/nodes"];
   if (a.address) return ["Show device", deviceOf(a.address)];
   if (a.kind === "no_open_pool" && a.client) return ["Show device", deviceOf(a.client)];

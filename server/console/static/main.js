@@ -66,7 +66,7 @@ async function show() {
   header.querySelector("[name=device]").value = name === "device" ? decodeURIComponent(rest.join("/")) : "";
   for (const a of header.querySelectorAll("nav a")) a.ariaCurrent = a.textContent === tab ? "page" : null;
   header.querySelector("#help").href = helpOn(current[0]);
-  const listed = pages.filter(([path, , , role]) => !unlisted.includes(path) && (!role || may(role)));
+  const listed = pages.filter(([path, , , role]) => !unlisted.includes(path) && (!role || may(role, true)));
   const linked = listed.length > 1 && listed.includes(current) && !rest.join("");
   const place = el("div", {}, el(linked ? "h1.unseen" : "h1", {}, title)); // The current link already shows the title.
   fill(main, linked && el("nav.pages", { "aria-label": tab }, listed.map((p) => el("a", { href: "#/" + p[0], "aria-current": p === current && "page" }, p[1]))), place);
@@ -113,7 +113,9 @@ function listen() {
     if (margin.textContent !== brief) margin.textContent = brief;
     showNotice(...noticeOf(status));
     dispatchEvent(new CustomEvent("cluster", { detail: status }));
-    if (received++ % alarmsEvery === 0) get("/v1/alarms").then(({ alarms }) => showCritical(alarms)).catch(() => {}); // The status shows that the node is not responding.
+    if (received++ % alarmsEvery !== 0) return;
+    get("/v1/alarms").then(({ alarms }) => showCritical(alarms)).catch(() => {}); // The status shows that the node is not responding.
+    get("/v1/whoami").then((now) => Object.assign(me, now), () => {}); // The next page offers the forms of the account's current rights.
   };
   source.onerror = () => {
     lost();
@@ -150,7 +152,7 @@ async function enter() {
   fill(header.querySelector("nav"), tabs.map(([title, [[path]]]) => el("a", { href: "#/" + path }, title)));
   const actions = { login: [["Change password", () => ownPassword(login)], ["Log out", logOut]], view: [["Log out", logOut]] }[me.auth_method];
   fill(document.querySelector("#who"), actions
-    ? menu(`the account ${me.name}`, () => actions, [el("i", {}, [...me.name][0]), person(me.name)])
+    ? menu(`the account ${me.name}`, () => actions, [el("i", { "data-initial": [...me.name][0] }), person(me.name)])
     : el("span.faint", {}, person(me.name)));
   header.hidden = false;
   listen();

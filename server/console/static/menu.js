@@ -7,7 +7,7 @@ import { el } from "./dom.js";
  */
 export function menu(name, actions, face = "⋯") {
   const label = `Actions for ${name}`;
-  return el("button.menu", { type: "button", "aria-label": face === "⋯" ? label : face, "aria-haspopup": "menu", "aria-expanded": "false",
+  return el("button.menu", { type: "button", "aria-label": face === "⋯" || typeof face !== "string" ? label : face, "aria-haspopup": "menu", "aria-expanded": "false",
     onclick: ({ currentTarget }) => open(currentTarget, label, actions()) }, face);
 }
 

@@ -109,7 +109,7 @@ function frame(caption, columns, none, view, source, { noun, filter = "Filter", 
     number = to;
     return draw();
   };
-  const heads = columns.map((c, i) => el("th", { scope: "col", role: "columnheader", class: classOf(c) }, !source.sortable(i) ? titleOf(c)
+  const heads = columns.map((c, i) => el("th", { scope: "col", role: "columnheader", class: classOf(c) }, !source.sortable(i) ? titleOf(c) || el("span.unseen", {}, "Actions")
     : el("button", { type: "button", onclick: () => { // The third click restores the original order.
       Object.assign(view, view.column !== i ? { column: i, descending: false } : view.descending ? { column: -1, descending: false } : { descending: true });
       sorted?.(view);

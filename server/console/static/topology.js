@@ -31,7 +31,7 @@ const fitted = (text, width) => (text.length * letter > width ? text.slice(0, Ma
  */
 function box(b, kind, { x, y, width, height }) {
   const middle = y + height / 2;
-  return svg("a", { href: b.href, class: `${kind} is-${b.tone}`, "aria-label": b.tip }, svg("title", {}, b.tip),
+  return svg("a", { href: b.href, class: `${kind} is-${b.tone}` }, svg("title", {}, b.tip),
     svg("rect", { x: x - width / 2, y, width, height, rx: 7 }),
     svg("text", { x, y: middle - 3, class: "name" }, fitted(b.title, width - 10)),
     svg("text", { x, y: middle + 13, class: "note" }, fitted(b.note, width - 2)));

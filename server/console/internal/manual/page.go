@@ -48,7 +48,14 @@ func (p *page) render(w io.Writer) error {
 			}
 		}
 	}
-	return markdown.Renderer().Render(w, p.source, root)
+	var out strings.Builder
+	if err := markdown.Renderer().Render(&out, p.source, root); err != nil {
+		return err
+	}
+	// Wide blocks scroll, so the keyboard must reach them. All other occurrences of these tags are escaped.
+	focusable := strings.NewReplacer("<pre>", `<pre tabindex="0">`, "<table>", `<table tabindex="0">`)
+	_, err := focusable.WriteString(w, out.String())
+	return err
 }
 
 // below returns all nodes below n in the order of the text.
