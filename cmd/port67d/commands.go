@@ -311,7 +311,7 @@ does not hold.`,
 			source, conf, err := readConfig(*file)
 			if wrong = append(wrong, err); err == nil {
 				_, warnings := configfile.Decode(*file, []byte(source), func(c *config.Config) []config.Problem {
-					return append(c.Warnings(), interfaceWarnings(c, served)...)
+					return slices.Concat(c.Warnings(), classify.Warnings(c, nil), interfaceWarnings(c, served))
 				})
 				for _, w := range warnings {
 					fmt.Fprintf(out, "warning: %v\n", w)
