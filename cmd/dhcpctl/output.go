@@ -98,11 +98,17 @@ type columns struct {
 func (c *columns) add(cells ...any) {
 	for i, cell := range cells {
 		if words, ok := cell.(string); ok { // The widths depend on the text as it is printed.
-			cells[i] = escaped(words)
+			cells[i] = oneLine(words)
 		}
 	}
 	c.rows = append(c.rows, cells)
 }
+
+// oneLine is like escaped, but also escapes line breaks and tabs, so that a text adds no row to a table.
+func oneLine(words string) string { return breaks.Replace(escaped(words)) }
+
+// breaks never changes.
+var breaks = strings.NewReplacer("\n", `\u000a`, "\t", `\u0009`, "\u2028", `\u2028`, "\u2029", `\u2029`)
 
 // print writes the table without borders, so that grep and awk can process it.
 func (c *columns) print(w io.Writer, wide bool) error {
@@ -167,14 +173,15 @@ func (p *pairs) add(name, value string) {
 	}
 }
 
-// print writes the pairs, values aligned.
+// print writes the pairs, values aligned. Further lines of a value are indented, so none looks like a pair.
 func (p *pairs) print(w io.Writer) error {
 	width := 0
 	for _, kv := range *p {
 		width = max(width, len(kv[0]))
 	}
 	for _, kv := range *p {
-		if _, err := fmt.Fprintf(w, "%-*s  %s\n", width, kv[0], kv[1]); err != nil {
+		value := strings.ReplaceAll(strings.TrimRight(kv[1], "\n"), "\n", "\n"+strings.Repeat(" ", width+2))
+		if _, err := fmt.Fprintf(w, "%-*s  %s\n", width, kv[0], value); err != nil {
 			return err
 		}
 	}
