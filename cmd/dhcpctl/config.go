@@ -127,7 +127,9 @@ config diff.`,
 			_, problems := configfile.Decode(sourceName(args[0]), file, classify.Accept)
 			var warnings []configfile.Problem
 			if len(problems) == 0 {
-				_, warnings = configfile.Decode(sourceName(args[0]), file, (*config.Config).Warnings)
+				_, warnings = configfile.Decode(sourceName(args[0]), file, func(c *config.Config) []config.Problem {
+					return append(c.Warnings(), classify.Warnings(c, nil)...)
+				})
 			}
 			fields := []field{{"problems", problemFields(problems)}, {"warnings", problemFields(warnings)}}
 			err = t.showFields(fields, func(bool) error {
@@ -384,6 +386,11 @@ type revisionResponse interface {
 // replaceConfig shows what a configuration text would change, and applies it. It asks for confirmation first
 // if the change would strand leases or undo changes by other people.
 func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) error {
+	return t.replaceConfigAs(c, e, name, source, name+" is active")
+}
+
+// replaceConfigAs is replaceConfig with other words for the result.
+func (t *tool) replaceConfigAs(c *cobra.Command, e *edit, name, source, result string) error {
 	diff := &adminv1.DiffConfigRequest{Source: source, Name: name, ExpectedRevision: e.revision(c)}
 	return t.replace(c, e, diff, func(expected *uint64, dry bool) (revisionResponse, error) {
 		return call(t, c, waitFor(source), adminv1.NewConfigServiceClient,
@@ -391,7 +398,7 @@ func (t *tool) replaceConfig(c *cobra.Command, e *edit, name, source string) err
 				Source: source, Name: name, Comment: e.comment, ExpectedRevision: expected, ValidateOnly: dry,
 				Overwrite: true, // replace has already asked for confirmation.
 			})
-	}, name+" is active")
+	}, result)
 }
 
 // replace shows a diff, asks for confirmation if needed, and calls change. It is shared by apply and

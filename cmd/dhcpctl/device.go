@@ -53,7 +53,7 @@ The command needs no quorum. It fails if no device matches.`,
 			})
 		},
 	}
-	c.AddCommand(t.deviceList(), t.deviceReserve())
+	c.AddCommand(t.deviceList(), t.deviceReserve(), t.deviceBlock(), t.deviceUnblock(), t.deviceBlocked())
 	return c
 }
 
@@ -154,6 +154,9 @@ func (t *tool) devicePage(c *cobra.Command, d *adminv1.Device, missing []string,
 	}
 	if len(bound) == 0 {
 		p.add("address", "none")
+	}
+	if b := d.GetBlock(); b != nil {
+		p.add("blocked", cmp.Or(b.GetReason(), "yes"))
 	}
 	for _, advice := range d.GetAdvice() {
 		p.add("what to do", advice)

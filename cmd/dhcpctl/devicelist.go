@@ -131,6 +131,9 @@ func (t *tool) deviceTable(all *adminv1.ListDevicesResponse, wide bool) error {
 			}
 			state += "; the reserved " + x.GetAddress() + " is blocked"
 		}
+		if d.GetBlock() != nil {
+			state += "; the device is blocked"
+		}
 		seen, manufacturer := "never", d.GetManufacturer()
 		if d.GetLastTime() != nil {
 			seen = ago(time.Since(d.GetLastTime().AsTime()))
@@ -187,7 +190,7 @@ NAME is the whole name, the address or the hardware address of a device.`,
 			t.warn(resp.GetWarnings())
 			lines := count(uint64(len(resp.GetReservations())), "reservation") + " added or changed"
 			for _, r := range resp.GetReservations() {
-				lines += "\n  " + strings.TrimSpace(reservationName(r)+" "+escaped(r.GetName()))
+				lines += "\n  " + strings.TrimSpace(reservationName(r)+" "+oneLine(r.GetName()))
 			}
 			return t.report(resp, "%s", lines)
 		},

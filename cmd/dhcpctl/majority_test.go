@@ -40,7 +40,7 @@ func TestCommands_AboutOneNode(t *testing.T) {
 		"cluster upgrade":   "finalize run status wait",
 		"config":            "apply diff edit history rollback schema show validate",
 		"context":           "add delete list use",
-		"device":            "list reserve",
+		"device":            "block blocked list reserve unblock",
 		"export":            "csv",
 		"export kea":        "leases",
 		"import":            "csv dnsmasq isc kea microsoft",

@@ -250,6 +250,7 @@ func (t *tool) subnetPairs(s *adminv1.Subnet) error {
 		p.add("forecast", forecast(f)+", based on the last "+observed(f))
 	}
 	p.add("open", period(s.GetFrom(), s.GetUntil()))
+	p.add("excluded", joinWords(s.GetExclude()))
 	p.add("reservations", fmt.Sprint(s.GetReservationCount()))
 	p.add("allocation", s.GetAllocation())
 	p.add("early reuse", yesNo(s.GetEarlyReuse()))

@@ -38,6 +38,7 @@ The rest of the text stays as it is. Without --pool, only reserved devices get a
 	f.StringVar(&req.Name, "name", "", "name of the subnet")
 	f.StringVar(&req.Note, "note", "", "free-text note")
 	f.StringSliceVar(&req.Pools, "pool", nil, "range of addresses for clients; may be repeated")
+	f.StringSliceVar(&req.Exclude, "exclude", nil, "addresses that the pools never assign; may be repeated")
 	f.StringSliceVar(&req.Routers, "router", nil, "address of a router; may be repeated")
 	f.StringSliceVar(&req.DnsServers, "dns-server", nil, "address of a DNS server; may be repeated")
 	f.StringSliceVar(&req.Relays, "relay", nil, "accept only this relay agent; may be repeated")

@@ -100,8 +100,14 @@ func (t *tool) deleteRemaining(c *cobra.Command, deletions []*adminv1.Reservatio
 	return nil
 }
 
+// draftResponse is a changed text of the configuration, with the revision on which it is based.
+type draftResponse interface {
+	GetSource() string
+	GetRevision() uint64
+}
+
 // basedOn returns the text of a draft to apply, and makes e expect the draft's revision.
-func (e *edit) basedOn(c *cobra.Command, draft *adminv1.DraftSubnetResponse) string {
+func (e *edit) basedOn(c *cobra.Command, draft draftResponse) string {
 	if e.revision(c) == nil { // The text would undo a change in the meantime.
 		e.expected, c.Flag("expect-revision").Changed = draft.GetRevision(), true
 	}

@@ -196,6 +196,14 @@ func (p Part) Set(text, key, value string) (string, bool) {
 	return e.text, ok
 }
 
+// SetList is Set for a list. was holds the elements of the text, in the same spelling as texts. So the
+// elements that stay keep their own spelling and their comments.
+func (p Part) SetList(text, key string, was, texts []string) (string, bool) {
+	e := newEditor(text)
+	ok := e.set(p.path().inner(key), List(texts), List(was), subnetForm.order())
+	return e.text, ok
+}
+
 // Values returns the keys of a mapping in the part, such as options, with their values in the syntax of the
 // configuration file on one line.
 func (p Part) Values(text, group string) map[string]string {

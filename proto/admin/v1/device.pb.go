@@ -256,7 +256,9 @@ type Device struct {
 	Manufacturer string `protobuf:"bytes,164,opt,name=manufacturer,proto3" json:"manufacturer,omitempty"`
 	// blocked lists the reserved addresses that the device cannot get now. advice has the same in words. It is
 	// empty if the search finds several devices.
-	Blocked       []*BlockedAddress `protobuf:"bytes,200,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	Blocked []*BlockedAddress `protobuf:"bytes,200,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	// block is set if the device itself is blocked.
+	Block         *DeviceBlock `protobuf:"bytes,201,opt,name=block,proto3" json:"block,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -424,6 +426,354 @@ func (x *Device) GetBlocked() []*BlockedAddress {
 	return nil
 }
 
+func (x *Device) GetBlock() *DeviceBlock {
+	if x != nil {
+		return x.Block
+	}
+	return nil
+}
+
+// DeviceBlock is a class of the configuration that keeps one device from being answered.
+type DeviceBlock struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// class is the name of the class.
+	Class string `protobuf:"bytes,1,opt,name=class,proto3" json:"class,omitempty"`
+	// A client is not answered if it has one of hardware_addresses, or is a DHCPv6 client with one of duids.
+	// The DUIDs are hexadecimal.
+	HardwareAddresses []string `protobuf:"bytes,2,rep,name=hardware_addresses,json=hardwareAddresses,proto3" json:"hardware_addresses,omitempty"`
+	Duids             []string `protobuf:"bytes,3,rep,name=duids,proto3" json:"duids,omitempty"`
+	Reason            string   `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// key is a search text that finds the device, as in Device.
+	Key string `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
+	// name is as in ListedDevice. Only ListDeviceBlocks returns it, as long as the device is known.
+	Name          string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceBlock) Reset() {
+	*x = DeviceBlock{}
+	mi := &file_admin_v1_device_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceBlock) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceBlock) ProtoMessage() {}
+
+func (x *DeviceBlock) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceBlock.ProtoReflect.Descriptor instead.
+func (*DeviceBlock) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *DeviceBlock) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
+func (x *DeviceBlock) GetHardwareAddresses() []string {
+	if x != nil {
+		return x.HardwareAddresses
+	}
+	return nil
+}
+
+func (x *DeviceBlock) GetDuids() []string {
+	if x != nil {
+		return x.Duids
+	}
+	return nil
+}
+
+func (x *DeviceBlock) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *DeviceBlock) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *DeviceBlock) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type DraftDeviceBlockRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// device is a hardware address in any notation, a DUID after duid:, or the whole name or the address of a
+	// known device. With unblock, it can also be the class of a DeviceBlock.
+	Device string `protobuf:"bytes,1,opt,name=device,proto3" json:"device,omitempty"`
+	// reason has at most 200 characters. Line breaks become spaces. If it is empty, a device that is already
+	// blocked keeps its reason.
+	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// unblock removes the block.
+	Unblock       bool `protobuf:"varint,3,opt,name=unblock,proto3" json:"unblock,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DraftDeviceBlockRequest) Reset() {
+	*x = DraftDeviceBlockRequest{}
+	mi := &file_admin_v1_device_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DraftDeviceBlockRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DraftDeviceBlockRequest) ProtoMessage() {}
+
+func (x *DraftDeviceBlockRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DraftDeviceBlockRequest.ProtoReflect.Descriptor instead.
+func (*DraftDeviceBlockRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *DraftDeviceBlockRequest) GetDevice() string {
+	if x != nil {
+		return x.Device
+	}
+	return ""
+}
+
+func (x *DraftDeviceBlockRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *DraftDeviceBlockRequest) GetUnblock() bool {
+	if x != nil {
+		return x.Unblock
+	}
+	return false
+}
+
+type DraftDeviceBlockResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// source and revision have the same meaning as in DraftSubnetResponse.
+	Source   string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// block is the block that the text adds, changes or removes.
+	Block *DeviceBlock `protobuf:"bytes,3,opt,name=block,proto3" json:"block,omitempty"`
+	// notes say what the change means for the running leases, for DHCPv6, and for a configuration file that is
+	// kept elsewhere. Each note is a paragraph.
+	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
+	// comment is a proposal for the comment of the revision.
+	Comment       string `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DraftDeviceBlockResponse) Reset() {
+	*x = DraftDeviceBlockResponse{}
+	mi := &file_admin_v1_device_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DraftDeviceBlockResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DraftDeviceBlockResponse) ProtoMessage() {}
+
+func (x *DraftDeviceBlockResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DraftDeviceBlockResponse.ProtoReflect.Descriptor instead.
+func (*DraftDeviceBlockResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *DraftDeviceBlockResponse) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *DraftDeviceBlockResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *DraftDeviceBlockResponse) GetBlock() *DeviceBlock {
+	if x != nil {
+		return x.Block
+	}
+	return nil
+}
+
+func (x *DraftDeviceBlockResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+func (x *DraftDeviceBlockResponse) GetComment() string {
+	if x != nil {
+		return x.Comment
+	}
+	return ""
+}
+
+type ListDeviceBlocksRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
+	PageSize      int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDeviceBlocksRequest) Reset() {
+	*x = ListDeviceBlocksRequest{}
+	mi := &file_admin_v1_device_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDeviceBlocksRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDeviceBlocksRequest) ProtoMessage() {}
+
+func (x *ListDeviceBlocksRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDeviceBlocksRequest.ProtoReflect.Descriptor instead.
+func (*ListDeviceBlocksRequest) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ListDeviceBlocksRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListDeviceBlocksRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+type ListDeviceBlocksResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Blocks        []*DeviceBlock         `protobuf:"bytes,1,rep,name=blocks,proto3" json:"blocks,omitempty"`
+	NextPageToken string                 `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDeviceBlocksResponse) Reset() {
+	*x = ListDeviceBlocksResponse{}
+	mi := &file_admin_v1_device_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDeviceBlocksResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDeviceBlocksResponse) ProtoMessage() {}
+
+func (x *ListDeviceBlocksResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_device_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDeviceBlocksResponse.ProtoReflect.Descriptor instead.
+func (*ListDeviceBlocksResponse) Descriptor() ([]byte, []int) {
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ListDeviceBlocksResponse) GetBlocks() []*DeviceBlock {
+	if x != nil {
+		return x.Blocks
+	}
+	return nil
+}
+
+func (x *ListDeviceBlocksResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
 // BootStep is one sentence of the story of a boot.
 type BootStep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -436,7 +786,7 @@ type BootStep struct {
 
 func (x *BootStep) Reset() {
 	*x = BootStep{}
-	mi := &file_admin_v1_device_proto_msgTypes[3]
+	mi := &file_admin_v1_device_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -448,7 +798,7 @@ func (x *BootStep) String() string {
 func (*BootStep) ProtoMessage() {}
 
 func (x *BootStep) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[3]
+	mi := &file_admin_v1_device_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -461,7 +811,7 @@ func (x *BootStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootStep.ProtoReflect.Descriptor instead.
 func (*BootStep) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{3}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BootStep) GetText() string {
@@ -501,7 +851,7 @@ type ListDevicesRequest struct {
 
 func (x *ListDevicesRequest) Reset() {
 	*x = ListDevicesRequest{}
-	mi := &file_admin_v1_device_proto_msgTypes[4]
+	mi := &file_admin_v1_device_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +863,7 @@ func (x *ListDevicesRequest) String() string {
 func (*ListDevicesRequest) ProtoMessage() {}
 
 func (x *ListDevicesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[4]
+	mi := &file_admin_v1_device_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +876,7 @@ func (x *ListDevicesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevicesRequest.ProtoReflect.Descriptor instead.
 func (*ListDevicesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{4}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListDevicesRequest) GetPageSize() int32 {
@@ -599,7 +949,7 @@ type ListDevicesResponse struct {
 
 func (x *ListDevicesResponse) Reset() {
 	*x = ListDevicesResponse{}
-	mi := &file_admin_v1_device_proto_msgTypes[5]
+	mi := &file_admin_v1_device_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -611,7 +961,7 @@ func (x *ListDevicesResponse) String() string {
 func (*ListDevicesResponse) ProtoMessage() {}
 
 func (x *ListDevicesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[5]
+	mi := &file_admin_v1_device_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -624,7 +974,7 @@ func (x *ListDevicesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevicesResponse.ProtoReflect.Descriptor instead.
 func (*ListDevicesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListDevicesResponse) GetDevices() []*ListedDevice {
@@ -668,7 +1018,7 @@ type DeviceTotals struct {
 
 func (x *DeviceTotals) Reset() {
 	*x = DeviceTotals{}
-	mi := &file_admin_v1_device_proto_msgTypes[6]
+	mi := &file_admin_v1_device_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +1030,7 @@ func (x *DeviceTotals) String() string {
 func (*DeviceTotals) ProtoMessage() {}
 
 func (x *DeviceTotals) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[6]
+	mi := &file_admin_v1_device_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +1043,7 @@ func (x *DeviceTotals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceTotals.ProtoReflect.Descriptor instead.
 func (*DeviceTotals) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DeviceTotals) GetWithoutAddress() uint64 {
@@ -752,14 +1102,16 @@ type ListedDevice struct {
 	Labels   map[string]string `protobuf:"bytes,13,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// blocked lists the reserved addresses that the device cannot get now. If one has other_address, the device
 	// has a wrong address, although its state is DEVICE_STATE_WITH_ADDRESS.
-	Blocked       []*BlockedAddress `protobuf:"bytes,200,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	Blocked []*BlockedAddress `protobuf:"bytes,200,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	// block is set if the device itself is blocked.
+	Block         *DeviceBlock `protobuf:"bytes,201,opt,name=block,proto3" json:"block,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListedDevice) Reset() {
 	*x = ListedDevice{}
-	mi := &file_admin_v1_device_proto_msgTypes[7]
+	mi := &file_admin_v1_device_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -771,7 +1123,7 @@ func (x *ListedDevice) String() string {
 func (*ListedDevice) ProtoMessage() {}
 
 func (x *ListedDevice) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[7]
+	mi := &file_admin_v1_device_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -784,7 +1136,7 @@ func (x *ListedDevice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedDevice.ProtoReflect.Descriptor instead.
 func (*ListedDevice) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListedDevice) GetKey() string {
@@ -885,6 +1237,13 @@ func (x *ListedDevice) GetBlocked() []*BlockedAddress {
 	return nil
 }
 
+func (x *ListedDevice) GetBlock() *DeviceBlock {
+	if x != nil {
+		return x.Block
+	}
+	return nil
+}
+
 type ReserveDevicesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// devices are the keys, names or addresses of up to 5000 devices.
@@ -898,7 +1257,7 @@ type ReserveDevicesRequest struct {
 
 func (x *ReserveDevicesRequest) Reset() {
 	*x = ReserveDevicesRequest{}
-	mi := &file_admin_v1_device_proto_msgTypes[8]
+	mi := &file_admin_v1_device_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -910,7 +1269,7 @@ func (x *ReserveDevicesRequest) String() string {
 func (*ReserveDevicesRequest) ProtoMessage() {}
 
 func (x *ReserveDevicesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[8]
+	mi := &file_admin_v1_device_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -923,7 +1282,7 @@ func (x *ReserveDevicesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveDevicesRequest.ProtoReflect.Descriptor instead.
 func (*ReserveDevicesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ReserveDevicesRequest) GetDevices() []string {
@@ -951,7 +1310,7 @@ type ReserveDevicesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// reservations are the reservations that were created or changed.
 	Reservations []*Reservation `protobuf:"bytes,1,rep,name=reservations,proto3" json:"reservations,omitempty"`
-	// warnings name the values that a boot script refuses.
+	// warnings name plausible mistakes, such as an excluded address, or a value that a boot script refuses.
 	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -959,7 +1318,7 @@ type ReserveDevicesResponse struct {
 
 func (x *ReserveDevicesResponse) Reset() {
 	*x = ReserveDevicesResponse{}
-	mi := &file_admin_v1_device_proto_msgTypes[9]
+	mi := &file_admin_v1_device_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +1330,7 @@ func (x *ReserveDevicesResponse) String() string {
 func (*ReserveDevicesResponse) ProtoMessage() {}
 
 func (x *ReserveDevicesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[9]
+	mi := &file_admin_v1_device_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +1343,7 @@ func (x *ReserveDevicesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveDevicesResponse.ProtoReflect.Descriptor instead.
 func (*ReserveDevicesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{9}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReserveDevicesResponse) GetReservations() []*Reservation {
@@ -1024,7 +1383,7 @@ type DeviceForecast struct {
 
 func (x *DeviceForecast) Reset() {
 	*x = DeviceForecast{}
-	mi := &file_admin_v1_device_proto_msgTypes[10]
+	mi := &file_admin_v1_device_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1036,7 +1395,7 @@ func (x *DeviceForecast) String() string {
 func (*DeviceForecast) ProtoMessage() {}
 
 func (x *DeviceForecast) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[10]
+	mi := &file_admin_v1_device_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1049,7 +1408,7 @@ func (x *DeviceForecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceForecast.ProtoReflect.Descriptor instead.
 func (*DeviceForecast) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{10}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeviceForecast) GetFamily() AddressFamily {
@@ -1120,7 +1479,7 @@ type WatchMessagesRequest struct {
 
 func (x *WatchMessagesRequest) Reset() {
 	*x = WatchMessagesRequest{}
-	mi := &file_admin_v1_device_proto_msgTypes[11]
+	mi := &file_admin_v1_device_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1132,7 +1491,7 @@ func (x *WatchMessagesRequest) String() string {
 func (*WatchMessagesRequest) ProtoMessage() {}
 
 func (x *WatchMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[11]
+	mi := &file_admin_v1_device_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1145,7 +1504,7 @@ func (x *WatchMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMessagesRequest.ProtoReflect.Descriptor instead.
 func (*WatchMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{11}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WatchMessagesRequest) GetHardware() string {
@@ -1177,7 +1536,7 @@ type WatchMessagesResponse struct {
 
 func (x *WatchMessagesResponse) Reset() {
 	*x = WatchMessagesResponse{}
-	mi := &file_admin_v1_device_proto_msgTypes[12]
+	mi := &file_admin_v1_device_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1189,7 +1548,7 @@ func (x *WatchMessagesResponse) String() string {
 func (*WatchMessagesResponse) ProtoMessage() {}
 
 func (x *WatchMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[12]
+	mi := &file_admin_v1_device_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1202,7 +1561,7 @@ func (x *WatchMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMessagesResponse.ProtoReflect.Descriptor instead.
 func (*WatchMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{12}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WatchMessagesResponse) GetNodeName() string {
@@ -1247,7 +1606,7 @@ type BootFetch struct {
 
 func (x *BootFetch) Reset() {
 	*x = BootFetch{}
-	mi := &file_admin_v1_device_proto_msgTypes[13]
+	mi := &file_admin_v1_device_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1259,7 +1618,7 @@ func (x *BootFetch) String() string {
 func (*BootFetch) ProtoMessage() {}
 
 func (x *BootFetch) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_device_proto_msgTypes[13]
+	mi := &file_admin_v1_device_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1272,7 +1631,7 @@ func (x *BootFetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootFetch.ProtoReflect.Descriptor instead.
 func (*BootFetch) Descriptor() ([]byte, []int) {
-	return file_admin_v1_device_proto_rawDescGZIP(), []int{13}
+	return file_admin_v1_device_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BootFetch) GetNode() string {
@@ -1344,7 +1703,7 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12#\n" +
 	"\rmissing_nodes\x18\x03 \x03(\tR\fmissingNodes\x12\x1f\n" +
 	"\vpresent_key\x18\x04 \x01(\tR\n" +
-	"presentKey\"\xce\x06\n" +
+	"presentKey\"\x83\a\n" +
 	"\x06Device\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bhostname\x18\x02 \x01(\tR\bhostname\x12)\n" +
@@ -1368,7 +1727,32 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"boot_steps\x18\xa2\x01 \x03(\v2\x19.port67.admin.v1.BootStepR\tbootSteps\x12\x13\n" +
 	"\x04name\x18\xa3\x01 \x01(\tR\x04name\x12#\n" +
 	"\fmanufacturer\x18\xa4\x01 \x01(\tR\fmanufacturer\x12:\n" +
-	"\ablocked\x18\xc8\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\ablocked\"6\n" +
+	"\ablocked\x18\xc8\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\ablocked\x123\n" +
+	"\x05block\x18\xc9\x01 \x01(\v2\x1c.port67.admin.v1.DeviceBlockR\x05block\"\xa6\x01\n" +
+	"\vDeviceBlock\x12\x14\n" +
+	"\x05class\x18\x01 \x01(\tR\x05class\x12-\n" +
+	"\x12hardware_addresses\x18\x02 \x03(\tR\x11hardwareAddresses\x12\x14\n" +
+	"\x05duids\x18\x03 \x03(\tR\x05duids\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\tR\x03key\x12\x12\n" +
+	"\x04name\x18\x06 \x01(\tR\x04name\"c\n" +
+	"\x17DraftDeviceBlockRequest\x12\x16\n" +
+	"\x06device\x18\x01 \x01(\tR\x06device\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
+	"\aunblock\x18\x03 \x01(\bR\aunblock\"\xb2\x01\n" +
+	"\x18DraftDeviceBlockResponse\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x122\n" +
+	"\x05block\x18\x03 \x01(\v2\x1c.port67.admin.v1.DeviceBlockR\x05block\x12\x14\n" +
+	"\x05notes\x18\x04 \x03(\tR\x05notes\x12\x18\n" +
+	"\acomment\x18\x05 \x01(\tR\acomment\"U\n" +
+	"\x17ListDeviceBlocksRequest\x12\x1b\n" +
+	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"x\n" +
+	"\x18ListDeviceBlocksResponse\x124\n" +
+	"\x06blocks\x18\x01 \x03(\v2\x1c.port67.admin.v1.DeviceBlockR\x06blocks\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"6\n" +
 	"\bBootStep\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\tR\x06result\"\xc1\x02\n" +
@@ -1394,7 +1778,7 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\fwith_address\x18\x02 \x01(\x04R\vwithAddress\x12\x1a\n" +
 	"\binactive\x18\x03 \x01(\x04R\binactive\x12\x1d\n" +
 	"\n" +
-	"never_seen\x18\x04 \x01(\x04R\tneverSeen\"\xde\x04\n" +
+	"never_seen\x18\x04 \x01(\x04R\tneverSeen\"\x93\x05\n" +
 	"\fListedDevice\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
@@ -1411,7 +1795,8 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\tlast_time\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\blastTime\x12\x1a\n" +
 	"\breserved\x18\f \x01(\bR\breserved\x12A\n" +
 	"\x06labels\x18\r \x03(\v2).port67.admin.v1.ListedDevice.LabelsEntryR\x06labels\x12:\n" +
-	"\ablocked\x18\xc8\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\ablocked\x1a9\n" +
+	"\ablocked\x18\xc8\x01 \x03(\v2\x1f.port67.admin.v1.BlockedAddressR\ablocked\x123\n" +
+	"\x05block\x18\xc9\x01 \x01(\v2\x1c.port67.admin.v1.DeviceBlockR\x05block\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdd\x01\n" +
@@ -1456,12 +1841,14 @@ const file_admin_v1_device_proto_rawDesc = "" +
 	"\x1cDEVICE_STATE_WITHOUT_ADDRESS\x10\x01\x12\x1d\n" +
 	"\x19DEVICE_STATE_WITH_ADDRESS\x10\x02\x12\x19\n" +
 	"\x15DEVICE_STATE_INACTIVE\x10\x03\x12\x1b\n" +
-	"\x17DEVICE_STATE_NEVER_SEEN\x10\x042\x88\x03\n" +
+	"\x17DEVICE_STATE_NEVER_SEEN\x10\x042\xda\x04\n" +
 	"\rDeviceService\x12X\n" +
 	"\vFindDevices\x12#.port67.admin.v1.FindDevicesRequest\x1a$.port67.admin.v1.FindDevicesResponse\x12X\n" +
 	"\vListDevices\x12#.port67.admin.v1.ListDevicesRequest\x1a$.port67.admin.v1.ListDevicesResponse\x12a\n" +
 	"\x0eReserveDevices\x12&.port67.admin.v1.ReserveDevicesRequest\x1a'.port67.admin.v1.ReserveDevicesResponse\x12`\n" +
-	"\rWatchMessages\x12%.port67.admin.v1.WatchMessagesRequest\x1a&.port67.admin.v1.WatchMessagesResponse0\x01B\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
+	"\rWatchMessages\x12%.port67.admin.v1.WatchMessagesRequest\x1a&.port67.admin.v1.WatchMessagesResponse0\x01\x12g\n" +
+	"\x10DraftDeviceBlock\x12(.port67.admin.v1.DraftDeviceBlockRequest\x1a).port67.admin.v1.DraftDeviceBlockResponse\x12g\n" +
+	"\x10ListDeviceBlocks\x12(.port67.admin.v1.ListDeviceBlocksRequest\x1a).port67.admin.v1.ListDeviceBlocksResponseB\x1fZ\x1dport67/proto/admin/v1;adminv1b\x06proto3"
 
 var (
 	file_admin_v1_device_proto_rawDescOnce sync.Once
@@ -1476,74 +1863,87 @@ func file_admin_v1_device_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_device_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admin_v1_device_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_admin_v1_device_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_admin_v1_device_proto_goTypes = []any{
-	(DeviceState)(0),               // 0: port67.admin.v1.DeviceState
-	(*FindDevicesRequest)(nil),     // 1: port67.admin.v1.FindDevicesRequest
-	(*FindDevicesResponse)(nil),    // 2: port67.admin.v1.FindDevicesResponse
-	(*Device)(nil),                 // 3: port67.admin.v1.Device
-	(*BootStep)(nil),               // 4: port67.admin.v1.BootStep
-	(*ListDevicesRequest)(nil),     // 5: port67.admin.v1.ListDevicesRequest
-	(*ListDevicesResponse)(nil),    // 6: port67.admin.v1.ListDevicesResponse
-	(*DeviceTotals)(nil),           // 7: port67.admin.v1.DeviceTotals
-	(*ListedDevice)(nil),           // 8: port67.admin.v1.ListedDevice
-	(*ReserveDevicesRequest)(nil),  // 9: port67.admin.v1.ReserveDevicesRequest
-	(*ReserveDevicesResponse)(nil), // 10: port67.admin.v1.ReserveDevicesResponse
-	(*DeviceForecast)(nil),         // 11: port67.admin.v1.DeviceForecast
-	(*WatchMessagesRequest)(nil),   // 12: port67.admin.v1.WatchMessagesRequest
-	(*WatchMessagesResponse)(nil),  // 13: port67.admin.v1.WatchMessagesResponse
-	(*BootFetch)(nil),              // 14: port67.admin.v1.BootFetch
-	nil,                            // 15: port67.admin.v1.ListedDevice.LabelsEntry
-	nil,                            // 16: port67.admin.v1.ReserveDevicesRequest.LabelsEntry
-	(*Lease)(nil),                  // 17: port67.admin.v1.Lease
-	(*Reservation)(nil),            // 18: port67.admin.v1.Reservation
-	(*LeaseEvent)(nil),             // 19: port67.admin.v1.LeaseEvent
-	(*LastMessage)(nil),            // 20: port67.admin.v1.LastMessage
-	(*SharedAddress)(nil),          // 21: port67.admin.v1.SharedAddress
-	(*BlockedAddress)(nil),         // 22: port67.admin.v1.BlockedAddress
-	(*timestamppb.Timestamp)(nil),  // 23: google.protobuf.Timestamp
-	(AddressFamily)(0),             // 24: port67.admin.v1.AddressFamily
-	(*ExplainResponse)(nil),        // 25: port67.admin.v1.ExplainResponse
-	(*CapturedMessage)(nil),        // 26: port67.admin.v1.CapturedMessage
-	(*durationpb.Duration)(nil),    // 27: google.protobuf.Duration
+	(DeviceState)(0),                 // 0: port67.admin.v1.DeviceState
+	(*FindDevicesRequest)(nil),       // 1: port67.admin.v1.FindDevicesRequest
+	(*FindDevicesResponse)(nil),      // 2: port67.admin.v1.FindDevicesResponse
+	(*Device)(nil),                   // 3: port67.admin.v1.Device
+	(*DeviceBlock)(nil),              // 4: port67.admin.v1.DeviceBlock
+	(*DraftDeviceBlockRequest)(nil),  // 5: port67.admin.v1.DraftDeviceBlockRequest
+	(*DraftDeviceBlockResponse)(nil), // 6: port67.admin.v1.DraftDeviceBlockResponse
+	(*ListDeviceBlocksRequest)(nil),  // 7: port67.admin.v1.ListDeviceBlocksRequest
+	(*ListDeviceBlocksResponse)(nil), // 8: port67.admin.v1.ListDeviceBlocksResponse
+	(*BootStep)(nil),                 // 9: port67.admin.v1.BootStep
+	(*ListDevicesRequest)(nil),       // 10: port67.admin.v1.ListDevicesRequest
+	(*ListDevicesResponse)(nil),      // 11: port67.admin.v1.ListDevicesResponse
+	(*DeviceTotals)(nil),             // 12: port67.admin.v1.DeviceTotals
+	(*ListedDevice)(nil),             // 13: port67.admin.v1.ListedDevice
+	(*ReserveDevicesRequest)(nil),    // 14: port67.admin.v1.ReserveDevicesRequest
+	(*ReserveDevicesResponse)(nil),   // 15: port67.admin.v1.ReserveDevicesResponse
+	(*DeviceForecast)(nil),           // 16: port67.admin.v1.DeviceForecast
+	(*WatchMessagesRequest)(nil),     // 17: port67.admin.v1.WatchMessagesRequest
+	(*WatchMessagesResponse)(nil),    // 18: port67.admin.v1.WatchMessagesResponse
+	(*BootFetch)(nil),                // 19: port67.admin.v1.BootFetch
+	nil,                              // 20: port67.admin.v1.ListedDevice.LabelsEntry
+	nil,                              // 21: port67.admin.v1.ReserveDevicesRequest.LabelsEntry
+	(*Lease)(nil),                    // 22: port67.admin.v1.Lease
+	(*Reservation)(nil),              // 23: port67.admin.v1.Reservation
+	(*LeaseEvent)(nil),               // 24: port67.admin.v1.LeaseEvent
+	(*LastMessage)(nil),              // 25: port67.admin.v1.LastMessage
+	(*SharedAddress)(nil),            // 26: port67.admin.v1.SharedAddress
+	(*BlockedAddress)(nil),           // 27: port67.admin.v1.BlockedAddress
+	(*timestamppb.Timestamp)(nil),    // 28: google.protobuf.Timestamp
+	(AddressFamily)(0),               // 29: port67.admin.v1.AddressFamily
+	(*ExplainResponse)(nil),          // 30: port67.admin.v1.ExplainResponse
+	(*CapturedMessage)(nil),          // 31: port67.admin.v1.CapturedMessage
+	(*durationpb.Duration)(nil),      // 32: google.protobuf.Duration
 }
 var file_admin_v1_device_proto_depIdxs = []int32{
 	3,  // 0: port67.admin.v1.FindDevicesResponse.devices:type_name -> port67.admin.v1.Device
-	17, // 1: port67.admin.v1.Device.leases:type_name -> port67.admin.v1.Lease
-	18, // 2: port67.admin.v1.Device.reservations:type_name -> port67.admin.v1.Reservation
-	19, // 3: port67.admin.v1.Device.last_event:type_name -> port67.admin.v1.LeaseEvent
-	20, // 4: port67.admin.v1.Device.last_messages:type_name -> port67.admin.v1.LastMessage
-	21, // 5: port67.admin.v1.Device.shared_addresses:type_name -> port67.admin.v1.SharedAddress
-	11, // 6: port67.admin.v1.Device.forecasts:type_name -> port67.admin.v1.DeviceForecast
-	14, // 7: port67.admin.v1.Device.boot_fetches:type_name -> port67.admin.v1.BootFetch
-	4,  // 8: port67.admin.v1.Device.boot_steps:type_name -> port67.admin.v1.BootStep
-	22, // 9: port67.admin.v1.Device.blocked:type_name -> port67.admin.v1.BlockedAddress
-	0,  // 10: port67.admin.v1.ListDevicesRequest.states:type_name -> port67.admin.v1.DeviceState
-	8,  // 11: port67.admin.v1.ListDevicesResponse.devices:type_name -> port67.admin.v1.ListedDevice
-	7,  // 12: port67.admin.v1.ListDevicesResponse.totals:type_name -> port67.admin.v1.DeviceTotals
-	0,  // 13: port67.admin.v1.ListedDevice.state:type_name -> port67.admin.v1.DeviceState
-	23, // 14: port67.admin.v1.ListedDevice.last_time:type_name -> google.protobuf.Timestamp
-	15, // 15: port67.admin.v1.ListedDevice.labels:type_name -> port67.admin.v1.ListedDevice.LabelsEntry
-	22, // 16: port67.admin.v1.ListedDevice.blocked:type_name -> port67.admin.v1.BlockedAddress
-	16, // 17: port67.admin.v1.ReserveDevicesRequest.labels:type_name -> port67.admin.v1.ReserveDevicesRequest.LabelsEntry
-	18, // 18: port67.admin.v1.ReserveDevicesResponse.reservations:type_name -> port67.admin.v1.Reservation
-	24, // 19: port67.admin.v1.DeviceForecast.family:type_name -> port67.admin.v1.AddressFamily
-	25, // 20: port67.admin.v1.DeviceForecast.explanation:type_name -> port67.admin.v1.ExplainResponse
-	26, // 21: port67.admin.v1.WatchMessagesResponse.message:type_name -> port67.admin.v1.CapturedMessage
-	27, // 22: port67.admin.v1.BootFetch.age:type_name -> google.protobuf.Duration
-	1,  // 23: port67.admin.v1.DeviceService.FindDevices:input_type -> port67.admin.v1.FindDevicesRequest
-	5,  // 24: port67.admin.v1.DeviceService.ListDevices:input_type -> port67.admin.v1.ListDevicesRequest
-	9,  // 25: port67.admin.v1.DeviceService.ReserveDevices:input_type -> port67.admin.v1.ReserveDevicesRequest
-	12, // 26: port67.admin.v1.DeviceService.WatchMessages:input_type -> port67.admin.v1.WatchMessagesRequest
-	2,  // 27: port67.admin.v1.DeviceService.FindDevices:output_type -> port67.admin.v1.FindDevicesResponse
-	6,  // 28: port67.admin.v1.DeviceService.ListDevices:output_type -> port67.admin.v1.ListDevicesResponse
-	10, // 29: port67.admin.v1.DeviceService.ReserveDevices:output_type -> port67.admin.v1.ReserveDevicesResponse
-	13, // 30: port67.admin.v1.DeviceService.WatchMessages:output_type -> port67.admin.v1.WatchMessagesResponse
-	27, // [27:31] is the sub-list for method output_type
-	23, // [23:27] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	22, // 1: port67.admin.v1.Device.leases:type_name -> port67.admin.v1.Lease
+	23, // 2: port67.admin.v1.Device.reservations:type_name -> port67.admin.v1.Reservation
+	24, // 3: port67.admin.v1.Device.last_event:type_name -> port67.admin.v1.LeaseEvent
+	25, // 4: port67.admin.v1.Device.last_messages:type_name -> port67.admin.v1.LastMessage
+	26, // 5: port67.admin.v1.Device.shared_addresses:type_name -> port67.admin.v1.SharedAddress
+	16, // 6: port67.admin.v1.Device.forecasts:type_name -> port67.admin.v1.DeviceForecast
+	19, // 7: port67.admin.v1.Device.boot_fetches:type_name -> port67.admin.v1.BootFetch
+	9,  // 8: port67.admin.v1.Device.boot_steps:type_name -> port67.admin.v1.BootStep
+	27, // 9: port67.admin.v1.Device.blocked:type_name -> port67.admin.v1.BlockedAddress
+	4,  // 10: port67.admin.v1.Device.block:type_name -> port67.admin.v1.DeviceBlock
+	4,  // 11: port67.admin.v1.DraftDeviceBlockResponse.block:type_name -> port67.admin.v1.DeviceBlock
+	4,  // 12: port67.admin.v1.ListDeviceBlocksResponse.blocks:type_name -> port67.admin.v1.DeviceBlock
+	0,  // 13: port67.admin.v1.ListDevicesRequest.states:type_name -> port67.admin.v1.DeviceState
+	13, // 14: port67.admin.v1.ListDevicesResponse.devices:type_name -> port67.admin.v1.ListedDevice
+	12, // 15: port67.admin.v1.ListDevicesResponse.totals:type_name -> port67.admin.v1.DeviceTotals
+	0,  // 16: port67.admin.v1.ListedDevice.state:type_name -> port67.admin.v1.DeviceState
+	28, // 17: port67.admin.v1.ListedDevice.last_time:type_name -> google.protobuf.Timestamp
+	20, // 18: port67.admin.v1.ListedDevice.labels:type_name -> port67.admin.v1.ListedDevice.LabelsEntry
+	27, // 19: port67.admin.v1.ListedDevice.blocked:type_name -> port67.admin.v1.BlockedAddress
+	4,  // 20: port67.admin.v1.ListedDevice.block:type_name -> port67.admin.v1.DeviceBlock
+	21, // 21: port67.admin.v1.ReserveDevicesRequest.labels:type_name -> port67.admin.v1.ReserveDevicesRequest.LabelsEntry
+	23, // 22: port67.admin.v1.ReserveDevicesResponse.reservations:type_name -> port67.admin.v1.Reservation
+	29, // 23: port67.admin.v1.DeviceForecast.family:type_name -> port67.admin.v1.AddressFamily
+	30, // 24: port67.admin.v1.DeviceForecast.explanation:type_name -> port67.admin.v1.ExplainResponse
+	31, // 25: port67.admin.v1.WatchMessagesResponse.message:type_name -> port67.admin.v1.CapturedMessage
+	32, // 26: port67.admin.v1.BootFetch.age:type_name -> google.protobuf.Duration
+	1,  // 27: port67.admin.v1.DeviceService.FindDevices:input_type -> port67.admin.v1.FindDevicesRequest
+	10, // 28: port67.admin.v1.DeviceService.ListDevices:input_type -> port67.admin.v1.ListDevicesRequest
+	14, // 29: port67.admin.v1.DeviceService.ReserveDevices:input_type -> port67.admin.v1.ReserveDevicesRequest
+	17, // 30: port67.admin.v1.DeviceService.WatchMessages:input_type -> port67.admin.v1.WatchMessagesRequest
+	5,  // 31: port67.admin.v1.DeviceService.DraftDeviceBlock:input_type -> port67.admin.v1.DraftDeviceBlockRequest
+	7,  // 32: port67.admin.v1.DeviceService.ListDeviceBlocks:input_type -> port67.admin.v1.ListDeviceBlocksRequest
+	2,  // 33: port67.admin.v1.DeviceService.FindDevices:output_type -> port67.admin.v1.FindDevicesResponse
+	11, // 34: port67.admin.v1.DeviceService.ListDevices:output_type -> port67.admin.v1.ListDevicesResponse
+	15, // 35: port67.admin.v1.DeviceService.ReserveDevices:output_type -> port67.admin.v1.ReserveDevicesResponse
+	18, // 36: port67.admin.v1.DeviceService.WatchMessages:output_type -> port67.admin.v1.WatchMessagesResponse
+	6,  // 37: port67.admin.v1.DeviceService.DraftDeviceBlock:output_type -> port67.admin.v1.DraftDeviceBlockResponse
+	8,  // 38: port67.admin.v1.DeviceService.ListDeviceBlocks:output_type -> port67.admin.v1.ListDeviceBlocksResponse
+	33, // [33:39] is the sub-list for method output_type
+	27, // [27:33] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_device_proto_init() }
@@ -1556,14 +1956,14 @@ func file_admin_v1_device_proto_init() {
 	file_admin_v1_explain_proto_init()
 	file_admin_v1_lease_proto_init()
 	file_admin_v1_reservation_proto_init()
-	file_admin_v1_device_proto_msgTypes[4].OneofWrappers = []any{}
+	file_admin_v1_device_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_device_proto_rawDesc), len(file_admin_v1_device_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   16,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,10 +19,12 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	DeviceService_FindDevices_FullMethodName    = "/port67.admin.v1.DeviceService/FindDevices"
-	DeviceService_ListDevices_FullMethodName    = "/port67.admin.v1.DeviceService/ListDevices"
-	DeviceService_ReserveDevices_FullMethodName = "/port67.admin.v1.DeviceService/ReserveDevices"
-	DeviceService_WatchMessages_FullMethodName  = "/port67.admin.v1.DeviceService/WatchMessages"
+	DeviceService_FindDevices_FullMethodName      = "/port67.admin.v1.DeviceService/FindDevices"
+	DeviceService_ListDevices_FullMethodName      = "/port67.admin.v1.DeviceService/ListDevices"
+	DeviceService_ReserveDevices_FullMethodName   = "/port67.admin.v1.DeviceService/ReserveDevices"
+	DeviceService_WatchMessages_FullMethodName    = "/port67.admin.v1.DeviceService/WatchMessages"
+	DeviceService_DraftDeviceBlock_FullMethodName = "/port67.admin.v1.DeviceService/DraftDeviceBlock"
+	DeviceService_ListDeviceBlocks_FullMethodName = "/port67.admin.v1.DeviceService/ListDeviceBlocks"
 )
 
 // DeviceServiceClient is the client API for DeviceService service.
@@ -47,6 +49,11 @@ type DeviceServiceClient interface {
 	// call. The answering node calls the other nodes with the caller's token, so a caller without a token gets
 	// only the answering node's messages.
 	WatchMessages(ctx context.Context, in *WatchMessagesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchMessagesResponse], error)
+	// DraftDeviceBlock returns the text of the current configuration with a device blocked or unblocked.
+	// Nothing changes until ApplyConfig applies the text. The call needs a quorum.
+	DraftDeviceBlock(ctx context.Context, in *DraftDeviceBlockRequest, opts ...grpc.CallOption) (*DraftDeviceBlockResponse, error)
+	// ListDeviceBlocks returns the blocked devices, in the order of the configuration.
+	ListDeviceBlocks(ctx context.Context, in *ListDeviceBlocksRequest, opts ...grpc.CallOption) (*ListDeviceBlocksResponse, error)
 }
 
 type deviceServiceClient struct {
@@ -106,6 +113,26 @@ func (c *deviceServiceClient) WatchMessages(ctx context.Context, in *WatchMessag
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type DeviceService_WatchMessagesClient = grpc.ServerStreamingClient[WatchMessagesResponse]
 
+func (c *deviceServiceClient) DraftDeviceBlock(ctx context.Context, in *DraftDeviceBlockRequest, opts ...grpc.CallOption) (*DraftDeviceBlockResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DraftDeviceBlockResponse)
+	err := c.cc.Invoke(ctx, DeviceService_DraftDeviceBlock_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deviceServiceClient) ListDeviceBlocks(ctx context.Context, in *ListDeviceBlocksRequest, opts ...grpc.CallOption) (*ListDeviceBlocksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListDeviceBlocksResponse)
+	err := c.cc.Invoke(ctx, DeviceService_ListDeviceBlocks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // DeviceServiceServer is the server API for DeviceService service.
 // All implementations must embed UnimplementedDeviceServiceServer
 // for forward compatibility.
@@ -128,6 +155,11 @@ type DeviceServiceServer interface {
 	// call. The answering node calls the other nodes with the caller's token, so a caller without a token gets
 	// only the answering node's messages.
 	WatchMessages(*WatchMessagesRequest, grpc.ServerStreamingServer[WatchMessagesResponse]) error
+	// DraftDeviceBlock returns the text of the current configuration with a device blocked or unblocked.
+	// Nothing changes until ApplyConfig applies the text. The call needs a quorum.
+	DraftDeviceBlock(context.Context, *DraftDeviceBlockRequest) (*DraftDeviceBlockResponse, error)
+	// ListDeviceBlocks returns the blocked devices, in the order of the configuration.
+	ListDeviceBlocks(context.Context, *ListDeviceBlocksRequest) (*ListDeviceBlocksResponse, error)
 	mustEmbedUnimplementedDeviceServiceServer()
 }
 
@@ -149,6 +181,12 @@ func (UnimplementedDeviceServiceServer) ReserveDevices(context.Context, *Reserve
 }
 func (UnimplementedDeviceServiceServer) WatchMessages(*WatchMessagesRequest, grpc.ServerStreamingServer[WatchMessagesResponse]) error {
 	return status.Error(codes.Unimplemented, "method WatchMessages not implemented")
+}
+func (UnimplementedDeviceServiceServer) DraftDeviceBlock(context.Context, *DraftDeviceBlockRequest) (*DraftDeviceBlockResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DraftDeviceBlock not implemented")
+}
+func (UnimplementedDeviceServiceServer) ListDeviceBlocks(context.Context, *ListDeviceBlocksRequest) (*ListDeviceBlocksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListDeviceBlocks not implemented")
 }
 func (UnimplementedDeviceServiceServer) mustEmbedUnimplementedDeviceServiceServer() {}
 func (UnimplementedDeviceServiceServer) testEmbeddedByValue()                       {}
@@ -236,6 +274,42 @@ func _DeviceService_WatchMessages_Handler(srv interface{}, stream grpc.ServerStr
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type DeviceService_WatchMessagesServer = grpc.ServerStreamingServer[WatchMessagesResponse]
 
+func _DeviceService_DraftDeviceBlock_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DraftDeviceBlockRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeviceServiceServer).DraftDeviceBlock(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeviceService_DraftDeviceBlock_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeviceServiceServer).DraftDeviceBlock(ctx, req.(*DraftDeviceBlockRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeviceService_ListDeviceBlocks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListDeviceBlocksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeviceServiceServer).ListDeviceBlocks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeviceService_ListDeviceBlocks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeviceServiceServer).ListDeviceBlocks(ctx, req.(*ListDeviceBlocksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // DeviceService_ServiceDesc is the grpc.ServiceDesc for DeviceService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -254,6 +328,14 @@ var DeviceService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReserveDevices",
 			Handler:    _DeviceService_ReserveDevices_Handler,
+		},
+		{
+			MethodName: "DraftDeviceBlock",
+			Handler:    _DeviceService_DraftDeviceBlock_Handler,
+		},
+		{
+			MethodName: "ListDeviceBlocks",
+			Handler:    _DeviceService_ListDeviceBlocks_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

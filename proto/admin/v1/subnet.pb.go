@@ -310,7 +310,10 @@ type Subnet struct {
 	LeaseAdvice string `protobuf:"bytes,26,opt,name=lease_advice,json=leaseAdvice,proto3" json:"lease_advice,omitempty"`
 	// bound_count counts all addresses of the subnet that clients currently hold. Unlike usage.bound, it includes
 	// reserved addresses, and addresses outside the pools.
-	BoundCount    uint64 `protobuf:"varint,27,opt,name=bound_count,json=boundCount,proto3" json:"bound_count,omitempty"`
+	BoundCount uint64 `protobuf:"varint,27,opt,name=bound_count,json=boundCount,proto3" json:"bound_count,omitempty"`
+	// exclude lists the addresses that the pools never assign or delegate, in the order of the configuration.
+	// Each element is an address, a range such as 10.67.1.0-10.67.1.9, or an IPv6 prefix.
+	Exclude       []string `protobuf:"bytes,28,rep,name=exclude,proto3" json:"exclude,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -504,6 +507,13 @@ func (x *Subnet) GetBoundCount() uint64 {
 		return x.BoundCount
 	}
 	return 0
+}
+
+func (x *Subnet) GetExclude() []string {
+	if x != nil {
+		return x.Exclude
+	}
+	return nil
 }
 
 // Forecast predicts the usage of a subnet. It is a linear fit to the samples that the answering node has
@@ -1718,8 +1728,10 @@ type DraftSubnetRequest struct {
 	// feature level 8, or next to other keys of lease, the text gets the keys default and max instead. In that
 	// case max stays unchanged if it would conflict with the longer default of a pool, class or reservation.
 	SingleLeaseTime bool `protobuf:"varint,12,opt,name=single_lease_time,json=singleLeaseTime,proto3" json:"single_lease_time,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// exclude lists the addresses, ranges and prefixes that the pools never assign. It replaces the whole list.
+	Exclude       []string `protobuf:"bytes,13,rep,name=exclude,proto3" json:"exclude,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DraftSubnetRequest) Reset() {
@@ -1834,6 +1846,13 @@ func (x *DraftSubnetRequest) GetSingleLeaseTime() bool {
 		return x.SingleLeaseTime
 	}
 	return false
+}
+
+func (x *DraftSubnetRequest) GetExclude() []string {
+	if x != nil {
+		return x.Exclude
+	}
+	return nil
 }
 
 type DraftSubnetResponse struct {
@@ -2385,7 +2404,7 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\x05pools\x18\x03 \x03(\tR\x05pools\x12\x1e\n" +
 	"\n" +
 	"recovering\x18F \x01(\bR\n" +
-	"recovering\"\xce\x06\n" +
+	"recovering\"\xe8\x06\n" +
 	"\x06Subnet\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12%\n" +
 	"\x0eshared_network\x18\x02 \x01(\tR\rsharedNetwork\x12,\n" +
@@ -2416,7 +2435,8 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\x15served_without_quorum\x18\x19 \x01(\bR\x13servedWithoutQuorum\x12!\n" +
 	"\flease_advice\x18\x1a \x01(\tR\vleaseAdvice\x12\x1f\n" +
 	"\vbound_count\x18\x1b \x01(\x04R\n" +
-	"boundCount\"\xa3\x01\n" +
+	"boundCount\x12\x18\n" +
+	"\aexclude\x18\x1c \x03(\tR\aexclude\"\xa3\x01\n" +
 	"\bForecast\x12,\n" +
 	"\x05trend\x18\x01 \x01(\x0e2\x16.port67.admin.v1.TrendR\x05trend\x122\n" +
 	"\afull_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\x125\n" +
@@ -2518,7 +2538,7 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\asamples\x18\x03 \x03(\v2\x1c.port67.admin.v1.UsageSampleR\asamples\"Q\n" +
 	"\vUsageSample\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
-	"\x04used\x18\x02 \x01(\x04R\x04used\"\xe5\x03\n" +
+	"\x04used\x18\x02 \x01(\x04R\x04used\"\xff\x03\n" +
 	"\x12DraftSubnetRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05pools\x18\x02 \x03(\tR\x05pools\x12\x18\n" +
@@ -2535,7 +2555,8 @@ const file_admin_v1_subnet_proto_rawDesc = "" +
 	"\aoptions\x18\n" +
 	" \x03(\v20.port67.admin.v1.DraftSubnetRequest.OptionsEntryR\aoptions\x12\x16\n" +
 	"\x06delete\x18\v \x01(\bR\x06delete\x12*\n" +
-	"\x11single_lease_time\x18\f \x01(\bR\x0fsingleLeaseTime\x1a:\n" +
+	"\x11single_lease_time\x18\f \x01(\bR\x0fsingleLeaseTime\x12\x18\n" +
+	"\aexclude\x18\r \x03(\tR\aexclude\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"I\n" +

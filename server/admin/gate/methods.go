@@ -98,6 +98,8 @@ func viewersMay(method string) bool {
 		adminv1.SearchService_Suggest_FullMethodName, adminv1.SourceService_ListSources_FullMethodName,
 		adminv1.AlarmService_ListAlarmHistory_FullMethodName, adminv1.DeviceService_ListDevices_FullMethodName,
 		adminv1.SubnetService_DraftOptions_FullMethodName,
+		adminv1.DeviceService_DraftDeviceBlock_FullMethodName,
+		adminv1.DeviceService_ListDeviceBlocks_FullMethodName,
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/List", "/grpc.health.v1.Health/Watch",
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
 		"/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo":

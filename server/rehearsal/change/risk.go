@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/server/internal/blocking"
 	"port67/server/internal/touched"
 	"port67/storage"
 	"port67/storage/config"
@@ -20,6 +21,7 @@ func (r *run) countAtRisk() {
 	}
 	v, next, changes := r.old.View(), r.next.View().Config(), r.classChanges()
 	denies := changes.deniesMore(deniedIn(v.Config().Config), deniedIn(next.Config))
+	isBlocked := newlyBlocked(v.Config().Config, next.Config)
 	var last [2]spot // Neighbouring leases are usually in the same pool.
 	var risky bool
 	for l := range leasesIn(v, touched.Prefixes(v.Config(), next, nil)) {
@@ -31,7 +33,7 @@ func (r *run) countAtRisk() {
 			last = [2]spot{from, to}
 			risky = denies || changes.mayExclude(from.admission(v.Config()), to.admission(next))
 		}
-		if !risky || l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" {
+		if !risky && !isBlocked(&l) || l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" {
 			continue
 		}
 		if d := r.devices[r.holderOf(&l)]; d == nil || !d.played {
@@ -97,11 +99,22 @@ func (s spot) admission(conf *config.Compiled) admission {
 	return a
 }
 
-// deniedIn returns the classes that get no address anywhere.
+// newlyBlocked returns a function that reports whether next, unlike old, blocks the device of a lease.
+func newlyBlocked(old, next *config.Config) func(*lease.Lease) bool {
+	was, is := blocking.All(old), blocking.All(next)
+	has := func(all map[blocking.Identifier]bool, l *lease.Lease) bool {
+		return all[blocking.Identifier{Value: l.CHAddr}] ||
+			l.Addr.Is6() && all[blocking.Identifier{IsDUID: true, Value: l.Client.DUID()}]
+	}
+	return func(l *lease.Lease) bool { return has(is, l) && !has(was, l) }
+}
+
+// deniedIn returns the classes that get no address anywhere. It omits the blocks of single devices, because a
+// lease shows whether they apply.
 func deniedIn(c *config.Config) []string {
 	denied := slices.Clone(c.Deny)
 	for i := range c.Classes {
-		if c.Classes[i].Ignore {
+		if c.Classes[i].Ignore && !blocking.Is(&c.Classes[i]) {
 			denied = append(denied, c.Classes[i].Name)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/server/internal/blocking"
 	"port67/server/rehearsal"
 	"port67/storage/config"
 )
@@ -102,12 +103,13 @@ func (r *run) classChanges() *classChanges {
 			is.Template != was.Template || c.refersToRetested(was.Test)) {
 			c.retested[was.Name] = true
 		}
-		if c.retested[was.Name] || !reflect.DeepEqual(was, is) {
+		onlyBlocks := blocking.Is(was) && (is == nil || blocking.Is(is)) // It concerns no other client.
+		if !onlyBlocks && (c.retested[was.Name] || !reflect.DeepEqual(was, is)) {
 			c.edited = append(c.edited, was.Name)
 		}
 	}
 	for i := range r.Config.Classes {
-		if c.added[r.Config.Classes[i].Name] {
+		if c.added[r.Config.Classes[i].Name] && !blocking.Is(&r.Config.Classes[i]) {
 			c.edited = append(c.edited, r.Config.Classes[i].Name)
 		}
 	}

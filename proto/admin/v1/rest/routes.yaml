@@ -63,6 +63,8 @@ http:
     - {selector: port67.admin.v1.DeviceService.ListDevices, get: "/v1/devices:list"}
     - {selector: port67.admin.v1.DeviceService.ReserveDevices, post: "/v1/devices:reserve", body: "*"}
     - {selector: port67.admin.v1.DeviceService.WatchMessages, get: "/v1/devices:messages"}
+    - {selector: port67.admin.v1.DeviceService.DraftDeviceBlock, post: "/v1/devices:draftBlock", body: "*"}
+    - {selector: port67.admin.v1.DeviceService.ListDeviceBlocks, get: "/v1/devices:blocks"}
 
     - {selector: port67.admin.v1.DoctorService.ListFindings, get: /v1/findings}
 

@@ -10,6 +10,8 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/places"
+	"port67/server/classify"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
@@ -37,7 +39,7 @@ func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.Dif
 		out = append(out, p.String())
 	}
 	out = slices.Concat(out, endedRARP(old, next), redefinedOptions(old, next, plan.records),
-		s.refusedValues(old, plan))
+		s.refusedValues(old, plan), excludedReservations(old, plan.next))
 	found := next.WarningsExcept(withheld)
 	if old != nil && len(found) > 0 {
 		before := make(map[string]bool) // by text, because paths change when a list does
@@ -46,6 +48,7 @@ func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.Dif
 		}
 		found = slices.DeleteFunc(found, func(p config.Problem) bool { return before[p.Text] })
 	}
+	found = append(found, classify.Warnings(next, old)...)
 	if len(found) > 0 && req.GetRollbackRevision() == 0 {
 		_, placed := configfile.Decode(cmp.Or(req.GetName(), "config"), []byte(req.GetSource()),
 			func(*config.Config) []config.Problem { return found })
@@ -58,6 +61,28 @@ func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.Dif
 		}
 	}
 	return out[:min(len(out), warningsMax)]
+}
+
+// excludedReservations warns if next reserves excluded addresses or prefixes that old, which may be nil, does
+// not reserve.
+func excludedReservations(old *config.Config, next *config.Compiled) []string {
+	if !slices.ContainsFunc(next.Config.Subnets, func(s config.Subnet) bool { return len(s.Exclude) > 0 }) {
+		return nil
+	}
+	reservedIn := func(c *config.Config) (all places.Reserved) {
+		for _, l := range (Scope{}).Lists(c) {
+			for i := range *l.List {
+				all.Add(nil, &(*l.List)[i])
+			}
+		}
+		return all
+	}
+	before := map[netip.Prefix]bool{}
+	for _, p := range reservedIn(cmp.Or(old, &config.Config{})) {
+		before[p] = true
+	}
+	added := slices.DeleteFunc(reservedIn(next.Config), func(p netip.Prefix) bool { return before[p] })
+	return added.Warnings(next)
 }
 
 // refusedValues names the stored values that a boot script of p refuses, if p changes the scripts.

@@ -36,5 +36,5 @@ func (s *Service) placeWarnings(ctx context.Context, p *planned) []string {
 			check.Add(nil, r, k.subnet)
 		}
 	})
-	return check.Warnings(ctx, s.Backend, p.next)
+	return check.PlaceWarnings(ctx, s.Backend, p.next)
 }

@@ -58,14 +58,21 @@ func (s *Service) served() *Service {
 // FindDevices returns the devices that match a search text.
 func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesRequest,
 ) (*adminv1.FindDevicesResponse, error) {
+	resp, _, err := s.findDevices(ctx, req)
+	return resp, err
+}
+
+// findDevices is FindDevices, and also returns the devices with all their identifiers.
+func (s *Service) findDevices(ctx context.Context, req *adminv1.FindDevicesRequest,
+) (*adminv1.FindDevicesResponse, *deviceIndex, error) {
 	wanted, err := parseDeviceQuery(req.GetSearch())
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	s = s.served()
 	now, err := configs.Current(ctx, s.Backend, true)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	asked := make(chan []problems.SharedAddress, 1)
 	go func() { // A silent node then delays the search only once.
@@ -92,13 +99,11 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 	}
 	s.gather(ctx, &g, &now)
 	resp := &adminv1.FindDevicesResponse{More: g.more, MissingNodes: s.gatherMessages(ctx, &g, now.Compiled)}
-	var all []*adminv1.Lease
-	for _, d := range g.all {
-		all = append(all, d.out.GetLeases()...)
-	}
-	leases.AddHeard(ctx, s.Backend, all)
+	leases.AddHeard(ctx, s.Backend, g.leases())
+	blocks := indexBlocks(now.Config)
 	for _, d := range g.all {
 		d.finish()
+		d.out.Block = blocks.of(d.identifiers...).message()
 		d.addShared(shared)
 		if len(d.out.GetLeases()) == 0 {
 			s.recall(ctx, d)
@@ -123,7 +128,7 @@ func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesReque
 			d.addPools(now.Compiled)
 		}
 	}
-	return resp, ctx.Err()
+	return resp, &g, ctx.Err()
 }
 
 // scopedReservation is a reservation with its scope.
@@ -331,6 +336,14 @@ func (g *deviceIndex) addMatches(found matches) {
 	for _, m := range found.messages {
 		g.add(messageIdentifiers(m))
 	}
+}
+
+// leases returns the converted leases of all devices.
+func (g *deviceIndex) leases() (all []*adminv1.Lease) {
+	for _, d := range g.all {
+		all = append(all, d.out.GetLeases()...)
+	}
+	return all
 }
 
 // find returns the device that has one of the identifiers, or nil.

@@ -33,7 +33,7 @@ func (d *device) advise(would map[bool]*adminv1.ExplainResponse, conf *config.Co
 			"answered. Find that host. If the device declines every address, look for a host with proxy ARP on "+
 			"its link.")
 	}
-	if len(d.last)+len(bound) == 0 && d.identifiers[0].kind != byPlace {
+	if len(d.last)+len(bound) == 0 && d.identifiers[0].kind != byPlace && d.out.GetBlock() == nil {
 		advice = append(advice, "Restart the device. If still no message arrives, check its switch, VLAN and "+
 			"relay agent.")
 	}
@@ -172,12 +172,10 @@ func classAdvice(o outcome.Outcome, x *adminv1.ExplainResponse, conf *config.Com
 	var names []string
 	switch o {
 	case outcome.Filtered:
-		for _, c := range x.GetClasses() {
-			ignored := slices.ContainsFunc(conf.Config.Classes, func(class config.Class) bool {
-				return class.Name == c.GetName() && class.Ignore
-			})
-			if c.GetVerdict() == "true" && (ignored || slices.Contains(conf.Config.Deny, c.GetName())) {
-				names = append(names, c.GetName())
+		names = ignoringClasses(x, conf.Config)
+		for _, b := range blocksIn(conf.Config) {
+			if len(names) == 1 && b.class == names[0] {
+				return "The device is blocked. If it should be served, unblock it."
 			}
 		}
 		if len(names) > 0 {
@@ -197,6 +195,21 @@ func classAdvice(o outcome.Outcome, x *adminv1.ExplainResponse, conf *config.Com
 		}
 	}
 	return ""
+}
+
+// ignoringClasses returns the classes of a client whose members are not answered. x may be nil.
+func ignoringClasses(x *adminv1.ExplainResponse, c *config.Config) (names []string) {
+	for _, member := range x.GetClasses() {
+		name := member.GetName()
+		ignores := func(class config.Class) bool { return class.Name == name && class.Ignore }
+		if member.GetVerdict() != "true" {
+			continue
+		}
+		if slices.ContainsFunc(c.Classes, ignores) || slices.Contains(c.Deny, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // The DUID types that contain a hardware address, and the positions of that address (RFC 9915 §11).

@@ -69,12 +69,17 @@ func (s *Service) ListDevices(ctx context.Context, req *adminv1.ListDevicesReque
 	page, resp.NextPageToken = ranking.Page()
 	var d summary
 	owners := map[netip.Addr]*adminv1.ListedDevice{}
+	blocks := indexBlocks(r.now.Config)
 	for _, start := range page {
 		r.summarize(start, &d)
-		resp.Devices = append(resp.Devices, r.describe(&d))
+		out := r.describe(&d)
+		resp.Devices = append(resp.Devices, out)
 		for t := range r.chain(start) {
 			if t.kind == reserved {
-				owners[t.addr] = resp.GetDevices()[len(resp.GetDevices())-1]
+				owners[t.addr] = out
+			}
+			if b := blocks.of(deviceIdentifier{t.by, t.id}); b != nil {
+				out.Block = b.message()
 			}
 		}
 	}

@@ -29,9 +29,10 @@ const (
 	askedMax = 1000
 )
 
-// Check collects the places that a change reserves. The zero Check is ready.
+// Check collects the places and the addresses that a change reserves. The zero Check is ready.
 type Check struct {
 	places   []*place
+	reserved Reserved
 	replaced map[string]bool // the identities that the change takes out of reservations
 }
 
@@ -78,6 +79,11 @@ func deviceWords(l *lease.Lease) string {
 // Add notes that now replaces was. Either may be nil. subnet is the subnet of now, and is invalid for a
 // global reservation. Add retains now.
 func (c *Check) Add(was, now *config.Reservation, subnet netip.Prefix) {
+	c.reserved.Add(was, now)
+	c.addPlace(was, now, subnet)
+}
+
+func (c *Check) addPlace(was, now *config.Reservation, subnet netip.Prefix) {
 	var before, after []string
 	if was != nil {
 		before = was.Identities()
@@ -102,14 +108,22 @@ func (c *Check) Add(was, now *config.Reservation, subnet netip.Prefix) {
 
 // AddRecord is Add for records. was is empty for a new record, and now for a deleted record.
 func (c *Check) AddRecord(was, now *reservation.Record) {
+	if now.Address != was.Address {
+		c.reserved.addAddress(now.Address)
+	}
 	if now.Place.Kinds() != 0 || !slices.Equal(was.Identities(), now.Identities()) && was.Number != 0 {
-		c.Add(config.FromRecord(was), config.FromRecord(now), now.Subnet)
+		c.addPlace(config.FromRecord(was), config.FromRecord(now), now.Subnet)
 	}
 }
 
-// Warnings describes the new places that match other devices, or only one of the paths of their device. It
-// reads only the leases on the links of these places.
-func (c *Check) Warnings(ctx context.Context, b api.Backend, conf *config.Compiled) (out []string) {
+// Warnings describes the excluded addresses and the doubtful places that the change reserves.
+func (c *Check) Warnings(ctx context.Context, b api.Backend, conf *config.Compiled) []string {
+	return append(c.reserved.Warnings(conf), c.PlaceWarnings(ctx, b, conf)...)
+}
+
+// PlaceWarnings describes the new places that match other devices, or only one of the paths of their device.
+// It reads only the leases on the links of these places.
+func (c *Check) PlaceWarnings(ctx context.Context, b api.Backend, conf *config.Compiled) (out []string) {
 	byLink := map[*config.Link][]*place{}
 	for _, p := range c.places {
 		if sub, ok := conf.SubnetOf(p.subnet.Addr()); ok {

@@ -112,6 +112,7 @@ func (s *Service) subnetOf(v storage.View, sub *config.CompiledSubnet) *adminv1.
 	}
 	out.From, out.Until = momentOf(sub.From), momentOf(sub.Until)
 	out.Relays = prose.Each(sub.Relays, netip.Addr.String)
+	out.Exclude = prose.Each(sub.Exclude, config.AddrRange.String)
 	out.Interfaces, out.Classes = sub.Interfaces, sub.Classes
 	for _, p := range sub.Pools {
 		out.Pools = append(out.Pools, poolOf(v, p))

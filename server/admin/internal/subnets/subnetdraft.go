@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/protoadapt"
 
+	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -131,7 +132,7 @@ func (d *subnetDraft) addSubnet(ctx context.Context, req *adminv1.DraftSubnetReq
 	if err := d.add("the list of subnets", yaml); err != nil {
 		return err
 	}
-	return d.changeSubnet(ctx, req, []string{"name", "note", "relays", "lease_time"})
+	return d.changeSubnet(ctx, req, []string{"name", "note", "relays", "lease_time", "exclude"})
 }
 
 func (d *subnetDraft) deleteSubnet() error {
@@ -158,6 +159,8 @@ func (d *subnetDraft) changeSubnet(ctx context.Context, req *adminv1.DraftSubnet
 			err = d.set("this subnet", field, quoted(req.GetNote()))
 		case "relays":
 			err = d.set("this subnet", field, configfile.List(req.GetRelays()))
+		case "exclude":
+			err = d.setExclusions(req.GetExclude())
 		case "lease_time":
 			err = d.setLeaseTime(ctx, quoted(req.GetLeaseTime()), req.GetSingleLeaseTime())
 		case "routers":
@@ -167,7 +170,7 @@ func (d *subnetDraft) changeSubnet(ctx context.Context, req *adminv1.DraftSubnet
 		case "options":
 		default:
 			err = api.ErrField("update_mask", "%q cannot be changed here: use one of name, note, relays, "+
-				"lease_time, routers, dns_servers, options", field)
+				"exclude, lease_time, routers, dns_servers, options", field)
 		}
 		if err != nil {
 			return err
@@ -177,6 +180,28 @@ func (d *subnetDraft) changeSubnet(ctx context.Context, req *adminv1.DraftSubnet
 		delete(options, "routers")
 	}
 	return d.setOptions(options)
+}
+
+// setExclusions replaces the exclusions of the subnet.
+func (d *subnetDraft) setExclusions(list []string) error {
+	var was, wanted []string
+	if d.subnet != nil {
+		was = prose.Each(d.subnet.Exclude, config.AddrRange.String)
+	}
+	for _, words := range list {
+		words = text.Trim(words)
+		r, err := parseRange(words)
+		if err != nil {
+			return api.ErrField("exclude", "%v", err)
+		}
+		if slices.Contains(was, r.String()) {
+			words = r.String()
+		}
+		wanted = append(wanted, words)
+	}
+	return d.edit("the exclusions", func(source string) (string, bool) {
+		return d.part.SetList(source, "exclude", was, wanted)
+	})
 }
 
 // quoted formats a field of a request as a YAML value.
@@ -296,6 +321,7 @@ func (d *subnetDraft) checked(ctx context.Context) (*adminv1.DraftSubnetResponse
 var fieldKeys = []struct{ key, field string }{
 	{"relays", "relays"}, {"lease", "lease_time"}, {"routers", "routers"},
 	{"name-servers", "dns_servers"}, {"dns-servers", "dns_servers"}, {"prefix", "prefix"},
+	{"exclude", "exclude"},
 }
 
 // errFields returns the error for an invalid subnet, with each problem assigned to its request field.
@@ -316,8 +342,9 @@ func (d *subnetDraft) errFields(problems []configfile.Problem) error {
 		}); i >= 0 {
 			field = fieldKeys[i].field
 		}
-		// A request has no field for exclusions.
-		p.Text = strings.Replace(p.Text, "client: add it to exclude", "client: leave it out of the pool", 1)
+		if d.part.Pool != configfile.Whole { // The request for a pool has no field for exclusions.
+			p.Text = strings.Replace(p.Text, "client: add it to exclude", "client: leave it out of the pool", 1)
+		}
 		bad.FieldViolations = append(bad.FieldViolations, &errdetails.BadRequest_FieldViolation{
 			Field: field, Description: p.Text,
 		})

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	adminv1 "port67/proto/admin/v1"
+)
+
+// deviceBlock returns the command that keeps a device from being answered.
+func (t *tool) deviceBlock() *cobra.Command {
+	req := &adminv1.DraftDeviceBlockRequest{}
+	c := t.blockCommand(req, "blocked", &cobra.Command{
+		Use:   "block NAME",
+		Short: "Block a device, so that it gets no address",
+		Long: `Block a device, so that no node answers it, even if it has a reservation. The command adds
+a class to the configuration, and shows the same preview as dhcpctl config apply.
+
+NAME is a hardware address in any notation, duid: followed by a DUID, or the whole name
+or the address of a known device. To change the reason, block the device again.
+
+The device can use a running lease until the lease ends. If you keep the configuration in
+a file elsewhere, add the class to that file too: the command prints it.`,
+		Example: "  dhcpctl device block 02-67-00-00-0A-BC --reason 'unknown router in room 12'",
+	})
+	c.Flags().StringVar(&req.Reason, "reason", "", "why the device is blocked, shown by device blocked")
+	return c
+}
+
+// deviceUnblock returns the command that removes a block.
+func (t *tool) deviceUnblock() *cobra.Command {
+	return t.blockCommand(&adminv1.DraftDeviceBlockRequest{Unblock: true}, "unblocked", &cobra.Command{
+		Use:   "unblock NAME",
+		Short: "Remove the block of a device",
+		Long: `Remove the class that dhcpctl device block has added to the configuration. NAME is as in
+that command, or the CLASS that dhcpctl device blocked -o wide shows.`,
+		Example: "  dhcpctl device unblock 02:67:00:00:0a:bc",
+	})
+}
+
+// blockCommand makes c apply the draft that req asks for. done is the word for its result.
+func (t *tool) blockCommand(req *adminv1.DraftDeviceBlockRequest, done string, c *cobra.Command,
+) *cobra.Command {
+	var e edit
+	c.Args = exactly("NAME")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		req.Device = args[0]
+		draft, err := call(t, c, waitLong, adminv1.NewDeviceServiceClient,
+			adminv1.DeviceServiceClient.DraftDeviceBlock, req)
+		if err != nil {
+			return err
+		}
+		for _, note := range draft.GetNotes() {
+			fmt.Fprintf(t.err, "note: %s\n", note)
+		}
+		name, source := "device "+draft.GetBlock().GetKey(), e.basedOn(c, draft)
+		e.comment = cmp.Or(e.comment, draft.GetComment())
+		return t.replaceConfigAs(c, &e, name, source, name+" "+done)
+	}
+	e.flags(c.Flags())
+	return t.asks(c)
+}
+
+// deviceBlocked returns the command that lists the blocked devices.
+func (t *tool) deviceBlocked() *cobra.Command {
+	return &cobra.Command{
+		Use:   "blocked",
+		Short: "List the blocked devices",
+		Long: `List the devices that dhcpctl device block or the console has blocked, with the reasons.
+dhcpctl audit list shows who has blocked a device, and when. The command needs no quorum.`,
+		Example: "  dhcpctl device blocked",
+		Args:    exactly(),
+		RunE: func(c *cobra.Command, _ []string) error {
+			all := &adminv1.ListDeviceBlocksResponse{}
+			err := pages(func(token string) (string, error) {
+				page, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient,
+					adminv1.DeviceServiceClient.ListDeviceBlocks,
+					&adminv1.ListDeviceBlocksRequest{PageSize: leasePage, PageToken: token})
+				all.Blocks = append(all.Blocks, page.GetBlocks()...)
+				return page.GetNextPageToken(), err
+			})
+			if err != nil {
+				return err
+			}
+			return t.show(all, func(wide bool) error {
+				table := columns{names: []string{"NAME", "HARDWARE", "DUID", "+CLASS", "REASON"}}
+				for _, b := range all.GetBlocks() {
+					table.add(orNone(b.GetName()), orNone(strings.Join(b.GetHardwareAddresses(), ",")),
+						orNone(strings.Join(b.GetDuids(), ",")), b.GetClass(), orNone(b.GetReason()))
+				}
+				return t.list(&table, wide, "no blocked devices")
+			})
+		},
+	}
+}
