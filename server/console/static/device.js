@@ -1,6 +1,7 @@
 // The device page: whether a device has an address and why, its current and past leases, and the available actions.
 import { all, follow, get, may, me, query } from "./api.js";
 import { freeButton } from "./blocked.js";
+import { blockButton, blockNotice } from "./deviceblock.js";
 import { ago, el, facts, field, fill, many, problem, span, when, word } from "./dom.js";
 import { capitalised, concerning } from "./doctor.js";
 import { pageNamed } from "./find.js";
@@ -8,6 +9,7 @@ import { past, rowMenu, statusOf } from "./leases.js";
 import { deviceOf, pageOf, pageOfPool, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
 import { relayValue, reservationOf, reservationTable, reserve } from "./reservations.js";
+import { mayIn } from "./rights.js";
 import { subnetTable, subnetsWith } from "./subnets.js";
 import { dense, table } from "./table.js";
 
@@ -84,12 +86,14 @@ async function pageOfDevice(body, d, missing, again, left) {
   const located = d.forecasts.filter((f) => !f.guessed); // A DHCPv4 client may have a DUID without using DHCPv6.
   const forecasts = (located.length ? located : d.forecasts).filter((f) => f.explanation || f.error);
   const identified = Boolean(d.client || d.last_event || d.hardware_address);
-  fill(body, d.reservations.length === 0 && (d.hardware_address || d.duid) && may("ROLE_EDITOR") && reserveButton(d, again),
-    el("div", { "aria-live": "polite" }, shared([d]), verdict(d, missing, again)), trouble,
+  const buttons = [d.reservations.length === 0 && (d.hardware_address || d.duid) && mayReserve(d) && reserveButton(d, again), blockButton(d, again)].filter(Boolean);
+  fill(body, buttons.length > 0 && el("div.row.end", {}, buttons),
+    el("div", { "aria-live": "polite" }, d.block && blockNotice(d.block), shared([d]), verdict(d, missing, again)), trouble,
     el("div.cards", {}, card("Identity", identity(d)), d.forecasts.map((f) => card(`${versionOf(f)} network`, network(d, f)))),
     d.leases.length > 0 && [el("h2", {}, "Leases"), leasesOf(d, again)],
     d.reservations.length > 0 && [el("h2", {}, "Reservations"), reservationTable(d.reservations, again)],
-    !may("ROLE_EDITOR") && el("p.faint", {}, `Your role is ${word(me.role, "ROLE_")}. You need the operator role to release an address or end a quarantine, and the editor role to change reservations.`),
+    !may("ROLE_EDITOR") && el("p.faint", {}, `Your role is ${word(me.role, "ROLE_")}. You need `,
+      !may("ROLE_OPERATOR") && "the operator role to release an address or end a quarantine, and ", "the editor role to change reservations or to block a device."),
     forecasts.length > 0 && [el("h2", {}, "What it would get now"), el("div.cards", { "aria-live": "polite" }, forecasts.map((f) => forecast(d, f)))],
     messages(d, left), history);
   await Promise.all([
@@ -126,12 +130,18 @@ function network(d, f) {
     ["Boot file", !f.guessed && mono(f.explanation?.boot_file)], ["Last answer", m?.turn]];
 }
 
+/** mayReserve reports whether the user may reserve an address where the device is. A device whose place is unknown can be reserved anywhere. */
+function mayReserve(d) {
+  const places = [...d.leases.map((l) => l.address), ...d.forecasts.filter((f) => !f.guessed).map((f) => f.subnet)].filter(Boolean);
+  return places.length ? places.some((place) => mayIn("ROLE_EDITOR", place)) : may("ROLE_EDITOR");
+}
+
 /** reserveButton proposes the address that the device has or has last had, or else a free address in the subnet of the device. */
 function reserveButton(d, again) {
   const usable = d.leases.filter((l) => l.status !== "LEASE_STATUS_DECLINED" && !l.reserved);
   const l = usable.find((l) => isBound(l) && !l.address.includes(":")) ?? usable[0];
   const values = l ? reservationOf(l.address, l) : { hardware: [d.hardware_address].filter(Boolean), client_id: d.hardware_address ? [] : ["duid:" + d.duid] };
-  return el("div.row.end", {}, el("button", { onclick: () => reserve({ ...values, hostname: d.sent_name ? "" : d.hostname, name: d.sent_name }, again, d.forecasts.find((f) => f.subnet)?.subnet) }, "Reserve…"));
+  return el("button", { onclick: () => reserve({ ...values, hostname: d.sent_name ? "" : d.hostname, name: d.sent_name }, again, d.forecasts.find((f) => f.subnet)?.subnet) }, "Reserve…");
 }
 
 /** findings lists the problems of the cluster and of the device's subnets. Their remedies are on the doctor page. */

@@ -4,6 +4,7 @@ import { reasonOf } from "./blocked.js";
 import { ago, ask, count, el, field, fill, many, problem, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
 import { labeled, warned } from "./reservations.js";
+import { mayIn } from "./rights.js";
 import { allSubnets, remember, search, subnetChoice } from "./search.js";
 import { dense, remoteTable } from "./table.js";
 
@@ -23,6 +24,7 @@ import { dense, remoteTable } from "./table.js";
  * @property {boolean} reserved
  * @property {import("./blocked.js").Blocked[]} blocked
  * @property {Record<string, string>} labels
+ * @property {import("./deviceblock.js").Block} [block]
  */
 
 /** @typedef {Record<string, string>} Values The data of a form, or the DeviceTotals of the API. */
@@ -44,6 +46,9 @@ const kinds = { reserved: ["reserved", { reserved: true }], unreserved: ["not re
 const stateOf = (d) => /** @type {keyof typeof states} */ (word(d.state, "DEVICE_STATE_").replace(" ", "_"));
 
 /** @param {Device} d */
+const mayReserve = (d) => (d.addresses.length ? d.addresses : [d.subnet]).some((place) => mayIn("ROLE_EDITOR", place));
+
+/** @param {Device} d */
 const labelsOf = (d) => Object.entries(d.labels).map(([key, value]) => `${key}=${value}`);
 
 /**
@@ -51,6 +56,7 @@ const labelsOf = (d) => Object.entries(d.labels).map(([key, value]) => `${key}=$
  * @param {Device} d
  */
 function stateCell(d) {
+  if (d.block) return [el("span.state.icon.blocked.circle-x", {}, el("span", {}, "Blocked")), el("div.faint.reason.device-block", {}, el("bdi", {}, d.block.reason))];
   const wrong = stateOf(d) === "with_address" && d.blocked.length > 0;
   const [title, icon] = wrong ? ["Without its reserved address", "circle-x"] : states[stateOf(d)];
   return [el("span", { class: `state icon ${wrong ? "blocked" : stateOf(d)} ${icon}` }, el("span", {}, title)),
@@ -122,7 +128,7 @@ async function listOf(wanted, chosen, sorted) {
         el("a", { href: "#/devices" + query({ ...wanted, order_by: orderOf(view), state: name }), class: name, "aria-current": name === state && "true" }, title, " ", el("b", {}, count(n)));
       fill(chips, chip("", "All", sum), Object.entries(states).map(([name, [title]]) => chip(name, title, totals[name])));
       fill(gaps, missing.map((node) => el("p.warn", {}, `Node ${node}, so devices without an address may be missing.`)));
-      chosen.offer(list);
+      chosen.offer(list.filter(mayReserve));
       return { rows: list.map((d) => [nameOf(d, chosen), ...columns.map(([, , cell]) => cell(d))]), number, first: number * pageSize,
         more: Boolean(answer.next_page_token), total: state ? Number(totals[state]) : sum };
     },
@@ -142,7 +148,7 @@ async function listOf(wanted, chosen, sorted) {
  * @param {Device} d
  * @param {ReturnType<typeof selection>} chosen
  */
-const nameOf = (d, chosen) => el("div.named", {}, may("ROLE_EDITOR") && chosen.box(d),
+const nameOf = (d, chosen) => el("div.named", {}, mayReserve(d) && chosen.box(d),
   el("div", {}, el(d.name ? "a.title" : "a.title.mono", { href: deviceOf(d.key), title: d.name }, el("bdi", {}, d.name || d.key)),
     d.reserved && el("span.icon.pin.faint", { role: "img", "aria-label": "reserved", title: "reserved" }), labelsOf(d).map((l) => el("span.tag", {}, l))));
 

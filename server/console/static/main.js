@@ -6,6 +6,7 @@ import { criticalOf } from "./alarms.js";
 import { audit } from "./audit.js";
 import { configuration, forget } from "./configuration.js";
 import { device } from "./device.js";
+import { blockedDevices } from "./deviceblock.js";
 import { devices } from "./devices.js";
 import { doctor } from "./doctor.js";
 import { events as eventsPage } from "./events.js";
@@ -28,7 +29,7 @@ import { subnets } from "./subnets.js";
 const tabs = [
   ["Overview", [["", "Status", overview], ["doctor", "Doctor", doctor]]],
   ["Devices", [["devices", "All devices", devices], ["leases", "Leases", (at, rest, ...more) => (rest ? lease : leases)(at, rest, ...more)], ["reservations", "Reservations", reservations],
-    ["names", "Names", names], ["explain", "Explain", explain], ["device", "Device", device]]],
+    ["blocked", "Blocked", blockedDevices], ["names", "Names", names], ["explain", "Explain", explain], ["device", "Device", device]]],
   ["Subnets", [["subnets", "Subnets", byName(subnets)], ["map", "Address map", byName(map)]]],
   ["Activity", [["events", "Events", eventsPage], ["history", "Past alarms", alarmHistory], ["audit", "Audit", audit]]],
   ["Settings", [["configuration", "Configuration", configuration], ["nodes", "Nodes", nodes], ["accounts", "Accounts", accounts, "ROLE_ADMINISTRATOR"]]],

@@ -10,6 +10,7 @@ const topics = {
   devices: "operations/console.md#the-list-of-devices",
   leases: "operations/leases.md",
   reservations: "operations/reservations.md",
+  blocked: "operations/classes.md#blocking-a-device",
   names: "operations/names.md",
   explain: "operations/explain.md",
   device: "operations/diagnosis.md#a-client-has-no-address",

@@ -7,6 +7,12 @@ const block = 256;
 const number = (address) => address.split(".").reduce((n, part) => n * 256 + Number(part), 0);
 const text = (n) => [24, 16, 8, 0].map((shift) => Math.floor(n / 2 ** shift) % 256).join(".");
 
+/** bounds returns the first and the last number of a range, or of a single address. */
+function bounds(range) {
+  const [first, last = first] = range.split("-").map(number);
+  return [first, last];
+}
+
 export async function map(place, prefix, parameters) {
   if (prefix.includes(":")) { // An IPv6 subnet has too many addresses for a map.
     location.replace(leasesOf(prefix));
@@ -14,7 +20,8 @@ export async function map(place, prefix, parameters) {
   }
   const { subnet } = await get("/v1/subnets/" + prefix, { stale: true });
   fill(place.querySelector("h1"), el("a.mono", { href: pageOfSubnet(prefix) }, prefix), " / Address map");
-  const pools = subnet.pools.map((p) => p.range.split("-").map(number)).map(([first, last]) => [first, last ?? first]);
+  const pools = subnet.pools.map((p) => bounds(p.range));
+  const ranges = { pools, exclusions: subnet.exclude.map(bounds) };
   const begin = number(prefix.split("/")[0]);
   const end = begin + 2 ** (32 - Number(prefix.split("/")[1])) - 1;
   const wanted = parameters.get("from") ? number(parameters.get("from")) : pools[0]?.[0] ?? begin;
@@ -34,9 +41,9 @@ export async function map(place, prefix, parameters) {
       first + block <= end && to(first + block, "next →", "Next 256 addresses"),
       el("span.faint", {}, "Pools: ", subnet.pools.map((p, i) => [i ? ", " : "", to(pools[i][0], p.range)]))),
     el("div.map", { role: "group", "aria-label": "Addresses; use the arrow keys to move", onkeydown: move }, Array.from({ length: block }, (_, i) => first + i)
-      .filter((n) => n >= begin && n <= end).map((n, i) => square(text(n), n, i > 0, pools, held, reserved))),
+      .filter((n) => n >= begin && n <= end).map((n, i) => square(text(n), n, i > 0, ranges, held, reserved))),
     el("ul.key", {}, [["free", "free"], ["bound", "bound"], ["offered", "offered"], ["resting", "released or expired"],
-      ["declined", "declined"], ["reserved", "reserved"], ["outside", "in no pool"]]
+      ["declined", "declined"], ["reserved", "reserved"], ["excluded", "excluded"], ["outside", "in no pool"]]
       .map(([name, title]) => el("li", {}, el("i." + name, {}), title))));
 }
 
@@ -51,11 +58,13 @@ function move(event) {
   to.focus();
 }
 
-function square(address, n, skipped, pools, held, reserved) {
+function square(address, n, skipped, { pools, exclusions }, held, reserved) {
   const l = held.get(address);
-  const status = l ? word(l.status, "LEASE_STATUS_") : pools.some(([a, b]) => n >= a && n <= b) ? "free" : "outside";
-  const kind = { released: "resting", expired: "resting" }[status] ?? status;
+  const has = ([first, last]) => n >= first && n <= last;
+  const excluded = exclusions.some(has);
+  const status = l ? word(l.status, "LEASE_STATUS_") : excluded ? "excluded" : pools.some(has) ? "free" : "outside";
+  const kind = ["released", "expired"].includes(status) ? (excluded ? "excluded" : "resting") : status;
   const who = l?.hostname || l?.hardware_address || reserved.get(address)?.hostname || "";
-  const title = [address, status === "outside" ? "in no pool" : status, reserved.has(address) && "reserved", who].filter(Boolean).join(", ");
+  const title = [address, status === "outside" ? "in no pool" : status, l && excluded && "excluded", reserved.has(address) && "reserved", who].filter(Boolean).join(", ");
   return el("a", { href: "#/leases/" + address, class: kind + (reserved.has(address) ? " reserved" : ""), title, "aria-label": title, tabindex: skipped && -1 }, n % block);
 }

@@ -4,6 +4,7 @@ import { count, el, facts, fill, many, repeat, span, svg, when } from "./dom.js"
 import { devicesOf, leasesOf, pageOfSubnet } from "./links.js";
 import { menu } from "./menu.js";
 import { reservationTable, reserve } from "./reservations.js";
+import { mayIn } from "./rights.js";
 import { allSubnets, begin } from "./search.js";
 import { addSubnet, changeGlobalOptions, changePool, changeSubnet, deletePool, deleteSubnet } from "./subnetforms.js";
 import { dense, table } from "./table.js";
@@ -60,7 +61,7 @@ async function subnetPage(place, prefix, pool) {
       subnet.pools.length > 0 && [el("h2", {}, "Pool addresses in use"), curves(usage)],
       el("h2", {}, "Options for clients"), optionTable(subnet.settings.options),
       el("h2", {}, "Settings"), settingsOf(subnet.settings.values),
-      heading(`Reservations: ${count(subnet.reservation_count)}`, may("ROLE_EDITOR") && el("button", { onclick: () => reserve({}, show, prefix) }, "New reservation…")),
+      heading(`Reservations: ${count(subnet.reservation_count)}`, mayIn("ROLE_EDITOR", prefix) && el("button", { onclick: () => reserve({}, show, prefix) }, "New reservation…")),
       reservationTable(reserved.items, show, "No reservations.", { rest: reserved.rest, noun: "reservation", size: 20 }));
   };
   await show();
@@ -77,6 +78,7 @@ const factsOf = (s) => facts([
   ["Name", s.name], ["Note", s.note && el("span.lines", {}, s.note)],
   ["In use", [inUse(s), besidePools(s) > 0 && hasPool(s) && `, of which ${count(besidePools(s))} reserved or outside the pools`]],
   ["Pool usage", hasPool(s) && [use(s.usage), `, ${count(s.usage.used)} of ${amount(s.usage.size)}`]], ["Declined", Number(s.usage.declined) > 0 && declined(s.prefix, s.usage)],
+  ["Excluded", s.exclude.length > 0 && s.exclude.map((range) => el("div.mono", {}, range))],
   ["Forecast", hasPool(s) && forecast(s.forecast)], ["Shared network", s.shared_network], ["Relay agents", s.relays.join(", ")], ["Interfaces", s.interfaces.join(", ")],
   ["Only for", s.classes.join(", ")], ["Service address", s.service_address && [s.service_address, s.service_address_node && ` on ${s.service_address_node}`]],
   ["New clients from", when(s.from)], ["New clients until", when(s.until)],
