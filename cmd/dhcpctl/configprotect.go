@@ -30,7 +30,7 @@ func overwrittenForPeople(w io.Writer, d *adminv1.DiffConfigResponse) {
 		}
 		fmt.Fprintf(w, "  %s: %s", o.GetPath(), o.GetText())
 		if o.GetRevision() != 0 {
-			fmt.Fprintf(w, " (%s, revision %d)", orNone(o.GetAuthor()), o.GetRevision())
+			fmt.Fprintf(w, " (undoes revision %d by %s)", o.GetRevision(), orNone(o.GetAuthor()))
 		}
 		fmt.Fprintln(w)
 	}

@@ -53,7 +53,7 @@ The command needs no quorum. It fails if no device matches.`,
 			})
 		},
 	}
-	c.AddCommand(t.deviceList(), t.deviceReserve(), t.deviceBlock(), t.deviceUnblock(), t.deviceBlocked())
+	c.AddCommand(t.deviceList(), t.deviceReserve())
 	return c
 }
 

@@ -161,8 +161,8 @@ func (t *tool) addGroups(root *cobra.Command) {
 		root.AddCommand(commands...)
 	}
 	group("Every day", t.statusCommand(), t.deviceCommand(), t.leaseNoun(), t.reservationNoun(), t.subnetNoun(),
-		t.configNoun(), t.alarmNoun(), t.doctorCommand(), t.explainCommand(), t.eventsCommand(), t.topCommand(),
-		t.consoleCommand())
+		t.blockNoun(), t.configNoun(), t.alarmNoun(), t.doctorCommand(), t.explainCommand(), t.eventsCommand(),
+		t.topCommand(), t.consoleCommand())
 	group("Find faults", t.captureCommand(), t.checkNoun(), t.relayNoun(), t.needsLinux(t.probeCommand()),
 		t.needsLinux(t.loadCommand()))
 	group("Run the cluster", t.clusterNoun(), t.nodeNoun(), t.backupNoun())

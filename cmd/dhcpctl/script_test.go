@@ -326,7 +326,7 @@ func TestShortSpan(t *testing.T) {
 // Every command that changes something has --dry-run, and every command that asks for confirmation has --yes.
 func TestFlags_OfWhatChanges(t *testing.T) {
 	shows := []string{"list", "show", "history", "watch", "status", "validate", "diff", "version", "completion",
-		"explain", "leases", "dhcpctl export csv", "blocked", "foreign-servers", "capture", "verify", "restore", "export", "create", "probe", "doctor",
+		"explain", "leases", "dhcpctl export csv", "foreign-servers", "capture", "verify", "restore", "export", "create", "probe", "doctor",
 		"top", "events", "wait", "load", "check", "test", "pools", "cluster", "console", "device", "rehearse", "login", "logout", "schema"} // export kea leases, check pools
 	asks := []string{
 		"dhcpctl cluster remove", "dhcpctl cluster advance-time", "dhcpctl cluster recovery end", "dhcpctl cluster upgrade finalize",
@@ -334,7 +334,7 @@ func TestFlags_OfWhatChanges(t *testing.T) {
 		"dhcpctl reservation delete", "dhcpctl config apply", "dhcpctl config edit", "dhcpctl config rollback",
 		"dhcpctl import kea", "dhcpctl import isc", "dhcpctl import microsoft", "dhcpctl import dnsmasq", "dhcpctl import csv", "dhcpctl user delete", "dhcpctl probe", "dhcpctl load",
 		"dhcpctl cluster forget-old", "dhcpctl subnet add", "dhcpctl subnet delete", "dhcpctl reservation add", "dhcpctl reservation update",
-		"dhcpctl device block", "dhcpctl device unblock",
+		"dhcpctl block add", "dhcpctl block delete",
 	}
 	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
 	book.Every(tool.root(), func(c *cobra.Command) {

@@ -199,9 +199,20 @@ func (j dailyJobs) deleteWithReservation(subnet, address string) {
 	j.goTo("subnets/" + subnet)
 	j.choose(subnet, "Delete subnet")
 	j.until(`text("dialog").includes("also deletes 1 reservation")`)
+	j.ctl("block", "add", serverCard(uint8(len(subnet)))) // An unrelated revision comes first.
+	j.press("Delete")
+	j.until(`text("dialog").includes("This is a fresh preview")`)
 	j.confirm("Delete")
 	j.see("and 1 reservation were deleted")
 	if list := j.ctl("reservation", "list"); strings.Contains(list, address) {
 		j.t.Errorf("got\n%s\nwant no reservation of %s", list, address)
+	}
+	j.press("Undo")
+	j.must(Poll(j.t.Context(), "the subnet returns", pageTime, func(ctx context.Context) error {
+		_, err := j.l.Ctl(ctx, 1, "subnet", "show", subnet)
+		return err
+	}))
+	if list := j.ctl("block", "list"); !strings.Contains(list, serverCard(uint8(len(subnet)))) {
+		j.t.Errorf("got\n%s\nwant the block that came before the deletion", list)
 	}
 }

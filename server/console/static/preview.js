@@ -32,7 +32,7 @@ import { table } from "./table.js";
  *   overwrite and source. They must take precedence over the caller's own.
  * @property {unknown} [note] is shown below the verdict
  * @property {unknown} [lines] the changed lines of the text
- * @property {boolean} [grave] is set for a deletion. Its undo returns to the revision of the first preview, so it gets no fresh preview.
+ * @property {boolean} [grave] is set for a deletion
  */
 
 /**
@@ -50,7 +50,7 @@ export async function preview(change, comment = "", refreshed = false) {
     try {
       await change.apply(fitting);
     } catch (e) {
-      if (!isOvertaken(e) || change.grave) throw e;
+      if (!isOvertaken(e)) throw e;
       const fresh = await rebased(request, diff.revision);
       next = () => preview({ ...change, ...fresh }, values.comment, true);
     }

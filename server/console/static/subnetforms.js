@@ -152,12 +152,13 @@ const withdraw = (place, what, path, request, effect, deleted, restored, records
   await deleted();
   if (failure) throw new Error(`The ${what} was deleted, but some of its reservations may remain. Delete them under Devices, Reservations. ${failure.message}`);
   const done = records.length ? `The ${what} and ${many(records.length, "reservation")} were deleted. Undo restores only the subnet.` : `The ${what} was deleted.`;
+  const before = String(made.revision - 1); // A fresh preview may have replaced the draft.
   revocable(done, async () => {
     const { revision: { revision: now } } = await get("/v1/config");
     if (now !== made.revision) {
-      throw new Error(`The configuration has changed again since the deletion. To restore the ${what}, copy it from revision ${draft.revision} under Settings, Configuration.`);
+      throw new Error(`The configuration has changed again since the deletion. To restore the ${what}, copy it from revision ${before} under Settings, Configuration.`);
     }
-    await post("/v1/config:rollback", { revision: draft.revision, expected_revision: made.revision, comment: `undo the deletion of ${what}` });
+    await post("/v1/config:rollback", { revision: before, expected_revision: made.revision, comment: `undo the deletion of ${what}` });
   }, restored);
 });
 

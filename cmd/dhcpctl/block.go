@@ -10,11 +10,19 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// deviceBlock returns the command that keeps a device from being answered.
-func (t *tool) deviceBlock() *cobra.Command {
+// blockNoun returns the commands for blocked devices. They are not verbs of device, because that command
+// takes any word as the name of a device.
+func (t *tool) blockNoun() *cobra.Command {
+	return noun("block", "Block devices, list them, and unblock them",
+		"A blocked device gets no answer from any node. Each block is a class in the configuration.",
+		t.blockAdd(), t.blockList(), t.blockDelete())
+}
+
+// blockAdd returns the command that keeps a device from being answered.
+func (t *tool) blockAdd() *cobra.Command {
 	req := &adminv1.DraftDeviceBlockRequest{}
 	c := t.blockCommand(req, "blocked", &cobra.Command{
-		Use:   "block NAME",
+		Use:   "add NAME",
 		Short: "Block a device, so that it gets no address",
 		Long: `Block a device, so that no node answers it, even if it has a reservation. The command adds
 a class to the configuration, and shows the same preview as dhcpctl config apply.
@@ -24,20 +32,20 @@ or the address of a known device. To change the reason, block the device again.
 
 The device can use a running lease until the lease ends. If you keep the configuration in
 a file elsewhere, add the class to that file too: the command prints it.`,
-		Example: "  dhcpctl device block 02-67-00-00-0A-BC --reason 'unknown router in room 12'",
+		Example: "  dhcpctl block add 02-67-00-00-0A-BC --reason 'unknown router in room 12'",
 	})
-	c.Flags().StringVar(&req.Reason, "reason", "", "why the device is blocked, shown by device blocked")
+	c.Flags().StringVar(&req.Reason, "reason", "", "why the device is blocked, shown by block list")
 	return c
 }
 
-// deviceUnblock returns the command that removes a block.
-func (t *tool) deviceUnblock() *cobra.Command {
+// blockDelete returns the command that removes a block.
+func (t *tool) blockDelete() *cobra.Command {
 	return t.blockCommand(&adminv1.DraftDeviceBlockRequest{Unblock: true}, "unblocked", &cobra.Command{
-		Use:   "unblock NAME",
+		Use:   "delete NAME",
 		Short: "Remove the block of a device",
-		Long: `Remove the class that dhcpctl device block has added to the configuration. NAME is as in
-that command, or the CLASS that dhcpctl device blocked -o wide shows.`,
-		Example: "  dhcpctl device unblock 02:67:00:00:0a:bc",
+		Long: `Remove the class that dhcpctl block add has added to the configuration. NAME is as in
+that command, or the CLASS that dhcpctl block list -o wide shows.`,
+		Example: "  dhcpctl block delete 02:67:00:00:0a:bc",
 	})
 }
 
@@ -64,14 +72,14 @@ func (t *tool) blockCommand(req *adminv1.DraftDeviceBlockRequest, done string, c
 	return t.asks(c)
 }
 
-// deviceBlocked returns the command that lists the blocked devices.
-func (t *tool) deviceBlocked() *cobra.Command {
+// blockList returns the command that lists the blocked devices.
+func (t *tool) blockList() *cobra.Command {
 	return &cobra.Command{
-		Use:   "blocked",
+		Use:   "list",
 		Short: "List the blocked devices",
-		Long: `List the devices that dhcpctl device block or the console has blocked, with the reasons.
+		Long: `List the devices that dhcpctl block add or the console has blocked, with the reasons.
 dhcpctl audit list shows who has blocked a device, and when. The command needs no quorum.`,
-		Example: "  dhcpctl device blocked",
+		Example: "  dhcpctl block list",
 		Args:    exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			all := &adminv1.ListDeviceBlocksResponse{}
