@@ -133,6 +133,8 @@ func refuse(w http.ResponseWriter, err error) {
 	case codes.Unauthenticated:
 		code = http.StatusUnauthorized
 		w.Header().Set("WWW-Authenticate", `Basic realm="port67"`)
+	case codes.PermissionDenied:
+		code = http.StatusForbidden
 	case codes.ResourceExhausted:
 		code = http.StatusTooManyRequests
 	}
