@@ -70,7 +70,7 @@ func (t *tool) auditList() *cobra.Command {
 		},
 	}
 	c.Flags().Int32Var(&limit, "limit", 50, "show at most this many records")
-	c.Flags().StringVar(&req.Author, "user", "", "only changes by this user")
+	c.Flags().StringVar(&req.Author, "user", "", "only changes by this user, including logins from the user's links")
 	c.Flags().StringVar(&req.Search, "search", "", "only records that contain this text")
 	return t.reads(renamed(c, map[string]string{"last": "limit"}))
 }

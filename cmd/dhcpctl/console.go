@@ -20,6 +20,9 @@ within ten minutes. Anybody who has the link can use it, so do not share it.
 Without ACCOUNT, the link is for the account named console, which is an administrator
 without a password. That account is created if it does not exist.
 
+The link and its login end with your own account, and never have more rights than your
+account has. This does not apply to a link that you create over the local socket.
+
 Without a quorum, nobody can log in to an account. Run the command as root on a node,
 without ACCOUNT: the link then opens a read-only view of that node for four hours.`,
 		Example: `  dhcpctl console

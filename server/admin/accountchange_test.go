@@ -27,6 +27,7 @@ import (
 // accountSite is a cluster whose account ada is an administrator.
 type accountSite struct {
 	t         *testing.T
+	cluster   *admintest.Cluster
 	root      adminv1.AccessServiceClient
 	authority *admintest.Authority
 	addr      string
@@ -36,6 +37,7 @@ func newAccountSite(t *testing.T) *accountSite {
 	c := sample(t)
 	a := &accountSite{
 		t:         t,
+		cluster:   c,
 		root:      adminv1.NewAccessServiceClient(serve(t, c)),
 		authority: admintest.NewAuthority(t),
 	}

@@ -170,14 +170,10 @@ func (s *Server) identifyByToken(c api.Caller, header string) (api.Caller, error
 // identifyByHash authenticates a caller by the hash of a token, or of a certificate that was issued like a
 // token.
 func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byte) (api.Caller, error) {
-	var t access.Token
-	var a access.Account
-	var ok bool
-	s.opt.Cluster.Read(func(v storage.View) {
-		book := v.Accounts()
-		t, ok = book.Token(hash)
-		a, _ = book.Account(t.Account)
-	})
+	var book access.Book
+	s.opt.Cluster.Read(func(v storage.View) { book = v.Accounts() })
+	t, ok := book.Token(hash)
+	a, _ := book.Account(t.Account)
 	if !ok && s.behind() {
 		return c, api.ErrReason(codes.Unavailable, api.ReasonNoQuorum,
 			what+": unknown to this node, which has not "+
@@ -187,21 +183,21 @@ func (s *Server) identifyByHash(c api.Caller, what string, hash [sha256.Size]byt
 	if ok { // A call with an expired token also shows that the token is in use.
 		s.finder.NoteToken(&t, left)
 	}
+	known := c
+	known.Name, known.Account, known.Token = a.Name, a.Name, &t
+	known.Role, known.Subnets = min(a.Role, t.Role), a.Subnets
+	known.Way = what
+	if t.Session {
+		known.Way = "login"
+		ok = accounts.CompleteLogin(&known, &t, &book)
+	}
 	if !ok || a.Disabled || a.Name == "" || left == 0 {
 		return c, &api.CallError{
 			Code: codes.Unauthenticated,
 			Text: what + ": unknown, revoked or expired: log in again, or get a new one",
 		}
 	}
-	c.Name, c.Account, c.Role, c.Subnets, c.Token = a.Name, a.Name, min(a.Role, t.Role), a.Subnets, &t
-	c.Way = what
-	if t.Session {
-		c.Way = "login"
-		if t.Name != "" { // The name cannot clash with an account, because account names have no spaces.
-			c.Name = t.Name + " as " + a.Name
-		}
-	}
-	return c, nil
+	return known, nil
 }
 
 // behind reports whether this node knows that its state is out of date, because it has just started or is cut

@@ -49,7 +49,8 @@ type AccessServiceClient interface {
 	Login(ctx context.Context, in *LoginRequest, opts ...grpc.CallOption) (*LoginResponse, error)
 	// CreateLoginLink returns a URL that logs a browser in once. Any node accepts the link, provided that the
 	// node that created it is reachable and has not restarted. The link expires after ten minutes. Without a
-	// quorum, a caller on the local socket that names no account gets a read-only link.
+	// quorum, a caller on the local socket that names no account gets a read-only link. The link and its login
+	// end with the caller's account, and never have more rights than that account has.
 	CreateLoginLink(ctx context.Context, in *CreateLoginLinkRequest, opts ...grpc.CallOption) (*CreateLoginLinkResponse, error)
 	// Logout revokes the login token with which the call was made.
 	Logout(ctx context.Context, in *LogoutRequest, opts ...grpc.CallOption) (*LogoutResponse, error)
@@ -261,7 +262,8 @@ type AccessServiceServer interface {
 	Login(context.Context, *LoginRequest) (*LoginResponse, error)
 	// CreateLoginLink returns a URL that logs a browser in once. Any node accepts the link, provided that the
 	// node that created it is reachable and has not restarted. The link expires after ten minutes. Without a
-	// quorum, a caller on the local socket that names no account gets a read-only link.
+	// quorum, a caller on the local socket that names no account gets a read-only link. The link and its login
+	// end with the caller's account, and never have more rights than that account has.
 	CreateLoginLink(context.Context, *CreateLoginLinkRequest) (*CreateLoginLinkResponse, error)
 	// Logout revokes the login token with which the call was made.
 	Logout(context.Context, *LogoutRequest) (*LogoutResponse, error)

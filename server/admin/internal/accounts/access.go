@@ -37,6 +37,7 @@ type Logins struct {
 	passwords *gate.Passwords
 	throttle  *gate.Throttle
 	links     *gate.Links
+	origins   *linkOrigins
 	views     *views
 	asks      chan struct{} // semaphore for links that are being checked at other nodes
 	now       func() time.Time
@@ -46,8 +47,8 @@ type Logins struct {
 // NewLogins returns the state of a node without logins. denied is called for each refused login.
 func NewLogins(now func() time.Time, denied func()) Logins {
 	return Logins{
-		gate.NewPasswords(), gate.NewThrottle(), gate.NewLinks(), newViews(), make(chan struct{}, linkAsksMax),
-		now, denied,
+		gate.NewPasswords(), gate.NewThrottle(), gate.NewLinks(), newLinkOrigins(), newViews(),
+		make(chan struct{}, linkAsksMax), now, denied,
 	}
 }
 
@@ -71,6 +72,12 @@ type Service struct {
 func (s *Service) book(ctx context.Context) (book access.Book, err error) {
 	err = s.Read(ctx, false, func(v storage.View) { book = v.Accounts() })
 	return book, err
+}
+
+// localBook returns the accounts and tokens of this node's copy, which may be out of date.
+func (s *Service) localBook() (book access.Book) {
+	s.Cluster.Read(func(v storage.View) { book = v.Accounts() })
+	return book
 }
 
 // account returns the named account, or a NotFound error.
@@ -163,6 +170,7 @@ func (s *Service) begin(ctx context.Context, a access.Account, person string) (s
 	if err := s.Barrier(ctx); err != nil {
 		return "", t, err
 	}
+	_, person = makersOf(&t)
 	s.Log.InfoContext(ctx, "admin login", "account", a.Name, "person", person, "source",
 		api.CallerOf(ctx).Source)
 	return secret, t, nil
@@ -267,6 +275,13 @@ func (s *Service) ListAccounts(ctx context.Context, req *adminv1.ListAccountsReq
 
 // put stores an account, unless validateOnly is set, and returns the resulting account.
 func (s *Service) put(ctx context.Context, a access.Account, validateOnly bool) (*adminv1.Account, error) {
+	book := s.localBook()
+	old, there := book.Account(a.Name)
+	if !validateOnly && (!there || old.Disabled || a.Disabled || old.Password != a.Password) {
+		if err := s.endLinkLogins(ctx, a.Name); err != nil {
+			return nil, err
+		}
+	}
 	_, err := s.Submit(ctx, "account "+a.Name, storage.PutAccount{Expected: a.Version, Account: a}, validateOnly)
 	if err != nil {
 		return nil, err
@@ -395,9 +410,13 @@ func (s *Service) DeleteAccount(ctx context.Context, req *adminv1.DeleteAccountR
 			}
 		}
 	})
-	if !req.GetValidateOnly() {
-		_, err = s.Propose(ctx, "account "+a.Name, storage.DeleteAccount{Name: a.Name})
+	if req.GetValidateOnly() {
+		return resp, nil
 	}
+	if err := s.endLinkLogins(ctx, a.Name); err != nil {
+		return nil, err
+	}
+	_, err = s.Propose(ctx, "account "+a.Name, storage.DeleteAccount{Name: a.Name})
 	return resp, err
 }
 

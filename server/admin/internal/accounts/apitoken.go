@@ -20,8 +20,9 @@ import (
 
 // tokenOf converts a token for the API.
 func (s *Service) tokenOf(t *access.Token) *adminv1.APIToken {
+	_, name := makersOf(t)
 	return &adminv1.APIToken{
-		Id: t.ID(), Account: t.Account, Name: t.Name, Role: adminv1.Role(t.Role), Login: t.Session,
+		Id: t.ID(), Account: t.Account, Name: name, Role: adminv1.Role(t.Role), Login: t.Session,
 		CreateTime: s.Wall(t.Created), ExpireTime: s.Deadline(t.Created, t.Expires),
 	}
 }

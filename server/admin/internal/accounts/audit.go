@@ -123,7 +123,7 @@ func wanted(req *adminv1.ListAuditRequest, search *api.Search, r *access.Record,
 	describe func(*access.Record) *adminv1.AuditRecord,
 ) bool {
 	switch {
-	case req.GetAuthor() != "" && req.GetAuthor() != r.Author,
+	case req.GetAuthor() != "" && !isBy(r.Author, req.GetAuthor()),
 		req.GetSince() != nil && r.Wall < req.GetSince().GetSeconds(),
 		req.GetUntil() != nil && r.Wall > req.GetUntil().GetSeconds():
 		return false

@@ -50,6 +50,11 @@ func (s *Service) CreateLoginLink(ctx context.Context, req *adminv1.CreateLoginL
 	if err != nil {
 		return nil, err
 	}
+	caller := api.CallerOf(ctx)
+	origin, err := newLinkOrigin(&caller, name, &book)
+	if err != nil {
+		return nil, err
+	}
 	switch a, there := book.Account(name); {
 	case there && a.Disabled:
 		return nil, api.ErrState("STATE", name, "the account "+name+" is disabled: enable it, or choose another "+
@@ -64,7 +69,7 @@ func (s *Service) CreateLoginLink(ctx context.Context, req *adminv1.CreateLoginL
 	if err := s.Cluster.Act(ctx, "link that logs in once as "+name, func() error { return nil }); err != nil {
 		return nil, err
 	}
-	return s.addLink(ctx, address, name, linkMaker+string(s.Cluster.Self()))
+	return s.addLink(ctx, address, origin, linkMaker+string(s.Cluster.Self()))
 }
 
 // linkToView returns a link that opens a view. Only callers on the local socket get it, because this node may
@@ -80,17 +85,19 @@ func (s *Service) linkToView(ctx context.Context, req *adminv1.CreateLoginLinkRe
 			", and name no account")
 	}
 	api.NeedsNoRecord(ctx)
-	return s.addLink(ctx, address, "", "")
+	return s.addLink(ctx, address, &linkOrigin{}, "")
 }
 
-// addLink creates a link for the named account or, without a name, for a view. suffix follows the secret.
-func (s *Service) addLink(ctx context.Context, address, name, suffix string,
+// addLink creates a link for the account of origin or, without one, for a view. suffix follows the secret.
+func (s *Service) addLink(ctx context.Context, address string, origin *linkOrigin, suffix string,
 ) (*adminv1.CreateLoginLinkResponse, error) {
+	name := origin.login.Account
 	secret, link, ok := s.links.Add(s.now(), name, api.CallerOf(ctx).Name)
 	if !ok {
 		return nil, api.ErrReason(codes.ResourceExhausted, api.ReasonRefused,
 			"too many unused login links: use one, or wait until they expire")
 	}
+	s.origins.put(secret, origin)
 	return &adminv1.CreateLoginLinkResponse{
 		Url:        "https://" + s.ConsoleAddress(address) + "/#/link/" + secret + suffix,
 		ExpireTime: timestamppb.New(link.Until), Account: name, ReadOnly: name == "",
@@ -109,23 +116,32 @@ func (s *Service) follow(ctx context.Context, words string) (*adminv1.LoginRespo
 	if ok && link.Account == "" {
 		return s.beginView(ctx, link), nil
 	}
-	var a access.Account
-	s.Cluster.Read(func(v storage.View) {
-		book := v.Accounts()
-		a, _ = book.Account(link.Account)
-	})
-	if !ok || a.Name == "" || a.Disabled {
-		s.denied()
-		s.Log.WarnContext(ctx, "admin login by link refused", "source", api.CallerOf(ctx).Source)
-		return nil, &api.CallError{Code: codes.Unauthenticated,
-			Text: "this link was already used or has expired, its node was restarted, or it is for the " +
-				"read-only view of another node: create a new link with dhcpctl console"}
+	book := s.localBook()
+	a, _ := book.Account(link.Account)
+	origin, known := s.origins.get(secret)
+	if !ok || !known || a.Name == "" || a.Disabled {
+		return nil, s.refuseLink(ctx, "this link was already used or has expired, its node was restarted, or it "+
+			"is for the read-only view of another node")
 	}
-	token, t, err := s.begin(ctx, a, link.Maker)
+	const outdated = "the account or the token that created this link has been changed or revoked"
+	if !origin.holds(book) {
+		return nil, s.refuseLink(ctx, outdated)
+	}
+	token, t, err := s.begin(ctx, a, origin.login.Name)
 	if err != nil {
 		return nil, err
 	}
+	if !origin.holds(s.localBook()) { // Only now is this node's copy known to be current.
+		return nil, s.refuseLink(ctx, outdated)
+	}
 	return &adminv1.LoginResponse{Token: token, ExpireTime: s.Wall(t.Expires), Account: accountOf(&a)}, nil
+}
+
+// refuseLink counts and logs a refused link, and returns the error for its holder.
+func (s *Service) refuseLink(ctx context.Context, why string) error {
+	s.denied()
+	s.Log.WarnContext(ctx, "admin login by link refused", "source", api.CallerOf(ctx).Source)
+	return &api.CallError{Code: codes.Unauthenticated, Text: why + ": create a new link with dhcpctl console"}
 }
 
 // followAt forwards the login to the node that created the link. Only that node knows whether the link was
