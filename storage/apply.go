@@ -107,7 +107,9 @@ func (s *State) record(a Audited, r Result) {
 			outcome = "failed"
 		}
 	}
-	s.trail.Add(access.Record{Origin: a.Origin, Outcome: outcome, Revision: r.Revision, At: s.clock})
+	record := access.Record{Origin: a.Origin, Outcome: outcome, Revision: r.Revision, At: s.clock}
+	record.Diff.Stored = s.diffOf(&a, &r)
+	s.trail.Add(record)
 }
 
 func (s *State) dispatch(c Command) Result {

@@ -3,6 +3,7 @@ package storage
 import (
 	"net/netip"
 
+	"port67/internal/storage/auditdiff"
 	"port67/internal/storage/drain"
 	"port67/storage/access"
 	"port67/storage/config"
@@ -302,6 +303,7 @@ type (
 	Audited struct {
 		Origin  access.Origin
 		Command Command
+		Diff    auditdiff.Stored // the old and new values, as the proposer has derived them (level 10)
 	}
 
 	// Conclude changes nothing. In an Audited with the origin of an earlier Tick, it records the end of that

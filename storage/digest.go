@@ -32,6 +32,9 @@ func (s *State) Digest() [32]byte {
 	b = append(b, s.accessDigest.digest[:]...)
 	last := s.trail.Last()
 	b = append(b, last.Hash[:]...)
+	if last.Diff.Chained() { // Without values, the digest equals that of members that do not support them.
+		b = append(b, last.Diff.Hash[:]...)
+	}
 	sum := s.leases.Sum()
 	b = append(b, sum[:]...)
 	if !s.zones.Empty() { // Without zones, the digest equals that of members that do not support zones.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"port67/internal/feature"
+	"port67/internal/storage/auditdiff"
 	"port67/storage/config"
 )
 
@@ -173,6 +174,7 @@ func (n *requirement) raise(level uint32, what string) {
 // requirementOf returns the highest level among all features that c and its parts use, but at least
 // floor. A high floor saves the tests of most rows.
 func requirementOf(c Command, floor uint32) (n requirement) {
+	audited, _ := c.(Audited)
 	c = Bare(c)
 	for _, row := range commandLevels {
 		if row.level > n.level && row.matches(c) {
@@ -181,6 +183,9 @@ func requirementOf(c Command, floor uint32) (n requirement) {
 	}
 	if n.level == 0 {
 		return requirement{^uint32(0), "an unknown kind of command"}
+	}
+	if audited.Diff != (auditdiff.Stored{}) {
+		n.raise(feature.AuditDiffs, "an audit record with old and new values")
 	}
 	switch c := c.(type) {
 	case SetConfig:

@@ -225,7 +225,8 @@ func TestLevel_P16_EveryCommandFieldAndKeyHasItsLevel(t *testing.T) {
 		for _, u := range r.usesOf(kind) {
 			c := commandWith(kind, u)
 			if a, ok := c.(Audited); ok {
-				c = Audited{Origin: a.Origin, Command: Tick{}}
+				a.Command = Tick{}
+				c = a
 			}
 			if err := gated(c, u.level); err != nil {
 				t.Errorf("%s: %v", u.name, err)

@@ -43,6 +43,7 @@ const (
 	predecessorSection = "predecessor" // the cluster from which this one was restored
 	authoritySection   = "authority"   // the second authority, during a replacement
 	endedSection       = "ended"       // the addresses that wait after a reservation without a quorum
+	diffsSection       = "diffs"       // the old and new values of the audit records
 
 	leasesPerSection = 4096
 	sectionNameMax   = 32
@@ -136,6 +137,9 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	if b := f.settled.calendar.Append(nil); len(b) > 0 {
 		w.section(calendarSection, b)
+	}
+	if b := appendDiffs(nil, &f.settled.trail); len(b) > 0 {
+		w.section(diffsSection, b)
 	}
 	w.section(endSection, f.digest[:])
 	return w.n, w.err
@@ -317,12 +321,15 @@ func (r *restorer) take(name string, payload []byte) error {
 		r.state.ended = p.ended()
 	case name == calendarSection && r.settled == len(settled):
 		r.state.calendar = calendar.Parse(p.varint)
+	case name == diffsSection && r.settled == len(settled):
+		parseDiffs(r.state, &p)
 	case name == endSection && r.settled == len(settled):
 		copy(r.digest[:], p.take(sha256.Size))
 		r.ended = true
 	case slices.Contains([]string{
 		leasesSection, zonesSection, namesSection, reservedSection, recordsSection, receiversSection, datedSection,
-		predecessorSection, authoritySection, sourcesSection, endedSection, calendarSection, endSection,
+		predecessorSection, authoritySection, sourcesSection, endedSection, calendarSection, diffsSection,
+		endSection,
 	}, name) || known(name):
 		return errors.New("out of order")
 	default:

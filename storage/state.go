@@ -33,6 +33,7 @@
 //	apply_delete.go        deletions of leases
 //	apply_decline.go       addresses that were found in use
 //	apply_config.go        activation of a configuration
+//	trail.go               the old and new values of audit records
 //	dryrun.go              the refusal that an operator's command would get
 //	apply_reservation.go   reservations that are stored outside the configuration
 //	apply_source.go        inventories that own reservations

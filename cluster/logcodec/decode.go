@@ -247,6 +247,8 @@ func (d *decoder) audited(c *raftlogv1.Audited) storage.Command {
 		Author: string(c.Author), Role: access.Role(d.octet("role", c.Role)), Source: string(c.Source),
 		Method: string(c.Method), Subject: string(c.Subject), Wall: c.Wall,
 	}}
+	out.Diff.Text = string(c.Diff)
+	out.Diff.Restricted = c.DiffRestricted
 	if _, nested := c.Command.GetKind().(*raftlogv1.Command_Audited); nested || c.Command == nil {
 		d.corrupt("audited command without a valid inner command")
 		return out

@@ -192,6 +192,7 @@ func (e *encoder) audited(m *raftlogv1.Command, c storage.Audited) {
 	m.Kind = &raftlogv1.Command_Audited{Audited: &raftlogv1.Audited{
 		Author: []byte(o.Author), Role: uint32(o.Role), Source: []byte(o.Source), Method: []byte(o.Method),
 		Subject: []byte(o.Subject), Wall: o.Wall, Command: inner,
+		Diff: []byte(c.Diff.Text), DiffRestricted: c.Diff.Restricted,
 	}}
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -58,25 +57,25 @@ func (t *tool) auditList() *cobra.Command {
 			return t.show(all, func(wide bool) error {
 				table := columns{names: []string{
 					"NUMBER", "TIME", "USER", "+ROLE", "FROM", "METHOD", "SUBJECT", "OUTCOME", "+REVISION",
-					"+CHANGE",
+					"+VALUES", "+CHANGE",
 				}}
 				for _, r := range all.GetRecords() {
 					table.add(r.GetNumber(), clock(r.GetTime()), orNone(r.GetAuthor()), roleWord(r.GetRole()), r.GetSource(),
 						r.GetMethod(), auditSubject(r), r.GetOutcome(), r.GetRevision(),
-						orNone(r.GetDescription()))
+						valueWords(r.GetDiff()), orNone(r.GetDescription()))
 				}
 				return table.print(t.out, wide)
 			})
 		},
 	}
 	c.Flags().Int32Var(&limit, "limit", 50, "show at most this many records")
-	c.Flags().StringVar(&req.Author, "user", "", "only changes by this user, including logins from the user's links")
+	c.Flags().StringVar(&req.Author, "user", "", "only changes by this user, also through login links")
 	c.Flags().StringVar(&req.Search, "search", "", "only records that contain this text")
 	return t.reads(renamed(c, map[string]string{"last": "limit"}))
 }
 
-// auditSubject returns the SUBJECT column. The subject of a reservation or of the configuration does not say
-// what happened, so the column continues in the words of the console's history.
+// auditSubject returns the SUBJECT column. The subject of a reservation, an account or the configuration
+// does not say what happened, so the column continues in the words of the console's history.
 func auditSubject(r *adminv1.AuditRecord) string {
 	switch changes := r.GetChanges(); {
 	case len(changes) > 1:
@@ -85,6 +84,8 @@ func auditSubject(r *adminv1.AuditRecord) string {
 		return r.GetSubject() + ": " + changes[0]
 	case strings.HasPrefix(r.GetMethod(), "ReservationService/") && r.GetOutcome() == "granted":
 		return cmp.Or(r.GetDescription(), r.GetSubject())
+	case r.GetMethod() == "AccessService/UpdateAccount" && len(r.GetDiff().GetObjects()) > 0:
+		return valueWords(r.GetDiff())
 	}
 	return orNone(r.GetSubject())
 }
@@ -105,10 +106,10 @@ func revisionChanges(r *adminv1.Revision, wide bool) string {
 
 func (t *tool) auditShow() *cobra.Command {
 	return t.reads(&cobra.Command{
-		Use: "show NUMBER", Short: "Show one change, with all reservations that it changed",
-		Long: `Show one change, by its number in dhcpctl audit list. If a change affected many
-reservations, the list names only a few. This command shows all of them, provided that
-the node's history still contains the change.`,
+		Use: "show NUMBER", Short: "Show one change, with its old and new values",
+		Long: `Show one change, by its number in dhcpctl audit list, with its old and new values. The
+values of a large change are cut at 8 KiB. The command also lists all reservations that
+the change affected, provided that the node's history still contains the change.`,
 		Example: "  dhcpctl audit show 8812", Args: exactly("NUMBER"),
 		RunE: func(c *cobra.Command, args []string) error {
 			n, err := strconv.ParseUint(args[0], 10, 64)
@@ -130,7 +131,10 @@ the node's history still contains the change.`,
 				p.add("method", r.GetMethod())
 				p.add("subject", r.GetSubject())
 				p.add("outcome", r.GetOutcome())
-				if err := p.print(t.out); err != nil || len(resp.GetReservations()) == 0 {
+				if err := p.print(t.out); err != nil {
+					return err
+				}
+				if err := t.printValues(r.GetDiff(), wide); err != nil || len(resp.GetReservations()) == 0 {
 					return err
 				}
 				fmt.Fprintln(t.out)
@@ -194,25 +198,39 @@ record matches the cluster's copy. Records that were cut off at the beginning or
 of the file are not detected, so check the record numbers in the output.
 
 With --offline, no node is contacted. A file that was completely rewritten is then
-detected only if you compare its last hash with a hash that you have stored elsewhere.`,
+detected only if you compare its last hashes with those that you have stored elsewhere.`,
 		Example: "  dhcpctl audit verify audit.json", Args: exactly("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			records, err := readRecords(args[0])
+			exported, err := readRecords(args[0])
 			if err != nil {
 				return err
+			}
+			var records []access.Record
+			for _, m := range exported {
+				records = append(records, storedRecord(m))
 			}
 			if n := access.Verify(records); n != 0 {
 				return fmt.Errorf("%s: record %d does not match the preceding record: one of the two was changed, or "+
 					"records between them were removed", args[0], n)
 			}
-			last := records[len(records)-1]
+			remarks, err := verifyValues(exported)
+			if err != nil {
+				return fmt.Errorf("%s: %w", args[0], err)
+			}
+			last := exported[len(exported)-1]
 			if !offline {
 				if err := t.verifyInCluster(c, args[0], last); err != nil {
 					return err
 				}
 			}
+			if m := last.GetDiff(); m != nil {
+				remarks = append(remarks, "The last hash of the old and new values is "+m.GetHash()+".")
+			}
 			_, err = fmt.Fprintf(t.out, "records %d to %d are unchanged; the last hash is %x\n",
-				records[0].Number, last.Number, last.Hash)
+				records[0].Number, last.GetNumber(), hashOf(last.GetHash()))
+			for _, remark := range remarks {
+				fmt.Fprintln(t.err, remark)
+			}
 			return err
 		},
 	}
@@ -221,53 +239,60 @@ detected only if you compare its last hash with a hash that you have stored else
 }
 
 // verifyInCluster checks that the last record of a file matches the cluster's record with the same number.
-func (t *tool) verifyInCluster(c *cobra.Command, file string, last access.Record) error {
+func (t *tool) verifyInCluster(c *cobra.Command, file string, last *adminv1.AuditRecord) error {
 	same := false
-	req := &adminv1.ExportAuditRequest{After: last.Number - 1}
+	req := &adminv1.ExportAuditRequest{After: last.GetNumber() - 1}
 	err := t.eachRecord(c, req, func(r *adminv1.AuditRecord) error {
-		same = same || r.GetNumber() == last.Number && r.GetHash() == hex.EncodeToString(last.Hash[:])
+		if r.GetNumber() != last.GetNumber() || hashOf(r.GetHash()) != hashOf(last.GetHash()) {
+			return nil
+		}
+		same = last.GetDiff() == nil || last.GetDiff().GetHash() == r.GetDiff().GetHash()
+		if last.GetDiff() == nil && r.GetDiff() != nil {
+			fmt.Fprintln(t.err, lacksValues(last.GetNumber()))
+		}
 		return nil
 	})
 	switch {
 	case status.Code(err) == codes.FailedPrecondition:
 		return fmt.Errorf("%s: the cluster no longer has record %d: add --offline to check "+
-			"only the file", file, last.Number)
+			"only the file", file, last.GetNumber())
 	case err == nil && !same:
 		return fmt.Errorf("%s: record %d differs from the cluster's copy: the file was rewritten, or is from "+
 			"another cluster",
-			file, last.Number)
+			file, last.GetNumber())
 	}
 	return err
 }
 
 // readRecords reads the audit records from an exported file.
-func readRecords(name string) ([]access.Record, error) {
+func readRecords(name string) ([]*adminv1.AuditRecord, error) {
 	b, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
-	var records []access.Record
+	var records []*adminv1.AuditRecord
 	for line := range strings.Lines(text.Lenient(b)) { // PowerShell saves the output of ssh as UTF-16.
 		var m adminv1.AuditRecord
 		if err := protojson.Unmarshal([]byte(line), &m); err != nil {
 			return nil, fmt.Errorf("%s:%d: not a record written by dhcpctl audit export: %w", name,
 				len(records)+1, err)
 		}
-		r := access.Record{
-			Number: m.GetNumber(), Outcome: m.GetOutcome(), Revision: m.GetRevision(), At: lease.Instant(m.GetClock()),
-			Origin: access.Origin{
-				Author: m.GetAuthor(), Role: access.Role(m.GetRole()), Source: m.GetSource(), Method: m.GetMethod(),
-				Subject: m.GetSubject(), Wall: m.GetTime().GetSeconds(),
-			},
-		}
-		previous, _ := hex.DecodeString(m.GetPrevious()) // An invalid hash fails verification later.
-		hash, _ := hex.DecodeString(m.GetHash())
-		copy(r.Previous[:], previous)
-		copy(r.Hash[:], hash)
-		records = append(records, r)
+		records = append(records, &m)
 	}
 	if len(records) == 0 {
 		return nil, fmt.Errorf("%s: the file contains no records", name)
 	}
 	return records, nil
+}
+
+// storedRecord converts an exported record, without its values.
+func storedRecord(m *adminv1.AuditRecord) access.Record {
+	return access.Record{
+		Number: m.GetNumber(), Outcome: m.GetOutcome(), Revision: m.GetRevision(), At: lease.Instant(m.GetClock()),
+		Origin: access.Origin{
+			Author: m.GetAuthor(), Role: access.Role(m.GetRole()), Source: m.GetSource(), Method: m.GetMethod(),
+			Subject: m.GetSubject(), Wall: m.GetTime().GetSeconds(),
+		},
+		Previous: hashOf(m.GetPrevious()), Hash: hashOf(m.GetHash()),
+	}
 }

@@ -169,4 +169,6 @@ const (
 	// Ceilings bounds each grant by the table from which a recovery takes its waits. A recovery also trusts
 	// no reservation whose prefix or class has changed, or whose prefix covers a subnet.
 	Ceilings = 10
+	// AuditDiffs keeps the old and new values of a change in its audit record.
+	AuditDiffs = 10
 )

@@ -170,6 +170,9 @@ func TestAudit_AllCalls(t *testing.T) {
 			}
 		}
 		got, err := r.call(deadline(t), name, request)
+		if len(got) > 0 {
+			wantValues(t, name, &got[len(got)-1])
+		}
 		if err != nil || len(got) == 0 || !strings.HasSuffix(got[len(got)-1].Method, "/"+name) || got[0].Subject == "" || got[0].Author == "" {
 			t.Errorf("%s: got %+v, %v, want a record with an author and a subject", name, got, err)
 		}

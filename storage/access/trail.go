@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"port67/internal/storage/auditdiff"
 	"port67/storage/lease"
 )
 
@@ -39,6 +40,9 @@ type Record struct {
 	At       lease.Instant // cluster time
 	Previous [sha256.Size]byte
 	Hash     [sha256.Size]byte
+	// Diff has the old and new values (level 10). It has its own hashes, so that Hash stays as earlier
+	// releases verify it.
+	Diff auditdiff.Link
 }
 
 // Sum returns the hash that r must have: the SHA-256 of its fields, each followed by a newline. Hashes are
@@ -81,6 +85,7 @@ func (t *Trail) Add(r Record) {
 	last := t.Last()
 	r.Number, r.Previous = last.Number+1, last.Hash
 	r.Hash = r.Sum()
+	r.Diff.Chain(last.Diff.Hash, r.Hash)
 	t.records = append(t.records, r)
 	if n := len(t.records) - trailMax; n > 0 {
 		t.records = t.records[n:]

@@ -37,6 +37,7 @@
 //	validatereservation.go          validation of reservations
 //	warning.go mistakes.go          settings that are valid but probably unintended
 //	diff.go flatten.go step.go      descriptions of changes
+//	diffvalues.go                   old and new values, for the audit trail
 //	level.go                        the feature level that a configuration needs
 //	names.go zone.go reverse.go     DNS names of clients; zones on DNS servers; reverse names
 //	receiver.go                     event receivers

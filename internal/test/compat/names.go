@@ -16,6 +16,10 @@ func newNames() map[string]string {
 		"port67/storage.RestoreWait":                      "it runs the private code of the recovery",
 		"port67/storage.ClosedBy":                         "it runs the private code of the recovery",
 
+		"port67/storage.Audited.Diff":       "the values must be in the same log entry as their change",
+		"port67/storage/access.Record.Diff": "the values belong to the record",
+		"port67/storage/config.DiffValues":  "only this package has the tables of keys",
+
 		"port67/storage/disk.Folder.Lost":              "only this package knows the files of the log",
 		"port67/storage/membership.Status.LostFolder":  "the admin API may not import package disk",
 		"port67/cluster.Status.LostFolder":             "the type is an alias of membership.Status",

@@ -112,13 +112,15 @@ type AuditRecord struct {
 	// previous and hash are hexadecimal.
 	Previous string `protobuf:"bytes,11,opt,name=previous,proto3" json:"previous,omitempty"`
 	Hash     string `protobuf:"bytes,12,opt,name=hash,proto3" json:"hash,omitempty"`
-	// description describes the change in a sentence, such as "lease 10.67.1.5 released". For a revision that
-	// is still stored, the sentence names the changes. The hash does not cover the field, and ExportAudit omits
-	// it.
+	// description describes the change in a sentence, such as "lease 10.67.1.5 released". For a revision, the
+	// sentence names the changes. The hash does not cover the field, and ExportAudit omits it.
 	Description *string `protobuf:"bytes,13,opt,name=description,proto3,oneof" json:"description,omitempty"`
 	// changes lists the changes of the revision that description names. A long list ends with the number of the
 	// others. The hash does not cover the field, and ExportAudit omits it.
-	Changes       []string `protobuf:"bytes,14,rep,name=changes,proto3" json:"changes,omitempty"`
+	Changes []string `protobuf:"bytes,14,rep,name=changes,proto3" json:"changes,omitempty"`
+	// diff has the old and new values. From the first change at feature level 10 on, every record has the field.
+	// It has its own hashes, and hash does not cover it.
+	Diff          *AuditDiff `protobuf:"bytes,15,opt,name=diff,proto3,oneof" json:"diff,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -251,6 +253,189 @@ func (x *AuditRecord) GetChanges() []string {
 	return nil
 }
 
+func (x *AuditRecord) GetDiff() *AuditDiff {
+	if x != nil {
+		return x.Diff
+	}
+	return nil
+}
+
+// AuditDiff lists what a change has done. It is empty if the change was refused, or if the subject says all.
+type AuditDiff struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// objects is cut at 8 KiB.
+	Objects []*AuditObject `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`
+	// omitted is the number of objects that are missing or incomplete because of that cut.
+	Omitted uint32 `protobuf:"varint,2,opt,name=omitted,proto3" json:"omitted,omitempty"`
+	// restricted is true for accounts and tokens, which only administrators without subnets may read.
+	Restricted bool `protobuf:"varint,3,opt,name=restricted,proto3" json:"restricted,omitempty"`
+	// withheld is true if the caller may not read the values. objects, omitted and salt are then empty.
+	Withheld bool `protobuf:"varint,4,opt,name=withheld,proto3" json:"withheld,omitempty"`
+	// salt is random text in a restricted diff, so that its digest reveals no value.
+	Salt string `protobuf:"bytes,5,opt,name=salt,proto3" json:"salt,omitempty"`
+	// digest is the SHA-256 of these netstrings: salt, omitted, and for each object its name, its kind, the number
+	// of its fields, and field, before and after of each field. An empty diff without a salt has no netstrings.
+	Digest string `protobuf:"bytes,6,opt,name=digest,proto3" json:"digest,omitempty"`
+	// previous is the hash of the preceding record's diff, or zero if that record has none. hash is the SHA-256 of
+	// previous, the record's hash, digest, and restricted as true or false, each followed by a newline. All hashes
+	// are hexadecimal.
+	Previous      string `protobuf:"bytes,7,opt,name=previous,proto3" json:"previous,omitempty"`
+	Hash          string `protobuf:"bytes,8,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditDiff) Reset() {
+	*x = AuditDiff{}
+	mi := &file_admin_v1_access_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditDiff) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditDiff) ProtoMessage() {}
+
+func (x *AuditDiff) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_access_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditDiff.ProtoReflect.Descriptor instead.
+func (*AuditDiff) Descriptor() ([]byte, []int) {
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *AuditDiff) GetObjects() []*AuditObject {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
+func (x *AuditDiff) GetOmitted() uint32 {
+	if x != nil {
+		return x.Omitted
+	}
+	return 0
+}
+
+func (x *AuditDiff) GetRestricted() bool {
+	if x != nil {
+		return x.Restricted
+	}
+	return false
+}
+
+func (x *AuditDiff) GetWithheld() bool {
+	if x != nil {
+		return x.Withheld
+	}
+	return false
+}
+
+func (x *AuditDiff) GetSalt() string {
+	if x != nil {
+		return x.Salt
+	}
+	return ""
+}
+
+func (x *AuditDiff) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
+func (x *AuditDiff) GetPrevious() string {
+	if x != nil {
+		return x.Previous
+	}
+	return ""
+}
+
+func (x *AuditDiff) GetHash() string {
+	if x != nil {
+		return x.Hash
+	}
+	return ""
+}
+
+// AuditObject is something that a change has affected.
+type AuditObject struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// name is a readable name, such as "subnet 10.67.0.0/16, pool 10.67.1.0-10.67.1.99" or "account ada".
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// kind is added, changed or removed.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// fields has the values that differ. A value that is not set is empty. A secret is "(secret)", or "(new
+	// secret)" if it replaces another. A value is cut at 1 KiB, and "…" marks the cut.
+	Fields        []*FieldChange `protobuf:"bytes,3,rep,name=fields,proto3" json:"fields,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditObject) Reset() {
+	*x = AuditObject{}
+	mi := &file_admin_v1_access_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditObject) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditObject) ProtoMessage() {}
+
+func (x *AuditObject) ProtoReflect() protoreflect.Message {
+	mi := &file_admin_v1_access_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditObject.ProtoReflect.Descriptor instead.
+func (*AuditObject) Descriptor() ([]byte, []int) {
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *AuditObject) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AuditObject) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *AuditObject) GetFields() []*FieldChange {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
 type ListAuditRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// page_size is the maximum number of results per page. Default: 500. Values above 5000 are treated as 5000.
@@ -258,7 +443,7 @@ type ListAuditRequest struct {
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// author, if set, selects the records of one user. The author "ada as console" matches ada and console.
 	Author string `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
-	// search, if set, must occur in author, source, method, subject, outcome or description.
+	// search, if set, must occur in author, source, method, subject, outcome, description or diff.
 	Search        string                 `protobuf:"bytes,4,opt,name=search,proto3" json:"search,omitempty"`
 	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
 	Until         *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=until,proto3" json:"until,omitempty"`
@@ -269,7 +454,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[1]
+	mi := &file_admin_v1_access_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -281,7 +466,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[1]
+	mi := &file_admin_v1_access_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -294,7 +479,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{1}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListAuditRequest) GetPageSize() int32 {
@@ -356,7 +541,7 @@ type ListAuditResponse struct {
 
 func (x *ListAuditResponse) Reset() {
 	*x = ListAuditResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[2]
+	mi := &file_admin_v1_access_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -368,7 +553,7 @@ func (x *ListAuditResponse) String() string {
 func (*ListAuditResponse) ProtoMessage() {}
 
 func (x *ListAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[2]
+	mi := &file_admin_v1_access_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -381,7 +566,7 @@ func (x *ListAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditResponse.ProtoReflect.Descriptor instead.
 func (*ListAuditResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{2}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListAuditResponse) GetRecords() []*AuditRecord {
@@ -409,7 +594,7 @@ type GetAuditRecordRequest struct {
 
 func (x *GetAuditRecordRequest) Reset() {
 	*x = GetAuditRecordRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[3]
+	mi := &file_admin_v1_access_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -421,7 +606,7 @@ func (x *GetAuditRecordRequest) String() string {
 func (*GetAuditRecordRequest) ProtoMessage() {}
 
 func (x *GetAuditRecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[3]
+	mi := &file_admin_v1_access_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -434,7 +619,7 @@ func (x *GetAuditRecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAuditRecordRequest.ProtoReflect.Descriptor instead.
 func (*GetAuditRecordRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{3}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *GetAuditRecordRequest) GetNumber() uint64 {
@@ -464,7 +649,7 @@ type GetAuditRecordResponse struct {
 
 func (x *GetAuditRecordResponse) Reset() {
 	*x = GetAuditRecordResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[4]
+	mi := &file_admin_v1_access_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -476,7 +661,7 @@ func (x *GetAuditRecordResponse) String() string {
 func (*GetAuditRecordResponse) ProtoMessage() {}
 
 func (x *GetAuditRecordResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[4]
+	mi := &file_admin_v1_access_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -489,7 +674,7 @@ func (x *GetAuditRecordResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAuditRecordResponse.ProtoReflect.Descriptor instead.
 func (*GetAuditRecordResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{4}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetAuditRecordResponse) GetRecord() *AuditRecord {
@@ -516,7 +701,7 @@ type ExportAuditRequest struct {
 
 func (x *ExportAuditRequest) Reset() {
 	*x = ExportAuditRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[5]
+	mi := &file_admin_v1_access_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -528,7 +713,7 @@ func (x *ExportAuditRequest) String() string {
 func (*ExportAuditRequest) ProtoMessage() {}
 
 func (x *ExportAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[5]
+	mi := &file_admin_v1_access_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -541,7 +726,7 @@ func (x *ExportAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportAuditRequest.ProtoReflect.Descriptor instead.
 func (*ExportAuditRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{5}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ExportAuditRequest) GetAfter() uint64 {
@@ -560,7 +745,7 @@ type ExportAuditResponse struct {
 
 func (x *ExportAuditResponse) Reset() {
 	*x = ExportAuditResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[6]
+	mi := &file_admin_v1_access_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -572,7 +757,7 @@ func (x *ExportAuditResponse) String() string {
 func (*ExportAuditResponse) ProtoMessage() {}
 
 func (x *ExportAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[6]
+	mi := &file_admin_v1_access_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -585,7 +770,7 @@ func (x *ExportAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportAuditResponse.ProtoReflect.Descriptor instead.
 func (*ExportAuditResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{6}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ExportAuditResponse) GetRecord() *AuditRecord {
@@ -615,7 +800,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_admin_v1_access_proto_msgTypes[7]
+	mi := &file_admin_v1_access_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -627,7 +812,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[7]
+	mi := &file_admin_v1_access_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -640,7 +825,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Account) GetName() string {
@@ -698,7 +883,7 @@ type LoginRequest struct {
 
 func (x *LoginRequest) Reset() {
 	*x = LoginRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[8]
+	mi := &file_admin_v1_access_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -710,7 +895,7 @@ func (x *LoginRequest) String() string {
 func (*LoginRequest) ProtoMessage() {}
 
 func (x *LoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[8]
+	mi := &file_admin_v1_access_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -723,7 +908,7 @@ func (x *LoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginRequest.ProtoReflect.Descriptor instead.
 func (*LoginRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LoginRequest) GetName() string {
@@ -758,7 +943,7 @@ type CreateLoginLinkRequest struct {
 
 func (x *CreateLoginLinkRequest) Reset() {
 	*x = CreateLoginLinkRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[9]
+	mi := &file_admin_v1_access_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -770,7 +955,7 @@ func (x *CreateLoginLinkRequest) String() string {
 func (*CreateLoginLinkRequest) ProtoMessage() {}
 
 func (x *CreateLoginLinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[9]
+	mi := &file_admin_v1_access_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -783,7 +968,7 @@ func (x *CreateLoginLinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLoginLinkRequest.ProtoReflect.Descriptor instead.
 func (*CreateLoginLinkRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{9}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CreateLoginLinkRequest) GetAccount() string {
@@ -808,7 +993,7 @@ type CreateLoginLinkResponse struct {
 
 func (x *CreateLoginLinkResponse) Reset() {
 	*x = CreateLoginLinkResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[10]
+	mi := &file_admin_v1_access_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -820,7 +1005,7 @@ func (x *CreateLoginLinkResponse) String() string {
 func (*CreateLoginLinkResponse) ProtoMessage() {}
 
 func (x *CreateLoginLinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[10]
+	mi := &file_admin_v1_access_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -833,7 +1018,7 @@ func (x *CreateLoginLinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLoginLinkResponse.ProtoReflect.Descriptor instead.
 func (*CreateLoginLinkResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{10}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CreateLoginLinkResponse) GetUrl() string {
@@ -876,7 +1061,7 @@ type LoginResponse struct {
 
 func (x *LoginResponse) Reset() {
 	*x = LoginResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[11]
+	mi := &file_admin_v1_access_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -888,7 +1073,7 @@ func (x *LoginResponse) String() string {
 func (*LoginResponse) ProtoMessage() {}
 
 func (x *LoginResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[11]
+	mi := &file_admin_v1_access_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -901,7 +1086,7 @@ func (x *LoginResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginResponse.ProtoReflect.Descriptor instead.
 func (*LoginResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{11}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LoginResponse) GetToken() string {
@@ -933,7 +1118,7 @@ type LogoutRequest struct {
 
 func (x *LogoutRequest) Reset() {
 	*x = LogoutRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[12]
+	mi := &file_admin_v1_access_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -945,7 +1130,7 @@ func (x *LogoutRequest) String() string {
 func (*LogoutRequest) ProtoMessage() {}
 
 func (x *LogoutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[12]
+	mi := &file_admin_v1_access_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -958,7 +1143,7 @@ func (x *LogoutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogoutRequest.ProtoReflect.Descriptor instead.
 func (*LogoutRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{12}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{14}
 }
 
 type LogoutResponse struct {
@@ -969,7 +1154,7 @@ type LogoutResponse struct {
 
 func (x *LogoutResponse) Reset() {
 	*x = LogoutResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[13]
+	mi := &file_admin_v1_access_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -981,7 +1166,7 @@ func (x *LogoutResponse) String() string {
 func (*LogoutResponse) ProtoMessage() {}
 
 func (x *LogoutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[13]
+	mi := &file_admin_v1_access_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -994,7 +1179,7 @@ func (x *LogoutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogoutResponse.ProtoReflect.Descriptor instead.
 func (*LogoutResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{13}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{15}
 }
 
 type WhoAmIRequest struct {
@@ -1005,7 +1190,7 @@ type WhoAmIRequest struct {
 
 func (x *WhoAmIRequest) Reset() {
 	*x = WhoAmIRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[14]
+	mi := &file_admin_v1_access_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1017,7 +1202,7 @@ func (x *WhoAmIRequest) String() string {
 func (*WhoAmIRequest) ProtoMessage() {}
 
 func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[14]
+	mi := &file_admin_v1_access_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1030,7 +1215,7 @@ func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIRequest.ProtoReflect.Descriptor instead.
 func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{14}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{16}
 }
 
 type WhoAmIResponse struct {
@@ -1052,7 +1237,7 @@ type WhoAmIResponse struct {
 
 func (x *WhoAmIResponse) Reset() {
 	*x = WhoAmIResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[15]
+	mi := &file_admin_v1_access_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1249,7 @@ func (x *WhoAmIResponse) String() string {
 func (*WhoAmIResponse) ProtoMessage() {}
 
 func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[15]
+	mi := &file_admin_v1_access_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1262,7 @@ func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIResponse.ProtoReflect.Descriptor instead.
 func (*WhoAmIResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{15}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WhoAmIResponse) GetName() string {
@@ -1133,7 +1318,7 @@ type ListAccountsRequest struct {
 
 func (x *ListAccountsRequest) Reset() {
 	*x = ListAccountsRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[16]
+	mi := &file_admin_v1_access_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1145,7 +1330,7 @@ func (x *ListAccountsRequest) String() string {
 func (*ListAccountsRequest) ProtoMessage() {}
 
 func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[16]
+	mi := &file_admin_v1_access_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1158,7 +1343,7 @@ func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{16}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListAccountsRequest) GetPageSize() int32 {
@@ -1185,7 +1370,7 @@ type ListAccountsResponse struct {
 
 func (x *ListAccountsResponse) Reset() {
 	*x = ListAccountsResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[17]
+	mi := &file_admin_v1_access_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1197,7 +1382,7 @@ func (x *ListAccountsResponse) String() string {
 func (*ListAccountsResponse) ProtoMessage() {}
 
 func (x *ListAccountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[17]
+	mi := &file_admin_v1_access_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1210,7 +1395,7 @@ func (x *ListAccountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsResponse.ProtoReflect.Descriptor instead.
 func (*ListAccountsResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{17}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListAccountsResponse) GetAccounts() []*Account {
@@ -1239,7 +1424,7 @@ type CreateAccountRequest struct {
 
 func (x *CreateAccountRequest) Reset() {
 	*x = CreateAccountRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[18]
+	mi := &file_admin_v1_access_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1251,7 +1436,7 @@ func (x *CreateAccountRequest) String() string {
 func (*CreateAccountRequest) ProtoMessage() {}
 
 func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[18]
+	mi := &file_admin_v1_access_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1264,7 +1449,7 @@ func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountRequest.ProtoReflect.Descriptor instead.
 func (*CreateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{18}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CreateAccountRequest) GetAccount() *Account {
@@ -1297,7 +1482,7 @@ type CreateAccountResponse struct {
 
 func (x *CreateAccountResponse) Reset() {
 	*x = CreateAccountResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[19]
+	mi := &file_admin_v1_access_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1309,7 +1494,7 @@ func (x *CreateAccountResponse) String() string {
 func (*CreateAccountResponse) ProtoMessage() {}
 
 func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[19]
+	mi := &file_admin_v1_access_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1322,7 +1507,7 @@ func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountResponse.ProtoReflect.Descriptor instead.
 func (*CreateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{19}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CreateAccountResponse) GetAccount() *Account {
@@ -1348,7 +1533,7 @@ type UpdateAccountRequest struct {
 
 func (x *UpdateAccountRequest) Reset() {
 	*x = UpdateAccountRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[20]
+	mi := &file_admin_v1_access_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1360,7 +1545,7 @@ func (x *UpdateAccountRequest) String() string {
 func (*UpdateAccountRequest) ProtoMessage() {}
 
 func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[20]
+	mi := &file_admin_v1_access_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1373,7 +1558,7 @@ func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{20}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UpdateAccountRequest) GetAccount() *Account {
@@ -1413,7 +1598,7 @@ type UpdateAccountResponse struct {
 
 func (x *UpdateAccountResponse) Reset() {
 	*x = UpdateAccountResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[21]
+	mi := &file_admin_v1_access_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1425,7 +1610,7 @@ func (x *UpdateAccountResponse) String() string {
 func (*UpdateAccountResponse) ProtoMessage() {}
 
 func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[21]
+	mi := &file_admin_v1_access_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1438,7 +1623,7 @@ func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountResponse.ProtoReflect.Descriptor instead.
 func (*UpdateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{21}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UpdateAccountResponse) GetAccount() *Account {
@@ -1458,7 +1643,7 @@ type DeleteAccountRequest struct {
 
 func (x *DeleteAccountRequest) Reset() {
 	*x = DeleteAccountRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[22]
+	mi := &file_admin_v1_access_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1470,7 +1655,7 @@ func (x *DeleteAccountRequest) String() string {
 func (*DeleteAccountRequest) ProtoMessage() {}
 
 func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[22]
+	mi := &file_admin_v1_access_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1483,7 +1668,7 @@ func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAccountRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{22}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteAccountRequest) GetName() string {
@@ -1511,7 +1696,7 @@ type DeleteAccountResponse struct {
 
 func (x *DeleteAccountResponse) Reset() {
 	*x = DeleteAccountResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[23]
+	mi := &file_admin_v1_access_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1523,7 +1708,7 @@ func (x *DeleteAccountResponse) String() string {
 func (*DeleteAccountResponse) ProtoMessage() {}
 
 func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[23]
+	mi := &file_admin_v1_access_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1536,7 +1721,7 @@ func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAccountResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{23}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteAccountResponse) GetAccount() *Account {
@@ -1567,7 +1752,7 @@ type SetPasswordRequest struct {
 
 func (x *SetPasswordRequest) Reset() {
 	*x = SetPasswordRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[24]
+	mi := &file_admin_v1_access_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1579,7 +1764,7 @@ func (x *SetPasswordRequest) String() string {
 func (*SetPasswordRequest) ProtoMessage() {}
 
 func (x *SetPasswordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[24]
+	mi := &file_admin_v1_access_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1592,7 +1777,7 @@ func (x *SetPasswordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPasswordRequest.ProtoReflect.Descriptor instead.
 func (*SetPasswordRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{24}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SetPasswordRequest) GetName() string {
@@ -1632,7 +1817,7 @@ type SetPasswordResponse struct {
 
 func (x *SetPasswordResponse) Reset() {
 	*x = SetPasswordResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[25]
+	mi := &file_admin_v1_access_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1644,7 +1829,7 @@ func (x *SetPasswordResponse) String() string {
 func (*SetPasswordResponse) ProtoMessage() {}
 
 func (x *SetPasswordResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[25]
+	mi := &file_admin_v1_access_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1657,7 +1842,7 @@ func (x *SetPasswordResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPasswordResponse.ProtoReflect.Descriptor instead.
 func (*SetPasswordResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{25}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SetPasswordResponse) GetAccount() *Account {
@@ -1687,7 +1872,7 @@ type APIToken struct {
 
 func (x *APIToken) Reset() {
 	*x = APIToken{}
-	mi := &file_admin_v1_access_proto_msgTypes[26]
+	mi := &file_admin_v1_access_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1699,7 +1884,7 @@ func (x *APIToken) String() string {
 func (*APIToken) ProtoMessage() {}
 
 func (x *APIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[26]
+	mi := &file_admin_v1_access_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1712,7 +1897,7 @@ func (x *APIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIToken.ProtoReflect.Descriptor instead.
 func (*APIToken) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{26}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *APIToken) GetId() string {
@@ -1782,7 +1967,7 @@ type CreateAPITokenRequest struct {
 
 func (x *CreateAPITokenRequest) Reset() {
 	*x = CreateAPITokenRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[27]
+	mi := &file_admin_v1_access_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1794,7 +1979,7 @@ func (x *CreateAPITokenRequest) String() string {
 func (*CreateAPITokenRequest) ProtoMessage() {}
 
 func (x *CreateAPITokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[27]
+	mi := &file_admin_v1_access_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1807,7 +1992,7 @@ func (x *CreateAPITokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAPITokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateAPITokenRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{27}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CreateAPITokenRequest) GetAccount() string {
@@ -1865,7 +2050,7 @@ type CreateAPITokenResponse struct {
 
 func (x *CreateAPITokenResponse) Reset() {
 	*x = CreateAPITokenResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[28]
+	mi := &file_admin_v1_access_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +2062,7 @@ func (x *CreateAPITokenResponse) String() string {
 func (*CreateAPITokenResponse) ProtoMessage() {}
 
 func (x *CreateAPITokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[28]
+	mi := &file_admin_v1_access_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +2075,7 @@ func (x *CreateAPITokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAPITokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateAPITokenResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{28}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CreateAPITokenResponse) GetToken() string {
@@ -1929,7 +2114,7 @@ type ListAPITokensRequest struct {
 
 func (x *ListAPITokensRequest) Reset() {
 	*x = ListAPITokensRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[29]
+	mi := &file_admin_v1_access_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1941,7 +2126,7 @@ func (x *ListAPITokensRequest) String() string {
 func (*ListAPITokensRequest) ProtoMessage() {}
 
 func (x *ListAPITokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[29]
+	mi := &file_admin_v1_access_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1954,7 +2139,7 @@ func (x *ListAPITokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPITokensRequest.ProtoReflect.Descriptor instead.
 func (*ListAPITokensRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{29}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListAPITokensRequest) GetPageSize() int32 {
@@ -1995,7 +2180,7 @@ type ListAPITokensResponse struct {
 
 func (x *ListAPITokensResponse) Reset() {
 	*x = ListAPITokensResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[30]
+	mi := &file_admin_v1_access_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2007,7 +2192,7 @@ func (x *ListAPITokensResponse) String() string {
 func (*ListAPITokensResponse) ProtoMessage() {}
 
 func (x *ListAPITokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[30]
+	mi := &file_admin_v1_access_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2020,7 +2205,7 @@ func (x *ListAPITokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPITokensResponse.ProtoReflect.Descriptor instead.
 func (*ListAPITokensResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{30}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListAPITokensResponse) GetApiTokens() []*APIToken {
@@ -2048,7 +2233,7 @@ type RevokeAPITokenRequest struct {
 
 func (x *RevokeAPITokenRequest) Reset() {
 	*x = RevokeAPITokenRequest{}
-	mi := &file_admin_v1_access_proto_msgTypes[31]
+	mi := &file_admin_v1_access_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2060,7 +2245,7 @@ func (x *RevokeAPITokenRequest) String() string {
 func (*RevokeAPITokenRequest) ProtoMessage() {}
 
 func (x *RevokeAPITokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[31]
+	mi := &file_admin_v1_access_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2073,7 +2258,7 @@ func (x *RevokeAPITokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeAPITokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeAPITokenRequest) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{31}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RevokeAPITokenRequest) GetId() string {
@@ -2099,7 +2284,7 @@ type RevokeAPITokenResponse struct {
 
 func (x *RevokeAPITokenResponse) Reset() {
 	*x = RevokeAPITokenResponse{}
-	mi := &file_admin_v1_access_proto_msgTypes[32]
+	mi := &file_admin_v1_access_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2296,7 @@ func (x *RevokeAPITokenResponse) String() string {
 func (*RevokeAPITokenResponse) ProtoMessage() {}
 
 func (x *RevokeAPITokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_access_proto_msgTypes[32]
+	mi := &file_admin_v1_access_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2309,7 @@ func (x *RevokeAPITokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeAPITokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeAPITokenResponse) Descriptor() ([]byte, []int) {
-	return file_admin_v1_access_proto_rawDescGZIP(), []int{32}
+	return file_admin_v1_access_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RevokeAPITokenResponse) GetApiToken() *APIToken {
@@ -2138,7 +2323,7 @@ var File_admin_v1_access_proto protoreflect.FileDescriptor
 
 const file_admin_v1_access_proto_rawDesc = "" +
 	"\n" +
-	"\x15admin/v1/access.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaf\x03\n" +
+	"\x15admin/v1/access.proto\x12\x0fport67.admin.v1\x1a\x14admin/v1/event.proto\x1a\x1aadmin/v1/reservation.proto\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xed\x03\n" +
 	"\vAuditRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x14\n" +
@@ -2154,8 +2339,25 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	"\bprevious\x18\v \x01(\tR\bprevious\x12\x12\n" +
 	"\x04hash\x18\f \x01(\tR\x04hash\x12%\n" +
 	"\vdescription\x18\r \x01(\tH\x00R\vdescription\x88\x01\x01\x12\x18\n" +
-	"\achanges\x18\x0e \x03(\tR\achangesB\x0e\n" +
-	"\f_description\"\xf8\x01\n" +
+	"\achanges\x18\x0e \x03(\tR\achanges\x123\n" +
+	"\x04diff\x18\x0f \x01(\v2\x1a.port67.admin.v1.AuditDiffH\x01R\x04diff\x88\x01\x01B\x0e\n" +
+	"\f_descriptionB\a\n" +
+	"\x05_diff\"\xf5\x01\n" +
+	"\tAuditDiff\x126\n" +
+	"\aobjects\x18\x01 \x03(\v2\x1c.port67.admin.v1.AuditObjectR\aobjects\x12\x18\n" +
+	"\aomitted\x18\x02 \x01(\rR\aomitted\x12\x1e\n" +
+	"\n" +
+	"restricted\x18\x03 \x01(\bR\n" +
+	"restricted\x12\x1a\n" +
+	"\bwithheld\x18\x04 \x01(\bR\bwithheld\x12\x12\n" +
+	"\x04salt\x18\x05 \x01(\tR\x04salt\x12\x16\n" +
+	"\x06digest\x18\x06 \x01(\tR\x06digest\x12\x1a\n" +
+	"\bprevious\x18\a \x01(\tR\bprevious\x12\x12\n" +
+	"\x04hash\x18\b \x01(\tR\x04hash\"k\n" +
+	"\vAuditObject\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x124\n" +
+	"\x06fields\x18\x03 \x03(\v2\x1c.port67.admin.v1.FieldChangeR\x06fields\"\xf8\x01\n" +
 	"\x10ListAuditRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -2322,113 +2524,119 @@ func file_admin_v1_access_proto_rawDescGZIP() []byte {
 }
 
 var file_admin_v1_access_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admin_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_admin_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_admin_v1_access_proto_goTypes = []any{
 	(Role)(0),                       // 0: port67.admin.v1.Role
 	(*AuditRecord)(nil),             // 1: port67.admin.v1.AuditRecord
-	(*ListAuditRequest)(nil),        // 2: port67.admin.v1.ListAuditRequest
-	(*ListAuditResponse)(nil),       // 3: port67.admin.v1.ListAuditResponse
-	(*GetAuditRecordRequest)(nil),   // 4: port67.admin.v1.GetAuditRecordRequest
-	(*GetAuditRecordResponse)(nil),  // 5: port67.admin.v1.GetAuditRecordResponse
-	(*ExportAuditRequest)(nil),      // 6: port67.admin.v1.ExportAuditRequest
-	(*ExportAuditResponse)(nil),     // 7: port67.admin.v1.ExportAuditResponse
-	(*Account)(nil),                 // 8: port67.admin.v1.Account
-	(*LoginRequest)(nil),            // 9: port67.admin.v1.LoginRequest
-	(*CreateLoginLinkRequest)(nil),  // 10: port67.admin.v1.CreateLoginLinkRequest
-	(*CreateLoginLinkResponse)(nil), // 11: port67.admin.v1.CreateLoginLinkResponse
-	(*LoginResponse)(nil),           // 12: port67.admin.v1.LoginResponse
-	(*LogoutRequest)(nil),           // 13: port67.admin.v1.LogoutRequest
-	(*LogoutResponse)(nil),          // 14: port67.admin.v1.LogoutResponse
-	(*WhoAmIRequest)(nil),           // 15: port67.admin.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),          // 16: port67.admin.v1.WhoAmIResponse
-	(*ListAccountsRequest)(nil),     // 17: port67.admin.v1.ListAccountsRequest
-	(*ListAccountsResponse)(nil),    // 18: port67.admin.v1.ListAccountsResponse
-	(*CreateAccountRequest)(nil),    // 19: port67.admin.v1.CreateAccountRequest
-	(*CreateAccountResponse)(nil),   // 20: port67.admin.v1.CreateAccountResponse
-	(*UpdateAccountRequest)(nil),    // 21: port67.admin.v1.UpdateAccountRequest
-	(*UpdateAccountResponse)(nil),   // 22: port67.admin.v1.UpdateAccountResponse
-	(*DeleteAccountRequest)(nil),    // 23: port67.admin.v1.DeleteAccountRequest
-	(*DeleteAccountResponse)(nil),   // 24: port67.admin.v1.DeleteAccountResponse
-	(*SetPasswordRequest)(nil),      // 25: port67.admin.v1.SetPasswordRequest
-	(*SetPasswordResponse)(nil),     // 26: port67.admin.v1.SetPasswordResponse
-	(*APIToken)(nil),                // 27: port67.admin.v1.APIToken
-	(*CreateAPITokenRequest)(nil),   // 28: port67.admin.v1.CreateAPITokenRequest
-	(*CreateAPITokenResponse)(nil),  // 29: port67.admin.v1.CreateAPITokenResponse
-	(*ListAPITokensRequest)(nil),    // 30: port67.admin.v1.ListAPITokensRequest
-	(*ListAPITokensResponse)(nil),   // 31: port67.admin.v1.ListAPITokensResponse
-	(*RevokeAPITokenRequest)(nil),   // 32: port67.admin.v1.RevokeAPITokenRequest
-	(*RevokeAPITokenResponse)(nil),  // 33: port67.admin.v1.RevokeAPITokenResponse
-	(*timestamppb.Timestamp)(nil),   // 34: google.protobuf.Timestamp
-	(*ReservationEvent)(nil),        // 35: port67.admin.v1.ReservationEvent
-	(*fieldmaskpb.FieldMask)(nil),   // 36: google.protobuf.FieldMask
-	(*durationpb.Duration)(nil),     // 37: google.protobuf.Duration
+	(*AuditDiff)(nil),               // 2: port67.admin.v1.AuditDiff
+	(*AuditObject)(nil),             // 3: port67.admin.v1.AuditObject
+	(*ListAuditRequest)(nil),        // 4: port67.admin.v1.ListAuditRequest
+	(*ListAuditResponse)(nil),       // 5: port67.admin.v1.ListAuditResponse
+	(*GetAuditRecordRequest)(nil),   // 6: port67.admin.v1.GetAuditRecordRequest
+	(*GetAuditRecordResponse)(nil),  // 7: port67.admin.v1.GetAuditRecordResponse
+	(*ExportAuditRequest)(nil),      // 8: port67.admin.v1.ExportAuditRequest
+	(*ExportAuditResponse)(nil),     // 9: port67.admin.v1.ExportAuditResponse
+	(*Account)(nil),                 // 10: port67.admin.v1.Account
+	(*LoginRequest)(nil),            // 11: port67.admin.v1.LoginRequest
+	(*CreateLoginLinkRequest)(nil),  // 12: port67.admin.v1.CreateLoginLinkRequest
+	(*CreateLoginLinkResponse)(nil), // 13: port67.admin.v1.CreateLoginLinkResponse
+	(*LoginResponse)(nil),           // 14: port67.admin.v1.LoginResponse
+	(*LogoutRequest)(nil),           // 15: port67.admin.v1.LogoutRequest
+	(*LogoutResponse)(nil),          // 16: port67.admin.v1.LogoutResponse
+	(*WhoAmIRequest)(nil),           // 17: port67.admin.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),          // 18: port67.admin.v1.WhoAmIResponse
+	(*ListAccountsRequest)(nil),     // 19: port67.admin.v1.ListAccountsRequest
+	(*ListAccountsResponse)(nil),    // 20: port67.admin.v1.ListAccountsResponse
+	(*CreateAccountRequest)(nil),    // 21: port67.admin.v1.CreateAccountRequest
+	(*CreateAccountResponse)(nil),   // 22: port67.admin.v1.CreateAccountResponse
+	(*UpdateAccountRequest)(nil),    // 23: port67.admin.v1.UpdateAccountRequest
+	(*UpdateAccountResponse)(nil),   // 24: port67.admin.v1.UpdateAccountResponse
+	(*DeleteAccountRequest)(nil),    // 25: port67.admin.v1.DeleteAccountRequest
+	(*DeleteAccountResponse)(nil),   // 26: port67.admin.v1.DeleteAccountResponse
+	(*SetPasswordRequest)(nil),      // 27: port67.admin.v1.SetPasswordRequest
+	(*SetPasswordResponse)(nil),     // 28: port67.admin.v1.SetPasswordResponse
+	(*APIToken)(nil),                // 29: port67.admin.v1.APIToken
+	(*CreateAPITokenRequest)(nil),   // 30: port67.admin.v1.CreateAPITokenRequest
+	(*CreateAPITokenResponse)(nil),  // 31: port67.admin.v1.CreateAPITokenResponse
+	(*ListAPITokensRequest)(nil),    // 32: port67.admin.v1.ListAPITokensRequest
+	(*ListAPITokensResponse)(nil),   // 33: port67.admin.v1.ListAPITokensResponse
+	(*RevokeAPITokenRequest)(nil),   // 34: port67.admin.v1.RevokeAPITokenRequest
+	(*RevokeAPITokenResponse)(nil),  // 35: port67.admin.v1.RevokeAPITokenResponse
+	(*timestamppb.Timestamp)(nil),   // 36: google.protobuf.Timestamp
+	(*FieldChange)(nil),             // 37: port67.admin.v1.FieldChange
+	(*ReservationEvent)(nil),        // 38: port67.admin.v1.ReservationEvent
+	(*fieldmaskpb.FieldMask)(nil),   // 39: google.protobuf.FieldMask
+	(*durationpb.Duration)(nil),     // 40: google.protobuf.Duration
 }
 var file_admin_v1_access_proto_depIdxs = []int32{
-	34, // 0: port67.admin.v1.AuditRecord.time:type_name -> google.protobuf.Timestamp
+	36, // 0: port67.admin.v1.AuditRecord.time:type_name -> google.protobuf.Timestamp
 	0,  // 1: port67.admin.v1.AuditRecord.role:type_name -> port67.admin.v1.Role
-	34, // 2: port67.admin.v1.ListAuditRequest.since:type_name -> google.protobuf.Timestamp
-	34, // 3: port67.admin.v1.ListAuditRequest.until:type_name -> google.protobuf.Timestamp
-	1,  // 4: port67.admin.v1.ListAuditResponse.records:type_name -> port67.admin.v1.AuditRecord
-	1,  // 5: port67.admin.v1.GetAuditRecordResponse.record:type_name -> port67.admin.v1.AuditRecord
-	35, // 6: port67.admin.v1.GetAuditRecordResponse.reservations:type_name -> port67.admin.v1.ReservationEvent
-	1,  // 7: port67.admin.v1.ExportAuditResponse.record:type_name -> port67.admin.v1.AuditRecord
-	0,  // 8: port67.admin.v1.Account.role:type_name -> port67.admin.v1.Role
-	34, // 9: port67.admin.v1.CreateLoginLinkResponse.expire_time:type_name -> google.protobuf.Timestamp
-	34, // 10: port67.admin.v1.LoginResponse.expire_time:type_name -> google.protobuf.Timestamp
-	8,  // 11: port67.admin.v1.LoginResponse.account:type_name -> port67.admin.v1.Account
-	0,  // 12: port67.admin.v1.WhoAmIResponse.role:type_name -> port67.admin.v1.Role
-	34, // 13: port67.admin.v1.WhoAmIResponse.expire_time:type_name -> google.protobuf.Timestamp
-	8,  // 14: port67.admin.v1.ListAccountsResponse.accounts:type_name -> port67.admin.v1.Account
-	8,  // 15: port67.admin.v1.CreateAccountRequest.account:type_name -> port67.admin.v1.Account
-	8,  // 16: port67.admin.v1.CreateAccountResponse.account:type_name -> port67.admin.v1.Account
-	8,  // 17: port67.admin.v1.UpdateAccountRequest.account:type_name -> port67.admin.v1.Account
-	36, // 18: port67.admin.v1.UpdateAccountRequest.update_mask:type_name -> google.protobuf.FieldMask
-	8,  // 19: port67.admin.v1.UpdateAccountResponse.account:type_name -> port67.admin.v1.Account
-	8,  // 20: port67.admin.v1.DeleteAccountResponse.account:type_name -> port67.admin.v1.Account
-	8,  // 21: port67.admin.v1.SetPasswordResponse.account:type_name -> port67.admin.v1.Account
-	0,  // 22: port67.admin.v1.APIToken.role:type_name -> port67.admin.v1.Role
-	34, // 23: port67.admin.v1.APIToken.create_time:type_name -> google.protobuf.Timestamp
-	34, // 24: port67.admin.v1.APIToken.expire_time:type_name -> google.protobuf.Timestamp
-	0,  // 25: port67.admin.v1.CreateAPITokenRequest.role:type_name -> port67.admin.v1.Role
-	37, // 26: port67.admin.v1.CreateAPITokenRequest.valid_for:type_name -> google.protobuf.Duration
-	27, // 27: port67.admin.v1.CreateAPITokenResponse.api_token:type_name -> port67.admin.v1.APIToken
-	27, // 28: port67.admin.v1.ListAPITokensResponse.api_tokens:type_name -> port67.admin.v1.APIToken
-	27, // 29: port67.admin.v1.RevokeAPITokenResponse.api_token:type_name -> port67.admin.v1.APIToken
-	9,  // 30: port67.admin.v1.AccessService.Login:input_type -> port67.admin.v1.LoginRequest
-	10, // 31: port67.admin.v1.AccessService.CreateLoginLink:input_type -> port67.admin.v1.CreateLoginLinkRequest
-	13, // 32: port67.admin.v1.AccessService.Logout:input_type -> port67.admin.v1.LogoutRequest
-	15, // 33: port67.admin.v1.AccessService.WhoAmI:input_type -> port67.admin.v1.WhoAmIRequest
-	17, // 34: port67.admin.v1.AccessService.ListAccounts:input_type -> port67.admin.v1.ListAccountsRequest
-	19, // 35: port67.admin.v1.AccessService.CreateAccount:input_type -> port67.admin.v1.CreateAccountRequest
-	21, // 36: port67.admin.v1.AccessService.UpdateAccount:input_type -> port67.admin.v1.UpdateAccountRequest
-	23, // 37: port67.admin.v1.AccessService.DeleteAccount:input_type -> port67.admin.v1.DeleteAccountRequest
-	25, // 38: port67.admin.v1.AccessService.SetPassword:input_type -> port67.admin.v1.SetPasswordRequest
-	28, // 39: port67.admin.v1.AccessService.CreateAPIToken:input_type -> port67.admin.v1.CreateAPITokenRequest
-	30, // 40: port67.admin.v1.AccessService.ListAPITokens:input_type -> port67.admin.v1.ListAPITokensRequest
-	32, // 41: port67.admin.v1.AccessService.RevokeAPIToken:input_type -> port67.admin.v1.RevokeAPITokenRequest
-	2,  // 42: port67.admin.v1.AccessService.ListAudit:input_type -> port67.admin.v1.ListAuditRequest
-	4,  // 43: port67.admin.v1.AccessService.GetAuditRecord:input_type -> port67.admin.v1.GetAuditRecordRequest
-	6,  // 44: port67.admin.v1.AccessService.ExportAudit:input_type -> port67.admin.v1.ExportAuditRequest
-	12, // 45: port67.admin.v1.AccessService.Login:output_type -> port67.admin.v1.LoginResponse
-	11, // 46: port67.admin.v1.AccessService.CreateLoginLink:output_type -> port67.admin.v1.CreateLoginLinkResponse
-	14, // 47: port67.admin.v1.AccessService.Logout:output_type -> port67.admin.v1.LogoutResponse
-	16, // 48: port67.admin.v1.AccessService.WhoAmI:output_type -> port67.admin.v1.WhoAmIResponse
-	18, // 49: port67.admin.v1.AccessService.ListAccounts:output_type -> port67.admin.v1.ListAccountsResponse
-	20, // 50: port67.admin.v1.AccessService.CreateAccount:output_type -> port67.admin.v1.CreateAccountResponse
-	22, // 51: port67.admin.v1.AccessService.UpdateAccount:output_type -> port67.admin.v1.UpdateAccountResponse
-	24, // 52: port67.admin.v1.AccessService.DeleteAccount:output_type -> port67.admin.v1.DeleteAccountResponse
-	26, // 53: port67.admin.v1.AccessService.SetPassword:output_type -> port67.admin.v1.SetPasswordResponse
-	29, // 54: port67.admin.v1.AccessService.CreateAPIToken:output_type -> port67.admin.v1.CreateAPITokenResponse
-	31, // 55: port67.admin.v1.AccessService.ListAPITokens:output_type -> port67.admin.v1.ListAPITokensResponse
-	33, // 56: port67.admin.v1.AccessService.RevokeAPIToken:output_type -> port67.admin.v1.RevokeAPITokenResponse
-	3,  // 57: port67.admin.v1.AccessService.ListAudit:output_type -> port67.admin.v1.ListAuditResponse
-	5,  // 58: port67.admin.v1.AccessService.GetAuditRecord:output_type -> port67.admin.v1.GetAuditRecordResponse
-	7,  // 59: port67.admin.v1.AccessService.ExportAudit:output_type -> port67.admin.v1.ExportAuditResponse
-	45, // [45:60] is the sub-list for method output_type
-	30, // [30:45] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	2,  // 2: port67.admin.v1.AuditRecord.diff:type_name -> port67.admin.v1.AuditDiff
+	3,  // 3: port67.admin.v1.AuditDiff.objects:type_name -> port67.admin.v1.AuditObject
+	37, // 4: port67.admin.v1.AuditObject.fields:type_name -> port67.admin.v1.FieldChange
+	36, // 5: port67.admin.v1.ListAuditRequest.since:type_name -> google.protobuf.Timestamp
+	36, // 6: port67.admin.v1.ListAuditRequest.until:type_name -> google.protobuf.Timestamp
+	1,  // 7: port67.admin.v1.ListAuditResponse.records:type_name -> port67.admin.v1.AuditRecord
+	1,  // 8: port67.admin.v1.GetAuditRecordResponse.record:type_name -> port67.admin.v1.AuditRecord
+	38, // 9: port67.admin.v1.GetAuditRecordResponse.reservations:type_name -> port67.admin.v1.ReservationEvent
+	1,  // 10: port67.admin.v1.ExportAuditResponse.record:type_name -> port67.admin.v1.AuditRecord
+	0,  // 11: port67.admin.v1.Account.role:type_name -> port67.admin.v1.Role
+	36, // 12: port67.admin.v1.CreateLoginLinkResponse.expire_time:type_name -> google.protobuf.Timestamp
+	36, // 13: port67.admin.v1.LoginResponse.expire_time:type_name -> google.protobuf.Timestamp
+	10, // 14: port67.admin.v1.LoginResponse.account:type_name -> port67.admin.v1.Account
+	0,  // 15: port67.admin.v1.WhoAmIResponse.role:type_name -> port67.admin.v1.Role
+	36, // 16: port67.admin.v1.WhoAmIResponse.expire_time:type_name -> google.protobuf.Timestamp
+	10, // 17: port67.admin.v1.ListAccountsResponse.accounts:type_name -> port67.admin.v1.Account
+	10, // 18: port67.admin.v1.CreateAccountRequest.account:type_name -> port67.admin.v1.Account
+	10, // 19: port67.admin.v1.CreateAccountResponse.account:type_name -> port67.admin.v1.Account
+	10, // 20: port67.admin.v1.UpdateAccountRequest.account:type_name -> port67.admin.v1.Account
+	39, // 21: port67.admin.v1.UpdateAccountRequest.update_mask:type_name -> google.protobuf.FieldMask
+	10, // 22: port67.admin.v1.UpdateAccountResponse.account:type_name -> port67.admin.v1.Account
+	10, // 23: port67.admin.v1.DeleteAccountResponse.account:type_name -> port67.admin.v1.Account
+	10, // 24: port67.admin.v1.SetPasswordResponse.account:type_name -> port67.admin.v1.Account
+	0,  // 25: port67.admin.v1.APIToken.role:type_name -> port67.admin.v1.Role
+	36, // 26: port67.admin.v1.APIToken.create_time:type_name -> google.protobuf.Timestamp
+	36, // 27: port67.admin.v1.APIToken.expire_time:type_name -> google.protobuf.Timestamp
+	0,  // 28: port67.admin.v1.CreateAPITokenRequest.role:type_name -> port67.admin.v1.Role
+	40, // 29: port67.admin.v1.CreateAPITokenRequest.valid_for:type_name -> google.protobuf.Duration
+	29, // 30: port67.admin.v1.CreateAPITokenResponse.api_token:type_name -> port67.admin.v1.APIToken
+	29, // 31: port67.admin.v1.ListAPITokensResponse.api_tokens:type_name -> port67.admin.v1.APIToken
+	29, // 32: port67.admin.v1.RevokeAPITokenResponse.api_token:type_name -> port67.admin.v1.APIToken
+	11, // 33: port67.admin.v1.AccessService.Login:input_type -> port67.admin.v1.LoginRequest
+	12, // 34: port67.admin.v1.AccessService.CreateLoginLink:input_type -> port67.admin.v1.CreateLoginLinkRequest
+	15, // 35: port67.admin.v1.AccessService.Logout:input_type -> port67.admin.v1.LogoutRequest
+	17, // 36: port67.admin.v1.AccessService.WhoAmI:input_type -> port67.admin.v1.WhoAmIRequest
+	19, // 37: port67.admin.v1.AccessService.ListAccounts:input_type -> port67.admin.v1.ListAccountsRequest
+	21, // 38: port67.admin.v1.AccessService.CreateAccount:input_type -> port67.admin.v1.CreateAccountRequest
+	23, // 39: port67.admin.v1.AccessService.UpdateAccount:input_type -> port67.admin.v1.UpdateAccountRequest
+	25, // 40: port67.admin.v1.AccessService.DeleteAccount:input_type -> port67.admin.v1.DeleteAccountRequest
+	27, // 41: port67.admin.v1.AccessService.SetPassword:input_type -> port67.admin.v1.SetPasswordRequest
+	30, // 42: port67.admin.v1.AccessService.CreateAPIToken:input_type -> port67.admin.v1.CreateAPITokenRequest
+	32, // 43: port67.admin.v1.AccessService.ListAPITokens:input_type -> port67.admin.v1.ListAPITokensRequest
+	34, // 44: port67.admin.v1.AccessService.RevokeAPIToken:input_type -> port67.admin.v1.RevokeAPITokenRequest
+	4,  // 45: port67.admin.v1.AccessService.ListAudit:input_type -> port67.admin.v1.ListAuditRequest
+	6,  // 46: port67.admin.v1.AccessService.GetAuditRecord:input_type -> port67.admin.v1.GetAuditRecordRequest
+	8,  // 47: port67.admin.v1.AccessService.ExportAudit:input_type -> port67.admin.v1.ExportAuditRequest
+	14, // 48: port67.admin.v1.AccessService.Login:output_type -> port67.admin.v1.LoginResponse
+	13, // 49: port67.admin.v1.AccessService.CreateLoginLink:output_type -> port67.admin.v1.CreateLoginLinkResponse
+	16, // 50: port67.admin.v1.AccessService.Logout:output_type -> port67.admin.v1.LogoutResponse
+	18, // 51: port67.admin.v1.AccessService.WhoAmI:output_type -> port67.admin.v1.WhoAmIResponse
+	20, // 52: port67.admin.v1.AccessService.ListAccounts:output_type -> port67.admin.v1.ListAccountsResponse
+	22, // 53: port67.admin.v1.AccessService.CreateAccount:output_type -> port67.admin.v1.CreateAccountResponse
+	24, // 54: port67.admin.v1.AccessService.UpdateAccount:output_type -> port67.admin.v1.UpdateAccountResponse
+	26, // 55: port67.admin.v1.AccessService.DeleteAccount:output_type -> port67.admin.v1.DeleteAccountResponse
+	28, // 56: port67.admin.v1.AccessService.SetPassword:output_type -> port67.admin.v1.SetPasswordResponse
+	31, // 57: port67.admin.v1.AccessService.CreateAPIToken:output_type -> port67.admin.v1.CreateAPITokenResponse
+	33, // 58: port67.admin.v1.AccessService.ListAPITokens:output_type -> port67.admin.v1.ListAPITokensResponse
+	35, // 59: port67.admin.v1.AccessService.RevokeAPIToken:output_type -> port67.admin.v1.RevokeAPITokenResponse
+	5,  // 60: port67.admin.v1.AccessService.ListAudit:output_type -> port67.admin.v1.ListAuditResponse
+	7,  // 61: port67.admin.v1.AccessService.GetAuditRecord:output_type -> port67.admin.v1.GetAuditRecordResponse
+	9,  // 62: port67.admin.v1.AccessService.ExportAudit:output_type -> port67.admin.v1.ExportAuditResponse
+	48, // [48:63] is the sub-list for method output_type
+	33, // [33:48] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_access_proto_init() }
@@ -2437,15 +2645,16 @@ func file_admin_v1_access_proto_init() {
 		return
 	}
 	file_admin_v1_event_proto_init()
+	file_admin_v1_reservation_proto_init()
 	file_admin_v1_access_proto_msgTypes[0].OneofWrappers = []any{}
-	file_admin_v1_access_proto_msgTypes[20].OneofWrappers = []any{}
+	file_admin_v1_access_proto_msgTypes[22].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_access_proto_rawDesc), len(file_admin_v1_access_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   33,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

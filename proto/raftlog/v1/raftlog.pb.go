@@ -3195,16 +3195,18 @@ func (x *RevokeAPIToken) GetHash() []byte {
 }
 
 type Audited struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Author        []byte                 `protobuf:"bytes,1,opt,name=author,proto3" json:"author,omitempty"`
-	Role          uint32                 `protobuf:"varint,2,opt,name=role,proto3" json:"role,omitempty"`
-	Source        []byte                 `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
-	Method        []byte                 `protobuf:"bytes,4,opt,name=method,proto3" json:"method,omitempty"`
-	Subject       []byte                 `protobuf:"bytes,5,opt,name=subject,proto3" json:"subject,omitempty"`
-	Wall          int64                  `protobuf:"varint,6,opt,name=wall,proto3" json:"wall,omitempty"`
-	Command       *Command               `protobuf:"bytes,7,opt,name=command,proto3" json:"command,omitempty"` // any kind except Audited
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Author         []byte                 `protobuf:"bytes,1,opt,name=author,proto3" json:"author,omitempty"`
+	Role           uint32                 `protobuf:"varint,2,opt,name=role,proto3" json:"role,omitempty"`
+	Source         []byte                 `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"`
+	Method         []byte                 `protobuf:"bytes,4,opt,name=method,proto3" json:"method,omitempty"`
+	Subject        []byte                 `protobuf:"bytes,5,opt,name=subject,proto3" json:"subject,omitempty"`
+	Wall           int64                  `protobuf:"varint,6,opt,name=wall,proto3" json:"wall,omitempty"`
+	Command        *Command               `protobuf:"bytes,7,opt,name=command,proto3" json:"command,omitempty"`                                      // any kind except Audited
+	Diff           []byte                 `protobuf:"bytes,8,opt,name=diff,proto3" json:"diff,omitempty"`                                            // level 10
+	DiffRestricted bool                   `protobuf:"varint,9,opt,name=diff_restricted,json=diffRestricted,proto3" json:"diff_restricted,omitempty"` // level 10
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Audited) Reset() {
@@ -3284,6 +3286,20 @@ func (x *Audited) GetCommand() *Command {
 		return x.Command
 	}
 	return nil
+}
+
+func (x *Audited) GetDiff() []byte {
+	if x != nil {
+		return x.Diff
+	}
+	return nil
+}
+
+func (x *Audited) GetDiffRestricted() bool {
+	if x != nil {
+		return x.DiffRestricted
+	}
+	return false
 }
 
 // LeadZones and the next four commands manage names in zones on DNS servers. They require feature level 3.
@@ -5299,7 +5315,7 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\aexpires\x18\a \x01(\x03R\aexpires\x12\x1c\n" +
 	"\tauthority\x18\b \x01(\fR\tauthority\"$\n" +
 	"\x0eRevokeAPIToken\x12\x12\n" +
-	"\x04hash\x18\x01 \x01(\fR\x04hash\"\xc9\x01\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\"\x86\x02\n" +
 	"\aAudited\x12\x16\n" +
 	"\x06author\x18\x01 \x01(\fR\x06author\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\rR\x04role\x12\x16\n" +
@@ -5307,7 +5323,9 @@ const file_raftlog_v1_raftlog_proto_rawDesc = "" +
 	"\x06method\x18\x04 \x01(\fR\x06method\x12\x18\n" +
 	"\asubject\x18\x05 \x01(\fR\asubject\x12\x12\n" +
 	"\x04wall\x18\x06 \x01(\x03R\x04wall\x124\n" +
-	"\acommand\x18\a \x01(\v2\x1a.port67.raftlog.v1.CommandR\acommand\"\x1f\n" +
+	"\acommand\x18\a \x01(\v2\x1a.port67.raftlog.v1.CommandR\acommand\x12\x12\n" +
+	"\x04diff\x18\b \x01(\fR\x04diff\x12'\n" +
+	"\x0fdiff_restricted\x18\t \x01(\bR\x0ediffRestricted\"\x1f\n" +
 	"\tLeadZones\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\fR\x04node\"\x96\x01\n" +
 	"\vNoteRecords\x12\x12\n" +

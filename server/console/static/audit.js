@@ -21,12 +21,40 @@ export async function audit(place, _, parameters, left) {
   place.append(el("div.row", {}, save), answer);
 }
 
-const csv = () => Object.fromEntries(["number", "time", "author", "description", "outcome", "method", "subject", "source"].map((name) => [name, (r) => r[name]]));
+const csv = () => ({
+  ...Object.fromEntries(["number", "time", "author", "description", "outcome", "method", "subject", "source"].map((name) => [name, (r) => r[name]])),
+  values: (r) => linesOf(r.diff).join("\n"),
+});
+
+/**
+ * linesOf describes the old and new values of a record, with one line per value.
+ * @type {(diff?: Record<string, any>) => string[]}
+ */
+function linesOf(diff) {
+  if (!diff) return [];
+  if (diff.withheld) return ["Only administrators can read the old and new values."];
+  const lines = diff.objects.flatMap(({ name, kind, fields }) => (kind === "changed"
+    ? fields.map((f) => `${name}: ${f.field} from ${f.before || "none"} to ${f.after || "none"}`)
+    : [`${name} ${kind}`, ...fields.map((f) => `${name}: ${f.field} ${kind === "added" ? "is " + f.after : "was " + f.before}`)]));
+  return diff.omitted ? [...lines, `The record is cut here: it omits ${many(diff.omitted, "object")}.`] : lines;
+}
+
+const openLines = 3; // lines of values that a row shows without a click
+
+/**
+ * valuesOf shows the old and new values of a record. A long list is collapsed.
+ * @type {(diff?: Record<string, any>) => HTMLElement | HTMLElement[]}
+ */
+function valuesOf(diff) {
+  const lines = linesOf(diff).map((line) => el("div.faint", {}, line));
+  return lines.length > openLines ? el("details", {}, el("summary", {}, "Old and new values"), lines) : lines;
+}
 
 function recordsOf({ items, rest }) {
   return dense(table("Audit records, newest first", ["#-Number", "Time", "User", "Change", "Outcome", "=Method", "=From"], items, "No matching records.",
     { rest, csv, noun: "record", filter: false, cellsOf: (r) => [
-      r.number, el("span.tight", { "data-sort": r.number }, when(r.time)), el("span.tight", { title: `${r.author}, ${word(r.role, "ROLE_")}` }, person(r.author)?.textContent), el("span.lines", {}, r.description),
+      r.number, el("span.tight", { "data-sort": r.number }, when(r.time)), el("span.tight", { title: `${r.author}, ${word(r.role, "ROLE_")}` }, person(r.author)?.textContent),
+      [el("span.lines", {}, r.description), valuesOf(r.diff)],
       el("span", { class: { granted: "good", begun: "faint" }[r.outcome] ?? "bad" }, r.outcome.replaceAll("_", " ")),
       el("span.faint", {}, r.method), r.source,
     ] }));

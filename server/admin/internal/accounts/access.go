@@ -428,7 +428,7 @@ func (s *Service) SetPassword(ctx context.Context, req *adminv1.SetPasswordReque
 	if name == "" {
 		name = c.Account
 	}
-	free := c.Role == access.Administrator && len(c.Subnets) == 0
+	free := managesAccounts(ctx)
 	if !free && name != c.Account {
 		return nil, api.ErrDenied("password of %s: %s may only set its own password", name, c.Name)
 	}

@@ -20,14 +20,18 @@ import (
 	"port67/storage/history"
 )
 
-// recordOf converts a record for the API.
-func recordOf(r *access.Record) *adminv1.AuditRecord {
+// recordOf converts a record for the caller.
+func recordOf(ctx context.Context, r *access.Record) *adminv1.AuditRecord {
 	return &adminv1.AuditRecord{
 		Number: r.Number, Time: timestamppb.New(time.Unix(r.Wall, 0)), Clock: int64(r.At), Author: r.Author,
 		Role: adminv1.Role(r.Role), Source: r.Source, Method: r.Method, Subject: r.Subject, Outcome: r.Outcome,
 		Revision: r.Revision, Previous: hex.EncodeToString(r.Previous[:]), Hash: hex.EncodeToString(r.Hash[:]),
+		Diff: diffOf(ctx, r),
 	}
 }
+
+// pageDiffsMax is the size of the stored values, in bytes, after which a page ends early.
+const pageDiffsMax = 4 << 20
 
 // ListAudit returns a page of audit records, newest first.
 func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
@@ -50,9 +54,10 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 	if err := s.Read(ctx, req.GetStale(), func(v storage.View) { trail = v.Trail() }); err != nil {
 		return nil, err
 	}
-	resp, describe := &adminv1.ListAuditResponse{}, s.describer()
+	resp, describe := &adminv1.ListAuditResponse{}, s.describer(ctx)
 	records, search := trail.Records(), api.SearchFor(req.GetSearch())
 	lastmessage.AddSenders(ctx, s.Backend, &search)
+	diffsLen := 0
 	ended := map[access.Origin]int{} // The record of an action's end takes the place of its first record.
 	for i := len(records) - 1; i >= 0; i-- {
 		r := &records[i]
@@ -65,10 +70,12 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 		if r.Number >= before || !wanted(req, &search, r, describe) {
 			continue
 		}
-		if len(resp.Records) == size {
-			resp.NextPageToken = api.EncodePage(strconv.FormatUint(resp.Records[size-1].GetNumber(), 10))
+		if len(resp.Records) == size || diffsLen > pageDiffsMax {
+			last := resp.Records[len(resp.Records)-1]
+			resp.NextPageToken = api.EncodePage(strconv.FormatUint(last.GetNumber(), 10))
 			break
 		}
+		diffsLen += len(r.Diff.Text)
 		resp.Records = append(resp.Records, describe(r))
 	}
 	return resp, nil
@@ -92,7 +99,7 @@ func (s *Service) GetAuditRecord(ctx context.Context, req *adminv1.GetAuditRecor
 			"not found: dhcpctl audit list shows the available records")
 	}
 	r := &records[i]
-	resp := &adminv1.GetAuditRecordResponse{Record: s.describer()(r)}
+	resp := &adminv1.GetAuditRecordResponse{Record: s.describer(ctx)(r)}
 	if r.Outcome != storage.Granted.String() || !strings.HasPrefix(r.Method, "ReservationService/") {
 		return resp, nil
 	}
@@ -131,9 +138,10 @@ func wanted(req *adminv1.ListAuditRequest, search *api.Search, r *access.Record,
 	if search.In(r.Author, r.Source, r.Method, r.Subject, r.Outcome) {
 		return true
 	}
-	description := describe(r).GetDescription()
+	described := describe(r)
+	description := described.GetDescription()
 	separates := func(c rune) bool { return strings.ContainsRune(" ,;()", c) }
-	return search.In(description) ||
+	return search.In(description) || search.In(textsOf(described.GetDiff())...) ||
 		search.HasSenders() && search.In(strings.FieldsFunc(r.Subject+" "+description, separates)...)
 }
 
@@ -155,7 +163,8 @@ func (s *Service) ExportAudit(req *adminv1.ExportAuditRequest,
 		if records[i].Number <= req.GetAfter() {
 			continue
 		}
-		if err := stream.Send(&adminv1.ExportAuditResponse{Record: recordOf(&records[i])}); err != nil {
+		record := recordOf(stream.Context(), &records[i])
+		if err := stream.Send(&adminv1.ExportAuditResponse{Record: record}); err != nil {
 			return err
 		}
 	}

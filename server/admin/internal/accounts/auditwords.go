@@ -2,12 +2,15 @@ package accounts
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
 
+	"port67/internal/storage/auditdiff"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -131,19 +134,43 @@ type revisionChanges struct {
 
 // describer returns a function that converts audit records for the API during one call, with their
 // descriptions.
-func (s *Service) describer() func(*access.Record) *adminv1.AuditRecord {
+func (s *Service) describer(ctx context.Context) func(*access.Record) *adminv1.AuditRecord {
 	var history []storage.Revision
 	s.Cluster.Read(func(v storage.View) { history = v.History() })
 	deadline := time.Now().Add(compareTime)
 	return func(r *access.Record) *adminv1.AuditRecord {
-		out := recordOf(r)
+		out := recordOf(ctx, r)
 		if r.Subject == api.SubjectConfig && r.Outcome == storage.Granted.String() {
 			out.Changes = s.changes.of(r.Revision, history, deadline)
+			if len(out.GetChanges()) == 0 {
+				out.Changes = storedChanges(r.Diff.Decode())
+			}
 		}
-		out.Description = new(auditWords(r, out.GetChanges()))
+		words := auditWords(r, out.GetChanges())
+		if r.Method == "AccessService/UpdateAccount" {
+			for _, o := range readable(ctx, r).Objects {
+				words += ": " + o.FieldWords()
+			}
+		}
+		out.Description = &words
 		return out
 	}
 }
+
+// storedChanges lists the changes of a revision that cannot be compared any more.
+func storedChanges(d auditdiff.Diff) (words []string) {
+	const named = 10
+	for _, o := range d.Objects[:min(len(d.Objects), named)] {
+		words = append(words, o.Words())
+	}
+	if rest := len(d.Objects) - len(words) + d.Omitted; rest > 0 {
+		words = append(words, fmt.Sprintf("%d more", rest))
+	}
+	return words
+}
+
+// urlPath matches a URL up to its host, and then its path, which is the secret of a chat. It is read-only.
+var urlPath = regexp.MustCompile(`(://[^/?\s]+)[/?][^\s"]+`)
 
 // of lists the changes of a revision. It returns nil if the revision is no longer stored or is too large, or
 // if the deadline has passed.
@@ -163,6 +190,11 @@ func (c *revisionChanges) of(revision uint64, history []storage.Revision, deadli
 		configs.DescribeChanges([]*adminv1.Revision{r}, history)
 	}
 	words := r.GetChanges()
+	for i := range words {
+		if strings.HasPrefix(words[i], "url of event receiver ") {
+			words[i] = urlPath.ReplaceAllString(words[i], "$1/…")
+		}
+	}
 	if rest := int(r.GetChangeCount()) - len(r.GetChanges()); rest > 0 {
 		words = append(words, fmt.Sprintf("%d more", rest))
 	}

@@ -75,9 +75,10 @@ func (b Backend) Barrier(ctx context.Context) error {
 
 // Propose submits a command to the cluster. A refusal is returned as an error that names subject.
 func (b Backend) Propose(ctx context.Context, subject string, c storage.Command) (storage.Result, error) {
+	recorded := b.Cluster.audited(ctx, subject, c)
 	ctx, cancel := context.WithTimeout(ctx, timeoutOf(c))
 	defer cancel()
-	r, err := b.Cluster.Propose(ctx, audited(ctx, subject, c))
+	r, err := b.Cluster.Propose(ctx, recorded)
 	if err != nil {
 		return r, err
 	}

@@ -14,6 +14,8 @@ import (
 // slowCluster needs 20 s to prepare a command. Like a real node, it proposes nothing after the deadline.
 type slowCluster struct{ Cluster }
 
+func (slowCluster) Read(func(storage.View)) {}
+
 func (slowCluster) Propose(ctx context.Context, _ storage.Command) (storage.Result, error) {
 	if end, ok := ctx.Deadline(); ok && time.Until(end) < 20*time.Second {
 		return storage.Result{}, storage.ErrNoLeader

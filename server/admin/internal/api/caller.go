@@ -6,7 +6,9 @@ import (
 	"net/netip"
 	"time"
 
+	"port67/internal/feature"
 	"port67/internal/prose"
+	"port67/server/admin/internal/auditvalues"
 	"port67/storage"
 	"port67/storage/access"
 )
@@ -19,8 +21,8 @@ const SubjectConfig = "config"
 // must use Act.
 type AuditedCluster struct{ Cluster }
 
-// audited wraps c with the caller's identity for the audit trail.
-func audited(ctx context.Context, subject string, c storage.Command) storage.Command {
+// audited wraps c with the caller's identity and with the old and new values, for the audit trail.
+func (r AuditedCluster) audited(ctx context.Context, subject string, c storage.Command) storage.Command {
 	caller := CallerOf(ctx)
 	switch c := c.(type) {
 	case storage.Audited, storage.TakeLease: // ImportLeases writes one record for all its leases.
@@ -34,7 +36,11 @@ func audited(ctx context.Context, subject string, c storage.Command) storage.Com
 			return c
 		}
 	}
-	return storage.Audited{Command: c, Origin: caller.Origin(subject)}
+	record := storage.Audited{Command: c, Origin: caller.Origin(subject)}
+	if r.Level() >= feature.AuditDiffs {
+		record.Diff = auditvalues.Of(r.Read, c)
+	}
+	return record
 }
 
 // Origin returns the origin of a change that c makes now.
@@ -50,7 +56,7 @@ func (c Caller) Origin(subject string) access.Origin {
 
 // Propose implements Cluster.
 func (r AuditedCluster) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
-	c = audited(ctx, "", c)
+	c = r.audited(ctx, "", c)
 	result, err := r.Cluster.Propose(ctx, c)
 	if _, is := c.(storage.Audited); is && err == nil {
 		NeedsNoRecord(ctx)
@@ -62,7 +68,7 @@ func (r AuditedCluster) Propose(ctx context.Context, c storage.Command) (storage
 // feature.Conclusions, without a quorum, or if the result is unknown, only the first record is written.
 // f does not run unless that record is committed within ChangeTime.
 func (r AuditedCluster) Act(ctx context.Context, subject string, f func() error) error {
-	record, _ := audited(ctx, subject, storage.Tick{}).(storage.Audited)
+	record, _ := r.audited(ctx, subject, storage.Tick{}).(storage.Audited)
 	beginning, cancel := context.WithTimeout(ctx, ChangeTime)
 	defer cancel()
 	if _, err := r.Propose(beginning, record); err != nil {
@@ -70,6 +76,9 @@ func (r AuditedCluster) Act(ctx context.Context, subject string, f func() error)
 	}
 	err := f()
 	record.Command = storage.Conclude{Failed: err != nil}
+	if r.Level() >= feature.AuditDiffs {
+		record.Diff = takeNotedDiff(ctx)
+	}
 	if _, beyond := storage.Beyond(record, r.Level()); !beyond && !errors.Is(err, storage.ErrUnknown) {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), BarrierTime)
 		defer cancel()

@@ -3,6 +3,8 @@ package api
 import (
 	"context"
 	"sync/atomic"
+
+	"port67/internal/storage/auditdiff"
 )
 
 // Receipt collects what a call has done about its audit record. If a call that may change something has done
@@ -10,6 +12,7 @@ import (
 type Receipt struct {
 	settled atomic.Bool
 	subject atomic.Value // of string
+	diff    atomic.Pointer[auditdiff.Diff]
 }
 
 type receiptKey struct{}
@@ -25,6 +28,23 @@ func NeedsNoRecord(ctx context.Context) {
 	if r, ok := ctx.Value(receiptKey{}).(*Receipt); ok {
 		r.settled.Store(true)
 	}
+}
+
+// NoteDiff gives the old and new values to the record with which AuditedCluster.Act ends the current action.
+func NoteDiff(ctx context.Context, d *auditdiff.Diff) {
+	if r, ok := ctx.Value(receiptKey{}).(*Receipt); ok {
+		r.diff.Store(d)
+	}
+}
+
+// takeNotedDiff returns and forgets the values of NoteDiff.
+func takeNotedDiff(ctx context.Context) (stored auditdiff.Stored) {
+	if r, ok := ctx.Value(receiptKey{}).(*Receipt); ok {
+		if d := r.diff.Swap(nil); d != nil {
+			stored.Text = d.Encode()
+		}
+	}
+	return stored
 }
 
 // Owed reports whether the call still needs a record, and returns the subject that it gave to NoteChange.

@@ -7,9 +7,11 @@ import (
 	"slices"
 
 	"port67/internal/prose"
+	"port67/internal/storage/auditdiff"
 	"port67/internal/storage/consent"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/auditvalues"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -95,7 +97,15 @@ func (s *Service) freeDeclined(ctx context.Context, leases []lease.Lease, valida
 	if err == nil && !validateOnly {
 		err = s.Cluster.Act(ctx, subject, func() (err error) {
 			leases, err = consent.DeleteUnbound(ctx, all, leases, api.AuthorOf(ctx))
-			return err
+			if err != nil {
+				return err
+			}
+			var diff auditdiff.Diff
+			for i := range leases {
+				auditvalues.DeletedLease(&diff, &leases[i], s.Clock())
+			}
+			api.NoteDiff(ctx, &diff)
+			return nil
 		})
 	}
 	if err := all.Outcome(storage.Result{}, err, "may still give an address to its old client"); err != nil {

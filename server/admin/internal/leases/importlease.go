@@ -7,8 +7,10 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/storage/auditdiff"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/auditvalues"
 	"port67/server/hostname"
 	"port67/storage"
 	"port67/storage/configfile"
@@ -41,9 +43,14 @@ func (s *Service) ImportLeases(ctx context.Context, req *adminv1.ImportLeasesReq
 	defer cancel()
 	err := s.Cluster.Act(ctx, fmt.Sprintf("%d leases", len(commands)), func() error {
 		results, err := s.proposeAll(ctx, commands)
+		var diff auditdiff.Diff
 		for i := range results {
 			resp.Results[i] = importedResult(&commands[i], results[i])
+			if results[i].Refusal == storage.Granted {
+				auditvalues.ImportedLease(&diff, &commands[i])
+			}
 		}
+		api.NoteDiff(ctx, &diff)
 		return err
 	})
 	if err != nil {

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"port67/internal/storage/auditdiff"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/auditvalues"
 	"port67/server/admin/internal/problems"
 	"port67/storage"
 	"port67/storage/membership"
@@ -112,8 +114,17 @@ func (s *Service) drain(ctx context.Context, name string, drained, validateOnly 
 	if drained {
 		what, refusal = "drain", handoverRefusal
 	}
-	n, err := s.change(ctx, name, what, validateOnly, refusal,
-		func(ctx context.Context, id storage.NodeID) error { return s.Members.Drain(ctx, id, drained) })
+	set := func(ctx context.Context, id storage.NodeID) error {
+		before, _ := s.node(string(id))
+		if err := s.Members.Drain(ctx, id, drained); err != nil {
+			return err
+		}
+		var diff auditdiff.Diff
+		auditvalues.Switch(&diff, "node "+before.GetName(), "drained", before.GetDrained(), drained)
+		api.NoteDiff(ctx, &diff)
+		return nil
+	}
+	n, err := s.change(ctx, name, what, validateOnly, refusal, set)
 	if err != nil || validateOnly {
 		return n, err
 	}

@@ -137,7 +137,7 @@ func (s *Service) changeRecords(ctx context.Context, changes []storage.Reservati
 		if planned, problems = planChanges(s.Backend, changes, problemsMax); len(problems) > 0 {
 			return nil, problems, nil
 		}
-		subject := withComment(recordsSubject(book, changes), comment)
+		subject := withComment(recordsSubject(s.conf(), book, changes), comment)
 		if _, err := s.Submit(ctx, subject, storage.ChangeReservations{Changes: changes}, true); err != nil {
 			return nil, nil, err
 		}
@@ -175,7 +175,7 @@ func (s *Service) changeRecords(ctx context.Context, changes []storage.Reservati
 func (s *Service) commitRecords(ctx context.Context, book *reservation.Book,
 	changes []storage.ReservationChange, comment string,
 ) ([]storage.ReservationResult, error) {
-	subject := withComment(recordsSubject(book, changes), comment)
+	subject := withComment(recordsSubject(s.conf(), book, changes), comment)
 	if err := mayChange(ctx, book, changes); err != nil {
 		return nil, err
 	}

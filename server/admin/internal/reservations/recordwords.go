@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/internal/auditvalues"
 	"port67/server/reservationapi"
 	"port67/storage"
+	"port67/storage/config"
 	"port67/storage/history"
 	"port67/storage/reservation"
 )
@@ -23,9 +25,9 @@ const (
 // recordsSubject returns the audit subject for changes to records, such as "reservation 10.67.0.100 for
 // printer-3" or "9 reservations: 8 new (printer-1, printer-2, printer-3 and 5 more), 1 deleted (fax)". The
 // console's history also shows the subject. GetAuditRecord returns the reservations that it does not name.
-func recordsSubject(book *reservation.Book, changes []storage.ReservationChange) string {
+func recordsSubject(conf *config.Config, book *reservation.Book, changes []storage.ReservationChange) string {
 	if len(changes) == 1 {
-		return recordSubject(book, &changes[0])
+		return recordSubject(conf, book, &changes[0])
 	}
 	var kinds [3][]*storage.ReservationChange
 	several := 0
@@ -79,7 +81,7 @@ func shortened(name string) string {
 }
 
 // recordSubject names the record that a change affects, and the fields that change.
-func recordSubject(book *reservation.Book, c *storage.ReservationChange) string {
+func recordSubject(conf *config.Config, book *reservation.Book, c *storage.ReservationChange) string {
 	before, had := book.Get(c.Record.Number)
 	r := &c.Record
 	if had {
@@ -94,7 +96,31 @@ func recordSubject(book *reservation.Book, c *storage.ReservationChange) string 
 		return words
 	}
 	changes := differing(reservationapi.Message(r), reservationapi.Message(&c.Record))
+	stored := []storage.ReservationChange{*c}
+	keepOptions(book, stored)
+	for _, f := range auditvalues.Settings(conf, r, &stored[0].Record) {
+		changes = append(changes, instead(f.Name, f.Before, f.After))
+	}
+	if len(changes) == 0 && r.Subnet != c.Record.Subnet {
+		changes = append(changes, instead("subnet", r.Subnet.String(), c.Record.Subnet.String()))
+	}
+	if len(changes) == 0 && r.Source != c.Record.Source {
+		changes = append(changes, instead("source", r.Source, c.Record.Source))
+	}
 	return words + ": " + cmp.Or(strings.Join(changes, ", "), "as it was")
+}
+
+// instead describes the change of a field.
+func instead(field, was, is string) string {
+	return fmt.Sprintf("%s %s instead of %s", field, cmp.Or(is, "none"), cmp.Or(was, "none"))
+}
+
+// conf returns the configuration in force, or nil if there is none.
+func (s *Service) conf() *config.Config {
+	if compiled, _ := s.inForce(); compiled != nil {
+		return compiled.Config
+	}
+	return nil
 }
 
 // clientWords returns the client identifiers of a reservation as text.
@@ -124,7 +150,7 @@ func differing(was, is *adminv1.Reservation) (out []string) {
 			return strings.Join(f.Values(r), " ")
 		}
 		if was, is := words(was), words(is); was != is {
-			out = append(out, fmt.Sprintf("%s %s instead of %s", name, cmp.Or(is, "none"), cmp.Or(was, "none")))
+			out = append(out, instead(name, was, is))
 		}
 	}
 	return out

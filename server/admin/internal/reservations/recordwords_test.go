@@ -8,6 +8,7 @@ import (
 
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/config"
 	"port67/storage/reservation"
 )
 
@@ -24,6 +25,8 @@ func TestRecordsSubject(t *testing.T) {
 	chosen.Number, chosen.Address = 0, netip.Addr{}
 	renamed.Hostname, renamed.Note = "printer-4", "second floor"
 	moved.Address = netip.MustParseAddr("10.67.0.101")
+	routed := printer
+	routed.Options = [][]byte{{0, 3, 0, 10, 67, 0, 254}}
 	for want, changes := range map[string][]storage.ReservationChange{
 		"reservation 10.67.0.100 for 02:67:00:00:00:01":    {{Record: unnamed}},
 		"reservation in 10.67.0.0/16 for printer-3":        {{Record: chosen, Choose: true}},
@@ -32,13 +35,14 @@ func TestRecordsSubject(t *testing.T) {
 		"reservation 10.67.0.100 for printer-3: hostname printer-4 instead of printer-3, " +
 			"note second floor instead of none": {{Record: renamed}},
 		"reservation 10.67.0.100 for printer-3: address 10.67.0.101 instead of 10.67.0.100": {{Record: moved}},
+		"reservation 10.67.0.100 for printer-3: option routers 10.67.0.254 instead of none": {{Record: routed}},
 		"3 reservations: 2 new (02:67:00:00:00:01, printer-3), 1 deleted (printer-3)": {
 			{Record: unnamed}, {Record: chosen, Choose: true}, {Record: reservation.Record{Number: 7}, Delete: true},
 		},
 		"8 reservations: 8 new (printer-3, printer-3, printer-3, printer-3, printer-3, printer-3 and 2 more)": slices.Repeat(
 			[]storage.ReservationChange{{Record: chosen}}, 8),
 	} {
-		if got := recordsSubject(book, changes); got != want {
+		if got := recordsSubject(new(config.Config), book, changes); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -58,7 +62,7 @@ func TestRecordsSubject_Bounded(t *testing.T) {
 	}
 	var trail access.Trail
 	for n := 2; n <= len(changes); n *= 10 {
-		said := recordsSubject(book, changes[:n])
+		said := recordsSubject(new(config.Config), book, changes[:n])
 		trail.Add(access.Record{Origin: access.Origin{Subject: said}})
 		if kept := trail.Last().Subject; kept != said || !strings.HasSuffix(kept, ")") {
 			t.Errorf("of %q the trail keeps %q", said, kept)

@@ -1,0 +1,100 @@
+package auditvalues
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"port67/internal/storage/auditdiff"
+	"port67/server/reservationapi"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/reservation"
+)
+
+// addRecords adds the changes of reservations outside the configuration. It only counts those that do not fit
+// into d, so the cost does not grow with the size of an import.
+func addRecords(d *auditdiff.Diff, conf *config.Config, book *reservation.Book,
+	changes []storage.ReservationChange,
+) {
+	for i := range changes {
+		if d.Full() {
+			d.Omitted += len(changes) - i
+			return
+		}
+		c := &changes[i]
+		old, had := book.Get(c.Record.Number)
+		next, named := &c.Record, &c.Record
+		if c.Delete {
+			next = new(reservation.Record)
+		}
+		if had {
+			named = &old
+		}
+		fields := slices.Concat(differing(recordValues(&old), recordValues(next)), Settings(conf, &old, next))
+		if c.Choose && !c.Delete && !next.Address.IsValid() {
+			fields = withChosen(fields)
+		}
+		if len(fields) > 0 {
+			d.Add(auditdiff.Object{Name: recordName(named), Kind: kindOf(had, !c.Delete), Fields: fields})
+		}
+	}
+}
+
+// withChosen returns fields with an address that Apply fills in.
+func withChosen(fields []auditdiff.Field) []auditdiff.Field {
+	if len(fields) == 0 || fields[0].Name != string(reservation.FieldAddress) {
+		fields = slices.Insert(fields, 0, auditdiff.Field{Name: string(reservation.FieldAddress)})
+	}
+	fields[0].Chosen = true
+	return fields
+}
+
+func recordName(r *reservation.Record) string {
+	if r.Address.IsValid() {
+		return "reservation " + r.Address.String()
+	}
+	return strings.TrimSuffix("reservation in "+r.Subnet.String()+" for "+cmp.Or(r.Hostname, r.Name), " for ")
+}
+
+// recordValues returns the fields of r that a spreadsheet has, with the address first, and the owner of r.
+func recordValues(r *reservation.Record) (values []value) {
+	m := reservationapi.Message(r)
+	for _, f := range reservationapi.Columns() {
+		list := slices.Clone(f.Values(m))
+		for i, one := range list {
+			if f.Kind == reservationapi.Labels && strings.ContainsAny(one, `,"`) { // One label must not read as two.
+				list[i] = strconv.Quote(one)
+			}
+		}
+		values = append(values, value{name: f.Name, text: strings.Join(list, ", ")})
+	}
+	managed := ""
+	if len(r.Extras) > 0 && r.Source == "" {
+		managed = "yes"
+	}
+	return append(values, value{name: "source", text: r.Source}, value{name: "managed", text: managed})
+}
+
+// Settings returns the options and the other settings that differ between two records, in the words of the
+// configuration conf.
+func Settings(conf *config.Config, before, after *reservation.Record) []auditdiff.Field {
+	if conf == nil || len(before.Options)+len(before.Extras)+len(after.Options)+len(after.Extras) == 0 {
+		return nil
+	}
+	alone := func(r *reservation.Record) *config.Config {
+		settings := reservation.Record{Subnet: r.Subnet, Options: r.Options, Extras: r.Extras}
+		settings.DUID = [][]byte{{0}} // Reservations are compared if they have the same client.
+		return &config.Config{
+			OptionDefinitions: conf.OptionDefinitions,
+			OptionSpaces:      conf.OptionSpaces,
+			Reservations:      []config.Reservation{*config.FromRecord(&settings)},
+		}
+	}
+	var fields []auditdiff.Field
+	for _, o := range configObjects(alone(before), alone(after)) {
+		fields = append(fields, o.Fields...)
+	}
+	return fields
+}
