@@ -57,12 +57,12 @@ func (t *tool) auditList() *cobra.Command {
 			return t.show(all, func(wide bool) error {
 				table := columns{names: []string{
 					"NUMBER", "TIME", "USER", "+ROLE", "FROM", "METHOD", "SUBJECT", "OUTCOME", "+REVISION",
-					"+VALUES", "+CHANGE",
+					"+CHANGE", "+VALUES",
 				}}
 				for _, r := range all.GetRecords() {
 					table.add(r.GetNumber(), clock(r.GetTime()), orNone(r.GetAuthor()), roleWord(r.GetRole()), r.GetSource(),
 						r.GetMethod(), auditSubject(r), r.GetOutcome(), r.GetRevision(),
-						valueWords(r.GetDiff()), orNone(r.GetDescription()))
+						orNone(r.GetDescription()), valueWords(r.GetDiff()))
 				}
 				return table.print(t.out, wide)
 			})
