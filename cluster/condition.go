@@ -49,9 +49,12 @@ func (l *leadership) conditionOf(id storage.NodeID) condition.Member {
 }
 
 // stillAbsent reports whether this leader has replaced the member because of its absence, and has had no
-// contact with it since. A new leader assumes for a moment that all other members run.
+// contact with it since. A new leader assumes for a moment that all other members run. An absence long before
+// the election does not count, because the election may have waited for the end of a partition.
 func (l *leadership) stillAbsent(id storage.NodeID) bool {
-	return id == l.absence.Absence().Leader && l.health.Peer(id).LastContact.Before(l.leader.current().since)
+	found, elected := l.absence.Absence(), l.leader.current().since
+	recent := elected.Sub(found.Since) < l.timing.ContactTimeout
+	return id == found.Leader && recent && l.health.Peer(id).LastContact.Before(elected)
 }
 
 // deaf reports whether a member does not acknowledge the leader's entries. A leader knows that from its own

@@ -221,7 +221,7 @@ func (n *Node) facts() mesh.Local {
 	l := mesh.Local{Nodes: n.members.All(), Writing: n.data.store.Stuck(), Standing: n.taker.Standing()}
 	l.Leader, l.Term, l.Busy = n.Leader(), n.raft.CurrentTerm(), n.peers.busy()
 	l.Absence = n.leadership.absence.Absence()
-	if l.Absence.Ended {
+	if l.Absence.Ended && l.Absence.Term == l.Term {
 		end := n.raft.end()
 		l.Log = leading.LogEnd{Term: end.Term, Index: end.Index}
 	}

@@ -21,6 +21,7 @@ import (
 type record struct {
 	in       Datagram
 	began    time.Time
+	roles    roles // at that time
 	exchange answering.Exchange
 	turn     turn.Verdict      // of the first decision
 	lone     lonePeers         // if the node had no quorum at the first decision

@@ -32,6 +32,7 @@ func (s *Server) begin(r *record, in *Datagram) {
 	r.in = *in
 	r.began = s.clock.Now()
 	s.observeDelay(&r.in, r.began)
+	r.roles = s.roles(r.began)
 }
 
 // outdated returns the outcome of a message that needs no decision any more, or 0.
@@ -120,7 +121,8 @@ func (s *Server) awaitTurn(ctx context.Context, r *record, p answering.Path) out
 	if !s.peers.AwaitRest(ctx, r.exchange, r.in.Heard, p, r.turn.Ahead, r.in.stoodBy) {
 		return 0
 	}
-	if !s.peers.ReportedSince(r.exchange) && !s.anotherIsFirst(r.in) {
+	moved := s.roles(s.clock.Now()) != r.roles
+	if moved && !s.peers.ReportedSince(r.exchange) && !s.anotherIsFirst(r.in) {
 		return 0 // The overloaded node ahead has left the message to this node meanwhile.
 	}
 	return outcome.HandledElsewhere

@@ -319,6 +319,7 @@ func (n *Peers) AwaitRest(ctx context.Context, x answering.Exchange, heard time.
 	steps, late := len(w.ahead), time.Duration(0)
 	if steps > 0 {
 		n.waits[t] = w
+		n.leaveTo(w.ahead[0])
 		late = n.patience(w.ahead[0])
 	}
 	n.mu.Unlock()

@@ -71,7 +71,7 @@ func (i *Inbox) Stand(since time.Time) bool {
 	}
 	select {
 	case i.calls <- call:
-		i.lastCall = since.Add(1) // A second call with the same time does nothing.
+		i.lastCall = time.Now().Add(1) // No earlier finding causes a second TimeoutNow.
 		return true
 	default:
 		return false

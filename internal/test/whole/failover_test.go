@@ -106,13 +106,34 @@ func (w *world) expectReplaced(within string) error {
 }
 
 // downOwnsBuckets reports whether a node that is down owns buckets in the state of p.
-func (w *world) downOwnsBuckets(p *process) (owns bool) {
+func (w *world) downOwnsBuckets(p *process) bool {
 	for _, m := range w.machines {
 		if m.running.Load() != nil || m.settings.Data == "" {
 			continue
 		}
-		id := m.seenBy(p).Node.ID
-		p.Cluster().Read(func(v storage.View) { owns = owns || v.BucketsOf(id) != lease.BucketSet{} })
+		if m.ownsBuckets(p) {
+			return true
+		}
 	}
+	return false
+}
+
+// ownsBuckets reports whether the machine's node owns buckets in the state of p.
+func (m *machine) ownsBuckets(p *process) (owns bool) {
+	id := m.seenBy(p).Node.ID
+	p.Cluster().Read(func(v storage.View) { owns = v.BucketsOf(id) != lease.BucketSet{} })
 	return owns
+}
+
+// expectBuckets checks for three seconds that no running node takes all buckets from the machine's node.
+func (m *machine) expectBuckets() error {
+	for range 30 {
+		for _, other := range m.w.machines {
+			if p := other.running.Load(); p != nil && !m.ownsBuckets(p) {
+				return fmt.Errorf("on %s, %s owns no buckets", other.name, m.name)
+			}
+		}
+		pass(100 * time.Millisecond)
+	}
+	return nil
 }

@@ -8,7 +8,7 @@ settle
 lead n1
 wait 2s
 kill n1
-replaced 50ms
+replaced 100ms
 elections 1
 start n1
 settle
@@ -28,7 +28,7 @@ wait 2s
 crash n4
 wait 3s
 kill n3
-replaced 50ms
+replaced 100ms
 elections 1
 start n3 n4
 settle

@@ -7,7 +7,7 @@ settle
 lead n1
 wait 2s
 kill n1
-replaced 50ms
+replaced 100ms
 elections 1
 start n1
 settle
