@@ -23,6 +23,13 @@ The rest of the text stays as it is. Without --pool, only reserved devices get a
 			for _, o := range options.GetOptions() {
 				req.Options[o.GetName()] = o.GetValue()
 			}
+			if len(req.GetExclude()) > 0 { // An earlier release would ignore the field, but refuses this call.
+				_, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient,
+					adminv1.DeviceServiceClient.ListDeviceBlocks, &adminv1.ListDeviceBlocksRequest{PageSize: 1})
+				if err != nil {
+					return err
+				}
+			}
 			draft, err := call(t, c, waitEdit, adminv1.NewSubnetServiceClient,
 				adminv1.SubnetServiceClient.DraftSubnet, req)
 			if err != nil {

@@ -233,6 +233,7 @@ func (b serverRoom) mergesTexts() {
 		{"a|b|c|", "A|b|c|", "a|B|c|", "A|B|c|"},
 		{"a|b|c|d|e|", "A|b|c|d|E|", "a|b|d|e|", "A|b|d|E|"},
 		{"a|", "a|m|", "a|t|", "a|t|m|"},
+		{"- a|", "- a|  m|", "- a|- t|", "- a|  m|- t|"},
 		{"a|", "a|x|", "z|a|x|", "z|a|x|"},
 		{"a|b|c|", "a|m|c|", "a|t|c|d|", "a|m|c|d|"},
 		{"{a: 1, b: 1}|", "{a: 2, b: 1}|", "{a: 1, b: 3}|", "{a: 2, b: 3}|"},

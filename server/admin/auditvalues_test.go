@@ -22,7 +22,7 @@ func wantValues(t *testing.T, method string, r *access.Record) {
 		"FinalizeUpgrade", // It is proposed below the level of the values.
 		"ImportLeases",    // Its request is empty.
 	}, method)
-	if r.Diff.Text == "" && !subjectSaysAll {
+	if len(r.Diff.Decode().Objects) == 0 && !subjectSaysAll {
 		t.Errorf("%s: the record has no old and new values", method)
 	}
 	for _, secret := range []string{password, "argon2", "Token 1", "Bearer 1", "0123456789abcdef", "p67_"} {
@@ -59,17 +59,29 @@ func TestAudit_OldAndNewValues(t *testing.T) {
 		},
 		{"DeleteReservation", `key: "2001:db8::7"`, "option6 dns-servers 2001:db8::53"},
 		{"CreateReservation", `reservation {subnet: "10.67.0.0/16" hardware: "02:67:00:00:00:71"} choose_address: true`, "added: address 10.67.1."},
+		{
+			"CreateReservation", `reservation {address: "10.67.0.8" hardware: "02:67:00:00:00:08" labels {key: "bmc_password" value: "hunter2"}
+				labels {key: "bmc" value: "ipmi://root:hunter2@bmc1"}}`,
+			"labels bmc=ipmi://root@bmc1 (secret), bmc_password=(secret)",
+		},
+		{
+			"UpdateReservation", `key: "10.67.0.8" reservation {labels {key: "bmc_password" value: "hunter22"}} update_mask {paths: "labels"}`,
+			"to bmc_password=(new secret)",
+		},
 		{"ImportLeases", `leases {address: "10.67.1.77" client: "id:01026700000077" hostname: "till" remaining {seconds: 600}}`, "hostname till"},
 	} {
 		if got := r.values(c[0], c[1]); !strings.Contains(got, c[2]) {
 			t.Errorf("%s: got %q, want %q", c[0], got, c[2])
 		}
 	}
+	if trail := fmt.Sprint(r.records()); strings.Contains(trail, "hunter2") {
+		t.Errorf("a password is in the trail: %s", trail)
+	}
 	for hours := 3; hours < 40; hours++ {
 		r.values("ApplyConfig", fmt.Sprintf(source, hours))
 	}
 	list, err := adminv1.NewAccessServiceClient(r.conn).ListAudit(deadline(t), &adminv1.ListAuditRequest{Search: "ticket 7"})
-	if got := list.GetRecords(); len(got) != 1 || !strings.Contains(got[0].GetDescription(), "from 1h to 2h") {
+	if got := list.GetRecords(); len(got) != 1 || !strings.Contains(got[0].GetChanges()[0], "from 1h to 2h") {
 		t.Errorf("after the revision is gone: got %v, %v", got, err)
 	}
 	var snapshot bytes.Buffer

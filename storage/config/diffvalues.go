@@ -2,6 +2,7 @@ package config
 
 import (
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -10,6 +11,9 @@ import (
 // Diff, it also reports the parts of an element that is added or removed, and a new order of elements. old
 // may be nil.
 func DiffValues(old, updated *Config, f func(kind ChangeKind, at *Step, before, after string)) {
+	if old == updated {
+		return
+	}
 	if old == nil {
 		old = new(Config)
 	}
@@ -36,8 +40,8 @@ func DiffValues(old, updated *Config, f func(kind ChangeKind, at *Step, before, 
 	}
 }
 
-// trimmed returns copies of two configurations without the equal reservations at both ends of each list. A
-// subnet can have 100,000 reservations, and a change usually affects few.
+// trimmed returns copies of two configurations without the reservations that are equal and have kept their
+// place. A subnet can have 100,000 reservations, and a change usually affects few.
 func trimmed(old, updated *Config) (*Config, *Config) {
 	a, b := *old, *updated
 	a.Subnets = slices.Clone(a.Subnets)
@@ -56,13 +60,17 @@ func trimmed(old, updated *Config) (*Config, *Config) {
 }
 
 func trimEqual(a, b []Reservation) (restOfA, restOfB []Reservation) {
-	for len(a) > 0 && len(b) > 0 && sameStored(&a[0], &b[0]) {
-		a, b = a[1:], b[1:]
-	}
-	for len(a) > 0 && len(b) > 0 && sameStored(&a[len(a)-1], &b[len(b)-1]) {
+	for len(a) > 0 && len(b) > 0 && reflect.DeepEqual(&a[len(a)-1], &b[len(b)-1]) {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
-	return a, b
+	common := min(len(a), len(b))
+	for i := range common {
+		if !reflect.DeepEqual(&a[i], &b[i]) {
+			restOfA = append(restOfA, a[i])
+			restOfB = append(restOfB, b[i])
+		}
+	}
+	return append(restOfA, a[common:]...), append(restOfB, b[common:]...)
 }
 
 // ordersOf returns a Step for each list of elements, and by its path the names of the elements that others

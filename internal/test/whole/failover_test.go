@@ -125,9 +125,9 @@ func (m *machine) ownsBuckets(p *process) (owns bool) {
 	return owns
 }
 
-// expectBuckets checks for three seconds that no running node takes all buckets from the machine's node.
+// expectBuckets checks that the machine's node keeps buckets while a new leader waits for its report.
 func (m *machine) expectBuckets() error {
-	for range 30 {
+	for range 9 {
 		for _, other := range m.w.machines {
 			if p := other.running.Load(); p != nil && !m.ownsBuckets(p) {
 				return fmt.Errorf("on %s, %s owns no buckets", other.name, m.name)

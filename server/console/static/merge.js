@@ -53,14 +53,15 @@ function hunks(old, now, offset) {
 }
 
 /**
- * overlapping sorts hunks, and groups those that replace the same pieces. Two insertions at one place stay apart, unless they are equal.
+ * overlapping sorts hunks, and groups those that replace the same pieces. Two insertions at one place stay apart, unless they are equal. The one
+ * that is indented more deeply comes first, because it continues the element above.
  * @param {Hunk[]} list
  */
 function overlapping(list) {
   /** @type {Hunk[][]} */
   const groups = [];
   let end = 0;
-  for (const h of list.toSorted((a, b) => a.from - b.from || a.to - b.to)) {
+  for (const h of list.toSorted((a, b) => a.from - b.from || a.to - b.to || indentOf(b) - indentOf(a))) {
     const last = groups.at(-1);
     if (last && (h.from < end || JSON.stringify(last.at(-1)) === JSON.stringify(h))) last.push(h);
     else groups.push([h]);
@@ -68,6 +69,9 @@ function overlapping(list) {
   }
   return groups;
 }
+
+/** @type {(h: Hunk) => number} */
+const indentOf = (h) => h.pieces[0]?.search(/[^ ]|$/) ?? 0;
 
 /**
  * applied returns the text of the base from from up to to, with the given hunks.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"port67/internal/storage/auditdiff"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/auditvalues"
 	"port67/server/admin/internal/configs"
 	"port67/storage"
 	"port67/storage/access"
@@ -143,7 +145,7 @@ func (s *Service) describer(ctx context.Context) func(*access.Record) *adminv1.A
 		if r.Subject == api.SubjectConfig && r.Outcome == storage.Granted.String() {
 			out.Changes = s.changes.of(r.Revision, history, deadline)
 			if len(out.GetChanges()) == 0 {
-				out.Changes = storedChanges(r.Diff.Decode())
+				out.Changes = storedChanges(r)
 			}
 		}
 		words := auditWords(r, out.GetChanges())
@@ -158,8 +160,11 @@ func (s *Service) describer(ctx context.Context) func(*access.Record) *adminv1.A
 }
 
 // storedChanges lists the changes of a revision that cannot be compared any more.
-func storedChanges(d auditdiff.Diff) (words []string) {
+func storedChanges(r *access.Record) (words []string) {
 	const named = 10
+	d := r.Diff.Decode()
+	isComment := func(o auditdiff.Object) bool { return o.Name == auditvalues.Revision(r.Revision) }
+	d.Objects = slices.DeleteFunc(d.Objects, isComment)
 	for _, o := range d.Objects[:min(len(d.Objects), named)] {
 		words = append(words, o.Words())
 	}

@@ -198,7 +198,9 @@ func (l *linkOrigins) get(secret string) (*linkOrigin, bool) {
 	return l.byHash.Get(sha256.Sum256([]byte(secret)))
 }
 
-// isBy reports whether author is the named user, or a login in whose name the user appears.
+// isBy reports whether author is the named user, or a login in whose name the user appears. A node of release
+// 1.0.0 leaves the marks in the author.
 func isBy(author, user string) bool {
-	return strings.Contains(actsAs+author+actsAs, actsAs+user+actsAs)
+	_, unmarked := makersOf(&access.Token{Name: author, Session: true})
+	return author == user || strings.Contains(actsAs+unmarked+actsAs, actsAs+user+actsAs)
 }

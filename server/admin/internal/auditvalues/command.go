@@ -125,7 +125,11 @@ func addLeases(d *auditdiff.Diff, v storage.View, c storage.Command) {
 		}
 	case storage.ClearDeclined:
 		for l := range v.Declined(netip.Addr{}) {
-			if !c.Addr.IsValid() || c.Addr == l.Addr {
+			switch {
+			case c.Addr.IsValid() && c.Addr != l.Addr:
+			case d.Full():
+				d.Omitted++
+			default:
 				Switch(d, leaseName(&l), "in quarantine", true, false)
 			}
 		}

@@ -18,13 +18,16 @@ const topLevel = "configuration"
 // empty stands for a setting that is present without a value.
 const empty = "(empty)"
 
+// Revision returns the name of the object that holds the comment of a revision.
+func Revision(number uint64) string { return "revision " + strconv.FormatUint(number, 10) }
+
 // addConfig adds the differences between the configuration old, which may be nil, and that of c.
 func addConfig(d *auditdiff.Diff, old *config.Config, c *storage.SetConfig) {
 	if c.Config == nil {
 		return
 	}
 	if c.Comment != "" { // The history loses the comment with the revision.
-		add(d, "revision "+strconv.FormatUint(c.Expected+1, 10), nil, []value{{name: "comment", text: c.Comment}})
+		add(d, Revision(c.Expected+1), nil, []value{{name: "comment", text: c.Comment}})
 	}
 	objects := configObjects(old, c.Config)
 	byKind(objects)

@@ -6,7 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"port67/internal/server/sheet"
 	"port67/internal/storage/auditdiff"
+	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
@@ -32,7 +34,9 @@ func addRecords(d *auditdiff.Diff, conf *config.Config, book *reservation.Book,
 		if had {
 			named = &old
 		}
-		fields := slices.Concat(differing(recordValues(&old), recordValues(next)), Settings(conf, &old, next))
+		before, after := Messages(&old, next)
+		fields := differing(recordValues(&old, before), recordValues(next, after))
+		fields = append(fields, Settings(conf, &old, next)...)
 		if c.Choose && !c.Delete && !next.Address.IsValid() {
 			fields = withChosen(fields)
 		}
@@ -58,9 +62,38 @@ func recordName(r *reservation.Record) string {
 	return strings.TrimSuffix("reservation in "+r.Subnet.String()+" for "+cmp.Or(r.Hostname, r.Name), " for ")
 }
 
-// recordValues returns the fields of r that a spreadsheet has, with the address first, and the owner of r.
-func recordValues(r *reservation.Record) (values []value) {
-	m := reservationapi.Message(r)
+// Messages converts two versions of a record, and hides the labels that look like secrets. Such a label can be
+// removed from the record, but never from the audit trail.
+func Messages(old, next *reservation.Record) (before, after *adminv1.Reservation) {
+	before = reservationapi.Message(old)
+	after = reservationapi.Message(next)
+	for key, is := range after.GetLabels() {
+		mark := hidden
+		if was, had := before.GetLabels()[key]; had && was != is {
+			mark = hiddenNew
+		}
+		after.Labels[key] = withoutSecret(key, is, mark)
+	}
+	for key, was := range before.GetLabels() {
+		before.Labels[key] = withoutSecret(key, was, hidden)
+	}
+	return before, after
+}
+
+// withoutSecret returns the value of a label, with mark instead of its secret.
+func withoutSecret(key, text, mark string) string {
+	if text != "" && sheet.IsSecret(key) {
+		return mark
+	}
+	if plain := sheet.WithoutPasswords(text); plain != text {
+		return plain + " " + mark
+	}
+	return text
+}
+
+// recordValues returns the fields of r that a spreadsheet has, with the address first, and the owner of r. m
+// is r as Messages returns it.
+func recordValues(r *reservation.Record, m *adminv1.Reservation) (values []value) {
 	for _, f := range reservationapi.Columns() {
 		list := slices.Clone(f.Values(m))
 		for i, one := range list {

@@ -95,7 +95,7 @@ func recordSubject(conf *config.Config, book *reservation.Book, c *storage.Reser
 	if !had || c.Delete {
 		return words
 	}
-	changes := differing(reservationapi.Message(r), reservationapi.Message(&c.Record))
+	changes := differing(auditvalues.Messages(r, &c.Record))
 	stored := []storage.ReservationChange{*c}
 	keepOptions(book, stored)
 	for _, f := range auditvalues.Settings(conf, r, &stored[0].Record) {
