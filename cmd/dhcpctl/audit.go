@@ -257,8 +257,8 @@ func (t *tool) verifyInCluster(c *cobra.Command, file string, last *adminv1.Audi
 		return fmt.Errorf("%s: the cluster no longer has record %d: add --offline to check "+
 			"only the file", file, last.GetNumber())
 	case err == nil && !same:
-		return fmt.Errorf("%s: record %d differs from the cluster's copy: the file was rewritten, or is from "+
-			"another cluster",
+		return fmt.Errorf("%s: record %d differs from the cluster's copy: the file was rewritten, is from "+
+			"another cluster, or has records that a restore has lost",
 			file, last.GetNumber())
 	}
 	return err

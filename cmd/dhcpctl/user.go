@@ -411,14 +411,15 @@ func (t *tool) tokenList() *cobra.Command {
 				return err
 			}
 			return t.show(all, func(wide bool) error {
-				table := columns{names: []string{"ID", "USER", "ROLE", "FOR", "EXPIRES", "+CREATED"}}
+				table := columns{names: []string{"ID", "USER", "ROLE", "FOR", "EXPIRES", "+CREATED", "+PERSON"}}
 				for _, k := range all.GetApiTokens() {
-					use := k.GetName()
+					use, person := k.GetName(), ""
 					if k.GetLogin() {
 						use = "login"
+						person = k.GetName()
 					}
 					table.add(k.GetId(), k.GetAccount(), roleWord(k.GetRole()), orNone(use), clock(k.GetExpireTime()),
-						clock(k.GetCreateTime()))
+						clock(k.GetCreateTime()), orNone(person))
 				}
 				return table.print(t.out, wide)
 			})

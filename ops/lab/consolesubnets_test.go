@@ -140,6 +140,8 @@ func (j dailyJobs) excludeAgainst(other dailyJobs, subnet, exclusions, address s
 	j.until(`text("dialog").includes("is excluded from the pools")`)
 	j.do("reserve anyway", click(`//dialog//button[contains(@class, "main")]`), chromedp.WaitNotPresent("dialog"))
 	j.see("Reservations: 1")
+	j.goTo("leases/" + address)
+	j.see("The pools exclude ")
 }
 
 // blockAndUnblock blocks a real client of DHCPv4 and DHCPv6, and lets it in again. It returns its hardware

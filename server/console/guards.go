@@ -89,6 +89,9 @@ func withGuards(refuse refuseFunc) runtime.Middleware {
 	})
 	return func(next runtime.HandlerFunc) runtime.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request, variables map[string]string) {
+			if r.Method == http.MethodDelete {
+				r = withBodyGuardsInURL(r)
+			}
 			for _, key := range slices.Sorted(maps.Keys(r.URL.Query())) {
 				if r.Method == http.MethodGet || !guardName.MatchString(key) {
 					continue
@@ -102,6 +105,25 @@ func withGuards(refuse refuseFunc) runtime.Middleware {
 			next(w, r, variables)
 		}
 	}
+}
+
+// withBodyGuardsInURL returns r with the guards of its JSON body in the URL, because the gateway ignores the
+// body of a deletion.
+func withBodyGuardsInURL(r *http.Request) *http.Request {
+	var given map[string]json.RawMessage
+	if json.NewDecoder(r.Body).Decode(&given) != nil {
+		return r
+	}
+	r = r.Clone(r.Context())
+	query := r.URL.Query()
+	for key, raw := range given {
+		value := strings.Trim(string(raw), `"`)
+		if guardName.MatchString(key) && value != "null" && !slices.Contains(query[key], value) {
+			query.Add(key, value)
+		}
+	}
+	r.URL.RawQuery = query.Encode()
+	return r
 }
 
 // moveGuard moves the URL parameter key of r to its place.

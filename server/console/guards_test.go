@@ -83,6 +83,8 @@ func TestREST_GuardsInTheURL(t *testing.T) {
 		{"POST", "/v1/leases/2001:db8:67::5:release?expected_client=hw:1:02:67:00:00:09:09", "", "PreconditionFailure"},
 		{"PATCH", inFile + "?record_revision=7", `{"hostname":"door"}`, "meantime"},
 		{"DELETE", inFile + "?record_revision=7", "", "meantime"},
+		{"DELETE", inFile, `{"record_revision":"7"}`, "meantime"},
+		{"DELETE", inFile, `{"validateOnly":true}`, `"revision":`},
 		{"DELETE", "/v1/accounts/bob?expected_revision=7", "", "no such guard"},
 	} {
 		if _, text := n.ask(t, ada, c.method, c.path, c.body); !strings.Contains(text, c.want) {

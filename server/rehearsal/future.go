@@ -279,7 +279,7 @@ func (s *Stage) futureCause(c *Cause, o *Observation, sub *config.CompiledSubnet
 	case m.IsIPv6() && o.After.Outcome == outcome.OtherServer:
 		q, _ := wire6.Parse(m.Payload)
 		*c = DUIDCause(q.ServerID)
-	case m.IsIPv6() || sub == nil:
+	case m.IsIPv6() || sub == nil || o.After.Outcome == outcome.Filtered:
 		return false
 	case m.Assumed.IsValid():
 		where := "from " + m.Assumed.String()

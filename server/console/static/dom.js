@@ -205,7 +205,7 @@ function relative(text) {
 setInterval(() => document.querySelectorAll("time.relative").forEach((t) => write(t, relative(t.dateTime))), 10_000);
 
 /** person returns the author of a change without the way in which the author has connected. */
-export const person = (author) => author && el("span", { title: author }, author.replace(/ via (socket|init)( as \S+)?$/, ""));
+export const person = (author) => author && el("span", { title: author }, author.replace(/ via (socket|init)( as console$|(?= as )|$)/, ""));
 
 export const count = (n) => Number(n).toLocaleString("en").replaceAll(",", "\u202f");
 

@@ -1,7 +1,8 @@
 // The lease search, and the page of one address with its history and actions.
+import { inRange } from "./addresses.js";
 import { all, get, known, post, remove } from "./api.js";
 import { answerOf, freeButton } from "./blocked.js";
-import { ago, ask, count, el, facts, fill, many, person, span, when, word } from "./dom.js";
+import { ago, ask, count, el, facts, fill, many, person, problem, span, when, word } from "./dom.js";
 import { deviceOf, pageOf, pageOfSubnet } from "./links.js";
 import { manual } from "./manual.js";
 import { menu } from "./menu.js";
@@ -99,9 +100,23 @@ export async function lease(place, what) {
       known("/v1/reservations", { search: what }), past({ address: what })]);
     const r = reservations.find((r) => r.address === what || r.prefix === what);
     fill(body, r?.blocked && el("div.problem", {}, el("p", {}, answerOf(r.blocked)), freeButton([r.blocked], show)),
+      !l && exclusionOf(what),
       heard && el("p", {}, el("strong", {}, heard.summary)), l || r ? factsOf(what, l, r) : el("p.faint", {}, "No client has had this address."), actions(l?.address ?? what, l, r, show), history);
   };
   await show();
+}
+
+/**
+ * exclusionOf creates a notice that appears if an address is excluded. The page does not wait for it, because a site can have thousands of subnets.
+ * @param {string} address
+ */
+function exclusionOf(address) {
+  const notice = el("div", {});
+  allSubnets().then((subnets) => {
+    const range = subnets.flatMap((s) => s.exclude).find((range) => inRange(range, address));
+    fill(notice, range && el("p.warn", {}, `The pools exclude ${range}, so a device may have this address without a lease.`));
+  }, (e) => fill(notice, problem(e)));
+  return notice;
 }
 
 function unlessMissing(e) {

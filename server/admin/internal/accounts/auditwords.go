@@ -112,6 +112,9 @@ func auditWords(r *access.Record, changes []string) string {
 	case r.Subject == api.SubjectConfig:
 		return fmt.Sprintf("revision %d%s", r.Revision, cmp.Or(details, " applied"))
 	}
+	if method == "ChangeReservations" && removesOne(r) {
+		return what + " deleted"
+	}
 	switch method {
 	case "UpdateReservation", "ChangeReservations", "ImportReservations", "SyncSource", "PauseSource",
 		"PutSourceKey", "TakeOver", "MuteAlarm", "ReserveDevices":
@@ -157,6 +160,12 @@ func (s *Service) describer(ctx context.Context) func(*access.Record) *adminv1.A
 		out.Description = &words
 		return out
 	}
+}
+
+// removesOne reports whether the values of r consist of one removed object.
+func removesOne(r *access.Record) bool {
+	d := r.Diff.Decode()
+	return len(d.Objects) == 1 && d.Omitted == 0 && d.Objects[0].Kind == auditdiff.Removed
 }
 
 // storedChanges lists the changes of a revision that cannot be compared any more.

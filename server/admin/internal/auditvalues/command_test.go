@@ -181,6 +181,10 @@ func TestConfig_Words(t *testing.T) {
 			"subnets: [{prefix: '2001:db8::/64', options6: {dns-servers: ['2001:db8::53']}}]", "subnets: []",
 			"subnet 2001:db8::/64 removed: option6 dns-servers 2001:db8::53",
 		},
+		{
+			"lease: 1h", "lease: 1h\nevent-receivers: [{name: hook, url: 'https://example.org/?site=a&token=7'}]",
+			"event receiver hook added: url https://example.org/?site=a&token=(secret)",
+		},
 		{fmt.Sprintf(classes, "a", "b"), fmt.Sprintf(classes, "b", "a"), "configuration: order (class) changed from a; b to b; a"},
 		{
 			fmt.Sprintf(chat, "hooks/1"), fmt.Sprintf(chat, "?token=2"),

@@ -3,10 +3,12 @@ package auditvalues
 import (
 	"cmp"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"port67/internal/server/sheet"
 	"port67/internal/storage/auditdiff"
 	"port67/storage"
 	"port67/storage/config"
@@ -33,6 +35,7 @@ func addConfig(d *auditdiff.Diff, old *config.Config, c *storage.SetConfig) {
 	byKind(objects)
 	for _, o := range objects {
 		hideChats(&o, old, c.Config)
+		hideParameters(&o)
 		d.Add(o)
 	}
 }
@@ -90,6 +93,28 @@ func hideChats(o *auditdiff.Object, configs ...*config.Config) {
 			}
 			f.Before = hostOnly(f.Before, hidden)
 			f.After = hostOnly(f.After, secret)
+		}
+	}
+}
+
+// parameter matches a parameter in the query of a URL. Its groups are the separator and the name.
+var parameter = regexp.MustCompile(`([?&])([^=&]+)=[^&#"']+`)
+
+// hideParameters hides the parameters of a URL whose names suggest a secret.
+func hideParameters(o *auditdiff.Object) {
+	hide := func(text string) string {
+		return parameter.ReplaceAllStringFunc(text, func(match string) string {
+			parts := parameter.FindStringSubmatch(match)
+			if name := parts[2]; sheet.IsSecret(name) || strings.EqualFold(name, "key") {
+				return parts[1] + name + "=" + hidden
+			}
+			return match
+		})
+	}
+	for i := range o.Fields {
+		if f := &o.Fields[i]; f.Name == "url" {
+			f.Before = hide(f.Before)
+			f.After = hide(f.After)
 		}
 	}
 }
