@@ -53,7 +53,7 @@ func (l *leadership) conditionOf(id storage.NodeID) condition.Member {
 // the election does not count, because the election may have waited for the end of a partition.
 func (l *leadership) stillAbsent(id storage.NodeID) bool {
 	found, elected := l.absence.Absence(), l.leader.current().since
-	recent := elected.Sub(found.Since) < l.timing.ContactTimeout
+	recent := elected.Sub(found.Since) < l.timing.silence()+l.timing.ContactTimeout
 	return id == found.Leader && recent && l.health.Peer(id).LastContact.Before(elected)
 }
 

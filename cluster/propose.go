@@ -301,6 +301,10 @@ func (pr *proposer) collect(ctx context.Context, again []*proposal) []*proposal 
 		select {
 		case p := <-pr.queue:
 			add(p)
+		case again := <-pr.returned:
+			for _, p := range again {
+				add(p)
+			}
 		default:
 			return batch
 		}

@@ -25,8 +25,9 @@ const (
 	// renewEvery is the interval at which Hold renews its addresses.
 	renewEvery = time.Second
 	// announcements is the number of ARP announcements for a new address. They are sent one second apart,
-	// because neighbours can miss one.
-	announcements = 3
+	// because neighbours can miss one. They outlast the address on the machine of a crashed node, whose kernel
+	// answers ARP until the address expires.
+	announcements = 5
 	// askMillis is the time for which a node waits for another host to answer for a service address.
 	askMillis = 100
 	// askEvery is the interval at which a node asks again, after it has announced the address.

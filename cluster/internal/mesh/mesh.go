@@ -143,7 +143,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 		}
 		switch {
 		case v.Stand && m.o.Stand(local.Absence.Since):
-			m.o.Logger.Info("the process of the leader has ended, so this node begins an election",
+			m.o.Logger.Info("the leader has closed its connections and refuses new ones, so this node stands",
 				"leader", m.name(local.Leader))
 		case v.Reject != "":
 			m.o.Logger.Warn("a majority cannot get commands committed through the leader, and elects another one",
