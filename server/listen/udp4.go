@@ -127,10 +127,11 @@ func (l *Listener) read(ctx context.Context, from *socket) error {
 		}
 		errorsInRow = 0
 		from.wasRead.Store(true)
+		queued := l.gate.waitingNew() > 0
 		l.reading.Lock()
 		l.dispatch(b, n, from)
 		l.reading.Unlock()
-		if behind.inStorm(n == batchMax, b.heard, time.Now()) {
+		if behind.inStorm(n == batchMax, queued, b.heard, time.Now()) {
 			l.refuseNew(ctx, from)
 		}
 		if n < batchMax && b.pacer.pauses() {
