@@ -26,7 +26,7 @@ func TestStand_IsNeverLate(t *testing.T) {
 			timeouts := make(chan raft.RPC, 3)
 			go func() {
 				if c.libraryIsBusy {
-					time.Sleep(time.Second)
+					<-time.After(time.Second)
 				}
 				for {
 					select {
@@ -40,7 +40,7 @@ func TestStand_IsNeverLate(t *testing.T) {
 				}
 			}()
 			since := time.Now()
-			time.Sleep(time.Millisecond)
+			<-time.After(time.Millisecond)
 			if c.voteArrives {
 				network <- raft.RPC{Command: &raft.RequestVoteRequest{}}
 			}
@@ -48,7 +48,7 @@ func TestStand_IsNeverLate(t *testing.T) {
 				synctest.Wait()
 				inbox.Stand(since)
 			}
-			time.Sleep(2 * time.Second)
+			<-time.After(2 * time.Second)
 			if len(timeouts) != c.want {
 				t.Errorf("%s: the library got %d times TimeoutNow, want %d", name, len(timeouts), c.want)
 			}

@@ -88,9 +88,9 @@ func TestWatch_TellsWhyTheLeaderIsSilent(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			f := startFollower(t, c.leader)
 			f.o.Inbox.count("n1", -c.closes)
-			time.Sleep(silence / 10)
+			<-time.After(silence / 10)
 			soon := describe(f.Absence())
-			time.Sleep(silence)
+			<-time.After(silence)
 			if later := describe(f.Absence()); soon != c.soon || later != c.later {
 				t.Errorf("%s: got %s and then %s, want %s and then %s", name, soon, later, c.soon, c.later)
 			}

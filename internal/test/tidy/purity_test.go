@@ -26,6 +26,7 @@ var pureStd = []string{
 var pureMore = []struct{ dir, path, why string }{
 	{"storage/config", "encoding/json", "the form of a Config in log and snapshots; depends on its input alone (design/configuration.md#stored-form)"},
 	{"storage/config", "net/url", "it works on texts, and Apply does not depend on the names of boot files"},
+	{"storage/config", "reflect", "DeepEqual skips equal reservations in the audit trail; it depends on its input alone"},
 	{"storage/lease", "hash/maphash", "where an index keeps a value, as in a map; it is looked up and never walked"},
 	{"storage/reservation", "hash/maphash", "the same"},
 	{"storage/reservation", "sync", "replies are made from a configuration while the log may go on; nothing that is found depends on it"},

@@ -62,8 +62,8 @@ func recordName(r *reservation.Record) string {
 	return strings.TrimSuffix("reservation in "+r.Subnet.String()+" for "+cmp.Or(r.Hostname, r.Name), " for ")
 }
 
-// Messages converts two versions of a record, and hides the labels that look like secrets. Such a label can be
-// removed from the record, but never from the audit trail.
+// Messages converts two versions of a record, and hides the labels that look like secrets. Such a label can
+// be removed from the record, but never from the audit trail.
 func Messages(old, next *reservation.Record) (before, after *adminv1.Reservation) {
 	before = reservationapi.Message(old)
 	after = reservationapi.Message(next)
