@@ -324,6 +324,10 @@ func hostnames() field[Reservation] {
 		Write:    func(r *Reservation) string { return strings.Join(r.AllHostnames(), ", ") },
 		Elements: (*Reservation).AllHostnames,
 		Skip:     func(*Reservation) {}, // No check refers to a name by its index.
+		Clear: func(r *Reservation) {
+			r.Hostname = ""
+			r.Hostnames = nil
+		},
 	}
 }
 

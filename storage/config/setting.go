@@ -128,7 +128,9 @@ type field[H any] struct {
 	// Elements returns the elements of a list in the syntax of Read; nil if the value is not a list.
 	Elements func(*H) []string
 	// Skip appends an empty element in place of an unreadable one, so that later elements keep their indexes.
-	Skip   func(*H)
+	Skip func(*H)
+	// Clear removes all elements of a list.
+	Clear  func(*H)
 	Quotes Quotes // around the value, or each element
 	// Bare is true if a list of one element is written without brackets.
 	Bare bool
@@ -280,6 +282,7 @@ func list[H, T any](f form[T], at func(*H) *[]T) field[H] {
 			return err
 		},
 		Skip:     func(h *H) { *at(h) = append(*at(h), *new(T)) },
+		Clear:    func(h *H) { *at(h) = nil },
 		Write:    func(h *H) string { return strings.Join(elements(h), ", ") },
 		Elements: elements,
 	}

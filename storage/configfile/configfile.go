@@ -59,8 +59,13 @@ func Decode(name string, src []byte, checks ...Check) (*config.Config, []Problem
 }
 
 func decodeInPieces(name string, src []byte, pieceLen int, checks []Check) (*config.Config, []Problem) {
+	return decodeInto(new(config.Config), name, src, pieceLen, checks)
+}
+
+func decodeInto(c *config.Config, name string, src []byte, pieceLen int, checks []Check,
+) (*config.Config, []Problem) {
 	d := &decoder{
-		name: name, at: make(map[string]position), inside: make(map[string]position), config: new(config.Config),
+		name: name, at: make(map[string]position), inside: make(map[string]position), config: c,
 		cut: make(map[string]span), pieceLen: pieceLen,
 	}
 	text, problems := Text(name, src)

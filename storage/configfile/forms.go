@@ -31,17 +31,17 @@ var (
 	poolForm        = formOf(keysOf(tables.Pool, nil, settingKeys)...)
 	reservationForm = formOf(keysOf(tables.Reservation, nil, settingKeys)...)
 	subnetForm      = formOf(keysOf(tables.Subnet, map[string]key[config.Subnet]{
-		"pools": listOf(func(s *config.Subnet) *[]config.Pool { return &s.Pools }, poolForm, readPool),
+		"pools": replaced(poolsOf, listOf(poolsOf, poolForm, readPool)),
 		"reservations": mappingsOf(func(s *config.Subnet) *[]config.Reservation { return &s.Reservations },
 			reservationForm),
 	}, settingKeys)...)
 	fileForm = formOf(slices.Concat(keysOf(tables.File, map[string]key[config.Config]{
-		"ddns-zones": mappingsOf(func(c *config.Config) *[]config.DNSZone { return &c.Zones }, zoneForm),
-		"event-receivers": mappingsOf(func(c *config.Config) *[]config.Receiver { return &c.Receivers },
+		"ddns-zones": replacingOf(func(c *config.Config) *[]config.DNSZone { return &c.Zones }, zoneForm),
+		"event-receivers": replacingOf(func(c *config.Config) *[]config.Receiver { return &c.Receivers },
 			receiverForm),
-		"reservation-sources": mappingsOf(func(c *config.Config) *[]config.Source { return &c.Sources },
+		"reservation-sources": replacingOf(func(c *config.Config) *[]config.Source { return &c.Sources },
 			sourceForm),
-		"relays": mappingsOf(func(c *config.Config) *[]config.Relay { return &c.Relays }, relayForm),
+		"relays": replacingOf(func(c *config.Config) *[]config.Relay { return &c.Relays }, relayForm),
 		"option-definitions": reloading(definitions(func(c *config.Config) *[]config.OptionDefinition {
 			return &c.OptionDefinitions
 		})),
@@ -50,15 +50,18 @@ var (
 		}, spaceForm)),
 		"boot-scripts": {take: (*decoder).bootScripts, write: writeBootScripts},
 		"classes":      mappingsOf(func(c *config.Config) *[]config.Class { return &c.Classes }, classForm),
-		"shared-networks": mappingsOf(func(c *config.Config) *[]config.SharedNetwork { return &c.SharedNetworks },
-			networkForm),
-		"subnets": mappingsOf(func(c *config.Config) *[]config.Subnet { return &c.Subnets }, subnetForm),
+		"shared-networks": matched(func(c *config.Config) *[]config.SharedNetwork { return &c.SharedNetworks },
+			networkForm, "name", func(a, b *config.SharedNetwork) bool { return a.Name == b.Name }),
+		"subnets": matched(func(c *config.Config) *[]config.Subnet { return &c.Subnets }, subnetForm,
+			"prefix", func(a, b *config.Subnet) bool { return a.Prefix == b.Prefix }),
 		"reservations": mappingsOf(func(c *config.Config) *[]config.Reservation { return &c.Reservations },
 			reservationForm),
 	}, settingKeys), []key[config.Config]{
 		{name: "subnets6", refused: "list IPv6 subnets under subnets"},
 	})...)
 )
+
+func poolsOf(s *config.Subnet) *[]config.Pool { return &s.Pools }
 
 // keysOfSettings builds the keys of the inherited settings. They are recursive, because by-class contains
 // settings.
@@ -89,6 +92,7 @@ func orSingleTime(group key[config.Settings]) key[config.Settings] {
 		name: group.name,
 		take: func(d *decoder, path string, n ast.Node, s *config.Settings) {
 			if _, ok := scalarText(n); !ok {
+				s.Lease.Single = false
 				group.take(d, path, n, s)
 				return
 			}

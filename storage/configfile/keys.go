@@ -165,6 +165,7 @@ func valueOf[H any](e *config.Entry[H]) key[H] {
 				return e.Read(h, s)
 			}
 			if e.Elements != nil {
+				e.Clear(h)
 				d.values(path, n, read, func() { e.Skip(h) })
 			} else {
 				d.value(path, n, read)
@@ -193,7 +194,7 @@ func listOf[H, E any](at func(*H) *[]E, of *form[E], read func(*decoder, string,
 			if list, ok := n.(*ast.SequenceNode); ok && len(list.Values) > 0 { // An element can have a kilobyte.
 				*at(h) = slices.Grow(*at(h), len(list.Values))
 			}
-			d.sequence(path, n, func(_ int, path string, n ast.Node) {
+			d.placedSequence(path, n, countFrom(len(*at(h))), func(_ int, path string, n ast.Node) {
 				var e E
 				*at(h) = append(*at(h), e)
 				read(d, path, n, &(*at(h))[len(*at(h))-1])

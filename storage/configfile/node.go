@@ -35,6 +35,21 @@ func isMerge(p *ast.MappingValueNode) bool { return p.Key.Type() == ast.MergeKey
 // sequence calls take for every element of a list. A key whose contents are all commented out has no
 // elements.
 func (d *decoder) sequence(path string, n ast.Node, take func(i int, path string, n ast.Node)) {
+	d.placedSequence(path, n, countFrom(0), take)
+}
+
+// countFrom returns a function that gives consecutive indexes to the elements of a list.
+func countFrom(next int) func(ast.Node) int {
+	return func(ast.Node) int {
+		next++
+		return next - 1
+	}
+}
+
+// placedSequence is like sequence, but place chooses the index of each element.
+func (d *decoder) placedSequence(path string, n ast.Node, place func(n ast.Node) int,
+	take func(i int, path string, n ast.Node),
+) {
 	if _, empty := n.(*ast.NullNode); empty {
 		return
 	}
@@ -43,9 +58,8 @@ func (d *decoder) sequence(path string, n ast.Node, take func(i int, path string
 		d.wrong(path, n, "a list")
 		return
 	}
-	i := -1
 	for v := range d.elements(list) {
-		i++
+		i := place(v)
 		here := path + "[" + strconv.Itoa(i) + "]"
 		d.at[here] = startOf(v)
 		if _, empty := v.(*ast.NullNode); empty {

@@ -24,6 +24,7 @@ type protocol[C uint8 | uint16] struct {
 	node    string // stands for the placeholder node in the place of an address
 	// add encodes a value and adds it to s. Only the classes and the kind of g are set.
 	add    func(d *option.Definitions, s *config.Settings, code C, v any, g config.GuardedOption) error
+	remove func(s *config.Settings, code C) // removes all values of an option
 	values func(s *config.Settings, d *option.Definitions) []config.OptionValue
 }
 
@@ -43,6 +44,10 @@ var dhcp4 = protocol[uint8]{
 			s.Guarded = append(s.Guarded, g)
 		}
 		return err
+	},
+	remove: func(s *config.Settings, code uint8) {
+		s.Options = slices.DeleteFunc(s.Options, func(o config.Option) bool { return o.Code == code })
+		s.Guarded = slices.DeleteFunc(s.Guarded, func(o config.GuardedOption) bool { return o.Code == code })
 	},
 }
 
@@ -65,6 +70,10 @@ var dhcp6 = protocol[uint16]{
 			s.Guarded6 = append(s.Guarded6, guarded)
 		}
 		return err
+	},
+	remove: func(s *config.Settings, code uint16) {
+		s.Options6 = slices.DeleteFunc(s.Options6, func(o config.Option6) bool { return o.Code == code })
+		s.Guarded6 = slices.DeleteFunc(s.Guarded6, func(o config.GuardedOption6) bool { return o.Code == code })
 	},
 }
 
@@ -93,6 +102,7 @@ func (p protocol[C]) read(d *decoder, path string, n ast.Node, s *config.Setting
 			continue
 		}
 		d.at[here] = startOf(pair.Value)
+		p.remove(s, code) // See DecodeOver.
 		if add := p.adder(d, s, code); p.isValue(d, code, pair.Value) {
 			add(here, pair.Value, config.GuardedOption{})
 		} else {
@@ -272,6 +282,7 @@ func (d *decoder) optionValue(path string, n ast.Node) (any, bool) {
 func (p protocol[C]) codes(at func(*config.Settings) *[]C, refused func(C) string) key[config.Settings] {
 	return key[config.Settings]{
 		take: func(d *decoder, path string, n ast.Node, s *config.Settings) {
+			*at(s) = nil
 			d.values(path, n, func(name string) error {
 				code, err := p.find(d.definitions, strings.TrimSpace(name))
 				if err != nil {

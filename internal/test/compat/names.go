@@ -20,6 +20,10 @@ func newNames() map[string]string {
 		"port67/storage/access.Record.Diff": "the values belong to the record",
 		"port67/storage/config.DiffValues":  "only this package has the tables of keys",
 
+		"port67/storage/configfile.DecodeOver": "only the decoder knows the keys, and their places in the file",
+		"port67/storage/config.Entry.Clear":    "the decoder replaces lists through the table of keys",
+		"port67/storage/config.Setting.Clear":  "it shares its fields with Entry",
+
 		"port67/storage/disk.Folder.Lost":              "only this package knows the files of the log",
 		"port67/storage/membership.Status.LostFolder":  "the admin API may not import package disk",
 		"port67/cluster.Status.LostFolder":             "the type is an alias of membership.Status",
