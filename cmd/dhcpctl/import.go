@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"port67/internal/client/syncguard"
 	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/classify"
@@ -49,6 +51,7 @@ type importJob struct {
 	// translate converts a configuration file of the old server. readLeases adds the leases from a lease file.
 	translate  func(name string, src []byte) (*kea.Imported, error)
 	readLeases func(name string, to *kea.Leases) error
+	host       syncguard.Host // provides the files, folders and names to which the configuration refers
 
 	config, out string
 	// devices is the CSV file to which reservations are written, or empty if they become part of the
@@ -93,15 +96,20 @@ func (k *importJob) readSources(name string, src []byte) (files, duids []kea.Fil
 	return all[:n:n], all[n:], nil
 }
 
+// thisHost returns the access to the files and the resolver of this machine.
+func thisHost() syncguard.Host {
+	return syncguard.Host{Open: os.ReadFile, List: filesIn, Lookup: lookup}
+}
+
 // keaJob returns an import from Kea.
 func keaJob() *importJob {
-	k := &importJob{server: "Kea", command: "kea", readLeases: readMemfile}
+	k := &importJob{server: "Kea", command: "kea", readLeases: readMemfile, host: thisHost()}
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		files, duids, err := k.readSources(name, src)
 		if err != nil {
 			return nil, err
 		}
-		from := kea.Sources{Files: files, ServerDUIDs: duids, Open: os.ReadFile}
+		from := kea.Sources{Files: files, ServerDUIDs: duids, Open: k.host.Open}
 		return kea.ImportFrom(from, classify.Accept)
 	}
 	return k
@@ -138,22 +146,26 @@ until they rebind.`,
     --server-duid /var/lib/kea/kea-dhcp6-serverid`,
 	})
 	c.Args = between(0, "FILE", "FILE", "FILE")
-	c.Flags().StringArrayVar(&k.duids, "server-duid", nil, "import the DUID of kea-dhcp6 from this file, "+
-		kea.ServerDUIDFile+"; for a failover pair give the flag twice, with the file of each server")
+	k.keaFlags(c.Flags())
 	return c
+}
+
+func (k *importJob) keaFlags(f *pflag.FlagSet) {
+	f.StringArrayVar(&k.duids, "server-duid", nil, "import the DUID of kea-dhcp6 from this file, "+
+		kea.ServerDUIDFile+"; for a failover pair give the flag twice, with the file of each server")
 }
 
 // iscJob returns an import from ISC dhcpd.
 func iscJob() *importJob {
-	k := &importJob{server: "ISC dhcpd", command: "isc", readLeases: readISCLeases}
+	k := &importJob{server: "ISC dhcpd", command: "isc", readLeases: readISCLeases, host: thisHost()}
 	k.translate = func(name string, src []byte) (*kea.Imported, error) {
 		files, duids, err := k.readSources(name, src)
 		if err != nil {
 			return nil, err
 		}
-		from := isc.Sources{Files: files, ServerDUIDs: duids, Open: os.ReadFile, Leases: make(map[string][]byte)}
+		from := isc.Sources{Files: files, ServerDUIDs: duids, Open: k.host.Open, Leases: make(map[string][]byte)}
 		if k.resolve {
-			from.Lookup = lookup
+			from.Lookup = k.host.Lookup
 		}
 		for _, file := range slices.Concat(k.leases, k.hosts) {
 			kept, err := os.ReadFile(file)
@@ -202,10 +214,14 @@ until they rebind.`,
   dhcpctl import isc --leases /var/lib/dhcp/dhcpd.leases`,
 	})
 	c.Args = between(0, "FILE", "FILE")
-	c.Flags().StringArrayVar(&k.duids, "server-duid", nil, "import the DUID of dhcpd -6 from its lease file")
-	c.Flags().StringArrayVar(&k.hosts, "hosts", nil, "import the hosts from this lease file, but not its leases")
-	c.Flags().BoolVar(&k.resolve, "resolve", false, "look up host names that are used instead of addresses")
+	k.iscFlags(c.Flags())
 	return c
+}
+
+func (k *importJob) iscFlags(f *pflag.FlagSet) {
+	f.StringArrayVar(&k.duids, "server-duid", nil, "import the DUID of dhcpd -6 from its lease file")
+	f.StringArrayVar(&k.hosts, "hosts", nil, "import the hosts from this lease file, but not its leases")
+	f.BoolVar(&k.resolve, "resolve", false, "look up host names that are used instead of addresses")
 }
 
 // readISCLeases reads a lease file of dhcpd record by record.
@@ -280,12 +296,12 @@ with --apply. You can repeat the import.`,
 func dnsmasqJob() *importJob {
 	k := new(importJob)
 	*k = importJob{
-		server: "dnsmasq", command: "dnsmasq",
+		server: "dnsmasq", command: "dnsmasq", host: thisHost(),
 		readLeases: readWholeFile(func(name string, src []byte, to *kea.Leases) error {
 			return dnsmasq.ReadLeases(name, src, k.now(), to)
 		}),
 		translate: func(name string, src []byte) (*kea.Imported, error) {
-			from := dnsmasq.Sources{Open: os.ReadFile, List: filesIn}
+			from := dnsmasq.Sources{Open: k.host.Open, List: k.host.List}
 			if k.local {
 				if err := addInterfaces(&from); err != nil {
 					return nil, err
@@ -341,9 +357,13 @@ import.`,
   dhcpctl import dnsmasq /etc/dnsmasq.conf --local --apply --leases /var/lib/misc/dnsmasq.leases
   dhcpctl import dnsmasq --leases /var/lib/misc/dnsmasq.leases`,
 	})
-	c.Flags().BoolVar(&k.local, "local", false,
-		"read addresses and netmasks from this host, which must be the dnsmasq host")
+	k.dnsmasqFlags(c.Flags())
 	return c
+}
+
+func (k *importJob) dnsmasqFlags(f *pflag.FlagSet) {
+	f.BoolVar(&k.local, "local", false,
+		"read addresses and netmasks from this host, which must be the dnsmasq host")
 }
 
 // filesIn returns the names of the files in a folder.

@@ -166,7 +166,7 @@ func (t *tool) addGroups(root *cobra.Command) {
 	group("Find faults", t.captureCommand(), t.checkNoun(), t.relayNoun(), t.needsLinux(t.probeCommand()),
 		t.needsLinux(t.loadCommand()))
 	group("Run the cluster", t.clusterNoun(), t.nodeNoun(), t.backupNoun())
-	group("Connect other systems", t.nameNoun(), t.zoneNoun(), t.receiverNoun(), t.sourceNoun())
+	group("Connect other systems", t.nameNoun(), t.zoneNoun(), t.receiverNoun(), t.sourceNoun(), t.syncNoun())
 	group("Move from or to another server", t.importNoun(), t.rehearseCommand(), t.exportNoun())
 	group("Access", t.loginCommand(), t.logoutCommand(), t.contextNoun(), t.userNoun(), t.auditNoun())
 	group("About dhcpctl", t.versionCommand(), t.completionCommand(), t.manCommand())

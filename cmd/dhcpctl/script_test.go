@@ -83,13 +83,15 @@ func TestScripts(t *testing.T) {
 			"part": func(ts *testscript.TestScript, _ bool, args []string) {
 				clusterOf(ts).Part(strings.Join(args, ""))
 			},
-			"exits":  exits,
-			"follow": follow,
-			"own":    own,
-			"busy":   busy,
-			"forget": func(ts *testscript.TestScript, _ bool, _ []string) { clusterOf(ts).Forget() },
-			"ipv6":   func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddIPv6()) },
-			"zones":  func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddZones()) },
+			"exits":   exits,
+			"cat":     concatenate,
+			"replace": replace,
+			"follow":  follow,
+			"own":     own,
+			"busy":    busy,
+			"forget":  func(ts *testscript.TestScript, _ bool, _ []string) { clusterOf(ts).Forget() },
+			"ipv6":    func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddIPv6()) },
+			"zones":   func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddZones()) },
 			"newest": func(ts *testscript.TestScript, _ bool, _ []string) {
 				fixture.Raise(ts.Value(testKey{}).(testing.TB), clusterOf(ts), storage.Level)
 			},
@@ -213,6 +215,24 @@ func upgrade(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) != 1 || !clusterOf(ts).Upgrade(args[0]) {
 		ts.Fatalf("usage: upgrade NODE")
 	}
+}
+
+// concatenate writes the other files into the first file.
+func concatenate(ts *testscript.TestScript, _ bool, args []string) {
+	var all strings.Builder
+	for _, name := range args[1:] {
+		all.WriteString(ts.ReadFile(name))
+	}
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(all.String()), 0o600))
+}
+
+// replace replaces texts in a file, one pair of arguments after the other.
+func replace(ts *testscript.TestScript, _ bool, args []string) {
+	text := ts.ReadFile(args[0])
+	for pair := range slices.Chunk(args[1:], 2) {
+		text = strings.ReplaceAll(text, pair[0], pair[1])
+	}
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(text), 0o600))
 }
 
 // own gives all buckets to n1.

@@ -213,6 +213,9 @@ func Check(root *cobra.Command, c Command) error {
 		return err
 	}
 	onlyVerbs := verb.HasSubCommands() && !strings.Contains(verb.Use, " ")
+	if onlyVerbs && len(rest) > 0 && strings.HasPrefix(rest[0], "$") {
+		return nil // The verb comes from a variable of the shell.
+	}
 	if onlyVerbs && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") && rest[0] != "…" {
 		return fmt.Errorf("%s has no %s", verb.CommandPath(), rest[0])
 	}

@@ -320,9 +320,13 @@ var productRows = []row{
 		}, "connects the logs of the libraries; the node file is YAML, but is not replicated",
 	},
 	{
+		"internal/client/syncguard", shell, []string{"proto/admin/v1", "storage/config", "storage/importer"},
+		[]string{"github.com/gofrs/flock"}, "a file lock on Linux, macOS and Windows",
+	},
+	{
 		"cmd/dhcpctl", shell,
 		[]string{"storage",
-			"internal/storage/schema", "client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/certs", "internal/client/quorum", "internal/handback", "internal/origin", "internal/progress", "internal/storage/survival", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
+			"internal/storage/schema", "client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/beat", "internal/certs", "internal/client/quorum", "internal/client/syncguard", "internal/handback", "internal/origin", "internal/progress", "internal/storage/survival", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
 			"internal/thousands", "server/classify", "internal/server/checkup", "server/findings", "server/reservationapi", "server/spreadsheet", "internal/server/sheet",
 			"ops/migration", "server/rehearsal",
 			"internal/storage/auditdiff", "storage/access",

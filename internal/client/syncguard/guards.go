@@ -1,0 +1,216 @@
+// Package syncguard decides whether dhcpctl sync may apply a generated file without a person, and keeps the
+// state between its runs (design/configuration.md#following-a-generator).
+//
+// This package is a shell.
+package syncguard
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/storage/config"
+)
+
+// Guard names the reason of a refusal for programs.
+type Guard string
+
+// The guards.
+const (
+	FirstRun      Guard = "first_run"
+	Omission      Guard = "omission"
+	SharedAddress Guard = "shared_address"
+	EmptySite     Guard = "empty_site"
+	Removals      Guard = "removals"
+	Disappearance Guard = "disappearance"
+	Edit          Guard = "edit"
+	Conflict      Guard = "conflict"
+)
+
+// Refusal is one reason why a run needs a person. Line is 0 if the reason concerns the whole file.
+type Refusal struct {
+	Guard  Guard
+	File   string
+	Line   int
+	Text   string
+	Remedy string
+}
+
+// String returns the refusal as one line.
+func (r Refusal) String() string { return r.Cause() + ": " + r.Remedy }
+
+// Cause returns the place and the text.
+func (r Refusal) Cause() string {
+	if r.Line == 0 {
+		return r.File + ": " + r.Text
+	}
+	return fmt.Sprintf("%s:%d: %s", r.File, r.Line, r.Text)
+}
+
+const (
+	orAccept       = "or repeat the command with --accept"
+	checkGenerator = "check that the file is complete, " + orAccept
+)
+
+// Run holds the inputs of one run that the guards need.
+type Run struct {
+	File, Site  string  // the names of the first generated file and of the site file
+	MaxRemovals *uint32 // nil for the default
+	Before      *State  // after the last successful run
+	After       *State  // if this run succeeds
+}
+
+// OfFiles returns the refusals that follow from the files alone.
+func (r *Run) OfFiles(omissions []Loss) []Refusal {
+	out := newLosses(omissions, r.Before, r.After)
+	if r.Before.SiteHasKeys && !r.After.SiteHasKeys {
+		out = append(out, Refusal{
+			Guard:  EmptySite,
+			File:   r.Site,
+			Text:   "the site file has lost all its settings",
+			Remedy: "restore the file, " + orAccept,
+		})
+	}
+	generated := make(map[netip.Prefix]bool, len(r.After.Subnets))
+	for _, p := range r.After.Subnets {
+		generated[p] = true
+	}
+	// The site file can keep such a subnet in the configuration, so OfConfig may not notice the loss.
+	for _, p := range r.Before.Subnets {
+		if !generated[p] {
+			out = append(out, r.disappears("subnet "+p.String()))
+		}
+	}
+	return out
+}
+
+func (r *Run) disappears(what string) Refusal {
+	return Refusal{Guard: Disappearance, File: r.File, Text: what + " would disappear", Remedy: checkGenerator}
+}
+
+// OfDiff returns the refusals that follow from a node's comparison with the base revision, which is 0 if no
+// stored revision is the result of an earlier run.
+func (r *Run) OfDiff(d *adminv1.DiffConfigResponse, base uint64) (out []Refusal) {
+	if base == 0 {
+		out = append(out, Refusal{
+			Guard:  FirstRun,
+			File:   r.File,
+			Text:   "the cluster's configuration does not come from an earlier run of this command",
+			Remedy: "read the preview, and repeat the command with --accept",
+		})
+	}
+	for _, o := range d.GetOverwritten() {
+		if o.GetOutsideFile() {
+			out = append(out, r.conflict(o.GetPath()+": "+o.GetText()))
+			continue
+		}
+		if base == 0 {
+			continue // The refusal of the first run covers all edits.
+		}
+		text := o.GetPath() + ": " + o.GetText()
+		if o.GetRevision() != 0 {
+			text += fmt.Sprintf(" (undoes revision %d by %s)", o.GetRevision(), o.GetAuthor())
+		}
+		out = append(out, Refusal{
+			Guard:  Edit,
+			File:   r.Site,
+			Text:   text,
+			Remedy: "write the cluster's value into this file, or undo it with --accept",
+		})
+	}
+	for _, text := range d.GetConflicts() {
+		out = append(out, r.conflict(text))
+	}
+	return out
+}
+
+func (r *Run) conflict(text string) Refusal {
+	return Refusal{Guard: Conflict, File: r.File, Text: text, Remedy: "correct either side, " + orAccept}
+}
+
+// OfConfig returns the refusals for the subnets, ranges and hosts of now that next lacks.
+func (r *Run) OfConfig(now, next *config.Config) (out []Refusal) {
+	subnets := make(map[netip.Prefix]*config.Subnet, len(next.Subnets))
+	for i := range next.Subnets {
+		subnets[next.Subnets[i].Prefix] = &next.Subnets[i]
+	}
+	for i := range now.Subnets {
+		old := &now.Subnets[i]
+		kept := subnets[old.Prefix]
+		if kept == nil {
+			out = append(out, r.disappears("subnet "+old.Prefix.String()))
+			continue
+		}
+		for j := range old.Pools {
+			if gone := old.Pools[j].Range; !overlapsPool(kept, gone) {
+				out = append(out, r.disappears("range "+gone.String()))
+			}
+		}
+	}
+	lost, all := lostHosts(now, next)
+	limit := (&config.Source{MaxRemovals: r.MaxRemovals}).LossesMax(all)
+	if len(lost) > limit {
+		out = append(out, Refusal{
+			Guard: Removals,
+			File:  r.File,
+			Text: fmt.Sprintf("%d of %d hosts would be removed or moved, such as %s, and --max-removals allows %d",
+				len(lost), all, lost[0], limit),
+			Remedy: checkGenerator,
+		})
+	}
+	return out
+}
+
+func overlapsPool(s *config.Subnet, r config.AddrRange) bool {
+	return slices.ContainsFunc(s.Pools, func(p config.Pool) bool {
+		return !p.Range.Last.Less(r.First) && !r.Last.Less(p.Range.First)
+	})
+}
+
+// promise is an address or a prefix for one identifier. Without both, it says that the identifier is known.
+type promise struct {
+	identifier string
+	address    netip.Addr
+	prefix     netip.Prefix
+}
+
+// lostHosts returns an identifier of each reservation of now that next removes or moves, and the number of
+// all reservations of now. It skips the reservations that commands have added, because the nodes keep them.
+func lostHosts(now, next *config.Config) (lost []string, all int) {
+	promised := make(map[promise]bool)
+	eachHost(next, func(r *config.Reservation) {
+		for _, name := range r.Names() {
+			promised[promise{identifier: name}] = true
+			promised[promise{identifier: name, address: r.Address}] = true
+			promised[promise{identifier: name, prefix: r.Prefix}] = true
+		}
+	})
+	eachHost(now, func(r *config.Reservation) {
+		if r.Keep {
+			return
+		}
+		all++
+		for _, name := range r.Names() {
+			keepsAddress := promised[promise{identifier: name, address: r.Address}]
+			keepsPrefix := promised[promise{identifier: name, prefix: r.Prefix}]
+			if !keepsAddress || !keepsPrefix {
+				lost = append(lost, strings.TrimSpace(r.Hostname+" "+name))
+				return
+			}
+		}
+	})
+	return lost, all
+}
+
+func eachHost(c *config.Config, visit func(*config.Reservation)) {
+	for i := range c.Reservations {
+		visit(&c.Reservations[i])
+	}
+	for i := range c.Subnets {
+		for j := range c.Subnets[i].Reservations {
+			visit(&c.Subnets[i].Reservations[j])
+		}
+	}
+}
