@@ -141,16 +141,22 @@ func indented(out string, spaces int) (lines string) {
 // the node in place of the default one. In the text, ^ stands for the beginning of the block.
 func (o operator) page(text string) string {
 	o.t.Helper()
+	return o.blockOf("emergency.md", text)
+}
+
+// blockOf is page for any page of the operator's guide.
+func (o operator) blockOf(page, text string) string {
+	o.t.Helper()
 	blocks, err := book.Blocks("../..")
 	o.must(err)
 	var found []string
 	for _, b := range blocks {
-		if strings.HasPrefix(b.Place, "docs/operations/emergency.md:") && strings.Contains("^"+b.Text, text) {
+		if strings.HasPrefix(b.Place, "docs/operations/"+page+":") && strings.Contains("^"+b.Text, text) {
 			found = append(found, b.Text)
 		}
 	}
 	if len(found) != 1 {
-		o.t.Fatalf("emergency.md has %d blocks with %q, want 1", len(found), text)
+		o.t.Fatalf("%s has %d blocks with %q, want 1", page, len(found), text)
 	}
 	if o.systemd != "" {
 		return found[0]
