@@ -29,7 +29,8 @@ func (r *rig) at(i int) operator { return operator{rig: r, node: r.Node(i)} }
 func (o operator) shell(line string) []string {
 	if o.systemd != "" {
 		return []string{
-			"-i", "PATH=/usr/sbin:/usr/bin", "nsenter", "--all", "--target", o.systemd, "sh", "-c", "cd /root; " + line,
+			"-i", "PATH=/usr/sbin:/usr/bin", "HOME=/root", "nsenter", "--all", "--target", o.systemd,
+			"sh", "-c", "cd /root; " + line,
 		}
 	}
 	n := o.node

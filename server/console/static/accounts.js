@@ -1,6 +1,6 @@
 // The accounts page for administrators, and the dialog in which users change their own password.
 import { all, may, me, patch, post, query, remove } from "./api.js";
-import { ask, el, field, fill, listed, when, word } from "./dom.js";
+import { ask, el, field, fill, listed, person, when, word } from "./dom.js";
 import { menu } from "./menu.js";
 import { table } from "./table.js";
 
@@ -32,7 +32,7 @@ export async function accounts(place) {
  * @type {(tokens: Record<string, any>[], again: () => void) => HTMLElement}
  */
 const tokenTable = (tokens, again) => table("Tokens and logins", ["ID", "Account", "For", "Role", "-Created", "Expires", ""], tokens.map((t) => [
-  el("span.mono", {}, t.id), t.account, t.login ? ["login", t.name].filter(Boolean).join(" of ") : t.name, word(t.role, "ROLE_"),
+  el("span.mono", {}, t.id), t.account, t.login ? el("span", {}, t.name ? "login of " : "login", person(t.name)) : t.name, word(t.role, "ROLE_"),
   el("span.tight", {}, when(t.create_time)), el("span.tight", {}, when(t.expire_time)), menu(`token ${t.id}`, () => [["Revoke", () => revoke(t, again), true]]),
 ]), "There are no tokens or logins.", { noun: "token" });
 
