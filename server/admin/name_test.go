@@ -1,13 +1,21 @@
 package admin_test
 
 import (
+	"errors"
+	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/admin/internal/api"
+	"port67/server/admin/internal/lastmessage"
+	"port67/storage"
 	"port67/storage/lease"
 )
 
@@ -38,6 +46,52 @@ func TestListNames_ByPage(t *testing.T) {
 			want = all
 		} else if all != want {
 			t.Errorf("by %d:\n%s\nwant\n%s", size, all, want)
+		}
+	}
+}
+
+// A search skips addresses early, and still finds the names that match in the whole list.
+func TestListNames_SearchEqualsFilteredList(t *testing.T) {
+	c := sample(t)
+	if err := errors.Join(c.AddIPv6(), c.AddZones()); err != nil {
+		t.Fatal(err)
+	}
+	source := "ddns: {domain: example.org}\nddns-zones: [{zone: example.org, servers: [10.67.0.53]}]\n" +
+		"reservations: [{hardware: \"02:67:00:00:00:63\", address: 10.67.1.23, hostname: b-ro}]\n" +
+		admintest.Source + admintest.Source6
+	for n, name := range []string{"Büro-Lampe", "打印机", "laptop", "Bäro"} {
+		bindNamed(c, uint8(20+n), name)
+	}
+	c.Apply(storage.Release{Key: admintest.Client(23, "").Key, Addr: netip.MustParseAddr("10.67.1.23")})
+	conf, err := admintest.Parse(source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := c.Configure(conf, source); r.Refusal != storage.Granted {
+		t.Fatal(r.Detail)
+	}
+	client := adminv1.NewNameServiceClient(serveWith(t, admin.Options{Cluster: c, LastMessages: c.LastMessages}))
+	list := func(words string) []*adminv1.Name {
+		page, err := client.ListNames(deadline(t), &adminv1.ListNamesRequest{Search: words})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return page.GetNames()
+	}
+	all := list("")
+	backend := api.Backend{Cluster: api.AuditedCluster{Cluster: c}, LastMessages: c.LastMessages}
+	for _, words := range []string{
+		"LAPTOP", "ada", "printer", "n1.", "example", "10.67.1.2", "010.067.001.005/16", "2001:db8:67::5",
+		"0267.0000.0014", "00:05", "Büro", "Büro-Lampe", "打印机",
+	} {
+		search := api.SearchFor(words)
+		lastmessage.AddSenders(deadline(t), backend, &search)
+		want := slices.DeleteFunc(slices.Clone(all), func(n *adminv1.Name) bool {
+			return !search.In(n.GetName(), n.GetAddress(), n.GetClient())
+		})
+		same := func(a, b *adminv1.Name) bool { return proto.Equal(a, b) }
+		if got := list(words); len(want) == 0 || !slices.EqualFunc(got, want, same) {
+			t.Errorf("%q: got %v, want %v, and at least one name", words, got, want)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (s *Service) ListNames(ctx context.Context, req *adminv1.ListNamesRequest,
 	}
 	resp, search := &adminv1.ListNamesResponse{}, api.SearchFor(req.GetSearch())
 	lastmessage.AddSenders(ctx, s.Backend, &search)
-	for found := range s.walkNames(ctx, last) {
+	for found := range s.walkNames(ctx, last, &search) {
 		if len(resp.Names) >= size && resp.Names[len(resp.Names)-1].GetAddress() != found.GetAddress() {
 			resp.NextPageToken = api.EncodePage(resp.Names[len(resp.Names)-1].GetAddress())
 			break
@@ -68,9 +68,10 @@ type nameEntry struct {
 	written lease.Instant
 }
 
-// walkNames returns the names of the addresses above after. It locks the state for one name at a time,
-// because a name that many clients share takes long. It stops early if ctx ends.
-func (s *Service) walkNames(ctx context.Context, after netip.Addr) iter.Seq[*adminv1.Name] {
+// walkNames returns the names of the addresses above after that may match a search. It locks the state for
+// one name at a time, because a name that many clients share takes long. It stops early if ctx ends.
+func (s *Service) walkNames(ctx context.Context, after netip.Addr, search *api.Search,
+) iter.Seq[*adminv1.Name] {
 	var fixed []netip.Addr
 	s.Cluster.Read(func(v storage.View) { fixed = fixedAddresses(v) })
 	slices.SortFunc(fixed, netip.Addr.Compare)
@@ -81,7 +82,11 @@ func (s *Service) walkNames(ctx context.Context, after netip.Addr) iter.Seq[*adm
 			var addresses []netip.Addr
 			s.Cluster.Read(func(v storage.View) { addresses, more = addressesAfter(v, fixed, after) })
 			for _, a := range addresses {
-				s.Cluster.Read(func(v storage.View) { piece = append(piece, dnsNamesOf(v, a)...) })
+				s.Cluster.Read(func(v storage.View) {
+					if mayMatch(v, a, search) {
+						piece = append(piece, dnsNamesOf(v, a)...)
+					}
+				})
 				after = a
 			}
 			for _, n := range piece {
@@ -92,6 +97,38 @@ func (s *Service) walkNames(ctx context.Context, after netip.Addr) iter.Seq[*adm
 			}
 		}
 	}
+}
+
+// mayMatch reports whether a name of a can match a search. It is much quicker than dnsNamesOf, because it
+// does not determine which client has won the name.
+func mayMatch(v storage.View, a netip.Addr, search *api.Search) bool {
+	if search.IsEmpty() || v.Config() == nil {
+		return true
+	}
+	address := a.String()
+	matches := func(name string, client lease.Key) bool {
+		return search.In(name, address, clientText(client))
+	}
+	for _, r := range v.ZoneRecordsOf(a) {
+		if matches(r.Name, r.Client) {
+			return true
+		}
+	}
+	name := names.Of(v, a)
+	if name == "" {
+		return false
+	}
+	// A reserved name is listed without the client of a lease that has ended, and a client can refute a match.
+	l, _ := v.Lease(a)
+	return matches(name, l.Client) || search.HasSenders() && matches(name, "")
+}
+
+// clientText returns a key as lists show it, or "" for no client.
+func clientText(client lease.Key) string {
+	if client == "" {
+		return ""
+	}
+	return client.String()
 }
 
 // fixedAddresses returns the addresses that may have a name without a lease or a record: the addresses of
@@ -182,12 +219,9 @@ func dnsNamesOf(v storage.View, a netip.Addr) (out []nameEntry) {
 // dnsNameOf converts a zone record for the API.
 func dnsNameOf(conf *config.Compiled, r *zone.Record) nameEntry {
 	out := nameEntry{&adminv1.Name{
-		Name: r.Name, Address: r.Addr.String(),
+		Name: r.Name, Address: r.Addr.String(), Client: clientText(r.Client),
 		Records: recordsOf(r.Addr, r.Forward == zone.Standing, r.Reverse == zone.Standing),
 	}, r.Written}
-	if r.Client != "" {
-		out.Client = r.Client.String()
-	}
 	if z, ok := conf.ZoneOf(r.Name); ok {
 		out.Zone = z.Name
 	}
