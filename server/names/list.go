@@ -26,25 +26,97 @@ func (leases Leases) at(a netip.Addr) (found lease.Lease, ok bool) {
 	return found, ok
 }
 
-// In returns the names in a client domain, with their addresses.
+// within returns the leases in parts, which must be ascending and must not overlap.
+func (leases Leases) within(parts []netip.Prefix) iter.Seq[lease.Lease] {
+	return func(yield func(lease.Lease) bool) {
+		for _, part := range parts {
+			for l := range leases(part.Addr()) {
+				if !part.Contains(l.Addr) {
+					break
+				}
+				if !yield(l) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// partsOf returns ascending prefixes that do not overlap, and that contain all addresses of a client domain.
+// They include delegation pools, because the leases of a removed subnet can remain in such a pool.
+func (s *Basis) partsOf(domain string) (parts []netip.Prefix) {
+	var all []netip.Prefix
+	add := func(sub *config.CompiledSubnet) {
+		if sub.Effective.NameDomain == domain {
+			all = append(all, sub.Prefix)
+		}
+	}
+	for _, sub := range s.config.Subnets() {
+		add(sub)
+		for _, pool := range sub.Delegating() {
+			add(pool)
+		}
+	}
+	slices.SortFunc(all, netip.Prefix.Compare)
+	for _, p := range all {
+		if len(parts) == 0 || !parts[len(parts)-1].Overlaps(p) {
+			parts = append(parts, p)
+		}
+	}
+	return parts
+}
+
+// hostnamesIn returns the host names of the reservations in parts, whether these reservations apply or not.
+func (s *Basis) hostnamesIn(parts []netip.Prefix) (out []string) {
+	global := s.config.Config.Reservations
+	for i := range global {
+		_, found := slices.BinarySearchFunc(parts, global[i].Address, func(p netip.Prefix, a netip.Addr) int {
+			if p.Contains(a) {
+				return 0
+			}
+			return p.Addr().Compare(a)
+		})
+		if found {
+			out = append(out, global[i].AllHostnames()...)
+		}
+	}
+	for _, part := range parts {
+		for _, sub := range fit.Overlapping(s.config, part) {
+			for _, r := range sub.Reserved {
+				out = append(out, r.AllHostnames()...)
+			}
+		}
+		for at := range fit.SpotsIn(s.records, part) {
+			if r, _ := s.records.At(at.Addr); r.Hostname != "" {
+				out = append(out, r.Hostname)
+			}
+		}
+	}
+	return out
+}
+
+// In returns the names in a client domain, with their addresses. It reads only the leases and the records of
+// the domain's subnets.
 func (s *Basis) In(domain string, leases Leases) iter.Seq2[string, netip.Addr] {
 	return func(yield func(string, netip.Addr) bool) {
-		fixed := make(map[string]bool)
-		for _, name := range s.config.ReservedNames() {
-			fixed[name] = domainOf(name) == domain
+		parts := s.partsOf(domain)
+		fixed := make(map[string]bool) // true for the names of nodes and for reserved names
+		for _, hostname := range s.hostnamesIn(parts) {
+			fixed[config.FirstLabel(hostname)+"."+domain] = false
 		}
 		for _, n := range s.nodes {
 			fixed[config.FirstLabel(n.Name)+"."+domain] = true
 		}
 		for _, name := range slices.Sorted(maps.Keys(fixed)) {
 			for _, a := range s.fixed(name) {
-				if fixed[name] && !yield(name, a) {
+				fixed[name] = true
+				if !yield(name, a) {
 					return
 				}
 			}
 		}
 		var claims []claim
-		for l := range leases(netip.Addr{}) {
+		for l := range leases.within(parts) {
 			if !s.counts(&l) {
 				continue
 			}
@@ -88,10 +160,7 @@ func (s *Basis) Of(part netip.Prefix, leases Leases) iter.Seq2[string, netip.Add
 				silent[a] = true
 			}
 		}
-		for l := range leases(part.Addr()) {
-			if !part.Contains(l.Addr) {
-				break
-			}
+		for l := range leases.within([]netip.Prefix{part}) {
 			delete(silent, l.Addr)
 			if name := s.nameOf(l.Addr, &l, leases.at); name != "" && !yield(name, l.Addr) {
 				return
