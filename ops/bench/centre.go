@@ -52,12 +52,12 @@ func measureCentres(ctx context.Context, opts options, found map[string][]figure
 	if len(selected) == 0 {
 		return nil
 	}
-	usual, err := startCentre(ctx, opts, opts.racks/10)
+	usual, err := startCentre(ctx, opts, opts.racks/10, (*centre).fill)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, usual.stop()) }()
-	large, err := startCentre(ctx, opts, opts.racks)
+	large, err := startCentre(ctx, opts, opts.racks, (*centre).fill)
 	if err != nil {
 		return err
 	}
@@ -125,18 +125,22 @@ func (j job) alone(ctx context.Context, c *centre) (used, elapsed time.Duration,
 		return 0, 0, err
 	}
 	began := time.Now()
+	ctlBefore := c.ctlTime
 	count, err := j.repeat(ctx, c)
 	if err != nil {
 		return 0, 0, err
 	}
 	elapsed = time.Since(began)
-	after, err := c.awaitQuiet(ctx)
+	after, err := awaitQuiet(ctx, c.node.PID())
 	if err != nil {
 		return 0, 0, err
 	}
 	used = after - before - time.Duration(time.Since(began).Seconds()*float64(c.idle))
 	if used <= 0 {
 		return 0, 0, fmt.Errorf("the idle node has needed %v per second, which is more than with the job", c.idle)
+	}
+	if j.withCtl {
+		used += c.ctlTime - ctlBefore
 	}
 	return used / time.Duration(count), elapsed / time.Duration(count), nil
 }
@@ -204,17 +208,17 @@ func (c *centre) getReady(ctx context.Context, prepare func(*centre, context.Con
 	if _, err := c.node.Profile(ctx, "heap?gc=1"); err != nil {
 		return 0, err
 	}
-	return c.awaitQuiet(ctx)
+	return awaitQuiet(ctx, c.node.PID())
 }
 
-// awaitQuiet waits until the node is quiet, and returns its processor time.
-func (c *centre) awaitQuiet(ctx context.Context) (time.Duration, error) {
+// awaitQuiet waits until a server is quiet, and returns its processor time.
+func awaitQuiet(ctx context.Context, pid int) (time.Duration, error) {
 	for {
-		before, errBefore := processorTime(c.node.PID())
+		before, errBefore := processorTime(pid)
 		if !beat.Sleep(ctx, quietFor) {
-			return 0, fmt.Errorf("the node is still busy: %w", ctx.Err())
+			return 0, fmt.Errorf("the server is still busy: %w", ctx.Err())
 		}
-		after, err := processorTime(c.node.PID())
+		after, err := processorTime(pid)
 		if err := errors.Join(errBefore, err); err != nil || after-before < quietFor/10 {
 			return after, err
 		}
@@ -226,9 +230,16 @@ func processorTime(pid int) (time.Duration, error) {
 	const schedulerClock = 2
 	var t unix.Timespec
 	if err := unix.ClockGettime(int32(^pid<<3|schedulerClock), &t); err != nil {
-		return 0, fmt.Errorf("processor time of the node: %w", err)
+		return 0, fmt.Errorf("processor time of the server: %w", err)
 	}
 	return time.Duration(t.Nano()), nil
+}
+
+// childrenTime returns the processor time of all child processes that have ended.
+func childrenTime() time.Duration {
+	var usage unix.Rusage
+	_ = unix.Getrusage(unix.RUSAGE_CHILDREN, &usage) // It fails only with invalid arguments.
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // centreTable returns the table of the data centre.
@@ -252,23 +263,26 @@ func centreTable(found map[string][]figures, racks int) table.Writer {
 	return t
 }
 
-// checkCentre returns an error for each limit that a job exceeds.
+// checkCentre returns an error for each limit that a job or a comparison exceeds.
 func checkCentre(found map[string][]figures) (err error) {
-	for _, j := range jobs() {
-		median := func(what string) float64 { return costSeries(found[inCentre+j.name], what).median() }
-		atMost := func(what string, limit float64) {
-			if median(what) > limit {
-				err = errors.Join(err,
-					fmt.Errorf("%s%s: %s: %.1f, want at most %.1f", inCentre, j.name, what, median(what), limit))
-			}
+	median := func(name, what string) float64 { return costSeries(found[inCentre+name], what).median() }
+	atMost := func(name, what string, limit float64) {
+		if got := median(name, what); got > limit {
+			err = errors.Join(err, fmt.Errorf("%s%s: %s: %.1f, want at most %.1f", inCentre, name, what, got, limit))
 		}
-		atMost(rowWait, waitMaxMs)
+	}
+	for _, j := range jobs() {
+		atMost(j.name, rowWait, waitMaxMs)
 		if !j.mayGrow {
-			atMost(costLarge, growthMax*median(costUsual))
+			atMost(j.name, costLarge, growthMax*median(j.name, costUsual))
 		}
 		if j.refusal {
-			atMost(costElapsed, refusalMaxMs)
+			atMost(j.name, costElapsed, refusalMaxMs)
 		}
+	}
+	for _, c := range comparisons() {
+		atMost(c.name, rowWait, waitMaxMs)
+		atMost(c.name, costOurs, c.ratioMax*median(c.name, costPeer))
 	}
 	return err
 }

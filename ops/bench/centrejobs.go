@@ -27,6 +27,7 @@ type job struct {
 	runs    int  // in one measurement; 0: as many as begin within repeatFor
 	mayGrow bool // the job is not about one machine or zone
 	refusal bool // refusalMaxMs applies
+	withCtl bool // the processor time of dhcpctl counts too
 }
 
 // jobs returns all jobs. The refusals come last, because a node that accepts their input may end.
@@ -35,6 +36,7 @@ func jobs() []job {
 	scripts := settings{top: "boot-all-subnets: on\nboot-scripts:\n" +
 		scriptEntry("user-data", installerScript()) + scriptEntry("vendor-data", vendorScript)}
 	secondary := settings{top: "ddns: {domain: example.org, transfer: [10.67.0.100]}\n"}
+	ownDomain := settings{top: secondary.top, last: ", ddns: {domain: " + rackDomain + "}"}
 	brackets := strings.Repeat("[", 32<<10-32) + strings.Repeat("]", 32<<10-32)
 	return []job{
 		{name: "Kea's API finds a host by each of 3 keys", run: (*centre).findHost},
@@ -46,6 +48,14 @@ func jobs() []job {
 		{
 			name: "20 new names, with a secondary server", settings: secondary,
 			prepare: (*centre).awaitNames, run: (*centre).addNames,
+		},
+		{
+			name: "name list searches for one name", settings: secondary,
+			run: (*centre).searchName, mayGrow: true,
+		},
+		{
+			name: "the forward zone of one rack is transferred", settings: ownDomain,
+			prepare: (*centre).awaitNames, run: (*centre).transferDomain,
 		},
 		{
 			name: "a card is replaced, with old-device-gone", run: (*centre).replaceCard, runs: 4,
@@ -130,15 +140,33 @@ func (c *centre) awaitNames(ctx context.Context) error {
 
 func (c *centre) transferRack(ctx context.Context) error {
 	rack := c.rack()
-	records, err := c.transfer(ctx, fmt.Sprintf("%d.%d.16.in-addr.arpa.", rack&255, rack>>8))
+	return c.expectZone(ctx, fmt.Sprintf("%d.%d.16.in-addr.arpa.", rack&255, rack>>8), rack, "example.org")
+}
+
+// rackDomain is the domain that only the last rack has.
+const rackDomain = "lab.example.org"
+
+func (c *centre) transferDomain(ctx context.Context) error {
+	return c.expectZone(ctx, rackDomain+".", c.racks-1, rackDomain)
+}
+
+// expectZone transfers a zone, which must have the names of all machines of a rack in a domain.
+func (c *centre) expectZone(ctx context.Context, zone string, rack int, domain string) error {
+	records, err := c.transfer(ctx, zone)
 	if err != nil {
 		return err
 	}
 	var names []string
 	for i := range leasesPerRack {
-		names = append(names, inRack(rack, i).name+".example.org.")
+		names = append(names, inRack(rack, i).name+"."+domain+".")
 	}
 	return expect(records, names...)
+}
+
+func (c *centre) searchName(ctx context.Context) error {
+	m := inRack(c.rack(), leasesPerRack-1)
+	list, err := c.ctl(ctx, "name", "list", "--search", m.name)
+	return errors.Join(err, expect(list, m.name+".example.org", m.address))
 }
 
 // addNames binds clients with host names. They arrive so slowly that the node notices each name separately.

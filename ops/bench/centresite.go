@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -49,15 +51,18 @@ type centre struct {
 	token string        // for Kea's commands
 	idle  time.Duration // processor time per second
 
+	ctlTime time.Duration // the processor time of all runs of dhcpctl
+
 	settings settings     // of the active configuration
 	turn     int          // rises with each run of a job, so that no run repeats the values of another
 	replaced int          // cards
+	hosts    int          // in the file of a provisioning system
 	secret   string       // a part of the current password hashes
 	notices  atomic.Int64 // that the secondary server has received
 }
 
-// settings holds the keys that a job needs at the top of the configuration, and in each rack.
-type settings struct{ top, rack string }
+// settings holds the keys that a job needs at the top of the configuration, in each rack, and in the last rack.
+type settings struct{ top, rack, last string }
 
 // machine is a device with a lease.
 type machine struct{ address, hardware, name string }
@@ -75,8 +80,9 @@ func installer(i int) machine {
 	return machine{fmt.Sprint("10.67.2.", 1+i), fmt.Sprintf("06:01:00:00:00:%02x", i), fmt.Sprint("new-", i)}
 }
 
-// startCentre starts a node, and fills it with the reservations and leases of that number of racks.
-func startCentre(ctx context.Context, opts options, racks int) (*centre, error) {
+// startCentre starts a node for that number of racks, and calls fill.
+func startCentre(ctx context.Context, opts options, racks int, fill func(*centre, context.Context) error,
+) (*centre, error) {
 	opts.leases = 0
 	o := lab.Options{Nodes: 1, Config: centreConfig, LogLevel: "warn", NodeFile: centreNodeFile}
 	b, err := startNodes(o, toOne)(ctx, opts)
@@ -84,9 +90,9 @@ func startCentre(ctx context.Context, opts options, racks int) (*centre, error) 
 		return nil, err
 	}
 	c := &centre{testbed: b, node: b.nodes[0], racks: racks}
-	steps := []func(context.Context) error{c.equipHosts, c.measureIdle, c.addAccount, c.importMachines}
+	steps := []func(*centre, context.Context) error{(*centre).equipHosts, (*centre).measureIdle, fill}
 	for _, step := range steps {
-		if err := step(ctx); err != nil {
+		if err := step(c, ctx); err != nil {
 			return nil, errors.Join(err, c.stop())
 		}
 	}
@@ -94,7 +100,7 @@ func startCentre(ctx context.Context, opts options, racks int) (*centre, error) 
 }
 
 // equipHosts limits the memory of the node, and creates its boot folder. The load host gets the addresses of
-// the installers, and a secondary DNS server that confirms each NOTIFY.
+// the installers and of the relay agents, and a secondary DNS server that confirms each NOTIFY.
 func (c *centre) equipHosts(ctx context.Context) error {
 	limit := unix.Rlimit{Cur: memoryMax, Max: memoryMax}
 	if err := unix.Prlimit(c.node.PID(), unix.RLIMIT_DATA, &limit, nil); err != nil {
@@ -103,7 +109,13 @@ func (c *centre) equipHosts(ctx context.Context) error {
 	if err := os.Mkdir(filepath.Join(c.node.Dir, "boot"), 0o755); err != nil {
 		return err
 	}
-	if _, err := c.load.Exec(ctx, "ip", "route", "add", "local", "10.67.2.0/24", "dev", "lo"); err != nil {
+	const racks = "16.0.0.0/8"
+	for _, prefix := range []string{"10.67.2.0/24", racks} {
+		if _, err := c.load.Exec(ctx, "ip", "route", "add", "local", prefix, "dev", "lo"); err != nil {
+			return err
+		}
+	}
+	if _, err := c.node.Exec(ctx, "ip", "route", "add", racks, "via", c.addr.String()); err != nil {
 		return err
 	}
 	conn, _, err := c.load.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.AddrPortFrom(c.addr, 53)))
@@ -130,31 +142,105 @@ func (c *centre) addAccount(ctx context.Context) error {
 	return err
 }
 
-func (c *centre) importMachines(ctx context.Context) error {
+// fill gives the node the reservations and leases of all racks. Then every second machine asks for its
+// address, because a node remembers the last messages of 50,000 clients by default.
+func (c *centre) fill(ctx context.Context) error {
+	if err := c.addAccount(ctx); err != nil {
+		return err
+	}
+	if err := c.importMachines(ctx); err != nil {
+		return err
+	}
+	var asking []machine
+	for i := 0; i < c.racks*leasesPerRack; i += 2 {
+		asking = append(asking, inRack(i/leasesPerRack, i%leasesPerRack))
+	}
+	return c.ask(asking...)
+}
+
+// centreTables returns the reservations of that number of racks as a table, and their leases as a file of Kea.
+func centreTables(racks int) (reservationTable, leaseFile string) {
 	var reservations, leases strings.Builder
 	reservations.WriteString("address,hardware,hostname\n")
 	leases.WriteString(leaseColumns + "\n")
 	end := time.Now().Add(24 * time.Hour).Unix()
-	add := func(m machine, reserved bool) {
-		fmt.Fprintf(&leases, "%s,%s,01:%[2]s,86400,%d,1,0,0,%s,0,\n", m.address, m.hardware, end, m.name)
+	add := func(m machine, subnetID int, reserved bool) {
+		fmt.Fprintf(&leases, "%s,%s,01:%[2]s,86400,%d,%d,0,0,%s,0,\n", m.address, m.hardware, end, subnetID, m.name)
 		if reserved {
 			fmt.Fprintf(&reservations, "%s,%s,%s\n", m.address, m.hardware, m.name)
 		}
 	}
-	for i := range c.racks * leasesPerRack {
-		add(inRack(i/leasesPerRack, i%leasesPerRack), i%leasesPerRack < reservedPerRack)
+	for rack := range racks {
+		for i := range leasesPerRack {
+			add(inRack(rack, i), 2+rack, i < reservedPerRack)
+		}
 	}
 	for i := range installers {
-		add(installer(i), true)
+		add(installer(i), 1, true)
 	}
+	return reservations.String(), leases.String()
+}
+
+func (c *centre) importMachines(ctx context.Context) error {
+	reservations, leases := centreTables(c.racks)
 	if err := c.apply(ctx, c.config(settings{})); err != nil {
 		return err
 	}
-	if _, err := c.ctlWithFile(ctx, reservations.String(), "import", "csv", "--apply", "--yes"); err != nil {
+	if _, err := c.ctlWithFile(ctx, reservations, "import", "csv", "--apply", "--yes"); err != nil {
 		return err
 	}
-	_, err := c.ctlWithFile(ctx, leases.String(), "import", "kea", "--strict", "--yes", "--leases")
+	_, err := c.ctlWithFile(ctx, leases, "import", "kea", "--strict", "--yes", "--leases")
 	return err
+}
+
+// ask lets machines request their addresses through the relay agents of their racks, and fails unless each
+// machine gets an ACK. The agents use a port of their own (RFC 8357), because new clients may occupy port 67.
+func (c *centre) ask(machines ...machine) (err error) {
+	conn, _, err := c.load.ListenUDP("udp4", &net.UDPAddr{})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, conn.Close()) }()
+	server := netip.MustParseAddr(c.node.Addr)
+	reply := make([]byte, 1500)
+	for together := range slices.Chunk(machines, reservedPerRack) {
+		for _, m := range together {
+			if _, err := conn.WriteToUDPAddrPort(m.request(server), netip.AddrPortFrom(server, 67)); err != nil {
+				return err
+			}
+		}
+		if err := conn.SetReadDeadline(time.Now().Add(jobMax)); err != nil {
+			return err
+		}
+		for range together {
+			n, err := conn.Read(reply)
+			if err != nil {
+				return fmt.Errorf("the machines from %s on have not all got a reply: %w", together[0].name, err)
+			}
+			if _, is, _ := (dialect4{}).read(reply[:n]); is != confirms {
+				return fmt.Errorf("the machine %x has got no ACK", reply[28:34])
+			}
+		}
+	}
+	return nil
+}
+
+// request returns the DHCPREQUEST of a machine in a rack for its address, as the rack's router forwards it.
+func (m machine) request(server netip.Addr) []byte {
+	address := netip.MustParseAddr(m.address).As4()
+	router := address
+	router[3] = 1
+	hardware, _ := net.ParseMAC(m.hardware) // inRack has written it.
+	message := dialect4{relay: netip.AddrFrom4(router)}.message(binary.BigEndian.Uint32(address[:]), slices.Concat(
+		[]byte{53, 1, 3},
+		[]byte{50, 4}, address[:],
+		[]byte{54, 4}, server.AsSlice(),
+		[]byte{61, 7, 1}, hardware,
+		[]byte{12, byte(len(m.name))}, []byte(m.name),
+		[]byte{82, 2, 19, 0},
+	)...)
+	copy(message[28:], hardware)
+	return message
 }
 
 // config returns the text of the configuration with some settings.
@@ -162,8 +248,12 @@ func (c *centre) config(s settings) string {
 	var text strings.Builder
 	text.WriteString(centreConfig)
 	for rack := range c.racks {
+		keys := s.rack
+		if rack == c.racks-1 {
+			keys += s.last
+		}
 		fmt.Fprintf(&text, "  - {prefix: %[1]s.0/24, pools: [%[1]s.%[2]d-%[1]s.250]%[3]s}\n",
-			siteNetwork(rack), 10+reservedPerRack, s.rack)
+			siteNetwork(rack), 10+reservedPerRack, keys)
 	}
 	return text.String() + s.top
 }
@@ -186,7 +276,10 @@ func (c *centre) apply(ctx context.Context, config string) error {
 }
 
 func (c *centre) ctl(ctx context.Context, args ...string) (string, error) {
-	return c.lab.Ctl(ctx, 1, append([]string{"--timeout", jobMax.String()}, args...)...)
+	before := childrenTime()
+	out, err := c.lab.Ctl(ctx, 1, append([]string{"--timeout", jobMax.String()}, args...)...)
+	c.ctlTime += childrenTime() - before
+	return out, err
 }
 
 // ctlWithFile runs dhcpctl with a file that holds text as its last argument.

@@ -49,7 +49,7 @@ func main() {
 	flag.IntVar(&opts.racks, "racks", 2000, "number of subnets of the large data centre")
 	flag.StringVar(&opts.bin, "bin", "", "measure port67d and dhcpctl of this folder; empty: build them")
 	flag.StringVar(&opts.beside, "beside", "", "folder with the programs of the last release, whose failovers "+
-		"are measured too")
+		"and imports are measured too")
 	flag.BoolVar(&opts.rates, "rates", false, "look for the clean rate only")
 	flag.BoolVar(&opts.delays, "delays", false, "measure only how long clients wait, at equal rates")
 	flag.DurationVar(&opts.idle, "idle", 0, "measure only the processor time of our nodes without clients, "+
@@ -231,7 +231,8 @@ func run(ctx context.Context, opts options) (err error) {
 	if opts.hold > 0 || opts.idle > 0 {
 		return nil
 	}
-	err = measureCentres(ctx, opts, found) // After an error, the earlier results are still reported.
+	// After an error, the earlier results are still reported.
+	err = errors.Join(measureCentres(ctx, opts, found), measureComparisons(ctx, opts, found))
 	return errors.Join(err, tell(found, opts),
 		checkFailover(found), checkSecs(found), checkLookUps(found), checkCentre(found))
 }

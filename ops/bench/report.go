@@ -19,7 +19,8 @@ func tell(found map[string][]figures, opts options) error {
 			rates(found), waits(found), stormTable(found), costTable(found), secsTable(found), capacities(found)),
 		tellSection(opts.page, "failovers", failoverTable(found)),
 		tellSection(opts.page, "large site", siteTable(found, opts.size)),
-		tellSection(opts.page, "data centre", centreTable(found, opts.racks)))
+		tellSection(opts.page, "data centre", centreTable(found, opts.racks)),
+		tellSection(opts.page, "small changes", comparisonTable(found)))
 }
 
 // tellSection prints the tables that have rows. If there are any, they replace the text between the marks of

@@ -40,11 +40,7 @@ func (s *site) ofKea(ctx context.Context) error {
 	}
 	s.add(rowImport, took.Seconds())
 	s.add(rowStart, took.Seconds())
-	text, err := os.ReadFile(filepath.Join(dir, "kea.kea-dhcp4.pid"))
-	if err != nil {
-		return err
-	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	pid, err := keaPID(s.node)
 	if err != nil {
 		return err
 	}
@@ -57,6 +53,14 @@ func (s *site) ofKea(ctx context.Context) error {
 			return s.askKea("lease4-get-by-hostname", map[string]string{"hostname": name})
 		}),
 		s.addPeak(rowPeak, pid))
+}
+
+func keaPID(n *lab.Node) (int, error) {
+	text, err := os.ReadFile(filepath.Join(keaFolder(n), "kea.kea-dhcp4.pid"))
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(strings.TrimSpace(string(text)))
 }
 
 // configureKea writes the configuration of the site with a DNS server.
