@@ -61,7 +61,7 @@ type centre struct {
 	notices  atomic.Int64 // that the secondary server has received
 }
 
-// settings holds the keys that a job needs at the top of the configuration, in each rack, and in the last rack.
+// settings holds the keys that a job needs at the top of the configuration, in each rack, and in the last.
 type settings struct{ top, rack, last string }
 
 // machine is a device with a lease.
@@ -158,7 +158,7 @@ func (c *centre) fill(ctx context.Context) error {
 	return c.ask(asking...)
 }
 
-// centreTables returns the reservations of that number of racks as a table, and their leases as a file of Kea.
+// centreTables returns the reservations of a data centre as a table, and its leases as a file of Kea.
 func centreTables(racks int) (reservationTable, leaseFile string) {
 	var reservations, leases strings.Builder
 	reservations.WriteString("address,hardware,hostname\n")
@@ -231,13 +231,14 @@ func (m machine) request(server netip.Addr) []byte {
 	router := address
 	router[3] = 1
 	hardware, _ := net.ParseMAC(m.hardware) // inRack has written it.
-	message := dialect4{relay: netip.AddrFrom4(router)}.message(binary.BigEndian.Uint32(address[:]), slices.Concat(
+	agent := dialect4{relay: netip.AddrFrom4(router)}
+	message := agent.message(binary.BigEndian.Uint32(address[:]), slices.Concat(
 		[]byte{53, 1, 3},
 		[]byte{50, 4}, address[:],
 		[]byte{54, 4}, server.AsSlice(),
 		[]byte{61, 7, 1}, hardware,
 		[]byte{12, byte(len(m.name))}, []byte(m.name),
-		[]byte{82, 2, 19, 0},
+		[]byte{82, 2, 19, 0}, // Relay Source Port
 	)...)
 	copy(message[28:], hardware)
 	return message

@@ -224,7 +224,8 @@ func (s *site) configureRacks(dns string) error {
 			options = fmt.Sprintf(`"option-data": [{"name": "domain-name-servers", "data": %q}],`, dns)
 		}
 		fmt.Fprintf(&subnets, `, {"id": %d, "subnet": "%[2]s.0/24", "pools": [{"pool": "%[2]s.%[3]d-%[2]s.250"}],
-%[4]s "reservations": [%[5]s]}`, 2+rack, siteNetwork(rack), 10+reservedPerRack, options, strings.Join(hosts, ","))
+%[4]s "reservations": [%[5]s]}`,
+			2+rack, siteNetwork(rack), 10+reservedPerRack, options, strings.Join(hosts, ","))
 	}
 	return writeKeaConfig(s.node, false, "", subnets.String())
 }
