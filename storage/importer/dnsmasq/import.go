@@ -255,9 +255,18 @@ func (t *translator) setting(l *line) {
 		taken = false
 		t.untranslated(l)
 	}
-	if taken {
+	if taken && l.key != "port" && l.value != "" {
+		t.surplus(l, "remove the value, or remove the line to turn the setting off")
+	} else if taken {
 		t.Say(l.Place, importer.Imported, "", "")
 	}
+}
+
+// surplus reports a line with words that its setting does not accept.
+func (t *translator) surplus(l *line, todo string) {
+	at := l.Place
+	at.Element += ": surplus words"
+	t.Say(at, importer.Omitted, "dnsmasq refuses the line", todo)
 }
 
 // untranslated reports a setting that has no translation.

@@ -155,3 +155,18 @@ func TestImport_NoClaimOfRefusal(t *testing.T) {
 		t.Errorf("got\n%swant lines 3 and 4 imported, and no claim that dnsmasq rejects a line", text)
 	}
 }
+
+// dnsmasq refuses these lines, and their surplus words would change their meaning.
+func TestImport_SurplusWords(t *testing.T) {
+	for line, want := range map[string]bool{
+		"dhcp-authoritative=no": true, "tag-if=set:a,b": true, "dhcp-authoritative": false, "port=0": false,
+	} {
+		out, err := dnsmasq.Import("f", []byte("dhcp-boot=a\n"+line), dnsmasq.Sources{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := out.Report.Text(importer.Omitted); strings.Contains(got, ": surplus words: ") != want {
+			t.Errorf("%s: got %q, want surplus words: %v", line, got, want)
+		}
+	}
+}

@@ -377,6 +377,9 @@ func (t *translator) byTags(l *line) {
 			set = append(set, bare(tag))
 		} else if tag, ok := strings.CutPrefix(w, "tag:"); ok {
 			when = append(when, bare(tag))
+		} else if w != "" { // Without a condition, more clients would get the tags.
+			t.surplus(l, "write set: or tag: before each tag")
+			return
 		}
 	}
 	pattern := slices.ContainsFunc(when, func(s string) bool { return strings.HasSuffix(s, "*") })

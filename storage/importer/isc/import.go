@@ -1,9 +1,10 @@
 // Package isc reads the configuration and the leases of an ISC DHCP server (dhcpd), for DHCPv4 and DHCPv6.
 //
-// Read this file first. parse.go produces statements with their source positions. These are converted to
-// Kea's format, from which package kea builds our configuration: scope.go collects networks, pools and hosts,
-// parameter.go, times.go, option.go and computed.go convert their settings, and class.go, expression.go and
-// formatted.go convert classes. lease.go and leasehosts.go read lease files.
+// Read this file first. parse.go produces statements with their source positions, and surplus.go checks where
+// they end. They are converted to Kea's format, from which package kea builds our configuration: scope.go
+// collects networks, pools and hosts, parameter.go, times.go, option.go and computed.go convert their
+// settings, and class.go, expression.go and formatted.go convert classes. lease.go and leasehosts.go read
+// lease files.
 //
 // The package opens no files itself; the caller supplies a function for that. Statements that it does not
 // understand are reported as not imported, and anything that they restrict is not opened to all clients.

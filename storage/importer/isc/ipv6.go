@@ -227,6 +227,9 @@ var errMadeUp = errors.New("dhcpd generated the rest of the DUID")
 
 // duid reads the server DUID, as octets or in parts such as LLT ethernet 213982198 00:16:6f:49:7d:9b.
 func (t *translator) duid(words []word) ([]byte, error) {
+	if len(words) == 0 {
+		return nil, errors.New("the DUID is missing")
+	}
 	if len(words) == 1 && (words[0].quoted || strings.Contains(words[0].text, ":")) {
 		return octetsIn(words[0])
 	}

@@ -32,7 +32,12 @@ type statement struct {
 	words []word
 	block []*statement
 	whole bool // the statement has a block
+	// starts holds the position of each word, until the statement is complete.
+	starts []position
 }
+
+// position is a position in a file.
+type position struct{ line, column int }
 
 // key returns the first keyword of s in lower case.
 func (s *statement) key() string {
@@ -61,12 +66,15 @@ type parser struct {
 	root   string // the name of the main configuration file
 	say    func(at importer.Place, v importer.Verdict, why, todo string)
 	err    error
+	// grammar is nil for a lease file, because dhcpd has written it.
+	grammar *grammar
 }
 
 // parse reads a configuration and the files that it includes.
 func (t *translator) parse(name string, src []byte, open kea.Open) ([]*statement, error) {
 	p := newParser(name, src, open)
 	p.root, p.say = name, t.Say
+	p.grammar = &grammar{report: &t.Report, forms: standardForms()}
 	out := p.statements("")
 	return out, p.err
 }
@@ -145,49 +153,76 @@ func (p *parser) statements(in string) []*statement {
 			p.skip(1)
 			continue
 		}
-		s := p.statement(in)
-		if s.key() == "include" && len(s.words) == 2 && !s.whole {
-			out = append(out, p.include(s, in)...)
-			continue
+		list := []*statement{p.words()}
+		if p.grammar != nil && p.err == nil {
+			list = p.grammar.split(list[0], in)
 		}
-		out = append(out, s)
+		for _, s := range list {
+			p.complete(s, in)
+			if s.key() == "include" && len(s.words) == 2 && !s.whole {
+				out = append(out, p.include(s, in)...)
+			} else {
+				out = append(out, s)
+			}
+		}
 	}
 }
 
 // statement reads one statement.
 func (p *parser) statement(in string) *statement {
+	s := p.words()
+	p.complete(s, in)
+	return s
+}
+
+// words reads a statement up to its semicolon, or up to the start of its block.
+func (p *parser) words() *statement {
 	s := &statement{Place: p.Place}
+	inRecord := false // Option definitions use braces for records.
 	for {
 		c := p.space()
+		last := s.word(len(s.words) - 1)
 		switch {
-		case c == 0:
+		case c == 0, c == '}' && !inRecord:
 			p.fail(s.Place, "%.40q is not terminated: a semicolon is missing", s.heading())
-		case c == ';':
-			p.skip(1)
-		case c == '{' && s.key() != "option": // Option definitions use braces for records.
-			p.skip(1)
-			s.whole = true
-			s.name(in)
-			p.depth++
-			if p.depth > depthMax {
-				p.fail(s.Place, "blocks are nested more than %d levels deep", depthMax)
-				return s
-			}
-			s.block = p.statements(s.Element)
-			p.depth--
-			if p.space() == '}' {
-				p.skip(1)
-			}
 			return s
-		case c == '}' && s.key() != "option":
-			p.fail(s.Place, "%.40q is not terminated: a semicolon is missing", s.heading())
-		default:
-			if s.add(p.word(c)); !s.isLabel() {
-				continue
-			}
+		case c == ';', c == '{' && (s.key() != "option" || !last.is("=") && !last.is("of")):
+			p.skip(1)
+			s.whole = c == '{'
+			return s
+		case c == '{', c == '}':
+			inRecord = c == '{'
 		}
-		s.name(in)
-		return s
+		start := position{p.Line, p.Column}
+		s.add(p.word(c))
+		if p.grammar != nil && len(s.starts) < len(s.words) {
+			s.starts = append(s.starts, start)
+		}
+		if s.isLabel() {
+			return s
+		}
+	}
+}
+
+// complete names a statement whose words have been read, and reads its block if it has one.
+func (p *parser) complete(s *statement, in string) {
+	s.starts = nil
+	s.name(in)
+	if !s.whole {
+		return
+	}
+	p.depth++
+	if p.depth > depthMax {
+		p.fail(s.Place, "blocks are nested more than %d levels deep", depthMax)
+		return
+	}
+	for _, k := range s.block { // The heading had surplus words.
+		k.name(s.Element)
+	}
+	s.block = append(s.block, p.statements(s.Element)...)
+	p.depth--
+	if p.space() == '}' {
+		p.skip(1)
 	}
 }
 
@@ -320,6 +355,7 @@ func (p *parser) include(s *statement, in string) []*statement {
 	inner := newParser(full, src, p.open)
 	*p.octets += len(src)
 	inner.octets, inner.depth, inner.root, inner.say = p.octets, p.depth+1, p.root, p.say
+	inner.grammar = p.grammar
 	if inner.depth > depthMax || *p.octets > octetsMax {
 		p.fail(s.Place, "include %q: more than %d levels or %d MiB: does the file include itself?", name,
 			depthMax, octetsMax>>20)
