@@ -424,6 +424,11 @@ func (t *tool) replace(c *cobra.Command, e *edit, diff *adminv1.DiffConfigReques
 			return err
 		}
 	}
+	if e.amend != nil {
+		if err := e.amend(d); err != nil {
+			return err
+		}
+	}
 	if err := t.confirmDiff(c, diff, d); err != nil {
 		return err
 	}

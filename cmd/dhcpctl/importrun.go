@@ -173,8 +173,9 @@ func (k *importJob) write() error {
 	for _, file := range k.beside {
 		files += " and " + filepath.Base(file)
 	}
-	k.source = fmt.Sprintf("# Made by dhcpctl import %s from %s. Its report lists what was changed or "+
-		"not imported.\n%s", k.command, files, k.report.Annotate(string(source)))
+	body := k.report.Annotate(string(source))
+	k.source = fmt.Sprintf("%s%s from %s. Its report lists what was changed or not imported.\n%s%s\n%s",
+		configfile.ImportedBegins, k.command, files, checksumBegins, checksumOf(body), body)
 	if len(k.source) > configfile.SourceLenMax {
 		return fmt.Errorf("%s: the converted configuration has %d bytes, and the limit is %d: split it", k.config,
 			len(k.source), configfile.SourceLenMax)
@@ -265,6 +266,9 @@ func (t *tool) applyImport(c *cobra.Command, k *importJob, leases *kea.Leases) e
 	if k.apply {
 		if err := t.fitToLevel(c, k); err != nil {
 			return err
+		}
+		if !t.yes {
+			k.amend = func(d *adminv1.DiffConfigResponse) error { return t.addUndoneEdits(c, k.source, d) }
 		}
 		name := filepath.Base(k.config) + " of " + k.server
 		if err := t.replaceConfig(c, &k.edit, name, k.source); err != nil {

@@ -47,6 +47,8 @@ not remove a reservation that is outside the file.`,
 type edit struct {
 	comment  string
 	expected uint64
+	// amend, if not nil, completes the preview of a new text before the user is asked.
+	amend func(*adminv1.DiffConfigResponse) error
 }
 
 // flags adds the flags of an edit.
