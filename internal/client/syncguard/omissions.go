@@ -22,6 +22,8 @@ const (
 	sharedKind   = "shared address"
 	// subjectMark stands between the keyword of a kind and the file, folder or name that has failed.
 	subjectMark = " of "
+	// surplusWords ends the name of an element that has too many words.
+	surplusWords = "surplus words"
 )
 
 // Losses returns the losses of a report, and records them in s. failed holds the files, folders and names
@@ -59,10 +61,14 @@ var indexes = regexp.MustCompile(`\[\d+\]`)
 // kindOf returns the keyword of an omitted element, and the longest of the failed names that its reason
 // mentions.
 func kindOf(e *importer.Entry, failed []string) string {
-	blocks := strings.Split(indexes.ReplaceAllString(e.Element, ""), ": ")
+	element, hasSurplus := strings.CutSuffix(e.Element, ": "+surplusWords)
+	blocks := strings.Split(indexes.ReplaceAllString(element, ""), ": ")
 	kind, rest, _ := strings.Cut(blocks[len(blocks)-1], " ")
 	if slices.Contains([]string{"option", "allow", "deny", "ignore"}, kind) {
 		kind += " " + rest
+	}
+	if hasSurplus {
+		return kind + subjectMark + surplusWords
 	}
 	subject := ""
 	for _, name := range failed {

@@ -56,6 +56,7 @@ func TestLosses_WhatAnAcceptedKindExcuses(t *testing.T) {
 			next: host(1, "10.67.0.11", unsupported) + host(2, "10.67.0.12", unsupported),
 		},
 		{name: "the same name", accepted: host(1, "bad1", ""), next: host(2, "good", "") + host(1, "bad1", "")},
+		{"surplus words in another statement", "min-secs 1 s;", "min-secs 1 s;\nmax-lease-time 9 h;", Omission, 3},
 		{"a longer name", host(1, "bad1", ""), host(1, "bad10", ""), Omission, 2},
 		{"another name in an option", "option routers bad1;", "option routers bad2;", Omission, 2},
 		{"a further host", host(1, "10.67.0.0", ""), host(1, "10.67.0.0", "") + host(2, "10.67.255.255", ""), Omission, 3},
