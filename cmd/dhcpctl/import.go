@@ -64,6 +64,7 @@ type importJob struct {
 	duids              []string // files with the DUID of the old server
 	hosts              []string // lease files of which only the hosts are imported
 	resolve, local     bool
+	stableNames        bool // see isc.Sources
 	// at is the time at which lease files are read, if that is not the present.
 	at time.Time
 
@@ -164,6 +165,7 @@ func iscJob() *importJob {
 			return nil, err
 		}
 		from := isc.Sources{Files: files, ServerDUIDs: duids, Open: k.host.Open, Leases: make(map[string][]byte)}
+		from.StableNames = k.stableNames
 		if k.resolve {
 			from.Lookup = k.host.Lookup
 		}

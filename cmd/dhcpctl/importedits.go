@@ -45,7 +45,7 @@ func statedChecksum(source string) string {
 // checksum, so its texts count as edited only if no import could have written them.
 func isUneditedImport(source string) bool {
 	if stated := statedChecksum(source); stated != "" {
-		return stated == checksumOf(source)
+		return stated == checksumOf(source) || stated == checksumOf(withoutKept(source))
 	}
 	if !strings.Contains(source, configfile.ImportedBegins) || strings.Contains(source, " service-address:") {
 		return false
@@ -57,6 +57,28 @@ func isUneditedImport(source string) bool {
 	written, err := configfile.Encode(c)
 	sum := func(text string) string { return checksumOf(resorted.ReplaceAllString(text, "")) }
 	return err == nil && sum(string(written)) == sum(source)
+}
+
+// withoutKept returns a text in the importer's layout without the reservations that a node has inserted because
+// commands have added them. It returns the text itself if it has no such reservation.
+func withoutKept(source string) string {
+	if !strings.Contains(source, "keep:") {
+		return source
+	}
+	c, _ := configfile.Decode("", []byte(source))
+	if c == nil {
+		return source
+	}
+	isKept := func(r config.Reservation) bool { return r.Keep }
+	c.Reservations = slices.DeleteFunc(c.Reservations, isKept)
+	for i := range c.Subnets {
+		c.Subnets[i].Reservations = slices.DeleteFunc(c.Subnets[i].Reservations, isKept)
+	}
+	written, err := configfile.Encode(c)
+	if err != nil {
+		return source
+	}
+	return string(written)
 }
 
 // resorted matches the lists whose order changes when a text is decoded.

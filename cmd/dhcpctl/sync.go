@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -35,6 +36,7 @@ site file lacks. docs/operations/provisioning.md has the steps for each system.`
 
 func (t *tool) syncISC() *cobra.Command {
 	k := iscJob()
+	k.stableNames = true
 	c := t.syncCommand(k, &cobra.Command{
 		Use:  "isc FILE [FILE] --site FILE",
 		Args: between(1, "FILE", "FILE"),
@@ -74,7 +76,6 @@ type syncJob struct {
 	folder      string
 	accept      bool
 	maxRemovals uint32
-	losses      []syncguard.Loss
 }
 
 // syncCommand sets up c as the command for the files of one server.
@@ -93,7 +94,7 @@ the result. The help of the parent command lists the cases that need --accept.`
 		}
 		j.config = args[0]
 		j.beside = args[1:]
-		j.run.File = j.config
+		j.run.Files = joinWords(slices.Concat(args, j.hosts))
 		return t.runSync(c, j)
 	}
 	f := c.Flags()
@@ -155,7 +156,7 @@ func (j *syncJob) convert() error {
 	if failures.Resolver != nil {
 		return fmt.Errorf("%s: %w", j.config, failures.Resolver)
 	}
-	j.losses = j.run.After.Losses(&j.report, failures.Names, j.run.Before)
+	j.run.Losses = j.run.After.Losses(&j.report, failures.Names, j.run.Before)
 	for i := range j.made.Subnets {
 		j.run.After.Subnets = append(j.run.After.Subnets, j.made.Subnets[i].Prefix)
 	}
@@ -174,7 +175,7 @@ func (j *syncJob) addSite(command string) error {
 		for _, p := range problems {
 			fmt.Fprintf(&lines, "\n%v", p)
 		}
-		return fmt.Errorf("%s is invalid, or contradicts %s:%s", j.run.Site, j.config, &lines)
+		return fmt.Errorf("%s is invalid, or contradicts %s:%s", j.run.Site, j.run.Files, &lines)
 	}
 	for line := range strings.Lines(text.Lenient(site)) {
 		if line = text.Trim(line); line != "" && !strings.HasPrefix(line, "#") {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,7 @@ type syncResult struct {
 	revision uint64
 	differs  bool // the files differed from the cluster's configuration
 	applied  bool
+	attended bool                // a person reads the output, so the preview says which clients would notice the change
 	refusals []syncguard.Refusal // with --accept, the refusals that were overruled
 	preview  *adminv1.DiffConfigResponse
 	behind   []string // the healthy nodes that have not applied the revision in time
@@ -48,10 +50,11 @@ func (t *tool) applySync(c *cobra.Command, j *syncJob) (*syncResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &syncResult{refusals: j.run.OfFiles(j.losses)}
-	if len(history) > 0 && j.run.Before.IsAt(history[0]) && j.run.Before.Digest == j.run.After.Digest {
+	base := j.run.Before.Base(history, j.revisionComment())
+	r := &syncResult{refusals: j.run.OfFiles(), attended: base == 0 || j.accept || t.dryRun}
+	if base != 0 && j.run.Before.IsAt(history[0]) && j.run.Before.Digest == j.run.After.Digest {
 		r.revision = history[0].GetRevision() // A timer comes here most of the time, so no node parses the text.
-	} else if err := t.compareSync(c, j, j.run.Before.Base(history, j.revisionComment()), r); err != nil {
+	} else if err := t.compareSync(c, j, base, r); err != nil {
 		return nil, err
 	}
 	if len(r.refusals) > 0 && !j.accept {
@@ -92,7 +95,8 @@ func (t *tool) compareSync(c *cobra.Command, j *syncJob, base uint64, r *syncRes
 		Source:           j.source,
 		Name:             j.name(),
 		ExpectedRevision: &base,
-		Rehearse:         true,
+		Rehearse:         r.attended,
+		ChangesOnly:      !r.attended,
 	})
 	if err != nil {
 		return err
@@ -100,23 +104,20 @@ func (t *tool) compareSync(c *cobra.Command, j *syncJob, base uint64, r *syncRes
 	r.preview = d
 	r.revision = d.GetRevision()
 	r.differs = len(d.GetChanges()) > 0
-	onlyAdds := r.differs && !slices.ContainsFunc(d.GetChanges(), func(ch *adminv1.Change) bool {
-		return ch.GetKind() != string(config.Added)
-	})
+	if !r.differs {
+		r.differs, err = t.hasOtherOrder(c, j, d.GetRevision())
+	}
+	if err != nil || !r.differs {
+		return err
+	}
 	var losses []syncguard.Refusal
-	if !onlyAdds && d.GetRevision() != 0 {
+	takesAway := func(ch *adminv1.Change) bool { return ch.GetKind() != string(config.Added) }
+	if slices.ContainsFunc(d.GetChanges(), takesAway) {
 		now, err := t.configAt(c, d.GetRevision())
 		if err != nil {
 			return err
 		}
-		// The order of classes decides which setting prevails, but is not among the changes.
-		r.differs = r.differs || !slices.EqualFunc(now.Classes, j.made.Classes, func(a, b config.Class) bool {
-			return a.Name == b.Name
-		})
 		losses = j.run.OfConfig(now, j.made)
-	}
-	if !r.differs {
-		return nil
 	}
 	for _, refusal := range append(j.run.OfDiff(d, base), losses...) {
 		if !slices.Contains(r.refusals, refusal) {
@@ -124,6 +125,20 @@ func (t *tool) compareSync(c *cobra.Command, j *syncJob, base uint64, r *syncRes
 		}
 	}
 	return nil
+}
+
+// hasOtherOrder reports whether the merged configuration differs from a revision in an order that matters.
+func (t *tool) hasOtherOrder(c *cobra.Command, j *syncJob, revision uint64) (bool, error) {
+	now, err := t.configAt(c, revision)
+	if err != nil {
+		return false, err
+	}
+	next, problems := configfile.Decode(j.name(), []byte(j.source)) // Decoding sorts some lists, as it has in now.
+	if len(problems) > 0 {
+		return false, errors.New(problems[0].String())
+	}
+	same, err := syncguard.SameOrder(now, next)
+	return !same, err
 }
 
 // configAt returns a stored configuration.

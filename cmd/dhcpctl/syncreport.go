@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"port67/internal/client/syncguard"
+	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/importer"
 )
@@ -22,7 +23,7 @@ func (t *tool) reportSync(j *syncJob, r *syncResult) error {
 			{"remedy", scalar(refusal.Remedy)},
 		})
 	}
-	for _, loss := range j.losses {
+	for _, loss := range j.run.Losses {
 		losses = append(losses, entryFields(loss.Entry))
 	}
 	fields := []field{
@@ -49,48 +50,59 @@ func (t *tool) reportSync(j *syncJob, r *syncResult) error {
 	return nil
 }
 
-// syncForPeople prints the result on standard output, and the details on standard error. A run without news
-// prints no details, so that a timer does not fill the journal.
+// syncForPeople prints the result on standard output, and the details on standard error. The details of a run
+// without a person are short, and it has none without news, so that a timer does not fill the journal.
 func (t *tool) syncForPeople(j *syncJob, r *syncResult, wide bool) error {
+	if r.attended {
+		if err := t.syncPreview(j, r, wide); err != nil {
+			return err
+		}
+	} else if r.applied {
+		t.printFirst(prose.Each(r.preview.GetChanges(), func(ch *adminv1.Change) string {
+			return ch.GetPath() + ": " + ch.GetText()
+		}))
+		t.printFirst(prose.Each(r.preview.GetWarnings(), func(w string) string { return "warning: " + w }))
+	}
+	t.printFirst(prose.Each(r.refusals, func(refusal syncguard.Refusal) string {
+		if j.accept {
+			return "accepted: " + refusal.Cause()
+		}
+		return "refused: " + refusal.String()
+	}))
+	if len(r.refusals) > 0 && !j.accept {
+		fmt.Fprintf(t.err, "dhcpctl: nothing was changed: the cluster stays at revision %d; --dry-run shows the "+
+			"whole preview\n", r.revision)
+		return nil
+	}
+	result := &adminv1.ApplyConfigResponse{Revision: r.revision, Unchanged: !r.differs}
+	return t.reportRevision(result, j.name()+" is active")
+}
+
+// syncPreview prints the report of the importer, and the effects of the change.
+func (t *tool) syncPreview(j *syncJob, r *syncResult, wide bool) error {
 	table := groupTable(&j.report)
 	if t.dryRun {
-		table = reportColumns()
-		for _, e := range j.report.Entries {
-			if e.Verdict != importer.Imported {
-				table.add(e.Place(), e.Verdict.String(), e.Element, e.Reason())
-			}
-		}
+		isImported := func(e importer.Entry) bool { return e.Verdict == importer.Imported }
+		table = reportTable(&importer.Report{Entries: slices.DeleteFunc(slices.Clone(j.report.Entries), isImported)})
 	}
-	isFirst := slices.ContainsFunc(r.refusals, func(r syncguard.Refusal) bool {
-		return r.Guard == syncguard.FirstRun
-	})
-	if len(table.rows) > 0 && (t.dryRun || isFirst) {
+	if len(table.rows) > 0 {
 		if err := table.print(t.err, wide); err != nil {
 			return err
 		}
 	}
-	if len(r.preview.GetChanges()) > 0 {
-		if err := t.diffForPeople(t.err, r.preview); err != nil {
-			return err
-		}
-	}
-	for i, refusal := range r.refusals {
-		switch {
-		case i == strandedShown && !t.dryRun:
-			fmt.Fprintf(t.err, "and %d more; --dry-run lists all\n", len(r.refusals)-i)
-		case i > strandedShown && !t.dryRun:
-		case j.accept:
-			fmt.Fprintf(t.err, "accepted: %s\n", refusal.Cause())
-		default:
-			fmt.Fprintf(t.err, "refused: %v\n", refusal)
-		}
-	}
-	switch {
-	case len(r.refusals) > 0 && !j.accept:
-		fmt.Fprintf(t.err, "dhcpctl: nothing was changed: the cluster stays at revision %d\n", r.revision)
+	if len(r.preview.GetChanges()) == 0 {
 		return nil
-	case !r.differs:
-		return t.reportRevision(&adminv1.ApplyConfigResponse{Revision: r.revision, Unchanged: true}, "")
 	}
-	return t.reportRevision(&adminv1.ApplyConfigResponse{Revision: r.revision}, j.name()+" is active")
+	return t.diffForPeople(t.err, r.preview)
+}
+
+// printFirst prints the first lines on standard error, or all lines in a dry run.
+func (t *tool) printFirst(lines []string) {
+	for i, line := range lines {
+		if i == strandedShown && !t.dryRun {
+			fmt.Fprintf(t.err, "and %d more\n", len(lines)-i)
+			return
+		}
+		fmt.Fprintln(t.err, line)
+	}
 }

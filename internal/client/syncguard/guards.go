@@ -56,15 +56,16 @@ const (
 
 // Run holds the inputs of one run that the guards need.
 type Run struct {
-	File, Site  string  // the names of the first generated file and of the site file
+	Files, Site string  // the names of all generated files, and of the site file
 	MaxRemovals *uint32 // nil for the default
 	Before      *State  // after the last successful run
 	After       *State  // if this run succeeds
+	Losses      []Loss
 }
 
 // OfFiles returns the refusals that follow from the files alone.
-func (r *Run) OfFiles(omissions []Loss) []Refusal {
-	out := newLosses(omissions, r.Before, r.After)
+func (r *Run) OfFiles() []Refusal {
+	out := r.newLosses(false)
 	if r.Before.SiteHasKeys && !r.After.SiteHasKeys {
 		out = append(out, Refusal{
 			Guard:  EmptySite,
@@ -87,7 +88,7 @@ func (r *Run) OfFiles(omissions []Loss) []Refusal {
 }
 
 func (r *Run) disappears(what string) Refusal {
-	return Refusal{Guard: Disappearance, File: r.File, Text: what + " would disappear", Remedy: checkGenerator}
+	return Refusal{Guard: Disappearance, File: r.Files, Text: what + " would disappear", Remedy: checkGenerator}
 }
 
 // OfDiff returns the refusals that follow from a node's comparison with the base revision, which is 0 if no
@@ -96,10 +97,13 @@ func (r *Run) OfDiff(d *adminv1.DiffConfigResponse, base uint64) (out []Refusal)
 	if base == 0 {
 		out = append(out, Refusal{
 			Guard:  FirstRun,
-			File:   r.File,
+			File:   r.Files,
 			Text:   "the cluster's configuration does not come from an earlier run of this command",
 			Remedy: "read the preview, and repeat the command with --accept",
 		})
+	}
+	if slices.ContainsFunc(d.GetChanges(), removesSharedSetting) {
+		out = append(out, r.newLosses(true)...)
 	}
 	for _, o := range d.GetOverwritten() {
 		if o.GetOutsideFile() {
@@ -113,12 +117,16 @@ func (r *Run) OfDiff(d *adminv1.DiffConfigResponse, base uint64) (out []Refusal)
 		if o.GetRevision() != 0 {
 			text += fmt.Sprintf(" (undoes revision %d by %s)", o.GetRevision(), o.GetAuthor())
 		}
-		out = append(out, Refusal{
+		refusal := Refusal{
 			Guard:  Edit,
 			File:   r.Site,
 			Text:   text,
 			Remedy: "write the cluster's value into this file, or undo it with --accept",
-		})
+		}
+		if ofHostOrClass(o.GetPath()) {
+			refusal.Remedy = "make the same change where the host or class is defined, or undo it with --accept"
+		}
+		out = append(out, refusal)
 	}
 	for _, text := range d.GetConflicts() {
 		out = append(out, r.conflict(text))
@@ -126,8 +134,22 @@ func (r *Run) OfDiff(d *adminv1.DiffConfigResponse, base uint64) (out []Refusal)
 	return out
 }
 
+// ofHostOrClass reports whether the path of a change leads to a reservation, a class, or settings by class.
+func ofHostOrClass(path string) bool {
+	kinds := []config.StepKind{
+		config.StepReservation, config.StepGlobalReservation, config.StepClass, config.StepByClass,
+	}
+	return slices.ContainsFunc(kinds, func(kind config.StepKind) bool {
+		return strings.Contains(", "+path, ", "+string(kind)+" ")
+	})
+}
+
+func removesSharedSetting(c *adminv1.Change) bool {
+	return c.GetKind() == string(config.Removed) && !ofHostOrClass(c.GetPath())
+}
+
 func (r *Run) conflict(text string) Refusal {
-	return Refusal{Guard: Conflict, File: r.File, Text: text, Remedy: "correct either side, " + orAccept}
+	return Refusal{Guard: Conflict, File: r.Files, Text: text, Remedy: "correct either side, " + orAccept}
 }
 
 // OfConfig returns the refusals for the subnets, ranges and hosts of now that next lacks.
@@ -154,7 +176,7 @@ func (r *Run) OfConfig(now, next *config.Config) (out []Refusal) {
 	if len(lost) > limit {
 		out = append(out, Refusal{
 			Guard: Removals,
-			File:  r.File,
+			File:  r.Files,
 			Text: fmt.Sprintf("%d of %d hosts would be removed or moved, such as %s, and --max-removals allows %d",
 				len(lost), all, lost[0], limit),
 			Remedy: checkGenerator,

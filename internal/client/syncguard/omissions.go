@@ -83,13 +83,15 @@ func kindOf(e *importer.Entry, failed []string) string {
 }
 
 // newLosses returns one refusal for each kind that nobody has accepted. An accepted kind excuses further
-// statements, because generators repeat them for each host, but it excuses no further lost host or range.
-func newLosses(losses []Loss, before, after *State) (out []Refusal) {
+// statements, because generators repeat them for each host, unless the run also loses a further host or range,
+// the address of a host, or a setting that hosts share.
+func (r *Run) newLosses(losesSetting bool) (out []Refusal) {
 	reported := make(map[string]bool)
-	for _, loss := range slices.Backward(losses) { // Generators usually add hosts at the end.
-		accepted, known := before.Accepted[loss.kind]
-		count := after.Accepted[loss.kind]
-		losesMore := after.Lost > before.Lost && count > accepted && loss.Concern == importer.ForClients
+	for _, loss := range slices.Backward(r.Losses) { // Generators usually add hosts at the end.
+		accepted, known := r.Before.Accepted[loss.kind]
+		count := r.After.Accepted[loss.kind]
+		harms := losesSetting || r.After.Lost > r.Before.Lost || strings.HasPrefix(loss.kind, "fixed-")
+		losesMore := harms && count > accepted && loss.Concern == importer.ForClients
 		if known && !losesMore || reported[loss.kind] {
 			continue
 		}

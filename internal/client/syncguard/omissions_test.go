@@ -31,7 +31,8 @@ func refusalsAfter(t *testing.T, accepted, next string) []Refusal {
 			t.Fatal(err)
 		}
 		run := Run{Before: before, After: &State{}}
-		refusals = run.OfFiles(run.After.Losses(&in.Report, failures.Names, before))
+		run.Losses = run.After.Losses(&in.Report, failures.Names, before)
+		refusals = run.OfFiles()
 		before = run.After
 	}
 	return refusals

@@ -24,6 +24,8 @@ func newNames() map[string]string {
 		"port67/storage/config.Entry.Clear":    "the decoder replaces lists through the table of keys",
 		"port67/storage/config.Setting.Clear":  "it shares its fields with Entry",
 
+		"port67/storage/importer/isc.Sources.StableNames": "only the importer knows the references to its classes",
+
 		"port67/storage/disk.Folder.Lost":              "only this package knows the files of the log",
 		"port67/storage/membership.Status.LostFolder":  "the admin API may not import package disk",
 		"port67/cluster.Status.LostFolder":             "the type is an alias of membership.Status",

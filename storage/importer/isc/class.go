@@ -1,6 +1,8 @@
 package isc
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -69,6 +71,15 @@ func (t *translator) newName(name string) string {
 	}
 	t.names[out] = true
 	return out
+}
+
+// suffix returns the end of the name of a generated class: its line, or a digest of its test.
+func (t *translator) suffix(at importer.Place, test string) string {
+	if !t.stableNames {
+		return line(&statement{Place: at})
+	}
+	digest := sha256.Sum256([]byte(test))
+	return hex.EncodeToString(digest[:4])
 }
 
 // rule reads the membership rule of a class. It returns false if the rule cannot be translated.
@@ -173,7 +184,7 @@ func (t *translator) subclasses(c *scope, r *rule) (listed, limited []string) {
 			own = append(slices.Clone(own), r.limit)
 		}
 		if len(own) > 0 {
-			t.addClass(m.at, t.newName(t.className(name)+"-"+line(m.at)), r.and(test), own)
+			t.addClass(m.at, t.newName(t.className(name)+"-"+t.suffix(m.at.Place, test)), r.and(test), own)
 		}
 	}
 	return listed, limited
@@ -262,7 +273,8 @@ func (t *translator) classSettings(v *importer.Value, name, test string, rest []
 		if len(b.obj.Keys) == 0 && len(l.variants) == 0 {
 			continue
 		}
-		b.obj.Set("name", importer.NewText(b.obj.Place, t.newName(name+"-"+line(&statement{Place: b.obj.Place}))))
+		branch := t.newName(name + "-" + t.suffix(b.obj.Place, b.when.whole()))
+		b.obj.Set("name", importer.NewText(b.obj.Place, branch))
 		b.obj.Set("test", importer.NewText(b.obj.Place, both("("+test+")", t.shortened(b.when).whole())))
 		t.out.Add("client-classes", b.obj)
 	}
@@ -315,7 +327,7 @@ func (t *translator) shortened(c condition) condition {
 	}
 	if t.conditions[all] == "" {
 		k := &statement{Place: c.at}
-		name := t.newName("before-" + line(k))
+		name := t.newName("before-" + t.suffix(c.at, all))
 		t.newClass(k, name, "test", t.splitTests(k, name, c.not))
 		t.conditions[all] = name
 	}
@@ -335,7 +347,7 @@ func (t *translator) conditionClass(test string, at importer.Place) string {
 	if place, ok := t.places[test]; ok {
 		at = place
 	}
-	name := t.newName("if-" + line(&statement{Place: at}))
+	name := t.newName("if-" + t.suffix(at, test))
 	t.newClass(&statement{Place: at}, name, "test", test)
 	t.conditions[test] = name
 	return name

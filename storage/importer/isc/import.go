@@ -33,6 +33,9 @@ type Sources struct {
 	Leases map[string][]byte
 	// ServerDUIDs holds lease files that contain dhcpd's DHCPv6 DUID. Leases is also searched for the DUID.
 	ServerDUIDs []kea.File
+	// StableNames names generated classes after their tests instead of their lines, so that the names stay when
+	// lines move.
+	StableNames bool
 }
 
 // Import is ImportFrom for a single configuration file.
@@ -86,7 +89,7 @@ func translate(f kea.File, from Sources) (*translator, []*statement, error) {
 		timedLevels: make(map[*importer.Value]timedLevel), enclosesAll: make(map[*scope]bool),
 		solved: make(map[importer.Place]bool), computedIn: make(map[*scope][]*statement),
 		suffixes: make(map[string]int), isIgnored: make(map[string]bool),
-		leaseFiles: from.Leases, deleted: make(map[string]bool),
+		leaseFiles: from.Leases, deleted: make(map[string]bool), stableNames: from.StableNames,
 	}
 	file, err := t.parse(f.Name, f.Text, from.Open)
 	if err != nil {
@@ -148,6 +151,8 @@ type translator struct {
 	duids   [][]byte // the DUIDs by which DHCPv6 clients know the server
 	lookup  func(string) ([]netip.Addr, error)
 	options options
+
+	stableNames bool
 
 	leaseFiles map[string][]byte
 	deleted    map[string]bool // the names of the hosts that a lease file marks as deleted
