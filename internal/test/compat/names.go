@@ -35,6 +35,8 @@ func newNames() map[string]string {
 		"port67/storage/configfile.Part.SetList": "the editor of the text is private to this package",
 		"port67/server/classify.Warnings":        "only this package may use the library for expressions",
 
+		"port67/server/rehearsal/change.Result.UntouchedLinks": "the admin API reports and skips these links",
+
 		"port67/server/listen/dns.Options.Outdated":  "only the listener can send a reply later",
 		"port67/server/listen/dns.Options.Dropped":   "the listener does not know the metrics",
 		"port67/server/names/zones.AsksForInnerName": "only this package parses queries",

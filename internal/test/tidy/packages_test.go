@@ -177,7 +177,7 @@ var productRows = []row{
 		[]string{"internal/apijson", "internal/beat", "proto/admin/v1", "server/internal/outbound", "storage", "storage/config", "storage/history", "storage/lease", "storage/receiver"},
 		[]string{"golang.org/x/sys/unix", "google.golang.org/protobuf/..."}, "events are API messages; reads from the kernel which TCP data is acknowledged",
 	},
-	{"server/internal/touched", spine, []string{"storage/config"}, nil, ""},
+	{"server/internal/touched", spine, []string{"storage/config", "storage/reservation"}, nil, ""},
 	{"server/internal/hostsettings", codec, []string{"storage/config"}, nil, ""},
 	{"server/internal/outbound", shell, []string{"storage/config"}, nil, ""},
 	{"server/timers", pure, []string{"storage/config", "storage/lease"}, nil, ""},
@@ -210,7 +210,7 @@ var productRows = []row{
 			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
 		}, nil, "",
 	},
-	{"server/rehearsal/change", spine, []string{"server/internal/blocking", "storage/reservation", "server/internal/touched", "server/classify", "server/wire4", "server/answering", "server/dhcp4", "server/dhcp6", "server/lastseen", "server/outcome", "server/rehearsal", "storage", "storage/config", "storage/lease", "storage/option"}, nil, ""},
+	{"server/rehearsal/change", spine, []string{"server/internal/blocking", "storage/reservation", "server/internal/touched", "server/classify", "server/wire4", "server/wire6", "server/answering", "server/dhcp4", "server/dhcp6", "server/lastseen", "server/outcome", "server/rehearsal", "storage", "storage/config", "storage/lease", "storage/option"}, nil, ""},
 	{
 		"server/expectation", spine,
 		[]string{

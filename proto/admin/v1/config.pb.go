@@ -351,9 +351,12 @@ type Rehearsal struct {
 	// missing_nodes lists the nodes whose messages are missing, each with the reason.
 	MissingNodes []string `protobuf:"bytes,8,rep,name=missing_nodes,json=missingNodes,proto3" json:"missing_nodes,omitempty"`
 	// failure, if set, is the reason why no client was played.
-	Failure       string `protobuf:"bytes,9,opt,name=failure,proto3" json:"failure,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Failure string `protobuf:"bytes,9,opt,name=failure,proto3" json:"failure,omitempty"`
+	// unchanged_link_count is the number of links that the change cannot affect. Their clients are not played,
+	// and are in no other count.
+	UnchangedLinkCount uint64 `protobuf:"varint,10,opt,name=unchanged_link_count,json=unchangedLinkCount,proto3" json:"unchanged_link_count,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Rehearsal) Reset() {
@@ -447,6 +450,13 @@ func (x *Rehearsal) GetFailure() string {
 		return x.Failure
 	}
 	return ""
+}
+
+func (x *Rehearsal) GetUnchangedLinkCount() uint64 {
+	if x != nil {
+		return x.UnchangedLinkCount
+	}
+	return 0
 }
 
 // AffectedClients are clients that would notice the same difference for the same cause.
@@ -1412,7 +1422,7 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\foutside_file\x18\x06 \x01(\bR\voutsideFile\"U\n" +
 	"\rStrandedLease\x12,\n" +
 	"\x05lease\x18\x01 \x01(\v2\x16.port67.admin.v1.LeaseR\x05lease\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xf1\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa3\x03\n" +
 	"\tRehearsal\x12\x18\n" +
 	"\asummary\x18\x01 \x01(\tR\asummary\x12!\n" +
 	"\fclient_count\x18\x02 \x01(\x04R\vclientCount\x12%\n" +
@@ -1424,7 +1434,9 @@ const file_admin_v1_config_proto_rawDesc = "" +
 	"\n" +
 	"not_played\x18\a \x03(\v2 .port67.admin.v1.UnplayedClientsR\tnotPlayed\x12#\n" +
 	"\rmissing_nodes\x18\b \x03(\tR\fmissingNodes\x12\x18\n" +
-	"\afailure\x18\t \x01(\tR\afailure\"\xcc\x02\n" +
+	"\afailure\x18\t \x01(\tR\afailure\x120\n" +
+	"\x14unchanged_link_count\x18\n" +
+	" \x01(\x04R\x12unchangedLinkCount\"\xcc\x02\n" +
 	"\x0fAffectedClients\x12\x14\n" +
 	"\x05title\x18\x01 \x01(\tR\x05title\x12!\n" +
 	"\fclient_count\x18\x02 \x01(\x04R\vclientCount\x12\x12\n" +

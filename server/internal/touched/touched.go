@@ -1,4 +1,5 @@
-// Package touched tells a preview which leases it need not read (design/admin.md#rehearsing-a-change).
+// Package touched tells a preview which links, leases and records it need not read
+// (design/admin.md#rehearsing-a-change).
 //
 // This package is a spine.
 package touched

@@ -74,6 +74,7 @@ func TestRehearse_ExamplesGiveTheResultOfPlayingEverybody(t *testing.T) {
 	for _, s := range []*site{crowd(t), crowd(t, "#classes", cameras)} {
 		for _, edit := range edits {
 			cheap := s.options(edit...)
+			cheap.everyLink = true
 			full := cheap
 			full.playsAll = true
 			if got, want := report(t, cheap), report(t, full); !reflect.DeepEqual(got, want) {

@@ -6,6 +6,7 @@
 //	result.go   the result, and its headline
 //	client.go   the known clients, and the messages that stand for them
 //	gone.go     the remembered devices that have left the site
+//	untouched.go  the links whose clients need not be played
 //	harm.go     the leases that are lost, and the clients without a router
 //	alike.go    the holders for which two examples are played
 //	risk.go     the leases that a change may end, and whose clients were not played
@@ -22,6 +23,7 @@ import (
 	"time"
 
 	"port67/server/answering"
+	"port67/server/internal/touched"
 	"port67/server/lastseen"
 	"port67/server/outcome"
 	"port67/server/rehearsal"
@@ -45,7 +47,8 @@ type Options struct {
 	// Continue is called between short batches of clients. If it returns false, the rest is not played.
 	Continue func() bool
 
-	playsAll bool // for tests: no holder stands for others
+	playsAll  bool // for tests: no holder stands for others
+	everyLink bool // for tests: no link counts as untouched
 }
 
 // Message is a message that a node remembers.
@@ -89,6 +92,9 @@ type run struct {
 	losers           map[rehearsal.Lease]*device
 	reserved         []*device             // the hosts that no node has heard
 	byClass          map[*config.Link]bool // the links on which the change depends on classes
+	links            *touched.Links        // nil without a current configuration
+	untouched        map[*config.Link]bool // the links whose clients are neither played nor counted
+	silent           map[*config.Link]int  // the number of devices with a lease, but without a message
 	kinds            *kinds                // may be nil
 	listed           map[Value]bool
 	shown            map[answerKey]bool
@@ -114,21 +120,25 @@ func Rehearse(o Options) (*Result, error) {
 	}
 	// Clients that need an address ask only after all holders have renewed, as after a real change. Clients that
 	// are away ask last, and do not compete with each other, because they do not all return at once.
-	var displaced, seeking, away []*client
+	var holders, displaced, seeking, away []*client
+	r.compareLinks()
 	clients := r.clients()
+	r.findUntouched(clients)
 	r.findValues()
 	r.kinds = r.newKinds()
-	for _, c := range clients {
+	for _, c := range r.withoutUntouched(clients) {
 		switch {
-		case !r.proceed(c):
 		case c.holds || c.informs:
-			if !r.repeat(c) {
-				displaced = append(displaced, c)
-			}
+			holders = append(holders, c)
 		case c.seeks():
 			seeking = append(seeking, c)
 		default:
 			away = append(away, c)
+		}
+	}
+	for _, c := range r.editedFirst(holders) {
+		if r.proceed(c) && !r.repeat(c) {
+			displaced = append(displaced, c)
 		}
 	}
 	away = append(away, r.unheard(clients)...)
@@ -402,8 +412,17 @@ func (r *run) add(c *client) {
 
 // count counts the devices that are not in the Tally.
 func (r *run) count() {
+	for link, n := range r.silent {
+		if !r.untouched[link] {
+			r.result.NotPlayed[NoMessage] += n
+		}
+	}
 	for _, d := range r.devices {
+		if d.former && !r.untouched[d.link] {
+			r.result.former++
+		}
 		switch {
+		case r.untouched[d.link]:
 		case !d.played && d.moved && d.reason == NoMessage:
 		case !d.played:
 			r.result.NotPlayed[d.reason]++

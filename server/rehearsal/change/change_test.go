@@ -291,6 +291,7 @@ func TestRehearse_Stops(t *testing.T) {
 		s.bind(n + 1)
 	}
 	o := s.options("1h", "1h")
+	o.everyLink = true
 	steps := 0
 	o.Continue = func() bool { steps += batch; return steps < 128 }
 	if got, want := forecast(t, o), "0 of 27; unserved 0, not played [0 0 0 73]"; got != want {

@@ -51,6 +51,7 @@ type device struct {
 	played, compared bool
 	reason           Reason // why it was not played
 	moved            bool   // one of its clients has left for another link
+	former           bool   // it counts although its lease has ended
 	// reserved is set if the device is known only from its reservation, and changed if the change alters that
 	// reservation or its settings.
 	reserved, changed bool
@@ -297,6 +298,7 @@ func (r *run) findLeases() {
 			continue
 		}
 		holder, h := r.holderOf(&l), holding{l.Addr, l.Client}
+		r.noteLease(&l, holder.link)
 		if l.Addr.Is6() || l.Client.IsHardware() || l.Varies || l.BOOTP {
 			h.key = ""
 		}
@@ -306,9 +308,10 @@ func (r *run) findLeases() {
 			silent[holder.link] = append(silent[holder.link], maphash.Comparable(seed, holder))
 		}
 	}
-	for _, hashes := range silent {
+	r.silent = map[*config.Link]int{}
+	for link, hashes := range silent {
 		slices.Sort(hashes)
-		r.result.NotPlayed[NoMessage] += len(slices.Compact(hashes))
+		r.silent[link] = len(slices.Compact(hashes))
 	}
 }
 

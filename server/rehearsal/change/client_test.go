@@ -3,6 +3,7 @@ package change
 import (
 	"bytes"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,6 +46,7 @@ func (s *site) boot(n int, relay string, options ...string) {
 }
 
 // headline returns the first line for an edit, from the messages that a node would remember after a restart.
+// The line counts the clients of all links.
 func (s *site) headline(edit ...string) string {
 	s.Helper()
 	var file bytes.Buffer
@@ -56,9 +58,17 @@ func (s *site) headline(edit ...string) string {
 	for _, m := range loaded.Find(&lastseen.Query{All: true}) {
 		o.Messages = append(o.Messages, Message{Message: &m})
 	}
-	r, err := Rehearse(o)
+	quick, err := Rehearse(o)
 	if err != nil {
 		s.Fatal(err)
+	}
+	r := quick
+	if len(quick.UntouchedLinks) > 0 {
+		o.everyLink = true
+		r, _ = Rehearse(o)
+	}
+	if got, want := findings(quick), findings(r); !slices.Equal(got, want) {
+		s.Errorf("%q without the untouched links:\ngot  %q\nwant %q", edit, got, want)
 	}
 	groups, _ := r.Groups()
 	for _, g := range groups {

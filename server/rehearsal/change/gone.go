@@ -27,9 +27,7 @@ func (r *run) withoutGone(all []*client) []*client {
 		r.goesOn()
 		if newest := last[c.device]; newest != nil && (!r.isOutdated(newest) || r.reservationOf(c) != nil) {
 			delete(last, c.device)
-			if newest.Leases[0].Time != 0 {
-				r.result.former++
-			}
+			c.device.former = newest.Leases[0].Time != 0
 		}
 	}
 	maps.DeleteFunc(r.devices, func(_ deviceKey, d *device) bool { return last[d] != nil })

@@ -7,8 +7,8 @@ import (
 	"port67/server/rehearsal"
 )
 
-// Result is the forecast. Each known client is counted once: in the Tally, in Unserved, in NotPlayed or in
-// Unheard.
+// Result is the forecast. Each known client outside of UntouchedLinks is counted once: in the Tally, in
+// Unserved, in NotPlayed or in Unheard.
 type Result struct {
 	rehearsal.Tally
 	// Unserved is the number of clients that get nothing under either configuration.
@@ -35,8 +35,11 @@ type Result struct {
 	// Unrouted has a relay agent for each subnet whose relayed clients would no longer get a router, or would
 	// get their first address without one.
 	Unrouted map[netip.Prefix]netip.Addr
+	// UntouchedLinks has the names of the links that the change cannot affect. Their clients are not played.
+	UntouchedLinks map[string]bool
 
-	former int // devices that count although their leases have ended
+	former  int  // devices that count although their leases have ended
+	skipped bool // UntouchedLinks have known clients
 }
 
 // Headline returns the first line of a report. It also counts what could not be checked.
@@ -52,6 +55,10 @@ func (r *Result) Headline() string {
 	if n := len(r.Unshown); n > 0 {
 		sentences = append(sentences, rehearsal.Counted(n, "changed value", "changed values")+
 			" could not be checked.")
+	}
+	if n := len(r.UntouchedLinks); r.skipped {
+		sentences = append(sentences, rehearsal.Counted(n, "link is unchanged, so its",
+			"links are unchanged, so their")+" clients were skipped.")
 	}
 	return strings.Join(sentences, " ")
 }

@@ -26,7 +26,7 @@ func (r *run) countAtRisk() {
 	var risky bool
 	for l := range leasesIn(v, touched.Prefixes(v.Config(), next, nil)) {
 		from, to := spotOf(v.Config(), l.Addr), spotOf(next, l.Addr)
-		if from.sub == nil || to.sub == nil {
+		if from.sub == nil || to.sub == nil || r.untouched[from.sub.Link] {
 			continue
 		}
 		if last != [2]spot{from, to} {

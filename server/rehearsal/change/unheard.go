@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/server/internal/touched"
 	"port67/server/lastseen"
 	"port67/server/rehearsal"
 	"port67/storage/config"
@@ -18,11 +19,11 @@ type host struct {
 	sub *config.CompiledSubnet // nil for a global reservation without an address
 }
 
-// hosts yields all reservations.
+// hosts yields the reservations, without those on untouched links.
 func (r *run) hosts(yield func(host) bool) {
 	conf := r.old.View().Config()
 	for _, sub := range conf.Subnets() {
-		for i := range sub.Reservations {
+		for i := 0; i < len(sub.Reservations) && !r.untouched[sub.Link]; i++ {
 			if !yield(host{&sub.Reservations[i], sub}) {
 				return
 			}
@@ -30,12 +31,14 @@ func (r *run) hosts(yield func(host) bool) {
 	}
 	for i := range conf.Config.Reservations {
 		res := &conf.Config.Reservations[i]
-		if sub, _ := conf.SubnetOf(cmp.Or(res.Address, res.Prefix.Addr())); !yield(host{res, homeOf(sub)}) {
+		sub, _ := conf.SubnetOf(cmp.Or(res.Address, res.Prefix.Addr()))
+		if (sub == nil || !r.untouched[sub.Link]) && !yield(host{res, homeOf(sub)}) {
 			return
 		}
 	}
-	for record := range r.old.View().Reservations().All(0) {
-		if in := conf.SubnetsFor(&record); len(in) > 0 && !yield(host{config.FromRecord(&record), in[0]}) {
+	for record := range touched.Records(conf, r.old.View().Reservations(), r.untouched) {
+		in := conf.SubnetsFor(&record)
+		if len(in) > 0 && !r.untouched[in[0].Link] && !yield(host{config.FromRecord(&record), in[0]}) {
 			return
 		}
 	}
@@ -142,8 +145,8 @@ func (r *run) reservationOn(link *config.Link, id config.ClientIdentity, a netip
 	return nil
 }
 
-// reservationOf returns the reservation of c, or nil.
-func (r *run) reservationOf(c *client) *config.CompiledReservation {
+// identity returns the identifiers of c, as conf matches them.
+func (c *client) identity(conf *config.Compiled) config.ClientIdentity {
 	key, hardware := c.Client, lease.Key("")
 	if c.IsIPv6() {
 		key = lease.AddressesKey(1, []byte(key.DUID()))
@@ -151,8 +154,12 @@ func (r *run) reservationOf(c *client) *config.CompiledReservation {
 	if c.Hardware != "" {
 		hardware = lease.HardwareKey(1, []byte(c.Hardware))
 	}
-	id := r.guide.View().Config().Shown(key, hardware, cmp.Or(c.start, c).RelayInfo, nil)
-	return r.reservationOn(c.device.link, id, c.Leases[0].Addr)
+	return conf.Shown(key, hardware, cmp.Or(c.start, c).RelayInfo, nil)
+}
+
+// reservationOf returns the reservation of c, or nil.
+func (r *run) reservationOf(c *client) *config.CompiledReservation {
+	return r.reservationOn(c.device.link, c.identity(r.guide.View().Config()), c.Leases[0].Addr)
 }
 
 // reservedName returns the name of the reservation of c, as the list of leases shows it, or "".
@@ -174,13 +181,17 @@ func (r *run) heard(clients []*client) map[hostKey]bool {
 			heard[hostKeyOf(res)] = true
 		}
 	}
+	// The client of a global reservation can be heard on any link.
+	matters := func(l *config.Link) bool { return len(v.Config().Config.Reservations) > 0 || !r.untouched[l] }
 	for _, c := range clients {
-		if !c.informs {
+		r.goesOn()
+		if !c.informs && matters(c.device.link) {
 			note(r.reservationOf(c))
 		}
 	}
 	for l := range v.Leases(netip.Addr{}) {
-		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" {
+		r.goesOn()
+		if l.StatusAt(v.Clock()) != lease.Bound || l.Client == "" || !matters(r.linkAt(l.Addr)) {
 			continue
 		}
 		holder := r.holderOf(&l)

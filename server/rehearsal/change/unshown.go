@@ -184,7 +184,7 @@ func (r *run) findValues() {
 	r.byClass, r.listed, r.shown = map[*config.Link]bool{}, map[Value]bool{}, map[answerKey]bool{}
 	for _, sub := range old.Subnets() {
 		to, stays := next.SubnetOf(sub.Prefix.Addr())
-		if !stays {
+		if !stays || r.untouched[sub.Link] {
 			continue
 		}
 		r.findAt(spot{sub: sub}, spot{sub: to}, changes)

@@ -5,8 +5,11 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/storage/fit"
 	"port67/server/admin/internal/api"
 	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/reservation"
 )
 
 // aloneWarnings states the price of without-quorum where next turns it on, and names the addresses that wait
@@ -35,15 +38,23 @@ func (s *Service) aloneWarnings(p *planned) (out []string) {
 // promiseWarnings names the addresses whose promises p ends, or whose clients it separates.
 func (s *Service) promiseWarnings(p *planned) []string {
 	var addresses []netip.Addr
+	s.Cluster.Read(func(v storage.View) { addresses = v.ReservedAddresses() })
+	for at := range p.records.Spots(reservation.Cursor{}) {
+		addresses = append(addresses, at.Addr)
+	}
+	changed := map[*config.Link]bool{}
+	for _, l := range fit.ChangedLinks(p.old, p.next) {
+		changed[l] = true
+	}
+	addresses = slices.DeleteFunc(addresses, func(a netip.Addr) bool { // The log examines no others either.
+		sub, ok := p.old.SubnetOf(a)
+		return !ok || !changed[sub.Link]
+	})
 	s.Cluster.Read(func(v storage.View) {
-		addresses = v.ReservedAddresses()
 		for _, w := range v.Waits().All() {
 			addresses = append(addresses, w.Addr)
 		}
 	})
-	for r := range p.records.All(0) {
-		addresses = append(addresses, r.Address)
-	}
 	slices.SortFunc(addresses, netip.Addr.Compare)
 	var e api.Effects
 	s.AddEffects(&e, p.next, slices.Compact(addresses))

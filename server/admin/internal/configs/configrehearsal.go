@@ -91,6 +91,9 @@ func (s *Service) addStranded(resp *adminv1.DiffConfigResponse, all iter.Seq[lea
 		if wasPlayed && cause == nil || l.StatusAt(now.Now) != lease.Bound {
 			continue
 		}
+		if sub, ok := now.Compiled.SubnetOf(l.Addr); ok && played.UntouchedLinks[sub.Link.Name] {
+			continue
+		}
 		why := next.Strands(now.Compiled, &l)
 		if why == "" && wasPlayed {
 			why = valid(cause.Why)
@@ -239,6 +242,7 @@ func rehearsalOf(r *change.Result) *adminv1.Rehearsal {
 	out := &adminv1.Rehearsal{
 		ClientCount: uint64(all), AffectedCount: uint64(all - unchanged), GroupCount: uint64(len(groups)),
 		UnservedCount: uint64(r.Unserved), Summary: valid(r.Headline()),
+		UnchangedLinkCount: uint64(len(r.UntouchedLinks)),
 	}
 	for _, g := range groups[:min(len(groups), groupsMax)] {
 		one := &adminv1.AffectedClients{

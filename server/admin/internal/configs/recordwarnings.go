@@ -10,6 +10,7 @@ import (
 	"port67/internal/storage/fit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
+	"port67/server/internal/touched"
 	"port67/storage"
 	"port67/storage/access"
 	"port67/storage/config"
@@ -91,7 +92,11 @@ const willRefuse = "the cluster will refuse this configuration, because "
 
 // findLosses finds the records that lose their effect.
 func (p *planned) findLosses() {
-	for r := range p.records.From(reservation.Cursor{}) {
+	var untouched map[*config.Link]bool
+	if p.old != nil && p.records.Any() {
+		untouched = touched.Compare(p.old, p.next).Untouched()
+	}
+	for r := range touched.Records(p.old, p.records, untouched) {
 		loss := fit.LossOf(p.next, p.records, &r)
 		if loss != fit.None && loss != fit.LossOf(p.old, p.records, &r) {
 			p.lost[loss].Add(&r)
