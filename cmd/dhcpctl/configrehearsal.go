@@ -10,7 +10,7 @@ import (
 	"port67/server/rehearsal"
 )
 
-// unnoticed reports whether every client was checked, and no client would notice a change.
+// unnoticed reports whether every client on the changed links was checked, and no client would notice.
 func unnoticed(d *adminv1.DiffConfigResponse) bool {
 	r := d.GetRehearsal()
 	return len(d.GetChanges()) == 0 || r != nil && r.GetFailure() == "" &&
@@ -52,7 +52,7 @@ func affectedForPeople(w io.Writer, r *adminv1.Rehearsal) {
 	if r.GetFailure() != "" {
 		fmt.Fprintf(w, "\nno client was checked: %s\n", r.GetFailure())
 	}
-	if r.GetClientCount()+r.GetUnservedCount() == 0 && len(r.GetNotPlayed())+len(r.GetMissingNodes()) == 0 {
+	if r.GetSummary() == "" && r.GetUnservedCount() == 0 && len(r.GetNotPlayed())+len(r.GetMissingNodes()) == 0 {
 		return
 	}
 	fmt.Fprintln(w)

@@ -91,7 +91,7 @@ function show({ title, request, diff, action, apply, note, lines, grave }, comme
 }
 
 /**
- * judge writes the verdict, and reports whether clients may lose addresses. The verdict is green only after every known client was played, and no client would notice the change.
+ * judge writes the verdict, and reports whether clients may lose addresses. The verdict is green only after every known client on the changed links was played, and no client would notice the change.
  * @param {HTMLElement} verdict
  * @param {Diff} diff
  * @param {Rehearsal} [played]

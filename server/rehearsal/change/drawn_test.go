@@ -14,6 +14,7 @@ import (
 	"port67/server/answering"
 	"port67/server/lastseen"
 	"port67/server/rehearsal"
+	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/reservation"
@@ -263,13 +264,13 @@ func (d *drawing) populate(node *rehearsal.Stage) (all []Message) {
 }
 
 // drawnSite returns a site whose clients have asked before its last edit, or nil if a drawn file is invalid.
-func drawnSite(t *testing.T, seed int) (*drawing, Options) {
+func drawnSite(t *testing.T, seed int) (*drawing, storage.View, Options) {
 	first := &drawing{seed: seed}
 	earlier := first.config()
 	now := first.edited(99)
 	current := now.config()
 	if earlier == nil || current == nil {
-		return nil, Options{}
+		return nil, storage.View{}, Options{}
 	}
 	alone := storagetest.New()
 	if err := alone.Found("site", storagetest.Member("n1", "10.0.0.2")); err != nil {
@@ -284,10 +285,11 @@ func drawnSite(t *testing.T, seed int) (*drawing, Options) {
 			Number: uint64(n + 1), Revision: 1, Subnet: netip.MustParsePrefix(fmt.Sprintf("10.%d.0.0/24", n/2)),
 			Hardware: [][]byte{{2, 0x67, 0, 0, 0, byte(n%2*8 + first.number(fmt.Sprint("record ", n), 8))}},
 		}
-		if r.Address = r.Subnet.Addr(); n%2 == 0 {
+		if n%2 == 0 {
 			r.Address = netip.MustParseAddr(fmt.Sprintf("10.%d.0.31", n/2))
 		} else {
-			r.Address, r.Hostname, r.Subnet = netip.Addr{}, "h1", netip.PrefixFrom(r.Address, 23+seed%2)
+			r.Hostname = "h1"
+			r.Subnet = netip.PrefixFrom(r.Subnet.Addr(), 23+seed%2)
 		}
 		if first.number(fmt.Sprint("has record ", n), 2) == 0 {
 			node.View().Reservations().Put(r)
@@ -295,8 +297,8 @@ func drawnSite(t *testing.T, seed int) (*drawing, Options) {
 	}
 	o := Options{Messages: first.populate(node), Served: []answering.Ingress{ownInterface()}}
 	if node, err = rehearsal.StageOn(alone.State, current, node.Now()); err != nil {
-		return nil, Options{}
+		return nil, storage.View{}, Options{}
 	}
 	o.State, o.At, o.Now, o.Continue = alone.State.Freeze(), node.Now(), node.Now(), func() bool { return true }
-	return now, o
+	return now, node.View(), o
 }

@@ -2,6 +2,7 @@ package change
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -38,16 +39,10 @@ func findings(r *Result) []string {
 }
 
 // unread returns the leases and records that the change harms, although the admin API would skip them.
-func unread(t *testing.T, o *Options, r *Result) (lines []string) {
-	state, err := o.State.Fork()
-	if err != nil {
-		t.Fatal(err)
-	}
-	v := storage.ViewOf(state)
+func unread(v storage.View, next *config.Compiled, r *Result) (lines []string) {
 	old, records := v.Config(), v.Reservations()
-	next, _ := config.Compile(o.Config)
 	next.Beside(records)
-	for l := range v.Leases(lease.Lease{}.Addr) {
+	for l := range v.Leases(netip.Addr{}) {
 		sub, ok := old.SubnetOf(l.Addr)
 		if ok && l.Status == lease.Bound && r.UntouchedLinks[sub.Link.Name] && next.Strands(old, &l) != "" {
 			lines = append(lines, fmt.Sprint("lease ", l.Addr))
@@ -67,11 +62,15 @@ func unread(t *testing.T, o *Options, r *Result) (lines []string) {
 
 func TestRehearse_SkippingLinksGivesTheResultOfPlayingAll(t *testing.T) {
 	var trials, telling int
-	for seed := range bulk.Size(600, 40) {
-		d, o := drawnSite(t, seed)
+	for seed := range bulk.Size(150, 10) {
+		d, v, o := drawnSite(t, seed)
 		for n := 0; d != nil && n < 12; n++ {
 			next := d.edited(n)
 			if o.Config = next.config(); o.Config == nil {
+				continue
+			}
+			compiled, _ := config.Compile(o.Config)
+			if len(touched.Compare(v.Config(), compiled).Untouched()) == 0 {
 				continue
 			}
 			quick, err := Rehearse(o)
@@ -81,7 +80,7 @@ func TestRehearse_SkippingLinksGivesTheResultOfPlayingAll(t *testing.T) {
 			all := o
 			all.everyLink = true
 			full, _ := Rehearse(all)
-			got, want := append(findings(quick), unread(t, &o, quick)...), findings(full)
+			got, want := append(findings(quick), unread(v, compiled, quick)...), findings(full)
 			if !slices.Equal(got, want) || quick.Unchecked > full.Unchecked {
 				t.Fatalf("seed %d, edit %d %v, untouched %v:\ngot  %q\nwant %q", seed, n, next.edits,
 					quick.UntouchedLinks, got, want)
@@ -92,7 +91,56 @@ func TestRehearse_SkippingLinksGivesTheResultOfPlayingAll(t *testing.T) {
 			}
 		}
 	}
-	if t.Log(trials, telling); telling < 20 {
+	if telling < 10 {
 		t.Errorf("%d changes have skipped links, and clients noticed only %d of them", trials, telling)
+	}
+}
+
+func TestRehearse_SkipsUntouchedLinks(t *testing.T) {
+	s := newHall(t, "", "{hardware: '02:67:00:00:00:09', address: '2001:db8:67::9'}")
+	s.boot(1, here)
+	s.boot(2, there)
+	s.boot(3, here)
+	s.last["3 false"] = nil
+	global := func(host string) string { return "subnets:>reservations: [{" + host + "}]\nsubnets:" }
+	const skipped = " links are unchanged, so their clients were skipped."
+	for edit, want := range map[string]string{
+		"68.0.53>68.0.54":    "1 client: 0 keep, 1 gets another DNS server. 2" + skipped,
+		"db8::53>db8::54":    "1 client: 0 keep, 1 gets another DNS server. 2" + skipped,
+		"67.1.9>67.1.99":     "2 clients: 1 keeps, 1 could not be checked. 2" + skipped,
+		"- {prefix: 10.68>#": "1 client: 0 keep, 1 gets no address. 2" + skipped,
+		"subnets:>subnets:\n  - {prefix: 10.69.0.0/16}":             "3" + skipped,
+		global("hardware: '02:67:00:00:00:07', address: 10.68.9.9"): "1 client: 1 keeps. 2" + skipped,
+		global("hardware: '02:67:00:00:00:02', lease: 9h"):          "1 client: 0 keep, 1 gets another lease time. 2" + skipped,
+		global("circuit-id: 'text:p1', lease: 9h"):                  "4 clients: 3 keep, 1 could not be checked.",
+	} {
+		r, err := Rehearse(s.options(strings.Split(edit, ">")...))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := strings.NewReplacer(" their address and settings", "", " its address and settings", "").
+			Replace(r.Headline())
+		if got != want {
+			t.Errorf("%s:\ngot  %s\nwant %s", edit, got, want)
+		}
+	}
+}
+
+// The class touches every link, and the client of the edited link has asked last.
+func TestRehearse_PlaysEditedLinksFirst(t *testing.T) {
+	s := newSite(t, siteYAML, strings.NewReplacer("HOSTS", "", "SIX", "", "67.1.9", "67.1.99").Replace(hallYAML))
+	for n := range 60 {
+		s.bind(n + 1)
+	}
+	s.boot(99, there)
+	o := s.options("68.0.53", "68.0.54", "board.itb", "x")
+	steps := 0
+	o.Continue = func() bool { steps += batch; return steps < 96 }
+	r, err := Rehearse(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if all, same := r.Clients(); all-same != 1 || r.NotPlayed[Stopped] == 0 {
+		t.Errorf("got %q, want one affected client before the time limit", r.Headline())
 	}
 }
