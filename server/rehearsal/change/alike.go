@@ -47,6 +47,7 @@ type kinds struct {
 	all     map[kindKey]*kind
 	views   [2]storage.View
 	classes []*classify.Set
+	broken  bool // a class does not compile
 	now     config.Moment
 	// trusts is set if the relay agent information of all messages counts as it is.
 	trusts bool
@@ -66,23 +67,33 @@ func (r *run) newKinds() *kinds {
 		all: map[kindKey]*kind{}, views: [2]storage.View{r.old.View(), r.next.View()}, trusts: true,
 		now: config.Moment(r.old.Now().Unix()),
 	}
-	old := k.views[0].Config()
 	for _, v := range k.views {
 		c := v.Config()
 		if c.Quotas != nil || c.ReservesClasses() || len(v.Waits().All()) > 0 {
 			return nil
 		}
 		k.trusts = k.trusts && len(c.Config.Relays) == 0 && reflect.ValueOf(c.Config.RelayTrust).IsZero()
+	}
+	return k
+}
+
+// compileClasses sets k.classes at the first call, and reports whether all classes compile. It is slow, and a
+// site whose clients are all reserved never needs it.
+func (k *kinds) compileClasses() bool {
+	if k.classes != nil {
+		return !k.broken
+	}
+	old := k.views[0].Config()
+	for _, v := range k.views {
+		c := v.Config()
 		if c != old && reflect.DeepEqual(classInputs(old), classInputs(c)) {
 			break
 		}
 		set, problems := classify.New(c)
-		if len(problems) > 0 {
-			return nil
-		}
+		k.broken = k.broken || len(problems) > 0
 		k.classes = append(k.classes, set)
 	}
-	return k
+	return !k.broken
 }
 
 // classInputs returns the parts of c that decide about the classes of a message.
@@ -142,7 +153,7 @@ func (r *run) kindOf(c *client, renewal *rehearsal.Message, starts []rehearsal.M
 		was: ordinaryPool(k.views[0], c, &l), is: ordinaryPool(k.views[1], c, &l), restored: l.Restored,
 		terms: l.Terms, flags: [4]bool{l.Firmware, l.Varies, l.Booked == lease.Never, c.Own},
 	}
-	if key.was == nil || key.is == nil {
+	if key.was == nil || key.is == nil || !k.compileClasses() {
 		return nil
 	}
 	k.hash.Reset()

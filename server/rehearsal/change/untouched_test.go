@@ -62,13 +62,14 @@ func unread(v storage.View, next *config.Compiled, r *Result) (lines []string) {
 
 func TestRehearse_SkippingLinksGivesTheResultOfPlayingAll(t *testing.T) {
 	var trials, telling int
-	for seed := range bulk.Size(150, 10) {
+	for seed := range bulk.Size(150, 12) {
 		d, v, o := drawnSite(t, seed)
 		for n := 0; d != nil && n < 12; n++ {
 			next := d.edited(n)
 			if o.Config = next.config(); o.Config == nil {
 				continue
 			}
+			o.Config.Limits = v.Config().Config.Limits // The Stage of the site has changed them.
 			compiled, _ := config.Compile(o.Config)
 			if len(touched.Compare(v.Config(), compiled).Untouched()) == 0 {
 				continue

@@ -395,7 +395,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	if r := req.GetRollbackRevision(); r != 0 {
 		_, next, err = earlier(parsing, &now, r, ToCompare)
 	} else {
-		next, err = decodeSource(parsing, req.GetName(), req.GetSource(), classify.Accept, ToCompare)
+		next, err = decodeSource(parsing, req.GetName(), req.GetSource(), acceptAfter(now.Config), ToCompare)
 	}
 	if err != nil {
 		return nil, err
