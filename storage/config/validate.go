@@ -112,10 +112,10 @@ func (v *validator) problem(path, format string, args ...any) {
 
 // settings checks s, which is at path and inherits from outer, and returns the effective settings.
 func (v *validator) settings(path string, s *Settings, outer *Effective) *Effective {
-	if s.empty() {
+	inner := outer.under(s)
+	if inner == outer { // s is empty.
 		return outer
 	}
-	inner := outer.under(s)
 	checkValues(v, path, inheritedKeys, s)
 	v.lifetimes(path, s, inner)
 	if a := s.NextServer; a.IsValid() && (!a.Is4() || a.IsMulticast() || a == broadcast) {

@@ -72,6 +72,9 @@ func siteFacts(c *config.Compiled) []any {
 // same reports whether two configurations, or parts of them, are stored as the same text. That ignores the
 // difference between an empty list and none, which the log does not keep.
 func same(a, b *config.Config) bool {
+	if reflect.DeepEqual(a, b) { // That is quicker.
+		return true
+	}
 	x, errA := a.Marshal()
 	y, errB := b.Marshal()
 	return errA == nil && errB == nil && bytes.Equal(x, y)
