@@ -59,8 +59,8 @@ func isUneditedImport(source string) bool {
 	return err == nil && sum(string(written)) == sum(source)
 }
 
-// withoutKept returns a text in the importer's layout without the reservations that a node has inserted because
-// commands have added them. It returns the text itself if it has no such reservation.
+// withoutKept returns a text in the importer's layout without the reservations that a node has inserted
+// because commands have added them. It returns the text itself if it has no such reservation.
 func withoutKept(source string) string {
 	if !strings.Contains(source, "keep:") {
 		return source

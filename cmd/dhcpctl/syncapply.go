@@ -28,7 +28,7 @@ type syncResult struct {
 	revision uint64
 	differs  bool // the files differed from the cluster's configuration
 	applied  bool
-	attended bool                // a person reads the output, so the preview says which clients would notice the change
+	attended bool                // a person reads the output, so the preview has the forecast
 	refusals []syncguard.Refusal // with --accept, the refusals that were overruled
 	preview  *adminv1.DiffConfigResponse
 	behind   []string // the healthy nodes that have not applied the revision in time
@@ -133,7 +133,8 @@ func (t *tool) hasOtherOrder(c *cobra.Command, j *syncJob, revision uint64) (boo
 	if err != nil {
 		return false, err
 	}
-	next, problems := configfile.Decode(j.name(), []byte(j.source)) // Decoding sorts some lists, as it has in now.
+	// The text is decoded too, because decoding sorts some lists.
+	next, problems := configfile.Decode(j.name(), []byte(j.source))
 	if len(problems) > 0 {
 		return false, errors.New(problems[0].String())
 	}

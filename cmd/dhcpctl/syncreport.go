@@ -83,7 +83,8 @@ func (t *tool) syncPreview(j *syncJob, r *syncResult, wide bool) error {
 	table := groupTable(&j.report)
 	if t.dryRun {
 		isImported := func(e importer.Entry) bool { return e.Verdict == importer.Imported }
-		table = reportTable(&importer.Report{Entries: slices.DeleteFunc(slices.Clone(j.report.Entries), isImported)})
+		others := slices.DeleteFunc(slices.Clone(j.report.Entries), isImported)
+		table = reportTable(&importer.Report{Entries: others})
 	}
 	if len(table.rows) > 0 {
 		if err := table.print(t.err, wide); err != nil {

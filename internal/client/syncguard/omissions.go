@@ -83,8 +83,8 @@ func kindOf(e *importer.Entry, failed []string) string {
 }
 
 // newLosses returns one refusal for each kind that nobody has accepted. An accepted kind excuses further
-// statements, because generators repeat them for each host, unless the run also loses a further host or range,
-// the address of a host, or a setting that hosts share.
+// statements, because generators repeat them for each host, unless the run also loses a further host or
+// range, the address of a host, or a setting that hosts share.
 func (r *Run) newLosses(losesSetting bool) (out []Refusal) {
 	reported := make(map[string]bool)
 	for _, loss := range slices.Backward(r.Losses) { // Generators usually add hosts at the end.

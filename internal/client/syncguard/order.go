@@ -16,8 +16,8 @@ func SameOrder(now, next *config.Config) (bool, error) {
 	return bytes.Equal(a, b), errors.Join(errNow, errNext)
 }
 
-// withSortedHosts sorts the subnets and the reservations of c, and removes the reservations that commands have
-// added.
+// withSortedHosts sorts the subnets and the reservations of c, and removes the reservations that commands
+// have added.
 func withSortedHosts(c *config.Config) *config.Config {
 	sorted := func(list []config.Reservation) []config.Reservation {
 		list = slices.DeleteFunc(list, func(r config.Reservation) bool { return r.Keep })

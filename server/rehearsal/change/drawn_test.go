@@ -89,6 +89,7 @@ func (d *drawing) subnet4(at, stem string) string {
 			"interfaces: [eth0]", "interfaces: [eth1]") +
 		d.pick(at+" server", 12, "service-address: S.67", "server-id: 10.0.0.2", "server-id: 10.99.0.67") +
 		d.pick(at+" domain", 12, "ddns: {domain: example.org}", "ddns: {domain: lab.example.org}") +
+		d.pick(at+" identity", 4, "identity: {one-lease-per-client: on}") +
 		d.pick(at+" scope", 16, "reservations-in-subnet: off", "reservations-global: off") + "}, "
 	return strings.ReplaceAll(text, "S.", stem)
 }

@@ -147,10 +147,18 @@ func (w *ways) addClient(c *client) {
 		}
 	}
 	w.joinAt(home, c.addr)
-	if home != nil && home.Identity.OneLease { // Its lease on one link ends its leases on the others.
+	if home != nil && w.hasOneLease(home) { // Its lease on one link ends its leases on the others.
 		w.joinSame(home, string(c.Client))
 		w.joinSame(home, c.Hardware)
 	}
+}
+
+// hasOneLease reports whether a link has one-lease-per-client before or after the change.
+func (w *ways) hasOneLease(l *config.Link) bool {
+	return l.Identity.OneLease || slices.ContainsFunc(l.Subnets, func(sub *config.CompiledSubnet) bool {
+		next, stays := w.r.next.View().Config().SubnetOf(sub.Prefix.Addr())
+		return stays && next.Link.Identity.OneLease
+	})
 }
 
 func (w *ways) addMessage4(home *config.Link, c *client) {
