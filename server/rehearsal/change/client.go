@@ -356,6 +356,7 @@ func (r *run) clients() []*client {
 		if c.Phase != lastseen.Running && c.Relay.Is4() {
 			m := r.arrival(c)
 			r.entrances.Add(c.Relay, &m.Ingress, r.onLink(c))
+			r.noteEntrance(c)
 		}
 		if known := c.device.client(c.key()); known == nil {
 			c.device.add(c)

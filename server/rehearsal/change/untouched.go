@@ -247,6 +247,14 @@ func (w *ways) addHosts() {
 	}
 }
 
+// noteEntrance joins the link of c with the links of its relay agent. Other clients of the link are played
+// through that agent, even if c has moved away.
+func (r *run) noteEntrance(c *client) {
+	if home := r.linkAt(r.onLink(c)); r.maySkip() && home != nil && !home.Contains(c.Relay) {
+		r.links.JoinAt(home.Name, c.Relay)
+	}
+}
+
 // noteLease adds what a lease on a link shows about its holder to r.links.
 func (r *run) noteLease(l *lease.Lease, home *config.Link) {
 	if !r.maySkip() {
