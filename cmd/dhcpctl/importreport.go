@@ -82,7 +82,7 @@ func (t *tool) reportImport(k *importJob) error {
 		if heading := k.report.Heading(); heading != "" {
 			fmt.Fprintln(w, heading)
 		}
-		table := groupTable(&k.report)
+		table := groupTable(&k.report, "--all")
 		if k.all {
 			table = reportTable(&k.report)
 		}
@@ -129,8 +129,8 @@ func reportTable(r *importer.Report) *columns {
 }
 
 // groupTable lists the elements that were not imported, then those that were changed, grouped by reason. It
-// shows the first elements and the size of each group.
-func groupTable(r *importer.Report) *columns {
+// shows the first elements and the size of each group. flag is the flag that lists all elements.
+func groupTable(r *importer.Report, flag string) *columns {
 	table := reportColumns()
 	for _, v := range []importer.Verdict{importer.Omitted, importer.Changed} {
 		for _, g := range r.Groups(v) {
@@ -143,7 +143,7 @@ func groupTable(r *importer.Report) *columns {
 			}
 			if more := len(g.Entries) - shown; more > 0 {
 				table.add(fmt.Sprintf("and %d more", more), v.String(), "",
-					fmt.Sprintf("%d in total, listed by --all: %s", len(g.Entries), g.Reason))
+					fmt.Sprintf("%d in total, listed by %s: %s", len(g.Entries), flag, g.Reason))
 			}
 		}
 	}

@@ -29,7 +29,7 @@ never asks. When it returns, the healthy nodes serve the result.
 
 The command exits with 1 and changes nothing in these cases, unless you add --accept:
 the first run; a new kind of statement that cannot be imported; hosts that share an
-address; the loss of a subnet, a range or many hosts; an edit in the cluster that the
+address; the loss of a subnet, a range, a service address or many hosts; an edit that the
 site file lacks. docs/operations/provisioning.md has the steps for each system.`,
 		t.syncISC(), t.syncKea(), t.syncDnsmasq())
 }
@@ -139,7 +139,7 @@ func (t *tool) runSync(c *cobra.Command, j *syncJob) (err error) {
 
 // convert converts the generated files, and records what they lose.
 func (j *syncJob) convert() error {
-	for _, name := range append([]string{j.config}, j.beside...) {
+	for _, name := range slices.Concat([]string{j.config}, j.beside, j.hosts) {
 		b, err := os.ReadFile(name)
 		if err != nil {
 			return err

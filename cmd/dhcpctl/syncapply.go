@@ -5,22 +5,13 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/beat"
 	"port67/internal/client/syncguard"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 	"port67/storage/configfile"
-)
-
-const (
-	// syncServedWait is the longest wait for the healthy nodes to apply a new revision.
-	syncServedWait  = 20 * time.Second
-	syncServedRetry = 50 * time.Millisecond
 )
 
 // syncResult is the outcome of a run.
@@ -31,7 +22,8 @@ type syncResult struct {
 	attended bool                // a person reads the output, so the preview has the forecast
 	refusals []syncguard.Refusal // with --accept, the refusals that were overruled
 	preview  *adminv1.DiffConfigResponse
-	behind   []string // the healthy nodes that have not applied the revision in time
+	blocked  []*adminv1.Reservation // the new or changed hosts that cannot get their addresses yet
+	behind   []string               // the healthy nodes that have not applied the revision in time
 }
 
 // name returns the name of the merged text in the messages of a node.
@@ -173,30 +165,5 @@ func (t *tool) finishSync(c *cobra.Command, j *syncJob, r *syncResult, history [
 	if err != nil || r.preview == nil {
 		return err
 	}
-	for deadline := time.Now().Add(syncServedWait); ; {
-		r.behind, err = t.nodesBehind(c)
-		if err != nil || len(r.behind) == 0 || time.Now().After(deadline) {
-			return err
-		}
-		beat.Sleep(c.Context(), syncServedRetry)
-	}
-}
-
-// nodesBehind returns the healthy nodes that have not applied all entries that the answering node has.
-func (t *tool) nodesBehind(c *cobra.Command) (names []string, err error) {
-	compared, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.CompareNodes, &adminv1.CompareNodesRequest{})
-	if err != nil || len(compared.GetDifferences()) == 0 {
-		return nil, err
-	}
-	st, err := t.status(c)
-	for _, n := range st.GetNodes() {
-		differs := slices.ContainsFunc(compared.GetDifferences(), func(difference string) bool {
-			return strings.HasPrefix(difference, "node "+n.GetName()+": ")
-		})
-		if differs && n.GetAlive() && n.GetTrouble() == "" && !n.GetWitness() {
-			names = append(names, n.GetName())
-		}
-	}
-	return names, err
+	return t.awaitServed(c, j, r)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"port67/internal/client/syncguard"
 	"port67/internal/prose"
@@ -13,7 +14,10 @@ import (
 // reportSync prints the result of a run, and returns an error if the run was refused.
 func (t *tool) reportSync(j *syncJob, r *syncResult) error {
 	refused := len(r.refusals) > 0 && !j.accept
-	var refusals, losses []any
+	var refusals, losses, blocked []any
+	for _, host := range r.blocked {
+		blocked = append(blocked, host.GetBlocked().ProtoReflect())
+	}
 	for _, refusal := range r.refusals {
 		refusals = append(refusals, []field{
 			{"guard", scalar(string(refusal.Guard))},
@@ -33,6 +37,7 @@ func (t *tool) reportSync(j *syncJob, r *syncResult) error {
 		{"refused", scalar(refused)},
 		{"refusals", refusals},
 		{"entries", losses},
+		{"blocked", blocked},
 	}
 	if r.preview != nil {
 		fields = append(fields, field{"preview", r.preview.ProtoReflect()})
@@ -40,6 +45,9 @@ func (t *tool) reportSync(j *syncJob, r *syncResult) error {
 	if err := t.showFields(fields, func(wide bool) error { return t.syncForPeople(j, r, wide) }); err != nil {
 		return err
 	}
+	t.printFirst(prose.Each(r.blocked, func(host *adminv1.Reservation) string {
+		return "warning: " + strings.TrimSuffix(host.GetBlocked().GetReason()+": "+host.GetBlocked().GetRemedy(), ": ")
+	}))
 	if len(r.behind) > 0 {
 		fmt.Fprintf(t.err, "warning: %s has not confirmed the revision within %v: see dhcpctl cluster status\n",
 			joinWords(r.behind), syncServedWait)
@@ -57,11 +65,8 @@ func (t *tool) syncForPeople(j *syncJob, r *syncResult, wide bool) error {
 		if err := t.syncPreview(j, r, wide); err != nil {
 			return err
 		}
-	} else if r.applied {
-		t.printFirst(prose.Each(r.preview.GetChanges(), func(ch *adminv1.Change) string {
-			return ch.GetPath() + ": " + ch.GetText()
-		}))
-		t.printFirst(prose.Each(r.preview.GetWarnings(), func(w string) string { return "warning: " + w }))
+	} else {
+		t.syncNews(j, r)
 	}
 	t.printFirst(prose.Each(r.refusals, func(refusal syncguard.Refusal) string {
 		if j.accept {
@@ -78,9 +83,26 @@ func (t *tool) syncForPeople(j *syncJob, r *syncResult, wide bool) error {
 	return t.reportRevision(result, j.name()+" is active")
 }
 
+// syncNews prints the changes of a run without a person, its warnings, and what it has newly left out.
+func (t *tool) syncNews(j *syncJob, r *syncResult) {
+	if r.applied {
+		t.printFirst(prose.Each(r.preview.GetChanges(), func(ch *adminv1.Change) string {
+			return ch.GetPath() + ": " + ch.GetText()
+		}))
+	}
+	var warnings []string
+	if r.differs {
+		warnings = r.preview.GetWarnings()
+	}
+	if len(r.refusals) == 0 {
+		warnings = append(prose.Each(j.run.MoreFrequent(), syncguard.Refusal.Cause), warnings...)
+	}
+	t.printFirst(prose.Each(warnings, func(w string) string { return "warning: " + w }))
+}
+
 // syncPreview prints the report of the importer, and the effects of the change.
 func (t *tool) syncPreview(j *syncJob, r *syncResult, wide bool) error {
-	table := groupTable(&j.report)
+	table := groupTable(&j.report, "--dry-run")
 	if t.dryRun {
 		isImported := func(e importer.Entry) bool { return e.Verdict == importer.Imported }
 		others := slices.DeleteFunc(slices.Clone(j.report.Entries), isImported)

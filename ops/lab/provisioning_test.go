@@ -63,6 +63,13 @@ systemd-run -u old-dnsmasq dnsmasq -d --no-dhcp-interface=eth0`)
 	o.types(o.blockOf(provisioningPage, "context add"))
 	o.types(o.blockOf(provisioningPage, "enable --now"))
 
+	t.Log("A server gets another card, and has its address when the command returns.")
+	for _, card := range []string{"02:67:00:00:03:01", "02:67:00:00:03:02"} {
+		o.writes("/etc/dhcp/dhcpd.conf", generatedForISC+"host db { hardware ethernet "+card+"; fixed-address 10.67.3.1; }\n")
+		o.types(syncByHand)
+		o.finds(o.types("dhcpctl probe --interface eth0 --bind --hardware "+card), `(?s)(ACK.*10\.67\.3\.1)\b`)
+	}
+
 	t.Log("A node fails. The timer brings a host from OMAPI, and its machine boots.")
 	r.must(r.Node(1).Kill())
 	o.writes("host.omapi", omshellHost)
@@ -74,7 +81,7 @@ systemd-run -u old-dnsmasq dnsmasq -d --no-dhcp-interface=eth0`)
 	t.Log("A half-written file fails the unit, and the next good file needs no person.")
 	o.types("cp /etc/dhcp/dhcpd.conf whole; head -c -4 whole >/etc/dhcp/dhcpd.conf")
 	o.sees("systemctl restart port67-sync; systemctl is-failed port67-sync", `(?m)^failed`)
-	o.sees("journalctl -u port67-sync", `dhcpd\.conf:4:`)
+	o.sees("journalctl -u port67-sync", `dhcpd\.conf:5:`)
 	o.types("cp whole /etc/dhcp/dhcpd.conf; systemctl restart port67-sync")
 	o.followsDnsmasq(r.at(2), r.at(3))
 }

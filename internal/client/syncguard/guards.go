@@ -65,7 +65,7 @@ type Run struct {
 
 // OfFiles returns the refusals that follow from the files alone.
 func (r *Run) OfFiles() []Refusal {
-	out := r.newLosses(false)
+	out := r.refusals(r.isNew)
 	if r.Before.SiteHasKeys && !r.After.SiteHasKeys {
 		out = append(out, Refusal{
 			Guard:  EmptySite,
@@ -103,7 +103,7 @@ func (r *Run) OfDiff(d *adminv1.DiffConfigResponse, base uint64) (out []Refusal)
 		})
 	}
 	if slices.ContainsFunc(d.GetChanges(), removesSharedSetting) {
-		out = append(out, r.newLosses(true)...)
+		out = append(out, r.refusals(r.mayCostSetting)...)
 	}
 	for _, o := range d.GetOverwritten() {
 		if o.GetOutsideFile() {
@@ -152,7 +152,7 @@ func (r *Run) conflict(text string) Refusal {
 	return Refusal{Guard: Conflict, File: r.Files, Text: text, Remedy: "correct either side, " + orAccept}
 }
 
-// OfConfig returns the refusals for the subnets, ranges and hosts of now that next lacks.
+// OfConfig returns the refusals for the subnets, service addresses, ranges and hosts of now that next lacks.
 func (r *Run) OfConfig(now, next *config.Config) (out []Refusal) {
 	subnets := make(map[netip.Prefix]*config.Subnet, len(next.Subnets))
 	for i := range next.Subnets {
@@ -165,6 +165,11 @@ func (r *Run) OfConfig(now, next *config.Config) (out []Refusal) {
 			out = append(out, r.disappears("subnet "+old.Prefix.String()))
 			continue
 		}
+		if old.ServiceAddress.IsValid() && !kept.ServiceAddress.IsValid() {
+			refusal := r.disappears("the service address " + old.ServiceAddress.String())
+			refusal.File = r.Site
+			out = append(out, refusal)
+		}
 		for j := range old.Pools {
 			if gone := old.Pools[j].Range; !overlapsPool(kept, gone) {
 				out = append(out, r.disappears("range "+gone.String()))
@@ -172,6 +177,9 @@ func (r *Run) OfConfig(now, next *config.Config) (out []Refusal) {
 		}
 	}
 	lost, all := lostHosts(now, next)
+	if len(lost) > 0 {
+		out = append(out, r.refusals(r.mayCostHost)...)
+	}
 	limit := (&config.Source{MaxRemovals: r.MaxRemovals}).LossesMax(all)
 	if len(lost) > limit {
 		out = append(out, Refusal{
@@ -224,6 +232,26 @@ func lostHosts(now, next *config.Config) (lost []string, all int) {
 		}
 	})
 	return lost, all
+}
+
+// ChangedAddresses returns the addresses of the reservations of c that changes add or alter.
+func ChangedAddresses(c *config.Config, changes []*adminv1.Change) (out []netip.Addr) {
+	firstStep := func(path string) string {
+		step, _, _ := strings.Cut(path, ", ")
+		return step
+	}
+	changed := make(map[string]bool)
+	for _, change := range changes {
+		if _, rest, ok := strings.Cut(change.GetPath(), string(config.StepReservation)+" "); ok {
+			changed[firstStep(rest)] = true
+		}
+	}
+	eachHost(c, func(r *config.Reservation) {
+		if r.Address.IsValid() && changed[firstStep(r.Names()[0])] {
+			out = append(out, r.Address)
+		}
+	})
+	return out
 }
 
 func eachHost(c *config.Config, visit func(*config.Reservation)) {

@@ -35,10 +35,8 @@ func (s *State) Losses(report *importer.Report, failed []string, before *State) 
 			s.Accepted[kind] = 0
 		}
 	}
-	for _, k := range []importer.Kind{importer.Subnet, importer.Range, importer.Reservation} {
-		came, of := report.Came(k)
-		s.Lost += of - came
-	}
+	came, of := report.Came(importer.Reservation)
+	s.Lost = of - came
 	for i := range report.Entries {
 		loss := Loss{Entry: &report.Entries[i]}
 		switch {
@@ -46,7 +44,6 @@ func (s *State) Losses(report *importer.Report, failed []string, before *State) 
 			loss.kind = kindOf(loss.Entry, failed)
 		case strings.HasPrefix(loss.Why, sharedReason):
 			loss.kind = sharedKind
-			s.Lost++
 		default:
 			continue
 		}
@@ -82,24 +79,41 @@ func kindOf(e *importer.Entry, failed []string) string {
 	return kind
 }
 
-// newLosses returns one refusal for each kind that nobody has accepted. An accepted kind excuses further
-// statements, because generators repeat them for each host, unless the run also loses a further host or
-// range, the address of a host, or a setting that hosts share.
-func (r *Run) newLosses(losesSetting bool) (out []Refusal) {
+// refusals returns one refusal for each kind that has a loss for which is reports true.
+func (r *Run) refusals(is func(Loss) bool) (out []Refusal) {
 	reported := make(map[string]bool)
 	for _, loss := range slices.Backward(r.Losses) { // Generators usually add hosts at the end.
-		accepted, known := r.Before.Accepted[loss.kind]
-		count := r.After.Accepted[loss.kind]
-		harms := losesSetting || r.After.Lost > r.Before.Lost || strings.HasPrefix(loss.kind, "fixed-")
-		losesMore := harms && count > accepted && loss.Concern == importer.ForClients
-		if known && !losesMore || reported[loss.kind] {
-			continue
+		if !reported[loss.kind] && is(loss) {
+			reported[loss.kind] = true
+			out = append(out, loss.refusal(r.After.Accepted[loss.kind]))
 		}
-		reported[loss.kind] = true
-		out = append(out, loss.refusal(count))
 	}
 	slices.Reverse(out)
 	return out
+}
+
+// MoreFrequent describes the kinds that have become more frequent. That alone refuses no run, because
+// generators repeat statements for each host, and write hosts that the old server does not serve either.
+func (r *Run) MoreFrequent() []Refusal { return r.refusals(r.isMoreFrequent) }
+
+func (r *Run) isMoreFrequent(l Loss) bool {
+	return r.After.Accepted[l.kind] > r.Before.Accepted[l.kind]
+}
+
+// isNew reports whether nobody has accepted a loss.
+func (r *Run) isNew(l Loss) bool {
+	_, accepted := r.Before.Accepted[l.kind]
+	return !accepted || l.kind == sharedKind && r.isMoreFrequent(l)
+}
+
+// mayCostHost reports whether a loss may be the reason why a host is removed or loses its address.
+func (r *Run) mayCostHost(l Loss) bool {
+	return r.isMoreFrequent(l) && (r.After.Lost > r.Before.Lost || strings.HasPrefix(l.kind, "fixed-"))
+}
+
+// mayCostSetting reports whether a loss may be the reason why a setting is removed.
+func (r *Run) mayCostSetting(l Loss) bool {
+	return r.isMoreFrequent(l) && l.Concern == importer.ForClients
 }
 
 // refusal returns the refusal for a loss, whose kind occurs count times.

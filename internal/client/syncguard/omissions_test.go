@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/storage/config"
 	"port67/storage/importer/isc"
 	"port67/storage/importer/kea"
 )
@@ -17,6 +18,7 @@ func refusalsAfter(t *testing.T, accepted, next string) []Refusal {
 	t.Helper()
 	before := &State{}
 	var refusals []Refusal
+	now := &config.Config{}
 	for _, text := range []string{accepted, next} {
 		var failures Failures
 		host := failures.Watch(Host{Lookup: func(name string) ([]netip.Addr, error) {
@@ -32,7 +34,8 @@ func refusalsAfter(t *testing.T, accepted, next string) []Refusal {
 		}
 		run := Run{Before: before, After: &State{}}
 		run.Losses = run.After.Losses(&in.Report, failures.Names, before)
-		refusals = run.OfFiles()
+		refusals = append(run.OfFiles(), run.OfConfig(now, in.Config)...)
+		now = in.Config
 		before = run.After
 	}
 	return refusals
@@ -60,7 +63,9 @@ func TestLosses_WhatAnAcceptedKindExcuses(t *testing.T) {
 		{"surplus words in another statement", "min-secs 1 s;", "min-secs 1 s;\nmax-lease-time 9 h;", Omission, 3},
 		{"a longer name", host(1, "bad1", ""), host(1, "bad10", ""), Omission, 2},
 		{"another name in an option", "option routers bad1;", "option routers bad2;", Omission, 2},
-		{"a further host", host(1, "10.67.0.0", ""), host(1, "10.67.0.0", "") + host(2, "10.67.255.255", ""), Omission, 3},
+		{"a served host becomes invalid", host(2, "10.67.0.0", "") + first, host(2, "10.67.0.0", "") + host(1, "10.67.255.255", ""), Omission, 3},
+		{"a served host is mistyped", host(2, "10.9.0.2", "") + first, host(2, "10.9.0.2", "") + host(1, "10.76.0.11", ""), Omission, 3},
+		{name: "a further host without a card", accepted: "host a { fixed-address 10.67.0.5; }", next: "host a { fixed-address 10.67.0.5; } host b { fixed-address 10.67.0.6; }"},
 		{name: "hosts that dhcpd does not serve either", accepted: host(1, "10.9.0.1", ""), next: host(1, "10.9.0.1", "") + host(2, "10.9.0.2", "")},
 		{"a shared address", first, first + host(2, "10.67.0.11", ""), SharedAddress, 3},
 		{name: "the same shared address", accepted: first + host(2, "10.67.0.11", ""), next: first + host(2, "10.67.0.11", "")},

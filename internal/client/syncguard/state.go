@@ -34,7 +34,7 @@ type State struct {
 	Digest   string `json:"digest"`
 
 	Accepted    map[string]int `json:"accepted"` // the number of losses of each accepted kind
-	Lost        int            `json:"lost"`     // the number of lost subnets, ranges and hosts
+	Lost        int            `json:"lost"`     // the number of hosts that were left out
 	Subnets     []netip.Prefix `json:"subnets"`  // of the generated files
 	SiteHasKeys bool           `json:"site_has_keys"`
 
