@@ -45,7 +45,8 @@ func TestServe6_V6_100_RouterChangesItsHint(t *testing.T) {
 		want  string
 	}{
 		{[]string{"::/52"}, large6}, {[]string{"::/64"}, small[0]}, {[]string{"::/48"}, large6},
-		{[]string{"::/62"}, small[0]}, {[]string{small[0], "::/56"}, large6},
+		{[]string{"::/62"}, small[0]}, {[]string{"2001:db8:f::/62", "::/56"}, large6},
+		{[]string{small[0], "::/56"}, small[0]}, {[]string{small[0], large6, "::/56"}, large6},
 	} {
 		s.pass(time.Minute)
 		if got, _ := s.bind(1, pd(1, tt.names...)); !slices.Equal(got, []string{tt.want}) {
@@ -58,6 +59,22 @@ func TestServe6_V6_100_RouterChangesItsHint(t *testing.T) {
 	}
 	if got, _ := s.bind(2, pd(1, "::/52")); !slices.Equal(got, other) {
 		t.Errorf("while no better prefix is free, the router gets %v, want %v", got, other)
+	}
+}
+
+// RFC 8168 §3.2: the hint counts only if the named prefix is not available.
+func TestServe6_V6_100_NamedPrefixBeforeHint(t *testing.T) {
+	s := newSite6(t, lengths6)
+	small, _ := s.bind(1, pd(1, "::/62"))
+	s.say(message(dhcpv6.MessageTypeSolicit, 1, pd(1, "::/52"))) // The open offer does not count either.
+	for _, kind := range []dhcpv6.MessageType{dhcpv6.MessageTypeSolicit, dhcpv6.MessageTypeRebind} {
+		if got, _ := prefixesIn(s.say(message(kind, 1, pd(1, "::/52", small[0])))); !slices.Equal(got, small) {
+			t.Errorf("%v: got %v, want %v", kind, got, small)
+		}
+	}
+	s.pass(time.Minute)
+	if got, _ := s.bind(2, pd(1, small[0], "::/52")); !slices.Equal(got, []string{large6}) {
+		t.Errorf("a router that names the prefix of another gets %v, want %s", got, large6)
 	}
 }
 
@@ -82,7 +99,8 @@ func TestServe6_V6_100_HintInARenewal(t *testing.T) {
 	large := []string{large6}
 	for _, tt := range []struct{ names, preferred, deprecated []string }{
 		{[]string{small[0], "::/64"}, small, nil},
-		{[]string{small[0], "::/52"}, large, small},
+		{[]string{small[0], "::/52"}, small, nil},
+		{[]string{"::/52"}, large, small},
 		{[]string{small[0], large6, "::/52"}, large, small},
 		{[]string{small[0], large6}, large, small},
 		{[]string{"::/62", small[0], large6}, small, large},

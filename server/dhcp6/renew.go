@@ -29,7 +29,9 @@ func (c *chooser) renew() Decision {
 		hinted := c.hintedLength(&a)
 		c.keepOne(&a, hinted)
 		if !a.namesLength(hinted) {
-			a.newLength = hinted
+			if _, keeps := c.overridesHint(&a, hinted); !keeps {
+				a.newLength = hinted
+			}
 		}
 		all = c.renewal(&a) && a.newLength == 0 && all
 		d.Stranger = d.Stranger || !a.known

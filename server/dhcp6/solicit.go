@@ -56,6 +56,24 @@ func (c *chooser) hintedLength(a *Answer) uint8 {
 	return bits
 }
 
+// overridesHint returns a prefix that an IA names next to its hint, and that it can have. The hint counts
+// only if there is no such prefix (RFC 8168 §3.2). Among several, a prefix of length hinted is preferred.
+func (c *chooser) overridesHint(a *Answer, hinted uint8) (named Lease, found bool) {
+	if a.ia.hint() == 0 {
+		return Lease{}, false
+	}
+	for _, l := range a.ia.Leases[:min(len(a.ia.Leases), namedMost+1)] {
+		if l.Addr.IsUnspecified() || !lease.ValidPrefix(l.Addr, l.Bits) || found && l.Bits != hinted {
+			continue
+		}
+		if c.view.Outlook(c.bind(a.Key, l.Addr, l.Bits, storage.Selecting)).Refusal == storage.Granted {
+			named = l
+			found = true
+		}
+	}
+	return named, found
+}
+
 // solicit finds the address or prefix that a later REQUEST would get for each IA (V6-030). As in DHCPv4,
 // offers from this node's own share are held locally, and other offers go through the log.
 func (c *chooser) solicit() Decision {
@@ -80,7 +98,10 @@ func (c *chooser) solicit() Decision {
 			taken = taken.WithoutPrefix(held.Addr, held.Bits)
 		}
 		hinted := c.hintedLength(&a)
-		if hinted != 0 && hinted != bits {
+		if named, ok := c.overridesHint(&a, hinted); ok {
+			wish, bits = named.Addr, named.Bits
+			hinted = 0
+		} else if hinted != 0 && hinted != bits {
 			wish = netip.Addr{}
 			bits = a.ia.hint()
 		}

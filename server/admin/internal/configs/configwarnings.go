@@ -39,7 +39,7 @@ func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.Dif
 		out = append(out, p.String())
 	}
 	out = slices.Concat(out, endedRARP(old, next), redefinedOptions(old, next, plan.records),
-		s.refusedValues(old, plan), excludedReservations(old, plan.next))
+		s.refusedValues(old, plan), excludedReservations(old, plan.next), gainedLengths(plan.old, plan.next))
 	found := next.WarningsExcept(withheld)
 	if old != nil && len(found) > 0 {
 		before := make(map[string]bool) // by text, because paths change when a list does
@@ -83,6 +83,44 @@ func excludedReservations(old *config.Config, next *config.Compiled) []string {
 	}
 	added := slices.DeleteFunc(reservedIn(next.Config), func(p netip.Prefix) bool { return before[p] })
 	return added.Warnings(next)
+}
+
+// gainedLengths warns about each link that delegates prefixes under old, which may be nil, and gets another
+// prefix length under next. Nothing stores the hints of routers (design/dhcpv6.md#prefix-length-hints).
+func gainedLengths(old, next *config.Compiled) (out []string) {
+	if old == nil {
+		return nil
+	}
+	seen := make(map[[2]*config.Link]bool)
+	for _, sub := range next.Subnets() {
+		was, ok := old.Subnet(sub.Prefix)
+		if !ok || seen[[2]*config.Link{was.Link, sub.Link}] {
+			continue
+		}
+		seen[[2]*config.Link{was.Link, sub.Link}] = true
+		before := prefixLengths(was.Link)
+		for _, length := range prefixLengths(sub.Link) {
+			if len(before) > 0 && !slices.Contains(before, length) {
+				out = append(out, fmt.Sprintf("the link of %v gains the prefix length /%d: a router whose length hint "+
+					"fits it better is renumbered, unless the router names its prefix; to prevent that, restrict the "+
+					"pool to classes, or reserve the prefixes", sub.Prefix, length))
+			}
+		}
+	}
+	return out
+}
+
+// prefixLengths returns the lengths of the unreserved prefixes of a link, in ascending order.
+func prefixLengths(l *config.Link) (out []uint8) {
+	for _, sub := range l.Subnets {
+		for _, p := range sub.Pools {
+			if p.Length > 0 && p.Size() > 0 {
+				out = append(out, p.Length)
+			}
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // refusedValues names the stored values that a boot script of p refuses, if p changes the scripts.
