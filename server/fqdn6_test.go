@@ -52,3 +52,32 @@ func TestServe6_RenewChangesTheName(t *testing.T) {
 		}
 	}
 }
+
+// A client that sends no name gets its DNS name or its reserved name only where always-send6 says so.
+func TestServe6_DD_005_NameThatIsAlwaysSent(t *testing.T) {
+	const (
+		always = "always-send6: [client-fqdn], "
+		dns    = "ddns: {domain: lab.example.org}, "
+		fixed  = `address: "2001:db8:67::99", `
+		inDNS  = "\x01\x03web\x03lab\x07example\x03org\x00"
+		plain  = "\x04\x03web\x07example\x03org\x00"
+	)
+	for _, c := range []struct{ subnet, pool, reservation, want string }{
+		{dns, "", fixed, ""},
+		{always, "", fixed, plain},
+		{"", "", fixed + always, plain},
+		{dns + always, "", fixed, inDNS},
+		{dns, always, "", inDNS},
+	} {
+		s := newSite6(t, `subnets: [{prefix: "2001:db8:67::/64", `+c.subnet+
+			`pools: [{`+c.pool+`range: "2001:db8:67::1:0/112"}], reservations: [{`+c.reservation+
+			`duid: "00:03:00:01:02:67:00:00:00:01", hostname: web.example.org}]}]`)
+		got, server := s.bind(1, na(1))
+		if name := told(s.say(message(dhcpv6.MessageTypeRenew, 1, server, na(1, got[0]))), 39); name != c.want {
+			t.Errorf("%+v: told %q", c, name)
+		}
+		if o := s.say(message(dhcpv6.MessageTypeSolicit, 2, na(1))).GetOneOption(dhcpv6.OptionFQDN); o != nil {
+			t.Errorf("%+v: a client without any name is told %v", c, o)
+		}
+	}
+}

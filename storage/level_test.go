@@ -186,6 +186,7 @@ func valueUses(kind Command, fields []use) (out []use) {
 			c.Classes = append(c.Classes, config.Class{Name: "asks", Test: `(pkt) .sname == b""`})
 		}),
 		in("preference in always-send6", 4, func(c *config.Config) { c.AlwaysSend6 = append(c.AlwaysSend6, 7) }),
+		in("client-fqdn in always-send6", 10, func(c *config.Config) { c.AlwaysSend6 = append(c.AlwaysSend6, 39) }),
 	)
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/feature"
 	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
@@ -183,8 +185,8 @@ func (k *importJob) write() error {
 	return nil
 }
 
-// fitToLevel omits names, notes and Kea's subnet IDs if they are the only things that the nodes cannot read
-// yet. So an import also works during a cluster upgrade.
+// fitToLevel omits what an importer has added of its own accord, if the nodes can read everything else. So an
+// import also works during a cluster upgrade.
 func (t *tool) fitToLevel(c *cobra.Command, k *importJob) error {
 	needs, _ := k.made.Level()
 	if needs <= 1 {
@@ -194,13 +196,29 @@ func (t *tool) fitToLevel(c *cobra.Command, k *importJob) error {
 	if err != nil || needs <= cluster.GetLevel() {
 		return err
 	}
-	k.made.DropLabels()
+	omitted := "the names for DHCPv6 clients that send none (client-fqdn in always-send6) are left out"
+	if cluster.GetLevel() < feature.Notes { // Such a cluster has no DHCPv6 either.
+		omitted = "names, notes and kea-id are left out"
+		k.made.DropLabels()
+	} else {
+		dropSentNames(k.made)
+	}
 	if needs, _ = k.made.Level(); needs > max(cluster.GetLevel(), 1) {
 		return nil // The cluster will report the unsupported feature.
 	}
-	fmt.Fprintf(t.err, "names, notes and kea-id are left out: the cluster is at feature level %d; to include "+
-		"them, run dhcpctl cluster upgrade finalize and import again\n", cluster.GetLevel())
+	fmt.Fprintf(t.err, "%s: the cluster is at feature level %d; to include them, run dhcpctl cluster upgrade "+
+		"finalize and import again\n", omitted, cluster.GetLevel())
 	return k.write()
+}
+
+// dropSentNames removes client-fqdn from always-send6 at the levels where importers write it.
+func dropSentNames(c *config.Config) {
+	const optionFQDN6 = 39
+	isName := func(code uint16) bool { return code == optionFQDN6 }
+	c.AlwaysSend6 = slices.DeleteFunc(c.AlwaysSend6, isName)
+	for i := range c.Subnets {
+		c.Subnets[i].AlwaysSend6 = slices.DeleteFunc(c.Subnets[i].AlwaysSend6, isName)
+	}
 }
 
 // wrongServerHint returns a message if the file is the configuration of a different server, with the command

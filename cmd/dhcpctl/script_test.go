@@ -110,6 +110,7 @@ func scriptLevel(script string) uint32 {
 	older := map[string]uint32{
 		"import":               feature.Notes - 1,
 		"import-csv":           feature.Records - 1,
+		"import-names":         feature.SentNames - 1,
 		"name":                 feature.Zones - 1,
 		"others":               feature.Records - 1,
 		"reservation":          feature.Records - 1,

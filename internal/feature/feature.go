@@ -171,4 +171,6 @@ const (
 	Ceilings = 10
 	// AuditDiffs keeps the old and new values of a change in its audit record.
 	AuditDiffs = 10
+	// SentNames allows client-fqdn in always-send6.
+	SentNames = 10
 )

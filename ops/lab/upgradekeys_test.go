@@ -46,6 +46,7 @@ func laterKeys() []laterKey {
 		{4, six + `interface-ids: ["text:port-1"]}`},
 		{4, `event-receivers: [{name: chat, url: "https://127.0.0.1:9/hook", format: text}]`},
 		{4, "always-send6: [preference]"},
+		{10, "always-send6: [client-fqdn]"},
 		{5, subnet + "server-identifier: 192.0.2.67}"},
 		{5, "no-boot-file: on"},
 		{5, "reservation-sources: [{name: cmdb}]"},

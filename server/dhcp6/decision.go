@@ -91,7 +91,7 @@ type Sender struct {
 	htype     uint8
 	hardware  string             // raw octets; empty if it is not known
 	relayInfo string             // the client's place, in the form of DHCPv4 option 82
-	dnsName   *names.PendingName // the DNS name to report, if the client asks for it
+	dnsName   *names.PendingName // the DNS name to report in option 39
 	serverID  []byte             // the server's DUID in the reply
 	revision  uint64             // of Config
 }

@@ -43,8 +43,7 @@ func (d *Decision) options(m *ReplyResult, e *config.Effective) []Option {
 	if d.Rapid {
 		b.list = append(b.list, Option{Code: optRapidCommit})
 	}
-	always := e.Options6 != nil && slices.Contains(e.Options6.AlwaysSend, optPreference)
-	if always || m.Type == Advertise && e.Preference > 0 && complete(m) { // V6-037
+	if b.always(optPreference) || m.Type == Advertise && e.Preference > 0 && complete(m) { // V6-037
 		b.list = append(b.list, Option{optPreference, []byte{e.Preference}})
 	}
 	b.requested()
@@ -55,7 +54,7 @@ func (d *Decision) options(m *ReplyResult, e *config.Effective) []Option {
 		}
 	}
 	b.supplied()
-	if name := d.answerFQDN(m); name != nil {
+	if name := d.answerFQDN(m, b.always(optFQDN)); name != nil {
 		b.list = append(b.list, Option{optFQDN, name})
 	}
 	if _, boots := find(b.list, optBootFileURL); boots {
@@ -89,6 +88,11 @@ type builder struct {
 	e    *config.Effective
 	list []Option
 	have []uint16
+}
+
+// always reports whether an option is listed in always-send6.
+func (b *builder) always(code uint16) bool {
+	return b.e.Options6 != nil && slices.Contains(b.e.Options6.AlwaysSend, code)
 }
 
 // requested appends the options that the client requests.
@@ -168,11 +172,10 @@ const (
 	fqdnNoUpdates  = 0x04 // N: the server updates nothing
 )
 
-// prospect returns the DNS name that the client will get. It returns nil if the client sent no option 39, or
-// if no client gets a name.
+// prospect returns the DNS name that the client will get. It returns nil if no client gets a name. A client
+// without option 39 needs the name too, because the pool of its address may have always-send6.
 func (c *chooser) prospect() *names.PendingName {
-	_, asks := c.query.Option(optFQDN)
-	if !asks || len(c.query.IAs) == 0 || len(c.Config.NameDomains()) == 0 {
+	if len(c.query.IAs) == 0 || len(c.Config.NameDomains()) == 0 {
 		return nil
 	}
 	var keys []lease.Key
@@ -208,28 +211,41 @@ func (d *Decision) nameOf(m *ReplyResult) string {
 	return ""
 }
 
-// answerFQDN returns option 39 with the client's DNS name, or nil if the client did not send the option. If
-// the client has no DNS name, the option says that nothing is updated, and carries the name from the client's
-// reservation or else the client's own.
-func (d *Decision) answerFQDN(m *ReplyResult) []byte {
-	sent, ok := d.query.Option(optFQDN)
-	if !ok || len(sent) == 0 {
+// reservedName returns the host name in the client's reservation, or "" if there is none.
+func (d *Decision) reservedName() string {
+	r, ok := d.reservation()
+	if !ok {
+		return ""
+	}
+	return r.HostnameFor(lease.HardwareKey(d.htype, []byte(d.hardware)))
+}
+
+// answerFQDN returns option 39 with the client's DNS name. If the client has no DNS name, the option says
+// that nothing is updated, and carries the name from the client's reservation or else the client's own. For a
+// client that did not send the option, the result is nil, unless always is set and the client has a name.
+func (d *Decision) answerFQDN(m *ReplyResult, always bool) []byte {
+	sent, _ := d.query.Option(optFQDN)
+	if len(sent) == 0 && !always {
 		return nil
 	}
-	flags, name, has := byte(fqdnNoUpdates), sent[1:], d.nameOf(m)
-	if _, ok := hostname.FromLabels(name); !ok { // No client can read a name in plain text.
-		name = hostname.Labels(nameIn(name))
+	flags := byte(fqdnServer)
+	name := d.nameOf(m)
+	if name == "" {
+		flags = fqdnNoUpdates
+		name = d.reservedName()
 	}
-	if has != "" {
-		flags, name = fqdnServer, hostname.Labels(has)
-	}
-	if wanted := sent[0]&fqdnServer != 0; wanted != (has != "") {
+	if len(sent) > 0 && sent[0]&fqdnServer != flags&fqdnServer {
 		flags |= fqdnOverridden
 	}
-	if r, ok := d.reservation(); ok && has == "" {
-		if reserved := r.HostnameFor(lease.HardwareKey(d.htype, []byte(d.hardware))); reserved != "" {
-			name = hostname.Labels(reserved)
-		}
+	if name != "" {
+		return append([]byte{flags}, hostname.Labels(name)...)
 	}
-	return append([]byte{flags}, name...)
+	if len(sent) == 0 {
+		return nil
+	}
+	own := sent[1:]
+	if _, ok := hostname.FromLabels(own); !ok { // No client can read a name in plain text.
+		own = hostname.Labels(nameIn(own))
+	}
+	return append([]byte{flags}, own...)
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"port67/server/explanation"
+	"port67/server/hostname"
 	"port67/server/outcome"
 	"port67/server/wire4"
 	"port67/server/wire6"
@@ -250,6 +251,13 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 		return Cause{
 			Keyword: CauseOtherValue, Why: "The servers tell the client different DNS names, which it may adopt.",
 			Remedy: "If the client needs the old name, reserve that host name, and set ddns.domain for its subnet.",
+		}
+	case isFQDN(o.After.IPv6, d.code) && o.After.IPv6 && len(o.Before.option(d.code)) > 0:
+		name, _ := hostname.FromLabels(o.Before.option(d.code)[1:]) // The first octet has the flags.
+		return Cause{
+			Keyword: CauseNotSet, Why: "The client sends no name, and the old server tells it one.",
+			Remedy: "If the client needs the name, set always-send6: [client-fqdn] for its subnet. If it has no " +
+				"reserved name yet, set hostname: " + name + " in its reservation.",
 		}
 	}
 	c := s.configuredCause(o, d)

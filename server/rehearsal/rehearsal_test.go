@@ -258,6 +258,24 @@ func TestCompare_NamesThatDnsmasqSends(t *testing.T) {
 	}
 }
 
+// dnsmasq sends the reserved name to a DHCPv6 client that sends none. The remedy removes the difference.
+func TestCompare_NameThatDHCPv6SendsUnasked(t *testing.T) {
+	const always, name = "always-send6: [client-fqdn]", "hostname: web1.example.org"
+	duid := []byte{0, 3, 0, 1, 2, 0x67, 0, 0, 0, 1}
+	for keys, want := range map[string]string{
+		"": "set " + always + " for its subnet. If it has no reserved name yet, set " + name + " in its reservation.",
+		always + `, reservations: [{duid: "00:03:00:01:02:67:00:00:00:01", ` + name + "}], ": "",
+	} {
+		s := stageOf(t, nil, "subnets:", "subnets:\n  - {"+keys+"prefix: 2001:db8::/64, pools: [2001:db8::/64]}")
+		m := s.FirstMessage(Client{Key: lease.AddressesKey(1, duid)}, netip.MustParseAddr("2001:db8::7"))
+		before := s.Play(&m)
+		before.Options = []Option{{39, []byte("\x01\x04web1\x07example\x03org\x00")}}
+		if got := findings(s, &m, &before); !strings.HasSuffix(got, want) || want == "" && got != "" {
+			t.Errorf("with %q: got %q, want %q", keys, got, want)
+		}
+	}
+}
+
 func TestCompare_TemporaryAddresses(t *testing.T) {
 	s, a := stageOf(t, nil, "subnets:", "subnets:\n  - {prefix: 2001:db8::/64}"), netip.MustParseAddr("2001:db8::7")
 	iaid, duid := []byte{0, 0, 0, 1}, []byte{0, 3, 0, 1, 2, 0x67, 0, 0, 0, 1}

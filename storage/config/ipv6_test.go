@@ -271,3 +271,16 @@ func TestValidate_InterfaceIDs(t *testing.T) {
 		t.Errorf("problems at %v, want %v", got, want)
 	}
 }
+
+// Release 1.0.0 refuses client-fqdn in always-send6, in the file and in a record.
+func TestLevel_SentNames(t *testing.T) {
+	c := floor(t)
+	c.Subnets[1].Pools[0].AlwaysSend6 = []uint16{39}
+	if level, why := c.Level(); level != 10 || len(c.Validate()) > 0 {
+		t.Errorf("level %d for %s with the problems %v, want 10", level, why, c.Validate())
+	}
+	r := Reservation{Settings: Settings{AlwaysSend6: []uint16{23, 39}}}
+	if level := r.Level(); level != 10 {
+		t.Errorf("a reservation needs level %d, want 10", level)
+	}
+}

@@ -43,9 +43,13 @@ func (c *Config) Level() (level uint32, why string) {
 	return n.level, n.why
 }
 
-// Level returns the feature level that a member needs to read the keys of r, without its settings.
+// Level returns the feature level that a member needs to read the keys of r. Of its settings, only
+// client-fqdn in always-send6 counts, because a member that reads the settings of records reads all others.
 func (r *Reservation) Level() uint32 {
 	level := uint32(feature.First)
+	if r.sendsName6() {
+		level = feature.SentNames
+	}
 	for _, k := range reservationKeys {
 		if k.Since > level && k.Said(r) {
 			level = k.Since
@@ -123,6 +127,9 @@ var laterValues = []struct {
 	}},
 	{feature.SingleLease, "lease: TIME in place of lease: {default: TIME, max: TIME}", func(c *Config) bool {
 		return c.anywhere(func(s *Settings) bool { return s.Lease.Single })
+	}},
+	{feature.SentNames, "client-fqdn in always-send6", func(c *Config) bool {
+		return c.anywhere((*Settings).sendsName6)
 	}},
 }
 

@@ -14,6 +14,7 @@ import (
 const (
 	optionPreference6 = 7
 	optionVendor6     = 17
+	optionFQDN6       = 39
 )
 
 // Option6 is a DHCPv6 option. Data holds its value in wire format, one element per option instance, because
@@ -185,14 +186,17 @@ func (v *validator) option6(at string, o Option6) (octets int) {
 	return octets
 }
 
-// refusedAlways6 returns why an option cannot be in always-send6, or "" if it can. The preference is allowed,
-// although its value is a setting.
+// refusedAlways6 returns why an option cannot be in always-send6, or "" if it can. The preference and the
+// client's name are allowed, although their values come from other keys.
 func refusedAlways6(code uint16) string {
-	if code == optionPreference6 {
+	if code == optionPreference6 || code == optionFQDN6 {
 		return ""
 	}
 	return option6.Refused(code)
 }
+
+// sendsName6 reports whether s sends DHCPv6 clients their names even if they send none.
+func (s *Settings) sendsName6() bool { return slices.Contains(s.AlwaysSend6, optionFQDN6) }
 
 // serverDUIDs checks the DUIDs of the servers that this cluster replaces.
 func (v *validator) serverDUIDs() {

@@ -430,7 +430,9 @@ var settings = [...]Setting{
 	{
 		Key{Name: "always-send6", Source: "RFC 9915 §18.3", Family: IPv6Only, Since: feature.IPv6,
 			Text: "DHCPv6 options that are sent even if the client did not request them. If the list has " +
-				"`preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference."},
+				"`preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference. " +
+				"With `client-fqdn` (feature level 10), a client that sends no name also gets its DNS name, or else " +
+				"the `hostname` of its reservation."},
 		structured("list of options", func(s *Settings) bool { return len(s.AlwaysSend6) > 0 },
 			func(e *Effective, s *Settings) { e.Options6 = e.Options6.sending(s.AlwaysSend6, true) }),
 	},

@@ -802,8 +802,9 @@ reservations-in-subnet: on
 # options6: IPv6 only. DHCPv6 options by name or code, written like `options`. See docs/options.md. In
 #   `vendor-opts`, a level or class replaces only the options of the enterprises that it lists. (RFC 9915 §21)
 # always-send6: IPv6 only. DHCPv6 options that are sent even if the client did not request them. If the list has
-#   `preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference.
-#   (RFC 9915 §18.3)
+#   `preference` (feature level 4), every ADVERTISE and every REPLY with options contains the preference. With
+#   `client-fqdn` (feature level 10), a client that sends no name also gets its DNS name, or else the `hostname` of
+#   its reservation. (RFC 9915 §18.3)
 # never-send6: IPv6 only. DHCPv6 options that are never sent, even if the client requests them. (RFC 9915 §18.3)
 # server-duids: IPv6 only. DUIDs of the servers that this cluster replaces, so that the cluster answers messages
 #   that are addressed to those servers. New clients get the first DUID. Default: the cluster's own DUID.

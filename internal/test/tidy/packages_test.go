@@ -205,7 +205,7 @@ var productRows = []row{
 	{
 		"server/rehearsal", spine,
 		[]string{
-			"server/internal/ask", "internal/harmless",
+			"server/internal/ask", "internal/harmless", "server/hostname",
 			"internal/thousands", "server", "server/answering", "server/dhcp4", "server/dhcp6", "server/explanation", "server/outcome", "server/wire4",
 			"server/wire6", "storage", "storage/config", "storage/lease", "storage/option", "storage/option6",
 		}, nil, "",

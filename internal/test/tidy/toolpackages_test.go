@@ -32,7 +32,7 @@ var toolRows = []row{
 	},
 	{
 		"storage/importer/dnsmasq", codec,
-		[]string{"storage/importer", "storage/importer/internal/unwritten", "storage/importer/kea", "storage/text"}, nil,
+		[]string{"storage/importer", "storage/importer/internal/unwritten", "storage/importer/kea", "storage/config", "storage/text"}, nil,
 		"the same for dnsmasq",
 	},
 	{

@@ -47,6 +47,7 @@ func Import(name string, src []byte, from Sources, checks ...kea.Check) (*kea.Im
 	if in.TooLarge != nil {
 		return nil, in.TooLarge
 	}
+	t.sendNames6(in.Config)
 	in.Report = t.Join(&in.Report, "dnsmasq", t.files())
 	unwritten.Add(unwritten.Dnsmasq, name, in.Config, &in.Report)
 	t.reportNames(&in.Report)
@@ -118,6 +119,7 @@ type translator struct {
 	networks map[string]*importer.Value // the shared networks, by protocol and name
 	shares   []*line                    // the shared-network lines
 	domains  []*line                    // the domain lines for some addresses
+	domain   string                     // the domain for all other addresses
 	opts6    []*opt
 	duids    [][]byte
 	hosts    []*host
@@ -290,6 +292,7 @@ func (t *translator) domainName(l *line) {
 	case len(list) > 1:
 		t.domains = append(t.domains, l)
 	default:
+		t.domain = bare(list[0])
 		t.opts = append(t.opts, domainOption(l, rankDefault))
 	}
 }

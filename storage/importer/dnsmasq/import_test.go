@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -167,6 +168,29 @@ func TestImport_SurplusWords(t *testing.T) {
 		}
 		if got := out.Report.Text(importer.Omitted); strings.Contains(got, ": surplus words: ") != want {
 			t.Errorf("%s: got %q, want surplus words: %v", line, got, want)
+		}
+	}
+}
+
+// dnsmasq sends a DHCPv6 client the name of its host line unasked, with the domain of its address.
+func TestImport_Names6(t *testing.T) {
+	const host, all = "dhcp-host=02:67:00:00:00:01,[2001:db8::5],web\n", "domain=example.org\n"
+	for lines, want := range map[string]string{
+		host:       "web",
+		host + all: "web.example.org",
+		host + "domain=a.example.org,2001:db8::/120\n" + all:          "web.a.example.org",
+		host + "domain=a.example.org,2001:db8::1,2001:db8::5\n" + all: "web.a.example.org",
+		host + "domain=a.example.org,2001:db8::6,2001:db8::9\n" + all: "web.example.org",
+		"dhcp-host=02:67:00:00:00:01,[2001:db8::5]\n" + all:           "",
+	} {
+		src := []byte("dhcp-range=2001:db8::100,2001:db8::1ff\n" + lines)
+		out, err := dnsmasq.Import("dnsmasq.conf", src, sources(nil), classify.Accept)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, sent := out.Config.Subnets[0].Reservations[0].Hostname, out.Config.AlwaysSend6
+		if got != want || slices.Contains(sent, 39) != (want != "") {
+			t.Errorf("%sgot %q and always-send6: %v, want %q", lines, got, sent, want)
 		}
 	}
 }

@@ -260,7 +260,7 @@ func (t *translator) reserve6(h *host, at importer.Place, s *subnet, addresses i
 		v := h.reservation6(id)
 		v.Add("ip-addresses", importer.NewText(at, addresses.First.String()))
 		if h.name != "" {
-			v.Set("hostname", importer.NewText(h.Place, h.name))
+			v.Set("hostname", importer.NewText(h.Place, t.fullName6(h.name, addresses.First)))
 		}
 		if h.seconds != 0 {
 			t.lifetime6(v, h.Place, h.seconds)

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"port67/storage/config"
 )
 
 // hostsLine is the key for the lines of a file in the format of /etc/hosts.
@@ -60,4 +62,46 @@ func (t *translator) addNames(list []string) {
 			}
 		}
 	}
+}
+
+// optionFQDN6 is the DHCPv6 option with the client's name (RFC 4704).
+const optionFQDN6 = 39
+
+// sendNames6 makes c send DHCPv6 clients their reserved names unasked, as dnsmasq does. A host that has only
+// an IPv4 address gets no name from dnsmasq over DHCPv6.
+func (t *translator) sendNames6(c *config.Config) {
+	named := func(h *host) bool { return h.name != "" && (len(h.addresses6) > 0 || h.roams()) }
+	if c.HasIPv6() && slices.ContainsFunc(t.hosts, named) {
+		c.AlwaysSend6 = append(c.AlwaysSend6, optionFQDN6)
+		slices.Sort(c.AlwaysSend6)
+	}
+}
+
+// fullName6 returns name with the domain that dnsmasq appends for the IPv6 address a. The last domain line
+// for some addresses takes precedence over the last line for all.
+func (t *translator) fullName6(name string, a netip.Addr) string {
+	domain := t.domain
+	for _, l := range t.domains {
+		if list := words(l.value); covers6(list[1:], a) {
+			domain = bare(list[0])
+		}
+	}
+	full := name + "." + strings.Trim(domain, ".")
+	if config.CheckHostname(full) != nil { // There is no domain, or none that a host name can have.
+		return name
+	}
+	return full
+}
+
+// covers6 reports whether a is among the addresses of a domain line: a prefix, an address, or a range.
+func covers6(list []string, a netip.Addr) bool {
+	if p, err := netip.ParsePrefix(list[0]); err == nil {
+		return p.Contains(a)
+	}
+	first, ok := address6(list[0])
+	last, isRange := address6(list[len(list)-1])
+	if !isRange {
+		last = first
+	}
+	return ok && !a.Less(first) && !last.Less(a)
 }

@@ -195,6 +195,34 @@ func (t *translator) domain(obj *node, s *settings, l *level) {
 	}
 }
 
+// optionFQDN6 is the DHCPv6 option with the client's name (RFC 4704).
+const optionFQDN6 = 39
+
+// unaskedNames translates whether a DHCPv6 subnet sends names to clients that send none. Kea does so only
+// where it updates the DNS, and replaces a missing name.
+func (t *translator) unaskedNames(subnet *node, s *settings) {
+	if !t.ipv6 || t.noUpdates {
+		return
+	}
+	if send := inherited(subnet, "ddns-send-updates"); send != nil && !send.yes {
+		return
+	}
+	mode := inherited(subnet, "ddns-replace-client-name")
+	if mode != nil && (mode.text == "always" || mode.text == "when-not-present") {
+		s.always(id6(optionFQDN6))
+	}
+}
+
+// inherited returns the member key of n or of the nearest level around n, or nil if no level has it.
+func inherited(n *node, key string) *node {
+	for ; n != nil; n = n.parent {
+		if m := n.get(key); m != nil {
+			return m
+		}
+	}
+	return nil
+}
+
 const noZone = "no zone is configured for this domain, so no names are written to it"
 
 // zoneFor returns the longest zone that contains a domain, or nil if there is none.

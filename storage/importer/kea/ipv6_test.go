@@ -140,3 +140,25 @@ func TestImport6_CableModems(t *testing.T) {
 		t.Errorf("docsis3-v6 became %+v, and the report is %+v", out.Config.Options6, out.Report)
 	}
 }
+
+// Kea sends a name to a client that sends none only where it updates the DNS and replaces missing names.
+func TestImport6_UnaskedNames(t *testing.T) {
+	const updates, replaces = `"dhcp-ddns": {"enable-updates": true}, `, `"ddns-replace-client-name": "always", `
+	for _, c := range []struct {
+		global, subnet string
+		want           bool
+	}{
+		{updates + replaces, "", true},
+		{updates, `"ddns-replace-client-name": "when-not-present", `, true},
+		{updates, "", false},
+		{replaces, "", false},
+		{updates + replaces, `"ddns-send-updates": false, `, false},
+		{updates + replaces, `"ddns-replace-client-name": "when-present", `, false},
+	} {
+		out := load(t, `{"Dhcp6": {`+c.global+`"shared-networks": [{"name": "a", "subnet6": [{`+c.subnet+
+			`"subnet": "2001:db8:1::/64"}]}]}}`)
+		if got := slices.Contains(out.Config.Subnets[0].AlwaysSend6, 39); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}

@@ -86,6 +86,7 @@ func (t *translator) subnet(n *node, in *network, above level) {
 	t.subnetID(n, s)
 	l := t.settingsOf(n, &s.settings, above)
 	t.pingCheckIn(n, &s.settings)
+	t.unaskedNames(n, &s.settings)
 	if l.global != above.global {
 		s.global = &l.global
 	}
