@@ -46,7 +46,8 @@ func (t *tool) reportSync(j *syncJob, r *syncResult) error {
 		return err
 	}
 	t.printFirst(prose.Each(r.blocked, func(host *adminv1.Reservation) string {
-		return "warning: " + strings.TrimSuffix(host.GetBlocked().GetReason()+": "+host.GetBlocked().GetRemedy(), ": ")
+		block := host.GetBlocked()
+		return "warning: " + strings.TrimSuffix(block.GetReason()+": "+block.GetRemedy(), ": ")
 	}))
 	if len(r.behind) > 0 {
 		fmt.Fprintf(t.err, "warning: %s has not confirmed the revision within %v: see dhcpctl cluster status\n",

@@ -42,8 +42,10 @@ func (t *tool) awaitServed(c *cobra.Command, j *syncJob, r *syncResult) (err err
 	}
 }
 
-// awaitFreed waits while the leader is about to free an address. It returns the reservations that stay blocked.
-func (t *tool) awaitFreed(c *cobra.Command, a netip.Addr, deadline time.Time) ([]*adminv1.Reservation, error) {
+// awaitFreed waits while the leader is about to free an address. It returns the reservations that stay
+// blocked.
+func (t *tool) awaitFreed(c *cobra.Command, a netip.Addr, deadline time.Time,
+) ([]*adminv1.Reservation, error) {
 	for {
 		resp, err := call(t, c, waitDefault, adminv1.NewReservationServiceClient,
 			adminv1.ReservationServiceClient.ListReservations, &adminv1.ListReservationsRequest{Address: a.String()})
