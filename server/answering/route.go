@@ -62,6 +62,8 @@ type Dest struct {
 	IfIndex int
 	// VRF is the index of the VRF device whose routing table applies. If it is 0, the VRF of Source applies.
 	VRF int
+	// Holder also gets a DestBroadcast, in a frame to its two addresses (V4-026). It is usually zero.
+	Holder Neighbour
 }
 
 // DestKind is the method by which a reply is sent.

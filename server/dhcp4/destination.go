@@ -20,7 +20,8 @@ const hardwareEthernet = 1
 //
 //	giaddr set      to the relay at giaddr, port 67, or the datagram's source port if option 82 asks so; to the
 //	                datagram's source where the configuration says so
-//	DHCPNAK         broadcast on the ingress link; to ciaddr, port 68, if ToCIAddr says so
+//	DHCPNAK         broadcast on the ingress link, with a copy for the holder of ciaddr; only to ciaddr,
+//	                port 68, if ToCIAddr says so
 //	ciaddr set      to ciaddr, port 68; at the client's hardware address if it is on the link, in a subnet in
 //	                which this node has no address, for no route may lead there
 //	broadcast bit   broadcast on the ingress link, port 68; likewise an OFFER of no address
@@ -42,6 +43,7 @@ func Destination(q *Query, m *Message, in *answering.Ingress) answering.Dest {
 		d.Kind, d.Addr = answering.DestRouted, q.CIAddr
 	case m.Type == NAK:
 		toAll(&d, in)
+		d.Holder = holderOf(q, m)
 	case unicast(c) && (onLink(in, c) || addressed(in) && !m.OnLink):
 		d.Kind, d.Addr = answering.DestRouted, c
 		if onLink(in, c) {
@@ -74,6 +76,16 @@ func reach(q *Query, m *Message, in *answering.Ingress) netip.Addr {
 		return q.CIAddr // V4-125: it came through a router.
 	}
 	return none
+}
+
+// holderOf returns the client that gets a copy of the broadcast NAK m, or zero (V4-026). The copy goes to
+// chaddr, because another machine may answer ARP for ciaddr.
+func holderOf(q *Query, m *Message) answering.Neighbour {
+	const groupBit = 1
+	if !m.toHolder || m.HType != hardwareEthernet || m.HLen != 6 || m.CHAddr[0]&groupBit != 0 {
+		return answering.Neighbour{}
+	}
+	return answering.Neighbour{Addr: q.CIAddr, HW: [6]byte(m.CHAddr[:6])}
 }
 
 // toAll sets d to a broadcast on the ingress link.

@@ -2,8 +2,10 @@ package dhcp4
 
 import (
 	"net/netip"
-	"port67/server/answering"
 	"testing"
+
+	"port67/server/answering"
+	"port67/storage/config"
 )
 
 // destinationCase is a test case for the destination of a reply.
@@ -182,6 +184,49 @@ func TestDestination_RFC2131_4_3_5_Inform(t *testing.T) {
 			answering.Dest{Kind: answering.DestRouted, Addr: relayG, Port: 67},
 		},
 	})
+}
+
+// Client 1 holds an address, and then gets a reservation for another one.
+func TestDestination_V4_026_OnlyTheHolderGetsACopyOfItsNAK(t *testing.T) {
+	const held, free, reserved = "10.67.0.120", "10.67.0.121", "10.67.0.50"
+	id := with(61, "\x00web1")
+	first := func() *Query { return query(Request, 1, id).from("", held) }
+	second := func(a string) *Query { return query(Request, 2).from("", a) }
+	renewing := func(a string) *answering.Ingress { return heard(a, "10.67.0.2") }
+	holder, nobody := answering.Neighbour{Addr: ip(held), HW: [6]byte(mac(1))}, answering.Neighbour{}
+	group, infiniband := first(), first()
+	group.CHAddr[0] |= 1
+	infiniband.HType = 32
+	for _, c := range []struct {
+		name string
+		q    *Query
+		in   *answering.Ingress
+		want answering.Neighbour
+	}{
+		{"the holder renews", first(), renewing(held), holder},
+		{"the holder rebinds", first(), heard(held, ""), holder},
+		{"the holder reboots", query(Request, 1, id, with(optRequestedAddress, held)), heard("", ""), nobody},
+		{"through a relay agent", first().from("10.67.0.1", ""), relayed("10.67.0.1"), nobody},
+		{"chaddr is a group address", group, renewing(held), nobody},
+		{"not Ethernet", infiniband, renewing(held), nobody},
+		{"the address of another client", second(held), renewing(held), nobody},
+		{"an address that is reserved for another client", second(reserved), renewing(reserved), nobody},
+		{"an address without a lease", second(free), renewing(free), nobody},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w := newWorld(t, testConfig())
+			w.bind(first(), "10.67.0.0/24", held)
+			w.reconfigure(func(c *config.Config) {
+				c.Subnets[0].Reservations = append(c.Subnets[0].Reservations,
+					config.Reservation{ClientID: [][]byte{id.Data}, Address: ip("10.67.0.51")})
+			})
+			a := w.exchange(c.q, c.in)
+			broadcast := a.dest.Kind == answering.DestBroadcast
+			if a.verdict() != nak || broadcast == c.q.Relayed() || a.dest.Holder != c.want {
+				t.Errorf("got %v to %+v, want a NAK with a copy for %v", a, a.dest, c.want)
+			}
+		})
+	}
 }
 
 // fill sets the fields that a case leaves unset.

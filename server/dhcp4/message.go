@@ -36,6 +36,9 @@ type Message struct {
 	ToRelaySource, ToRelayPort bool
 	// AlwaysBroadcast is true if a direct client is known not to receive unicast replies (W-003).
 	AlwaysBroadcast bool
+
+	// toHolder is true for a NAK to a client that renews or rebinds its own lease (V4-026).
+	toHolder bool
 }
 
 // ReplyOption is an option of a reply. If the datagram is full, options with the highest Rank are dropped

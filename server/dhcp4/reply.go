@@ -156,20 +156,21 @@ func (m *Message) broadcast(always bool) {
 
 // nak returns a NAK (RFC 2131 §4.3.2, V4-053), which carries only the server, the reason and the client's
 // identity. A relayed NAK has the broadcast bit set, because the client has no usable address (V4-027).
-func (s *Sender) nak(r storage.Result) Message {
-	m := s.header(NAK)
-	m.ToCIAddr = s.behindRouter()
-	if s.query.Relayed() {
+func (d *Decision) nak(r storage.Result) Message {
+	m := d.header(NAK)
+	m.ToCIAddr = d.behindRouter()
+	m.toHolder = (d.mode == storage.Renewing || d.mode == storage.Rebinding) && !d.Proposal.Stranger
+	if d.query.Relayed() {
 		m.Flags |= BroadcastFlag
 	}
 	m.Options = []ReplyOption{
 		{Code: optMessageType, Data: []byte{byte(NAK)}},
-		{Code: optServerID, Data: s.serverID.AsSlice()},
+		{Code: optServerID, Data: d.serverID.AsSlice()},
 		{Code: optMessage, Rank: 1, Data: []byte(denial(r.Refusal))},
 	}
-	e := s.settings()
-	s.layOut(&m, e.Layout)
-	m.Options = s.echo(m.Options, &m, e.EchoClientID) // V4-054
+	e := d.settings()
+	d.layOut(&m, e.Layout)
+	m.Options = d.echo(m.Options, &m, e.EchoClientID) // V4-054
 	return m
 }
 

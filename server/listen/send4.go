@@ -96,7 +96,26 @@ func (l *Listener) Send4(ctx context.Context, payload []byte, to answering.Dest)
 	shown := l.showSent(payload, &to)
 	err := l.notSent(l.send4(ctx, payload, to))
 	endSending(shown, err)
-	return err
+	if err != nil || !to.Holder.Addr.IsValid() {
+		return err
+	}
+	return l.sendToHolder(ctx, payload, to)
+}
+
+// sendToHolder repeats a broadcast in a frame to its Holder. It sends nothing if no frame can be sent.
+func (l *Listener) sendToHolder(ctx context.Context, payload []byte, to answering.Dest) error {
+	out, ok := l.links.now().byIndex[to.IfIndex]
+	if !ok || !l.canFrame(out, ipLen, payload) {
+		return nil
+	}
+	return l.Send4(ctx, payload, answering.Dest{
+		Kind:    answering.DestRaw,
+		Addr:    to.Holder.Addr,
+		Port:    to.Port,
+		HW:      to.Holder.HW,
+		Source:  to.Source,
+		IfIndex: to.IfIndex,
+	})
 }
 
 func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest) error {

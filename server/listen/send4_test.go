@@ -51,6 +51,18 @@ func TestSend4_V4_023_Broadcast(t *testing.T) {
 	}
 }
 
+func TestSend4_V4_026_BroadcastWithACopyForTheHolder(t *testing.T) {
+	w := newWorld(t)
+	l, _ := w.listener(Options{})
+	w.must(l.Send4(t.Context(), reply(300), answering.Dest{
+		Kind: answering.DestBroadcast, Port: 68, Source: netip.MustParseAddr("10.67.0.3"), IfIndex: w.srv0,
+		Holder: answering.Neighbour{Addr: netip.MustParseAddr("10.67.0.100"), HW: w.cliMAC},
+	}))
+	all := [6]byte{255, 255, 255, 255, 255, 255}
+	checkFrame(t, w.nextFrame(), w.srvMAC, all, "10.67.0.3", "255.255.255.255")
+	checkFrame(t, w.nextFrame(), w.srvMAC, w.cliMAC, "10.67.0.3", "10.67.0.100")
+}
+
 // checkFrame checks the headers of a frame against the RFCs, without using the code under test.
 func checkFrame(t *testing.T, f []byte, src, dst [6]byte, ipSrc, ipDst string) {
 	t.Helper()

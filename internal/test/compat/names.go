@@ -37,6 +37,8 @@ func newNames() map[string]string {
 
 		"port67/server/rehearsal/change.Result.UntouchedLinks": "the admin API reports and skips these links",
 
+		"port67/server/answering.Dest.Holder": "only the listener knows whether it can send a frame",
+
 		"port67/server/listen/dns.Options.Outdated":  "only the listener can send a reply later",
 		"port67/server/listen/dns.Options.Dropped":   "the listener does not know the metrics",
 		"port67/server/names/zones.AsksForInnerName": "only this package parses queries",
