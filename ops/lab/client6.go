@@ -124,8 +124,10 @@ func (c *Client6) command() ([]string, error) {
 			"printf '%s' " + c.Name + " | md5sum | cut -c1-32 >/etc/machine-id; " +
 			"mount -o remount,ro /sys; " +
 			"exec /lib/systemd/systemd-networkd"
+	case networkManager:
+		return networkManagerCommand("disabled", "dhcp"), nil
 	default:
-		return nil, fmt.Errorf("client %q: use dhclient, dhcpcd, dhcp6c or systemd-networkd", c.Kind)
+		return nil, fmt.Errorf("client %q: use dhclient, dhcpcd, dhcp6c, systemd-networkd or NetworkManager", c.Kind)
 	}
 	return []string{"sh", "-c", run}, os.WriteFile(c.file("conf"), []byte(conf), 0o644)
 }
@@ -160,10 +162,11 @@ func (c *Client6) Leased(ctx context.Context, ifname string) (netip.Addr, error)
 // KnowsDNS reports whether the client has received addr as a DNS server.
 func (c *Client6) KnowsDNS(addr string) bool {
 	files, _ := filepath.Glob(c.file("run/systemd/netif/links/*"))
-	for _, file := range append(files, c.file("dns")) {
+	for _, file := range append(files, c.file("dns"), c.file("run/NetworkManager/resolv.conf")) {
 		b, _ := os.ReadFile(file) // A missing file lists no server.
 		for line := range strings.Lines(string(b)) {
-			if strings.HasPrefix(line, "DNS=") && strings.Contains(line, addr) {
+			namesServer := strings.HasPrefix(line, "DNS=") || strings.HasPrefix(line, "nameserver ")
+			if namesServer && strings.Contains(line, addr) {
 				return true
 			}
 		}

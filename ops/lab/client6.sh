@@ -1,7 +1,8 @@
 #!/bin/sh
 # A DHCPv6 client runs this script when its leases change. dhclient configures nothing itself, so for dhclient
 # the script sets the address as Debian's script does, and gives the downstream link an address from the
-# delegated prefix. For all clients, it records the DNS servers that the client received.
+# delegated prefix. For all clients, it records the DNS servers that the client received, and for dhcpcd
+# also its name.
 dns='@DNS@'
 case ${reason:-} in
 BOUND6 | RENEW6 | REBIND6)
@@ -21,3 +22,4 @@ RELEASE6 | EXPIRE6 | STOP6)
 esac
 told=${new_dhcp6_name_servers:-${new_domain_name_servers:-}}
 [ -z "$told" ] || echo "DNS=$told" >>"$dns"
+[ -z "${new_dhcp6_fqdn:-}" ] || echo "NAME=$new_dhcp6_fqdn" >>"$dns"

@@ -32,7 +32,12 @@ subnets:
 // behind a real relay agent. tshark finds no errors in any packet from the servers.
 //
 //lab:quick
-func TestClients6(t *testing.T) {
+func TestClients6(t *testing.T) { testClients6(t, Dhclient, Dhcpcd, Dhcp6c, Networkd) }
+
+// TestClients6_NetworkManager is TestClients6 for a client that make ci does not install.
+func TestClients6_NetworkManager(t *testing.T) { testClients6(t, networkManager) }
+
+func testClients6(t *testing.T, kinds ...ClientKind) {
 	ctx := t.Context()
 	l := newLab(t, Options{IPv6: true, Config: clients6Config, Log: t.Output()})
 	defer closeLab(t, l)
@@ -47,7 +52,7 @@ func TestClients6(t *testing.T) {
 		}
 		captures = append(captures, c)
 	}
-	clients := startClients6(t, l)
+	clients := startClients6(t, l, kinds)
 	for _, c := range clients {
 		c.bound(t)
 	}
@@ -67,7 +72,7 @@ func TestClients6(t *testing.T) {
 		if err := c.Stop(); err != nil {
 			t.Fatal(err)
 		}
-		checkReplies6(t, c)
+		checkReplies6(t, c, len(clients)/len(captures))
 	}
 }
 
@@ -91,14 +96,17 @@ type lease6 struct {
 // first returns the first address of the lease, by which dhcpctl identifies the lease.
 func (l *lease6) first() string { return netip.PrefixFrom(l.addr, l.bits).Masked().Addr().String() }
 
-// startClients6 starts every kind of client on both links, all at once.
-func startClients6(t *testing.T, l *Lab) (clients []*tested6) {
+// startClients6 starts each kind of client on both links, all at once.
+func startClients6(t *testing.T, l *Lab, kinds []ClientKind) (clients []*tested6) {
 	t.Helper()
-	for _, kind := range []ClientKind{Dhclient, Dhcpcd, Dhcp6c, Networkd} {
+	for _, kind := range kinds {
 		for _, on := range []struct {
 			link  Link
 			needs Needs
 		}{{LAN, Address | Prefix}, {Far, Address | Prefix}, {LAN, Address}, {Far, Prefix}} {
+			if kind == networkManager {
+				on.needs = Address // Without a default route, it requests no prefix.
+			}
 			host, err := l.AddRouter(t.Context(), "", on.link)
 			if err != nil {
 				t.Fatal(err)
@@ -257,11 +265,11 @@ func (c *tested6) renewed(t *testing.T) {
 	}
 }
 
-// released makes the client release its leases. It skips systemd-networkd, which lets its leases expire in
-// Debian 12.
+// released makes the client release its leases. It skips systemd-networkd and NetworkManager, which let
+// their leases expire in Debian 12.
 func (c *tested6) released(t *testing.T) {
 	t.Helper()
-	if c.Kind == Networkd {
+	if c.Kind == Networkd || c.Kind == networkManager {
 		return
 	}
 	if err := c.Release(t.Context()); err != nil {
@@ -294,14 +302,14 @@ func (c *tested6) poll(t *testing.T, what string, look func(context.Context) err
 }
 
 // checkReplies6 checks every message from the servers with tshark, including messages to relay agents.
-func checkReplies6(t *testing.T, c *Capture) {
+func checkReplies6(t *testing.T, c *Capture, clients int) {
 	t.Helper()
 	const replies = "(dhcpv6.msgtype == 2 || dhcpv6.msgtype == 7 || dhcpv6.msgtype == 13)"
 	all, err := c.Filter(t.Context(), replies, "frame.number")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(all) < 16 {
+	if len(all) < 2*clients {
 		t.Errorf("%s: %d replies captured, want an ADVERTISE and a REPLY for each client at least", c.File, len(all))
 	}
 	bad, err := c.Filter(t.Context(), replies+" && (_ws.malformed || _ws.expert.severity >= \"Warning\")",
