@@ -141,7 +141,7 @@ func TestClients_MoveAtRenewal(t *testing.T) {
 
 // With always-send6, a machine that sends no name learns the name of its reservation.
 func TestClients6_ReservedName(t *testing.T) {
-	const config = "always-send6: [client-fqdn]\noptions: {domain-name: example.org}\n" + clients6Config
+	const config = "always-send6: [client-fqdn]\n" + clients6Config
 	l := newLab(t, Options{IPv6: true, Config: config, Log: t.Output()})
 	defer closeLab(t, l)
 	for i, kind := range []ClientKind{networkManager, Dhcpcd} {
@@ -149,7 +149,7 @@ func TestClients6_ReservedName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		name := fmt.Sprintf("worker-%d", i)
+		name := fmt.Sprintf("worker-%d.example.org", i)
 		reserveFor(t, l, host, "--address", fmt.Sprintf("2001:db8:67::2%d", i), "--hostname", name)
 		c, err := l.StartClient6(host, kind, Address)
 		if err != nil {
@@ -157,8 +157,8 @@ func TestClients6_ReservedName(t *testing.T) {
 		}
 		t.Cleanup(c.End)
 		if err := Poll(t.Context(), "the name of "+string(kind), 40*time.Second, func(ctx context.Context) error {
-			if got, want := c.learntName(ctx), name+".example.org"; got != want {
-				return fmt.Errorf("got %q, want %q", got, want)
+			if got := c.learntName(ctx); got != name {
+				return fmt.Errorf("got %q, want %q", got, name)
 			}
 			return nil
 		}); err != nil {
