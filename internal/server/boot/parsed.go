@@ -51,7 +51,7 @@ type trial struct {
 
 // isHarmless reports whether the filled-in script needs no trial. That holds for most machines.
 func (t *trial) isHarmless(text string) bool {
-	if t.format == fileformat.YAML {
+	if t.format.IsYAML() {
 		return !t.doubtsName() && !slices.ContainsFunc(t.own.Labels, t.doubtsLabel)
 	}
 	_, err := t.format.Parse(text)
@@ -67,7 +67,7 @@ func (t *trial) doubtsLabel(l reservation.Label) bool {
 }
 
 func (t *trial) doubts(value string) bool {
-	return value != "" && (t.format != fileformat.YAML || !fileformat.IsPlain(value))
+	return value != "" && (!t.format.IsYAML() || !fileformat.IsPlain(value))
 }
 
 func mentionsLabel(s *config.BootScript, key string) bool {

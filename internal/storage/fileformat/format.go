@@ -32,10 +32,14 @@ const (
 	XML
 	JSON
 	YAML
+	CloudInit // YAML that cloud-init reads
 )
 
 // String returns the name of the format.
-func (f Format) String() string { return [...]string{"text", "XML", "JSON", "YAML"}[f] }
+func (f Format) String() string { return [...]string{"text", "XML", "JSON", "YAML", "YAML"}[f] }
+
+// IsYAML reports whether the format is a dialect of YAML.
+func (f Format) IsYAML() bool { return f == YAML || f == CloudInit }
 
 // Outline holds the parts of a valid file that a value can change by accident. It is empty for XML and JSON,
 // because package placeholder keeps a value inside its quotes or its element.
@@ -52,10 +56,11 @@ func Of(name, text string) Format {
 	case strings.HasPrefix(text, "#!"), strings.HasPrefix(path.Ext(name), ".htm"):
 	case strings.HasPrefix(text, "<"):
 		return XML
-	case strings.HasPrefix(text, "#cloud-config"), strings.HasPrefix(text, "---"),
+	case strings.HasPrefix(text, "#cloud-config"),
 		strings.HasPrefix(text, "## template: jinja\n#cloud-config"), strings.HasPrefix(text, "autoinstall:"),
-		slices.Contains([]string{".yaml", ".yml"}, path.Ext(name)),
 		slices.Contains([]string{"meta-data", "user-data", "vendor-data", "network-config"}, name):
+		return CloudInit
+	case strings.HasPrefix(text, "---"), slices.Contains([]string{".yaml", ".yml"}, path.Ext(name)):
 		return YAML
 	case strings.HasPrefix(text, "{"), strings.HasPrefix(text, "["):
 		return JSON
@@ -69,7 +74,7 @@ func IsSurelyYAML(name, text string) bool {
 	if slices.Contains([]string{"user-data", "vendor-data"}, strings.ToLower(path.Base(name))) {
 		name = ""
 	}
-	return Of(name, text) == YAML && !strings.HasPrefix(text, "----") && !strings.Contains(text, "{%")
+	return Of(name, text).IsYAML() && !strings.HasPrefix(text, "----") && !strings.Contains(text, "{%")
 }
 
 // Parse returns the outline of a text, or an ErrInvalid or ErrLimit. Invalid YAML has an outline too. Parse
@@ -77,8 +82,8 @@ func IsSurelyYAML(name, text string) bool {
 func (f Format) Parse(text string) (Outline, error) {
 	text = strings.TrimPrefix(text, byteOrderMark)
 	switch {
-	case f == YAML:
-		return parseYAML(text)
+	case f.IsYAML():
+		return f.parseYAML(text)
 	case f == XML && !isXML(text), f == JSON && !json.Valid([]byte(text)):
 		return Outline{}, ErrInvalid
 	}

@@ -30,8 +30,21 @@ var plainText = regexp.MustCompile(`^[\pL\pN/$_(](?: *[\pL\pN/$_().+=@-]|:+[\pL\
 
 // toDialect rewrites valid YAML that the parser does not know, without changing the structure. Otherwise a
 // value could make such a script invalid without a refusal.
-var toDialect = strings.NewReplacer("%YAML 1.2", "%YAML 1.1", `\/`, `\n`, `\ud`, `\u0`, `\uD`, `\u0`,
-	" ? ", " ? ", "\n? ", "\n? ", "?", "x")
+var toDialect = strings.NewReplacer("%YAML 1.2", "%YAML 1.1", `\/`, `\n`, `\ud`, `\u0`, `\uD`, `\u0`)
+
+// questionWord matches a word of several characters that has a question mark.
+var questionWord = regexp.MustCompile(`\S+\?\S*|\?\S+`)
+
+// hideQuestionMarks replaces the question marks in words. YAML allows them in a list such as [a?b], but the
+// parser refuses them there, as does PyYAML, which cloud-init uses.
+func hideQuestionMarks(text string) string {
+	if !strings.Contains(text, "?") {
+		return text
+	}
+	return questionWord.ReplaceAllStringFunc(text, func(word string) string {
+		return strings.ReplaceAll(word, "?", "x")
+	})
+}
 
 // leadingTab matches a block text up to the tab with which it begins. Both libraries take that tab for
 // indentation.
@@ -42,19 +55,19 @@ func IsPlain(value string) bool { return plainText.MatchString(value) }
 
 // CheckLimits returns an ErrLimit if a script is in YAML, and exceeds a limit of that format.
 func CheckLimits(name, text string) error {
-	if Of(name, text) != YAML {
+	if !Of(name, text).IsYAML() {
 		return nil
 	}
-	if err := checkYAML(text); errors.Is(err, ErrLimit) {
+	if err := YAML.checkYAML(text); errors.Is(err, ErrLimit) {
 		return err
 	}
 	return nil
 }
 
 // parseYAML takes the outline from a second library, because the first has no tokens.
-func parseYAML(text string) (o Outline, err error) {
+func (f Format) parseYAML(text string) (o Outline, err error) {
 	text = leadingTab.ReplaceAllString(text, "${1}x")
-	err = checkYAML(text)
+	err = f.checkYAML(text)
 	if errors.Is(err, ErrLimit) {
 		return o, err
 	}
@@ -71,9 +84,12 @@ func parseYAML(text string) (o Outline, err error) {
 }
 
 // checkYAML parses all documents of a text, without writing out their aliases.
-func checkYAML(text string) error {
+func (f Format) checkYAML(text string) error {
 	if len(text) > lengthMax {
 		return errLength
+	}
+	if f != CloudInit {
+		text = hideQuestionMarks(text)
 	}
 	decoder := yaml.NewDecoder(strings.NewReader(toDialect.Replace(text)))
 	size := treeSize{ofAnchor: map[*yaml.Node]int{}}
