@@ -283,7 +283,7 @@ func causesInState() map[string]cause {
 			c.configure("subnets: [{prefix: 10.67.0.0/17}]")
 		},
 		"pool_low":    nearlyFull,
-		"subnet_full": configured("subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.5]}]"),
+		"subnet_full": configured("subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.5-10.67.1.7]}]"),
 		"pool_full": configured("classes: [{name: a, test: 'true'}, {name: b, test: 'false'}]\nsubnets: [{prefix: 10.67.0.0/16, " +
 			"pools: [{range: 10.67.1.5-10.67.1.7, classes: [a]}, {range: 10.67.2.0/24, classes: [b]}]}]"),
 		"service_address_taken": func(c *troubled) {

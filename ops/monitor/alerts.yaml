@@ -229,10 +229,11 @@ groups:
             node has stopped. Keep that node's data folder for a bug report, remove the node, and join it again. Then
             restart the other nodes one at a time to clear this alert.
 
+      # A pool of one address or prefix is full whenever its device works.
       - alert: Port67PoolNearlyFull
         expr: >-
           max by (job, cluster, subnet, pool) (port67_pool_used_addresses) /
-          max by (job, cluster, subnet, pool) (port67_pool_addresses > 0) > 0.9
+          max by (job, cluster, subnet, pool) (port67_pool_addresses > 1) > 0.9
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -110,6 +110,8 @@ tests:
       - {series: 'port67_pool_used_addresses{job="port67", instance="n2", subnet="10.67.0.0/16", pool="a"}', values: 95x40}
       - {series: 'port67_pool_addresses{job="port67", instance="n1", subnet="10.67.0.0/16", pool="a"}', values: 100x40}
       - {series: 'port67_pool_addresses{job="port67", instance="n1", subnet="10.68.0.0/24", pool="b"}', values: 0x40}
+      - {series: 'port67_pool_used_addresses{job="port67", instance="n1", subnet="10.69.0.0/31", pool="c"}', values: 1x40}
+      - {series: 'port67_pool_addresses{job="port67", instance="n1", subnet="10.69.0.0/31", pool="c"}', values: 1x40}
     alert_rule_test:
       - eval_time: 20m
         alertname: Port67PoolNearlyFull

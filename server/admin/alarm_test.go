@@ -112,7 +112,7 @@ func TestListAlarms_OfOtherNodes(t *testing.T) {
 		"NOTICE No subnet for the devices behind 10.71.0.1 (1)")
 
 	old := admin.NodeReport{Alarms: report.Alarms, UnservedClients: report.UnservedClients}
-	got := wantRows(t, admin.Options{Cluster: s.Cluster, AskNode: answer(old)}, "CRITICAL Subnet cameras is full",
+	got := wantRows(t, admin.Options{Cluster: s.Cluster, AskNode: answer(old)}, "CRITICAL Subnet 10.70.0.0/24 is full",
 		"WARNING Interface eth7 of n1 is not served", "NOTICE No subnet for the devices behind 10.71.0.1")
 	for _, a := range got {
 		if a.GetText() != old.Alarms[a.GetSubject()] {
@@ -129,6 +129,9 @@ func TestAlarms_Age(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const subject = "subnet 10.70.0.0/24"
 		s := newRelaySite(t)
+		small := strings.Replace(campus, "[10.70.0.10]", "[10.70.0.9-10.70.0.10]", 1)
+		s.configure(small)
+		s.Apply(admintest.Bind(admintest.Client(98, ""), "10.70.0.0/24", "10.70.0.9"))
 		var second atomic.Pointer[admin.Server]
 		first := run(t, admin.Options{Cluster: s.Cluster, AskNode: func(context.Context, storage.NodeID) (r admin.NodeReport, _ error) {
 			if other := second.Load(); other != nil {
@@ -158,7 +161,7 @@ func TestAlarms_Age(t *testing.T) {
 
 		s.configure(strings.Replace(campus, "[10.70.0.10]", "[10.70.0.10-10.70.0.11]", 1))
 		<-time.After(3 * time.Second)
-		s.configure(campus)
+		s.configure(small)
 		<-time.After(time.Minute)
 		want("the second time", first, time.Minute, false)
 		want("the second time, on the other node", second.Load(), time.Minute, false)

@@ -32,7 +32,7 @@ func found(resp *adminv1.ListFindingsResponse, text string) *adminv1.Finding {
 func TestListFindings_State(t *testing.T) {
 	c := sample(t)
 	api := adminv1.NewDoctorServiceClient(serve(t, c))
-	const source = "subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.5]}]\n"
+	const source = "subnets: [{prefix: 10.67.0.0/16, pools: [10.67.1.5-10.67.1.7]}]\n"
 	for _, full := range []bool{false, true} {
 		if full {
 			conf, err := admintest.Parse(source)
@@ -45,7 +45,7 @@ func TestListFindings_State(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f := found(resp, "the only address of 10.67.0.0/16 is not free")
+		f := found(resp, "none of the 3 addresses of 10.67.0.0/16 is free")
 		if (f != nil) != full {
 			t.Errorf("the pool is full: %t, found %v", full, f)
 		}

@@ -15,6 +15,7 @@ import (
 	"port67/server/admin/admintest"
 	"port67/server/outcome"
 	"port67/storage"
+	"port67/storage/lease"
 )
 
 const (
@@ -256,6 +257,43 @@ func TestVictims_Pools(t *testing.T) {
 			s.fill(100)
 			s.ask(1, outcome.Exhausted)
 		}, "1 wait, CRITICAL subnet_full"},
+		"pools of one address": {func(s rack) {
+			s.change("pools: [10.75.0.200, 10.75.0.199]")
+			s.fill(2)
+		}, "0 wait"},
+		"most of many pools of one address": {func(s rack) {
+			var pools []string
+			for n := 181; n <= 200; n++ {
+				pools = append(pools, fmt.Sprint("10.75.0.", n))
+			}
+			s.change("pools: [" + strings.Join(pools, ", ") + "]")
+			s.fill(19)
+		}, "0 wait"},
+		"a pool of one address next to a larger pool": {func(s rack) {
+			s.change("pools: [10.75.0.200, 10.75.0.198-10.75.0.199]")
+			s.fill(3)
+		}, "0 wait, WARNING subnet_full"},
+		"a pool of one address, and a device waits": {func(s rack) {
+			s.change("pools: [10.75.0.200]")
+			s.fill(1)
+			s.ask(1, outcome.Exhausted)
+		}, "1 wait, CRITICAL subnet_full"},
+		"one IPv6 address and one prefix": {func(s rack) {
+			s.configure(`subnets: [{prefix: 10.67.0.0/16}, {prefix: "2001:db8:75::2/127",
+  pools: ["2001:db8:75::3", {range: "2001:db8:7500::/56", length: 56}]}]`)
+			router := admintest.Client(1, "")
+			for unit, key := range map[string]lease.Key{
+				"2001:db8:75::3/128": lease.AddressesKey(1, []byte("router")),
+				"2001:db8:7500::/56": lease.PrefixesKey(1, []byte("router")),
+			} {
+				router.Key = key
+				b := admintest.Bind6(router, unit).(storage.Bind)
+				b.Link = "2001:db8:75::2/127"
+				if got := s.Apply(b)[0]; got.Refusal != storage.Granted {
+					s.t.Fatalf("%s: got %s, want a lease", unit, got.Detail)
+				}
+			}
+		}, "0 wait"},
 	})
 }
 

@@ -50,6 +50,12 @@ func (fi *Finder) shortages() (out []*shortage.Shortage) {
 	return out
 }
 
+// isFullByDesign reports whether each pool of s has one address or prefix, as on a point-to-point link. Such
+// a pool is full whenever its device works, so only a waiting device raises an alarm.
+func isFullByDesign(s *shortage.Shortage) bool {
+	return !slices.ContainsFunc(s.OpenPools(), func(p *config.CompiledPool) bool { return p.Size() != 1 })
+}
+
 // addLowPools adds the alarms about pools whose clients will soon find no address, in any pool that is open
 // to them. standing holds the earlier alarms.
 func (fi *Finder) addLowPools(alarms, standing raised) {
@@ -72,7 +78,7 @@ func (fi *Finder) addLowPools(alarms, standing raised) {
 // addLowPool adds the alarm about the pools of one kind of client. It has the subject that it will have when
 // the pools are full.
 func addLowPool(v storage.View, alarms, standing raised, s *shortage.Shortage) {
-	if s.Free == 0 || s.Waits() {
+	if s.Free == 0 || s.Waits() || isFullByDesign(s) {
 		return
 	}
 	p := s.OpenPools()[0]

@@ -223,7 +223,9 @@ func (fi *Finder) evaluate(last *Standing, reportAge time.Duration) (s *Standing
 	fi.addStuck(s.alarms, outlook)
 	began := time.Now()
 	for _, short := range fi.shortages() {
-		addShortage(s.alarms, short, nil, nil)
+		if short.Waits() || !isFullByDesign(short) {
+			addShortage(s.alarms, short, nil, nil)
+		}
 	}
 	fi.addLowPools(s.alarms, last.alarms)
 	fi.addQuarantines(s.alarms)
