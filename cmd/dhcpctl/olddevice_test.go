@@ -89,6 +89,44 @@ func TestOldDevice_NoWarningIfNothingIsToDo(t *testing.T) {
 	r.binds(0x22, "10.72.0.21")
 }
 
+// A lease without a port or a card, as after an import, may belong to the reserved device.
+func TestBlocked_ALeaseThatDoesNotShowItsDevice(t *testing.T) {
+	const port = "\x01\x017"
+	card := admintest.Client(0x30, "")
+	for _, c := range []struct {
+		link, reserved, other, identifier string
+		holder, asker                     storage.Client
+	}{
+		{
+			"10.72.0.0/24", "10.72.0.100", "10.72.0.101", "--circuit-id text:7", admintest.Client(0x50, ""),
+			storage.Client{Key: card.Key, HType: 1, CHAddr: card.CHAddr, RelayInfo: port},
+		},
+		{
+			"2001:db8:72::/64", "2001:db8:72::100", "2001:db8:72::101", "--hardware @30",
+			storage.Client{Key: lease.AddressesKey(1, []byte("holder"))},
+			storage.Client{Key: lease.AddressesKey(1, []byte("asker")), HType: 1, CHAddr: card.CHAddr},
+		},
+	} {
+		r := newRack(t, "")
+		configure(t, r.c, deviceSite+`  - {prefix: "2001:db8:72::/64", pools: ["2001:db8:72::100/120"]}
+  - {prefix: 10.72.0.0/24, name: rack, pools: [10.72.0.100-10.72.0.199]}`)
+		binds := func(client storage.Client, address string) {
+			t.Helper()
+			if got := r.c.Apply(admintest.Bind(client, c.link, address))[0]; got.Refusal != storage.Granted {
+				t.Fatalf("%s: got %s, want a lease", address, got.Detail)
+			}
+		}
+		binds(c.holder, c.reserved)
+		r.says(0, "reservation add --address "+c.reserved+" "+c.identifier, "does not show whether its holder")
+		if got := r.ctl(0, "reservation", "list"); strings.Contains(got, "booked") {
+			t.Errorf("got\n%s\nwant no warning before another device has asked", got)
+		}
+		r.says(0, "reservation update "+c.reserved+" --old-device-gone --dry-run", "lease "+c.reserved+" .* to delete")
+		binds(c.asker, c.other)
+		r.says(0, "reservation list", "cannot get its reserved address "+c.reserved)
+	}
+}
+
 // A device gets the address that it has declined after the quarantine, long before the end of its booking.
 func TestBlocked_OwnDeclineEndsWithTheQuarantine(t *testing.T) {
 	r := newRack(t, "")

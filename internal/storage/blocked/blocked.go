@@ -40,6 +40,9 @@ type Block struct {
 	HasIPv6 bool
 	// ByHand is true if Of alone may not find the block, so that old_device_gone is no remedy.
 	ByHand bool
+	// Unproven is true if the holder may be the reserved device, and no other device has asked. An imported
+	// lease, for example, often lacks the port or the card. Unproven does not affect what a statement frees.
+	Unproven bool
 }
 
 // Deletable reports whether a forced deletion of the lease is the remedy.
@@ -78,7 +81,23 @@ func (f *Finder) Of(v storage.View, r *config.Reservation, heard ...lease.Lease)
 	if held {
 		k.judge(v, sub, r, &l)
 	}
+	if k.Cause == Booked && k.Asker.Client == "" && mayMatch(v, sub.Link, r, &l) {
+		k.Unproven = !slices.ContainsFunc(f.straysOn(v, sub.Link)[r.Address], func(p lease.Lease) bool {
+			return p.Bits == 0 && p.StatusAt(v.Clock()) == lease.Bound
+		})
+	}
 	return k
+}
+
+// mayMatch reports whether l lacks the place or the card by which r would match its holder, and no other
+// reservation, former or present, shows who the holder is.
+func mayMatch(v storage.View, link *config.Link, r *config.Reservation, l *lease.Lease) bool {
+	lacks := statement.IsForPlace(r) && l.RelayInfo == "" || len(r.Hardware) > 0 && l.CHAddr == ""
+	if !lacks || l.Reserved {
+		return false
+	}
+	theirs, found := link.ReservationFor(new(v.Config().Holder(l)))
+	return !found || !theirs.Address.IsValid()
 }
 
 // stateOf returns a Block with the waits for a, which r reserves in sub, and the lease of a. held is true if
@@ -102,6 +121,7 @@ func stateOf(v storage.View, sub *config.CompiledSubnet, r *config.Reservation, 
 // Lease if its identity is unknown.
 func (f *Finder) For(v storage.View, r *config.Reservation, asker *lease.Lease) Block {
 	k := f.Of(v, r)
+	k.Unproven = false
 	if k.Own && k.Cause == No {
 		sub, _ := v.Config().SubnetOf(r.Address)
 		l, _ := v.Lease(r.Address)

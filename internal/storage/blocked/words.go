@@ -35,6 +35,9 @@ func (k *Block) Reason(until string) string {
 	}
 	holder := k.Holder()
 	switch {
+	case k.Unproven:
+		return fmt.Sprintf("%v is booked for %s%s, and that lease does not show whether its holder is the "+
+			"reserved device", k.Addr, holder, until)
 	case k.onOneCard():
 		holder = OtherIdentity(l)
 	case k.Asker.Client == "" && !strings.HasSuffix(string(l.Client), l.CHAddr):
@@ -60,6 +63,9 @@ func (k *Block) Remedy() string {
 	command := FreeingCommand(k.Addr)
 	if k.ByHand {
 		command = "dhcpctl lease delete " + lease.UnitWords(k.Addr, k.Lease.Bits) + " --force"
+	}
+	if k.Unproven {
+		return fmt.Sprintf("if the holder is another device, and %s, run %s", gone, command)
 	}
 	return fmt.Sprintf("if %s, run %s, and restart this device", gone, command)
 }

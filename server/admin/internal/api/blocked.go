@@ -24,14 +24,14 @@ type (
 	Blocks = blocked.Finder
 )
 
-// BlocksAt returns the blocks of those addresses that are blocked. It reads a few at a time, so that the log
-// does not wait.
+// BlocksAt returns the blocks of those addresses that are known to be blocked. It reads a few at a time, so
+// that the log does not wait.
 func (b Backend) BlocksAt(addresses []netip.Addr) (found []Block) {
 	var f Blocks
 	for some := range slices.Chunk(addresses, CountedAtOnce) {
 		b.Cluster.Read(func(v storage.View) {
 			for _, a := range some {
-				if k := f.At(v, a); k.Cause != NotBlocked {
+				if k := f.At(v, a); k.Cause != NotBlocked && !k.Unproven {
 					found = append(found, k)
 				}
 			}

@@ -238,7 +238,7 @@ func (s *Service) markBlock(req stating, r *adminv1.Reservation, k *api.Block) [
 	case cause == api.BeingFreed && !k.Bound,
 		cause == api.Waiting && !req.GetOldDeviceGone(): // foresee names the waits.
 		return nil
-	case k.Bound && !k.Own:
+	case k.Bound && !k.Own && !k.Unproven:
 		words = fmt.Sprintf("%s has a lease for %v, and will lose it; %s", holderWords(&k.Lease), k.Addr, words)
 	}
 	return []string{words}

@@ -90,6 +90,7 @@ func (p *sheetPlan) blocks(gone bool) (stated, others []api.Block) {
 				switch {
 				case gone && k.Deletable() && r.result != unchanged && covers(v, r, &k):
 					stated = append(stated, k)
+				case k.Unproven && r.result == unchanged && !gone: // As in a list of the reservations.
 				case k.Cause != api.NotBlocked:
 					others = append(others, k)
 				}
