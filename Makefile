@@ -266,7 +266,7 @@ packages-test:
 
 packages-ci:
 	@.ci/packages git gcc libc6-dev ca-certificates udhcpc isc-dhcp-client dhcpcd-base isc-dhcp-relay wide-dhcpv6-client tshark \
-		nftables iproute2 systemd chromium procps prometheus
+		nftables iproute2 systemd chromium procps prometheus jq
 	@type node npm >/dev/null 2>&1 || .ci/packages nodejs npm
 
 packages-verify:
@@ -274,6 +274,6 @@ packages-verify:
 		curl tshark nftables iproute2 kea-admin age bootpc dnsmasq-base nsd unbound qemu-system-x86 ipxe-qemu nmap systemd chromium \
 		kea-dhcp4-server kea-dhcp6-server kea-ctrl-agent isc-dhcp-server prometheus ansible-core python3-apt python3-jinja2 python3-netaddr bind9 krb5-kdc \
 		krb5-admin-server samba-ad-dc samba-ad-provision bind9-dnsutils knot rsyslog rsyslog-gnutls tinyproxy ansible-lint procps \
-		podman runc monitoring-plugins-basic klibc-utils dbus-daemon libndp0 libcurl3-gnutls libglib2.0-0
+		podman runc monitoring-plugins-basic jq klibc-utils dbus-daemon libndp0 libcurl3-gnutls libglib2.0-0
 	@.ci/unpack network-manager
 	@type node npm >/dev/null 2>&1 || .ci/packages nodejs npm

@@ -196,3 +196,47 @@ func (w workshop) replaceWithoutNode() {
 	w.says("lease delete 10.68.0.11 --force --without-node n3 --yes", "keep that device off")
 	w.says("lease delete 10.67.0.14 --force --without-node n3 --yes", "without-quorum")
 }
+
+// The check in reservations.md fails exactly if an address stays blocked, although dhcpctl exits with 0.
+func TestRecipe_StillBlocked(t *testing.T) {
+	w := workshop{newBareRig(t, Options{IPv6: true, Config: replacementConfig + "reservation-sources: [{name: cmdb}]\n"})}
+	o := w.at(1)
+	example := recipe(t, "reservations.md", "result.json")
+	_, check, _ := strings.Cut(example, " -o json")
+	wants := func(script, want string) {
+		t.Helper()
+		if got, err := o.try(script); !strings.HasSuffix(got, want+"\n") || (err == nil) != (want == "true") {
+			t.Errorf("%s: got %q, %v; want %s", script, got, err, want)
+		}
+	}
+	holds := func(address string, card int) {
+		t.Helper()
+		o.writes("leases", fmt.Sprintf("0 %s %s * *\n", w.card(card), address))
+		o.types("dhcpctl import dnsmasq --leases leases --yes")
+	}
+	holds("10.68.0.11", 1)
+	o.types("dhcpctl reservation add --address 10.68.0.11 --hostname db --hardware " + w.card(1))
+	wants(example, "true")
+
+	t.Log("A third machine holds the address, so a statement about the old card frees nothing.")
+	holds("10.68.0.12", 9)
+	wants("dhcpctl reservation add --address 10.68.0.12 --hostname web --hardware "+w.card(3)+" -o json"+check, "false")
+	o.types("dhcpctl reservation add --address 2001:db8:68::12 --hostname web --hardware " + w.card(3))
+	for i, key := range []string{"10.68.0.12", "2001:db8:68::12"} {
+		wants("dhcpctl reservation update "+key+" --hardware "+w.card(4+i)+" --old-device-gone -o json"+check, "false")
+	}
+	o.writes("table", "address,hardware\n10.68.0.12,"+w.card(6)+"\n")
+	table := "dhcpctl import csv table --apply --old-device-gone -o json" + check
+	wants(table, "false")
+	wants("dhcpctl reservation update 10.68.0.12 --old-device-gone -o json"+check, "true")
+	wants(table, "true")
+
+	t.Log("A source may deliver the same table again.")
+	holds("10.68.0.13", 8)
+	o.writes("table", "address,hardware\n10.68.0.13,"+w.card(7)+"\n")
+	table = "dhcpctl import csv table --source cmdb --apply -o json" + check
+	wants(table, "false")
+	wants(table, "false")
+	o.types("dhcpctl lease delete 10.68.0.13 --force --yes")
+	wants(table, "true")
+}

@@ -47,7 +47,8 @@ type round struct {
 	etag             string
 	revision, record uint64
 	resp             *adminv1.ImportReservationsResponse
-	rows             listing // those that are refused or wait
+	rows             listing      // those that are refused or wait
+	blocked          []netip.Addr // the addresses that were blocked, which may be free by now
 	status           storage.SourceStatus
 	refusal          error // the reason if the whole table was refused
 }
@@ -93,6 +94,10 @@ func (s *Service) remember(at *sourceView, now round, p *sheetPlan, resp *adminv
 	}
 	now.rows = p.list(func(r *sheetRow) bool { return r.result == refused || r.waits })
 	now.rows.encoded = bytes.Clone(now.rows.encoded) // It has spare capacity.
+	for _, x := range resp.GetBlocked() {
+		a, _ := netip.ParseAddr(x.GetAddress())
+		now.blocked = append(now.blocked, a)
+	}
 	s.rounds.Store(at.Name, now)
 }
 
@@ -262,6 +267,9 @@ func (s *Service) follow(ctx context.Context, memory *room, at *sourceView, now,
 		s.rounds.Store(at.Name, last)
 		resp := proto.CloneOf(last.resp)
 		last.rows.addTo(resp)
+		for _, k := range s.BlocksAt(last.blocked) {
+			resp.Blocked = append(resp.Blocked, s.Blocked(&k))
+		}
 		return resp, s.note(ctx, at, storage.NoteSource{Status: last.status}, at.isExpected())
 	}
 	options, err := optionsFor(at.Name, slices.Concat(at.Columns, req.GetColumns()), at.conf, at.book)
