@@ -145,7 +145,7 @@ func (t *tool) checkPools() *cobra.Command {
 An address counts as used if no other client can get it now. A pool counts as 100% full
 if its new clients get no address for any reason other than a recovery after a restore.
 The state is at least that of the alarms about pools. A full pool whose alarm is muted does
-not count.
+not count, and a pool of one address counts only while a device waits.
 
 The node that answers uses its local copy of the data, so the check works even without a
 quorum.`,
@@ -270,6 +270,7 @@ func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]boo
 	for _, s := range subnets {
 		for _, p := range s.GetPools() {
 			known := muted["subnet "+s.GetPrefix()] || muted["pool "+p.GetRange()]
+			known = known || p.GetUsage().GetSize() == 1 // Its alarm says whether a device waits.
 			if empty[p.GetRange()] {
 				all = append(all, poolUsage{poolWords(p), 100, known})
 			} else if share, ok := shareOf(p.GetUsage()); ok {
@@ -285,7 +286,7 @@ func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]boo
 		out.data = append(out.data, fmt.Sprintf("'%s'=%d%%;%d;%d;0;100", p.name, p.share, l.warning, l.critical))
 	}
 	if all = slices.DeleteFunc(all, func(p poolUsage) bool { return p.muted }); len(all) == 0 {
-		out.text = "all pools are full, and their alarms are muted"
+		out.text = "no pool counts: each has only one address, or is full with a muted alarm"
 		return out
 	}
 	slices.SortStableFunc(all, func(a, b poolUsage) int { return cmp.Compare(b.share, a.share) })

@@ -261,6 +261,10 @@ func TestVictims_Pools(t *testing.T) {
 			s.change("pools: [10.75.0.200, 10.75.0.199]")
 			s.fill(2)
 		}, "0 wait"},
+		"a pool of one address, which is reserved": {func(s rack) {
+			s.change("pools: [10.75.0.200, 10.75.0.199], reservations: [{client-id: 'text:a', address: 10.75.0.199}]")
+			s.fill(1)
+		}, "0 wait"},
 		"most of many pools of one address": {func(s rack) {
 			var pools []string
 			for n := 181; n <= 200; n++ {

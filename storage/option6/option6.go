@@ -356,7 +356,7 @@ func Refused(code uint16) string {
 	case 14:
 		return "is sent to clients that are bound at once: set rapid-commit"
 	case 39:
-		return "is set by the server for clients that sent it"
+		return "is set by the server"
 	case 18, 37, 38, 43, 53, 66, 68, 79, 80, 81, 105, 106, 107, 108, 109, 110, 135:
 		return "belongs to the relay agent"
 	case 44, 45, 46, 47, 48, 100, 101, 102:

@@ -98,29 +98,35 @@ func gainedLengths(old, next *config.Compiled) (out []string) {
 			continue
 		}
 		seen[[2]*config.Link{was.Link, sub.Link}] = true
-		before := prefixLengths(was.Link)
-		for _, length := range prefixLengths(sub.Link) {
-			if len(before) > 0 && !slices.Contains(before, length) {
+		before, openBefore := prefixLengths(was.Link)
+		after, openAfter := prefixLengths(sub.Link)
+		for _, length := range after {
+			opens := slices.Contains(openAfter, length) && !slices.Contains(openBefore, length)
+			if len(before) > 0 && (opens || !slices.Contains(before, length)) {
 				out = append(out, fmt.Sprintf("the link of %v gains the prefix length /%d: a router whose length hint "+
-					"fits it better is renumbered, unless the router names its prefix; to prevent that, restrict the "+
-					"pool to classes, or reserve the prefixes", sub.Prefix, length))
+					"fits it better is renumbered, unless the router names its prefix; check that the pool is "+
+					"open only to the routers that should move, or reserve the prefixes", sub.Prefix, length))
 			}
 		}
 	}
 	return out
 }
 
-// prefixLengths returns the lengths of the unreserved prefixes of a link, in ascending order.
-func prefixLengths(l *config.Link) (out []uint8) {
+// prefixLengths returns the lengths of the unreserved prefixes of a link, in ascending order. open has
+// those of the pools that are not restricted to classes.
+func prefixLengths(l *config.Link) (all, open []uint8) {
 	for _, sub := range l.Subnets {
 		for _, p := range sub.Pools {
 			if p.Length > 0 && p.Size() > 0 {
-				out = append(out, p.Length)
+				all = append(all, p.Length)
+				if len(p.Classes) == 0 {
+					open = append(open, p.Length)
+				}
 			}
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	slices.Sort(all)
+	return slices.Compact(all), open
 }
 
 // refusedValues names the stored values that a boot script of p refuses, if p changes the scripts.

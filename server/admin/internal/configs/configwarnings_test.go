@@ -25,6 +25,7 @@ func TestGainedLengths(t *testing.T) {
 	}
 	for _, c := range []struct{ old, next, want string }{
 		{first, first + longer, "the link of 2001:db8:67::/64 gains the prefix length /60"},
+		{first + strings.Replace(longer, "}", ", classes: [known]}", 1), first + longer, "the link of 2001:db8:67::/64 gains the prefix length /60"},
 		{first, first + second, ""},
 		{first + longer, first, ""},
 		{first, first + reserved, ""},

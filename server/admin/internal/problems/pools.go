@@ -50,10 +50,10 @@ func (fi *Finder) shortages() (out []*shortage.Shortage) {
 	return out
 }
 
-// isFullByDesign reports whether each pool of s has one address or prefix, as on a point-to-point link. Such
-// a pool is full whenever its device works, so only a waiting device raises an alarm.
+// isFullByDesign reports whether no pool of s has more than one address or prefix, as on a point-to-point
+// link. Such a pool is full whenever its device works, so only a waiting device raises an alarm.
 func isFullByDesign(s *shortage.Shortage) bool {
-	return !slices.ContainsFunc(s.OpenPools(), func(p *config.CompiledPool) bool { return p.Size() != 1 })
+	return !slices.ContainsFunc(s.OpenPools(), func(p *config.CompiledPool) bool { return p.Size() > 1 })
 }
 
 // addLowPools adds the alarms about pools whose clients will soon find no address, in any pool that is open

@@ -68,7 +68,8 @@ func (r *unservedReport) describe(v storage.View) {
 		r.reason, r.detail, r.remedy = "no free address", u.Shortage.What(), u.Shortage.Remedy()
 		if u.Shortage.Open == 0 {
 			r.reason, r.detail = "its reserved address is not free", ""
-			r.remedy = "dhcpctl reservation list says what blocks the address, and how to free it"
+			r.remedy = "dhcpctl device, with the device's hardware address, says what blocks the address, and how " +
+				"to free it"
 		} else if u.Prefixes {
 			r.reason = "no free prefix"
 		}
