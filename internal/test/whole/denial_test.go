@@ -16,7 +16,8 @@ const bootsAndMustLeave = "it boots with an address that it must leave"
 // onItsWay is the time for which a reply may have been on its way.
 const onItsWay = 2 * replyWait
 
-// reasonToDeny returns why the cluster may deny the running lease of a, or "" (proof.md#accepted-denials).
+// reasonToDeny returns why the cluster may deny the running lease of a, or ""
+// (design/testing.md#accepted-denials).
 func (o *office) reasonToDeny(c *client, a netip.Prefix) string {
 	if !a.IsSingleIP() {
 		return ""
