@@ -43,7 +43,7 @@ func TestAlarms_Document(t *testing.T) {
 		"set up these alerts. This section is generated from\n`ops/monitor/alerts.yaml` by `make docs`.\n\nThese alerts read the metric `port67_problems`, " +
 		"and have the kind and the severity of their alarm as labels. A muted alarm fires no alert.\n" +
 		"An alert about a node also has the labels of that node's target, such as `instance`. The labels `interface`, " +
-		"`outcome`, `reason`, `receiver` and `zone` name the object or the cause.\nThese labels need nodes of release 0.7.0 or later. " +
+		"`outcome`, `reason`, `receiver` and `zone` name the object or the cause.\n" +
 		"`Port67DiskFull` is critical even for one disk, and `Port67ClientsUnserved` also fires if clients choose a foreign server.\n\n" +
 		"| alert | kinds | after |\n| --- | --- | --- |\n")
 	kinds := regexp.MustCompile(`:port67_problems:\w+\{(?:kind=~?"([^"]+)")?`)
