@@ -178,7 +178,8 @@ func (j *syncJob) addSite(command string) error {
 		return fmt.Errorf("%s is invalid, or contradicts %s:%s", j.run.Site, j.run.Files, &lines)
 	}
 	for line := range strings.Lines(text.Lenient(site)) {
-		if line = text.Trim(line); line != "" && !strings.HasPrefix(line, "#") {
+		line = text.Trim(line)
+		if line != "" && !strings.HasPrefix(line, "#") {
 			j.run.After.SiteHasKeys = true
 		}
 	}

@@ -272,7 +272,9 @@ func (t *Links) group(link string) string {
 
 // Join records that a change of either link can affect the clients of the other.
 func (t *Links) Join(a, b string) {
-	if a, b = t.group(a), t.group(b); a != b {
+	a = t.group(a)
+	b = t.group(b)
+	if a != b {
 		t.parent[a] = b
 	}
 }
