@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/storage/fileformat"
 	"port67/internal/storage/placeholder"
 	"port67/storage"
 	"port67/storage/config"
@@ -162,9 +163,9 @@ func (k *Checker) shapeOf(r *reservation.Record) string {
 // shape returns text with an x in the place of each word. A word begins with an ASCII letter or a digit, and
 // may contain the signs of Base64, so that hashes and keys have few shapes. The result keeps the beginning of
 // a password hash, because only some kinds of hash are allowed. Letters and digits also matter in an entity
-// of XML, and in a number or a keyword of JSON.
+// of XML, in a number or a keyword of JSON, and in a date of YAML.
 func shape(text string) string {
-	if strings.Contains(text, "&") && strings.Contains(text, ";") {
+	if strings.Contains(text, "&") && strings.Contains(text, ";") || fileformat.LooksLikeDate(text) {
 		return text
 	}
 	var out []byte

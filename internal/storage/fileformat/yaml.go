@@ -51,7 +51,30 @@ func hideQuestionMarks(text string) string {
 var leadingTab = regexp.MustCompile(`([|>][-+]?[ \t]*(?:#.*)?\r?\n[ \r\n]* )\t`)
 
 // IsPlain reports whether YAML reads all of a value as text, both with and without quotes.
-func IsPlain(value string) bool { return plainText.MatchString(value) }
+func IsPlain(value string) bool { return plainText.MatchString(value) && !LooksLikeDate(value) }
+
+var date = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
+
+// LooksLikeDate reports whether PyYAML reads a value without quotes as a date.
+func LooksLikeDate(value string) bool {
+	return len(value) == len("2006-01-02") && date.MatchString(value)
+}
+
+// failsInPython reports whether n contains a word without quotes for which PyYAML cannot construct a value:
+// a date that does not exist, or one of the signs that YAML 1.1 reserves for keys.
+func failsInPython(n *yaml.Node) bool {
+	if n.Kind == yaml.ScalarNode && n.Style == 0 {
+		noSuchDay := LooksLikeDate(n.Value) && (n.ShortTag() != "!!timestamp" || n.Value < "0001")
+		return noSuchDay || n.Value == "=" || n.Value == "<<"
+	}
+	for i, child := range n.Content {
+		isKey := n.Kind == yaml.MappingNode && i%2 == 0
+		if !isKey && failsInPython(child) {
+			return true
+		}
+	}
+	return false
+}
 
 // CheckLimits returns an ErrLimit if a script is in YAML, and exceeds a limit of that format.
 func CheckLimits(name, text string) error {
@@ -106,6 +129,9 @@ func (f Format) checkYAML(text string) error {
 		}
 		if err := size.add(&document, 0); err != nil {
 			return err
+		}
+		if f == CloudInit && failsInPython(&document) {
+			return ErrInvalid
 		}
 	}
 }

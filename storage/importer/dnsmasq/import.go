@@ -96,7 +96,9 @@ func (t *translator) dhcpv4() {
 	for _, s := range t.subnets {
 		t.subnet(s)
 	}
-	t.reservations(t.out, nil, t.global)
+	if !t.onlyIPv6() {
+		t.reservations(t.out, nil, t.global)
+	}
 	t.ignored()
 	t.unused()
 	t.reportTwoBootFiles()

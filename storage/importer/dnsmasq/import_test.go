@@ -194,3 +194,14 @@ func TestImport_Names6(t *testing.T) {
 		}
 	}
 }
+
+func TestImport_HostWithOnlyANameInIPv6(t *testing.T) {
+	const src = "dhcp-range=2001:db8::100,2001:db8::1ff\ndomain=example.org\ndhcp-host=02:67:00:00:00:01,web\n"
+	out, err := dnsmasq.Import("dnsmasq.conf", []byte(src), sources(nil), classify.Accept)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := out.Config.Reservations; len(got) != 1 || got[0].Hostname != "web.example.org" {
+		t.Errorf("got %+v, want a reservation for web.example.org\n%s", got, out.Report.Text(importer.Omitted))
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -176,16 +177,23 @@ func (t *translator) subnet6(s *subnet, g *tags6) *importer.Value {
 
 // global6 adds a reservation for the DHCPv6 options of a host without an address, if it has any.
 func (t *translator) global6(out *importer.Value, h *host, g *tags6) {
-	if !h.roams() || len(h.only) > 0 || len(g.index.slots(h.set...)) == 0 {
+	alone := t.onlyIPv6() && slices.Contains(t.global, h) // Otherwise DHCPv4 has the reservation.
+	if !alone && (!h.roams() || len(h.only) > 0 || len(g.index.slots(h.set...)) == 0) {
 		return
 	}
 	for _, id := range h.identifiers6() {
 		v := h.reservation6(id)
+		if alone && h.name != "" {
+			v.Set("hostname", importer.NewText(h.Place, t.fullName6(h.name, netip.Addr{})))
+		}
 		t.hostOptions6(v, h, nil, g)
 		out.Add("reservations", v)
 		out.Set("reservations-global", importer.NewTruth(importer.Place{}, true))
 	}
 }
+
+// onlyIPv6 reports whether the file has ranges, but none for IPv4.
+func (t *translator) onlyIPv6() bool { return len(t.subnets) == 0 && len(t.subnets6) > 0 }
 
 // host6 reserves the IPv6 addresses of a host. An address without a prefix applies in every subnet.
 func (t *translator) host6(h *host, g *tags6) {
