@@ -25,6 +25,7 @@ func newNames() map[string]string {
 		"port67/storage/config.Setting.Clear":  "it shares its fields with Entry",
 
 		"port67/storage/importer/isc.Sources.StableNames": "only the importer knows the references to its classes",
+		"port67/ops/importer/isc.Sources.StableNames":     "the type is an alias of that type",
 
 		"port67/storage/disk.Folder.Lost":              "only this package knows the files of the log",
 		"port67/storage/membership.Status.LostFolder":  "the admin API may not import package disk",
