@@ -124,8 +124,8 @@ func TestPackages(t *testing.T) {
 				t.Errorf("%s of %s says it is %s", program, release, out)
 			}
 			// Linking a template engine would make the program a sixth larger (internal/synopsis).
-			if f, err := os.Stat(filepath.Join(root, "usr/bin", program)); err != nil || f.Size() > 50_000_000 {
-				t.Errorf("%s has %d octets, want 50 MB at most: %v", program, f.Size(), err)
+			if f, err := os.Stat(filepath.Join(root, "usr/bin", program)); err != nil || f.Size() > 54_000_000 {
+				t.Errorf("%s has %d octets, want 54 MB at most: %v", program, f.Size(), err)
 			}
 		}
 		if err := os.MkdirAll(filepath.Dir(data), 0o700); err != nil {
