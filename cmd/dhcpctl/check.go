@@ -270,7 +270,7 @@ func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]boo
 	for _, s := range subnets {
 		for _, p := range s.GetPools() {
 			known := muted["subnet "+s.GetPrefix()] || muted["pool "+p.GetRange()]
-			known = known || p.GetUsage().GetSize() <= 1 // Its alarm says whether a device waits.
+			known = known || hasOneAddress(p) // Its alarm says whether a device waits.
 			if empty[p.GetRange()] {
 				all = append(all, poolUsage{poolWords(p), 100, known})
 			} else if share, ok := shareOf(p.GetUsage()); ok {

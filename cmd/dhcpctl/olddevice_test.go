@@ -429,3 +429,16 @@ func TestReservation_FollowsItsServer(t *testing.T) {
 	r.says(0, "subnet delete office --yes", "subnet office deleted")
 	r.says(0, "reservation list", "no reservations")
 }
+
+// A working point-to-point link needs no advice, and fails no check.
+func TestPools_OfOneAddress(t *testing.T) {
+	r := newRack(t, "")
+	configure(t, r.c, deviceSite+"  - {prefix: 10.72.0.0/31, pools: [10.72.0.1]}")
+	if got := r.c.Apply(admintest.Bind(admintest.Client(0x50, ""), "10.72.0.0/31", "10.72.0.1"))[0]; got.Refusal != storage.Granted {
+		t.Fatalf("got %s, want a lease", got.Detail)
+	}
+	r.ctl(0, "check", "pools", "--subnet", "10.72.0.0/31")
+	if got := r.ctl(0, "subnet", "list"); strings.Contains(got, "address of 10.72.0.0/31") {
+		t.Errorf("got\n%s\nwant no advice for the link", got)
+	}
+}

@@ -118,13 +118,23 @@ func (t *tool) subnetTable(subnets []*adminv1.Subnet, wide bool) error {
 	if err := table.print(t.out, wide); err != nil {
 		return err
 	}
-	for _, f := range findings.OfPools(subnets) {
+	for _, f := range findings.OfPools(slices.DeleteFunc(slices.Clone(subnets), isFullByDesign)) {
 		if f.Remedy != "" {
 			fmt.Fprintf(t.err, "%s\n  → %s\n", f.Text, f.Remedy)
 		}
 	}
 	return nil
 }
+
+// isFullByDesign reports whether s has only pools of one address or prefix. Such a subnet needs no advice,
+// because an alarm reports a device that waits.
+func isFullByDesign(s *adminv1.Subnet) bool {
+	isLarger := func(p *adminv1.Pool) bool { return !hasOneAddress(p) }
+	return len(s.GetPools()) > 0 && !slices.ContainsFunc(s.GetPools(), isLarger)
+}
+
+// hasOneAddress reports whether a pool has at most one unreserved address or prefix.
+func hasOneAddress(p *adminv1.Pool) bool { return p.GetUsage().GetSize() <= 1 }
 
 // named reports whether any element of list has a name. The NAME column is shown by default only in that
 // case.
