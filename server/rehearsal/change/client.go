@@ -179,8 +179,8 @@ func (r *run) nameOf(c *client) string {
 		d.name = c.deviceName()
 		if first, taken := r.names[d.name]; !taken {
 			r.names[d.name] = d.link
-		} else if d.link != first && d.link != nil {
-			d.name += onAnotherLink + d.link.Name
+		} else if d.link != first {
+			d.name += onAnotherLink + nameOfLink(d.link)
 		}
 	}
 	return c.device.name

@@ -129,6 +129,18 @@ func TestRehearse_ADeviceOnTwoLinks(t *testing.T) {
 	s.wantHeadlines("68.0.53>68.0.54", oneKeeps) // The device has moved.
 }
 
+// The count must not depend on which of the known links is played first, or is skipped.
+func TestRehearse_ADeviceThatAlsoAsksOnAnUnknownLink(t *testing.T) {
+	s := newHall(t, "", "")
+	s.boot(1, there)
+	s.boot(1, here)
+	s.relay = "10.69.0.1"
+	s.send(1, "", discover)
+	const from, to = "67.1.1-10.67.1.9], ", "67.2.1-10.67.2.9]}\n  - {prefix: 10.69.0.0/16, pools: [10.69.1.1], "
+	s.wantHeadlines(from+">"+to,
+		"3 clients: 1 keeps, 1 gets another address, 1 gets an address for the first time.")
+}
+
 func TestRehearse_EachKindOfSender(t *testing.T) {
 	s := newHall(t, "", "")
 	s.boot(1, here, "\x3cPXEClient", "\x5d\x00\x07")
