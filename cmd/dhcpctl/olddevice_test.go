@@ -442,3 +442,15 @@ func TestPools_OfOneAddress(t *testing.T) {
 		t.Errorf("got\n%s\nwant no advice for the link", got)
 	}
 }
+
+// A larger pool is not full by design, even if reservations or exclusions have used it up.
+func TestPools_ThatExclusionsHaveEmptied(t *testing.T) {
+	r := newRack(t, "")
+	configure(t, r.c, deviceSite+`  - {prefix: 10.72.0.0/24, pools: [10.72.0.8/29], exclude: [10.72.0.8/29]}
+  - prefix: "2001:db8:72::/64"
+    pools: [{range: "2001:db8:7200::/53", length: 56}]
+    exclude: ["2001:db8:7200::/53"]`)
+	r.says(2, "check pools --subnet 10.72.0.0/24", "CRITICAL")
+	r.says(2, "check pools --subnet 2001:db8:72::/64", "CRITICAL")
+	r.says(0, "subnet list", "10.72.0.0/24[^\n]*\n  → ")
+}

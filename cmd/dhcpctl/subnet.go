@@ -10,8 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/internal/storage/singlepool"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/findings"
+	"port67/storage/config"
 )
 
 // subnetPage is the number of subnets that are requested per page.
@@ -133,8 +135,14 @@ func isFullByDesign(s *adminv1.Subnet) bool {
 	return len(s.GetPools()) > 0 && !slices.ContainsFunc(s.GetPools(), isLarger)
 }
 
-// hasOneAddress reports whether a pool has at most one unreserved address or prefix.
-func hasOneAddress(p *adminv1.Pool) bool { return p.GetUsage().GetSize() <= 1 }
+// hasOneAddress reports whether a pool is made for one device.
+func hasOneAddress(p *adminv1.Pool) bool {
+	r, err := config.ParseAddrRange(p.GetRange())
+	if err != nil {
+		r, err = config.ParseAddrRange6(p.GetRange())
+	}
+	return err == nil && singlepool.Is(r, uint8(p.GetLength()), p.GetUsage().GetSize())
+}
 
 // named reports whether any element of list has a name. The NAME column is shown by default only in that
 // case.

@@ -261,6 +261,17 @@ func TestVictims_Pools(t *testing.T) {
 			s.change("pools: [10.75.0.200, 10.75.0.199]")
 			s.fill(2)
 		}, "0 wait"},
+		"a larger pool of which all addresses are excluded": {func(s rack) {
+			s.change("pools: [10.75.0.190-10.75.0.199], exclude: [10.75.0.190-10.75.0.199]")
+		}, "0 wait, WARNING subnet_full"},
+		"a larger pool of which one address is left": {func(s rack) {
+			s.change("pools: [10.75.0.190-10.75.0.200], exclude: [10.75.0.190-10.75.0.199]")
+			s.fill(1)
+		}, "0 wait, WARNING subnet_full"},
+		"a pool of a whole link, without the router's address": {func(s rack) {
+			s.change("pools: [10.75.0.200/31], exclude: [10.75.0.201]")
+			s.fill(1)
+		}, "0 wait"},
 		"a pool of one address, which is reserved": {func(s rack) {
 			s.change("pools: [10.75.0.200, 10.75.0.199], reservations: [{client-id: 'text:a', address: 10.75.0.199}]")
 			s.fill(1)

@@ -40,6 +40,8 @@ var productRows = []row{
 	{"storage/storagetest", machinery, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/history", pure, []string{"storage", "storage/lease"}, nil, ""},
 	{"storage/membership", pure, []string{"storage", "storage/lease"}, nil, ""},
+	{"internal/storage/imported", pure, nil, nil, ""},
+	{"internal/storage/singlepool", pure, []string{"storage/config", "storage/lease"}, nil, ""},
 	{"internal/storage/overlong", pure, []string{"storage", "storage/config", "storage/lease"}, nil, ""},
 	{"internal/storage/statement", pure, []string{"internal/storage/fit", "storage/config", "storage/lease"}, nil, ""},
 	{"internal/storage/blocked", pure, []string{"internal/storage/standing", "internal/storage/statement", "storage", "storage/config", "storage/lease"}, nil, ""},
@@ -256,7 +258,7 @@ var productRows = []row{
 	{"server/admin/internal/leases", shell, []string{"internal/storage/auditdiff", "server/admin/internal/auditvalues", "internal/storage/consent", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/hostname", "server/lastseen", "server/outcome", "storage", "storage/config", "storage/configfile", "storage/history", "storage/lease", "storage/reservation"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/members", shell, []string{"internal/storage/auditdiff", "server/admin/internal/auditvalues", "internal/storage/waitwords", "internal/storage/fit", "storage/reservation", "internal/storage/alone", "server/admin/internal/reservations", "internal/certs", "internal/server/hearing", "internal/storage/consent", "internal/storage/survival", "proto/admin/v1", "proto/peer/v1", "server", "server/admin/internal/activity", "server/admin/internal/api", "server/admin/internal/problems", "server/admin/internal/subnets", "server/findings", "storage", "storage/access", "storage/config", "storage/lease", "storage/membership"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/places", shell, []string{"internal/storage/blocked", "internal/storage/clue", "internal/storage/statement", "server/admin/internal/api", "server/admin/internal/lastmessage", "server/lastseen", "storage", "storage/config", "storage/lease", "storage/reservation"}, nil, ""},
-	{"server/admin/internal/problems", shell, []string{"internal/chanlock", "internal/storage/overlong", "internal/storage/blocked", "server/lastseen", "internal/server/waiting", "internal/server/boot", "storage/reservation", "internal/server/ports", "internal/server/results", "storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "internal/server/checkup", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
+	{"server/admin/internal/problems", shell, []string{"internal/storage/singlepool", "internal/chanlock", "internal/storage/overlong", "internal/storage/blocked", "server/lastseen", "internal/server/waiting", "internal/server/boot", "storage/reservation", "internal/server/ports", "internal/server/results", "storage/access", "internal/feature", "internal/storage/diskspace", "proto/peer/v1", "server/admin/internal/memory", "internal/beat", "internal/server/hearing", "internal/storage/survival", "internal/thousands", "proto/admin/v1", "server", "server/admin/internal/api", "server/admin/internal/lastmessage", "internal/server/checkup", "server/outcome", "storage", "storage/config", "storage/lease", "storage/membership", "storage/receiver", "storage/shortage", "storage/zone"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/reservations", shell, []string{"server/admin/internal/auditvalues", "server/admin/internal/places", "internal/storage/blocked", "internal/storage/statement", "internal/storage/standing", "internal/storage/consent", "server/lastseen", "server/internal/hostsettings", "internal/storage/fit", "internal/beat", "server/admin/internal/problems", "server/internal/outbound", "server/notify", "storage/receiver", "server/admin/internal/lastmessage", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/reservationapi", "internal/server/sheet", "internal/storage/naming", "internal/memlimit", "storage/lease", "storage", "storage/access", "storage/config", "storage/configfile", "storage/history", "storage/reservation", "storage/table", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{"server/admin/internal/subnets", shell, []string{"internal/storage/overlong", "proto/admin/v1", "server/admin/internal/api", "server/admin/internal/configs", "server/admin/internal/problems", "server/classify", "storage", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/option6", "storage/shortage", "storage/text"}, []string{"google.golang.org/..."}, "gRPC"},
 	{
@@ -320,7 +322,7 @@ var productRows = []row{
 		}, "connects the logs of the libraries; the node file is YAML, but is not replicated",
 	},
 	{
-		"internal/client/syncguard", shell, []string{"proto/admin/v1", "storage/config", "storage/importer"},
+		"internal/client/syncguard", shell, []string{"internal/storage/imported", "proto/admin/v1", "storage/config", "storage/importer"},
 		[]string{"github.com/gofrs/flock"}, "a file lock on Linux, macOS and Windows",
 	},
 	{
@@ -329,7 +331,7 @@ var productRows = []row{
 			"internal/storage/schema", "client", "client/contexts", "cluster/logcodec", "internal/apijson", "internal/beat", "internal/certs", "internal/client/quorum", "internal/client/syncguard", "internal/handback", "internal/origin", "internal/progress", "internal/storage/survival", "internal/synopsis", "ops/capture", "ops/doctor", "storage/importer/...", "ops/load", "proto/admin/v1",
 			"internal/thousands", "server/classify", "internal/server/checkup", "server/findings", "server/reservationapi", "server/spreadsheet", "internal/server/sheet",
 			"ops/migration", "server/rehearsal",
-			"internal/storage/auditdiff", "storage/access",
+			"internal/storage/auditdiff", "internal/storage/imported", "internal/storage/singlepool", "storage/access",
 			"storage/backup", "storage/config", "storage/configfile", "storage/lease", "storage/option", "storage/table", "storage/text",
 			"server/expectation",
 		},

@@ -17,7 +17,7 @@ var toolRows = []row{
 		"storage/importer/kea", codec,
 		[]string{
 			"storage/importer", "storage/importer/internal/unwritten", "storage/importer/kea/expression", "storage/config", "storage/lease", "storage/option",
-			"storage/option6", "storage/text",
+			"storage/option6", "storage/text", "internal/storage/imported",
 		}, nil,
 		"Kea's JSON and CSV are read here: no library gives positions, comments and includes",
 	},
@@ -27,12 +27,13 @@ var toolRows = []row{
 		"storage/importer/isc", codec,
 		[]string{
 			"storage/importer", "storage/importer/internal/unwritten", "storage/importer/kea", "storage/config", "storage/lease", "storage/option", "storage/text",
+			"internal/storage/imported",
 		}, nil,
 		"translates dhcpd's files into Kea's model, so that one converter produces the configuration",
 	},
 	{
 		"storage/importer/dnsmasq", codec,
-		[]string{"storage/importer", "storage/importer/internal/unwritten", "storage/importer/kea", "storage/config", "storage/text"}, nil,
+		[]string{"storage/importer", "storage/importer/internal/unwritten", "storage/importer/kea", "storage/config", "storage/text", "internal/storage/imported"}, nil,
 		"the same for dnsmasq",
 	},
 	{

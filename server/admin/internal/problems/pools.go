@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"port67/internal/storage/overlong"
+	"port67/internal/storage/singlepool"
 	"port67/server/admin/internal/api"
 	"port67/storage"
 	"port67/storage/config"
@@ -50,10 +51,10 @@ func (fi *Finder) shortages() (out []*shortage.Shortage) {
 	return out
 }
 
-// isFullByDesign reports whether no pool of s has more than one address or prefix, as on a point-to-point
-// link. Such a pool is full whenever its device works, so only a waiting device raises an alarm.
+// isFullByDesign reports whether each pool of s is made for one device.
 func isFullByDesign(s *shortage.Shortage) bool {
-	return !slices.ContainsFunc(s.OpenPools(), func(p *config.CompiledPool) bool { return p.Size() > 1 })
+	isLarger := func(p *config.CompiledPool) bool { return !singlepool.Is(p.Range, p.Length, p.Size()) }
+	return !slices.ContainsFunc(s.OpenPools(), isLarger)
 }
 
 // addLowPools adds the alarms about pools whose clients will soon find no address, in any pool that is open

@@ -1,0 +1,15 @@
+// Package imported holds the marks that importers leave in their results, and by which dhcpctl recognizes
+// parts of these results.
+//
+// This package is pure.
+package imported
+
+const (
+	// SharedAddress begins the reason for merging two hosts.
+	SharedAddress = "another reservation has the same address"
+	// SurplusWords follows the name of an element that has too many words, after a colon.
+	SurplusWords = "surplus words"
+	// SentName is the DHCPv6 option with the client's name (RFC 4704). Importers add it to always-send6 of their
+	// own accord, so dhcpctl may remove it for a cluster whose feature level is too low.
+	SentName = 39
+)
