@@ -65,6 +65,7 @@ type importJob struct {
 	hosts              []string // lease files of which only the hosts are imported
 	resolve, local     bool
 	stableNames        bool // see isc.Sources
+	refusesEmpty       bool // an empty input file is taken for one that is being written
 	// at is the time at which lease files are read, if that is not the present.
 	at time.Time
 
@@ -87,7 +88,7 @@ func (k *importJob) now() int64 {
 func (k *importJob) readSources(name string, src []byte) (files, duids []kea.File, err error) {
 	all := []kea.File{{Name: name, Text: src}}
 	for _, file := range slices.Concat(k.beside, k.duids) {
-		text, err := os.ReadFile(file)
+		text, err := k.readInput(file)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -170,7 +171,7 @@ func iscJob() *importJob {
 			from.Lookup = k.host.Lookup
 		}
 		for _, file := range slices.Concat(k.leases, k.hosts) {
-			kept, err := os.ReadFile(file)
+			kept, err := k.readInput(file)
 			if err != nil {
 				return nil, err
 			}

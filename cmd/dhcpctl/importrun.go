@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 
 	"port67/internal/feature"
 	"port67/internal/server/sheet"
+	"port67/internal/storage/imported"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 	"port67/storage/configfile"
@@ -137,10 +139,27 @@ func (k *importJob) readLeaseFiles(leases *kea.Leases) error {
 	return nil
 }
 
-// readConfig converts the configuration file. If the file belongs to a different kind of server, the error
-// names that server.
+// readConfig converts the configuration file, and renders the result.
 func (k *importJob) readConfig() error {
-	b, err := os.ReadFile(k.config)
+	if err := k.convertConfig(); err != nil {
+		return err
+	}
+	return k.write()
+}
+
+// readInput reads a file that the command line names for the conversion.
+func (k *importJob) readInput(name string) ([]byte, error) {
+	b, err := os.ReadFile(name)
+	if err == nil && k.refusesEmpty && len(bytes.TrimSpace(b)) == 0 {
+		return nil, fmt.Errorf("%s:1: the file is empty: let the provisioning system write it again", name)
+	}
+	return b, err
+}
+
+// convertConfig converts the configuration file. If the file belongs to a different kind of server, the error
+// names that server.
+func (k *importJob) convertConfig() error {
+	b, err := k.readInput(k.config)
 	if err != nil {
 		return err
 	}
@@ -162,7 +181,7 @@ func (k *importJob) readConfig() error {
 		k.records = sheet.Take(in.Config, in.Reserved)
 	}
 	k.made = in.Config
-	return k.write()
+	return nil
 }
 
 // write renders the converted configuration as text.
@@ -178,6 +197,11 @@ func (k *importJob) write() error {
 	body := k.report.Annotate(string(source))
 	k.source = fmt.Sprintf("%s%s from %s. Its report lists what was changed or not imported.\n%s%s\n%s",
 		configfile.ImportedBegins, k.command, files, checksumBegins, checksumOf(body), body)
+	return k.checkLength()
+}
+
+// checkLength returns an error if the nodes would not accept a text as long as k.source.
+func (k *importJob) checkLength() error {
 	if len(k.source) > configfile.SourceLenMax {
 		return fmt.Errorf("%s: the converted configuration has %d bytes, and the limit is %d: split it", k.config,
 			len(k.source), configfile.SourceLenMax)
@@ -213,8 +237,7 @@ func (t *tool) fitToLevel(c *cobra.Command, k *importJob) error {
 
 // dropSentNames removes client-fqdn from always-send6 at the levels where importers write it.
 func dropSentNames(c *config.Config) {
-	const optionFQDN6 = 39
-	isName := func(code uint16) bool { return code == optionFQDN6 }
+	isName := func(code uint16) bool { return code == imported.SentName }
 	c.AlwaysSend6 = slices.DeleteFunc(c.AlwaysSend6, isName)
 	for i := range c.Subnets {
 		c.Subnets[i].AlwaysSend6 = slices.DeleteFunc(c.Subnets[i].AlwaysSend6, isName)

@@ -148,13 +148,18 @@ func freedWords(freed *adminv1.FreedAddresses, applied bool) string {
 	return words.String()
 }
 
+// blockWords says what blocks the address of a reservation, and the remedy if there is one.
+func blockWords(r *adminv1.Reservation) string {
+	return strings.TrimSuffix(r.GetBlocked().GetReason()+": "+r.GetBlocked().GetRemedy(), ": ")
+}
+
 // warnOfBlocks prints a warning for the first reservations whose addresses are blocked.
 func (t *tool) warnOfBlocks(list []*adminv1.Reservation) {
 	const shown = 10
 	var lines []string
 	for _, r := range list {
 		if x := r.GetBlocked(); x != nil && x.GetCause() != adminv1.BlockCause_BLOCK_CAUSE_BEING_FREED {
-			lines = append(lines, strings.TrimSuffix(x.GetReason()+": "+x.GetRemedy(), ": "))
+			lines = append(lines, blockWords(r))
 		}
 	}
 	if more := len(lines) - shown; more > 0 {

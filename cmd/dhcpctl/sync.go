@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -139,18 +138,10 @@ func (t *tool) runSync(c *cobra.Command, j *syncJob) (err error) {
 
 // convert converts the generated files, and records what they lose.
 func (j *syncJob) convert() error {
-	for _, name := range slices.Concat([]string{j.config}, j.beside, j.hosts) {
-		b, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		if len(bytes.TrimSpace(b)) == 0 {
-			return fmt.Errorf("%s:1: the file is empty: let the provisioning system write it again", name)
-		}
-	}
+	j.refusesEmpty = true
 	var failures syncguard.Failures
 	j.host = failures.Watch(j.host)
-	if err := j.readConfig(); err != nil {
+	if err := j.convertConfig(); err != nil {
 		return err
 	}
 	if failures.Resolver != nil {
@@ -191,5 +182,5 @@ func (j *syncJob) addSite(command string) error {
 		command, filepath.Base(j.config), filepath.Base(j.run.Site), j.report.Annotate(string(source)))
 	digest := sha256.Sum256([]byte(j.source))
 	j.run.After.Digest = hex.EncodeToString(digest[:])
-	return nil
+	return j.checkLength()
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"port67/internal/client/syncguard"
 	"port67/internal/prose"
@@ -46,8 +45,7 @@ func (t *tool) reportSync(j *syncJob, r *syncResult) error {
 		return err
 	}
 	t.printFirst(prose.Each(r.blocked, func(host *adminv1.Reservation) string {
-		block := host.GetBlocked()
-		return "warning: " + strings.TrimSuffix(block.GetReason()+": "+block.GetRemedy(), ": ")
+		return "warning: " + blockWords(host)
 	}))
 	if len(r.behind) > 0 {
 		fmt.Fprintf(t.err, "warning: %s has not confirmed the revision within %v: see dhcpctl cluster status\n",

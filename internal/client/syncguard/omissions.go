@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/storage/imported"
 	"port67/storage/importer"
 )
 
@@ -17,13 +18,11 @@ type Loss struct {
 }
 
 const (
-	// sharedReason begins the importers' reason for merging two hosts, and sharedKind is the kind of that loss.
-	sharedReason = "another reservation has the same address"
-	sharedKind   = "shared address"
+	// sharedKind is the kind of loss of two hosts that were merged, and surplusKind that of surplus words.
+	sharedKind  = "shared address"
+	surplusKind = "surplus words"
 	// subjectMark stands between the keyword of a kind and the file, folder or name that has failed.
 	subjectMark = " of "
-	// surplusWords ends the name of an element that has too many words.
-	surplusWords = "surplus words"
 )
 
 // Losses returns the losses of a report, and records them in s. failed holds the files, folders and names
@@ -42,7 +41,7 @@ func (s *State) Losses(report *importer.Report, failed []string, before *State) 
 		switch {
 		case loss.Verdict == importer.Omitted:
 			loss.kind = kindOf(loss.Entry, failed)
-		case strings.HasPrefix(loss.Why, sharedReason):
+		case strings.HasPrefix(loss.Why, imported.SharedAddress):
 			loss.kind = sharedKind
 		default:
 			continue
@@ -58,14 +57,14 @@ var indexes = regexp.MustCompile(`\[\d+\]`)
 // kindOf returns the keyword of an omitted element, and the longest of the failed names that its reason
 // mentions.
 func kindOf(e *importer.Entry, failed []string) string {
-	element, hasSurplus := strings.CutSuffix(e.Element, ": "+surplusWords)
+	element, hasSurplus := strings.CutSuffix(e.Element, ": "+imported.SurplusWords)
 	blocks := strings.Split(indexes.ReplaceAllString(element, ""), ": ")
 	kind, rest, _ := strings.Cut(blocks[len(blocks)-1], " ")
 	if slices.Contains([]string{"option", "allow", "deny", "ignore"}, kind) {
 		kind += " " + rest
 	}
 	if hasSurplus {
-		return kind + subjectMark + surplusWords
+		return kind + subjectMark + surplusKind
 	}
 	subject := ""
 	for _, name := range failed {
@@ -130,7 +129,7 @@ func (l Loss) refusal(count int) Refusal {
 	}
 	if l.kind == sharedKind {
 		r.Guard = SharedAddress
-		r.Text = l.Element + ": " + sharedReason + ", so both would count as one client"
+		r.Text = l.Element + ": " + imported.SharedAddress + ", so both would count as one client"
 	}
 	if count > 1 {
 		r.Text += fmt.Sprintf(" (the last of %d, which --dry-run lists)", count)

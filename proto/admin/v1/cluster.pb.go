@@ -2937,8 +2937,8 @@ type CompareNodesResponse struct {
 	// that entry, in hex.
 	Index  uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Digest string `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
-	// differences lists the members that have a different state or are behind, each with a remedy. It is empty
-	// if all members have the same state.
+	// differences lists the members that have a different state or are behind, each with a remedy. Each
+	// element begins with "node NAME: ". The list is empty if all members have the same state.
 	Differences []string `protobuf:"bytes,3,rep,name=differences,proto3" json:"differences,omitempty"`
 	// diverged is true if a member has a different state. Such a difference does not resolve itself.
 	Diverged      bool `protobuf:"varint,4,opt,name=diverged,proto3" json:"diverged,omitempty"`

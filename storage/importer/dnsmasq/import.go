@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/storage/imported"
 	"port67/storage/importer"
 	"port67/storage/importer/internal/unwritten"
 	"port67/storage/importer/kea"
@@ -269,7 +270,7 @@ func (t *translator) setting(l *line) {
 // surplus reports a line with words that its setting does not accept.
 func (t *translator) surplus(l *line, todo string) {
 	at := l.Place
-	at.Element += ": surplus words"
+	at.Element += ": " + imported.SurplusWords
 	t.Say(at, importer.Omitted, "dnsmasq refuses the line", todo)
 }
 

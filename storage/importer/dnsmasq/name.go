@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/storage/imported"
 	"port67/storage/config"
 )
 
@@ -64,15 +65,12 @@ func (t *translator) addNames(list []string) {
 	}
 }
 
-// optionFQDN6 is the DHCPv6 option with the client's name (RFC 4704).
-const optionFQDN6 = 39
-
 // sendNames6 makes c send DHCPv6 clients their reserved names unasked, as dnsmasq does. A host that has only
 // an IPv4 address gets no name from dnsmasq over DHCPv6.
 func (t *translator) sendNames6(c *config.Config) {
 	named := func(h *host) bool { return h.name != "" && (len(h.addresses6) > 0 || h.roams()) }
 	if c.HasIPv6() && slices.ContainsFunc(t.hosts, named) {
-		c.AlwaysSend6 = append(c.AlwaysSend6, optionFQDN6)
+		c.AlwaysSend6 = append(c.AlwaysSend6, imported.SentName)
 		slices.Sort(c.AlwaysSend6)
 	}
 }

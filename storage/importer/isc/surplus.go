@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/storage/imported"
 	"port67/storage/importer"
 )
 
@@ -46,7 +47,7 @@ func (g *grammar) split(s *statement, in string) (out []*statement) {
 func (g *grammar) reportSurplus(s *statement, in, first string) {
 	s.name(in)
 	at := s.Place
-	at.Element += ": surplus words"
+	at.Element += ": " + imported.SurplusWords
 	g.report.Say(at, importer.Omitted,
 		fmt.Sprintf("the statement must end before %.40q, so dhcpd refuses the file", first),
 		"add the missing semicolon, or remove the surplus words")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"port67/internal/storage/imported"
 	"port67/storage/config"
 	"port67/storage/importer"
 	"port67/storage/lease"
@@ -195,9 +196,6 @@ func (t *translator) domain(obj *node, s *settings, l *level) {
 	}
 }
 
-// optionFQDN6 is the DHCPv6 option with the client's name (RFC 4704).
-const optionFQDN6 = 39
-
 // unaskedNames translates whether a DHCPv6 subnet sends names to clients that send none. Kea does so only
 // where it updates the DNS, and replaces a missing name.
 func (t *translator) unaskedNames(subnet *node, s *settings) {
@@ -209,7 +207,7 @@ func (t *translator) unaskedNames(subnet *node, s *settings) {
 	}
 	mode := inherited(subnet, "ddns-replace-client-name")
 	if mode != nil && (mode.text == "always" || mode.text == "when-not-present") {
-		s.always(id6(optionFQDN6))
+		s.always(id6(imported.SentName))
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"reflect"
 	"slices"
+
+	"port67/internal/storage/imported"
 )
 
 // knownOnly is the precedence of a reservation that another importer adds only to make a client known.
@@ -104,7 +106,7 @@ func (t *translator) mergeHosts(list []*reservation) []*reservation {
 		k.duid, k.merged = append(k.duid, r.duid...), append(append(k.merged, r.at), r.merged...)
 		k.circuitID, k.class = append(k.circuitID, r.circuitID...), append(k.class, r.class...)
 		if len(k.hardware) > 1 || r.at.file != k.at.file || r.at.line != k.at.line || r.at.column != k.at.column {
-			t.remarkOn(r.at, r.at.element, "another reservation has the same address, so both were merged into "+
+			t.remarkOn(r.at, r.at.element, imported.SharedAddress+", so both were merged into "+
 				"one reservation with both identifiers; if they identify devices, these count as one client")
 		}
 		t.joinNames(k, r)

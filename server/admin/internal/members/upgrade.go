@@ -136,23 +136,27 @@ type comparison struct {
 	diverged    bool // a member has a different state
 }
 
+// add adds a difference. The API promises its beginning, by which dhcpctl sync finds the node.
+func (c *comparison) add(node, text string) {
+	c.differences = append(c.differences, "node "+node+": "+text)
+}
+
 func (s *Service) compare(ctx context.Context) comparison {
 	index, digests, levels := s.Cluster.Compare(ctx)
 	c := comparison{index: index, digest: digests[s.Cluster.Self()], levels: levels}
 	if index == 0 {
-		c.differences = []string{"node " + s.SelfName() + ": it has not applied its log yet; wait until it has"}
+		c.add(s.SelfName(), "it has not applied its log yet; wait until it has")
 		return c
 	}
 	for _, n := range problems.NodesOf(s.Cluster.Status()) {
 		switch theirs, known := digests[storage.NodeID(n.GetId())]; {
 		case !known:
-			c.differences = append(c.differences, fmt.Sprintf("node %s: it has not applied log entry %d within a "+
-				"second; wait until it catches up, or restart it", n.GetName(), index))
+			c.add(n.GetName(), fmt.Sprintf("it has not applied log entry %d within a second; wait until it catches "+
+				"up, or restart it", index))
 		case theirs != c.digest:
 			c.diverged = true
-			c.differences = append(c.differences, fmt.Sprintf("node %s: its state after log entry %d differs from "+
-				"that of %s; dhcpctl node list shows which of them is wrong: remove it and let it join again",
-				n.GetName(), index, s.SelfName()))
+			c.add(n.GetName(), fmt.Sprintf("its state after log entry %d differs from that of %s; dhcpctl node list "+
+				"shows which of them is wrong: remove it and let it join again", index, s.SelfName()))
 		}
 	}
 	return c
