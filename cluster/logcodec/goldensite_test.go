@@ -5,8 +5,10 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/storage/auditdiff"
 	"port67/internal/storage/drain"
 	"port67/storage"
+	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/reservation"
@@ -55,6 +57,8 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 		Hardware: [][]byte{{2, 0x67, 0, 0, 0, 11}},
 		Extras:   [][]byte{{10, 67, 0, 69}, []byte("boot"), []byte("ipxe.efi")},
 	}
+	withNames := dualStackConfig()
+	withNames.AlwaysSend6 = []uint16{39}
 	return []storage.Entry{
 		upgrade(t, 7),
 		one(t+1,
@@ -76,7 +80,19 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 		one(t+24, bind(laptop, "10.68.0.0/16", formerAddress, 0)),
 		one(t+26, storage.Extend{Addr: addr(claimedAddress), Key: laptop.Key, Booted: t + 25}),
 		one(t+30, storage.PutNode{Node: level10}, storage.SetLevel{Level: 10}),
+		one(t+31, storage.Audited{
+			Origin:  access.Origin{Author: "anna", Role: access.Operator, Method: "ConfigService/ApplyConfig"},
+			Command: storage.SetConfig{Expected: 2, Config: withNames, Source: "subnets: …\n"},
+			Diff:    sampleValues(),
+		}),
+		one(t+40, storage.BeginRecovery{Term: 8, Since: t + 35, Wall: 1_800_000_600}),
 	}
+}
+
+// sampleValues returns the old and new values of an audit record, in their stored form.
+func sampleValues() auditdiff.Stored {
+	const text = "4:salt,1:0,6:global,7:changed,1:1,12:always-send6,0:,11:client-fqdn,"
+	return auditdiff.Stored{Text: text, Restricted: true}
 }
 
 // dualStackConfig adds names, a second link, IPv6 and the keys of levels 7 and 8 to goldenConfig.
@@ -135,5 +151,13 @@ func TestGolden_TheSnapshotHasTheDualStackSite(t *testing.T) {
 	}
 	if n1 := v.Nodes()[0]; len(n1.Addresses6) == 0 {
 		t.Errorf("node %s has no IPv6 address", n1.Name)
+	}
+	trail := v.Trail()
+	if got := trail.Last().Diff.Stored; got != sampleValues() {
+		t.Errorf("the last audit record has the values %+v", got)
+	}
+	if len(v.Config().Config.AlwaysSend6) == 0 || v.Recovery() == 0 {
+		t.Errorf("got always-send6 %v and a recovery until %d, want both", v.Config().Config.AlwaysSend6,
+			v.Recovery())
 	}
 }

@@ -64,7 +64,8 @@ func (d *Diff) Add(o Object) {
 	d.size += storedLen(listed.Name, listed.Kind, strconv.Itoa(len(o.Fields)))
 	for _, f := range o.Fields {
 		f = f.shortened()
-		if d.size += storedLen(f.Name, f.Before, f.After); d.size > LenMax {
+		d.size += storedLen(f.Name, f.Before, f.After)
+		if d.size > LenMax {
 			break
 		}
 		listed.Fields = append(listed.Fields, f)
