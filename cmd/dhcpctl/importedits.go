@@ -119,9 +119,8 @@ func (t *tool) addUndoneEdits(c *cobra.Command, source string, d *adminv1.DiffCo
 func undoneEdits(current *adminv1.Revision, source string, d *adminv1.DiffConfigResponse,
 ) (out []*adminv1.Overwritten) {
 	stated := statedChecksum(current.GetSource())
-	imported := stated != "" || strings.Contains(current.GetSource(), configfile.ImportedBegins)
-	if !imported && current.GetRevision() == 1 { // The first configuration is nobody's change.
-		return nil
+	if stated == "" && !strings.Contains(current.GetSource(), configfile.ImportedBegins) {
+		return nil // The text is not from an import, so only the rules of config apply protect it.
 	}
 	sameFiles := stated == statedChecksum(source)
 	listed := make(map[string]bool)
@@ -129,8 +128,8 @@ func undoneEdits(current *adminv1.Revision, source string, d *adminv1.DiffConfig
 		listed[o.GetPath()] = true
 	}
 	for _, change := range d.GetChanges() {
-		isNew := change.GetKind() == string(config.Added) &&
-			(!imported || !sameFiles && strings.Contains(change.GetPath(), string(config.StepReservation)))
+		isNew := change.GetKind() == string(config.Added) && !sameFiles &&
+			strings.Contains(change.GetPath(), string(config.StepReservation))
 		if !isNew && !listed[change.GetPath()] {
 			out = append(out, &adminv1.Overwritten{Kind: change.Kind, Path: change.Path, Text: change.Text})
 		}
