@@ -80,8 +80,8 @@ func (d *description) placeOf(method, route, name string) (place guardPlace) {
 	return place
 }
 
-// withGuards moves the guards in the URL of a change to the place where the call expects them, and refuses
-// those that the call does not have. The gateway would ignore both kinds, and make the change.
+// withGuards moves the guards in the URL of a change to the place where the call expects them. The
+// gateway would ignore them, and make the change.
 func withGuards(refuse refuseFunc) runtime.Middleware {
 	described := sync.OnceValue(func() (d *description) {
 		_ = json.Unmarshal(rest.OpenAPI, &d) // The file is generated.
@@ -138,8 +138,8 @@ func moveGuard(d *description, r *http.Request, key string) error {
 		query[name] = append(query[name], values...)
 		r.URL.RawQuery = query.Encode()
 		return nil
-	case place.bodyType == "":
-		return errors.New("this call has no such guard, so nothing was changed: see api.md for its fields")
+	case place.bodyType == "": // The gateway ignores it, like any other unknown parameter.
+		return nil
 	case len(values) > 1:
 		return errors.New("given twice in the URL: remove one")
 	default:

@@ -62,7 +62,7 @@ func revisionIn(t *testing.T, answer string) string {
 	return parsed.Reservation.Revision
 }
 
-// No guard in a URL is ignored. None of these requests may change anything.
+// A call ignores none of its guards in a URL. None of these requests may change anything.
 func TestREST_GuardsInTheURL(t *testing.T) {
 	n := serve(t)
 	if err := n.cluster.AddIPv6(); err != nil {
@@ -85,7 +85,9 @@ func TestREST_GuardsInTheURL(t *testing.T) {
 		{"DELETE", inFile + "?record_revision=7", "", "meantime"},
 		{"DELETE", inFile, `{"record_revision":"7"}`, "meantime"},
 		{"DELETE", inFile, `{"validateOnly":true}`, `"revision":`},
-		{"DELETE", "/v1/accounts/bob?expected_revision=7", "", "no such guard"},
+		// A script may add the same parameters to every call, including calls that have no such guard.
+		{"POST", "/v1/config:diff?validate_only=true", source, `"changes":`},
+		{"DELETE", "/v1/accounts/bob?validate_only=true&expected_revision=7", "", `"tokens":`},
 	} {
 		if _, text := n.ask(t, ada, c.method, c.path, c.body); !strings.Contains(text, c.want) {
 			t.Errorf("%s %s: got %s, want %s", c.method, c.path, text, c.want)
