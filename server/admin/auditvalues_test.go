@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"port67/internal/storage/auditdiff"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/access"
@@ -94,6 +95,36 @@ func TestAudit_OldAndNewValues(t *testing.T) {
 	}
 	if trail := storage.ViewOf(restored).Trail(); !slices.Equal(trail.Records(), r.records()) {
 		t.Error("a snapshot changes the audit records")
+	}
+}
+
+// A client with gRPC's default limit for the size of an answer can read the whole trail.
+func TestAudit_PagesFitTheDefaultLimitOfGRPC(t *testing.T) {
+	const changes = 600
+	r := newAPIRig(t, storage.Level)
+	var d auditdiff.Diff
+	for !d.Full() {
+		d.Add(auditdiff.Object{Name: "lease 10.67.1.77 of " + strings.Repeat("0", 80), Kind: auditdiff.Added})
+	}
+	for range changes {
+		r.Apply(storage.Audited{
+			Command: storage.Conclude{},
+			Origin:  access.Origin{Author: "ada", Method: "LeaseService/ImportLeases", Subject: "500 leases"},
+			Diff:    auditdiff.Stored{Text: d.Encode()},
+		})
+	}
+	listed := 0
+	req := &adminv1.ListAuditRequest{Author: "ada", PageSize: 5000}
+	for listed == 0 || req.GetPageToken() != "" {
+		page, err := adminv1.NewAccessServiceClient(r.conn).ListAudit(deadline(t), req)
+		if err != nil || len(page.GetRecords()) == 0 {
+			t.Fatalf("after %d records: got an empty page, with the error %v", listed, err)
+		}
+		listed += len(page.GetRecords())
+		req.PageToken = page.GetNextPageToken()
+	}
+	if listed != changes {
+		t.Errorf("got %d records, want %d", listed, changes)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
@@ -30,8 +31,9 @@ func recordOf(ctx context.Context, r *access.Record) *adminv1.AuditRecord {
 	}
 }
 
-// pageDiffsMax is the size of the stored values, in bytes, after which a page ends early.
-const pageDiffsMax = 4 << 20
+// pageLenMax is the size of the records, in bytes, after which a page ends early. It leaves room for one more
+// record within the 4 MiB that a gRPC client accepts by default.
+const pageLenMax = 4<<20 - 128<<10
 
 // ListAudit returns a page of audit records, newest first.
 func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
@@ -57,7 +59,7 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 	resp, describe := &adminv1.ListAuditResponse{}, s.describer(ctx)
 	records, search := trail.Records(), api.SearchFor(req.GetSearch())
 	lastmessage.AddSenders(ctx, s.Backend, &search)
-	diffsLen := 0
+	pageLen := 0
 	ended := map[access.Origin]int{} // The record of an action's end takes the place of its first record.
 	for i := len(records) - 1; i >= 0; i-- {
 		r := &records[i]
@@ -70,13 +72,14 @@ func (s *Service) ListAudit(ctx context.Context, req *adminv1.ListAuditRequest,
 		if r.Number >= before || !wanted(req, &search, r, describe) {
 			continue
 		}
-		if len(resp.Records) == size || diffsLen > pageDiffsMax {
+		if len(resp.Records) == size || pageLen > pageLenMax {
 			last := resp.Records[len(resp.Records)-1]
 			resp.NextPageToken = api.EncodePage(strconv.FormatUint(last.GetNumber(), 10))
 			break
 		}
-		diffsLen += len(r.Diff.Text)
-		resp.Records = append(resp.Records, describe(r))
+		record := describe(r)
+		pageLen += proto.Size(record)
+		resp.Records = append(resp.Records, record)
 	}
 	return resp, nil
 }
