@@ -105,6 +105,10 @@ func (t *tool) addUndoneEdits(c *cobra.Command, source string, d *adminv1.DiffCo
 			return nil
 		}
 	}
+	repeated, err := t.hasImported(c)
+	if err != nil || !repeated {
+		return err
+	}
 	undone := undoneEdits(current, source, d)
 	if len(undone) > 0 {
 		fmt.Fprintln(t.err, "the active configuration has edits that an import replaces; to keep them and "+
@@ -114,14 +118,31 @@ func (t *tool) addUndoneEdits(c *cobra.Command, source string, d *adminv1.DiffCo
 	return nil
 }
 
+// hasImported reports whether any stored revision is from an import. The current text may not show that,
+// because tools that edit YAML drop its comments.
+func (t *tool) hasImported(c *cobra.Command) (bool, error) {
+	history, err := t.revisions(c)
+	if err != nil {
+		return false, err
+	}
+	for _, listed := range history {
+		stored, err := t.getRevision(c, listed.GetRevision())
+		if err != nil {
+			return false, err
+		}
+		text := stored.GetSource()
+		if statedChecksum(text) != "" || strings.Contains(text, configfile.ImportedBegins) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
 // undoneEdits returns the changes of d that may undo an edit in the current revision, unless d lists them
 // already. The text before the edits is unknown, so they include the changes of the old server's files.
 func undoneEdits(current *adminv1.Revision, source string, d *adminv1.DiffConfigResponse,
 ) (out []*adminv1.Overwritten) {
 	stated := statedChecksum(current.GetSource())
-	if stated == "" && !strings.Contains(current.GetSource(), configfile.ImportedBegins) {
-		return nil // The text is not from an import, so only the rules of config apply protect it.
-	}
 	sameFiles := stated == statedChecksum(source)
 	listed := make(map[string]bool)
 	for _, o := range d.GetOverwritten() {
