@@ -210,6 +210,7 @@ func (r *run) unheard(clients []*client) (all []*client) {
 	}
 	var heard map[hostKey]bool
 	var parser lastseen.Parser
+	invented := map[*config.Link]int{} // A count of all links would depend on which of them are skipped.
 	for h := range r.hosts {
 		if r.goesOn(); heard == nil {
 			heard = r.heard(clients)
@@ -230,7 +231,8 @@ func (r *run) unheard(clients []*client) (all []*client) {
 			}
 			d.changed = d.changed || moves || len(r.differences(spot{sub, nil, was}, spot{to, nil, is}, h.Class)) > 0
 			if sub != nil && len(h.Class) == 0 {
-				c := r.invent(h, senders[i], r.requested(h, was), len(all), &parser)
+				c := r.invent(h, senders[i], r.requested(h, was), invented[sub.Link], &parser)
+				invented[sub.Link]++
 				c.device, c.unreserved, d.link = d, moves, sub.Link
 				if d.name == "" && len(senders[i].Hardware) == 0 {
 					d.name = h.Names()[0] + onAnotherLink + d.link.Name
@@ -243,7 +245,7 @@ func (r *run) unheard(clients []*client) (all []*client) {
 }
 
 // invent returns a client that has only an identifier of the host and a request list. n numbers the
-// hardware addresses that are made up.
+// hardware addresses that are made up for its link.
 func (r *run) invent(h host, d rehearsal.Description, requested []byte, n int, parser *lastseen.Parser,
 ) *client {
 	if len(d.Hardware) == 0 {
