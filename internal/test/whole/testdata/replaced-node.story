@@ -1,4 +1,5 @@
-# A node whose cluster was replaced by a restored one answers no client, in either protocol.
+# A node whose cluster was replaced by a restored one answers no client, in either protocol. The node keeps
+# running, because it would not know its configuration after a restart without a quorum.
 office 10m
 found n1
 pause
@@ -6,9 +7,11 @@ join n3
 settle
 tenant
 back-up n1
-crash n1 n3
+crash n3
+cut n1
+wait 10s
 restore n2
 renews
-start n1
-wait 20s
+mend
+wait 60s
 silent n1
