@@ -145,7 +145,8 @@ func (t *tool) checkPools() *cobra.Command {
 An address counts as used if no other client can get it now. A pool counts as 100% full
 if its new clients get no address for any reason other than a recovery after a restore.
 The state is at least that of the alarms about pools. A full pool whose alarm is muted does
-not count, and a pool of one address counts only while a device waits.
+not count, and a pool of one address counts only while a device waits or its address
+is in quarantine.
 
 The node that answers uses its local copy of the data, so the check works even without a
 quorum.`,
@@ -270,7 +271,7 @@ func (l thresholds) usage(subnets []*adminv1.Subnet, empty, muted map[string]boo
 	for _, s := range subnets {
 		for _, p := range s.GetPools() {
 			known := muted["subnet "+s.GetPrefix()] || muted["pool "+p.GetRange()]
-			known = known || hasOneAddress(p) // Its alarm says whether a device waits.
+			known = known || mayBeFull(p) // Its alarm says whether a device waits.
 			if empty[p.GetRange()] {
 				all = append(all, poolUsage{poolWords(p), 100, known})
 			} else if share, ok := shareOf(p.GetUsage()); ok {

@@ -430,7 +430,7 @@ func TestReservation_FollowsItsServer(t *testing.T) {
 	r.says(0, "reservation list", "no reservations")
 }
 
-// A working point-to-point link needs no advice, and fails no check.
+// A working point-to-point link needs no advice, and fails no check. A quarantine of its address does.
 func TestPools_OfOneAddress(t *testing.T) {
 	r := newRack(t, "")
 	configure(t, r.c, deviceSite+"  - {prefix: 10.72.0.0/31, pools: [10.72.0.1]}")
@@ -441,6 +441,9 @@ func TestPools_OfOneAddress(t *testing.T) {
 	if got := r.ctl(0, "subnet", "list"); strings.Contains(got, "address of 10.72.0.0/31") {
 		t.Errorf("got\n%s\nwant no advice for the link", got)
 	}
+	r.ctl(0, "lease", "delete", "10.72.0.1", "--force", "--yes")
+	r.ctl(0, "lease", "quarantine", "10.72.0.1")
+	r.says(0, "subnet list", "address of 10.72.0.0/31 is not free: 1 declined")
 }
 
 // A larger pool is not full by design, even if reservations or exclusions have used it up.

@@ -131,17 +131,23 @@ func (t *tool) subnetTable(subnets []*adminv1.Subnet, wide bool) error {
 // isFullByDesign reports whether s has only pools of one address or prefix. Such a subnet needs no advice,
 // because an alarm reports a device that waits.
 func isFullByDesign(s *adminv1.Subnet) bool {
-	isLarger := func(p *adminv1.Pool) bool { return !hasOneAddress(p) }
-	return len(s.GetPools()) > 0 && !slices.ContainsFunc(s.GetPools(), isLarger)
+	counts := func(p *adminv1.Pool) bool { return !mayBeFull(p) }
+	return len(s.GetPools()) > 0 && !slices.ContainsFunc(s.GetPools(), counts)
 }
 
-// hasOneAddress reports whether a pool is made for one device.
-func hasOneAddress(p *adminv1.Pool) bool {
+// mayBeFull reports whether a pool may be full without a warning.
+func mayBeFull(p *adminv1.Pool) bool {
 	r, err := config.ParseAddrRange(p.GetRange())
 	if err != nil {
 		r, err = config.ParseAddrRange6(p.GetRange())
 	}
-	return err == nil && singlepool.Is(r, uint8(p.GetLength()), p.GetUsage().GetSize())
+	facts := singlepool.Pool{
+		Range:       r,
+		Length:      uint8(p.GetLength()),
+		Size:        p.GetUsage().GetSize(),
+		Quarantined: p.GetUsage().GetDeclined() > 0,
+	}
+	return err == nil && facts.MayBeFull()
 }
 
 // named reports whether any element of list has a name. The NAME column is shown by default only in that

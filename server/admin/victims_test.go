@@ -272,6 +272,10 @@ func TestVictims_Pools(t *testing.T) {
 			s.change("pools: [10.75.0.200/31], exclude: [10.75.0.201]")
 			s.fill(1)
 		}, "0 wait"},
+		"a pool of one address, which is in quarantine": {func(s rack) {
+			s.change("pools: [10.75.0.200]")
+			s.Apply(storage.Conflict{Addr: netip.MustParseAddr("10.75.0.200")})
+		}, "0 wait, WARNING subnet_full"},
 		"a pool of one address, which is reserved": {func(s rack) {
 			s.change("pools: [10.75.0.200, 10.75.0.199], reservations: [{client-id: 'text:a', address: 10.75.0.199}]")
 			s.fill(1)

@@ -1,5 +1,5 @@
 // Package singlepool recognizes a pool that is made for one device, as on a point-to-point link. Such a
-// pool is full whenever its device works, so only a waiting device shows a shortage.
+// pool is full whenever its device works, so only a waiting device or a quarantine shows a shortage.
 //
 // This package is pure.
 package singlepool
@@ -12,8 +12,16 @@ import (
 // rangeMax is the size of a /30, which is the largest link for one device.
 const rangeMax = 4
 
-// Is reports whether a pool is made for one device. length is the length of its delegated prefixes, or 0.
-// available is the number of its addresses or prefixes that are neither reserved nor excluded.
-func Is(r config.AddrRange, length uint8, available uint64) bool {
-	return available <= 1 && lease.Range(r).Size(length) <= rangeMax
+// Pool has the facts about a pool that nodes and dhcpctl both know.
+type Pool struct {
+	Range  config.AddrRange
+	Length uint8  // of its delegated prefixes, or 0
+	Size   uint64 // the number of its addresses or prefixes that are neither reserved nor excluded
+	// Quarantined is true if an address is out of service.
+	Quarantined bool
+}
+
+// MayBeFull reports whether p is made for one device, and nothing shows that this device lacks its address.
+func (p Pool) MayBeFull() bool {
+	return p.Size <= 1 && lease.Range(p.Range).Size(p.Length) <= rangeMax && !p.Quarantined
 }

@@ -51,10 +51,12 @@ func (fi *Finder) shortages() (out []*shortage.Shortage) {
 	return out
 }
 
-// isFullByDesign reports whether each pool of s is made for one device.
+// isFullByDesign reports whether each pool of s may be full without a warning.
 func isFullByDesign(s *shortage.Shortage) bool {
-	isLarger := func(p *config.CompiledPool) bool { return !singlepool.Is(p.Range, p.Length, p.Size()) }
-	return !slices.ContainsFunc(s.OpenPools(), isLarger)
+	return !slices.ContainsFunc(s.OpenPools(), func(p *config.CompiledPool) bool {
+		facts := singlepool.Pool{Range: p.Range, Length: p.Length, Size: p.Size(), Quarantined: s.Declined > 0}
+		return !facts.MayBeFull()
+	})
 }
 
 // addLowPools adds the alarms about pools whose clients will soon find no address, in any pool that is open
