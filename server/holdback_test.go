@@ -237,6 +237,9 @@ func TestServe4_P10_AShortenedLeaseLeavesTimeToRebind(t *testing.T) {
 		{twoFloors, 28 * time.Minute, []uint32{960, 1680, 1920}},
 		{twoFloors, 52 * time.Minute, []uint32{240, 360, 480}},
 		{twoFloors, 57 * time.Minute, []uint32{45, 90, 180}},
+		// T1 must not come just before T2, because clients shift both at random.
+		{twoFloors, 58*time.Minute + 3*time.Second, []uint32{29, 59, 117}},
+		{twoFloors, 55*time.Minute + 56*time.Second, []uint32{62, 124, 244}},
 		{withoutQuorum("1h", "10m"), 2 * time.Hour, []uint32{300, 480, 600}},
 		{withoutQuorum("8m", "10m"), 2 * time.Hour, []uint32{240, 420, 480}}, // The usual lease keeps its timers.
 	} {

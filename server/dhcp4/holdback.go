@@ -14,6 +14,9 @@ const (
 	twoRebinds lease.Seconds = 120
 	// rebindableMin is the shortest lease in which such a client rebinds at all, with the default timers.
 	rebindableMin lease.Seconds = 300
+	// timersApart is the least distance between T1 and an earlier T2, if the lease has room for it. Clients shift
+	// both timers at random, and systemd-networkd sends nothing more if they coincide.
+	timersApart lease.Seconds = 10
 )
 
 // leaveToOthers adapts the decision of a node without a quorum, so that the client reaches the other nodes if
@@ -67,7 +70,7 @@ func leaveTimeToRebind(told, t1, t2 lease.Seconds) (lease.Seconds, lease.Seconds
 	if t2 <= latest {
 		return t1, t2
 	}
-	if t1 >= latest {
+	if t1 != 0 && t1+timersApart > latest {
 		return latest / 2, latest
 	}
 	return t1, latest
