@@ -57,6 +57,7 @@ func TestDoctorCommand(t *testing.T) {
 	}
 	delete(p.checks, "clients")   // TestUnserved_FourDevices in server/admin causes these faults.
 	delete(p.checks, "addresses") // TestIdentity_V4_085_SharedAddress causes this fault.
+	delete(p.checks, "restore")   // It only informs, so it has no fault.
 	n1, n2, n3 := l.Node(1), l.Node(2), l.Node(3)
 
 	// Set the leader's clock back by a year minus ten days, so that the certificates it signs expire in ten

@@ -44,8 +44,8 @@ func showFile(t *testing.T, name string) string {
 // singleConfig has three subnets with one address each, and a receiver of events. The long grace period keeps
 // the address of an expired lease occupied until the test ends.
 const singleConfig = rigConfig + `  - {prefix: 10.68.0.0/24, pools: [10.68.0.10-10.68.0.10]}
-  - {prefix: 10.71.0.0/24, pools: [10.71.0.10-10.71.0.10]}
-  - {prefix: 10.72.0.0/24, pools: [10.72.0.10-10.72.0.10], lease: {default: 10s}}
+  - {prefix: 10.71.0.0/24, pools: [10.71.0.10-10.71.0.11]}
+  - {prefix: 10.72.0.0/24, pools: [10.72.0.10-10.72.0.11], lease: {default: 10s}}
 booking: {factor: 1, grace: 1h + 1%}
 event-receivers:
   - {name: ipam, url: "http://10.67.0.9:8080/hook", events: [lease]}
@@ -92,13 +92,15 @@ func (o operator) repairsFullPools() {
 	client := func(relay int) *load.Crowd {
 		return clients.Add(load.Group{Clients: 1, Via: []int{relay}, Plan: load.Plan{Silent: true}})
 	}
-	o.bound(client(0), 1)
-	o.bound(client(1), 1)
+	for range 2 { // A pool of one address could be full without a warning.
+		o.bound(client(0), 1)
+		o.bound(client(1), 1)
+	}
 
 	o.t.Log("A pool is exhausted.")
 	o.sees("dhcpctl doctor", `10\.71\.0\.0/24.*\n.*→ [Ee]nlarge the pool`)
 	page := showFile(o.t, "docs/operations/emergency.md")
-	o.types("sed -i s/-10.71.0.10/-10.71.0.20/ FILE\n" + o.sees(page, "Enlarge the pool with `(.*?)`"))
+	o.types("sed -i s/-10.71.0.11/-10.71.0.20/ FILE\n" + o.sees(page, "Enlarge the pool with `(.*?)`"))
 	o.bound(client(0), 1)
 
 	o.t.Log("A client that has left occupies a pool.")

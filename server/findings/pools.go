@@ -27,7 +27,7 @@ func checkPools(f *Facts, r *Report) {
 		judgePools(f, r)
 		return
 	}
-	r.Fine("%s", cmp.Or(f.whyUnchecked(), "every link that has pools has a free address"))
+	r.Fine("%s", cmp.Or(f.whyUnchecked(), "no link is short of addresses"))
 }
 
 // checkLeaseTimes shows the advice about leases that are longer than the default, once for each text. The
