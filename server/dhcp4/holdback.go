@@ -14,8 +14,8 @@ const (
 	twoRebinds lease.Seconds = 120
 	// rebindableMin is the shortest lease in which such a client rebinds at all, with the default timers.
 	rebindableMin lease.Seconds = 300
-	// timersApart is the least distance between T1 and an earlier T2, if the lease has room for it. Clients shift
-	// both timers at random, and systemd-networkd sends nothing more if they coincide.
+	// timersApart is the least distance between T1 and an earlier T2, if the lease has room for it. Clients
+	// shift both timers at random, and systemd-networkd sends nothing more if they coincide.
 	timersApart lease.Seconds = 10
 )
 
