@@ -38,6 +38,9 @@ const (
 	repeatFor, jobMax = 500 * time.Millisecond, time.Minute
 	// A node is quiet if it computes for less than a tenth of quietFor.
 	quietFor = 100 * time.Millisecond
+	// Every few seconds a node evaluates its alarms, which costs more than most jobs and grows with the site.
+	// So a job with a limit is measured so often that the median is a measurement without that evaluation.
+	limitedRepeats = 3
 )
 
 // measureCentres builds a data centre of each size, and adds the rounds of the selected jobs to found. Unlike
@@ -87,7 +90,11 @@ func (j job) measure(ctx context.Context, usual, large *centre, opts options) (r
 		}
 	}
 	profiled := profileAll(ctx, large.nodes, opts)
-	for range opts.rounds {
+	count := opts.rounds
+	if !j.mayGrow && j.step == 0 {
+		count *= limitedRepeats
+	}
+	for range count {
 		atUsual, _, err := j.alone(ctx, usual)
 		if err != nil {
 			return nil, err
@@ -124,6 +131,9 @@ func (j job) alone(ctx context.Context, c *centre) (used, elapsed time.Duration,
 	if err != nil {
 		return 0, 0, err
 	}
+	if j.step > 0 {
+		return j.stepByStep(ctx, c)
+	}
 	began := time.Now()
 	ctlBefore := c.ctlTime
 	count, err := j.repeat(ctx, c)
@@ -143,6 +153,37 @@ func (j job) alone(ctx context.Context, c *centre) (used, elapsed time.Duration,
 		used += c.ctlTime - ctlBefore
 	}
 	return used / time.Duration(count), elapsed / time.Duration(count), nil
+}
+
+// stepByStep is alone for a job that is so long that it always meets an evaluation of the alarms. It counts
+// each step with the processor time of the median step.
+func (j job) stepByStep(ctx context.Context, c *centre) (used, elapsed time.Duration, err error) {
+	began := time.Now()
+	ran := make(chan error, 1)
+	go func() {
+		_, err := j.repeat(ctx, c)
+		ran <- err
+	}()
+	tick := time.NewTicker(j.step)
+	defer tick.Stop()
+	idle := time.Duration(j.step.Seconds() * float64(c.idle))
+	var steps []time.Duration
+	before, failed := processorTime(c.node.PID())
+	for {
+		select {
+		case <-tick.C:
+			after, err := processorTime(c.node.PID())
+			failed = errors.Join(failed, err)
+			steps = append(steps, after-before-idle)
+			before = after
+		case err := <-ran:
+			if err := errors.Join(err, failed); err != nil {
+				return 0, 0, err
+			}
+			slices.Sort(steps)
+			return steps[len(steps)/2] * time.Duration(len(steps)), time.Since(began), nil
+		}
+	}
 }
 
 // longestWait returns the longest wait of the new clients that arrive during the job.

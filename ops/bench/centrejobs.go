@@ -23,6 +23,8 @@ type job struct {
 	settings settings
 	// run does the job once, and fails unless the result is right. prepare is not measured, and may be nil.
 	prepare, run func(*centre, context.Context) error
+	// step is the duration of one step, if the job consists of equal steps and takes seconds.
+	step time.Duration
 
 	runs    int  // in one measurement; 0: as many as begin within repeatFor
 	mayGrow bool // the job is not about one machine or zone
@@ -47,7 +49,7 @@ func jobs() []job {
 		},
 		{
 			name: "20 new names, with a secondary server", settings: secondary,
-			prepare: (*centre).awaitNames, run: (*centre).addNames,
+			prepare: (*centre).awaitNames, run: (*centre).addNames, step: nameEvery,
 		},
 		{
 			name: "name list searches for one name", settings: secondary,
@@ -131,10 +133,10 @@ func (c *centre) find(ctx context.Context, m machine, command, arguments, key st
 	return expect(answer, m.address, m.hardware, m.name)
 }
 
-// awaitNames waits until the node has opened its DNS port.
+// awaitNames waits until the node has opened its DNS port, and has indexed the names of its leases.
 func (c *centre) awaitNames(ctx context.Context) error {
 	return lab.Poll(ctx, "a name", jobMax, func(ctx context.Context) error {
-		return c.resolve(ctx, inRack(0, 0).name+".example.org.")
+		return c.resolve(ctx, inRack(c.racks-2, leasesPerRack-1).name+".example.org.")
 	})
 }
 
@@ -169,9 +171,12 @@ func (c *centre) searchName(ctx context.Context) error {
 	return errors.Join(err, expect(list, m.name+".example.org", m.address))
 }
 
-// addNames binds clients with host names. They arrive so slowly that the node notices each name separately.
+// nameEvery is the time between two new names. It is so long that the node notices each name separately.
+const nameEvery = 250 * time.Millisecond
+
+// addNames binds clients with host names.
 func (c *centre) addNames(ctx context.Context) error {
-	const count, rate = 20, 4
+	const count, rate = 20, int(time.Second / nameEvery)
 	notices := c.notices.Load()
 	relay := *c.testbed
 	relay.addr = netip.MustParseAddr("10.67.2.200") // The other clients occupy the port of the first address.

@@ -28,6 +28,9 @@ const (
 	// hand clients over even on a fast machine.
 	idleRate, busyRate = 300, 2000
 	busyPause          = 180 * time.Millisecond
+	// An election after a timeout has random waits, which add up to a third of a second. The median of a few
+	// such failovers would exceed its limit by chance, so each round has several.
+	timeoutRepeats = 5
 )
 
 // leaderFault is a way in which a leader fails.
@@ -36,6 +39,7 @@ type leaderFault struct {
 	strike func(ctx context.Context, l *lab.Lab, leader int) error
 	busy   bool
 	limit  time.Duration // of the median pause, as the README states it; 0: none
+	times  int           // in each round; 0: once
 }
 
 func leaderFaults() []leaderFault {
@@ -48,7 +52,7 @@ func leaderFaults() []leaderFault {
 	return []leaderFault{
 		{name: "its process dies", strike: kill, limit: endedMax},
 		{name: "its process dies, busy", strike: kill, busy: true, limit: endedMax},
-		{name: "its machine falls silent", strike: silence, limit: silentMax},
+		{name: "its machine falls silent", strike: silence, limit: silentMax, times: timeoutRepeats},
 		{name: "its machine falls silent, busy", strike: silence, busy: true, limit: silentMax},
 		{name: "its process freezes", strike: freeze},
 		{name: "its process freezes, busy", strike: freeze, busy: true},
@@ -57,6 +61,7 @@ func leaderFaults() []leaderFault {
 
 // failoverResult holds the measurements of one failover.
 type failoverResult struct {
+	Fault         int           // index in leaderFaults
 	Pause         time.Duration // the longest time without an ACK
 	Retransmitted int           // clients
 }
@@ -71,21 +76,24 @@ func withBeside(start starterFunc) starterFunc {
 
 // failovers lets the leader of a subject fail in each way.
 func failovers(ctx context.Context, name string, b *testbed, opts options) (f figures, err error) {
-	for _, fault := range leaderFaults() {
-		leader, err := settledLeader(ctx, b.lab)
-		if err != nil {
-			return f, err
-		}
-		r, err := failover(ctx, b, fault, leader)
-		if err != nil {
-			return f, fmt.Errorf("%s: %w", fault.name, err)
-		}
-		f.Failovers = append(f.Failovers, r)
-		if opts.verbose {
-			fmt.Printf("%-26s %s: %v, %d clients retransmitted\n", name, fault.name, r.Pause, r.Retransmitted)
-		}
-		if err := revive(ctx, b.lab, leader); err != nil {
-			return f, err
+	for i, fault := range leaderFaults() {
+		for range max(1, fault.times) {
+			leader, err := settledLeader(ctx, b.lab)
+			if err != nil {
+				return f, err
+			}
+			r, err := failover(ctx, b, fault, leader)
+			if err != nil {
+				return f, fmt.Errorf("%s: %w", fault.name, err)
+			}
+			r.Fault = i
+			f.Failovers = append(f.Failovers, r)
+			if opts.verbose {
+				fmt.Printf("%-26s %s: %v, %d clients retransmitted\n", name, fault.name, r.Pause, r.Retransmitted)
+			}
+			if err := revive(ctx, b.lab, leader); err != nil {
+				return f, err
+			}
 		}
 	}
 	return f, nil
@@ -171,11 +179,24 @@ func longestPause(acked []time.Duration, begin, end time.Duration) (pause time.D
 
 // pausesOf returns the pauses after the fault with an index, in milliseconds.
 func pausesOf(rounds []figures, fault int) series {
-	return seriesOf(rounds, func(f figures) float64 { return 1000 * f.Failovers[fault].Pause.Seconds() })
+	return failoverSeries(rounds, fault, func(r failoverResult) float64 { return 1000 * r.Pause.Seconds() })
 }
 
 func retransmissionsOf(rounds []figures, fault int) series {
-	return seriesOf(rounds, func(f figures) float64 { return float64(f.Failovers[fault].Retransmitted) })
+	return failoverSeries(rounds, fault, func(r failoverResult) float64 { return float64(r.Retransmitted) })
+}
+
+// failoverSeries returns one figure of every failover after the fault with an index.
+func failoverSeries(rounds []figures, fault int, figure func(failoverResult) float64) (s series) {
+	for _, f := range rounds {
+		for _, r := range f.Failovers {
+			if r.Fault == fault {
+				s = append(s, figure(r))
+			}
+		}
+	}
+	slices.Sort(s)
+	return s
 }
 
 // failoverTable returns the table of failovers.
@@ -210,10 +231,11 @@ func checkFailover(found map[string][]figures) (err error) {
 			return
 		}
 		for i, fault := range leaderFaults() {
-			median := pausesOf(rounds, i).median()
+			pauses := pausesOf(rounds, i)
+			median := pauses.median()
 			if fault.limit > 0 && median > float64(fault.limit.Milliseconds()) {
 				err = errors.Join(err, fmt.Errorf("%s%s: the median of %d failovers is %.0f ms, want at most %v",
-					protocol, fault.name, len(rounds), median, fault.limit))
+					protocol, fault.name, len(pauses), median, fault.limit))
 			}
 		}
 	})

@@ -18,13 +18,32 @@ func TestCheckFailover_JudgesTheMedian(t *testing.T) {
 	} {
 		found := map[string][]figures{}
 		for _, ms := range c.milliseconds {
-			results := make([]failoverResult, len(leaderFaults()))
-			results[0].Pause = ms * time.Millisecond
+			results := []failoverResult{{Pause: ms * time.Millisecond}}
 			found[c.subject] = append(found[c.subject], figures{Failovers: results})
 		}
 		err := checkFailover(found)
 		if (err == nil) != c.ok {
 			t.Errorf("%s, %d ms: got %v, want ok = %t", c.subject, c.milliseconds, err, c.ok)
+		}
+	}
+}
+
+func TestCheckFailover_CountsEveryFailoverOfARound(t *testing.T) {
+	const silent = 2
+	for _, c := range []struct {
+		milliseconds []time.Duration
+		ok           bool
+	}{
+		{[]time.Duration{790, 600, 610}, true},
+		{[]time.Duration{600, 790, 780}, false},
+	} {
+		var round figures
+		for _, ms := range c.milliseconds {
+			round.Failovers = append(round.Failovers, failoverResult{Fault: silent, Pause: ms * time.Millisecond})
+		}
+		err := checkFailover(map[string][]figures{"three nodes" + inFailovers: {round}})
+		if (err == nil) != c.ok {
+			t.Errorf("%d ms: got %v, want ok = %t", c.milliseconds, err, c.ok)
 		}
 	}
 }
