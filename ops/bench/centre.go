@@ -16,6 +16,9 @@ import (
 // inCentre is the name prefix of the jobs of the data centre, for -only.
 const inCentre = "data centre: "
 
+// racksMin gives the usual size two racks: the last, which can have settings of its own, and another.
+const racksMin = 20
+
 // rowIdle is the last row of the table.
 const rowIdle = "subtracted for each second: an idle node without data"
 
@@ -54,6 +57,9 @@ func measureCentres(ctx context.Context, opts options, found map[string][]figure
 	}
 	if len(selected) == 0 {
 		return nil
+	}
+	if opts.racks < racksMin {
+		return fmt.Errorf("-racks is %d, but the jobs need at least %d", opts.racks, racksMin)
 	}
 	usual, err := startCentre(ctx, opts, opts.racks/10, (*centre).fill)
 	if err != nil {
@@ -122,8 +128,7 @@ func (j job) measure(ctx context.Context, usual, large *centre, opts options) (r
 }
 
 // alone returns the node's processor time for one run of the job without other clients, and the duration of
-// the run. The processor time includes the work that the node does until it is quiet again, but not the time
-// that an idle node needs.
+// the run. The time that an idle node needs is subtracted.
 func (j job) alone(ctx context.Context, c *centre) (used, elapsed time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jobMax)
 	defer cancel()
@@ -132,8 +137,19 @@ func (j job) alone(ctx context.Context, c *centre) (used, elapsed time.Duration,
 		return 0, 0, err
 	}
 	if j.step > 0 {
-		return j.stepByStep(ctx, c)
+		used, elapsed, err = j.byMedianStep(ctx, c)
+	} else {
+		used, elapsed, err = j.untilQuiet(ctx, c, before)
 	}
+	if err == nil && used <= 0 {
+		err = fmt.Errorf("the idle node has needed %v per second, which is more than with the job", c.idle)
+	}
+	return used, elapsed, err
+}
+
+// untilQuiet measures a job from the processor time before it, until the node is quiet again.
+func (j job) untilQuiet(ctx context.Context, c *centre, before time.Duration,
+) (used, elapsed time.Duration, err error) {
 	began := time.Now()
 	ctlBefore := c.ctlTime
 	count, err := j.repeat(ctx, c)
@@ -146,18 +162,15 @@ func (j job) alone(ctx context.Context, c *centre) (used, elapsed time.Duration,
 		return 0, 0, err
 	}
 	used = after - before - time.Duration(time.Since(began).Seconds()*float64(c.idle))
-	if used <= 0 {
-		return 0, 0, fmt.Errorf("the idle node has needed %v per second, which is more than with the job", c.idle)
-	}
 	if j.withCtl {
 		used += c.ctlTime - ctlBefore
 	}
 	return used / time.Duration(count), elapsed / time.Duration(count), nil
 }
 
-// stepByStep is alone for a job that is so long that it always meets an evaluation of the alarms. It counts
-// each step with the processor time of the median step.
-func (j job) stepByStep(ctx context.Context, c *centre) (used, elapsed time.Duration, err error) {
+// byMedianStep measures each step of a job, and multiplies the median by the number of steps. That leaves out
+// the evaluations of the alarms, which every run of a long job includes.
+func (j job) byMedianStep(ctx context.Context, c *centre) (used, elapsed time.Duration, err error) {
 	began := time.Now()
 	ran := make(chan error, 1)
 	go func() {
@@ -167,21 +180,21 @@ func (j job) stepByStep(ctx context.Context, c *centre) (used, elapsed time.Dura
 	tick := time.NewTicker(j.step)
 	defer tick.Stop()
 	idle := time.Duration(j.step.Seconds() * float64(c.idle))
-	var steps []time.Duration
+	var steps series
 	before, failed := processorTime(c.node.PID())
 	for {
 		select {
 		case <-tick.C:
 			after, err := processorTime(c.node.PID())
 			failed = errors.Join(failed, err)
-			steps = append(steps, after-before-idle)
+			steps = append(steps, float64(after-before-idle))
 			before = after
 		case err := <-ran:
 			if err := errors.Join(err, failed); err != nil {
 				return 0, 0, err
 			}
 			slices.Sort(steps)
-			return steps[len(steps)/2] * time.Duration(len(steps)), time.Since(began), nil
+			return time.Duration(steps.median() * float64(len(steps))), time.Since(began), nil
 		}
 	}
 }

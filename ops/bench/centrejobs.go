@@ -133,7 +133,8 @@ func (c *centre) find(ctx context.Context, m machine, command, arguments, key st
 	return expect(answer, m.address, m.hardware, m.name)
 }
 
-// awaitNames waits until the node has opened its DNS port, and has indexed the names of its leases.
+// awaitNames waits until the node has opened its DNS port, and has indexed the names of its leases. It asks
+// for a machine without a reservation, and avoids the last rack, which can have another domain.
 func (c *centre) awaitNames(ctx context.Context) error {
 	return lab.Poll(ctx, "a name", jobMax, func(ctx context.Context) error {
 		return c.resolve(ctx, inRack(c.racks-2, leasesPerRack-1).name+".example.org.")

@@ -28,9 +28,9 @@ const (
 	// hand clients over even on a fast machine.
 	idleRate, busyRate = 300, 2000
 	busyPause          = 180 * time.Millisecond
-	// An election after a timeout has random waits, which add up to a third of a second. The median of a few
-	// such failovers would exceed its limit by chance, so each round has several.
-	timeoutRepeats = 5
+	// An election has random waits, and waits for the disk. The median of a few failovers would exceed its limit
+	// by chance, so each round has several.
+	failoverRepeats = 5
 )
 
 // leaderFault is a way in which a leader fails.
@@ -50,9 +50,9 @@ func leaderFaults() []leaderFault {
 		return l.Partition(ctx, leader, lab.Peers|lab.Clients)
 	}
 	return []leaderFault{
-		{name: "its process dies", strike: kill, limit: endedMax},
+		{name: "its process dies", strike: kill, limit: endedMax, times: failoverRepeats},
 		{name: "its process dies, busy", strike: kill, busy: true, limit: endedMax},
-		{name: "its machine falls silent", strike: silence, limit: silentMax, times: timeoutRepeats},
+		{name: "its machine falls silent", strike: silence, limit: silentMax, times: failoverRepeats},
 		{name: "its machine falls silent, busy", strike: silence, busy: true, limit: silentMax},
 		{name: "its process freezes", strike: freeze},
 		{name: "its process freezes, busy", strike: freeze, busy: true},

@@ -24,8 +24,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"port67/ops/lab"
 )
 
@@ -294,8 +292,6 @@ func measure(ctx context.Context, s subject, opts options) (figures, error) {
 	if err != nil {
 		return figures{}, err
 	}
-	// The programs have just been built, and the nodes' syncs would wait while the kernel writes them out.
-	unix.Sync()
 	if strings.HasSuffix(s.name, inStorm) {
 		f, err := storms(ctx, s.name, b, opts)
 		return f, errors.Join(err, b.stop())

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"port67/ops/lab"
 )
 
@@ -99,6 +101,8 @@ func startNodes(o lab.Options, aim targetFunc) starterFunc {
 		if err != nil {
 			return nil, err
 		}
+		// The programs have just been built, and the nodes' syncs would wait while the kernel writes them out.
+		unix.Sync()
 		if _, err := fill(ctx, l, opts.leases); err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
