@@ -58,9 +58,6 @@ func measureCentres(ctx context.Context, opts options, found map[string][]figure
 	if len(selected) == 0 {
 		return nil
 	}
-	if opts.racks < racksMin {
-		return fmt.Errorf("-racks is %d, but the jobs need at least %d", opts.racks, racksMin)
-	}
 	usual, err := startCentre(ctx, opts, opts.racks/10, (*centre).fill)
 	if err != nil {
 		return err
@@ -128,7 +125,8 @@ func (j job) measure(ctx context.Context, usual, large *centre, opts options) (r
 }
 
 // alone returns the node's processor time for one run of the job without other clients, and the duration of
-// the run. The time that an idle node needs is subtracted.
+// the run. The processor time includes the work that the node does until it is quiet again, but not the time
+// that an idle node needs.
 func (j job) alone(ctx context.Context, c *centre) (used, elapsed time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jobMax)
 	defer cancel()
@@ -137,19 +135,8 @@ func (j job) alone(ctx context.Context, c *centre) (used, elapsed time.Duration,
 		return 0, 0, err
 	}
 	if j.step > 0 {
-		used, elapsed, err = j.byMedianStep(ctx, c)
-	} else {
-		used, elapsed, err = j.untilQuiet(ctx, c, before)
+		return j.byMedianStep(ctx, c)
 	}
-	if err == nil && used <= 0 {
-		err = fmt.Errorf("the idle node has needed %v per second, which is more than with the job", c.idle)
-	}
-	return used, elapsed, err
-}
-
-// untilQuiet measures a job from the processor time before it, until the node is quiet again.
-func (j job) untilQuiet(ctx context.Context, c *centre, before time.Duration,
-) (used, elapsed time.Duration, err error) {
 	began := time.Now()
 	ctlBefore := c.ctlTime
 	count, err := j.repeat(ctx, c)
@@ -161,7 +148,10 @@ func (j job) untilQuiet(ctx context.Context, c *centre, before time.Duration,
 	if err != nil {
 		return 0, 0, err
 	}
-	used = after - before - time.Duration(time.Since(began).Seconds()*float64(c.idle))
+	used, err = c.withoutIdle(after-before, time.Since(began))
+	if err != nil {
+		return 0, 0, err
+	}
 	if j.withCtl {
 		used += c.ctlTime - ctlBefore
 	}
@@ -179,7 +169,6 @@ func (j job) byMedianStep(ctx context.Context, c *centre) (used, elapsed time.Du
 	}()
 	tick := time.NewTicker(j.step)
 	defer tick.Stop()
-	idle := time.Duration(j.step.Seconds() * float64(c.idle))
 	var steps series
 	before, failed := processorTime(c.node.PID())
 	for {
@@ -187,16 +176,26 @@ func (j job) byMedianStep(ctx context.Context, c *centre) (used, elapsed time.Du
 		case <-tick.C:
 			after, err := processorTime(c.node.PID())
 			failed = errors.Join(failed, err)
-			steps = append(steps, float64(after-before-idle))
+			steps = append(steps, float64(after-before))
 			before = after
 		case err := <-ran:
 			if err := errors.Join(err, failed); err != nil {
 				return 0, 0, err
 			}
 			slices.Sort(steps)
-			return time.Duration(steps.median() * float64(len(steps))), time.Since(began), nil
+			perStep, err := c.withoutIdle(time.Duration(steps.median()), j.step)
+			return perStep * time.Duration(len(steps)), time.Since(began), err
 		}
 	}
+}
+
+// withoutIdle subtracts from a processor time what an idle node needs in the same period.
+func (c *centre) withoutIdle(used, period time.Duration) (time.Duration, error) {
+	used -= time.Duration(period.Seconds() * float64(c.idle))
+	if used <= 0 {
+		return 0, fmt.Errorf("the idle node has needed %v per second, which is more than with the job", c.idle)
+	}
+	return used, nil
 }
 
 // longestWait returns the longest wait of the new clients that arrive during the job.

@@ -191,6 +191,9 @@ func subjects() []subject {
 }
 
 func run(ctx context.Context, opts options) (err error) {
+	if opts.racks < racksMin {
+		return fmt.Errorf("-racks is %d, but the jobs need at least %d", opts.racks, racksMin)
+	}
 	restore, err := widenSockets(opts)
 	if err != nil {
 		return err
