@@ -341,6 +341,8 @@ func TestDNSUpdates(t *testing.T) {
 	began := time.Now()
 	c.every(t, some(1, most), func(n int) error { return c.bind(ctx, n, fmt.Sprint("client-", n)) })
 	t.Logf("%d clients have their addresses after %v", most, time.Since(began))
+	// A node that stands by may still repeat a REQUEST with the old name (design/dns.md#renamed-clients).
+	awaitHandled(ctx, t, l, 2*len(c.names))
 	leader, err := l.Leader(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -371,6 +373,23 @@ func TestDNSUpdates(t *testing.T) {
 	s.await(ctx, "10.67.0.53", "example.org", forward)
 	s.await(ctx, "10.67.0.54", "67.10.in-addr.arpa", reverse)
 	t.Logf("the zones are right after %v", time.Since(began))
+}
+
+// awaitHandled waits until each node has counted an outcome for that number of messages.
+func awaitHandled(ctx context.Context, t *testing.T, l *Lab, messages int) {
+	t.Helper()
+	for _, node := range l.Nodes() {
+		err := Poll(ctx, "an outcome for each message", time.Minute, func(ctx context.Context) error {
+			text, err := node.Metrics(ctx)
+			if got := sum(text, "port67_packets_total{"); err == nil && got < float64(messages) {
+				err = fmt.Errorf("%s has handled %.0f of %d messages", node.Addr, got, messages)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // keepOldNames expects the old name for each renamed client whose lease still has that name. A node that cannot
