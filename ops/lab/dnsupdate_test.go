@@ -381,8 +381,9 @@ func awaitHandled(ctx context.Context, t *testing.T, l *Lab, messages int) {
 	for _, node := range l.Nodes() {
 		err := Poll(ctx, "an outcome for each message", time.Minute, func(ctx context.Context) error {
 			text, err := node.Metrics(ctx)
-			if got := sum(text, "port67_packets_total{"); err == nil && got < float64(messages) {
-				err = fmt.Errorf("%s has handled %.0f of %d messages", node.Addr, got, messages)
+			got := sum(text, "port67_packets_total{") + sum(text, "port67_socket_overflows_total")
+			if err == nil && got < float64(messages) {
+				err = fmt.Errorf("%s accounts for %.0f of %d messages", node.Addr, got, messages)
 			}
 			return err
 		})
