@@ -174,10 +174,19 @@ func TestPropose_NoQuorumNoCommit_P10(t *testing.T) {
 		_ = m.kill()
 	}
 	eventually(t, "stepping down", func() bool { return !leader.leader.current().ready })
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	if r, err := leader.Propose(ctx, bind(1)); !errors.Is(err, storage.ErrNoLeader) {
-		t.Errorf("Propose = %+v, %v, want ErrNoLeader", r, err)
+	before := leader.raft.LastIndex()
+	// A deadline that passes just while the proposer looks for a leader gives ErrUnknown.
+	err := storage.ErrUnknown
+	for attempt := 0; attempt < 3 && errors.Is(err, storage.ErrUnknown); attempt++ {
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		_, err = leader.Propose(ctx, bind(1))
+		cancel()
+	}
+	if !errors.Is(err, storage.ErrNoLeader) {
+		t.Errorf("Propose: got %v, want ErrNoLeader", err)
+	}
+	if after := leader.raft.LastIndex(); after != before {
+		t.Errorf("the log has grown from index %d to %d without a quorum", before, after)
 	}
 	if s := leader.Status(); s.LossesBearable != -1 {
 		eventually(t, "quorum gone in Status", func() bool { return leader.Status().LossesBearable == -1 })
