@@ -6,7 +6,7 @@
 package feature
 
 // Latest is the highest level that this release supports.
-const Latest = 10
+const Latest = 11
 
 // First is the level of everything in release 0.1.0.
 const First = 1
