@@ -11,7 +11,10 @@ import (
 
 // ownCondition returns the findings of this node about itself, which it reports to the other nodes.
 func (l *localNode) ownCondition() condition.Member {
-	c := l.clientCondition()
+	var c condition.Member
+	if l.clientCondition != nil {
+		c = l.clientCondition()
+	}
 	if !l.Serving() {
 		c = c.With(condition.Halted, l.trouble())
 	}

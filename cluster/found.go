@@ -50,11 +50,6 @@ type FoundResult struct {
 	CACert    []byte
 }
 
-// Founded is another name of FoundResult.
-//
-// Deprecated: Use FoundResult.
-type Founded = FoundResult
-
 // Found creates a new cluster of one node in the data folder dir: its ID, its certificate authority,
 // certificates for this node and the first administrator, and the first entries of the log. first may be
 // nil. If anything fails, dir is left as it was.

@@ -103,7 +103,7 @@ func newNode(o Options) *Node {
 		localNode: &localNode{
 			process: uuid.NewString(), info: o.Node, timing: timing, machineClock: o.Clock, observer: o.observer(),
 			answeredTotal: o.Answered, lifecycle: newLifecycle(),
-			clientCondition: clientConditionOf(o.Condition, o.Unfit),
+			clientCondition: o.Condition,
 		},
 		raft:    &raftNode{leaderCh: make(chan bool, 16)},
 		replica: newReplica(),

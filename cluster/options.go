@@ -73,11 +73,6 @@ type AnswerNotice struct {
 	Earlier bool
 }
 
-// Handled is another name of AnswerNotice.
-//
-// Deprecated: Use AnswerNotice.
-type Handled = AnswerNotice
-
 // Load is a node's report about its queue of client messages. It is sent with each batch of Handled.
 type Load struct {
 	Delay    time.Duration // mean time that messages wait
@@ -120,10 +115,7 @@ type Options struct {
 	OnLoad func(from storage.NodeID, l Load)
 	// Busy reports whether the cluster is short of processor time; nil: never. It must not block.
 	Busy func() bool
-	// Unfit returns the reason why the other nodes should get this node's buckets, or "". The node keeps
-	// answering clients. Unfit may be nil, and must not block.
-	Unfit func() string
-	// Condition takes the place of Unfit. It returns the findings about this node's way to its clients.
+	// Condition returns the findings about this node's way to its clients; nil: none. It must not block.
 	Condition func() condition.Member
 	// ServedElsewhere reports whether clients have evidently got new leases from another member since this node
 	// lost its quorum; nil: never.

@@ -139,7 +139,7 @@ func (l *leadership) handOver(why leading.Reason, to []storage.NodeID) (storage.
 	isFit := func(id storage.NodeID) bool { return membership.TransferRefusal(all, id) == "" }
 	fit := slices.IndexFunc(to, isFit)
 	if fit < 0 {
-		wanted := slices.DeleteFunc(all, func(s policy.Successor) bool { return !slices.Contains(to, s.ID) })
+		wanted := slices.DeleteFunc(all, func(s membership.Successor) bool { return !slices.Contains(to, s.ID) })
 		return "", errors.New(membership.TransferRefusal(wanted, ""))
 	}
 	return to[fit], l.transferTo(to[fit])
@@ -173,7 +173,7 @@ func (l *leadership) silence(id storage.NodeID) string {
 
 // transferTargets returns the status of the other voters. It first waits, for at most an election timeout,
 // until each of them has acknowledged this node's log again.
-func (l *leadership) transferTargets() (all []policy.Successor) {
+func (l *leadership) transferTargets() (all []membership.Successor) {
 	asked, voters := time.Now(), l.members.Voters()
 	delete(voters, l.id)
 	l.raft.transport.Refresh()
@@ -183,12 +183,12 @@ func (l *leadership) transferTargets() (all []policy.Successor) {
 	last := l.raft.LastIndex()
 	for id := range voters {
 		c, ack := l.conditionOf(id), l.raft.transport.LastAck(raft.ServerID(id))
-		all = append(all, policy.Successor{
+		all = append(all, membership.Successor{
 			ID: id, Name: l.members.Name(id), Answers: ack.Began.After(asked), Silence: l.silence(id),
 			Behind: last - min(last, ack.Index), Trouble: c.Trouble(), Findings: c.Findings(),
 		})
 	}
-	slices.SortFunc(all, func(a, b policy.Successor) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b membership.Successor) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
 

@@ -85,7 +85,7 @@ func TestChangeReservations_P5(t *testing.T) {
 func TestChangeReservations_AllOrNone(t *testing.T) {
 	w := newWorld(t, office(printer("10.67.0.100")))
 	w.must(change(recordOf(2, "10.67.0.50")))
-	place := reservation.Record{Subnet: netip.MustParsePrefix(link), Place: reservation.Place{Circuit: "p1"}, Address: addr("10.67.0.51")}
+	place := reservation.Record{Subnet: netip.MustParsePrefix(link), Place: reservation.RelayIdentity{Circuit: "p1"}, Address: addr("10.67.0.51")}
 	for _, test := range []struct {
 		why string
 		c   ChangeReservations

@@ -14,11 +14,6 @@ type Batch struct {
 	Commands []Command // Offer, Bind, Release and Decline only
 }
 
-// Joint is another name of Batch.
-//
-// Deprecated: Use Batch.
-type Joint = Batch
-
 // JointMost is the maximum number of commands in a Batch: two for each of up to 16 IAs in a message.
 const JointMost = 32
 

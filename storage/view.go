@@ -387,11 +387,6 @@ type Step struct {
 // AllocationRule is one of the allocation rules of RFC 2131 §4.3.1, which are preceded by reservations.
 type AllocationRule uint8
 
-// Rung is another name of AllocationRule.
-//
-// Deprecated: Use AllocationRule.
-type Rung = AllocationRule
-
 // The rules, in the order in which they are tried.
 const (
 	RungReserved AllocationRule = iota + 1 // reserved for the client

@@ -137,11 +137,6 @@ type MemberHealth struct {
 	Findings condition.Findings
 }
 
-// Seen is another name of MemberHealth.
-//
-// Deprecated: Use MemberHealth.
-type Seen = MemberHealth
-
 // Answer records the answer to a report of this node. The node from has answered, and has applied the log up
 // to applied. If from is the leader, others is its view of the other members.
 func (t *Table) Answer(from storage.NodeID, applied uint64, others []MemberHealth, now time.Time) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"port67/cluster/policy"
+	"port67/internal/condition"
 	"port67/storage"
 )
 
@@ -111,10 +112,11 @@ func TestTable_Problem(t *testing.T) {
 	table := NewTable(timeout)
 	wants := func(step, want string) {
 		t.Helper()
-		if got := table.Problem("n2"); (got == "") != (want == "") || !strings.Contains(got, want) {
+		c := table.Condition("n2")
+		if got := c.Trouble(); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%s: %q, want %q", step, got, want)
 		}
-		if _, lagging := table.Diagnose("n2"); lagging != strings.HasSuffix(want, "behind") {
+		if lagging := c.Has(condition.Lagging) && c.Answers(); lagging != strings.HasSuffix(want, "behind") {
 			t.Errorf("%s: lagging is %t for %q", step, lagging, want)
 		}
 	}

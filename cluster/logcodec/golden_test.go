@@ -203,7 +203,7 @@ func story() []storage.Entry {
 				Name: "printer 2", Note: "A3", Labels: []reservation.Label{{Key: "rack", Value: "b12"}},
 			}},
 			{Choose: true, Record: reservation.Record{
-				Subnet: netip.MustParsePrefix("10.67.0.0/16"), Place: reservation.Place{Circuit: "port 7", Remote: "switch", Relay: "dc"},
+				Subnet: netip.MustParsePrefix("10.67.0.0/16"), Place: reservation.RelayIdentity{Circuit: "port 7", Remote: "switch", Relay: "dc"},
 			}},
 		}}),
 		one(t+432, storage.ChangeReservations{Changes: []storage.ReservationChange{

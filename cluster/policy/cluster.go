@@ -106,24 +106,6 @@ func (c *Cluster) MostDisksLow() bool {
 	return low && room < voters/2+1
 }
 
-// LeaderWithRoom returns the node that should replace a leader whose disk is nearly full: the voter with free
-// space that has applied most. It returns none if the leader has enough space, or if no other voter has.
-//
-// Deprecated: Nodes no longer use it, because they also compare their measurements.
-func (c *Cluster) LeaderWithRoom() (next storage.NodeID) {
-	var applied uint64
-	for i := range c.Members {
-		m := &c.Members[i]
-		if m.Self && !m.DiskLow {
-			return ""
-		}
-		if m.Voter && !m.Self && !m.DiskLow && m.Heard && c.Available(m) && (next == "" || m.Applied > applied) {
-			next, applied = m.ID, m.Applied
-		}
-	}
-	return next
-}
-
 // LeavingRaft returns the removed members that are still in Raft's configuration. The leader removes them
 // from the configuration, but leaves its own removal to its successor.
 func (c *Cluster) LeavingRaft() (ids []storage.NodeID) {

@@ -80,23 +80,19 @@ func TestCluster_Disks_G4(t *testing.T) {
 		name    string
 		cluster *Cluster
 		most    bool
-		next    storage.NodeID
 	}{
-		{"all have room", leads(), false, ""},
-		{"a follower has none", leads(low(1)), false, ""},
-		{"two followers have none", leads(low(1, 2)), true, ""},
-		{"one has none, one is dead", leads(low(1), silent), true, ""},
-		{"the leader has none", leads(low(0), func(c *Cluster) { c.Members[2].Applied++ }), false, "n3"},
-		{"the leader has none, one is dead", leads(low(0), silent), true, "n2"},
-		{"the leader has none, and has not heard one yet", leads(low(0, 1), unheard, newLeader), true, ""},
-		{"nobody has room", leads(low(0, 1, 2)), true, ""},
+		{"all have room", leads(), false},
+		{"a follower has none", leads(low(1)), false},
+		{"two followers have none", leads(low(1, 2)), true},
+		{"one has none, one is dead", leads(low(1), silent), true},
+		{"the leader has none", leads(low(0)), false},
+		{"the leader has none, one is dead", leads(low(0), silent), true},
+		{"the leader has none, and has not heard one yet", leads(low(0, 1), unheard, newLeader), true},
+		{"nobody has room", leads(low(0, 1, 2)), true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got := c.cluster.MostDisksLow(); got != c.most {
 				t.Errorf("new bindings stop: %t, want %t", got, c.most)
-			}
-			if got := c.cluster.LeaderWithRoom(); got != c.next {
-				t.Errorf("next leader %q, want %q", got, c.next)
 			}
 		})
 	}

@@ -1,40 +1,5 @@
 package policy
 
-import (
-	"slices"
-
-	"port67/storage"
-	"port67/storage/membership"
-)
-
-// Successor is a leader's view of another voter to which it may transfer leadership.
-type Successor = membership.Successor
-
-// NextLeader returns the node to which leadership should be transferred, or none if all are unfit. It
-// prefers nodes with free disk space, then nodes that are not drained, as a witness is, then the one that has
-// applied most.
-//
-// Deprecated: Nodes no longer use it, because they also compare their measurements.
-func NextLeader(all []Successor) (next storage.NodeID) {
-	var best []uint64
-	for _, s := range all {
-		if s.Unfit() != "" {
-			continue
-		}
-		rank := []uint64{1, 1, s.Applied}
-		if s.DiskLow {
-			rank[0] = 0
-		}
-		if s.Drained {
-			rank[1] = 0
-		}
-		if best == nil || slices.Compare(rank, best) > 0 {
-			next, best = s.ID, rank
-		}
-	}
-	return next
-}
-
 // Leadership is a node's observation of its own leadership at one moment.
 type Leadership struct {
 	At int64 // milliseconds, by a monotonic clock

@@ -4,46 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"port67/storage"
+	"port67/storage/membership"
 )
 
-func TestHeir_G15(t *testing.T) {
-	well := func(id storage.NodeID, applied uint64) Successor {
-		return Successor{ID: id, Answers: true, Applied: applied}
-	}
-	with := func(s Successor, change func(*Successor)) Successor {
-		change(&s)
-		return s
-	}
-	full := func(s *Successor) { s.DiskLow = true }
-	for _, c := range []struct {
-		name string
-		all  []Successor
-		want storage.NodeID
-	}{
-		{"nobody", nil, ""},
-		{"the one that has applied most", []Successor{well("a", 5), well("b", 7), well("c", 6)}, "b"},
-		{"not a silent one", []Successor{well("a", 5), with(well("b", 7), func(s *Successor) { s.Answers = false })}, "a"},
-		{"not one in trouble", []Successor{with(well("b", 7), func(s *Successor) { s.Trouble = "differs" })}, ""},
-		{"not one that is far behind", []Successor{with(well("b", 7), func(s *Successor) { s.Behind = 129 })}, ""},
-		{"one that is a little behind", []Successor{with(well("b", 7), func(s *Successor) { s.Behind = 128 })}, "b"},
-		{"rather one with room", []Successor{with(well("a", 9), full), well("b", 7)}, "b"},
-		{"a full disk rather than nobody", []Successor{with(well("a", 9), full)}, "a"},
-		{
-			"a drained one rather than one with a full disk",
-			[]Successor{with(well("a", 9), full), with(well("b", 7), func(s *Successor) { s.Drained = true })}, "b",
-		},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			if got := NextLeader(c.all); got != c.want {
-				t.Errorf("%q is to lead, want %q", got, c.want)
-			}
-		})
-	}
-}
-
 func TestSuccessor_WhyNot_G15(t *testing.T) {
-	for want, s := range map[string]Successor{
+	for want, s := range map[string]membership.Successor{
 		"":                       {Answers: true, Behind: 3},
 		"is not responding":      {Trouble: "differs", Behind: 1000},
 		"does not serve: differ": {Answers: true, Trouble: "differs"},

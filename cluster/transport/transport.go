@@ -47,8 +47,6 @@ type Guards struct {
 	SlowDisk time.Duration
 	// IdleHeartbeat is the interval between two heartbeats while the log does not grow; 0: as in the library.
 	IdleHeartbeat time.Duration
-	// Deprecated: Busy has no effect.
-	Busy func() bool
 	// Slack returns for how long a node is expected to leave a heartbeat unanswered (G23); nil: not at all.
 	Slack func(storage.NodeID) time.Duration
 	// Stored returns up to which index this node's own disk has the log (G22).

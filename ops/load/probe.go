@@ -31,21 +31,11 @@ type ProbeMessage struct {
 	Options []ProbeOption
 }
 
-// Said is another name of ProbeMessage.
-//
-// Deprecated: Use ProbeMessage.
-type Said = ProbeMessage
-
 // ProbeOption is an option of an answer.
 type ProbeOption struct {
 	Code uint8
 	Data []byte
 }
-
-// SaidOption is another name of ProbeOption.
-//
-// Deprecated: Use ProbeOption.
-type SaidOption = ProbeOption
 
 // The errors of an incomplete exchange.
 var (

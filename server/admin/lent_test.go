@@ -133,9 +133,9 @@ func crowded(tb testing.TB, leases, records int) *admintest.Cluster {
 	return c
 }
 
-// sheet returns a table of devices. The known devices already have records and are renamed, and the others
+// lentTable returns a table of devices. The known devices already have records and are renamed, and the others
 // are new.
-func sheet(known, unknown int) []byte {
+func lentTable(known, unknown int) []byte {
 	var b bytes.Buffer
 	b.WriteString("mac,subnet,name\n")
 	for i := range known + unknown {
@@ -217,7 +217,7 @@ func lentCalls(conn *grpc.ClientConn, rows int, opts ...grpc.CallOption) []lentC
 			},
 		})
 	}
-	table := sheet(rows, rows)
+	table := lentTable(rows, rows)
 	return []lentCall{
 		{"import-sheet", func(ctx context.Context) error {
 			_, err := reservations.ImportReservations(ctx, &adminv1.ImportReservationsRequest{

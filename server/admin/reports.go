@@ -71,11 +71,6 @@ func (s *Server) CountSharedAddresses() map[string]int {
 	return count
 }
 
-// Teller is another name of EventSource.
-//
-// Deprecated: Use EventSource.
-type Teller = EventSource
-
 // Teller returns the EventSource of s.
 func (s *Server) Teller() *EventSource { return &EventSource{Events: s.newEvents(nil)} }
 

@@ -28,8 +28,3 @@ type PacketSummary struct {
 	Selection netip.Addr
 	XID       uint32 // the transaction ID
 }
-
-// Glance is another name of PacketSummary.
-//
-// Deprecated: Use PacketSummary.
-type Glance = PacketSummary

@@ -12,11 +12,6 @@ import (
 // client is offered an address or gets no answer.
 type NoAddressReply uint8
 
-// Instead is another name of NoAddressReply.
-//
-// Deprecated: Use NoAddressReply.
-type Instead = NoAddressReply
-
 // The kinds of OFFER without an address. Such an OFFER binds and holds nothing.
 const (
 	// IPv6Only tells a client that supports it to operate without IPv4 (RFC 8925 §3.3).

@@ -32,11 +32,6 @@ type ReplyResult struct {
 	NoPrefix outcome.Outcome
 }
 
-// Made is another name of ReplyResult.
-//
-// Deprecated: Use ReplyResult.
-type Made = ReplyResult
-
 // MakeReply builds the message for the client from a decision and the cluster's result. r is the committed
 // Result of the Command, or nil if the cluster was not asked. The Message has type 0 if nothing is to be
 // sent.

@@ -15,10 +15,6 @@ import (
 )
 
 const (
-	// TakeoverStep is the wait for each node that should answer before this one.
-	//
-	// Deprecated: The wait is not a part of the API.
-	TakeoverStep = turn.Step
 	// retryWindow is the time for which a client's message is remembered. If it got no answer, the same kind
 	// of message within this time is a retransmission.
 	retryWindow = time.Minute

@@ -13,8 +13,6 @@ type Standby interface {
 	StandBy(server.Datagram) bool
 	// Sweep returns the datagrams that have to be served now, and whether it holds more.
 	Sweep() (due []server.Datagram, more bool)
-	// Deprecated: The listener does not call Busy.
-	Busy() bool
 }
 
 const (

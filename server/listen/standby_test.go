@@ -17,8 +17,6 @@ type fixedStandby struct {
 	held   []server.Datagram
 }
 
-func (s *fixedStandby) Busy() bool { return false }
-
 func (s *fixedStandby) StandBy(in server.Datagram) bool {
 	s.held = append(s.held, in)
 	return true

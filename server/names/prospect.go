@@ -27,11 +27,6 @@ type PendingName struct {
 	boots    bool // the client claims its name again, even if it keeps its lease
 }
 
-// Prospect is another name of PendingName.
-//
-// Deprecated: Use PendingName.
-type Prospect = PendingName
-
 // nameAddress is a name paired with an address.
 type nameAddress struct {
 	name string

@@ -63,11 +63,6 @@ type EventSource interface {
 	Alarms() map[string]string
 }
 
-// Teller is another name of EventSource.
-//
-// Deprecated: Use EventSource.
-type Teller = EventSource
-
 // Observer receives the metrics of a Notifier.
 type Observer interface {
 	// EventsTold counts delivered events (result told), failed attempts (failed), or events that the receiver

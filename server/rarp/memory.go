@@ -49,11 +49,6 @@ type RequestVerdict struct {
 	Known  bool
 }
 
-// Heard is another name of RequestVerdict.
-//
-// Deprecated: Use RequestVerdict.
-type Heard = RequestVerdict
-
 // NewMemory returns a Memory for up to limit devices.
 func NewMemory(limit int) *Memory { return &Memory{recent.NewMap[uint64, *device](limit)} }
 

@@ -23,11 +23,6 @@ type RestoreOptions struct {
 	Watch  Watch
 }
 
-// Wish is another name of RestoreOptions.
-//
-// Deprecated: Use RestoreOptions.
-type Wish = RestoreOptions
-
 // reached reports whether a state as of the time at has reached Until.
 func (w *RestoreOptions) reached(at time.Time) bool { return !w.Until.IsZero() && !at.Before(w.Until) }
 

@@ -48,11 +48,6 @@ type UnentitledLease struct {
 	Reason string // its subnet is gone; printed after "ADDRESS: "
 }
 
-// Stranded is another name of UnentitledLease.
-//
-// Deprecated: Use UnentitledLease.
-type Stranded = UnentitledLease
-
 // Diff describes the effect of replacing old with updated. Both must be valid; old may be nil. leases are the
 // leases to check; the caller omits leases whose booking has ended. A lease is reported only if its client
 // could keep it under old.

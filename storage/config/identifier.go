@@ -48,11 +48,6 @@ type ClientIdentity struct {
 	exact         bool // no other form of the client identifier matches
 }
 
-// Shown is another name of ClientIdentity.
-//
-// Deprecated: Use ClientIdentity.
-type Shown = ClientIdentity
-
 // Shown collects the identifiers of a client for matching reservations: its Key, the Key of its hardware
 // address (empty if it has none), option 82 from its relay agent, and the names of its classes. It retains
 // classes. A DHCPv6 client without a known hardware address is matched by the hardware address in its DUID.

@@ -36,7 +36,7 @@ func TestRecord_StoredForm(t *testing.T) {
 			"02" + "0161" + "0131" + "0162" + "00": {
 			Number: 7, Revision: 9, Subnet: prefix("10.67.0.0/16"), Address: addr("10.67.0.12"),
 			Hardware: [][]byte{{2, 0x67, 0, 0, 0, 1}, {2, 0x67, 0, 0, 0, 2}}, ClientID: [][]byte{{0, 'p'}},
-			DUID: [][]byte{{0, 3, 0, 1}}, Place: reservation.Place{Circuit: "c", Remote: "r", Relay: "y"},
+			DUID: [][]byte{{0, 3, 0, 1}}, Place: reservation.RelayIdentity{Circuit: "c", Remote: "r", Relay: "y"},
 			OneDevice: true, Hostname: "h", Name: "n", Note: "t",
 			Labels:  []reservation.Label{{Key: "a", Value: "1"}, {Key: "b"}},
 			Created: reservation.Stamp{At: 67, By: "ada"}, Changed: reservation.Stamp{At: 68, By: "bob"},

@@ -34,17 +34,6 @@ func TestHeading(t *testing.T) {
 	}
 }
 
-// Texts that earlier releases accepted in other character sets are read as Latin-1, byte by byte.
-func TestLegible(t *testing.T) {
-	for text, want := range map[string]string{
-		"# B\xfcro, B\u00fcro, \ufffd": "# Büro, Büro, \ufffd", "\ufeff# a": "# a", "plain": "plain",
-	} {
-		if got := Legible(text); got != want {
-			t.Errorf("%q: got %q", text, got)
-		}
-	}
-}
-
 func TestNearest(t *testing.T) {
 	const head = "subnets:\n  - prefix: 10.67.0.0/16\n    reservations:\n"
 	const a, b, c = "      - {hardware: a}\n", "      - {hardware: b}\n", "      - {hardware: c}\n"

@@ -54,11 +54,6 @@ func DecodeYAML(file []byte) (s string, tolerated *text.Error, err error) {
 	return text.Legible(s), tolerated, nil
 }
 
-// Legible converts a stored text to UTF-8.
-//
-// Deprecated: Use text.Legible.
-func Legible(stored string) string { return text.Legible(stored) }
-
 // invalidOnlyInComments reports whether all bytes of a YAML text that are not UTF-8 are in comments. It
 // returns false if the YAML library panics.
 func invalidOnlyInComments(s string) (only bool) {

@@ -23,11 +23,6 @@ type Rejection struct {
 	Text string
 }
 
-// Unfit is another name of Rejection.
-//
-// Deprecated: Use Rejection.
-type Unfit = Rejection
-
 // Tokenize returns the tokens of a YAML text for the parser, or the reason why they must not be parsed. It
 // treats pasted no-break spaces as spaces.
 func Tokenize(text string) (token.Tokens, *Rejection) {

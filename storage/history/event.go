@@ -19,11 +19,6 @@ import (
 // EventKind is the kind of an event.
 type EventKind uint8
 
-// What is another name of EventKind.
-//
-// Deprecated: Use EventKind.
-type What = EventKind
-
 // The kinds of events, starting with those of leases. The numbers are stored in journals and are never
 // reused.
 const (

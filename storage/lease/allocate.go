@@ -33,11 +33,6 @@ type FreeQuery struct {
 	Now Instant
 }
 
-// Wanted is another name of FreeQuery.
-//
-// Deprecated: Use FreeQuery.
-type Wanted = FreeQuery
-
 // sampleSize is the number of reusable addresses that are compared to find the least recently used.
 const sampleSize = 8
 

@@ -106,8 +106,7 @@ type Member struct {
 	Findings condition.Findings
 }
 
-// Condition returns what the member can do. Programs that were written for earlier releases set only the
-// other fields, so these count too.
+// Condition returns what the member can do. Alive and Lagging count as findings.
 func (m *Member) Condition() condition.Member {
 	findings := m.Findings
 	if !m.Alive {

@@ -59,11 +59,6 @@ type Cursor struct {
 	Number uint64
 }
 
-// Spot is another name of Cursor.
-//
-// Deprecated: Use Cursor.
-type Spot = Cursor
-
 func (s Cursor) before(o Cursor) bool {
 	if c := s.Addr.Compare(o.Addr); c != 0 {
 		return c < 0

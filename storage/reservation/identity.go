@@ -22,11 +22,6 @@ func (r *Record) KnownBy() Field {
 // absent or not used for matching.
 type RelayIdentity struct{ Circuit, Remote, Relay string }
 
-// Place is another name of RelayIdentity.
-//
-// Deprecated: Use RelayIdentity.
-type Place = RelayIdentity
-
 // Identities returns the identities of r's clients. Each identity alone is enough to find r.
 func (r *Record) Identities() (out []string) {
 	if r.Place != (RelayIdentity{}) {

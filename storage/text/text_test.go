@@ -71,3 +71,14 @@ func TestLines(t *testing.T) {
 		}
 	}
 }
+
+// Texts that earlier releases accepted in other character sets are read as Latin-1, byte by byte.
+func TestLegible(t *testing.T) {
+	for stored, want := range map[string]string{
+		"# B\xfcro, B\u00fcro, \ufffd": "# Büro, Büro, \ufffd", "\ufeff# a": "# a", "plain": "plain",
+	} {
+		if got := Legible(stored); got != want {
+			t.Errorf("%q: got %q", stored, got)
+		}
+	}
+}

@@ -37,7 +37,6 @@ type standby struct{ n *Node }
 
 func (s standby) StandBy(in server.Datagram) bool  { return s.n.server.StandBy(in) }
 func (s standby) Sweep() ([]server.Datagram, bool) { return s.n.server.Sweep() }
-func (s standby) Busy() bool                       { return s.n.server.Busy() }
 
 // foreignServers converts the list of other DHCP servers to its admin API form.
 func foreignServers(list []server.ForeignServer) []admin.ForeignServer {

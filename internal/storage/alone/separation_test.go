@@ -3,6 +3,7 @@ package alone_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -156,11 +157,18 @@ func TestWait_NotForACardThatWasAlwaysOutranked(t *testing.T) {
 	s.gets(2, true, "a card was added")
 }
 
+// separatedBy returns the addresses whose grantees a new reservation would make separate clients.
+func (s *site) separatedBy(r reservation.Record) []netip.Addr {
+	v := s.view()
+	next, concerned := v.Planned([]storage.ReservationChange{{Record: r}})
+	return slices.DeleteFunc(concerned, func(a netip.Addr) bool { return !v.EffectOf(next, a).Separates })
+}
+
 func TestSeparated_ByTheCardOfAnEarlierGrantee(t *testing.T) {
 	s, second := newSite(t, on), sending("\x00b")
 	second.CHAddr = string(card(2))
 	s.must(s.Must(s.global("client-id: ['text:a', 'text:b']"), boots(sending("\x00a")), boots(second)))
-	if got := s.view().Separated([]reservation.Record{byFirstCard().Changes[0].Record}); !slices.Contains(got, address) {
+	if got := s.separatedBy(byFirstCard().Changes[0].Record); !slices.Contains(got, address) {
 		t.Errorf("got %v, want %v", got, address)
 	}
 }
@@ -170,7 +178,7 @@ func TestSeparated_NotIfTheOnlyHolderKeepsItsReservation(t *testing.T) {
 	s.must(s.Must(s.reserve(1), boots(usual())))
 	r, _ := s.view().Reservations().At(address)
 	r.Hardware, r.ClientID = nil, [][]byte{usual().Key.Identifier()}
-	if got := s.view().Separated([]reservation.Record{r}); len(got) > 0 {
+	if got := s.separatedBy(r); len(got) > 0 {
 		t.Errorf("got %v, want nothing", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
 	"golang.org/x/tools/go/packages"
 )
@@ -29,24 +30,22 @@ func newLoader() *loader {
 func (l *loader) load(dir string) (*surface, error) {
 	const mode = packages.NeedName | packages.NeedFiles | packages.NeedImports | packages.NeedDeps
 	env := append(os.Environ(), "CGO_ENABLED=0")
-	all, err := packages.Load(&packages.Config{Dir: dir, Mode: mode, Env: env}, "./...")
+	all, err := packages.Load(&packages.Config{Dir: dir, Mode: mode, Env: env}, "./client", "./proto/...")
 	if err != nil {
 		return nil, err
 	}
 	s := &surface{map[string]*types.Package{}, definitions{}}
 	for _, p := range all {
-		if p.Name == "main" || isInternal(p.PkgPath) {
-			continue
-		}
-		if s.packages[p.PkgPath], err = l.check(p); err != nil {
+		declared, err := l.check(p)
+		if err != nil {
 			return nil, err
 		}
-		if err := s.protocol.addPackage(s.packages[p.PkgPath]); err != nil {
+		if err := s.protocol.addPackage(declared); err != nil {
 			return nil, err
 		}
-	}
-	for _, p := range s.packages {
-		adoptMovedTypes(p)
+		if p.PkgPath == "port67/client" || strings.HasPrefix(p.PkgPath, "port67/proto/admin/") {
+			s.packages[p.PkgPath] = declared
+		}
 	}
 	return s, nil
 }

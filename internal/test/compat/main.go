@@ -1,7 +1,5 @@
-// Compat compares the exported Go names and the protocol definitions with those of the last release, and
-// fails if a program that was written for that release could break. It also fails for a new exported name
-// outside client, proto and the internal folders, because that name would be a new promise. make compat runs
-// it.
+// Compat compares the Go packages client and proto/admin, and all protocol definitions, with those of the
+// last release. It fails if a program that was written for that release could break. make compat runs it.
 //
 // This package is test machinery.
 package main
@@ -13,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -63,17 +60,14 @@ func run(commit string) (err error) {
 	if err != nil {
 		return err
 	}
-	breaks, added := compare(old, now), additions(old, now, newNames())
-	for _, line := range slices.Concat(breaks, added) {
+	breaks := compare(old, now)
+	for _, line := range breaks {
 		fmt.Println(line)
 	}
-	fmt.Printf("%d packages and %d protocol elements of commit %.8s: %d incompatible changes, %d problems with "+
-		"new names\n", len(old.packages), len(old.protocol), commit, len(breaks), len(added))
+	fmt.Printf("%d packages and %d protocol elements of commit %.8s: %d incompatible changes\n",
+		len(old.packages), len(old.protocol), commit, len(breaks))
 	if len(breaks) > 0 {
-		return errors.New("keep the old name next to the new one")
-	}
-	if len(added) > 0 {
-		return errors.New("a new exported name is promised permanently: see docs/STYLE.md")
+		return errors.New("programs or nodes of the last release would break: see docs/STYLE.md")
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // definitions holds, by full name, everything about a field, an enum value or a method that affects the wire
-// format or JSON. Removed messages and services are also removed Go names.
+// format or JSON.
 type definitions map[string]string
 
 // addPackage adds the protocol files that a generated package contains as constants.

@@ -12,6 +12,7 @@ import (
 	"port67/internal/storage/alone"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/membership"
 )
 
 // This file has the leader's periodic tasks, and the operations that operators request. As in the product,
@@ -219,7 +220,7 @@ func (n *node) updateRecords() {
 func (n *node) transfer(to []storage.NodeID) {
 	for _, id := range to {
 		i := n.c.indexOf(id)
-		s := policy.Successor{
+		s := membership.Successor{
 			Answers: n.c.w.now-n.acked[i] <= leaderLease*n.c.pace,
 			Behind:  uint64(len(n.log) - min(len(n.log), n.match[i])),
 		}

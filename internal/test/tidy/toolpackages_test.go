@@ -7,7 +7,6 @@ var toolRows = []row{
 		"server/reservationapi", codec, []string{"proto/admin/v1", "storage/config", "storage/configfile", "storage/reservation", "storage/text"}, nil,
 		"reflect finds a field by its name",
 	},
-	{"server/spreadsheet", codec, []string{"internal/server/sheet", "proto/admin/v1", "storage/config"}, nil, "tables of devices"},
 	{
 		"internal/server/sheet", codec,
 		[]string{"internal/storage/cells", "internal/storage/naming", "storage/importer", "proto/admin/v1", "server/reservationapi", "storage/config", "storage/option", "storage/reservation", "storage/table", "storage/text"}, nil,
@@ -41,14 +40,6 @@ var toolRows = []row{
 		[]string{"storage/importer", "storage/importer/internal/unwritten", "storage/importer/kea", "storage/config", "storage/option", "storage/text"}, nil,
 		"the same for Windows",
 	},
-
-	{"ops/importer", former, []string{"storage/importer"}, nil, ""},
-	{"ops/importer/kea", former, []string{"storage/importer/kea"}, nil, ""},
-	{"ops/importer/kea/expression", former, []string{"storage/importer/kea/expression"}, nil, ""},
-	{"ops/importer/isc", former, []string{"storage/importer/isc"}, nil, ""},
-	{"ops/importer/dnsmasq", former, []string{"storage/importer/dnsmasq"}, nil, ""},
-	{"ops/importer/microsoft", former, []string{"storage/importer/microsoft"}, nil, ""},
-	{"ops/importer/spreadsheet", former, []string{"server/spreadsheet"}, nil, ""},
 
 	{
 		"ops/doctor", shell, []string{"proto/admin/v1", "server/findings", "server/listen/holder"},

@@ -78,11 +78,6 @@ func New(opt Options) *Provider {
 // LoginFunc logs a user in to an account, and returns the session cookie.
 type LoginFunc func(r *http.Request, person, account string) (*http.Cookie, error)
 
-// Enter is another name of LoginFunc.
-//
-// Deprecated: Use LoginFunc.
-type Enter = LoginFunc
-
 // Refusal is an error whose Text may be shown to the user. Cause is only logged.
 type Refusal struct {
 	Code  int

@@ -14,11 +14,6 @@ type CheckResult struct {
 	Err    error // a message for operators; nil if names can be written
 }
 
-// Checked is another name of CheckResult.
-//
-// Deprecated: Use CheckResult.
-type Checked = CheckResult
-
 // Check tests whether each server of a zone accepts updates with a key. It removes records that do not exist,
 // so the zone and its serial number do not change.
 func (c *Client) Check(ctx context.Context, z *config.Zone, key *zone.Key) []CheckResult {

@@ -184,11 +184,6 @@ type ForeignConfig struct {
 	ServerDUIDs [][]byte
 }
 
-// Said is another name of ForeignConfig.
-//
-// Deprecated: Use ForeignConfig.
-type Said = ForeignConfig
-
 // TranslateBoth is Translate for a server that serves both protocols, or only DHCPv6.
 func TranslateBoth(said ForeignConfig, checks ...Check) *Imported {
 	t := newTranslator()

@@ -37,11 +37,6 @@ type Term struct {
 	ors   bool   // needs parentheses next to an operator
 }
 
-// Phrase is another name of Term.
-//
-// Deprecated: Use Term.
-type Phrase = Term
-
 // Translator translates the tests of one file. Its zero value knows no options and no classes.
 type Translator struct {
 	// Option looks up an option. name is the argument for pkt.raw: a quoted name or a number.
@@ -56,11 +51,6 @@ type Translator struct {
 	Notes  []string                           // small differences from Kea's behavior
 	err    *Error
 }
-
-// Speaker is another name of Translator.
-//
-// Deprecated: Use Translator.
-type Speaker = Translator
 
 // Note records a difference from Kea's behavior, unless it is already recorded.
 func (s *Translator) Note(text string) {

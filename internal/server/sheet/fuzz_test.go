@@ -1,4 +1,4 @@
-package spreadsheet
+package sheet
 
 import (
 	"bytes"
@@ -20,8 +20,8 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte("host_ip,ipv6,bmc_mac,host_mac,Label:x,pwd\n10.67.0.5,,,02:67:00:00:00:01,\x1b,a\n"))
 	f.Add([]byte("header-fixedaddress ip_address mac_address\nfixedaddress ::1 026700000001 a # x\n"))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		_, _ = ReadWhole(file) // It must not panic.
-		first, err := Read(file)
+		_, _ = Read(file, Options{Whole: true}) // It must not panic.
+		first, err := Read(file, Options{})
 		if err != nil {
 			return
 		}
@@ -39,7 +39,7 @@ func FuzzRead(f *testing.F) {
 		if err := Write(&again, sound); err != nil {
 			t.Fatal(err)
 		}
-		second, err := Read(again.Bytes())
+		second, err := Read(again.Bytes(), Options{})
 		if err != nil || len(second.Rows) != len(sound) {
 			t.Fatalf("%d rows became %v, %v:\n%s", len(sound), second, err, again.String())
 		}
