@@ -23,7 +23,7 @@ const (
 	routerPrefix    = "2001:db8:1000:ab00::"
 )
 
-// dualStackStory continues story from the time t with the feature levels 7 to 10. n1 is the only member.
+// dualStackStory continues story from the time t with the feature levels 7 to 11. n1 is the only member.
 func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 	addr := netip.MustParseAddr
 	one := func(at lease.Instant, c ...storage.Command) storage.Entry {
@@ -51,6 +51,8 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 	withIPv6.Addresses6 = []netip.Addr{addr("2001:db8:67::2")}
 	level10 := withIPv6
 	level10.Level = 10
+	level11 := withIPv6
+	level11.Level = 11
 	bootHost := reservation.Record{
 		Subnet:   netip.MustParsePrefix("10.67.0.0/16"),
 		Address:  addr("10.67.0.102"),
@@ -86,6 +88,7 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 			Diff:    sampleValues(),
 		}),
 		one(t+40, storage.BeginRecovery{Term: 8, Since: t + 35, Wall: 1_800_000_600}),
+		one(t+50, storage.PutNode{Node: level11}, storage.SetLevel{Level: 11}),
 	}
 }
 
