@@ -223,18 +223,19 @@ const (
 
 // prune removes the declines, tokens, former server identifiers and waits that have expired.
 func (s *State) prune() {
-	n, kept := 0, declineWindow
-	if s.level >= feature.Declines {
-		kept = declinesKept
+	kept := declinesKept
+	if s.before(feature.Declines) {
+		kept = declineWindow
 	}
+	n := 0
 	for n < len(s.declines) && s.declines[n].at.Add(kept) <= s.clock {
 		n++
 	}
 	s.declines = s.declines[n:]
 	s.pruneTokens()
-	pruneAccess := s.access.Prune
-	if s.level >= feature.ExpiredTokens {
-		pruneAccess = s.access.PruneLate
+	pruneAccess := s.access.PruneLate
+	if s.before(feature.ExpiredTokens) {
+		pruneAccess = s.access.Prune
 	}
 	if pruneAccess(s.clock) {
 		s.accessDigest.changed()

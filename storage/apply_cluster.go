@@ -274,12 +274,12 @@ func (s *State) setLevel(level uint32) Result {
 		}
 	}
 	var promises []standing.Wait
-	if s.level < feature.Together && level >= feature.Together && s.reservations.Any() {
+	if s.reaches(feature.Together, level) && s.reservations.Any() {
 		// Records from before a change of prefixes apply again, with their names.
 		promises = s.riskAllPromises()
 		s.serials.ChangedAll()
 	}
-	if s.level < feature.NameClaims && level >= feature.NameClaims {
+	if s.reaches(feature.NameClaims, level) {
 		s.serials.ChangedAll() // A name no longer resolves to several cards of one client.
 	}
 	s.raiseLevel(level)

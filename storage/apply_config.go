@@ -84,7 +84,7 @@ func (s *State) checkConfig(c SetConfig) (*checkedConfig, Result) {
 
 // whyClashes returns a refusal if next needs the address of a record for another purpose, and otherwise "".
 func (s *State) whyClashes(next *config.Compiled) string {
-	if s.level < feature.Together || !s.reservations.Any() {
+	if s.before(feature.Together) || !s.reservations.Any() {
 		return ""
 	}
 	for _, c := range fit.NewClashes(s.config, next, s.reservations) {
@@ -164,7 +164,7 @@ type CompiledAhead struct {
 // has to wait for the state meanwhile. The result of Apply stays the same. c.Config must be what
 // config.Unmarshal has returned for text, and must not be changed afterwards.
 func (c SetConfig) Compiled(text []byte, level uint32) SetConfig {
-	if c.Config == nil || level < config.DefaultsLevel { // Below that level, compiling changes the Config.
+	if c.Config == nil || level < feature.Defaults { // Below that level, compiling changes the Config.
 		return c
 	}
 	if again, err := c.Config.Marshal(); err != nil || !bytes.Equal(again, text) {
@@ -196,7 +196,7 @@ func compileText(text []byte, level uint32) (*config.Compiled, error) {
 }
 
 func compileConfig(c *config.Config, level uint32) (*config.Compiled, error) {
-	if level < config.DefaultsLevel {
+	if level < feature.Defaults {
 		c.PinFormerDefaults()
 	}
 	compiled, problems := config.Compile(c)
@@ -211,11 +211,8 @@ func compileConfig(c *config.Config, level uint32) (*config.Compiled, error) {
 // A guarded change of a reservation writes a revision that repeats the text before it. From feature.Repeats
 // on, such repeats are counted separately, and are the first to be dropped if the texts are too large.
 func (s *State) trimHistory() {
-	if s.level < feature.Repeats {
-		s.history = s.history[max(0, len(s.history)-revisionsKept):]
-		if s.level >= feature.LargeConfigs {
-			s.history = s.history[tooLarge(s.history):]
-		}
+	if s.before(feature.Repeats) {
+		s.dropOldestRevisions()
 		return
 	}
 	for {
@@ -257,7 +254,7 @@ func (s *State) recompile() {
 		return
 	}
 	c, err := config.Unmarshal(s.text)
-	if err == nil && s.level >= feature.Pins && c.CopyPins(s.config.Config) {
+	if err == nil && !s.before(feature.Pins) && c.CopyPins(s.config.Config) {
 		if text, err := c.Marshal(); err == nil {
 			s.text = text
 			s.settled.changed()

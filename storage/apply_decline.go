@@ -71,7 +71,7 @@ func (s *State) decline(c Decline) Result {
 		return refuse(NotHolder, "the address is neither bound nor offered to the client")
 	}
 	believed := s.mayDecline(c.Addr, c.Key)
-	if !believed && (s.level < feature.Declines || s.spent(&l, &client)) {
+	if !believed && (s.before(feature.Declines) || s.spent(&l, &client)) {
 		return refuse(RateLimited, "too many declines within one hour")
 	}
 	defer s.keepHolder(c.Addr)()
@@ -85,7 +85,7 @@ func (s *State) decline(c Decline) Result {
 // quarantine returns the time for which a declined address is out of service, even for its last client.
 func (s *State) quarantine(a netip.Addr, believed bool) lease.Seconds {
 	full := s.config.Decline.Quarantine
-	if s.level < feature.Declines {
+	if s.before(feature.Declines) {
 		return full
 	}
 	if sub, ok := s.config.SubnetOf(a); ok && believed {
@@ -101,7 +101,7 @@ func (s *State) quarantine(a netip.Addr, believed bool) lease.Seconds {
 func (s *State) withholdFully(c Command, r *Result) {
 	switch c.(type) {
 	case Decline, Conflict:
-		if s.level >= feature.Declines && r.Refusal == Granted {
+		if !s.before(feature.Declines) && r.Refusal == Granted {
 			r.Lease.Withheld = max(r.Lease.Withheld, s.clock.Add(s.config.Decline.Quarantine))
 			s.leases.Put(r.Lease)
 		}
@@ -148,14 +148,14 @@ func (s *State) spent(l *lease.Lease, c *Client) bool {
 // returns reports whether the client can get back the address that it declined: the quarantine is over, and
 // only the booking keeps the address from other clients.
 func (c *linkClient) returns(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	return c.s.level >= feature.Declines && l.Status == lease.Declined && l.Withheld <= c.s.clock &&
+	return !c.s.before(feature.Declines) && l.Status == lease.Declined && l.Withheld <= c.s.clock &&
 		c.holds(sub, l)
 }
 
 // hasDeclined reports whether the client was the last holder of a and declined it. The client is then offered
 // other addresses first, as long as there are any.
 func (c *linkClient) hasDeclined(sub *config.CompiledSubnet, a netip.Addr) bool {
-	if c.s.level < feature.Declines || c.s.leases.Declined() == 0 {
+	if c.s.before(feature.Declines) || c.s.leases.Declined() == 0 {
 		return false
 	}
 	l, ok := c.s.leases.Get(a)
@@ -164,7 +164,7 @@ func (c *linkClient) hasDeclined(sub *config.CompiledSubnet, a netip.Addr) bool 
 
 // outOfService returns the number of addresses that the client declined and other clients cannot get yet.
 func (c *linkClient) outOfService(held []lease.Lease) (n uint64) {
-	if c.s.level < feature.Declines {
+	if c.s.before(feature.Declines) {
 		return 0
 	}
 	for i := range held {
@@ -190,7 +190,7 @@ func (c *linkClient) declinedFirst(held []lease.Lease, taken *lease.Space) (a ne
 	var at lease.Instant
 	for i := range held {
 		l := &held[i]
-		if c.s.level < feature.Declines || l.Status != lease.Declined || ok && l.Last >= at || taken.Has(l.Addr) {
+		if c.s.before(feature.Declines) || l.Status != lease.Declined || ok && l.Last >= at || taken.Has(l.Addr) {
 			continue
 		}
 		sub, _ := c.subnet(l.Addr)
@@ -295,7 +295,7 @@ func (s *State) declinedLately() []declineRecord {
 // apply if another client or a node has found the same address in use.
 func (s *State) mayDecline(a netip.Addr, k lease.Key) bool {
 	another := func(d declineRecord) bool { return d.addr == a && d.key != k }
-	if s.level >= feature.Declines && slices.ContainsFunc(s.declines, another) {
+	if !s.before(feature.Declines) && slices.ContainsFunc(s.declines, another) {
 		return true
 	}
 	lately := s.declinedLately()

@@ -129,7 +129,7 @@ func (s *State) release(c Release) Result {
 		switch {
 		case ok && sub.EarlyReuse && s.mayPrecedeGrant(&c, &l):
 			l.Withheld = l.Reusable // The order is unknown, so other clients do not get the address early.
-		case s.level >= clientLevel && l.Withheld <= c.Heard:
+		case !s.before(feature.Clients) && l.Withheld <= c.Heard:
 			l.Withheld = 0
 		}
 	}
@@ -139,18 +139,18 @@ func (s *State) release(c Release) Result {
 // releaseBlur is the maximum time by which Release.Heard can be later than the sending of the message.
 const releaseBlur lease.Seconds = 3
 
-// mayPrecedeGrant reports whether the client may have sent c before it was last granted l. From clientLevel
-// on, that is possible only if blurEnd has marked l, or if c has no XID by which a copy can be recognized
+// mayPrecedeGrant reports whether the client may have sent c before it was last granted l. That is possible
+// only if blurEnd has marked l, or if c has no XID by which a copy can be recognized
 // (design/dhcpv4.md#releases).
 func (s *State) mayPrecedeGrant(c *Release, l *lease.Lease) bool {
-	heard := c.Heard
-	if s.level >= promiseLevel { // A node's bound is seconds ahead while elections slow cluster time down.
-		heard = min(heard, s.clock)
+	heard := min(c.Heard, s.clock) // A node's bound is seconds ahead while elections slow cluster time down.
+	if s.before(feature.Promise) {
+		heard = c.Heard
 	}
-	if s.level >= clientLevel && c.XID != 0 {
-		return heard < l.Withheld
+	if c.XID == 0 || s.before(feature.Clients) {
+		return heard < l.Last.Add(releaseBlur)
 	}
-	return heard < l.Last.Add(releaseBlur)
+	return heard < l.Withheld
 }
 
 // blurEnd returns the value of Withheld for a lease that is granted now in place of k.lease. If an earlier
@@ -160,7 +160,7 @@ func (s *State) mayPrecedeGrant(c *Release, l *lease.Lease) bool {
 func (s *State) blurEnd(k *candidate) lease.Instant {
 	l := &k.lease
 	open := l.Status == lease.Bound || l.Status == lease.Released && !l.GivenBack()
-	if s.level < clientLevel || !k.subnet.EarlyReuse || !open || !k.own && !k.handover {
+	if s.before(feature.Clients) || !k.subnet.EarlyReuse || !open || !k.own && !k.handover {
 		return 0
 	}
 	return s.clock.Add(releaseBlur)
@@ -196,7 +196,7 @@ func (s *State) giveBack(l lease.Lease) Result {
 	case lease.Released:
 		return s.repeated(l)
 	case lease.Bound:
-		if s.level >= clientLevel && l.Withheld <= s.clock {
+		if !s.before(feature.Clients) && l.Withheld <= s.clock {
 			l.Withheld = 0 // The mark of blurEnd has expired.
 		}
 		if l.FirmUntil <= s.clock {
@@ -212,7 +212,7 @@ func (s *State) giveBack(l lease.Lease) Result {
 
 // repeated returns the result of a command whose effect l already has.
 func (s *State) repeated(l lease.Lease) Result {
-	return Result{Lease: l, Known: true, Repeated: s.level >= feature.SingleEvents}
+	return Result{Lease: l, Known: true, Repeated: !s.before(feature.SingleEvents)}
 }
 
 // releaseLease releases a lease at an operator's request.
@@ -247,7 +247,7 @@ func (s *State) takeLease(c TakeLease) Result {
 		return r
 	}
 	// The client that declined an address on the other server may be unknown.
-	declined := c.Client.Key == declinedElsewhere && c.Addr.Is6() && c.Bits == 0 && s.level >= ipv6Level
+	declined := c.Client.Key == declinedElsewhere && c.Addr.Is6() && c.Bits == 0 && !s.before(feature.IPv6)
 	if !c.Addr.IsValid() || !declined && !s.fits(c.Client.Key, c.Addr, c.Bits) || s.config == nil {
 		return refuse(NoSuchLink, "no subnet is configured for the address")
 	}
@@ -309,14 +309,14 @@ func (s *State) take(c *TakeLease, sub *config.CompiledSubnet, l lease.Lease, ow
 		if next.Status == 0 {
 			next.Status = lease.Bound
 		}
-		if s.level >= feature.OldDevices {
+		if !s.before(feature.OldDevices) {
 			_, next.Reserved = s.promise(&next)
 		}
 		s.stateTerms(sub, &next)
 		next.Booked = max(l.Booked, booked)
 		next.Reusable = max(l.Reusable, s.restOfTaken(booked, c))
-		if c.Left == 0 && s.level >= feature.ExpiredImports { // The other server of a pair may know a later holder.
-			next.Reusable = max(l.Reusable, booked)
+		if c.Left == 0 && !s.before(feature.ExpiredImports) {
+			next.Reusable = max(l.Reusable, booked) // The other server of a pair may know a later holder.
 		}
 	}
 	defer s.keepHolder(c.Addr)()

@@ -316,7 +316,7 @@ func (p *reservationPlan) addressFree(r *reservation.Record, sub *config.Compile
 	}
 	o, taken := sub.ReservationAt(a)
 	keeps := taken && o.Record == r.Number
-	if why := p.routers.Refusal(sub, a); why != "" && !keeps && p.level >= feature.Together {
+	if why := p.routers.Refusal(sub, a); why != "" && !keeps && !p.before(feature.Together) {
 		return why
 	}
 	switch {

@@ -18,10 +18,6 @@ const addressesPerClient = 3
 // it must not be raised or because the log is unavailable (HA-012).
 const PromiseMin lease.Seconds = 60
 
-// clientLevel is the feature level from which a client is denied an address that it has no use for, keeps its
-// reserved address without a lease or under another IAID, and frees an address right after its ACK.
-const clientLevel = feature.Clients
-
 // bind decides whether a client gets an address, and books the address (RFC 2131 §4.3.2). It is a
 // compare-and-set on the address: no request, however often repeated, gets an address that another client may
 // still use.
@@ -192,7 +188,7 @@ func (c *linkClient) assessRecovery(k *candidate, sub *config.CompiledSubnet) {
 	l := &k.lease
 	bookedHere := l.Reusable > c.s.clock && l.Restored == lease.NotRestored
 	// Below level 3, a BOOTP client gets its address from the backup even if another client has it by now.
-	trustsBackup := k.mode == BOOTP && c.s.level < feature.RecoveryProbes
+	trustsBackup := k.mode == BOOTP && c.s.before(feature.RecoveryProbes)
 	k.uncertain = !bookedHere && !c.certain(sub, k.addr, k.length, l) && !trustsBackup
 
 	otherInBackup := isKept(sub, l) && !k.own && !k.handover
@@ -201,7 +197,7 @@ func (c *linkClient) assessRecovery(k *candidate, sub *config.CompiledSubnet) {
 
 // assessClaim finds out what speaks for or against the client's claim to the address.
 func (c *linkClient) assessClaim(k *candidate, sub *config.CompiledSubnet, b *Bind) {
-	k.reservedOrRecovered = c.s.level >= clientLevel && k.allowed && k.pool == nil && k.free
+	k.reservedOrRecovered = !c.s.before(feature.Clients) && k.allowed && k.pool == nil && k.free
 	k.holderLeftPlace = k.own && k.reservedToOther && c.leftPlace(sub, &k.lease)
 	if !k.allowed && !k.reservedToOther {
 		k.whyNotOpen = c.s.whyNotOpen(k.addr)
@@ -244,7 +240,7 @@ func (c *linkClient) assessLimits(k *candidate, sub *config.CompiledSubnet) {
 func (c *linkClient) mayMove(sub *config.CompiledSubnet, k *candidate) bool {
 	fromPool := k.allowed && k.pool != nil
 	// A DHCPv6 client gets its new address next to the address that it must leave.
-	if c.ia || c.s.level < feature.ReservedMoves {
+	if c.ia || c.s.before(feature.ReservedMoves) {
 		return fromPool && !k.stillServedToOther
 	}
 	if r, ok := sub.ReservationAt(k.addr); ok && len(r.Hardware) == 0 {
@@ -256,7 +252,7 @@ func (c *linkClient) mayMove(sub *config.CompiledSubnet, k *candidate) bool {
 // canMoveOn reports whether the holder of l, which is not entitled to it, would get another address if it
 // started again (V4-146).
 func (c *linkClient) canMoveOn(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	if c.s.level < feature.BootMoves {
+	if c.s.before(feature.BootMoves) {
 		return false
 	}
 	if _, forHolder := c.s.promise(l); forHolder && sub.Open(c.classes) {
@@ -274,7 +270,7 @@ func (c *linkClient) canMoveOn(sub *config.CompiledSubnet, l *lease.Lease) bool 
 // client. A reserved address never exceeds the limit, because it would be offered and refused again and
 // again.
 func (c *linkClient) crowded(e entitlement, leases []lease.Lease) bool {
-	if c.s.level >= feature.ReservedFirst && e.allowed && e.pool == nil {
+	if !c.s.before(feature.ReservedFirst) && e.allowed && e.pool == nil {
 		return false
 	}
 	n := 0
@@ -320,7 +316,7 @@ func (c *linkClient) grant(b *Bind, k *candidate, j judgement) Result {
 		Told:     l.Told,
 		Known:    len(k.leases) > 0,
 		Left:     left,
-		Repeated: c.s.level >= feature.SingleEvents && sameGrant(&k.lease, &l),
+		Repeated: !c.s.before(feature.SingleEvents) && sameGrant(&k.lease, &l),
 	}
 }
 
@@ -367,7 +363,7 @@ func (c *linkClient) book(b *Bind, k *candidate, runsOut bool) lease.Lease {
 
 // noteStart begins a new stay in l, unless the client continues its running lease.
 func (c *linkClient) noteStart(l *lease.Lease, k *candidate, from *Client) {
-	stays := k.own && l.Status == lease.Bound && (k.held || c.s.level < feature.Stays)
+	stays := k.own && l.Status == lease.Bound && (k.held || c.s.before(feature.Stays))
 	if !stays || (l.Client != from.Key && c.replaces(k.subnet, &k.lease)) {
 		l.Start = c.s.clock
 		l.Claimed = 0
@@ -400,10 +396,10 @@ func (c *linkClient) assign(l *lease.Lease, k *candidate, from *Client) {
 	switch {
 	case renews && l.Client == key && from.RelayInfo == "":
 		// Renewals bypass the relay agent, so they keep the stored value (V4-155).
-	case c.s.level >= promiseLevel:
-		l.RelayInfo = c.relayInfo // The stored value, if the holder renews under another Key.
-	default:
+	case c.s.before(feature.Promise):
 		l.RelayInfo = from.RelayInfo
+	default:
+		l.RelayInfo = c.relayInfo // The stored value, if the holder renews under another Key.
 	}
 	l.Addr = k.addr
 	l.Bits = k.length
@@ -419,7 +415,7 @@ func (c *linkClient) assign(l *lease.Lease, k *candidate, from *Client) {
 // setHostname stores the client's host name in l, and whether the name stays out of the DNS.
 func (s *State) setHostname(l *lease.Lease, k *candidate, from *Client) {
 	l.Hostname = from.Hostname
-	if l.Hostname == "" && s.keepsNames() {
+	if l.Hostname == "" && !s.before(feature.Names) {
 		l.Hostname = k.knownName(from)
 	}
 	staysUnnamed := from.Hostname == "" && k.own && l.Unnamed
@@ -456,7 +452,7 @@ func (c *linkClient) timeToTell(k *candidate, e *config.Effective, asked lease.S
 	if e.KeepExpiry && k.mode == Selecting && asked == 0 && k.own && k.lease.Status == lease.Bound {
 		// The client starts again and gets the remaining time of its lease (V4-071), if that is long enough.
 		most := c.s.leaseTime(e, k.entitlement, lease.Infinite)
-		if k.lease.BOOTP && c.s.level >= feature.Ceilings { // No recovery waits for a reserved BOOTP lease.
+		if k.lease.BOOTP && !c.s.before(feature.Ceilings) { // No recovery waits for a reserved BOOTP lease.
 			most = c.s.leaseTime(e, k.entitlement, 0)
 		}
 		left := min(k.lease.Remaining(c.s.clock), most, k.booked)

@@ -3,6 +3,7 @@ package storage
 import (
 	"net/netip"
 
+	"port67/internal/feature"
 	"port67/storage/lease"
 )
 
@@ -49,15 +50,15 @@ func (c *linkClient) refusedDenied(leases []lease.Lease, a netip.Addr) Result {
 // answer while it may use the address (P13) if it renews: relay agents that read all passing traffic, such as
 // ISC's dhcrelay, relay a second copy of a unicast renewal, as if the client were on their own link.
 //
-// An address that is no longer on any link is denied from clientLevel on, because the client can get another
-// address on its link. The booking stays.
+// An address that is no longer on any link is denied, because the client can get another address on its
+// link. The booking stays.
 func (c *linkClient) refusedOffLink(leases []lease.Lease, b *Bind) Result {
 	_, onLink := c.s.config.SubnetOf(b.Addr)
 	l, has := c.s.leases.Get(b.Addr)
 	if has && c.holds(nil, &l) && l.FreeFrom() > c.s.clock {
 		if !onLink {
 			refusal := NotOnLink
-			if c.s.level < clientLevel {
+			if c.s.before(feature.Clients) {
 				refusal = HolderWaits
 			}
 			return c.refused(leases, entitlement{}, refusal, "the subnet of the address was removed")

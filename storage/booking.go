@@ -27,7 +27,7 @@ func (s *State) raise(l *lease.Lease, span lease.Seconds, pool *config.CompiledP
 // booksByStay reports whether the bookings in pool can depend on how long a client has stayed. They do once a
 // tenth of the pool is in use (design/pools.md#length-of-a-booking). pool is nil for a reserved address.
 func (s *State) booksByStay(pool *config.CompiledPool) bool {
-	return s.level >= feature.Stays && pool != nil && s.config.Config.Booking.FactorPercent == 0
+	return !s.before(feature.Stays) && pool != nil && s.config.Config.Booking.FactorPercent == 0
 }
 
 func (s *State) tenthInUse(pool *config.CompiledPool) bool {

@@ -21,7 +21,7 @@ func (s *State) bootpClient(c *Client, link *config.Link) linkClient {
 // length of its booking, so a ceiling that is too low refuses the client instead of shortening the booking.
 func (c *linkClient) servesBOOTP(pool *config.CompiledPool) bool {
 	bootp := &c.effective(entitlement{subnet: pool.Subnet, pool: pool}).BOOTP
-	if !bootp.Dynamic || c.s.level < feature.Ceilings {
+	if !bootp.Dynamic || c.s.before(feature.Ceilings) {
 		return bootp.Dynamic
 	}
 	return bootp.Lease <= c.s.config.Ceilings.At(pool.Range.First).BOOTP

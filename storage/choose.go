@@ -99,7 +99,7 @@ func (c *linkClient) choose(wishes []netip.Addr, owned *lease.BucketSet, taken *
 	if a, ok := c.lastOfHardware(ofHardware, taken); ok {
 		return a, true
 	}
-	if c.s.recovering() && c.s.level < restoreLevel { // From that level on each pool has its own recovery.
+	if c.s.before(feature.Restore) && c.s.recovering() { // All pools share one recovery.
 		return netip.Addr{}, false
 	}
 	if a, ok := c.anyFree(owned, taken, c.outOfService(held)); ok {
@@ -164,7 +164,7 @@ func (c *linkClient) own(held []lease.Lease, taken *lease.Space) (netip.Addr, bo
 	var candidates []lease.Lease
 	for _, l := range held {
 		sub, _ := c.subnet(l.Addr)
-		if c.s.level >= feature.Declines && l.Status == lease.Declined { // Like hasDeclined, for its own lease.
+		if !c.s.before(feature.Declines) && l.Status == lease.Declined { // Like hasDeclined, for its own lease.
 			c.passed(RungOwn, sub, l.Addr)
 			continue
 		}

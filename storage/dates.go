@@ -14,7 +14,7 @@ func (v View) Calendar() *calendar.Calendar { return v.s.calendar }
 // noteDate adds the leader's wall time to the calendar. The time that cluster time has missed counts against
 // the join tokens, because they do not store when they were made.
 func (s *State) noteDate(wall int64) {
-	if s.level < feature.Dates || !s.calendar.Lacks(s.clock, wall) {
+	if s.before(feature.Dates) || !s.calendar.Lacks(s.clock, wall) {
 		return
 	}
 	missed := max(0, s.calendar.Behind(s.clock, wall))
@@ -49,7 +49,7 @@ const (
 
 // raiseSerials raises the serial numbers of all zones towards wall, by at most step seconds.
 func (s *State) raiseSerials(wall, step int64) {
-	if s.level >= feature.Dates && s.serials.Last() != 0 {
+	if !s.before(feature.Dates) && s.serials.Last() != 0 {
 		wall = min(wall, s.serials.Wall()+step)
 	}
 	s.serials.Begin(wall)
@@ -58,7 +58,7 @@ func (s *State) raiseSerials(wall, step int64) {
 // refreshSerials keeps the serial numbers within one step of wall time. Call it before noteWall.
 func (s *State) refreshSerials(wall int64) {
 	due := s.clock/serialsEvery != s.dated.at/serialsEvery
-	if due && wall > 0 && s.level >= feature.Dates && s.serials.Last() != 0 {
+	if due && wall > 0 && !s.before(feature.Dates) && s.serials.Last() != 0 {
 		s.raiseSerials(wall, serialStep)
 	}
 }

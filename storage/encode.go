@@ -43,23 +43,24 @@ func writeIdentity(s *State, b []byte) []byte {
 	b = appendText(b, s.identity.caKey)
 	b = binary.AppendUvarint(b, uint64(s.level))
 	b = binary.AppendVarint(b, int64(s.recovery))
-	if s.level >= feature.RecoveryProbes {
-		b = binary.AppendVarint(b, int64(s.doubt))
-		b = binary.AppendUvarint(b, uint64(len(s.slowPools)))
-		for _, p := range s.slowPools {
-			b = appendText(b, p.First.AsSlice())
-			b = appendText(b, p.Last.AsSlice())
-			b = binary.AppendVarint(b, int64(p.Until))
-		}
-		if s.level >= restoreLevel {
-			b = s.waits.append(b)
-		}
-		if len(s.identity.uuid) > 0 {
-			b = appendText(b, s.identity.uuid)
-		}
-		for _, a := range s.reassigned { // Only a recovery adds any, and it begins by setting the uuid.
-			b = appendText(b, a.AsSlice())
-		}
+	if s.before(feature.RecoveryProbes) {
+		return b
+	}
+	b = binary.AppendVarint(b, int64(s.doubt))
+	b = binary.AppendUvarint(b, uint64(len(s.slowPools)))
+	for _, p := range s.slowPools {
+		b = appendText(b, p.First.AsSlice())
+		b = appendText(b, p.Last.AsSlice())
+		b = binary.AppendVarint(b, int64(p.Until))
+	}
+	if !s.before(feature.Restore) {
+		b = s.waits.append(b)
+	}
+	if len(s.identity.uuid) > 0 {
+		b = appendText(b, s.identity.uuid)
+	}
+	for _, a := range s.reassigned { // Only a recovery adds any, and it begins by setting the uuid.
+		b = appendText(b, a.AsSlice())
 	}
 	return b
 }
@@ -67,24 +68,30 @@ func writeIdentity(s *State, b []byte) []byte {
 func parseIdentity(s *State, p *parser) {
 	s.identity = identity{clusterID: p.text(), caCert: p.octets(), caKey: p.octets()}
 	s.level, s.recovery = p.uint32(), lease.Instant(p.varint())
-	if s.level >= feature.RecoveryProbes {
-		s.doubt = lease.Instant(p.varint())
-		for range p.count() {
-			s.slowPools = append(s.slowPools, SlowPool{
-				lease.Range{First: p.addr(), Last: p.addr()}, lease.Instant(p.varint()),
-			})
-		}
-		if s.level >= restoreLevel {
-			s.waits = parseWaits(p)
-		}
-		if len(p.rest) > 0 {
-			s.identity.uuid = p.octets()
-		}
-		for len(p.rest) > 0 {
-			s.reassigned = append(s.reassigned, p.addr())
-		}
-	}
+	parseRecovery(s, p)
 	s.noteIdentity()
+}
+
+// parseRecovery reads the rest of the section that writeIdentity writes.
+func parseRecovery(s *State, p *parser) {
+	if s.before(feature.RecoveryProbes) {
+		return
+	}
+	s.doubt = lease.Instant(p.varint())
+	for range p.count() {
+		s.slowPools = append(s.slowPools, SlowPool{
+			lease.Range{First: p.addr(), Last: p.addr()}, lease.Instant(p.varint()),
+		})
+	}
+	if !s.before(feature.Restore) {
+		s.waits = parseWaits(p)
+	}
+	if len(p.rest) > 0 {
+		s.identity.uuid = p.octets()
+	}
+	for len(p.rest) > 0 {
+		s.reassigned = append(s.reassigned, p.addr())
+	}
 }
 
 func writeBuckets(s *State, b []byte) []byte {

@@ -16,9 +16,14 @@ import (
 
 // ceilingAsOf returns the longest times that a cluster at the given feature level can have granted under c.
 func ceilingAsOf(c ceiling.Ceiling, level uint32) ceiling.Ceiling {
-	if level >= feature.Ceilings {
-		return c
+	if level < feature.Ceilings {
+		return formerCeiling(c)
 	}
+	return c
+}
+
+// formerCeiling returns the longest times that a cluster below feature.Ceilings can have granted under c.
+func formerCeiling(c ceiling.Ceiling) ceiling.Ceiling {
 	c.Usual = max(c.Usual, c.Least) // lease.min prevails over a shorter lease.max.
 	c.Asked = max(c.Asked, c.Usual)
 	if c.KeepsExpiry { // The successor of a BOOTP device gets lease.max without a request.

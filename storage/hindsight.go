@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -145,7 +146,9 @@ func (s *State) allowForConfig(c *config.Compiled) {
 	grants := s.grantsUnder(c)
 	s.awaitCeilings(grants)
 	s.awaitRunning(c, s.longestRunning(c))
-	s.distrustRevocable(c, grants.level)
+	if grants.level < feature.Promise {
+		s.distrustRevocable(c)
+	}
 	s.hindsight.contested = slices.Concat(s.hindsight.contested, c.Reassigned(s.config), s.overlapped(c))
 }
 

@@ -14,9 +14,6 @@ import (
 // gets prefixes for the networks behind a router. Both are handled like other clients; this file contains the
 // differences.
 
-// ipv6Level is the first feature level with IPv6 leases.
-const ipv6Level = feature.IPv6
-
 const needsLevel = "IPv6 needs feature level 3: upgrade all nodes to this release, then run dhcpctl " +
 	"cluster upgrade finalize"
 
@@ -28,7 +25,7 @@ const iasPerMachine = 16
 // client with Key k. a may be the zero Addr.
 func (s *State) fits(k lease.Key, a netip.Addr, bits uint8) bool {
 	switch {
-	case k.IsIA() && s.level < ipv6Level:
+	case k.IsIA() && s.before(feature.IPv6):
 		return false
 	case !a.IsValid() && bits == 0:
 		return true
@@ -40,7 +37,7 @@ func (s *State) fits(k lease.Key, a netip.Addr, bits uint8) bool {
 
 // refusedUnit refuses a command whose address or prefix does not fit the client.
 func (s *State) refusedUnit(k lease.Key) Result {
-	if k.IsIA() && s.level < ipv6Level {
+	if k.IsIA() && s.before(feature.IPv6) {
 		return refuse(WrongLevel, needsLevel)
 	}
 	return refuse(Internal, "not an address or prefix that the client can have")
@@ -86,7 +83,7 @@ func (c *linkClient) sameMachine(l *lease.Lease) bool {
 // DUID or, with card-handover, the client's reservation for a device. A DUID alone is not enough, because all
 // cards of a machine send the same DUID (design/dhcpv6.md#one-device-with-several-systems).
 func (c *linkClient) succeedsHolder(l *lease.Lease) bool {
-	if !c.succeeds || !c.ia || c.s.level < clientLevel || !l.Has(c.htype, c.chaddr) {
+	if !c.succeeds || !c.ia || c.s.before(feature.Clients) || !l.Has(c.htype, c.chaddr) {
 		return false
 	}
 	if a, bits, ok := c.promised(); !ok || a != l.Addr || bits != l.Bits {
@@ -96,7 +93,8 @@ func (c *linkClient) succeedsHolder(l *lease.Lease) bool {
 	if l.Client.DUID() == c.key.DUID() {
 		return i.FirmwareHandover
 	}
-	if byCard := i.CardHandover || c.s.level < promiseLevel && i.FirmwareHandover; !byCard || !c.s.mayRevoke(l) {
+	byCard := i.CardHandover || c.s.before(feature.Promise) && i.FirmwareHandover
+	if !byCard || !c.s.mayRevoke(l) {
 		return false
 	}
 	holder := c.s.config.Holder(l)
@@ -162,7 +160,7 @@ func (c *linkClient) full(sub *config.CompiledSubnet, a netip.Addr) bool {
 // isFull reports whether pool has reached its limit of leases. Released leases count, because they stay in
 // the table. But a pool that is smaller than its limit cannot exceed the limit, so early-reuse applies there.
 func (s *State) isFull(pool *config.CompiledPool) bool {
-	if s.level >= clientLevel && pool.Subnet.EarlyReuse && pool.Size() < pool.Limit {
+	if !s.before(feature.Clients) && pool.Subnet.EarlyReuse && pool.Size() < pool.Limit {
 		return false
 	}
 	size := s.sizeOf(pool)
@@ -197,7 +195,7 @@ func (c *linkClient) distance(bits uint8) int {
 func (c *linkClient) nearerToHint(a netip.Addr, wishes []netip.Addr, owned *lease.BucketSet,
 	taken *lease.Space,
 ) (netip.Addr, bool) {
-	if c.length == 0 || c.s.level < feature.LengthHints {
+	if c.length == 0 || c.s.before(feature.LengthHints) {
 		return netip.Addr{}, false
 	}
 	has, _ := c.s.leases.Get(a)

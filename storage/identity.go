@@ -155,30 +155,30 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 		return true
 	}
 	mine, ok := sub.DeviceFor(&c.shown)
-	if !ok || c.s.level >= promiseLevel && mine.Address.IsValid() && mine.Address != l.Addr {
+	if !ok || !c.s.before(feature.Promise) && mine.Address.IsValid() && mine.Address != l.Addr {
 		return false // The identifiers of a reservation with an address share only that address.
 	}
-	if c.s.level >= feature.Grantees && !mine.Address.IsValid() && !l.Has(c.htype, c.chaddr) {
+	if !c.s.before(feature.Grantees) && !mine.Address.IsValid() && !l.Has(c.htype, c.chaddr) {
 		return false // A reservation without an address may give its settings to several machines.
 	}
 	holder := c.s.config.Shown(l.Client, l.Hardware(), "", nil)
 	theirs, ok := sub.DeviceFor(&holder)
-	return ok && theirs.Is(mine) && (c.s.level < feature.Grantees || c.sharesReservation(sub.Link, &holder))
+	return ok && theirs.Is(mine) && (c.s.before(feature.Grantees) || c.sharesReservation(sub.Link, &holder))
 }
 
 // isOtherCard reports whether the holder of l is a reserved device, and the client sends from another card,
 // which the holder's reservation does not match. An equal identifier then proves nothing, because a clone has
 // it too. A reservation without an address protects no pool address (design/clients.md#reservations).
 func (c *linkClient) isOtherCard(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	if c.s.level < feature.ReservedCards || sub == nil || !standing.CardsDiffer(l.CHAddr, c.chaddr) {
+	if c.s.before(feature.ReservedCards) || sub == nil || !standing.CardsDiffer(l.CHAddr, c.chaddr) {
 		return false
 	}
 	r, reserved := sub.ReservationAt(l.Addr)
 	holder := c.s.config.Shown(l.Client, l.Hardware(), "", nil)
 	theirs, _ := sub.Link.ReservationFor(&holder)
-	protected := reserved && r.Is(theirs)
-	if c.s.level >= feature.MovedCards {
-		protected = theirs != nil && (reserved || theirs.Address.IsValid())
+	protected := theirs != nil && (reserved || theirs.Address.IsValid())
+	if c.s.before(feature.MovedCards) {
+		protected = reserved && r.Is(theirs)
 	}
 	return protected && !c.sharesReservation(sub.Link, &holder)
 }
@@ -204,7 +204,7 @@ func (c *linkClient) presents(l *lease.Lease) bool {
 // lease. Without a certain lease, it may have given a reserved address to a rival.
 func (c *linkClient) mayBeAnothers(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	switch {
-	case c.s.level < feature.Grantees:
+	case c.s.before(feature.Grantees):
 		return false
 	case !isKept(sub, l) || l.FreeFrom() <= c.s.clock:
 		return c.hasRivals()
@@ -293,7 +293,7 @@ func (c *linkClient) mayTakeOver(l *lease.Lease) bool {
 // offer books nothing, and a REQUEST may have a different identifier than the DISCOVER
 // (design/clients.md#missing-identifiers).
 func (c *linkClient) selectsOffer(mode Mode, l *lease.Lease) bool {
-	return c.s.level >= feature.VaryingIDs && !c.ia && mode == Selecting && l.Status == lease.Offered &&
+	return !c.s.before(feature.VaryingIDs) && !c.ia && mode == Selecting && l.Status == lease.Offered &&
 		l.Reusable <= c.s.clock && l.Has(c.htype, c.chaddr)
 }
 
@@ -314,7 +314,7 @@ func differIn(a, b string, code uint8) bool {
 // its message now comes from another place (V4-146).
 func (c *linkClient) leftPlace(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	moved := elsewhere(l.RelayInfo, c.relayed) || differIn(l.RelayInfo, c.relayed, lease.SubOptionRelayID)
-	if !moved || c.ia || c.s.level < clientLevel {
+	if !moved || c.ia || c.s.before(feature.Clients) {
 		return false
 	}
 	r, ok := sub.ReservationAt(l.Addr)
@@ -394,7 +394,7 @@ func (c *linkClient) otherKeys() []lease.Key {
 			for _, k := range r.Keys {
 				add(k)
 			}
-			forms := len(r.ClientID) > 0 && c.s.level >= feature.OtherForms
+			forms := len(r.ClientID) > 0 && !c.s.before(feature.OtherForms)
 			if l, ok := c.s.leases.Get(r.Address); ok && (len(r.DUID) > 0 || forms) {
 				add(l.Client) // Perhaps another IAID, or another form of the identifier, which holds checks.
 			}

@@ -19,7 +19,7 @@ const JointMost = 32
 
 // joint carries out a Batch.
 func (s *State) joint(c Batch) Result {
-	if s.level < ipv6Level {
+	if s.before(feature.IPv6) {
 		return refuse(WrongLevel, needsLevel)
 	}
 	strange := slices.ContainsFunc(c.Commands, func(part Command) bool { return !joins(part) })
@@ -31,9 +31,10 @@ func (s *State) joint(c Batch) Result {
 	for i, part := range c.Commands {
 		r.Parts[i] = s.apply(part)
 	}
-	if s.level >= feature.SingleEvents {
-		markRepeats(c.Commands, r.Parts)
+	if s.before(feature.SingleEvents) {
+		return r
 	}
+	markRepeats(c.Commands, r.Parts)
 	return r
 }
 

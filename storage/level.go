@@ -13,8 +13,9 @@ import (
 // change. Package internal/feature lists the features of each level.
 const Level uint32 = feature.Latest
 
-// promiseLevel is the feature level from which the log stores whether a lease is firm or revocable.
-const promiseLevel = feature.Promise
+// before reports whether the cluster does not have feature f yet, so that the rule from before f applies.
+// Today's rule stands in line, and the old rule is the exception (design/cluster.md#feature-levels).
+func (s *State) before(f uint32) bool { return s.level < f }
 
 // commandLevels has a row for each kind of command, and a row for each field or value that came later than
 // its kind. A command needs the highest level of all rows that match it, so the order of the rows does not
@@ -235,10 +236,3 @@ func (c SetConfig) Beyond(level uint32) (r Result, yes bool) { return Beyond(c, 
 
 // large reports whether the text of c is too long for the releases below feature.LargeConfigs.
 func (c SetConfig) large() bool { return len(c.Source) > sourceLenMaxLevel2 }
-
-// passedLevel4 reports whether the release of level 4 accepts c at that level although c is Beyond the level.
-// That release overlooks its own keys next to an IPv6 subnet or in a large text. Apply accepts such a command
-// too, because the logs of that release must replay unchanged.
-func (c SetConfig) passedLevel4(level uint32) bool {
-	return level == 3 && MinLevel(c) == 4 && (c.large() || c.Config.HasIPv6())
-}

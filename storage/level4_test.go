@@ -4,16 +4,17 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
 
-// atLevels runs a test below clientLevel, at it, and at the newest level. pick returns the result that
+// atLevels runs a test below feature.Clients, at it, and at the newest level. pick returns the result that
 // applies at the level.
 func atLevels(t *testing.T, c *config.Config, run func(w *world, pick func(before, now Refusal) Refusal)) {
 	t.Helper()
-	run(newWorldAt(t, clientLevel-1, c), func(before, _ Refusal) Refusal { return before })
-	run(newWorldAt(t, clientLevel, c), func(_, now Refusal) Refusal { return now })
+	run(newWorldAt(t, feature.Clients-1, c), func(before, _ Refusal) Refusal { return before })
+	run(newWorldAt(t, feature.Clients, c), func(_, now Refusal) Refusal { return now })
 	run(newWorld(t, c), func(_, now Refusal) Refusal { return now })
 }
 
@@ -155,7 +156,7 @@ func TestBind_V6_NextSystemOnTheCard_P5_P1(t *testing.T) {
 			had := w.must(onPort(takeReserved(c.first), "east", "sw")).Lease
 			r := w.do(onPort(takeReserved(c.next), "east", "sw"))
 			want := pick(InUse, c.want)
-			if c.first.Key.DUID() != c.next.Key.DUID() && w.s.level >= promiseLevel {
+			if c.first.Key.DUID() != c.next.Key.DUID() && w.s.level >= feature.Promise {
 				want = InUse // Another DUID needs identity.card-handover (V6-040).
 			}
 			if (r.Refusal == Granted) != (want == Granted) || w.lease(reservedSix).Booked < had.Booked {

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"port67/internal/feature"
 	"port67/internal/storage/standing"
 	"port67/storage/lease"
 )
@@ -14,7 +15,7 @@ func (c *Client) machine() lease.Machine { return lease.Machine{Client: c.Key, C
 
 // changesMachine reports whether the log must learn that c uses l, a running lease of another identity.
 func (s *State) changesMachine(l *lease.Lease, c *Client) bool {
-	return s.level >= promiseLevel && l.Status == lease.Bound && l.Booked > s.clock &&
+	return !s.before(feature.Promise) && l.Status == lease.Bound && l.Booked > s.clock &&
 		!standing.SameMachine(l.Machine(), c.machine(), l.Varies || c.Varies)
 }
 

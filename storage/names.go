@@ -9,15 +9,11 @@ import (
 	"port67/storage/reservation"
 )
 
-// deviceNamesLevel is the first feature level at which DNS names follow devices: a client's former address
-// loses its name, and a reserved name covers addresses that are not reserved.
-const deviceNamesLevel = feature.DeviceNames
-
 // NamesDevices reports whether a reserved name also covers addresses of its device that are not reserved.
 func (v View) NamesDevices() bool { return v.s.namesDevices() }
 
 func (s *State) namesDevices() bool {
-	return s.level >= deviceNamesLevel && s.config != nil && len(s.config.NameDomains()) > 0
+	return !s.before(feature.DeviceNames) && s.config != nil && len(s.config.NameDomains()) > 0
 }
 
 // LeasesOfDevice returns the current and past IPv4 and IPv6 leases of the device with k, which is a hardware
@@ -32,7 +28,7 @@ func (v View) LeasesOfDevice(k lease.Key) []lease.Lease {
 // claimName records the boot of a client that keeps its lease and wants its DNS name back. It changes no
 // booking (design/dns.md#clients-that-return).
 func (s *State) claimName(c Extend) Result {
-	if s.level < feature.NameClaims {
+	if s.before(feature.NameClaims) {
 		return refuse(WrongLevel, "a claim to a name needs feature level 9")
 	}
 	l, ok := s.leases.Get(c.Addr)
@@ -66,7 +62,7 @@ func (c *linkClient) renews(k *candidate) bool {
 		return true
 	}
 	l := &k.lease
-	return c.s.level >= feature.NameClaims && c.ia && k.own && l.Status == lease.Bound && !l.Unnamed &&
+	return !c.s.before(feature.NameClaims) && c.ia && k.own && l.Status == lease.Bound && !l.Unnamed &&
 		l.Last == c.s.clock
 }
 
@@ -80,7 +76,7 @@ func (s *State) unnameFormer(l *lease.Lease) {
 	for _, former := range s.leases.ByClient(l.Client) {
 		if former.Addr != l.Addr && former.Status == lease.Bound && !former.Unnamed && s.movedOn(&former, l) {
 			former.Unnamed = true
-			former.Moved = s.level >= feature.NameClaims
+			former.Moved = !s.before(feature.NameClaims)
 			s.leases.Put(former)
 		}
 	}
@@ -140,6 +136,3 @@ func (k *candidate) knownName(c *Client) (name string) {
 	}
 	return name
 }
-
-// keepsNames reports whether a lease keeps its name when its client sends none.
-func (s *State) keepsNames() bool { return s.level >= feature.Names }

@@ -22,7 +22,7 @@ func (s *State) provisional(l *lease.Lease) bool {
 
 // unpromised reports whether no node can have repeated the booking of l to a client that boots.
 func (s *State) unpromised(l *lease.Lease) bool {
-	return s.level >= feature.Provisional && (s.provisional(l) || s.mayRevoke(l))
+	return !s.before(feature.Provisional) && (s.provisional(l) || s.mayRevoke(l))
 }
 
 // noteFirmware gives the mark to the provisional lease of a if the holder's boot code asks for an offer. Boot

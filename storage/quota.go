@@ -158,7 +158,7 @@ func (c *linkClient) overLimit(e entitlement, l *lease.Lease, has bool) string {
 		info = l.RelayInfo // The lease will keep this value.
 	}
 	var already []lease.CountKey // The keys under which the address is counted; a takeover adds nothing.
-	if c.s.level >= feature.Takeovers && has && l.Booked > c.s.clock {
+	if !c.s.before(feature.Takeovers) && has && l.Booked > c.s.clock {
 		taken := *l // Copy here; otherwise l would escape to the heap on every call.
 		already = counter(c.s.config)(&taken, nil)
 	}
@@ -205,7 +205,7 @@ func (s *State) leaseTime(e *config.Effective, t entitlement, asked lease.Second
 	if e.PressureMax != 0 && t.pool != nil {
 		span = e.LeaseTimeAt(asked, s.use(t.pool))
 	}
-	if s.level < feature.Ceilings {
+	if s.before(feature.Ceilings) {
 		return span
 	}
 	// The ceiling is never lower unless it lacks a layer of settings. A recovery would then end too early.

@@ -11,9 +11,6 @@ import (
 	"port67/storage/lease"
 )
 
-// restoreLevel is the feature level from which the bookings in a backup still hold after a restore.
-const restoreLevel = feature.Restore
-
 // Revive is like Prepare for a cluster that serves from wall on, so its backup is judged at once.
 func (s *State) Revive(f Found, wall int64) Result {
 	r := s.Prepare(f, wall)
@@ -43,7 +40,7 @@ func (s *State) Prepare(f Found, wall int64) Result {
 		return refuse(Internal, "a restore needs a new cluster ID and a first node that is not removed")
 	case f.Node.Level < s.level:
 		return refuse(WrongLevel, "the backup was made by a later release")
-	case f.Node.Level < restoreLevel:
+	case f.Node.Level < feature.Restore:
 		return refuse(WrongLevel, "a restore needs a node that supports feature level 4")
 	}
 	s.reassign(func() []netip.Addr { return nil }) // Clears the list of an earlier recovery.
@@ -53,10 +50,11 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	s.predecessor.began, s.predecessor.tookOver = 0, 0
 	s.predecessor.addMembers(s)
 	s.noteBackupLevel()
-	if f.Node.Level >= feature.Recoveries {
-		s.predecessor.progress = recoveryProgress{
-			backupCluster: s.identity.clusterID, backupIndex: s.index, unusedRestore: true,
-		}
+	s.predecessor.progress = recoveryProgress{
+		backupCluster: s.identity.clusterID, backupIndex: s.index, unusedRestore: true,
+	}
+	if f.Node.Level < feature.Recoveries {
+		s.predecessor.progress = recoveryProgress{}
 	}
 	s.index, s.digestHistory = 1, digestHistory{}
 	s.raiseLevel(f.Node.Level)
@@ -76,7 +74,7 @@ func (s *State) Prepare(f Found, wall int64) Result {
 	s.noteIdentity()
 	s.nodes, s.tokens, s.formers, s.declines = nil, nil, nil, nil
 	s.buckets, s.epoch = [lease.Buckets]NodeID{}, 0
-	if s.level < promiseLevel { // Such a node can store no predecessor.
+	if s.before(feature.Promise) { // Such a node can store no predecessor.
 		s.judgeBackup(wall)
 		s.predecessor = predecessor{}
 	}
@@ -127,7 +125,7 @@ const uncommittedMax lease.Instant = 60
 // that their log was current have taken over in a term. It returns false once that command is applied. wall
 // is the wall time in seconds since 1970.
 func (v View) AfterTakeOver(term uint64, wall int64) (Command, bool) {
-	due := v.s.level >= feature.Rivals && term > v.s.predecessor.tookOver
+	due := !v.s.before(feature.Rivals) && term > v.s.predecessor.tookOver
 	return BeginRecovery{Term: term, Since: v.s.clock - min(v.s.clock, uncommittedMax), Wall: wall}, due
 }
 
@@ -157,7 +155,7 @@ func (s *State) beginRecovery(c BeginRecovery) Result {
 // cluster: that of init --config, or a change after a take-over, which only the other side may have stored.
 func (s *State) awaitNewConfig(c *config.Compiled) {
 	switch p := &s.predecessor; {
-	case p.unjudged != 0 && s.level >= feature.Ceilings:
+	case p.unjudged != 0 && !s.before(feature.Ceilings):
 		s.awaitCeilings(s.grantsUnder(c))
 	case p.progress.tookOverAt != 0 && s.awaitsOldClients():
 		s.awaitCeilings(oldGrants{config: c, level: s.level, end: p.progress.tookOverAt})
@@ -168,9 +166,10 @@ func (s *State) awaitNewConfig(c *config.Compiled) {
 
 // distrustOverlapped keeps the overlapped reservations of c from being trusted during the recovery.
 func (s *State) distrustOverlapped(c *config.Compiled) {
-	if s.level >= feature.Ceilings {
-		s.reassign(func() []netip.Addr { return s.overlapped(c) })
+	if s.before(feature.Ceilings) {
+		return
 	}
+	s.reassign(func() []netip.Addr { return s.overlapped(c) })
 }
 
 // overlapped returns the reserved addresses and prefixes, under c or now, that overlap a covering prefix of
@@ -268,7 +267,7 @@ func (c *linkClient) certain(sub *config.CompiledSubnet, a netip.Addr, bits uint
 		return c.holds(r.Subnet, l)
 	}
 	last, ok := c.s.leases.Get(a)
-	return c.s.level < feature.ReservedFirst || !ok || last.Withheld <= c.s.clock ||
+	return c.s.before(feature.ReservedFirst) || !ok || last.Withheld <= c.s.clock ||
 		last.Status == lease.Declined || c.holds(r.Subnet, &last)
 }
 
@@ -282,13 +281,16 @@ func (s *State) isReassigned(a netip.Addr) bool {
 // reassign records the addresses that find returns as newly reserved, as long as clients may hold addresses
 // that this cluster does not know about.
 func (s *State) reassign(find func() []netip.Addr) {
+	if s.before(feature.RecoveryProbes) {
+		return
+	}
 	var all []netip.Addr
 	if s.awaitsOldClients() {
 		all = slices.Concat(s.reassigned, find())
 		slices.SortFunc(all, netip.Addr.Compare)
 		all = slices.Compact(all)
 	}
-	if s.level >= feature.RecoveryProbes && len(all) != len(s.reassigned) {
+	if len(all) != len(s.reassigned) {
 		s.reassigned = all
 		s.settled.changed()
 	}

@@ -49,16 +49,17 @@ func (s *State) noteUse() {
 
 // noteTakeOver is called before a take-over closes the pools.
 func (s *State) noteTakeOver() {
-	if s.level < feature.Recoveries {
+	if s.before(feature.Recoveries) {
 		return
 	}
 	p := &s.predecessor.progress
 	p.unusedTakeOver = true
 	p.onlyTakeOver = !s.awaitsOldClients()
 	p.earlierDoubt = s.doubt
-	if s.level >= feature.Ceilings {
-		p.tookOverAt = s.clock
+	if s.before(feature.Ceilings) {
+		return
 	}
+	p.tookOverAt = s.clock
 }
 
 // endRecovery opens all pools. The leases from the backup stay with their clients.
@@ -75,12 +76,12 @@ func (s *State) endRecovery(c EndRecovery) Result {
 	switch {
 	case c.TookOver != 0:
 		// The probes continue, because all members may have returned from images of the same moment.
-		if s.level < feature.ReturnProbes {
+		if s.before(feature.ReturnProbes) {
 			s.doubt = min(s.doubt, p.earlierDoubt)
 		}
 		p.unusedTakeOver = false
 	case !c.Probe:
-		if s.level >= feature.Recoveries {
+		if !s.before(feature.Recoveries) {
 			p.adoptsUntil = max(p.adoptsUntil, s.doubt)
 		}
 		s.doubt = 0
@@ -95,7 +96,7 @@ func (c *linkClient) renewsLostLease(b *Bind, k *candidate) bool {
 	s, l := c.s, &k.lease
 	renews := b.Mode == Renewing || b.Mode == Rebinding
 	switch {
-	case s.level < feature.Recoveries, s.clock >= max(s.doubt, s.predecessor.progress.adoptsUntil):
+	case s.before(feature.Recoveries), s.clock >= max(s.doubt, s.predecessor.progress.adoptsUntil):
 		return false
 	case !renews && b.Mode != InitReboot, k.own, k.certainlyBookedForOther, !k.allowed:
 		return false

@@ -20,7 +20,7 @@ type clockAnchor struct {
 // noteWall stores the wall time that a command carries, unless it is 0, or the backup's wall time is still
 // needed.
 func (s *State) noteWall(wall int64) {
-	if s.level >= restoreLevel && wall > 0 && s.predecessor.unjudged == 0 {
+	if !s.before(feature.Restore) && wall > 0 && s.predecessor.unjudged == 0 {
 		s.dated = clockAnchor{s.clock, wall}
 	}
 }
@@ -114,12 +114,14 @@ func (s *State) isFirmBooking(l *lease.Lease) bool {
 // judgeBackup decides which leases are certain, when the restored cluster first serves at wall time wall. The
 // configuration that it starts with may have been in force in the old cluster, too.
 func (s *State) judgeBackup(wall int64) {
-	s.distrustRevocable(s.config, s.predecessor.unjudged)
+	if s.predecessor.unjudged < feature.Promise {
+		s.distrustRevocable(s.config)
+	}
 	s.predecessor.unjudged = 0
 	s.keepBookings(s.dated.latest(wall, s.clock))
 	s.dated = clockAnchor{}
 	s.noteWall(wall)
-	if s.level >= feature.Rivals {
+	if !s.before(feature.Rivals) {
 		s.predecessor.began = wall
 	}
 	s.settled.changed()
@@ -131,21 +133,8 @@ func (s *State) distrust(l lease.Lease) {
 	s.leases.Put(l)
 }
 
-// distrustRevocable distrusts the leases that c made revocable in a cluster at the given feature level. From
-// promiseLevel on, a configuration does not change the terms of earlier leases.
-func (s *State) distrustRevocable(c *config.Compiled, level uint32) {
-	if level >= promiseLevel || c == nil {
-		return
-	}
-	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
-		if sub, ok := c.SubnetOf(l.Addr); ok && termsFor(sub, &l) == lease.Revocable {
-			s.distrust(l)
-		}
-	}
-}
-
 // isKept reports whether l, a lease in sub, is from a backup and proves that no other client got its address.
-// Below promiseLevel, a configuration that is applied after the restore can still make l revocable.
+// Below feature.Promise, a configuration that is applied after the restore can still make l revocable.
 func isKept(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	return l.Restored == lease.Certain && !revocable(sub, l)
 }

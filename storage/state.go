@@ -22,7 +22,6 @@
 //	grantees.go            the identities that get such a reservation
 //	effect.go              what a planned change would do to the promises
 //	passing.go             whether a lease would pass to another identity, for advice
-//	replaced.go            records that share an address, from below feature level 7
 //	compat.go              names of earlier releases
 //	splitcard.go           why a card of such a reservation keeps its usual client identifier
 //	provisional.go         leases that may still turn out to belong to firmware
@@ -43,7 +42,6 @@
 //	apply_authority.go     the replacement of the certificate authority
 //	recovery.go            the recovery after a restore from a backup
 //	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
-//	formerwaits.go         the waits of clusters below feature level 10
 //	forecast.go            how long a restore or a change would close the pools
 //	hindsight.go           what a restore has read besides the restored state
 //	recoveryend.go         the end of a recovery, and of its precautions
@@ -55,6 +53,9 @@
 //	encodenodes.go         serialization of the members
 //	fork.go                a private state that shares its data with a frozen one
 //	digest.go              comparison of states between nodes; consistency checks
+//	formerrules.go         the longer rules of lower feature levels
+//	formerwaits.go         the waits of clusters below feature level 10
+//	formerstate.go         the conversion of the state when the feature level rises
 //
 // This package is pure.
 package storage

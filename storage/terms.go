@@ -1,8 +1,6 @@
 package storage
 
 import (
-	"net/netip"
-
 	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -25,7 +23,7 @@ func termsFor(sub *config.CompiledSubnet, l *lease.Lease) lease.Terms {
 // stateTerms stores the terms of l before its booking is raised. A firm promise that was made earlier stays
 // in force until it ends, because a node or a backup may know of nothing later.
 func (s *State) stateTerms(sub *config.CompiledSubnet, l *lease.Lease) {
-	if s.level < promiseLevel {
+	if s.before(feature.Promise) {
 		return
 	}
 	until := firmUntil(l)
@@ -50,7 +48,7 @@ func firmUntil(l *lease.Lease) lease.Instant {
 func (s *State) mayRevoke(l *lease.Lease) bool { return firmUntil(l) <= s.clock }
 
 // revocable reports whether the log may give the address of l, in sub, to another client before R, so that an
-// outdated copy of l does not prove who has the address. Below promiseLevel the current settings decide.
+// outdated copy of l does not prove who has the address. Below feature.Promise the settings decide.
 func revocable(sub *config.CompiledSubnet, l *lease.Lease) bool {
 	if l.Terms == lease.Unstated {
 		return termsFor(sub, l) == lease.Revocable
@@ -67,34 +65,4 @@ func (s *State) needsLog(sub *config.CompiledSubnet, l *lease.Lease) bool {
 func (v View) Revocable(l *lease.Lease) bool {
 	sub, ok := v.s.config.SubnetOf(l.Addr)
 	return ok && v.s.needsLog(sub, l)
-}
-
-// raiseLevel sets the feature level. On the way to promiseLevel it stores the terms of all running bookings,
-// which the settings have decided until now.
-func (s *State) raiseLevel(level uint32) {
-	if s.level < feature.Together && level >= feature.Together {
-		s.dropReplacedRecords()
-	}
-	if s.level < feature.OldDevices && level >= feature.OldDevices {
-		s.markStoredLeases()
-	}
-	if s.level < feature.LeftPlaces && level >= feature.LeftPlaces {
-		s.unmarkLeftPlaces()
-	}
-	migrates := s.level < promiseLevel && level >= promiseLevel && s.config != nil
-	s.level = level
-	if !migrates {
-		return
-	}
-	for record := range s.leases.Freeze().Records(netip.Addr{}) {
-		l, _ := lease.ParseLease(record)
-		if l.Reusable <= s.clock {
-			continue
-		}
-		l.Terms = lease.Firm
-		if sub, ok := s.config.SubnetOf(l.Addr); ok {
-			l.Terms = termsFor(sub, &l)
-		}
-		s.leases.Put(l)
-	}
 }

@@ -3,6 +3,7 @@ package storage
 import (
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -65,7 +66,7 @@ func TestTerms_P8_OnlyTheLogGrantsARevocableLeaseAtBoot(t *testing.T) {
 }
 
 func TestTerms_P16_RaisingTheLevelStatesTheTerms(t *testing.T) {
-	w := newWorldAt(t, promiseLevel-1, office(oneDeviceAt("7")))
+	w := newWorldAt(t, feature.Promise-1, office(oneDeviceAt("7")))
 	placed := selecting(1, aTerms)
 	placed.Client = at(1, "7")
 	w.must(placed)

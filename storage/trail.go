@@ -12,7 +12,7 @@ import (
 
 // diffOf returns the values that the audit record of a keeps. A refused command has changed nothing.
 func (s *State) diffOf(a *Audited, r *Result) auditdiff.Stored {
-	if s.level < feature.AuditDiffs || r.Refusal != Granted {
+	if s.before(feature.AuditDiffs) || r.Refusal != Granted {
 		return auditdiff.Stored{}
 	}
 	diff := a.Diff

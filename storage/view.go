@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/internal/feature"
 	"port67/internal/storage/clue"
 	"port67/storage/access"
 	"port67/storage/config"
@@ -267,10 +268,6 @@ func (v View) Secret(purpose string) (secret [32]byte) {
 // The DUID survives a restore from a backup. The caller must not modify it.
 func (v View) ServerDUID() []byte { return v.s.known6.duid }
 
-// KeepsNames reports whether a lease keeps its name when its client sends none. Below level 3, the answering
-// node has to put the name into the command.
-func (v View) KeepsNames() bool { return v.s.keepsNames() }
-
 // Level returns the feature level.
 func (v View) Level() uint32 { return v.s.level }
 
@@ -324,7 +321,7 @@ func (v View) Digest() [32]byte { return v.s.digest() }
 // Checkpoint returns the command with which the leader has the other nodes compare its digest. wall is the
 // leader's wall time in seconds since 1970.
 func (v View) Checkpoint(wall int64) Checkpoint {
-	if v.s.level < restoreLevel {
+	if v.s.before(feature.Restore) {
 		wall = 0
 	}
 	return Checkpoint{Index: v.s.index, Digest: v.Digest(), Wall: wall}

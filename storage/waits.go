@@ -105,7 +105,7 @@ func (g oldGrants) longest(c ceiling.Ceiling) lease.Seconds {
 // awaitLeases closes each address until all leases have ended that the old cluster may have granted for it
 // under the current configuration. running are the longest leases that s knows.
 func (s *State) awaitLeases(running runningLeases) {
-	if s.level < feature.Ceilings {
+	if s.before(feature.Ceilings) {
 		s.awaitEstimates(s.config)
 	} else {
 		s.awaitCeilings(s.grantsUnder(s.config))
@@ -202,7 +202,7 @@ func newRunningLeases() runningLeases {
 func (s *State) longestRunning(c *config.Compiled) runningLeases {
 	longest := newRunningLeases()
 	for l := range s.leases.All(netip.Addr{}) {
-		if s.level < feature.Recoveries || l.FreeFrom() > s.clock {
+		if s.before(feature.Recoveries) || l.FreeFrom() > s.clock {
 			longest.note(c, &l)
 		}
 	}
@@ -251,7 +251,7 @@ func (s *State) closedUntil(a netip.Addr, bits uint8) lease.Instant {
 // opens as a whole, with the last of its addresses: a search cannot pass over a large range of closed
 // addresses one by one. A prefix pool does not wait for the subnets that it excludes.
 func (s *State) poolWait(pool *config.CompiledPool) (until lease.Instant) {
-	if !pool.Subnet.Delegates || s.level < feature.Ceilings {
+	if !pool.Subnet.Delegates || s.before(feature.Ceilings) {
 		return s.waits.latest(lease.Range(pool.Range), s.recovery)
 	}
 	var excluded []lease.Range

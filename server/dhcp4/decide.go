@@ -221,7 +221,7 @@ func (s *Sender) recalled(view storage.View) (relayInfo []byte, class string) {
 // client returns the description of the client for commands. The client must be located and classified first.
 func (c *chooser) client() storage.Client {
 	out := c.query.client(c.Key, c.Classes)
-	if out.Hostname == "" && !c.view.KeepsNames() {
+	if out.Hostname == "" && c.view.Level() < feature.Names {
 		out.Hostname = c.knownName()
 	}
 	out.Varies = c.varies

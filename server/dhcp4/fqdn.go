@@ -131,8 +131,8 @@ func (q *Query) SentNames() (fqdn, plain string) {
 }
 
 // knownName returns the client's most recent stored name, for a message without one. Renewals usually omit
-// the name, and firmware does not know its machine's name. The node needs this lookup only below feature
-// level 3: see storage.View.KeepsNames.
+// the name, and firmware does not know its machine's name. The node needs this lookup only below
+// feature.Names, where a lease loses its name if the command has none.
 func (c *chooser) knownName() string {
 	var last lease.Lease
 	for _, l := range c.view.Held(c.Key) {

@@ -149,17 +149,12 @@ func (c *Config) HasIPv6() bool {
 // DUID. Below level 5, a client identifier has no other forms. Below level 10, lease.min prevails over a
 // shorter lease.max. c must not be shared yet.
 func (c *Compiled) AsOf(level uint32) *Compiled {
-	c.opaqueDUIDs, c.exactIDs = level < feature.HardwareInDUID, level < feature.OtherForms
+	c.opaqueDUIDs = level < feature.HardwareInDUID
+	c.exactIDs = level < feature.OtherForms
 	c.exactPrefixes = level < feature.Together
 	c.beforeCeilings = level < feature.Ceilings
 	if level < feature.ByClass {
-		var inFile []*Class
-		for i := range c.Config.Classes {
-			if class := &c.Config.Classes[i]; !class.Settings.empty() {
-				inFile = append(inFile, class)
-			}
-		}
-		c.order(inFile)
+		c.orderAsInFile()
 	}
 	return c
 }
@@ -203,36 +198,3 @@ func valuesFirst(classes []*Class) []*Class {
 
 // none reports whether o tells clients that there is no home agent (RFC 2132 §8.13).
 func (o Option) none() bool { return o.Code == optionHomeAgent && len(o.Data) == 0 }
-
-// DefaultsLevel is the first feature level at which all members have the defaults of this release
-// (design/configuration.md#changed-defaults).
-const DefaultsLevel uint32 = feature.Defaults
-
-// PinFormerDefaults sets the keys whose default has changed to their former default, if c depends on them.
-// c must not be shared yet.
-func (c *Config) PinFormerDefaults() { c.pinDefaultRoute(false) }
-
-// PinDefaults is like PinFormerDefaults, but sets the defaults of this release.
-func (c *Config) PinDefaults() { c.pinDefaultRoute(true) }
-
-func (c *Config) pinDefaultRoute(add bool) {
-	lacks := func(o Option) bool {
-		return (o.Code == optionRoutes || o.Code == optionMSRoutes) && !HasDefaultRoute(o.Data)
-	}
-	if c.AddDefaultTo121 == nil && c.anywhere(func(s *Settings) bool {
-		return slices.ContainsFunc(s.Options, lacks) ||
-			slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return lacks(o.Option) })
-	}) {
-		c.AddDefaultTo121 = &add
-	}
-}
-
-// CopyPins copies the pinned defaults of another configuration to c, and reports whether c has changed. A
-// text does not contain these values. c must not be shared yet.
-func (c *Config) CopyPins(from *Config) bool {
-	if c.AddDefaultTo121 != nil || from.AddDefaultTo121 == nil {
-		return false
-	}
-	c.AddDefaultTo121 = from.AddDefaultTo121
-	return true
-}

@@ -138,7 +138,8 @@ func (k *Block) judge(v storage.View, sub *config.CompiledSubnet, r *config.Rese
 		passes = v.Passes(l, &k.Asker)
 	}
 	until := l.FreeFrom()
-	if l.Status == lease.Declined && passes && v.Level() >= feature.Declines {
+	waitsForBooking := !passes || v.Level() < feature.Declines
+	if l.Status == lease.Declined && !waitsForBooking {
 		until = l.Withheld // The booking only keeps the address from other clients.
 	}
 	bySetting := statement.Statement{Form: statement.BySetting, Now: r}

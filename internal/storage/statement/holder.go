@@ -31,15 +31,10 @@ func isRunning(v State, l *lease.Lease) bool { return l.StatusAt(v.Clock()) == l
 
 // cameByReservation reports whether the holder of l got its address by a reservation, and not from a pool.
 func cameByReservation(v State, l *lease.Lease) bool {
-	if v.Level() >= feature.OldDevices {
-		return l.Reserved
+	if v.Level() < feature.OldDevices {
+		return isOutsidePools(v, l)
 	}
-	sub, ok := v.Config().SubnetOf(l.Addr) // Below that level, no lease has the mark.
-	if !ok {
-		return false
-	}
-	_, inPool := sub.PoolOf(l.Addr)
-	return !inPool
+	return l.Reserved
 }
 
 // hasOwnReservation reports whether another address on the link is reserved for the holder of l.

@@ -9,7 +9,6 @@ package statement
 import (
 	"slices"
 
-	"port67/internal/feature"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -129,16 +128,6 @@ func (s Statement) continuesTo(v State, l *lease.Lease) bool {
 		return aboutDevice
 	}
 	return !mayRunOnIPv4(v, l) && (!isRunning(v, l) || cameByReservation(v, l))
-}
-
-// MayHaveLeft reports whether the holder of l may have left the place or class of r, although r has not
-// changed. From feature.LeftPlaces on, such a lease loses the mark Reserved instead.
-func MayHaveLeft(level uint32, r *config.Reservation, l *lease.Lease) bool {
-	if level >= feature.LeftPlaces {
-		return false
-	}
-	// A DHCPv4 client that shows another place gets a NAK, and its lease keeps the former place.
-	return len(r.Class) > 0 || IsForPlace(r) && (l.Addr.Is6() || l.RelayInfo == "")
 }
 
 // reassigns reports whether a change adds a reservation, or gives it another address or device. A change that

@@ -1,6 +1,9 @@
 package tidy
 
 import (
+	"go/ast"
+	"go/token"
+	"go/types"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,5 +44,35 @@ func TestLevels_FixturesBeginAtTheNewest(t *testing.T) {
 		for _, found := range number.FindAllString(f.src, -1) {
 			t.Errorf("%s: %q: use storage.Level, or a constant of internal/feature", f.path, found)
 		}
+	}
+}
+
+// The old rules of the state machine have one form, so that a search for a feature finds all of them:
+// s.before(feature.X) for the level of a state, and level < feature.X for any other level.
+func TestLevels_OldRulesHaveOneForm(t *testing.T) {
+	isFeature := func(e ast.Expr) bool {
+		s, ok := e.(*ast.SelectorExpr)
+		return ok && types.ExprString(s.X) == "feature" && s.Sel.Name != "Latest"
+	}
+	ofState := regexp.MustCompile(`(^|\.)s\.level$`)
+	for _, f := range load(t).files {
+		if f.test() || !strings.HasPrefix(strings.TrimPrefix(f.path, "internal/"), "storage/") {
+			continue
+		}
+		ast.Inspect(f.ast, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.ValueSpec:
+				if slices.ContainsFunc(n.Values, isFeature) {
+					t.Errorf("%s: %s is a second name of a feature: name the feature itself", f.path, n.Names[0])
+				}
+			case *ast.BinaryExpr:
+				hasForm := n.Op == token.LSS && isFeature(n.Y) && !ofState.MatchString(types.ExprString(n.X))
+				if (isFeature(n.X) || isFeature(n.Y)) && !hasForm {
+					t.Errorf("%s: %s: write s.before(feature.X), or level < feature.X without a state", f.path,
+						types.ExprString(n))
+				}
+			}
+			return true
+		})
 	}
 }

@@ -146,7 +146,7 @@ func (p *State) AcceptsSingleLease() bool { return p.level >= feature.SingleLeas
 // pinDefaults gives a new configuration the defaults of this release, if the cluster's feature level has
 // other defaults.
 func (p *State) pinDefaults(next *config.Config) {
-	if p.level < config.DefaultsLevel {
+	if p.level < feature.Defaults {
 		next.PinDefaults()
 	}
 }
@@ -435,7 +435,7 @@ func (s *Service) DiffConfig(ctx context.Context, req *adminv1.DiffConfigRequest
 	resp.BaseRevision = from.revision
 	resp.Overwritten = overwrittenByApply(&now, from, next.Config, changes.Changes, kept)
 	resp.Overwritten = append(resp.Overwritten, p.overwritten(&next)...)
-	if now.level >= config.DefaultsLevel { // Otherwise pinDefaults has changed it.
+	if now.level >= feature.Defaults { // Otherwise pinDefaults has changed it.
 		s.remember(req.GetSource(), parsed)
 	}
 	return resp, now.room.shortage

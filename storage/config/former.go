@@ -1,0 +1,45 @@
+package config
+
+import "slices"
+
+// This file holds what a configuration needs in a cluster at a lower feature level.
+
+// orderAsInFile gives the classes their order of precedence below feature.ByClass.
+func (c *Compiled) orderAsInFile() {
+	var inFile []*Class
+	for i := range c.Config.Classes {
+		if class := &c.Config.Classes[i]; !class.Settings.empty() {
+			inFile = append(inFile, class)
+		}
+	}
+	c.order(inFile)
+}
+
+// PinFormerDefaults sets the keys whose default has changed to their former default, if c depends on them.
+// It applies below feature.Defaults (design/configuration.md#changed-defaults). c must not be shared yet.
+func (c *Config) PinFormerDefaults() { c.pinDefaultRoute(false) }
+
+// PinDefaults is like PinFormerDefaults, but sets the defaults of this release.
+func (c *Config) PinDefaults() { c.pinDefaultRoute(true) }
+
+func (c *Config) pinDefaultRoute(add bool) {
+	lacks := func(o Option) bool {
+		return (o.Code == optionRoutes || o.Code == optionMSRoutes) && !HasDefaultRoute(o.Data)
+	}
+	if c.AddDefaultTo121 == nil && c.anywhere(func(s *Settings) bool {
+		return slices.ContainsFunc(s.Options, lacks) ||
+			slices.ContainsFunc(s.Guarded, func(o GuardedOption) bool { return lacks(o.Option) })
+	}) {
+		c.AddDefaultTo121 = &add
+	}
+}
+
+// CopyPins copies the pinned defaults of another configuration to c, and reports whether c has changed. A
+// text does not contain these values. c must not be shared yet.
+func (c *Config) CopyPins(from *Config) bool {
+	if c.AddDefaultTo121 != nil || from.AddDefaultTo121 == nil {
+		return false
+	}
+	c.AddDefaultTo121 = from.AddDefaultTo121
+	return true
+}

@@ -1,0 +1,42 @@
+package storage
+
+import (
+	"net/netip"
+	"slices"
+
+	"port67/internal/feature"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// This file holds the longer rules of lower feature levels. They never change, because old logs must replay
+// to the same state. The rules for the waits of a recovery are in formerwaits.go.
+
+// dropOldestRevisions is trimHistory below feature.Repeats.
+func (s *State) dropOldestRevisions() {
+	s.history = s.history[max(0, len(s.history)-revisionsKept):]
+	if s.before(feature.LargeConfigs) {
+		return
+	}
+	s.history = s.history[tooLarge(s.history):]
+}
+
+// distrustRevocable distrusts the leases that c made revocable in a cluster below feature.Promise. From that
+// level on, a configuration does not change the terms of earlier leases.
+func (s *State) distrustRevocable(c *config.Compiled) {
+	if c == nil {
+		return
+	}
+	for _, l := range slices.Collect(s.leases.All(netip.Addr{})) {
+		if sub, ok := c.SubnetOf(l.Addr); ok && termsFor(sub, &l) == lease.Revocable {
+			s.distrust(l)
+		}
+	}
+}
+
+// passedLevel4 reports whether the release of level 4 accepts c at that level although c is Beyond the level.
+// That release overlooks its own keys next to an IPv6 subnet or in a large text. Apply accepts such a command
+// too, because the logs of that release must replay unchanged.
+func (c SetConfig) passedLevel4(level uint32) bool {
+	return level == 3 && MinLevel(c) == 4 && (c.large() || c.Config.HasIPv6())
+}
