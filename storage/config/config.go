@@ -39,6 +39,7 @@
 //	diff.go flatten.go step.go      descriptions of changes
 //	diffvalues.go                   old and new values, for the audit trail
 //	level.go                        the feature level that a configuration needs
+//	former.go                       the order of classes and the defaults of lower feature levels
 //	names.go zone.go reverse.go     DNS names of clients; zones on DNS servers; reverse names
 //	receiver.go                     event receivers
 //
