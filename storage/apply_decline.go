@@ -190,7 +190,7 @@ func (c *linkClient) declinedFirst(held []lease.Lease, taken *lease.Space) (a ne
 	var at lease.Instant
 	for i := range held {
 		l := &held[i]
-		if c.s.before(feature.Declines) || l.Status != lease.Declined || ok && l.Last >= at || taken.Has(l.Addr) {
+		if l.Status != lease.Declined || ok && l.Last >= at || taken.Has(l.Addr) {
 			continue
 		}
 		sub, _ := c.subnet(l.Addr)

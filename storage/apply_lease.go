@@ -247,7 +247,7 @@ func (s *State) takeLease(c TakeLease) Result {
 		return r
 	}
 	// The client that declined an address on the other server may be unknown.
-	declined := c.Client.Key == declinedElsewhere && c.Addr.Is6() && c.Bits == 0 && !s.before(feature.IPv6)
+	declined := c.Client.Key == declinedElsewhere && c.Addr.Is6() && c.Bits == 0
 	if !c.Addr.IsValid() || !declined && !s.fits(c.Client.Key, c.Addr, c.Bits) || s.config == nil {
 		return refuse(NoSuchLink, "no subnet is configured for the address")
 	}
