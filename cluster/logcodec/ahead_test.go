@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -62,5 +63,21 @@ func TestAhead_SameStateOnAllNodes(t *testing.T) {
 		if forget(); leader.last.Load() != nil {
 			t.Error("the configuration is not forgotten")
 		}
+	}
+}
+
+// Below feature.Defaults, compiling stores the former defaults in a configuration. The configuration of a
+// command must stay as it is, because the command may still be encoded.
+func TestAhead_KeepsTheCommandAtALowLevel(t *testing.T) {
+	const classlessRoutes = 121
+	conf := &config.Config{Subnets: []config.Subnet{{Prefix: netip.MustParsePrefix("10.67.0.0/24")}}}
+	conf.Options = []config.Option{{Code: classlessRoutes, Data: []byte{8, 10, 10, 67, 0, 1}}}
+	want, err := conf.Marshal()
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := storage.SetConfig{Config: conf}.Compiled(want, feature.Defaults-1).Config.Marshal()
+	if err != nil || !bytes.Equal(got, want) {
+		t.Errorf("got the configuration %s and the error %v, want %s", got, err, want)
 	}
 }

@@ -1,6 +1,7 @@
 package logcodec_test
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/hex"
 	"errors"
@@ -35,8 +36,7 @@ func (p *player) command(words []string) (storage.Command, error) {
 	}
 	switch words[0] {
 	case "Audited":
-		c, err := p.command(words[1:])
-		return storage.Audited{Origin: access.Origin{Author: "anna", Wall: p.wall()}, Command: c}, err
+		return p.audited(words[1:])
 	case "Batch":
 		return p.batch(words[1:])
 	case "SetConfig":
@@ -51,6 +51,20 @@ func (p *player) command(words []string) (storage.Command, error) {
 }
 
 func kindOf(c storage.Command) string { return reflect.TypeOf(c).Name() }
+
+// audited returns the Audited whose Diff the first words set, around the command in the other words.
+func (p *player) audited(words []string) (storage.Command, error) {
+	n := 0
+	for n < len(words) && strings.HasPrefix(words[n], "Diff.") {
+		n++
+	}
+	c, err := p.command(words[n:])
+	if err != nil {
+		return nil, err
+	}
+	a := storage.Audited{Origin: access.Origin{Author: "anna", Wall: p.wall()}, Command: c}
+	return p.withFields(a, words[:n])
+}
 
 func (p *player) batch(words []string) (storage.Command, error) {
 	var b storage.Batch
@@ -207,6 +221,10 @@ func (p *player) setList(v reflect.Value, elements []string) error {
 func octetsOf(text string) ([]byte, error) {
 	if digits, ok := strings.CutPrefix(text, "hex:"); ok {
 		return hex.DecodeString(digits)
+	}
+	if digits, ok := strings.CutPrefix(text, "blanks:"); ok {
+		n, err := strconv.ParseUint(digits, 10, 31)
+		return bytes.Repeat([]byte{' '}, int(n)), err
 	}
 	return []byte(text), nil
 }

@@ -20,6 +20,9 @@ const wallAtGenesis = 1_800_000_000
 // errNoCluster ends a sequence without a failure, because no cluster is left for the later steps.
 var errNoCluster = errors.New("the restore is refused")
 
+// errAbove ends a sequence without a failure, because the later steps are only for lower levels.
+var errAbove = errors.New("the level is above the last level of the sequence")
+
 // player plays a sequence for one feature level. No step depends on storage.Level, so a later release plays
 // the same commands.
 type player struct {
@@ -41,6 +44,9 @@ func (q *sequence) play(t *testing.T, level uint32) ([]outcome, []storage.Comman
 	for i, s := range q.steps {
 		p.results = nil
 		err := p.step(s.words)
+		if errors.Is(err, errAbove) {
+			break
+		}
 		if errors.Is(err, errNoCluster) {
 			outcomes[i] = outcome{"Refusal": p.results[0].Refusal.String()}
 			break
@@ -71,6 +77,8 @@ func (p *player) step(words []string) error {
 	}
 	p.now = max(p.now, p.view().Clock()) + lease.Instant(seconds)
 	switch words[0] {
+	case "until":
+		return p.until(words[1:])
 	case "found":
 		return p.found(words[1:])
 	case "raise":
@@ -143,6 +151,15 @@ func (p *player) levelIn(words []string) (uint32, error) {
 	}
 	level, err := strconv.ParseUint(words[0], 10, 32)
 	return min(uint32(level), p.level), err
+}
+
+// until ends the sequence above the level that the words name.
+func (p *player) until(words []string) error {
+	level, err := p.levelIn(words)
+	if err == nil && level < p.level {
+		return errAbove
+	}
+	return err
 }
 
 // nextCluster returns the first command of another cluster, whose only member is n1.
