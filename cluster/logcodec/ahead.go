@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"port67/internal/feature"
 	raftlogv1 "port67/proto/raftlog/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -66,7 +67,7 @@ func (e *encoder) setConfig(c storage.SetConfig) *raftlogv1.SetConfig {
 		Expected: c.Expected, Config: e.config(c), Source: []byte(c.Source),
 		Author: []byte(c.Author), Comment: []byte(c.Comment), Wall: c.Wall,
 	}
-	if storage.MinLevel(c) >= packedLevel {
+	if storage.MinLevel(c) >= feature.LargeConfigs { // Such members can read compressed configurations.
 		e.pack(m)
 	}
 	return m

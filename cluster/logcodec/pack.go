@@ -5,13 +5,10 @@ import (
 	"compress/flate"
 	"io"
 
-	"port67/internal/feature"
 	raftlogv1 "port67/proto/raftlog/v1"
 )
 
 const (
-	// packedLevel is the first feature level at which members can read compressed configurations.
-	packedLevel = feature.LargeConfigs
 	// packedFrom is the minimum size for compression, in bytes.
 	packedFrom = 64 << 10
 	// unpackedMax limits the decompressed size of a part of a configuration. It is far more than Apply
