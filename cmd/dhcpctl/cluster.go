@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/findings"
 )
@@ -78,7 +79,7 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 		leader = nameOr(st.GetLeaderName(), st.GetLeaderId())
 	}
 	config := fmt.Sprintf("revision %d", st.GetRevision())
-	if findings.Unconfigured(st) {
+	if checkup.Unconfigured(st.GetHasQuorum(), st.GetRevision(), st.GetAppliedIndex(), st.GetCommitIndex()) {
 		config = "none yet: dhcpctl config apply FILE"
 	} else if st.GetRevision() == 0 {
 		config = "unknown until this node has applied the log"
@@ -90,8 +91,8 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	p.add("quorum", st.GetQuorumMargin())
 	addAddressLoss(&p, st)
 	addLosses(&p, st)
-	if findings.IsPair(st) && st.GetHasQuorum() {
-		p.add("two nodes", findings.PairAdvice)
+	if checkup.IsPair(st.GetNodes()) && st.GetHasQuorum() {
+		p.add("two nodes", checkup.PairAdvice)
 	}
 	p.add("log", logProgress(st))
 	digest := st.GetDigest()

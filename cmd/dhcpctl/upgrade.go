@@ -14,7 +14,6 @@ import (
 	"port67/internal/feature"
 	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/findings"
 )
 
 const (
@@ -271,8 +270,8 @@ func (s *steadiness) obstaclesIn(st *adminv1.GetStatusResponse) []string {
 			out = append(out, "node "+name+": "+n.GetTrouble())
 		case n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER:
 			out = append(out, "node "+name+": has no vote yet")
-		case findings.Spare(st, n) && n.GetLag() <= lagMax:
-		case n.GetDrained() && !findings.Spare(st, n):
+		case checkup.Spare(st.GetNodes(), n) && n.GetLag() <= lagMax:
+		case n.GetDrained() && !checkup.Spare(st.GetNodes(), n):
 			out = append(out, "node "+name+": drained; give it clients again with dhcpctl node undrain "+name)
 		case n.GetBuckets() == 0 && !n.GetDrained() && st.GetHasQuorum(): // A starting node sees no buckets.
 			out = append(out, "node "+name+": has no clients yet")

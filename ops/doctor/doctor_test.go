@@ -79,9 +79,6 @@ func TestExamine_Broken(t *testing.T) {
 		verdict findings.Verdict
 		text    string
 	}{
-		"new nodes without a vote": {func(f *Facts) {
-			f.Status.LossesBearable, f.Status.Nodes[2].Role = 0, adminv1.NodeRole_NODE_ROLE_LEARNER
-		}, "cluster", findings.Warning, "until the new nodes have their votes"},
 		"port taken": {func(f *Facts) { f.Machine.Holders = held("dnsmasq (pid 9)", "") }, "port", findings.Problem, "dnsmasq (pid 9)"},
 		"port free":  {func(f *Facts) { f.Machine.Holders = nil }, "port", findings.Problem, "no DHCP server runs"},
 		"port free but for a virtual network": {func(f *Facts) { f.Machine.Holders = held("dnsmasq (pid 9)", "virbr0") },
@@ -92,79 +89,28 @@ func TestExamine_Broken(t *testing.T) {
 		}, "port", findings.Problem, "UDP port 547 is used by dnsmasq (pid 9)"},
 		"port shared": {func(f *Facts) { f.Machine.Holders = append(f.Machine.Holders, held("dhcpd (pid 9)", "")...) },
 			"port", findings.Warning, "on all interfaces by dhcpd (pid 9)"},
-		"no nft":          {func(f *Facts) { f.Machine.RulesetError = "not permitted" }, "firewall", findings.Warning, "not permitted"},
-		"quorum lost":     {func(f *Facts) { f.Status.HasQuorum, f.Status.LossesBearable = false, -1 }, "cluster", findings.Problem, "quorum is lost"},
-		"no leader":       {func(f *Facts) { f.Status.HasQuorum = false }, "cluster", findings.Problem, "although a majority is running"},
-		"recovering":      {func(f *Facts) { f.Status.Recovery = "restored from a backup" }, "cluster", findings.Warning, "a backup"},
-		"no margin":       {func(f *Facts) { f.Status.LossesBearable = 0 }, "cluster", findings.Warning, "if one more node fails"},
-		"node down":       {func(f *Facts) { f.Status.Nodes[1].Alive = false }, "cluster", findings.Problem, "node n2 is not responding"},
-		"node in trouble": {func(f *Facts) { f.Status.Nodes[1].Trouble = "diverged" }, "cluster", findings.Problem, "n2 does not serve: diverged"},
-		"node behind":     {func(f *Facts) { f.Status.Nodes[2].Lag = 5000 }, "cluster", findings.Warning, "n3 is 5000 log entries behind"},
-		"node not catching up": {func(f *Facts) {
-			f.Status.Nodes[2].Lag, f.Status.Nodes[2].Trouble = 9000, "9000 log entries behind and not catching up; restart it"
-		}, "cluster", findings.Problem, "n3 answers clients from old data: it is 9000 log entries behind"},
+		"no nft": {func(f *Facts) { f.Machine.RulesetError = "not permitted" }, "firewall", findings.Warning, "not permitted"},
 		"port free, because the interface is missing": {func(f *Facts) {
 			f.Machine.Holders, f.Status.NodeName = nil, "n1"
 			f.Status.Unserved = []*adminv1.ServedInterface{{Name: "eth0", Trouble: "it is gone"}}
 		}, "port", findings.Problem, "port67d is running, but cannot serve eth0"},
-		"two nodes know of a link without a subnet": {func(f *Facts) {
-			for i, text := range []string{"earlier", "later"} {
-				f.Nodes[i].UnservedClients = []*adminv1.UnservedClients{{
-					Outcome: "unknown_link", LinkAddress: "10.9.0.1", Text: text, Remedy: "add it", Age: durationpb.New(time.Duration(9 - i)),
-				}}
-			}
-		}, "clients", findings.Warning, "later"},
-		"only one node is not drained": {func(f *Facts) {
-			f.Status.Nodes[1].Witness, f.Status.Nodes[1].Drained, f.Status.Nodes[2].Drained = true, true, true
-		}, "cluster", findings.Warning, "n3 is drained"},
-		"no config":      {func(f *Facts) { f.Status.Revision, f.Status.AppliedIndex = 0, 5 }, "cluster", findings.Problem, "no configuration"},
-		"mixed releases": {func(f *Facts) { f.Status.Nodes[0].Version = "1.1" }, "versions", findings.Warning, "1.1, 1.0"},
-		"level behind":   {func(f *Facts) { f.Status.LevelCommon = 4 }, "versions", findings.Warning, "level 4"},
-		"interface down": {func(f *Facts) { f.Machine.Down = []string{"dummy0", "eth0"} }, "interfaces", findings.Problem, "interface eth0 is down"},
+		"interface down": {func(f *Facts) { f.Machine.Down = []string{"dummy0", "eth0"} }, "interfaces", findings.Warning, "interface eth0 is down"},
 		"interface down, as its node says": {func(f *Facts) {
 			f.Machine.Down, f.Nodes[0].Interfaces[0].Trouble = []string{"eth0"}, "it is down"
-		}, "interfaces", findings.Problem, "interface eth0 is down"},
-		"netmask": {func(f *Facts) { f.Nodes[1].Interfaces[0].Prefixes[0] = "10.67.0.3/24" }, "interfaces", findings.Warning,
-			"n2 has 10.67.0.3/24 on eth0, but the subnet is 10.67.0.0/16"},
-		"no subnet":  {func(f *Facts) { f.Nodes[1].Interfaces[0].Prefixes[0] = "10.9.0.3/24" }, "interfaces", findings.Warning, "unknown_link"},
-		"no address": {func(f *Facts) { f.Nodes[1].Interfaces[0].Prefixes = nil }, "interfaces", findings.Problem, "no address on eth0"},
-		"interface missing": {func(f *Facts) {
-			f.Nodes[1].Interfaces = append(f.Nodes[1].Interfaces, &adminv1.ServedInterface{Name: "eth7", Trouble: "it is not there"})
-		}, "interfaces", findings.Problem, "n2 does not serve clients on eth7: it is not there"},
-		"IPv6 switched off": {func(f *Facts) {
-			f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "2001:db8:67::/64", Pools: []*adminv1.Pool{{}}})
-		}, "interfaces", findings.Warning, "no node has an IPv6 address: clients in 2001:db8:67::/64 get no answer"},
-		"IPv6 switched off on the only node that was examined": {func(f *Facts) {
-			f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "2001:db8:67::/64", Pools: []*adminv1.Pool{{}}})
-			f.Nodes = f.Nodes[:1]
-		}, "interfaces", findings.Warning, "no IPv6 address on n1: clients in 2001:db8:67::/64 depend on the other nodes"},
-		"second subnet": {func(f *Facts) {
-			f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "10.68.0.0/22", Pools: []*adminv1.Pool{{}}})
-			f.Nodes[1].Interfaces[0].Prefixes = []string{"10.67.0.2/16", "10.68.0.2/22"}
-		}, "interfaces", findings.Warning, "eth0 of node n2 get addresses only from 10.67.0.0/16, and none from 10.68.0.0/22"},
-		"nothing served":    {func(f *Facts) { f.Nodes[1].Interfaces = nil }, "interfaces", findings.Problem, "n2 serves no interface"},
+		}, "interfaces", findings.Warning, "interface eth0 is down"},
+		"no subnet":         {func(f *Facts) { f.Nodes[1].Interfaces[0].Prefixes[0] = "10.9.0.3/24" }, "interfaces", findings.Warning, "unknown_link"},
 		"relay away":        {func(f *Facts) { f.Machine.Ping = func(string) string { return "no route" } }, "relays", findings.Warning, "10.67.0.1 does not"},
 		"clock not in step": {func(f *Facts) { f.Machine.ClockSynchronised = false }, "clocks", findings.Warning, "not synchronised"},
 		"clock off":         {func(f *Facts) { f.Nodes[2].Ahead = -time.Minute }, "clocks", findings.Warning, "n3 differs from that of this machine by -1m0s"},
-		"disk full":         {func(f *Facts) { f.Nodes[2].FreeBytes = 9 << 20 }, "disk", findings.Problem, "n3 has 9 MiB free, 9 %"},
-		"disk nearly full":  {func(f *Facts) { f.Nodes[2].FreeBytes = 14 << 20 }, "disk", findings.Warning, "14 %"},
 		"disk slow": {func(f *Facts) { f.Nodes[0].SyncTime = durationpb.New(80 * time.Millisecond) }, "disk", findings.Warning,
 			"n1 takes 80ms"},
-		"certificate ends": {func(f *Facts) { f.Nodes[0].CertificateExpireTime = timestamppb.New(f.Now.Add(49 * time.Hour)) },
-			"certificates", findings.Warning, "n1 expires in 2 days"},
-		"site certificate ends": {func(f *Facts) {
-			f.Nodes[0].SiteCertificateExpireTime = timestamppb.New(f.Now.Add(20 * 24 * time.Hour))
-		}, "certificates", findings.Warning, "the site's certificate on node"},
-		"site certificate incomplete": {func(f *Facts) { f.Nodes[0].SiteCertificateMissingIssuer = "CN=R3" },
-			"certificates", findings.Warning, "n1 lacks its intermediate certificate CN=R3"},
-		"certificate ended": {func(f *Facts) { f.Nodes[0].CertificateExpireTime = timestamppb.New(f.Now) }, "certificates", findings.Problem,
-			"n1 has expired"},
 		"own certificate": {func(f *Facts) { f.OwnCertificate = f.Now }, "certificates", findings.Warning, "your own"},
-		"foreign server": {func(f *Facts) {
-			f.Nodes[1].Foreign = []*adminv1.ForeignServer{
-				{Address: "10.67.0.7", Known: true, Heard: 9}, {Address: "10.67.0.8"}, {Address: "10.67.0.9", Interface: "eth0", Heard: 1},
-			}
-		}, "other servers", findings.Problem, "n2 sees replies from the DHCP server 10.67.0.9"},
+		"an alarm of a node": {func(f *Facts) {
+			f.Status.Problems = &adminv1.ListAlarmsResponse{Alarms: []*adminv1.Alarm{{
+				Area: "disk", Details: "n3 has 9 MiB free", Remedy: "free some space",
+				Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL,
+			}}}
+		}, "disk", findings.Problem, "n3 has 9 MiB free"},
 		"not asked": {func(f *Facts) { f.NotAsked = []string{"node n2: denied"} }, "access", findings.Warning, "n2: denied"},
 	} {
 		f := healthy()
@@ -314,23 +260,12 @@ func TestFirewall(t *testing.T) {
 	}
 }
 
-// A node that has restarted without a quorum knows no subnets, but a faulty interface may be the reason why it
-// has no quorum.
+// A node that has restarted without a quorum knows no subnets, so its interfaces cannot be compared with them.
 func TestExamine_InterfacesWithoutState(t *testing.T) {
-	for name, c := range map[string]struct {
-		harm func(*Facts)
-		want findings.Verdict
-	}{
-		"no subnet is known": {func(*Facts) {}, findings.OK},
-		"missing interface":  {func(f *Facts) { f.Nodes[0].Interfaces[0].Trouble = "missing" }, findings.Problem},
-		"no interface":       {func(f *Facts) { f.Nodes[0].Interfaces = nil }, findings.Problem},
-	} {
-		f := healthy()
-		f.Status.Revision, f.Status.HasQuorum, f.Subnets = 0, false, nil
-		c.harm(f)
-		found := slices.DeleteFunc(Examine(f), func(f findings.Finding) bool { return f.Check != "interfaces" })
-		if got := findings.Worst(found); got != c.want {
-			t.Errorf("%s: got %+v, want %v", name, found, c.want)
-		}
+	f := healthy()
+	f.Status.Revision, f.Status.HasQuorum, f.Subnets = 0, false, nil
+	found := slices.DeleteFunc(Examine(f), func(f findings.Finding) bool { return f.Check != "interfaces" })
+	if len(found) != 1 || found[0].Verdict != findings.OK || !strings.Contains(found[0].Text, "not applied the log") {
+		t.Errorf("got %+v, want one finding that says why the subnets are not checked", found)
 	}
 }

@@ -7,10 +7,9 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
-	"port67/server/findings"
 )
 
-// An option that is missing on several links of several nodes is one finding.
+// An option that is missing on several links is one finding.
 func TestDoctor_NamesAnOmittedOption(t *testing.T) {
 	opt := admin.Options{Cluster: newRelaySite(t).Cluster, Omissions: func() []server.Omission {
 		return []server.Omission{
@@ -18,17 +17,14 @@ func TestDoctor_NamesAnOmittedOption(t *testing.T) {
 			{Link: "10.71.0.0/24", Code: 17, Replies: 2},
 		}
 	}}
-	client := adminv1.NewClusterServiceClient(serveWith(t, opt))
-	node, err := findings.Ask(deadline(t), client)
+	resp, err := adminv1.NewDoctorServiceClient(serveWith(t, opt)).ListFindings(deadline(t), &adminv1.ListFindingsRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var got []string
-	for _, f := range findings.Examine(&findings.Facts{
-		Status: &adminv1.GetStatusResponse{}, Nodes: []findings.Node{node, node},
-	}) {
-		if f.Verdict == findings.Warning && strings.HasPrefix(f.Text, "option") {
-			got = append(got, f.Text)
+	for _, f := range resp.GetFindings() {
+		if f.GetVerdict() == adminv1.Verdict_VERDICT_WARNING && strings.HasPrefix(f.GetText(), "option") {
+			got = append(got, f.GetText())
 		}
 	}
 	const want = "option 17 (root-path) did not fit into replies in 10.70.0.0/24 and 1 more (7 in all), " +

@@ -22,12 +22,12 @@ func checkBoot(f *Facts, r *Report) {
 	var oldest time.Duration
 	for _, n := range slices.Concat(f.Nodes, f.BootOnly) {
 		b, name := n.GetBoot(), n.GetNodeName()
-		alarmed := r.listed && slices.ContainsFunc(f.Status.GetProblems().GetAlarms(), func(a *adminv1.Alarm) bool {
+		alarmed := slices.ContainsFunc(f.Status.GetProblems().GetAlarms(), func(a *adminv1.Alarm) bool {
 			return a.GetArea() == r.Check && a.GetNode() == name
 		})
 		// A node looks at its folder only now and then, so the examination can be the first to know.
 		if b.GetTrouble() != "" && !alarmed {
-			r.Add(r.outage(), b.GetRemedy(), "machines may not boot from node %s: %s", name, b.GetTrouble())
+			r.Add(Warning, b.GetRemedy(), "machines may not boot from node %s: %s", name, b.GetTrouble())
 		}
 		age := checkedAgo(b.GetCheckAge().AsDuration())
 		r.bootFiles(b.GetLacking(), "node "+name+" cannot serve boot files that the configuration names"+age)
@@ -42,9 +42,6 @@ func checkBoot(f *Facts, r *Report) {
 			r.Add(Warning, "run dhcpctl doctor again in a few minutes; if the warning stays, keep only boot "+
 				"files in boot.folder", "the files in %s of node %s are not all checked: %s", b.GetPath(), name,
 				b.GetUnfinished())
-		case b.GetTruncated() && hasOldBoot(n):
-			r.Add(Warning, "upgrade the node, or keep only boot programs in boot.folder",
-				"%s of node %s has too many files to compare them", b.GetPath(), name)
 		case b.GetPath() != "":
 			serving, oldest = append(serving, n), max(oldest, b.GetCheckAge().AsDuration())
 		}
@@ -53,11 +50,7 @@ func checkBoot(f *Facts, r *Report) {
 		return
 	}
 	compareBoot(serving, r)
-	note := checkedAgo(oldest)
-	if slices.ContainsFunc(serving, hasOldBoot) {
-		note += ", except that nodes of release 0.5.0 do not report the files that they refuse"
-	}
-	r.Fine("%d checked, with the same files%s", len(serving), note)
+	r.Fine("%d checked, with the same files%s", len(serving), checkedAgo(oldest))
 }
 
 // checkedAgo returns the words for the age of a node's check, or "" if the node has just made it.
@@ -67,9 +60,6 @@ func checkedAgo(age time.Duration) string {
 	}
 	return fmt.Sprintf(", as of %v ago", age.Round(time.Second))
 }
-
-// hasOldBoot reports whether n describes its folder as release 0.5.0 does.
-func hasOldBoot(n Node) bool { return n.GetBoot().GetCheckAge() == nil }
 
 // bootFiles adds a finding for each remedy in groups.
 func (r *Report) bootFiles(groups []*adminv1.BootRefusal, text string) {
@@ -110,12 +100,7 @@ func compareBoot(serving []Node, r *Report) {
 		}
 		return count
 	}
-	// A node of release 0.5.0 can agree with two nodes that differ, so later nodes are the standard.
-	current := slices.DeleteFunc(slices.Clone(serving), hasOldBoot)
-	if len(current) < 2 {
-		current = serving
-	}
-	usual := slices.MaxFunc(current, func(a, b Node) int { return agreeing(a) - agreeing(b) })
+	usual := slices.MaxFunc(serving, func(a, b Node) int { return agreeing(a) - agreeing(b) })
 	for _, n := range serving {
 		if names := differing(n, usual); len(names) > 0 {
 			if len(names) > 3 {
@@ -131,13 +116,8 @@ func compareBoot(serving []Node, r *Report) {
 // differing returns the names of the files that differ between two nodes, or that only one node has.
 func differing(a, b Node) []string {
 	x, y := a.GetBoot().GetContents(), b.GetBoot().GetContents()
-	if hasOldBoot(a) || hasOldBoot(b) {
-		x, y = a.GetBoot().GetDigests(), b.GetBoot().GetDigests()
-	}
 	names := slices.AppendSeq(slices.Collect(maps.Keys(x)), maps.Keys(y))
-	names = slices.DeleteFunc(names, func(name string) bool { // Release 0.5.0 lists the kubelet's own folders.
-		return x[name] == y[name] || strings.Contains("/"+name, "/..") || strings.Contains(name, `\`)
-	})
+	names = slices.DeleteFunc(names, func(name string) bool { return x[name] == y[name] })
 	slices.Sort(names)
 	return slices.Compact(names)
 }

@@ -6,16 +6,8 @@ import (
 	"port67/internal/server/checkup"
 )
 
-// checkCertificates reports certificates that have expired or expire soon.
+// checkCertificates reports that the administrator's own certificate expires soon.
 func checkCertificates(f *Facts, r *Report) {
-	for _, n := range f.Nodes {
-		if r.lacksAlarmsOf(f, n) {
-			judgeCertificates(n, f.Now, r)
-		}
-	}
-	if !r.listed {
-		judgeAuthority(f, r)
-	}
 	if own := f.OwnCertificate; !own.IsZero() && own.Sub(f.Now) < checkup.CertificateLeft {
 		r.Add(Warning,
 			"create a new certificate with dhcpctl user certificate NAME --out NEW, then use NEW.crt and NEW.key. "+

@@ -2,19 +2,13 @@ package findings
 
 import "cmp"
 
-// checkClients reports whether clients ask in vain.
+// checkClients reports that no clients ask in vain. Examine omits that if there is an alarm.
 func checkClients(f *Facts, r *Report) {
-	if !r.listed {
-		judgeClients(f, r)
-	}
 	r.Fine("%s", cmp.Or(f.whyUnchecked(),
 		"no clients are refused repeatedly because of their link, relay agent or classes"))
 }
 
-// checkAddresses reports whether several machines use one address.
+// checkAddresses reports that no machines share an address. Examine omits that if there is an alarm.
 func checkAddresses(f *Facts, r *Report) {
-	if !r.listed {
-		judgeAddresses(f, r)
-	}
 	r.Fine("%s", cmp.Or(f.whyUnchecked(), "no two machines were seen with the same address"))
 }

@@ -5,12 +5,9 @@ import "time"
 // syncSlow is the longest acceptable time for a durable write. Every new lease waits for such a write.
 const syncSlow = 20 * time.Millisecond
 
-// checkDisk checks the free space and the write latency of each node's data folder.
+// checkDisk checks the write latency of each node's data folder.
 func checkDisk(f *Facts, r *Report) {
 	for _, n := range f.Nodes {
-		if r.lacksAlarmsOf(f, n) {
-			judgeDiskSpace(n, r)
-		}
 		if took := n.GetSyncTime().AsDuration(); took > syncSlow {
 			r.Add(Warning, "use a faster disk, or find out what else writes to it: iostat -x 1",
 				"a write to the disk of node %s takes %v, and every new lease waits for one", n.GetNodeName(),

@@ -2,9 +2,8 @@
 // works on Facts that the nodes report about themselves. The caller collects these facts first, partly with
 // Ask. The checks are in one file per subject.
 //
-// From release 0.6.0 on, the nodes judge themselves, and send their alarms with the status. Examine then
-// shows these alarms, and the checks add only what the examination of the machines has found. The rules for
-// earlier nodes are in compat.go.
+// The nodes judge themselves, and send their alarms with the status. Examine shows these alarms, and the
+// checks add only what the examination of the machines has found.
 //
 // This package is a shell.
 package findings
@@ -119,12 +118,12 @@ func Checks() []Check {
 // checks of access, scripts, lease times, power cuts and restores stay silent, and so does the check of boot
 // files if there are none.
 func Examine(f *Facts) (all []Finding) {
-	listed, alarmed := f.Status.GetProblems(), map[string]bool{}
-	for _, a := range listed.GetAlarms() {
+	alarmed := map[string]bool{}
+	for _, a := range f.Status.GetProblems().GetAlarms() {
 		all, alarmed[a.GetArea()] = append(all, f.findingOf(a)), true
 	}
 	for _, c := range Checks() {
-		r := Report{Check: c.Name, listed: listed != nil}
+		r := Report{Check: c.Name}
 		c.Look(f, &r)
 		for _, x := range r.Findings {
 			if x.Verdict != OK || !alarmed[c.Name] {
@@ -174,8 +173,6 @@ func Worst(findings []Finding) Verdict {
 type Report struct {
 	Check    string
 	Findings []Finding
-
-	listed bool // Examine shows the alarms of the nodes, so the check must not repeat them
 }
 
 // Add adds a finding.
@@ -183,15 +180,6 @@ func (r *Report) Add(v Verdict, remedy, format string, args ...any) {
 	r.Findings = append(r.Findings, Finding{
 		Check: r.Check, Verdict: v, Text: fmt.Sprintf(format, args...), Remedy: remedy,
 	})
-}
-
-// outage returns the verdict for a fault of a machine that may stop clients. If the nodes have sent their
-// alarms, the verdict is only a warning, because the alarms say whether clients notice.
-func (r *Report) outage() Verdict {
-	if r.listed {
-		return Warning
-	}
-	return Problem
 }
 
 // Fine adds a finding with the verdict OK, unless the report already has a finding.

@@ -1,10 +1,7 @@
 package findings
 
-// checkForeign reports DHCP servers on the links that do not belong to the cluster.
+// checkForeign reports that no other DHCP server was seen. Examine omits that if there is an alarm.
 func checkForeign(f *Facts, r *Report) {
-	if !r.listed {
-		judgeForeign(f, r)
-	}
 	if len(f.Nodes) == 0 {
 		r.Fine("not checked: no node could be queried")
 	}

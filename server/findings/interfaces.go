@@ -13,13 +13,7 @@ import (
 func checkInterfaces(f *Facts, r *Report) {
 	served, uplinks := 0, false
 	subnets := subnetsOf(f)
-	if !r.listed {
-		judgeUnexamined(f, r)
-	}
 	for _, n := range f.Nodes {
-		if r.lacksAlarmsOf(f, n) {
-			judgeInterfaces(f, n, subnets, r)
-		}
 		for _, i := range n.GetInterfaces() {
 			served, uplinks = served+1, uplinks || len(i.GetRoutedAddresses()) > 0
 			if !f.unapplied() && lacksSubnet(i, subnets) {
@@ -33,7 +27,7 @@ func checkInterfaces(f *Facts, r *Report) {
 	if f.Local != nil {
 		for _, name := range f.Local.Down {
 			if slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.serves(name) }) {
-				r.Add(r.outage(), "ip link set "+name+" up; check the cable and the switch",
+				r.Add(Warning, "ip link set "+name+" up; check the cable and the switch",
 					"interface %s is down or has no carrier", name)
 			}
 		}
@@ -45,9 +39,6 @@ func checkInterfaces(f *Facts, r *Report) {
 	}
 	if f.unapplied() {
 		r.Fine("%d served; subnets %s", served, notApplied)
-	}
-	if !r.listed {
-		judgeIPv6(f, subnets, r)
 	}
 	if uplinks {
 		r.Fine("%d served, each with a subnet or as the way to relay agents", served)

@@ -3,13 +3,11 @@ package findings
 import (
 	"strings"
 
-	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
 )
 
 // WayBack returns the remedy for a lost quorum, with commands that work without a quorum. It returns "" while
-// there is a quorum, and if the node does not send the commands. It reads the old field way_back, because
-// earlier releases send only that field.
+// there is a quorum, and if the node does not send the commands.
 func WayBack(s *adminv1.GetStatusResponse) string {
 	const takeOver = "start the other nodes or, to continue without them, run dhcpctl cluster take-over on " +
 		"this side only. "
@@ -21,7 +19,7 @@ func WayBack(s *adminv1.GetStatusResponse) string {
 		return takeOver + "That loses no lease, provided that nobody has taken over on the other side, or will. " +
 			"See docs/operations/two-machines.md."
 	}
-	if len(s.GetWayBack()) == 0 {
+	if len(s.GetRebuildCommands()) == 0 {
 		return ""
 	}
 	return "start nodes until a majority is running; this loses no data. Check the other machines first: if " +
@@ -30,13 +28,7 @@ func WayBack(s *adminv1.GetStatusResponse) string {
 		"several have survived, stop the others, and use the node whose last log entry has the highest term " +
 		"or, if the terms are equal, the highest index. To " +
 		"use " + s.GetNodeName() + ", run these commands on it as root:\n    " +
-		strings.Join(s.GetWayBack(), "\n    ") + "\nThen join new nodes with empty data folders: dhcpctl " +
+		strings.Join(s.GetRebuildCommands(), "\n    ") + "\nThen join new nodes with empty data folders: dhcpctl " +
 		"cluster token. No node may start again with the data of the old cluster. See " +
 		"docs/operations/emergency.md."
-}
-
-// Unconfigured reports whether the cluster certainly has no configuration. A node that has no quorum, or is
-// behind, cannot tell: the configuration may be in log entries that the node has not applied.
-func Unconfigured(s *adminv1.GetStatusResponse) bool {
-	return checkup.Unconfigured(s.GetHasQuorum(), s.GetRevision(), s.GetAppliedIndex(), s.GetCommitIndex())
 }

@@ -1,5 +1,5 @@
-// Package checkup has the rules that a node applies to itself to raise alarms, and that dhcpctl and the
-// doctor also need, mostly for nodes of earlier releases. Each rule is a function of the facts that it reads.
+// Package checkup has the rules that a node applies to itself to raise alarms, some of which dhcpctl and
+// the doctor also need. Each rule is a function of the facts that it reads.
 //
 // This package is a shell.
 package checkup

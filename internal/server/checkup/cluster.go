@@ -8,21 +8,9 @@ import (
 	adminv1 "port67/proto/admin/v1"
 )
 
-// TroubleKind returns the kind of a node's trouble. If the kind is missing, as in the answers of earlier
-// releases, TroubleKind derives it from the text.
-func TroubleKind(n *adminv1.Node) adminv1.TroubleKind {
-	switch {
-	case n.GetTroubleKind() != adminv1.TroubleKind_TROUBLE_KIND_UNSPECIFIED, n.GetTrouble() == "":
-		return n.GetTroubleKind()
-	case strings.Contains(n.GetTrouble(), " log entries behind and not catching up"):
-		return adminv1.TroubleKind_TROUBLE_KIND_LAGGING
-	}
-	return adminv1.TroubleKind_TROUBLE_KIND_NOT_SERVING
-}
-
 // Sound is condition.Member.Sound for a node in the API.
 func Sound(n *adminv1.Node) bool {
-	return n.GetAlive() && TroubleKind(n) == adminv1.TroubleKind_TROUBLE_KIND_UNSPECIFIED
+	return n.GetAlive() && n.GetTroubleKind() == adminv1.TroubleKind_TROUBLE_KIND_UNSPECIFIED
 }
 
 // Spare reports whether a node may serve no clients: it is a witness, or it is drained while at least two
@@ -45,7 +33,7 @@ func NodeRemedy(n *adminv1.Node, hasQuorum bool) string {
 		return start + "; if the node is permanently lost: dhcpctl cluster remove " + n.GetName()
 	case !n.GetAlive():
 		return start
-	case TroubleKind(n) == adminv1.TroubleKind_TROUBLE_KIND_LAGGING:
+	case n.GetTroubleKind() == adminv1.TroubleKind_TROUBLE_KIND_LAGGING:
 		return "if the node falls behind again after a restart, check its disk and the network"
 	case n.GetSplit():
 		return "an address may be in use twice: stop the nodes of one side, and restore the cluster from the " +

@@ -120,33 +120,28 @@ func HasIPv6(i *adminv1.ServedInterface) bool {
 	})
 }
 
-// IPv6 reports that IPv6 pools are configured but none of the examined nodes can serve them, for example
-// because IPv6 is disabled there. nodes lists all members.
-func IPv6(subnets []*Subnet, nodes []*adminv1.Node, examined ...*adminv1.ExamineNodeResponse) []Fault {
-	var without []string
-	for _, x := range examined {
-		if slices.ContainsFunc(x.GetInterfaces(), HasIPv6) {
-			return nil
-		}
-		if !IsWitness(nodes, x.GetNodeName()) {
-			without = append(without, x.GetNodeName())
-		}
+// IPv6 reports that IPv6 pools are configured but the node of x cannot serve them, for example because IPv6
+// is disabled there. nodes lists all members.
+func IPv6(subnets []*Subnet, nodes []*adminv1.Node, x *adminv1.ExamineNodeResponse) []Fault {
+	self := x.GetNodeName()
+	if slices.ContainsFunc(x.GetInterfaces(), HasIPv6) || IsWitness(nodes, self) {
+		return nil
 	}
 	at := slices.IndexFunc(subnets, func(s *Subnet) bool { return s.is6() && s.HasPools })
 	named := slices.ContainsFunc(subnets, func(s *Subnet) bool {
 		return s.is6() && (len(s.Interfaces) > 0 || s.SharedNetwork != "")
 	})
-	if at < 0 || named || len(without) == 0 {
+	if at < 0 || named {
 		return nil
 	}
 	const remedy = "ip address add ADDRESS/64 dev INTERFACE; if that fails, first run sysctl " +
 		"net.ipv6.conf.all.disable_ipv6=0"
 	prefix := subnets[at].Prefix
 	if slices.ContainsFunc(nodes, func(n *adminv1.Node) bool {
-		return !n.GetWitness() && !slices.Contains(without, n.GetName())
+		return !n.GetWitness() && n.GetName() != self
 	}) {
 		return []Fault{warning(remedy, "there is no IPv6 address on %s: clients in %v depend on the other nodes",
-			strings.Join(without, ", "), prefix)}
+			self, prefix)}
 	}
 	return []Fault{warning(remedy, "no node has an IPv6 address: clients in %v get no answer", prefix)}
 }

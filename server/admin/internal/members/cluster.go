@@ -124,7 +124,6 @@ func (s *Service) GetStatus(ctx context.Context, req *adminv1.GetStatusRequest,
 			resp.LeaderName = n.GetName()
 		}
 	}
-	problems.FitToCaller(ctx, resp)
 	return resp, nil
 }
 
