@@ -210,7 +210,10 @@ func causes() map[string]cause {
 		"no_prefix_pool":     refused(outcome.NoOpenPool, 0, true),
 		"foreign_server":     overheard(9),
 		"stray_reply":        overheard(1),
-		"unknown":            reported(admin.NodeReport{Alarms: map[string]string{"weather": "it rains"}}),
+		"unknown": reported(admin.NodeReport{Alarms: map[string]string{"alarms": "they are old"}, Details: []*adminv1.Alarm{{
+			Subject: "alarms", Text: "they are old", Kind: "unknown", Title: "The alarms are out of date", Severity: warning,
+			Area: "cluster", Page: "alarms.md", Details: "the alarms are old", Remedy: "report this bug",
+		}}}),
 		"interface_unserved": missingInterface,
 		"link_at_risk": measured(func(s *hearing.Source, member int) {
 			if member > 0 {

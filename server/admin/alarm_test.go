@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"port67/internal/server/waiting"
 	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
@@ -96,7 +97,7 @@ func TestListAlarms_Ranked(t *testing.T) {
 		"NOTICE No subnet for the devices behind 10.71.0.1 (5)")
 }
 
-// Several nodes count the same devices, and a node of release 0.4.0 counts none.
+// Several nodes count the same devices.
 func TestListAlarms_OfOtherNodes(t *testing.T) {
 	s := troubledSite(t)
 	fewer := s.unservedNow()
@@ -110,18 +111,6 @@ func TestListAlarms_OfOtherNodes(t *testing.T) {
 	wantRows(t, admin.Options{Cluster: s.Cluster, UnservedClients: fewer, AskNode: answer(report)},
 		"CRITICAL Subnet cameras is full (3)", "WARNING Interface eth7 of n1 is not served",
 		"NOTICE No subnet for the devices behind 10.71.0.1 (1)")
-
-	old := admin.NodeReport{Alarms: report.Alarms, UnservedClients: report.UnservedClients}
-	got := wantRows(t, admin.Options{Cluster: s.Cluster, AskNode: answer(old)}, "CRITICAL Subnet 10.70.0.0/24 is full",
-		"WARNING Interface eth7 of n1 is not served", "NOTICE No subnet for the devices behind 10.71.0.1")
-	for _, a := range got {
-		if a.GetText() != old.Alarms[a.GetSubject()] {
-			t.Errorf("got %v, want the text %q", a, old.Alarms[a.GetSubject()])
-		}
-	}
-	if got[2].GetSuggestedPrefix() != "10.71.0.0/24" {
-		t.Errorf("got %v, want the suggested prefix", got[2])
-	}
 }
 
 // The age does not depend on callers, and a node that starts later learns it from the others.
@@ -211,12 +200,17 @@ func TestRecovery_IsNotExhaustion(t *testing.T) {
 func TestAlarms_DevicesWithoutQuorum(t *testing.T) {
 	c := sample(t)
 	c.Lose(storage.ErrNoLeader)
-	for _, waiting := range []int{0, 55} {
-		fi := &problems.Finder{Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: c}}, Waiting: func() int { return waiting }}
+	for _, count := range []int{0, 55} {
+		var devices []waiting.Device
+		for i := range count {
+			devices = append(devices, waiting.Device{Hardware: fmt.Sprint("till ", i)})
+		}
+		fi := &problems.Finder{Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: c}}}
+		fi.WaitingDevices = func() []waiting.Device { return devices }
 		fi.Memory = new(memory.Store)
 		a := fi.List().GetAlarms()[0]
-		if a.GetKind() != "quorum_lost" || int(a.GetDeviceCount()) != waiting || (a.DeviceCount == nil) != (waiting == 0) {
-			t.Errorf("%d devices wait: got %v", waiting, a)
+		if a.GetKind() != "quorum_lost" || int(a.GetDeviceCount()) != count || (a.DeviceCount == nil) != (count == 0) {
+			t.Errorf("%d devices wait: got %v", count, a)
 		}
 	}
 }

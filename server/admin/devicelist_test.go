@@ -52,7 +52,7 @@ func TestListDevices(t *testing.T) {
 	c.Receive("n3", time.Now().Add(-time.Hour), "10.99.0.1", admintest.Relayed(0x33, "10.99.0.1", "\x35\x01"))
 	c.Receive("n3", time.Now(), "10.68.0.1", admintest.Relayed(0x34, "10.68.0.1", "\x35\x03", "\x0cBüro",
 		"\x32\x0a\x44\x00\x0f", "\x36\x0a\x43\x00\x04"))
-	api := adminv1.NewDeviceServiceClient(serveRemembering(t, c))
+	api := adminv1.NewDeviceServiceClient(serveRemembering(t, c, 0x32))
 	const (
 		office  = "Büro [10.68.0.15] WITH_ADDRESS"
 		camera  = "camera [10.68.0.11] WITH_ADDRESS"

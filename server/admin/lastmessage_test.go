@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/server/waiting"
 	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
@@ -21,9 +22,20 @@ import (
 	"port67/storage/lease"
 )
 
-func serveRemembering(t *testing.T, c *admintest.Cluster) *grpc.ClientConn {
+// serveRemembering serves c with its last messages. The clients in waits have asked on a link without a subnet.
+func serveRemembering(t *testing.T, c *admintest.Cluster, waits ...uint8) *grpc.ClientConn {
 	t.Helper()
-	return serveWith(t, admin.Options{Cluster: c, Explainer: c.Explainer(), LastMessages: c.LastMessages})
+	var devices []waiting.Device
+	for _, n := range waits {
+		client := admintest.Client(n, "")
+		devices = append(devices, waiting.Device{
+			Cause: waiting.Cause{Outcome: outcome.UnknownLink}, Key: client.Key, Hardware: client.CHAddr,
+		})
+	}
+	return serveWith(t, admin.Options{
+		Cluster: c, Explainer: c.Explainer(), LastMessages: c.LastMessages,
+		WaitingDevices: func() []waiting.Device { return devices },
+	})
 }
 
 // A renewal within the booking is not in the log, but it moves the end of the lease, whichever node answered.

@@ -64,7 +64,11 @@ func TestAlarms_OfOtherNodes(t *testing.T) {
 func TestListFindings_ClientsOfOtherNodes(t *testing.T) {
 	conn := serveWith(t, admin.Options{Cluster: sample(t), AskNode: func(context.Context, storage.NodeID) (admin.NodeReport, error) {
 		return admin.NodeReport{
-			Alarms:          map[string]string{"link 10.71.0.1 (unknown_link)": "no subnet"},
+			Alarms: map[string]string{"link 10.71.0.1 (unknown_link)": "no subnet"},
+			Details: []*adminv1.Alarm{{
+				Subject: "link 10.71.0.1 (unknown_link)", Kind: "unknown_link", Area: "clients", Text: "no subnet",
+				Details: "asked in vain", Severity: adminv1.AlarmSeverity_ALARM_SEVERITY_WARNING,
+			}},
 			UnservedClients: []*adminv1.UnservedClients{{Outcome: "unknown_link", LinkAddress: "10.71.0.1", Text: "asked in vain"}},
 		}, nil
 	}})

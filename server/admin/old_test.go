@@ -58,18 +58,19 @@ func TestReusedName_MeansTheOnlyPresentDevice(t *testing.T) {
 	for name, test := range map[string]struct {
 		today func(*admintest.Cluster)
 		want  string // the key of the device, or "" for a refusal
+		waits []uint8
 	}{
-		"none runs": {func(*admintest.Cluster) {}, ""},
-		"one runs":  {func(c *admintest.Cluster) { bind(c, 0x42, "laptop", "10.68.0.15") }, "02:67:00:00:00:42"},
+		"none runs": {func(*admintest.Cluster) {}, "", nil},
+		"one runs":  {func(c *admintest.Cluster) { bind(c, 0x42, "laptop", "10.68.0.15") }, "02:67:00:00:00:42", nil},
 		"two run": {func(c *admintest.Cluster) {
 			bind(c, 0x42, "laptop", "10.68.0.15")
 			bind(c, 0x43, "laptop", "10.68.0.16")
-		}, ""},
+		}, "", nil},
 		"one runs and one waits": {func(c *admintest.Cluster) {
 			bind(c, 0x42, "laptop", "10.68.0.15")
 			c.Receive("n3", time.Now(), "10.99.0.1", admintest.Relayed(0x43, "10.99.0.1", "\x35\x01", "\x0claptop"))
-		}, ""},
-		"one runs under a new name": {func(c *admintest.Cluster) { bind(c, 5, "kiosk", "10.68.0.15") }, ""},
+		}, "", []uint8{0x43}},
+		"one runs under a new name": {func(c *admintest.Cluster) { bind(c, 5, "kiosk", "10.68.0.15") }, "", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, lead := dated(t)
@@ -77,7 +78,7 @@ func TestReusedName_MeansTheOnlyPresentDevice(t *testing.T) {
 			yesterday := lead()
 			c.Advance(24 * time.Hour)
 			test.today(c)
-			conn, ctx := serveRemembering(t, c), deadline(t)
+			conn, ctx := serveRemembering(t, c, test.waits...), deadline(t)
 			devices, leases := adminv1.NewDeviceServiceClient(conn), adminv1.NewLeaseServiceClient(conn)
 			found, err := devices.FindDevices(ctx, &adminv1.FindDevicesRequest{Search: "laptop"})
 			if len(found.GetDevices()) < 2 || found.GetPresentKey() != test.want {

@@ -221,7 +221,7 @@ func NewServer(opt Options) (*Server, error) {
 	}
 	s.members = s.newMembers()
 	s.sources = &reservations.Sources{Records: &reservations.Service{Backend: s.backend}, Identity: opt.Identity}
-	s.finder.Waiting, s.finder.Memory = s.members.Activity.Waiting, s.memory
+	s.finder.Memory = s.memory
 	s.finder.Describe, s.finder.Recovery = s.members.Describe, s.members.Recovery
 	if opt.Socket != "" {
 		if err := s.openSocket(); err != nil {

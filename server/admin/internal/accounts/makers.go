@@ -40,7 +40,7 @@ func makersOf(t *access.Token) (makers []maker, person string) {
 	if !t.Session {
 		return nil, t.Name
 	}
-	// Release 1.0.0 writes no marks, but the logins of the account console come from links.
+	// Release 1.0.0 stored no marks, but the logins of the account console come from links.
 	unmarked := t.Account == linkAccount && !strings.ContainsAny(t.Name, accountMark+certificateMark)
 	parts := strings.Split(t.Name, actsAs)
 	for i, part := range parts {
@@ -120,8 +120,8 @@ func restrict(c *api.Caller, a *access.Account) {
 }
 
 // endLinkLogins revokes the logins from links that the named account has made. It precedes each change that
-// ends the account's own logins, so that nodes of release 1.0.0 refuse these logins too. It also precedes
-// each change that brings the account back, so that no login returns with it.
+// ends the account's own logins, so that these logins end with them. It also precedes each change that
+// brings the account back, so that no login returns with it.
 func (s *Service) endLinkLogins(ctx context.Context, name string) error {
 	book := s.localBook()
 	_, there := book.Account(name)
@@ -198,8 +198,8 @@ func (l *linkOrigins) get(secret string) (*linkOrigin, bool) {
 	return l.byHash.Get(sha256.Sum256([]byte(secret)))
 }
 
-// isBy reports whether author is the named user, or a login in whose name the user appears. A node of release
-// 1.0.0 leaves the marks in the author.
+// isBy reports whether author is the named user, or a login in whose name the user appears. Release 1.0.0
+// stored authors with their marks.
 func isBy(author, user string) bool {
 	_, unmarked := makersOf(&access.Token{Name: author, Session: true})
 	return author == user || strings.Contains(actsAs+unmarked+actsAs, actsAs+user+actsAs)

@@ -179,13 +179,6 @@ func (r *Recorder) Activity(since time.Time) *adminv1.GetActivityResponse {
 	return resp
 }
 
-// Waiting returns the number of devices without an address in the whole cluster.
-func (r *Recorder) Waiting() int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return int(r.sum(r.complete, r.complete).GetWaitingDevices())
-}
-
 func endOf(n int64) time.Time { return time.Unix(0, n*int64(period)) }
 
 // sum combines the samples of the periods from first to last. Each sample already counts the waiting clients

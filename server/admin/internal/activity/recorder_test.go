@@ -120,8 +120,8 @@ func TestRecorder_Sums(t *testing.T) {
 		t.Fatalf("got %d samples since the last period, want 1", len(list))
 	}
 	got := fmt.Sprint(list[0].GetNodes(), list[0].GetMeanWait().AsDuration(), list[0].GetLongestWait().AsDuration(),
-		list[0].GetWaitingDevices(), r.Waiting())
-	if want := "3 4ms 3s 3 3"; got != want {
+		list[0].GetWaitingDevices())
+	if want := "3 4ms 3s 3"; got != want {
 		t.Errorf("got nodes, waits and waiting devices %s, want %s", got, want)
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
 	"port67/server/admin/internal/lastmessage"
-	"port67/server/admin/internal/problems"
 	"port67/server/lastseen"
 	"port67/server/outcome"
 	"port67/storage"
@@ -41,13 +40,12 @@ type Rosters struct {
 // roster holds all known devices (design/admin.md#the-list-of-devices). A device is a chain of traces. A
 // roster does not change after it is built.
 type roster struct {
-	now       configs.State
-	records   uint64   // the revision of the records
-	missing   []string // as in FindDevicesResponse
-	reporting []string // as in problems.Victims
-	traces    []trace  // first those of the leases, by ascending address
-	leases    int      // the number of traces of leases
-	extras    []extra  // the first is unused
+	now     configs.State
+	records uint64   // the revision of the records
+	missing []string // as in FindDevicesResponse
+	traces  []trace  // first those of the leases, by ascending address
+	leases  int      // the number of traces of leases
+	extras  []extra  // the first is unused
 
 	index map[uint64]int32 // a trace by the hash of an identifier, while the roster is built
 	seed  maphash.Seed
@@ -113,7 +111,7 @@ func (s *Service) roster(ctx context.Context) (*roster, error) {
 type hearsay struct {
 	messages []*lastmessage.Message
 	missing  []string
-	victims  problems.Victims
+	victims  []waiting.Device
 }
 
 // askNodes starts to ask all nodes, and returns a function that waits for their answers.
@@ -319,9 +317,8 @@ func (r *roster) addMessage(m *lastmessage.Message) {
 	}
 }
 
-func (r *roster) addVictims(v problems.Victims) {
-	r.reporting = v.Reporting
-	for _, d := range waiting.Distinct(v.Devices) {
+func (r *roster) addVictims(victims []waiting.Device) {
+	for _, d := range waiting.Distinct(victims) {
 		r.addClient(trace{kind: message, extra: int32(len(r.extras))}, d.Hardware, d.Key)
 		r.extras = append(r.extras, extra{waiting: &d})
 	}
@@ -382,7 +379,7 @@ func (r *roster) summarize(i int32, d *summary) {
 		d.name = named.name
 	}
 	switch {
-	case d.waiting != nil, r.waitsAtOldNode(d):
+	case d.waiting != nil:
 		d.state = adminv1.DeviceState_DEVICE_STATE_WITHOUT_ADDRESS
 	case d.place.kind == boundLease:
 		d.state = adminv1.DeviceState_DEVICE_STATE_WITH_ADDRESS

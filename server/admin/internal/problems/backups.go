@@ -48,7 +48,7 @@ func (fi *Finder) addBackups(alarms raised, st *api.ClusterStatus) {
 	if backupAlarm(fi.Memory.List(backupKey), ran, time.Now()) == nil {
 		return
 	}
-	// Nodes of earlier releases leave only audit records, of full backups.
+	// Earlier releases have left only audit records, of full backups.
 	for i, records := 0, trail.Records(); i < len(records); i++ {
 		if r := &records[i]; r.Number > fi.alarms.audited && strings.HasSuffix(r.Method, "/CreateBackup") {
 			fi.Memory.Add(BackupNote(time.Unix(r.Wall, 0)))

@@ -48,7 +48,6 @@ type Finder struct {
 	Omissions       func() []server.Omission
 	UnservedClients func() []server.UnservedClients
 	WaitingDevices  func() []waiting.Device
-	Waiting         func() int // counts the devices without an address, also those of releases before 0.7.0
 	// Describe returns the interfaces and the site's certificate of this node. Serves is true if the node is
 	// meant to serve an interface.
 	Describe func() *adminv1.ExamineNodeResponse
@@ -78,7 +77,7 @@ func (fi *Finder) Report() (r NodeReport) {
 	list, st := fi.UnservedReports(), fi.Cluster.Status()
 	r = NodeReport{UnservedClients: UnservedClientsOf(list), Shared: fi.seen(nil), Site: fi.siteCertificate()}
 	if fi.WaitingDevices != nil {
-		r.Waiting = append([]waiting.Device{}, fi.WaitingDevices()...)
+		r.Waiting = fi.WaitingDevices()
 	}
 	own, last := fi.ownAlarms(&st, list), fi.alarms.last()
 	for _, subject := range last.contested {

@@ -29,14 +29,12 @@ type NodeReport struct {
 	UnservedClients []*adminv1.UnservedClients
 	Shared          []storage.SharedAddress // the evidence of clones that the log may lack
 	// Details has the other fields of Alarms, and the subject, kind and age of the node's other active alarms.
-	// Release 0.4.0 sends none.
 	Details []*adminv1.Alarm
 	// Site identifies the site's certificate on the node, as peerv1.AlarmsReply describes.
 	Site *string
-	// Waiting holds the devices that ask the node in vain. It is nil only for releases before 0.7.0.
+	// Waiting holds the devices that ask the node in vain.
 	Waiting []waiting.Device
 
-	node    string
 	arrived time.Time
 }
 
@@ -54,7 +52,6 @@ func (ask AskNode) All(ctx context.Context, st *api.ClusterStatus) map[storage.N
 		if m := &st.Members[i]; ask != nil && m.Alive && !m.Node.Removed && m.Node.ID != st.Self {
 			calls.Go(func() {
 				report, err := ask(ctx, m.Node.ID)
-				report.node = m.Node.Name
 				report.arrived = time.Now()
 				mu.Lock()
 				defer mu.Unlock()
@@ -133,20 +130,13 @@ func (p *peerAlarms) addTo(alarms raised) {
 		if r == nil {
 			continue
 		}
-		plain := maps.Clone(r.Alarms)
 		for _, a := range r.Details {
-			if _, own := plain[a.GetSubject()]; own {
-				delete(plain, a.GetSubject())
+			if _, own := r.Alarms[a.GetSubject()]; own {
 				a = proto.CloneOf(a)
-				a.Age = nil                                              // It was the age at the time of the report.
-				if a.SeenBy = []string{p.names[id]}; a.GetArea() == "" { // The node runs release 0.5.0.
-					a.Area, a.Page = alarmKinds[kindOf(a)].area, alarmKinds[kindOf(a)].page
-				}
+				a.Age = nil // It was the age at the time of the report.
+				a.SeenBy = []string{p.names[id]}
 				alarms.add(a)
 			}
-		}
-		for subject := range plain {
-			alarms.add(r.fromSubject(subject, p.names[id], alarms[subject]))
 		}
 	}
 }

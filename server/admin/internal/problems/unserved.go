@@ -45,7 +45,7 @@ func (fi *Finder) UnservedReports() (out []unservedReport) {
 		return nil
 	}
 	all := list()
-	victims := waiting.ByCause(fi.victimsIn(nil).Devices)
+	victims := waiting.ByCause(fi.victimsIn(nil))
 	for i := range all {
 		r := unservedReport{UnservedClients: &all[i]}
 		if fi.WaitingDevices != nil && r.Outcome != outcome.OtherServer {
@@ -395,8 +395,6 @@ func linkAlarm(o outcome.Outcome, name string, u *adminv1.UnservedClients, a *Al
 		kind = relayRefused
 	case outcome.NoOpenPool:
 		kind = noOpenPool
-	case outcome.Offered: // from a node of an earlier release
-		kind = offersLost
 	case outcome.OtherServer:
 		kind, name = foreignServer, u.GetServer()
 	}

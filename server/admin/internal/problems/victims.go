@@ -17,42 +17,28 @@ const (
 	critical = adminv1.AlarmSeverity_ALARM_SEVERITY_CRITICAL
 )
 
-// Victims holds the devices without an address in the whole cluster.
-type Victims struct {
-	Devices []waiting.Device
-	// Reporting names the nodes whose devices are included. Releases before 0.7.0 report none.
-	Reporting []string
-}
-
 // victimsIn combines the waiting devices of this node with those in the reports of other nodes.
-func (fi *Finder) victimsIn(reports map[storage.NodeID]*NodeReport) (v Victims) {
+func (fi *Finder) victimsIn(reports map[storage.NodeID]*NodeReport) (devices []waiting.Device) {
 	if fi.WaitingDevices != nil {
-		v.Devices = fi.WaitingDevices()
-		v.Reporting = append(v.Reporting, fi.SelfName())
+		devices = fi.WaitingDevices()
 	}
 	for _, r := range reports {
-		if r != nil && r.Waiting != nil {
-			v.Devices = slices.Concat(v.Devices, r.Waiting)
-			v.Reporting = append(v.Reporting, r.node)
+		if r != nil {
+			devices = slices.Concat(devices, r.Waiting)
 		}
 	}
-	return v
+	return devices
 }
 
 // AskVictims asks all running nodes for their waiting devices.
-func (fi *Finder) AskVictims(ctx context.Context) Victims {
+func (fi *Finder) AskVictims(ctx context.Context) []waiting.Device {
 	st := fi.Cluster.Status()
 	return fi.victimsIn(fi.AskNode.All(ctx, &st))
 }
 
 // CountVictims returns the number of devices without an address, given the reports of the other nodes.
 func (fi *Finder) CountVictims(reports map[storage.NodeID]*NodeReport) int {
-	v := fi.victimsIn(reports)
-	count := len(waiting.Distinct(v.Devices))
-	if len(v.Reporting) <= len(reports) && fi.Waiting != nil {
-		return max(count, fi.Waiting())
-	}
-	return count
+	return len(waiting.Distinct(fi.victimsIn(reports)))
 }
 
 // victimsByCause groups the waiting devices of this node, and those that other nodes have last reported.
@@ -61,7 +47,7 @@ func (fi *Finder) victimsByCause() map[waiting.Cause]waiting.Group {
 	if last := fi.alarms.reports.Load(); last != nil {
 		reports = *last
 	}
-	return waiting.ByCause(fi.victimsIn(reports).Devices)
+	return waiting.ByCause(fi.victimsIn(reports))
 }
 
 // severityFor returns the severity that the waiting devices of a cause deserve.
