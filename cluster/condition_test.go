@@ -72,7 +72,7 @@ func TestCondition_GuessesDecideNothing(t *testing.T) {
 func TestCondition_ABlockedVoterStillHasADisk_L1(t *testing.T) {
 	view := policy.Cluster{Timing: policy.Timing{Contact: 1}, Members: []policy.Member{
 		{Self: true, Voter: true}, {Voter: true, Heard: true, DiskLow: true},
-		{Voter: true, Heard: true, Trouble: "it cannot hold the service address 10.0.0.67 on eth1: it is down"},
+		{Voter: true, Heard: true, Findings: condition.Blocked, Trouble: "its interface is down"},
 	}}
 	if view.MostDisksLow() {
 		t.Error("new leases stop, although two of three voters store them")

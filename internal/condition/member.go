@@ -4,10 +4,12 @@
 //
 //	member.go  the findings, and one method for each question
 //	ready.go   the readiness of the local node
-//	compat.go  the texts of earlier releases
 //
 // This package is pure.
 package condition
+
+// CannotHold begins the text of Blocked.
+const CannotHold = "it cannot hold the service address "
 
 // Findings is a set of facts and guesses about a member. Nodes send the values, so they never change.
 type Findings uint32
@@ -47,6 +49,16 @@ type Member struct {
 	findings Findings
 	text     string
 	textOf   Findings // the finding that text describes
+}
+
+// Of returns the Member with these results of Findings and Trouble. A trouble without a known finding counts
+// as Halted, because a later release may have further findings.
+func Of(f Findings, trouble string) Member {
+	m := Member{findings: f}
+	if trouble != "" && !m.Troubled() {
+		return m.With(Halted, trouble)
+	}
+	return m.With(f&troubles, trouble)
 }
 
 // With returns m with further findings. text describes the first of them for people, and may be empty.
@@ -96,8 +108,8 @@ func (m Member) Troubled() bool { return m.Has(troubles) }
 // Text describes the most important finding for people.
 func (m Member) Text() string { return m.text }
 
-// Trouble is Text for a troubled member, and otherwise empty. Nodes of earlier releases take a member out of
-// service for any text.
+// Trouble is Text for a troubled member, and otherwise empty. Other nodes take a member out of service for
+// a text without a fault.
 func (m Member) Trouble() string {
 	if !m.Troubled() {
 		return ""

@@ -51,19 +51,9 @@ func TestMember_Text(t *testing.T) {
 	}
 }
 
-func TestOf_TextsOfEarlierReleases(t *testing.T) {
-	const cannot = "it cannot hold the service address 10.0.0.67"
-	for text, want := range map[string]Findings{
-		"":                              0,
-		"its state differs":             Halted,
-		cannot + " on eth0: it is down": Blocked,
-		cannot + ": its firewall drops its replies from UDP port 67":                           Blocked,
-		cannot + ": its next hop to 10.1.0.1, 10.0.0.1, does not answer":                       Doubted,
-		cannot + ": clients keep asking after its replies":                                     Doubted,
-		cannot + ": clients ask again after its replies, and then accept those of other nodes": Doubted,
-	} {
-		if got := Of(0, text).Findings(); got != want {
-			t.Errorf("%q: got %#x, want %#x", text, got, want)
-		}
+func TestOf_TroubleWithoutAKnownFinding(t *testing.T) {
+	const unknown Findings = 1 << 15
+	if m := Of(unknown, "it is ill"); m.Findings() != unknown|Halted || m.Trouble() != "it is ill" {
+		t.Errorf("got %#x and %q, want a halted member with its text", m.Findings(), m.Trouble())
 	}
 }

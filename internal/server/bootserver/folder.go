@@ -154,6 +154,9 @@ func hasOtherServer() bool {
 	return bytes.Contains(append(four, six...), fmt.Appendf(nil, ":%04X 00000000", tftpPort))
 }
 
+// lackingMax is the maximum number of files that a node without a folder names.
+const lackingMax = 4096
+
 // Folder describes the files of this node. It returns nil if the node neither has nor needs a folder.
 func (s *Server) Folder() *adminv1.BootFolder {
 	out := &adminv1.BootFolder{}
@@ -165,7 +168,7 @@ func (s *Server) Folder() *adminv1.BootFolder {
 			return nil
 		}
 		out.Lacking = []*adminv1.BootRefusal{{
-			Reason: "this machine has no TFTP server", Files: names[:min(len(names), oldEntriesMax)],
+			Reason: "this machine has no TFTP server", Files: names[:min(len(names), lackingMax)],
 			Remedy: "set boot.folder in the node file and restart the node, or name another host in next-server",
 		}}
 	}

@@ -28,8 +28,10 @@ const (
 	entriesMax, surveyMax = 250_000, 10 * time.Minute
 	// reportMax is the approximate maximum size of a result in bytes. Other nodes accept messages of 4 MiB.
 	reportMax = 3 << 20
-	// oldEntriesMax and oldFileMax are the limits of release 0.5.0, which apply to BootFolder.digests.
-	oldEntriesMax, oldFileMax = 4096, 32 << 20
+	// digestsMax is the number of entries from which BootFolder.digests is truncated.
+	digestsMax = 4096
+	// wholeFileMax is the maximum size of a file that is hashed whole, and that BootFolder.digests lists.
+	wholeFileMax = 32 << 20
 	// sample is the number of bytes that are hashed at each end of a larger file.
 	sample = 4 << 20
 )
@@ -58,11 +60,11 @@ type survey struct {
 	room    int // the bytes that are left of reportMax
 }
 
-// surveyed is a file that the node can serve. old is true if it belongs in BootFolder.digests.
+// surveyed is a file that the node can serve. plain is true if it belongs in BootFolder.digests.
 type surveyed struct {
 	name string
 	version
-	old bool
+	plain bool
 }
 
 // newSurvey returns a survey that has not begun. previous may be nil.
@@ -163,14 +165,14 @@ func (v *survey) visit(name string, above []inode, direct bool) {
 }
 
 // note records a file that everybody can reach.
-func (v *survey) note(name string, info fs.FileInfo, old bool) {
+func (v *survey) note(name string, info fs.FileInfo, plain bool) {
 	if err := v.secret.check(info); err != nil {
 		v.refuse(name, err)
 	} else if err := checkFile(info); err != nil {
 		v.refuse(name, err)
 	} else {
-		old = old && info.Size() <= oldFileMax && v.direct < oldEntriesMax
-		v.files = append(v.files, surveyed{name, versionOf(info), old})
+		plain = plain && info.Size() <= wholeFileMax && v.direct < digestsMax
+		v.files = append(v.files, surveyed{name, versionOf(info), plain})
 	}
 }
 
@@ -244,12 +246,12 @@ func (v *survey) compare() {
 				continue
 			}
 		}
-		if contents[valid(f.name)] = seen[f.version]; f.old {
+		if contents[valid(f.name)] = seen[f.version]; f.plain {
 			digests[valid(f.name)] = seen[f.version]
 			v.room -= len(f.name) + entrySize
 		}
 	}
-	v.known, v.out.Truncated = seen, v.direct >= oldEntriesMax || v.out.GetUnfinished() != ""
+	v.known, v.out.Truncated = seen, v.direct >= digestsMax || v.out.GetUnfinished() != ""
 	if v.out.GetUnfinished() == "" {
 		v.out.Digests, v.out.Contents = digests, condensed(contents, v.room)
 	}
@@ -264,8 +266,8 @@ func (v *survey) digest(name string) (string, error) {
 	}
 	defer f.Close()
 	h := sha256.New()
-	content := io.LimitReader(f.File, oldFileMax)
-	if size := f.opened.Size(); size > oldFileMax {
+	content := io.LimitReader(f.File, wholeFileMax)
+	if size := f.opened.Size(); size > wholeFileMax {
 		content = io.MultiReader(strings.NewReader(fmt.Sprint(size)), io.NewSectionReader(f.File, 0, sample),
 			io.NewSectionReader(f.File, size-sample, sample))
 	}

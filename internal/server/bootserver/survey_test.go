@@ -26,7 +26,7 @@ func TestSurvey_NamesWhatTheNodeRefuses(t *testing.T) {
 		put(t, name, 0o644)
 	}
 	put(t, "b/private", 0o600)
-	must(t, errors.Join(os.Chmod("b/closed", 0o700), os.Truncate("b/large", oldFileMax+1),
+	must(t, errors.Join(os.Chmod("b/closed", 0o700), os.Truncate("b/large", wholeFileMax+1),
 		os.Symlink("..2026_1", "b/..data"), os.Symlink("..data/d", "b/d"), os.Symlink("..data/d/a", "b/a"),
 		os.Symlink("../out", "b/out"), os.Symlink(".", "b/self"), os.Symlink("gone", "b/dangling")))
 	s := over(dir+"/b", Secret{"the data folder", dir + "/b/data"})
@@ -42,10 +42,10 @@ func TestSurvey_NamesWhatTheNodeRefuses(t *testing.T) {
 		t.Errorf("refused %q, want %q", refused, want)
 	}
 	names := func(m map[string]string) string { return strings.Join(slices.Sorted(maps.Keys(m)), " ") }
-	if all, old := names(got.GetContents()), names(got.GetDigests()); all != "a d/a large out plain" || old != "a plain" {
-		t.Errorf("the files are %q, and for release 0.5.0 %q", all, old)
+	if all, plain := names(got.GetContents()), names(got.GetDigests()); all != "a d/a large out plain" || plain != "a plain" {
+		t.Errorf("the files are %q, and those in digests %q", all, plain)
 	}
-	if size, err := func() (int64, error) { f, n, err := s.open("large"); f.Close(); return n, err }(); size <= oldFileMax {
+	if size, err := func() (int64, error) { f, n, err := s.open("large"); f.Close(); return n, err }(); size <= wholeFileMax {
 		t.Errorf("the large file has %d bytes: %v", size, err)
 	}
 	must(t, os.WriteFile("out", []byte("new"), 0o644))

@@ -138,7 +138,7 @@ func TestSegments_Leaves(t *testing.T) {
 	}
 }
 
-// A node of release 0.8.0 reports all DHCPv6 agents of a link address as one source.
+// A source without a sender stands for all DHCPv6 agents of its link address.
 func TestGroup_SourceWithoutSender(t *testing.T) {
 	link := addr("2001:db8:70::1")
 	got := group(nil, []witnessed{

@@ -148,7 +148,6 @@ func (c *Collector) ask(ctx context.Context, id storage.NodeID, forget netip.Add
 	if err != nil || json.Unmarshal(b, r) != nil {
 		return nil
 	}
-	r.readTexts()
 	r.shift(asked, arrived)
 	return r
 }

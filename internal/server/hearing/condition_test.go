@@ -271,16 +271,6 @@ func TestCompare_DeadGateway(t *testing.T) {
 	}
 }
 
-func TestReadTexts_DeadGateway(t *testing.T) {
-	r := Report{Sources: []Source{
-		{Fault: "its next hop to 10.1.0.1, 10.0.0.1, does not answer"}, {Fault: "it has no route to 10.1.0.1"},
-	}}
-	r.readTexts()
-	if !r.Sources[0].Gateway || r.Sources[1].Gateway {
-		t.Errorf("got %+v, want Gateway only in the first source", r.Sources)
-	}
-}
-
 func TestGrace(t *testing.T) {
 	var w grace
 	now := time.Unix(1_800_000_000, 0)

@@ -25,7 +25,7 @@ type Report struct {
 type Source struct {
 	Link  string
 	Relay netip.Addr `json:",omitzero"` // invalid for an interface
-	// Sender is as in results.Origin. Nodes before release 1.0.0 do not set it.
+	// Sender is as in results.Origin.
 	Sender netip.Addr `json:",omitzero"`
 	Evidence
 	// Fault says why the node cannot serve these clients now; it is empty if the node can.
@@ -125,7 +125,7 @@ func (e *entry) examine(h *Host, s *Source) (links []string) {
 	if slices.Contains(h.Addresses, e.To) {
 		from = e.To
 	} else if _, lent := h.Config.ServiceAddress(e.To); e.Own && !lent {
-		s.Fault = lostAddress + e.To.String()
+		s.Fault = "it no longer has the address " + e.To.String()
 		s.Moved = true
 		return links
 	}

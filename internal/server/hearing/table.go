@@ -1,15 +1,15 @@
 // Package hearing finds out which nodes receive the broadcasts of which clients, and whether their answers
 // reach these clients (design/results.md). No decision about a client's address depends on it.
 //
-//	table.go      what this node has received
-//	report.go     the same for other nodes, with the links and the faults of this moment
-//	collector.go  the reports of the other nodes
-//	file.go       the file of the table
-//	agents.go     which sources are the same relay agent, or forward the same messages
-//	segments.go   the comparison of the reports
-//	results.go    what the clients show about each node
-//	condition.go  whether this node should have shared addresses
-//	compat.go     the reports of earlier releases
+//	table.go          what this node has received
+//	report.go         the same for other nodes, with the links and the faults of this moment
+//	collector.go      the reports of the other nodes
+//	file.go           the file of the table
+//	agents.go         which sources are the same relay agent, or forward the same messages
+//	segments.go       the comparison of the reports
+//	results.go        what the clients show about each node
+//	condition.go      whether this node should have shared addresses
+//	formerrecords.go  the records that releases before 1.0.0 have stored
 //
 // This package is a shell.
 package hearing
@@ -56,7 +56,7 @@ type Evidence struct {
 	// Clients holds the smallest hashes of all clients, ascending and padded with 0.
 	Clients [4]uint32
 	// Exchanges is the same for the exchanges within keepFor. Two sources that forward the same messages have
-	// the same sightings, however many messages there are. Nodes before release 1.0.0 leave it empty.
+	// the same sightings, however many messages there are. Files of releases before 1.0.0 lack it.
 	Exchanges [4]sighting `json:",omitzero"`
 	// Partner keeps the source joined with another agent after the samples of that agent have moved on.
 	Partner partner `json:",omitzero"`
