@@ -155,8 +155,6 @@ func (n *Node) updateTrustOf(ctx context.Context, id storage.NodeID, renew bool)
 		switch status.Code(err) {
 		case codes.OK:
 			return reply.GetCertificate(), nil
-		case codes.Unimplemented:
-			why = "its release is too old: upgrade it"
 		case codes.Unavailable, codes.DeadlineExceeded:
 			if time.Since(began) < reconnectMax && beat.Sleep(ctx, 50*time.Millisecond) {
 				continue

@@ -80,7 +80,7 @@ func (l *leadership) deaf(id storage.NodeID) bool {
 func (n *Node) shownCondition(m *MemberStatus, mute bool) condition.Member {
 	id := m.Node.ID
 	c := n.leadership.reportedCondition(id)
-	deaf := n.leadership.deaf(id) || n.mesh.Astray(id)
+	deaf := n.leadership.deaf(id)
 	settled := m.Voter && n.mesh.Settled(id) // The leader may still be dialling a member that has just started.
 	switch {
 	case !m.Alive:

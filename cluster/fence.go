@@ -146,11 +146,10 @@ func (f fencedNode) AskMember(ctx context.Context, id storage.NodeID) (fence.Ans
 		LogEnd: policy.LogPosition{Term: reply.GetLastTerm(), Index: reply.GetLastIndex()},
 		Voters: map[storage.NodeID]bool{},
 	}
-	if theirs := reply.GetStanding(); theirs != nil {
-		f.taker.Meet(id, theirs) // Before the fence opens, in case this node is the only voter.
-		if f.taker.Awaits(id, theirs) {
-			answer.Mark = policy.LogPosition{} // It is from before the take-over, so the member itself judges it.
-		}
+	theirs := reply.GetStanding()
+	f.taker.Meet(id, theirs) // Before the fence opens, in case this node is the only voter.
+	if f.taker.Awaits(id, theirs) {
+		answer.Mark = policy.LogPosition{} // It is from before the take-over, so the member itself judges it.
 	}
 	for _, id := range reply.GetVoters() {
 		answer.Voters[storage.NodeID(id)] = true

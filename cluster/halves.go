@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"port67/cluster/fence"
@@ -46,9 +45,6 @@ func (n *Node) abstain(ctx context.Context) error {
 		err := errNotLeader
 		if client, self := n.peers.client(n.Leader()); self == nil && n.Leader() != "" {
 			_, err = client.Abstain(ctx, &peerv1.AbstainRequest{})
-			if code := status.Code(err); code == codes.Unimplemented {
-				return nil
-			}
 			err = fromStatus(err)
 		}
 		if errors.Is(err, storage.ErrRefused) || !beat.Sleep(ctx, 20*time.Millisecond) {
@@ -151,7 +147,7 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 		Terms:  func() (uint64, uint64) { return n.raft.CurrentTerm(), n.raft.end().Term },
 		Member: n.members.Get, Ask: n.askTakeOver, InTouch: n.InTouch, Open: n.fence.Open, Halt: n.halt,
 		Others: n.members.Others, Serving: n.Serving, Served: n.former.Served, Now: n.Time, Recovers: n.recovers,
-		StandingOf: func(id storage.NodeID) (*peerv1.Standing, bool, bool) { return n.mesh.Standing(id) },
+		StandingOf: func(id storage.NodeID) (*peerv1.Standing, bool) { return n.mesh.Standing(id) },
 		Position:   func() *peerv1.HighWaterMark { return fence.ToProto(n.id, fencedNode{n.fence}.Position()) },
 		Lost: func(p *peerv1.HighWaterMark) bool {
 			return n.fence.marks.Get(storage.NodeID(p.GetId())).Ahead(fence.FromProto(p))
@@ -219,7 +215,7 @@ func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error
 
 // isHalted reports whether a member runs, but serves no clients until an operator acts.
 func (n *Node) isHalted(id storage.NodeID) bool {
-	s, _, current := n.mesh.Standing(id)
+	s, current := n.mesh.Standing(id)
 	return current && s.GetHalted() || id == n.id && !n.Serving()
 }
 
@@ -243,10 +239,7 @@ func (n *Node) askTakeOver(ctx context.Context, id storage.NodeID, in *peerv1.Ta
 		return nil, err
 	}
 	claim, err := client.TakeOver(ctx, in)
-	switch {
-	case status.Code(err) == codes.Unimplemented:
-		return nil, errors.New("it runs an earlier release; install this release there")
-	case err != nil:
+	if err != nil {
 		return nil, errors.New(status.Convert(err).Message())
 	}
 	return claim, nil

@@ -430,7 +430,7 @@ func (p *peers) heard(ctx context.Context, id storage.NodeID, h AnswerNotice) bo
 		return false
 	}
 	reply, err := client.Heard(ctx, &peerv1.HeardRequest{Exchange: h.proto()})
-	if status.Code(err) == codes.Unimplemented { // Release 0.1.0 does not implement Heard.
+	if status.Code(err) == codes.Unimplemented { // The node cannot tell, so it keeps its turn.
 		return true
 	}
 	return err == nil && reply.GetHeard()

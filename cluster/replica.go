@@ -336,7 +336,7 @@ func (n *Node) Compare(ctx context.Context) (index uint64, digests map[storage.N
 	digests = map[storage.NodeID][32]byte{n.id: own}
 	levels = map[storage.NodeID]uint32{n.id: n.info.level()}
 	for id, reply := range n.states.digestsAt(ctx, index) {
-		digests[id], levels[id] = [32]byte(reply.GetDigest()), max(1, reply.GetLevel())
+		digests[id], levels[id] = [32]byte(reply.GetDigest()), reply.GetLevel()
 	}
 	return index, digests, levels
 }

@@ -140,9 +140,7 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 		r.health.SetDiskLow(storage.NodeID(h.GetId()), h.GetDiskLow())
 	}
 	r.health.SetDiskLow(id, reply.GetDiskLow())
-	if reply.Findings != nil {
-		r.health.SetCondition(id, condition.Of(condition.Findings(reply.GetFindings()), reply.GetTrouble()))
-	}
+	r.health.SetCondition(id, condition.Of(condition.Findings(reply.GetFindings()), reply.GetTrouble()))
 	if at := r.replica.position().index; reply.GetMembersIndex() > at && r.members.Learn(reply.GetMembers()) {
 		r.members.NoteChange()
 	}
@@ -363,7 +361,6 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 		Findings: theirs.Findings(), Split: in.GetSplit(), DiskLow: in.GetDiskLow(),
 	}, time.Now())
 	n.health.SetAnswered(caller, in.Answered)
-	n.mesh.Reported(caller)
 	if theirs.Answers() {
 		n.members.Report(members.FromProto(in.GetSelf()))
 	}

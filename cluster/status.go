@@ -76,8 +76,9 @@ func (n *Node) Status() Status {
 		m.Voter, m.Buckets = voters[node.ID], count[node.ID]
 		m.Apart, m.Halted = apart[node.ID], n.isHalted(node.ID)
 		n.addCondition(&m)
-		if _, earlier, _ := n.mesh.Standing(node.ID); node.ID != n.id &&
-			(m.Voter && earlier || !m.Voter && !m.Alive && !node.Removed) {
+		standing, _ := n.mesh.Standing(node.ID)
+		neverHeard := standing == nil
+		if node.ID != n.id && (m.Voter && neverHeard || !m.Voter && !m.Alive && !node.Removed) {
 			s.Yields = false
 		}
 		// A node that has halted may vote, so only the missing leader shows that it does not.
@@ -268,7 +269,7 @@ func (n *Node) recall(after history.Position, until uint64) (events []history.Re
 			Index: after.Index, Ordinal: after.Ordinal, Until: until,
 		})
 		cancel()
-		if err != nil { // The node has the same gap, runs an earlier release, or is unreachable.
+		if err != nil { // The node has the same gap, or is unreachable.
 			continue
 		}
 		for _, e := range reply.GetEvents() {

@@ -42,7 +42,7 @@ func Warrant(v storage.View, now time.Time) []byte {
 type Answer struct {
 	storage.OldMember
 	Cert  *x509.Certificate // the node's own; it names the old cluster, but is not verified
-	Reply *peerv1.MeetReply // nil before release 0.6.0
+	Reply *peerv1.MeetReply // nil if the call has failed after the handshake
 }
 
 func (a *Answer) hasQuorum() bool { return a.Reply.GetLeader() != "" }

@@ -165,15 +165,6 @@ func (m *Mesh) diskOf(n storage.Node, all map[storage.NodeID]*peerv1.Vitals) mem
 	return c
 }
 
-// Astray reports whether a member has no leader, while this node follows a leader of an earlier release. Such
-// a leader does not report which members it cannot call.
-func (m *Mesh) Astray(id storage.NodeID) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	v, leader := m.measurements(time.Now())[id], m.peers[m.local.Leader]
-	return v != nil && v.GetLeader() == "" && leader != nil && leader.vitals == nil
-}
-
 // nearMax is the longest round trip that needs no setting.
 const nearMax = 45 * time.Millisecond
 

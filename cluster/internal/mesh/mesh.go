@@ -198,7 +198,8 @@ func (m *Mesh) round(local Local) (v leading.Verdict, due []storage.NodeID) {
 	now := m.local.Now
 	v = m.judge.Decide(&m.local.Facts)
 	m.own = toProto(&v.Tell)
-	m.own.Faults, m.own.Standing, m.own.Claim = m.faults(now), local.Standing, local.Standing.GetClaim()
+	m.own.Faults = m.faults(now)
+	m.own.Standing = local.Standing
 	for id, p := range m.peers {
 		if !p.calling && (v.Urgent || now.Sub(p.tried) > leading.CalmEvery-m.o.Interval/2) {
 			p.calling, p.tried = true, now
@@ -252,7 +253,7 @@ func (m *Mesh) call(ctx context.Context, id storage.NodeID) {
 	})
 }
 
-// exchange makes one call. A node of an earlier release proves the connection, and returns no measurements.
+// exchange makes one call, and reports whether it has succeeded.
 func (m *Mesh) exchange(ctx context.Context, id storage.NodeID, padding int) (*peerv1.Vitals, bool) {
 	client, err := m.o.Client(id)
 	if err != nil {
@@ -268,7 +269,7 @@ func (m *Mesh) exchange(ctx context.Context, id storage.NodeID, padding int) (*p
 	if status.Code(err) == codes.PermissionDenied && m.o.Removed != nil {
 		m.o.Removed(id)
 	}
-	return theirs, err == nil || status.Code(err) == codes.Unimplemented
+	return theirs, err == nil
 }
 
 // Check receives the measurements of a member, and returns those of this node.
@@ -288,17 +289,7 @@ func (m *Mesh) Check(from storage.NodeID, theirs *peerv1.Vitals) *peerv1.Vitals 
 func (m *Mesh) Publish(s *peerv1.Standing) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.own = &peerv1.Vitals{Standing: s, Claim: s.GetClaim()}
-}
-
-// Reported records a health report from a member. A node of an earlier release makes no other calls: it
-// reports to its leader, and to all members if that fails.
-func (m *Mesh) Reported(from storage.NodeID) {
-	m.with(from, func(p *peer) {
-		if p.vitals == nil {
-			p.Asked(nil, time.Now())
-		}
-	})
+	m.own = &peerv1.Vitals{Standing: s}
 }
 
 // Calls reports whether this node's latest call to a member has just succeeded.
@@ -307,19 +298,14 @@ func (m *Mesh) Calls(id storage.NodeID) (yes bool) {
 	return yes
 }
 
-// Standing returns the latest standing of a member, and whether this node has just received it. For a release
-// before 0.6.0, earlier is true, and the standing has only a claim.
-func (m *Mesh) Standing(id storage.NodeID) (s *peerv1.Standing, earlier, current bool) {
+// Standing returns the latest standing of a member, and whether this node has just received it. The standing
+// is nil if there has been no contact with the member yet.
+func (m *Mesh) Standing(id storage.NodeID) (s *peerv1.Standing, current bool) {
 	m.with(id, func(p *peer) {
-		last := p.Heard()
-		if p.vitals == nil { // Only the answer to a call proves an earlier release.
-			last = p.Called
-		}
-		if s, current = p.vitals.GetStanding(), time.Since(last) < lasting; s == nil {
-			s, earlier = &peerv1.Standing{Claim: p.vitals.GetClaim()}, true
-		}
+		s = p.vitals.GetStanding()
+		current = time.Since(p.Heard()) < lasting
 	})
-	return s, earlier, current
+	return s, current
 }
 
 func (m *Mesh) with(id storage.NodeID, f func(*peer)) {

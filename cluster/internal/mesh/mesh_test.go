@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"port67/internal/cluster/gauge"
@@ -43,7 +41,6 @@ type world struct {
 	far     time.Duration // the round trip to n3
 
 	witness, drained, unfit storage.NodeID
-	old                     storage.NodeID // runs a release without measurements
 	// cut reports whether the line between n1 and n2 is down at a time since the start; nil: never.
 	cut func(at time.Duration) bool
 	// restarts is true if n3 makes no calls from second 10 to 11.5, and the others cannot connect to it until 15.
@@ -80,16 +77,8 @@ func (c caller) Check(_ context.Context, v *peerv1.Vitals, _ ...grpc.CallOption)
 	if c.from == "n3" || c.to == "n3" {
 		pass(c.t.far)
 	}
-	switch {
-	case c.t.fails(c.from, c.to), c.to == "n1" && c.t.mtu > 0 && len(v.GetPadding()) > c.t.mtu:
+	if c.t.fails(c.from, c.to) || c.to == "n1" && c.t.mtu > 0 && len(v.GetPadding()) > c.t.mtu {
 		return nil, errors.New("blocked")
-	case c.to == c.t.old:
-		return nil, status.Error(codes.Unimplemented, "")
-	case c.from == c.t.old: // It reports to the leader, and to all members if that fails.
-		if c.to == "n1" || c.t.fails(c.from, "n1") {
-			c.t.nodes[c.to].Reported(c.from)
-		}
-		return nil, errors.New("it makes no such calls")
 	}
 	return proto.CloneOf(c.t.nodes[c.to].Check(c.from, v)), nil
 }
@@ -218,16 +207,13 @@ func TestVerdicts_L1(t *testing.T) {
 		want   []string // the distinct verdicts
 		within time.Duration
 	}{
-		"healthy":                          {world: world{asks: true}},
-		"nobody can call the leader":       {world{blocked: closed}, slices.Concat(toN2, both), 3 * time.Second},
-		"the same, next to an old release": {world{blocked: closed, old: "n2"}, toN2, settling + 4*time.Second},
-		"an old release":                   {world: world{old: "n2"}},
-		"an old release calls nobody":      {world: world{old: "n2", blocked: []string{"n2→n1", "n2→n3"}}},
-		"only the witness reaches both":    {world{blocked: line, witness: "n3"}, toN3, settling + 4*time.Second},
-		"its disk is full":                 {world: world{blocked: line, witness: "n3", unfit: "n3"}},
-		"the witness is cut off":           {world: world{blocked: []string{"n3→n1", "n3→n2"}, witness: "n3"}},
-		"a witness leads":                  {world{witness: "n1", drained: "n2"}, toN3, settling + 11*time.Second},
-		"a drained node leads":             {world{drained: "n1", old: "n2"}, toN3, settling + 11*time.Second},
+		"healthy":                       {world: world{asks: true}},
+		"nobody can call the leader":    {world{blocked: closed}, slices.Concat(toN2, both), 3 * time.Second},
+		"only the witness reaches both": {world{blocked: line, witness: "n3"}, toN3, settling + 4*time.Second},
+		"its disk is full":              {world: world{blocked: line, witness: "n3", unfit: "n3"}},
+		"the witness is cut off":        {world: world{blocked: []string{"n3→n1", "n3→n2"}, witness: "n3"}},
+		"a witness leads":               {world{witness: "n1", drained: "n2"}, toN3, settling + 11*time.Second},
+		"a drained node leads":          {world{drained: "n1"}, toN2, settling + 11*time.Second},
 		"a witness leads slow disks": {
 			world: world{witness: "n1", asks: true, syncs: [3]time.Duration{2 * ms, 700 * ms, 700 * ms}},
 		},
@@ -243,9 +229,6 @@ func TestVerdicts_L1(t *testing.T) {
 		},
 		"its disk is much slower": {
 			world{asks: true, syncs: [3]time.Duration{700 * ms, 2 * ms, 2 * ms}}, toN2, 10 * time.Second,
-		},
-		"the same, next to a node of an old release": {
-			world{asks: true, old: "n3", syncs: [3]time.Duration{700 * ms, 2 * ms, 2 * ms}}, toN2, 10 * time.Second,
 		},
 		"all disks are slow": {world: world{asks: true, syncs: [3]time.Duration{400 * ms, 400 * ms, 400 * ms}}},
 	} {

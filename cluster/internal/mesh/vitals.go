@@ -10,6 +10,7 @@ import (
 	"port67/storage"
 )
 
+// toProto sets Leaves even if it is empty, because release 1.1.0 otherwise names no reason for an election.
 func toProto(v *leading.Vitals) *peerv1.Vitals {
 	return &peerv1.Vitals{
 		Leader: string(v.Leader), Doubts: v.Doubts, Stalled: v.Stalled, Rejected: string(v.Rejected),
@@ -31,15 +32,11 @@ func vacancyFromProto(v *peerv1.Vacancy) leading.Vacancy {
 	return leading.Vacancy{Term: v.GetTerm(), Log: leading.LogEnd{Term: v.GetLogTerm(), Index: v.GetLogIndex()}}
 }
 
-// fromProto returns nil for a node that sends no measurements.
 func fromProto(v *peerv1.Vitals) *leading.Vitals {
-	if v == nil {
-		return nil
-	}
 	return &leading.Vitals{
 		Leader: storage.NodeID(v.GetLeader()), Doubts: v.GetDoubts(), Stalled: v.GetStalled(),
 		Rejected: storage.NodeID(v.GetRejected()),
-		Leaves:   leading.Reason(v.GetLeaves()), LeftTerm: v.GetLeftTerm(), Explains: v.Leaves != nil,
+		Leaves:   leading.Reason(v.GetLeaves()), LeftTerm: v.GetLeftTerm(),
 		Sync: micros(v.GetSyncMicros()), AsLeader: micros(v.GetAsLeaderMicros()),
 		Sending: micros(v.GetSendingMicros()), Reaches: convert[storage.NodeID](v.GetReaches()),
 		Vacancy: vacancyFromProto(v.GetVacancy()),

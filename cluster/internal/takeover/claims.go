@@ -86,9 +86,9 @@ func (t *Taker) Admits(id storage.NodeID) bool {
 	if n, _ := t.o.Member(id); n.Removed { // The peer port refuses it anyway.
 		return true
 	}
-	theirs, earlier, current := t.o.StandingOf(id)
+	theirs, current := t.o.StandingOf(id)
 	mine, other := t.halves(id, &peerv1.Standing{Claim: own, Accepted: t.record.Load().GetAccepted()}, theirs)
-	return current && !t.running() && !mine.Conflict(other) && (earlier || !t.Awaits(id, theirs))
+	return current && !t.running() && !mine.Conflict(other) && !t.Awaits(id, theirs)
 }
 
 // Awaits reports whether a member that was absent at a take-over has yet to accept this node's claim.
@@ -101,7 +101,7 @@ func (t *Taker) Awaits(id storage.NodeID, theirs *peerv1.Standing) bool {
 // halves describes the standings of this node and of member id for package survival.
 func (t *Taker) halves(id storage.NodeID, own, theirs *peerv1.Standing) (mine, other survival.Half) {
 	half := func(s, rival *peerv1.Standing, absent storage.NodeID) survival.Half {
-		c, against := s.GetClaim(), rival.GetClaim().GetId() // A claim of an earlier release has no ID.
+		c, against := s.GetClaim(), rival.GetClaim().GetId() // A claim stored before 0.6.0 has no ID.
 		return survival.Half{
 			Claims: names(c, absent), Term: c.GetTerm(), LogTerm: c.GetLogTerm(), Careful: c.GetDoubt() != "",
 			Began: c.GetBegan(), Served: s.GetServed(),
@@ -165,17 +165,6 @@ func (t *Taker) knowsMore(c *peerv1.TakeOverClaim) bool {
 	return false
 }
 
-// admitUnjudged drops the positions from a claim against a member of an earlier release. That member follows
-// the survivors without accepting the claim, so after its upgrade its marks would be ahead of the positions.
-func (t *Taker) admitUnjudged(id storage.NodeID) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if c := t.Claim(); names(c, id) && len(c.GetPositions()) > 0 && t.Admits(id) {
-		// After an error, the next round tries again.
-		_ = t.change(func(r *peerv1.TakeOverRecord) { r.Claim.Positions, r.Claim.Earlier = nil, nil })
-	}
-}
-
 func accept(r *peerv1.TakeOverRecord, c *peerv1.TakeOverClaim) {
 	if c.GetId() != 0 {
 		r.Accepted = append(r.GetAccepted()[max(0, len(r.GetAccepted())+1-acceptedMax):], c.GetId())
@@ -186,7 +175,7 @@ func accept(r *peerv1.TakeOverRecord, c *peerv1.TakeOverClaim) {
 // runs and serves.
 func (t *Taker) claimant() (name string, now bool) {
 	for _, n := range t.o.Others() {
-		if s, _, current := t.o.StandingOf(n.ID); names(s.GetClaim(), t.o.Self) {
+		if s, current := t.o.StandingOf(n.ID); names(s.GetClaim(), t.o.Self) {
 			return t.nameOf(n.ID), current && !s.GetHalted() && t.Claim() == nil
 		}
 	}
@@ -198,7 +187,7 @@ func (t *Taker) claimant() (name string, now bool) {
 func (t *Taker) Doubted(limit uint64) (term uint64) {
 	claims := []*peerv1.TakeOverClaim{t.Claim()}
 	for _, n := range t.o.Others() {
-		if s, _, _ := t.o.StandingOf(n.ID); !t.Stopped() && !s.GetHalted() && !t.isDismissed(s.GetClaim()) {
+		if s, _ := t.o.StandingOf(n.ID); !t.Stopped() && !s.GetHalted() && !t.isDismissed(s.GetClaim()) {
 			claims = append(claims, s.GetClaim())
 		}
 	}

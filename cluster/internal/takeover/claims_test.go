@@ -12,8 +12,8 @@ import (
 	"port67/storage/membership"
 )
 
-// survivor returns node n1, which has taken over without n2. earlier is true if n2 runs an earlier release.
-func survivor(t *testing.T, earlier bool) *Taker {
+// survivor returns node n1, which has taken over without n2.
+func survivor(t *testing.T) *Taker {
 	t.Helper()
 	saved, err := proto.Marshal(&peerv1.TakeOverRecord{Claim: &peerv1.TakeOverClaim{
 		Id: 7, Absent: []string{"n2"}, Term: 3, LogTerm: 3, Positions: []*peerv1.HighWaterMark{{Id: "n1"}},
@@ -25,10 +25,8 @@ func survivor(t *testing.T, earlier bool) *Taker {
 		Leader: func() storage.NodeID { return "" }, Served: func() int64 { return 0 },
 		Doubt: func(bool) string { return "" },
 		Self:  "n1", Save: func([]byte) error { return nil }, Serving: func() bool { return true },
-		Member: func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
-		StandingOf: func(storage.NodeID) (*peerv1.Standing, bool, bool) {
-			return &peerv1.Standing{}, earlier, true
-		},
+		Member:     func(id storage.NodeID) (storage.Node, bool) { return storage.Node{ID: id}, true },
+		StandingOf: func(storage.NodeID) (*peerv1.Standing, bool) { return &peerv1.Standing{}, true },
 	}, saved)
 	if err != nil {
 		t.Fatal(err)
@@ -36,15 +34,15 @@ func survivor(t *testing.T, earlier bool) *Taker {
 	return taker
 }
 
-// A member of an earlier release follows the survivors without judging their claim. After its upgrade, it
-// must not take the entries that it has got from them for entries that they lack.
-func TestAdmitUnjudged(t *testing.T) {
-	for earlier, positions := range map[bool]int{true: 0, false: 1} {
-		taker := survivor(t, earlier)
-		taker.admitUnjudged("n2")
-		if got := len(taker.Claim().GetPositions()); got != positions || taker.Admits("n2") != earlier {
-			t.Errorf("earlier release: %v: %d positions, want %d; admitted: %v", earlier, got, positions,
-				taker.Admits("n2"))
+// An absent member gets no Raft calls until it has accepted the claim against it.
+func TestAdmits_OnlyAfterTheClaimIsAccepted(t *testing.T) {
+	for accepted, want := range map[uint64]bool{6: false, 7: true} {
+		taker := survivor(t)
+		taker.o.StandingOf = func(storage.NodeID) (*peerv1.Standing, bool) {
+			return &peerv1.Standing{Accepted: []uint64{accepted}}, true
+		}
+		if got := taker.Admits("n2"); got != want {
+			t.Errorf("after accepting claim %d: got admitted %t, want %t", accepted, got, want)
 		}
 	}
 }
@@ -82,7 +80,7 @@ func TestMeet_P2_AReplacedClaim(t *testing.T) {
 // n2 has accepted the claim of n1, and has its vote again. Before the claim has ended, n1 takes over once more.
 // n2 must judge that take-over too, by the position that n1 has now.
 func TestPlan_P2_TheSameNodeIsAbsentAgain(t *testing.T) {
-	n1, no := survivor(t, false), func() bool { return false }
+	n1, no := survivor(t), func() bool { return false }
 	n1.o.Leads, n1.o.InTouch, n1.o.Now = no, no, time.Now
 	n1.o.Members = func(context.Context) ([]membership.Member, error) {
 		return []membership.Member{
@@ -102,7 +100,7 @@ func TestPlan_P2_TheSameNodeIsAbsentAgain(t *testing.T) {
 		accepted, mark uint64 // mark is the position at which n2 has last seen n1
 		stops          bool
 	}{{7, 40, false}, {7, 41, true}, {1, 20, true}} {
-		n2 := survivor(t, false)
+		n2 := survivor(t)
 		n2.record.Store(&peerv1.TakeOverRecord{Accepted: []uint64{c.accepted}})
 		n2.o.Self, n2.o.Serving, n2.o.Halt, n2.o.Recheck = "n2", no, func(error) {}, func() {}
 		n2.o.Lost = func(p *peerv1.HighWaterMark) bool { return p.GetIndex() < c.mark }

@@ -69,7 +69,7 @@ type Options struct {
 	Member func(storage.NodeID) (storage.Node, bool)
 	Others func() []storage.Node
 	// StandingOf is mesh.Mesh.Standing.
-	StandingOf func(storage.NodeID) (s *peerv1.Standing, earlier, current bool)
+	StandingOf func(storage.NodeID) (s *peerv1.Standing, current bool)
 	// Ask calls Join on another member.
 	Ask func(context.Context, storage.NodeID, *peerv1.TakeOverRequest) (*peerv1.TakeOverClaim, error)
 
@@ -257,7 +257,7 @@ func (t *Taker) Release(ctx context.Context, id storage.NodeID) error {
 	}
 	claim := t.newClaim()
 	claim.Absent, claim.Yielded = []string{string(id)}, true
-	theirs, _, _ := t.o.StandingOf(id)
+	theirs, _ := t.o.StandingOf(id)
 	if err := t.change(func(r *peerv1.TakeOverRecord) {
 		r.Claim = claim
 		accept(r, theirs.GetClaim()) // This node has its vote again, so a claim against it is outdated.
@@ -359,9 +359,7 @@ func (t *Taker) Run(ctx context.Context) error {
 		case <-beat.After(time.Second):
 		}
 		for _, n := range t.o.Others() {
-			if theirs, earlier, current := t.o.StandingOf(n.ID); current && earlier {
-				t.admitUnjudged(n.ID)
-			} else if current {
+			if theirs, current := t.o.StandingOf(n.ID); current {
 				t.Meet(n.ID, theirs)
 			}
 		}

@@ -57,7 +57,7 @@ type Member struct {
 
 // Contact describes the calls between this node and another member, in which they exchange their Vitals.
 type Contact struct {
-	Said *Vitals // the latest; nil before the first call, and for a release without measurements
+	Said *Vitals // the latest; nil before the first call
 	// Called is this node's last successful call, and CalledBy the last call from the member.
 	Called, CalledBy time.Time
 	Since            time.Time     // since when there is contact in some direction
@@ -74,7 +74,6 @@ type Vitals struct {
 	Rejected storage.NodeID // the leader whose Raft calls it refuses
 	Leaves   Reason         // why it has just tried to hand over its leadership
 	LeftTerm uint64         // the term in which it has tried that
-	Explains bool           // its release sets Leaves
 	// Sync is the usual duration of a write to its log, and AsLeader the time that an entry would take if it
 	// led. 0 means unknown. Sending is as in Facts.
 	Sync, AsLeader, Sending time.Duration

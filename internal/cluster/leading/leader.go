@@ -96,7 +96,7 @@ func (j *Judge) handOver(f *Facts) ([]storage.NodeID, Reason) {
 func (j *Judge) Successors(f *Facts) (all []storage.NodeID) {
 	ranks := map[storage.NodeID][]int{}
 	for m := range f.others {
-		if r := j.rankOf(f, m, false); m.Voter {
+		if r := j.rankOf(f, m); m.Voter {
 			all = append(all, m.ID)
 			ranks[m.ID] = slices.Concat(r[:hasMajority], r[notWitness:links], r[hasMajority:notWitness], r[links:])
 		}
@@ -117,7 +117,7 @@ func (j *Judge) better(f *Facts) (best storage.NodeID, why Reason) {
 		if f.Busy || !m.Voter || m.Troubled || m.DiskLow || !m.Answers(f.Now) {
 			continue
 		}
-		r := j.rankOf(f, m, own[hasMajority] == 0)
+		r := j.rankOf(f, m)
 		if order := slices.Compare(r[:], top[:]); r[hasMajority] == 1 && (order > 0 || order == 0 && m.ID < best) {
 			best, top = m.ID, r
 		}
@@ -174,18 +174,10 @@ func (f *Facts) WhyAsked() Reason {
 	return Asked
 }
 
-// rankOf returns the rank of another voter. stranded is true if this leader has no majority.
-func (j *Judge) rankOf(f *Facts, voter *Member, stranded bool) rank {
+// rankOf returns the rank of another voter.
+func (j *Judge) rankOf(f *Facts, voter *Member) rank {
 	said := voter.last()
-	r := f.rank(voter, func(m *Member) bool {
-		switch {
-		case slices.Contains(said.Reaches, m.ID):
-			return true
-		case voter.Said == nil: // A node of an earlier release reports nothing, so it is only a last resort.
-			return stranded && m.Answers(f.Now)
-		}
-		return m.Said == nil && m.linked(f.Now) // Such a node calls only its leader.
-	})
+	r := f.rank(voter, func(m *Member) bool { return slices.Contains(said.Reaches, m.ID) })
 	switch entry, would := f.Commits.Entry, said.AsLeader; {
 	case entry > j.Slow && would > 0 && would < entry/muchSlower:
 		r[speed] = 1
@@ -196,8 +188,7 @@ func (j *Judge) rankOf(f *Facts, voter *Member, stranded bool) rank {
 }
 
 // entryAsLeader estimates the time of an entry if this node led: its own sync, and in parallel the round
-// trips and syncs of the fastest majority. It returns 0 if this node cannot call a majority. The disk of a
-// node of an earlier release is assumed to be fast.
+// trips and syncs of the fastest majority. It returns 0 if this node cannot call a majority.
 func (j *Judge) entryAsLeader(f *Facts) time.Duration {
 	var acks []time.Duration
 	for m := range f.others {

@@ -49,7 +49,7 @@ type story struct {
 // time since the last command began. The commands are:
 //
 //	cluster NODE...         starts the nodes; the first one leads
-//	NODE is [not] WORD      dead, stuck, troubled, full, drained, witness, or old, which sends no measurements
+//	NODE is [not] WORD      dead, stuck, troubled, full, drained or witness
 //	NODE syncs in DURATION
 //	block FROM TO, open FROM TO
 //	busy                    the cluster is short of processor time
@@ -119,7 +119,7 @@ func (s *story) run(words []string) bool {
 			return span > 0
 		}
 		n.is[last] = words[2] != "not"
-		return slices.Contains(strings.Fields("dead stuck troubled full drained witness old"), last)
+		return slices.Contains(strings.Fields("dead stuck troubled full drained witness"), last)
 	}
 	return true
 }
@@ -196,7 +196,7 @@ func (s *story) handOver(why leading.Reason, to []storage.NodeID) {
 	for _, id := range to {
 		if next := s.node(id); s.follows(next, old) && !next.is["troubled"] {
 			s.say("%s hands over to %s, because it %s", old.id, id, why)
-			s.leader, s.term, old.said = next, s.term+1, &leading.Vitals{Leaves: why, LeftTerm: s.term, Explains: true}
+			s.leader, s.term, old.said = next, s.term+1, &leading.Vitals{Leaves: why, LeftTerm: s.term}
 			s.call(old, next)
 			return
 		}
@@ -210,10 +210,7 @@ func (s *story) round() {
 		if n.is["dead"] {
 			continue
 		}
-		var v leading.Verdict
-		if !n.is["old"] {
-			v = s.judge(n)
-		}
+		v := s.judge(n)
 		for _, to := range s.nodes {
 			if to != n && (v.Urgent || s.now.Nanosecond() == 0) {
 				s.call(n, to)

@@ -14,7 +14,7 @@ type bereft struct {
 	members []leading.Member
 	logs    map[storage.NodeID]leading.LogEnd
 	syncs   map[storage.NodeID]time.Duration
-	// unaware followers still have a connection from the leader, or run a release that states no vacancy.
+	// unaware followers still have a connection from the leader.
 	unaware, down []storage.NodeID
 	silent        bool          // the leader's machine has not refused a connection
 	after         time.Duration // since the end

@@ -109,7 +109,7 @@ func (f *Facts) Allowance() time.Duration {
 }
 
 // succeeded returns why this node leads, if it has just learned that. Raft elects only after a silence, or
-// when the leader asks for it, and a leader of this release tells its successor why it asks. That message may
+// when the leader asks for it, and a leader tells its successor why it asks. That message may
 // arrive late, or come from a node that has led too briefly to be seen.
 func (j *Judge) succeeded(f *Facts) Change {
 	c, rejected := Change{Term: f.Term}, j.accused == j.leader && f.Now.Sub(j.rejectedUntil) < Lasting
@@ -120,13 +120,13 @@ func (j *Judge) succeeded(f *Facts) Change {
 		}
 		rejected = rejected || said.Rejected == j.leader
 	}
-	switch said := f.member(j.leader).last(); {
+	switch said := f.member(j.leader).Said; {
 	case c.Reason != "", j.leader == "", j.leader == f.Self, j.wasPaused(f):
 	case j.apart > j.Patience/4: // Then every leader would seem to have failed.
 		c.Former, c.Reason = j.leader, NoQuorum
 	case rejected:
 		c.Former, c.Reason = j.leader, Rejected
-	case said.Explains && (said.Leaves == "" || said.LeftTerm < j.term):
+	case said != nil && (said.Leaves == "" || said.LeftTerm < j.term):
 		c.Former, c.Reason = j.leader, Unresponsive
 	}
 	if c.Reason == "" || c == j.Latest {
@@ -189,7 +189,7 @@ func (j *Judge) probes(f *Facts) bool {
 // vitals returns what this node tells the other members.
 func (j *Judge) vitals(f *Facts, doubts, stalled bool) Vitals {
 	v := Vitals{
-		Leader: f.Leader, Doubts: doubts, Stalled: stalled, Explains: true,
+		Leader: f.Leader, Doubts: doubts, Stalled: stalled,
 		Sync: f.Commits.Sync, AsLeader: j.entryAsLeader(f), Sending: f.Sending,
 	}
 	if j.rejecting {

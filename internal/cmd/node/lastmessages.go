@@ -12,9 +12,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"port67/internal/memlimit"
 	"port67/internal/output"
 	peerv1 "port67/proto/peer/v1"
@@ -177,9 +174,6 @@ func (l *lastMessages) answer(in *peerv1.LastMessagesRequest) *peerv1.LastMessag
 // errRemembersNone is the result of asking a node whose table is switched off.
 var errRemembersNone = errors.New("has history.clients: off in its node file")
 
-// errEarlierRelease is the result of asking a node that does not understand the question.
-var errEarlierRelease = errors.New("runs an earlier release")
-
 // ask returns the messages that one node remembers (admin.LastMessages).
 func (l *lastMessages) ask(ctx context.Context, id storage.NodeID, q *lastseen.Query,
 ) ([]lastseen.Message, error) {
@@ -242,14 +236,10 @@ func (l *lastMessages) askPeer(ctx context.Context, id storage.NodeID, in *peerv
 ) ([]lastseen.Message, uint32, error) {
 	reply, err := l.cluster.AskLastMessages(ctx, id, in)
 	switch {
-	case status.Code(err) == codes.Unimplemented:
-		return nil, 0, errEarlierRelease
 	case err != nil:
 		return nil, 0, errors.New("is not responding")
 	case len(reply.GetMessages()) == 0:
 		return nil, 0, errRemembersNone
-	case in.Page != nil && reply.NextPage == nil:
-		return nil, 0, errEarlierRelease
 	}
 	found, err := lastseen.Decode(reply.GetMessages(), time.Now())
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"port67/storage/lease"
 )
 
-// messagePeers is a cluster in which the nodes that are not in the map run an earlier release.
+// messagePeers is a cluster in which the nodes that are not in the map are down.
 type messagePeers map[storage.NodeID]*lastMessages
 
 func (messagePeers) Self() storage.NodeID { return "self" }
@@ -29,7 +29,7 @@ func (messagePeers) DiskTight() bool      { return false }
 func (p messagePeers) AskLastMessages(_ context.Context, id storage.NodeID, in *peerv1.LastMessagesRequest,
 ) (*peerv1.LastMessagesReply, error) {
 	if p[id] == nil {
-		return nil, status.Error(codes.Unimplemented, "unknown method")
+		return nil, status.Error(codes.Unavailable, "connection refused")
 	}
 	return p[id].answer(in), nil
 }
@@ -67,7 +67,7 @@ func TestLastMessages_SurviveARestartAndReachOtherNodes(t *testing.T) {
 	if _, err := os.Stat(first.path); err == nil {
 		t.Error("the file is kept although the setting is off")
 	}
-	for id, want := range map[storage.NodeID]string{"off": errRemembersNone.Error(), "old": "runs an earlier release"} {
+	for id, want := range map[storage.NodeID]string{"off": errRemembersNone.Error(), "down": "is not responding"} {
 		if _, err := asker.ask(t.Context(), id, &lastseen.Query{}); err == nil || err.Error() != want {
 			t.Errorf("node %s: %v, want %s", id, err, want)
 		}
