@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"port67/internal/feature"
 	"port67/internal/server/results"
 	"port67/internal/server/waiting"
 	"port67/server/answering"
@@ -50,18 +49,13 @@ func (s *Server) noteBroadcast(in *Datagram, g answering.PacketSummary) {
 		if g.Relay.IsUnspecified() || g.Relay.IsLinkLocalUnicast() {
 			path.IfIndex = in.Ingress.IfIndex
 		}
-		s.pauses.Note(path, in.Heard, s.takesTurns)
+		s.pauses.Note(path, in.Heard)
 	}
 	if s.results != nil {
 		s.results.Asked(in.Ingress, g, in.Heard)
 	} else if s.broadcasts != nil {
 		s.broadcasts.Note(in.Ingress, g, in.Heard)
 	}
-}
-
-func (s *Server) takesTurns() (yes bool) {
-	s.reader.Read(func(v storage.View) { yes = v.Level() >= feature.Turns })
-	return yes
 }
 
 // handover returns the buckets that followers answer for a message.

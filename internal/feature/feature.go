@@ -42,7 +42,6 @@ const (
 	Declines       = 3 // a client is not offered an address that it has declined; clients confirm a conflict
 	ExpiredImports = 3 // a lease that had already expired when it was imported does not block its address
 	RecoveryProbes = 3 // unknown addresses are probed after a recovery, for BOOTP clients too
-	LeaderFirst    = 3 // the leader answers the clients of all buckets
 )
 
 // Level 4.
@@ -53,7 +52,6 @@ const (
 	// Restore keeps the bookings of a backup, and gives each pool its own recovery. The state has the wall time
 	// of a recent entry.
 	Restore        = 4
-	Handover       = 4 // a busy leader shares new clients with the other nodes
 	DeviceNames    = 4 // DNS names follow devices
 	HardwareInDUID = 4 // a hardware address is read from a DUID
 	Pins           = 4 // the former defaults of a configuration from a lower level are stored
@@ -95,8 +93,6 @@ const (
 	NamedColumns = 6
 	// Memory means that every node notes when it runs, so a time without such a note was an outage.
 	Memory = 6
-	// Turns lets followers answer a client now and then, so that their replies are proven.
-	Turns = 6
 	// Rivals lets a take-over begin a recovery, and keeps the search for old nodes going until an operator ends
 	// it.
 	Rivals = 6

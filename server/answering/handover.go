@@ -1,9 +1,6 @@
 package answering
 
-import (
-	"port67/internal/feature"
-	"port67/storage"
-)
+import "port67/storage"
 
 // Handover is the number of buckets whose clients a busy leader leaves to its followers: buckets 0 to
 // Handover-1. The leader sets it, and sends it to the followers with its notices about answered clients.
@@ -12,14 +9,10 @@ type Handover uint8
 // Has reports whether the leader has handed the bucket over.
 func (h Handover) Has(bucket uint8) bool { return bucket < uint8(h) }
 
-// handoverLevel is the feature level from which a Handover applies. Nodes of earlier releases would wait for
-// the leader while the leader waits for them.
-const handoverLevel = feature.Handover
-
 // CanHandOver reports whether a leader has followers that can take clients from it.
 func CanHandOver(view storage.View) bool {
 	serving, _ := view.Serving()
-	return len(serving) > 1 && view.Level() >= handoverLevel
+	return len(serving) > 1
 }
 
 // Responder returns the node that answers a client of the bucket if the client has chosen no server. This is

@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -56,10 +55,6 @@ type Transaction struct {
 	CHAddr      [16]byte
 }
 
-// leaderFirst is the lowest feature level at which the leader answers clients of all buckets. Nodes of
-// earlier releases wait for the bucket's owner instead, so in a mixed cluster clients would be delayed.
-const leaderFirst = feature.LeaderFirst
-
 // First returns the node that should answer a client on p that has not chosen a server yet: the leader, if
 // this node knows one. Only the leader can commit a lease without forwarding the request
 // (design/answering.md#leader-first). If the leader does not serve clients or does not receive messages on p,
@@ -67,7 +62,7 @@ const leaderFirst = feature.LeaderFirst
 func First(view storage.View, leader storage.NodeID, bucket uint8, p Path, peers Peers,
 ) (id storage.NodeID, leads bool) {
 	serves := leader != "" && view.BucketsOf(leader) != (lease.BucketSet{})
-	if serves && view.Level() >= leaderFirst && !peers.Silent(p, leader) {
+	if serves && !peers.Silent(p, leader) {
 		return leader, true
 	}
 	id, _ = view.BucketOwner(bucket)

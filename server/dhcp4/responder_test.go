@@ -88,14 +88,6 @@ func TestResponder_HA_002_WhoAnswers(t *testing.T) {
 			}
 		})
 	}
-	t.Run("nodes of earlier releases do not wait for the leader", func(t *testing.T) {
-		w := newWorldAt(t, feature.LeaderFirst-1, testConfig())
-		w.own(third)
-		w.self.Leader = n2
-		if d := w.decide(query(Discover, of1), bc); d.Silence != 0 || len(d.Ahead) != 0 {
-			t.Errorf("waits for %v (why %d), want no node", d.Ahead, d.Silence)
-		}
-	})
 }
 
 // orderAfter returns the nodes ahead of n1 for client i when n1 and n3 share the buckets evenly.
@@ -132,11 +124,10 @@ func TestResponder_HA_002_BusyLeaderHandsOver(t *testing.T) {
 		deaf     storage.NodeID
 		want     map[storage.NodeID]int // buckets
 	}{
-		"the leader keeps up":               {storage.Level, 0, "", map[storage.NodeID]int{n2: 256}},
-		"the leader is busy":                {storage.Level, 160, "", map[storage.NodeID]int{n1: 80, n2: 96, n3: 80}},
-		"a follower receives no messages":   {storage.Level, 160, n3, map[storage.NodeID]int{n1: 80, n2: 176}},
-		"the upgrade is just finalized":     {feature.Handover, 160, "", map[storage.NodeID]int{n1: 80, n2: 96, n3: 80}},
-		"a node may run an earlier release": {feature.Handover - 1, 160, "", map[storage.NodeID]int{n2: 256}},
+		"the leader keeps up":             {storage.Level, 0, "", map[storage.NodeID]int{n2: 256}},
+		"the leader is busy":              {storage.Level, 160, "", map[storage.NodeID]int{n1: 80, n2: 96, n3: 80}},
+		"a follower receives no messages": {storage.Level, 160, n3, map[storage.NodeID]int{n1: 80, n2: 176}},
+		"the lowest feature level":        {feature.First, 160, "", map[storage.NodeID]int{n1: 80, n2: 96, n3: 80}},
 	} {
 		w := newWorldAt(t, c.level, testConfig())
 		w.own(func(b int) storage.NodeID { return []storage.NodeID{n1, n2, n3}[b%3] })

@@ -41,8 +41,8 @@ type turn struct {
 	handover answering.Handover
 }
 
-// Note records a message that looks for an address. agreed reports whether all nodes know this rule.
-func (p *Pauses) Note(path Path, heard time.Time, agreed func() bool) {
+// Note records a message that looks for an address.
+func (p *Pauses) Note(path Path, heard time.Time) {
 	at := heard.UnixNano()
 	p.mu.Lock()
 	if p.last == nil {
@@ -51,7 +51,7 @@ func (p *Pauses) Note(path Path, heard time.Time, agreed func() bool) {
 	before, known := p.last.Get(path)
 	p.last.Put(path, at)
 	p.mu.Unlock()
-	if seconds := (at - before) / int64(time.Second); known && seconds > 0 && agreed() {
+	if seconds := (at - before) / int64(time.Second); known && seconds > 0 {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.turns[p.next%len(p.turns)] = turn{at, answering.Handover(min(seconds*bucketsPerSecond, bucketsMax))}

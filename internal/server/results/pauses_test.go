@@ -17,8 +17,8 @@ func TestPauses(t *testing.T) {
 		for now := began; now.Sub(began) < 24*time.Hour; {
 			now = now.Add(time.Duration(dice.ExpFloat64() * float64(mean)))
 			theirs := now.Add(time.Hour + time.Duration(dice.IntN(200))*time.Microsecond)
-			leader.Note(path, now, func() bool { return true })
-			follower.Note(path, theirs, func() bool { return true })
+			leader.Note(path, now)
+			follower.Note(path, theirs)
 			bucket := uint8(dice.IntN(256))
 			if leader.Handover(now, 0).Has(bucket) {
 				turns++
@@ -33,21 +33,20 @@ func TestPauses(t *testing.T) {
 	}
 }
 
-func TestPauses_NoTurnWithoutAgreement(t *testing.T) {
+func TestPauses_NoTurnWithoutAKnownPause(t *testing.T) {
 	var p Pauses
 	now := time.Unix(1_800_000_000, 0)
 	for _, step := range []struct {
-		what          string
-		reset, agreed bool
-		turn          bool
+		what  string
+		reset bool
+		turn  bool
 	}{
-		{"the first client", false, true, false}, {"an old release", false, false, false},
-		{"a pause", false, true, true}, {"a node has connected", true, true, false},
+		{"the first client", false, false}, {"a pause", false, true}, {"a node has connected", true, false},
 	} {
 		if now = now.Add(time.Hour); step.reset {
 			p.Reset()
 		}
-		p.Note(Path{}, now, func() bool { return step.agreed })
+		p.Note(Path{}, now)
 		if got := p.Handover(now, 0); (got == bucketsMax) != step.turn || got != 0 && !step.turn {
 			t.Errorf("%s: %d buckets are handed over", step.what, got)
 		}
