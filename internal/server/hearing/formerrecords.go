@@ -17,8 +17,8 @@ func (s *saved) addSenders() {
 	}
 }
 
-// joinByClients joins the sources that have a common client, if one of them has no exchanges because a release
-// before 1.0.0 has stored it. Otherwise a pair of routers would raise an alarm after an upgrade.
+// joinByClients joins the sources that have a common client, if one of them has no exchanges because a
+// release before 1.0.0 has stored it. Otherwise a pair of routers would raise an alarm after an upgrade.
 func joinByClients(sources []witnessed, join func(a, b int)) {
 	isOld := func(s witnessed) bool { return s.Exchanges[0].Hash == 0 }
 	joinSimultaneous(sources, (*Evidence).clients, func(a, b int) {
