@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"port67/client"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -26,7 +25,7 @@ import (
 // serve starts the API of a node with a few subnets, and returns its socket and TCP address.
 func serve(t *testing.T, authority *admintest.Authority, node tls.Certificate) (socket, addr string) {
 	t.Helper()
-	cluster := fixture.Sample(t)
+	cluster := admintest.Sample(t)
 	socket = filepath.Join(t.TempDir(), "admin.sock")
 	s := admintest.Serve(t, admin.Options{
 		Cluster: cluster, Listen: "127.0.0.1:0", Socket: socket,
@@ -87,7 +86,7 @@ func TestDial_PrefersAQuorum(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	minority := fixture.Sample(t)
+	minority := admintest.Sample(t)
 	minority.Lose(storage.ErrNoLeader)
 	cutOff := admintest.Serve(t, admin.Options{
 		Cluster: minority, Listen: "127.0.0.1:0",

@@ -16,7 +16,6 @@ import (
 
 	"filippo.io/age"
 
-	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 	"port67/storage/backup"
 )
@@ -25,7 +24,7 @@ import (
 // backup is created instead, unless the newest backup is recent.
 func TestBackupCreate_StartsOver(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "admin.sock")
-	stop, err := serve(socket, fixture.Sample(t))
+	stop, err := serve(socket, admintest.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/tap"
@@ -22,7 +21,7 @@ import (
 
 // TestCapture captures two messages from a node in each output format.
 func TestCapture(t *testing.T) {
-	cluster := fixture.Sample(t)
+	cluster := admintest.Sample(t)
 	messages, dir := new(tap.Tap), t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "out.pcapng")
 	admintest.Serve(t, admin.Options{
@@ -89,7 +88,7 @@ func TestCapture_OtherNodes(t *testing.T) {
 	ours, home := admintest.NewAuthority(t), t.TempDir()
 	cert, key, ca := ours.Files(t, ours.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
 	shown := ours.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
-	ones, others := fixture.New(t), fixture.New(t)
+	ones, others := admintest.New(t), admintest.New(t)
 	one, other := new(tap.Tap), new(tap.Tap)
 	oneAddr, otherAddr := serveNode(t, ours, shown, ones, one), serveNode(t, ours, shown, others, other)
 	others.Apply(storage.PutNode{Node: storage.Node{ID: admintest.Self, Name: "other", Level: storage.Level}})

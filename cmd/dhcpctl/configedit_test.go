@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 )
 
@@ -64,7 +63,7 @@ func TestConfigEdit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			socket, temporary := filepath.Join(t.TempDir(), "s"), filepath.Join(t.TempDir(), "with space")
-			cluster := fixture.Sample(t)
+			cluster := admintest.Sample(t)
 			stop, err := serve(socket, cluster)
 			if err = errors.Join(err, os.Mkdir(temporary, 0o755)); err != nil {
 				t.Fatal(err)

@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/tap"
@@ -24,7 +23,7 @@ import (
 // serveTLS runs a server that presents the given certificate, and returns its address.
 func serveTLS(t *testing.T, authority *admintest.Authority, shown tls.Certificate) string {
 	t.Helper()
-	cluster := fixture.Sample(t)
+	cluster := admintest.Sample(t)
 	return serveNode(t, authority, shown, cluster, nil)
 }
 
@@ -195,7 +194,7 @@ func checkWithoutQuorum(t *testing.T, check string, first *admintest.Cluster) (w
 }
 
 func TestCheck_AsksANodeWithAQuorum(t *testing.T) {
-	minority := fixture.Sample(t)
+	minority := admintest.Sample(t)
 	withHealthy, alone := checkWithoutQuorum(t, "cluster", minority)
 	if strings.HasPrefix(withHealthy, "DHCP CRITICAL") || !strings.Contains(withHealthy, " | ") {
 		t.Errorf("with a healthy node: got %s, want figures, and not CRITICAL", withHealthy)
@@ -207,7 +206,7 @@ func TestCheck_AsksANodeWithAQuorum(t *testing.T) {
 
 // A starting node has no configuration yet, so it cannot tell how full the pools are.
 func TestCheck_SkipsAStartingNode(t *testing.T) {
-	withHealthy, alone := checkWithoutQuorum(t, "pools", fixture.New(t))
+	withHealthy, alone := checkWithoutQuorum(t, "pools", admintest.New(t))
 	if !strings.HasPrefix(withHealthy, "DHCP OK") {
 		t.Errorf("with a healthy node: got %s, want OK", withHealthy)
 	}

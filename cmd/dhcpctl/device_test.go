@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -29,7 +28,7 @@ subnets:
 // deviceCluster returns a cluster with deviceSite, and a function that runs dhcpctl against it.
 func deviceCluster(t *testing.T) (*admintest.Cluster, func(code int, args ...string) string) {
 	socket := filepath.Join(t.TempDir(), "s")
-	c := fixture.Sample(t)
+	c := admintest.Sample(t)
 	stop, err := serve(socket, c)
 	if err != nil {
 		t.Fatal(err)

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -19,7 +18,7 @@ import (
 
 // Events that happen while no node answers are delivered by the next node that answers.
 func TestEvents_GoesOn(t *testing.T) {
-	cluster := fixture.Sample(t)
+	cluster := admintest.Sample(t)
 	socket := filepath.Join(t.TempDir(), "admin.sock")
 	start := func() (stop func()) {
 		server, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: socket})

@@ -17,7 +17,6 @@ import (
 	"port67/internal/server/ports"
 	"port67/internal/server/results"
 	"port67/internal/server/waiting"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -43,7 +42,7 @@ type troubled struct {
 	token   string        // a program uses it as soon as the node runs
 }
 
-func newTroubled(t *testing.T) *troubled { return troubledFrom(t, fixture.Sample) }
+func newTroubled(t *testing.T) *troubled { return troubledFrom(t, admintest.Sample) }
 
 func troubledFrom(t *testing.T, site func(testing.TB) *admintest.Cluster) *troubled {
 	return &troubled{Cluster: site(t), t: t, status: func(*admin.ClusterStatus) {}}
@@ -267,7 +266,7 @@ func causesInState() map[string]cause {
 	configured := func(source string) cause { return func(c *troubled) { c.configure(source) } }
 	return map[string]cause{
 		"quorum_lost":      func(c *troubled) { c.Lose(storage.ErrNoLeader) },
-		"no_configuration": func(c *troubled) { c.Cluster = fixture.New(c.t) },
+		"no_configuration": func(c *troubled) { c.Cluster = admintest.New(c.t) },
 		"recovering":       func(c *troubled) { c.Restore() },
 		"recovery_running": func(c *troubled) { c.Restore(); c.must(storage.EndRecovery{Probe: true}) },
 		"address_shared":   func(c *troubled) { c.clones(1) },
@@ -323,7 +322,7 @@ func causesInState() map[string]cause {
 			}
 		},
 		"zone_failing": func(c *troubled) {
-			c.Cluster = fixture.Sample(c.t) // AddZones does not support a cluster with removed nodes.
+			c.Cluster = admintest.Sample(c.t) // AddZones does not support a cluster with removed nodes.
 			if c.ago = time.Hour; c.AddZones() != nil {
 				c.t.Fatal("the zones were refused")
 			}

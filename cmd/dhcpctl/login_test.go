@@ -25,7 +25,6 @@ import (
 	"port67/client/contexts"
 	"port67/internal/certs"
 	"port67/internal/handback"
-	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/gate"
@@ -90,7 +89,7 @@ func fileWith(t *testing.T, content []byte) string {
 }
 
 func TestLogin_Password(t *testing.T) {
-	cluster := fixture.Sample(t)
+	cluster := admintest.Sample(t)
 	hash, err := gate.NewPasswords().Hash(t.Context(), "correct horse")
 	if err != nil {
 		t.Fatal(err)

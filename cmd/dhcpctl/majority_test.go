@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"port67/internal/test/book"
-	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/gate"
@@ -78,7 +77,7 @@ func TestServer_PrefersAQuorum(t *testing.T) {
 	authority := admintest.NewAuthority(t)
 	node := authority.Named(t, "port67://"+admintest.ClusterID+"/node/"+string(admintest.Self))
 	cert, key, ca := authority.Files(t, authority.Named(t, "port67://"+admintest.ClusterID+"/admin/ada"))
-	minority := fixture.Sample(t)
+	minority := admintest.Sample(t)
 	minority.Apply(storage.DrainNode{ID: admintest.Self, Drained: true})
 	minority.Lose(storage.ErrNoLeader)
 	var denials atomic.Int32
@@ -136,7 +135,7 @@ func TestLogin_PassesACutOffNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	minority, majority := fixture.Sample(t), fixture.Sample(t)
+	minority, majority := admintest.Sample(t), admintest.Sample(t)
 	shown := chainOf(t, majority)
 	var servers []string
 	for _, cluster := range []*admintest.Cluster{minority, majority} {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"port67/internal/test/bulk"
-	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 	"port67/server/names"
 	"port67/storage"
@@ -81,7 +80,7 @@ func answersOf(t *testing.T, site func(testing.TB) *admintest.Cluster) (all []st
 func TestOldSite_AnswersLikeAYoungSite(t *testing.T) {
 	t.Parallel()
 	old := answersOf(t, oldSite)
-	for i, young := range answersOf(t, fixture.Sample) {
+	for i, young := range answersOf(t, admintest.Sample) {
 		if old[i] != young {
 			t.Errorf("got  %s\nwant %s", old[i], young)
 		}

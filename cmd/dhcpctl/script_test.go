@@ -27,7 +27,6 @@ import (
 	"port67/internal/feature"
 	"port67/internal/test/book"
 	"port67/internal/test/bulk"
-	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -93,7 +92,7 @@ func TestScripts(t *testing.T) {
 			"ipv6":    func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddIPv6()) },
 			"zones":   func(ts *testscript.TestScript, _ bool, _ []string) { ts.Check(clusterOf(ts).AddZones()) },
 			"newest": func(ts *testscript.TestScript, _ bool, _ []string) {
-				fixture.Raise(ts.Value(testKey{}).(testing.TB), clusterOf(ts), storage.Level)
+				admintest.Raise(ts.Value(testKey{}).(testing.TB), clusterOf(ts), storage.Level)
 			},
 			"gap": func(ts *testscript.TestScript, _ bool, args []string) {
 				d, err := time.ParseDuration(strings.Join(args, ""))
@@ -130,7 +129,7 @@ func setup(env *testscript.Env) error {
 	}
 	env.Setenv("USER", admintest.User())
 	socket := filepath.Join(env.WorkDir, "admin.sock")
-	cluster := fixture.SampleAt(t, scriptLevel(path.Base(t.Name())))
+	cluster := admintest.SampleAt(t, scriptLevel(path.Base(t.Name())))
 	stop, err := serve(socket, cluster)
 	if err != nil {
 		return err

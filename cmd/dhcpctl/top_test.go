@@ -14,7 +14,7 @@ import (
 	"filippo.io/age"
 	"github.com/creack/pty"
 
-	"port67/internal/test/fixture"
+	"port67/server/admin/admintest"
 )
 
 // onTerminal runs dhcpctl on a terminal of the given size, and returns its output.
@@ -48,7 +48,7 @@ func onTerminal(t *testing.T, socket string, rows, cols uint16, args ...string) 
 // The output of top neither wraps nor scrolls, and all tables are visible even on a 24-line terminal.
 func TestTop_FitsTheTerminal(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "admin.sock")
-	stop, err := serve(socket, fixture.Sample(t))
+	stop, err := serve(socket, admintest.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func TestTop_FitsTheTerminal(t *testing.T) {
 func TestImport_ShowsProgress(t *testing.T) {
 	dir := t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "leases.csv")
-	stop, err := serve(socket, fixture.Sample(t))
+	stop, err := serve(socket, admintest.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func TestImport_ShowsProgress(t *testing.T) {
 func TestImport_ReportsTheLinesOfAllPages(t *testing.T) {
 	dir := t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "leases.csv")
-	stop, err := serve(socket, fixture.Sample(t))
+	stop, err := serve(socket, admintest.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +134,7 @@ func TestImport_ReportsTheLinesOfAllPages(t *testing.T) {
 func TestBackup_ShowsProgress(t *testing.T) {
 	dir := t.TempDir()
 	socket, file := filepath.Join(dir, "admin.sock"), filepath.Join(dir, "one.backup")
-	stop, err := serve(socket, fixture.Sample(t))
+	stop, err := serve(socket, admintest.Sample(t))
 	if err != nil {
 		t.Fatal(err)
 	}

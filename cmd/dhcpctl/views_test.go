@@ -23,7 +23,6 @@ import (
 
 	"port67/internal/server/hearing"
 	"port67/internal/test/bulk"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -167,7 +166,7 @@ func (v *views) agree() {
 }
 
 // Each kind of alarm is raised by its cause, and all views agree about it, before and after it is muted.
-func TestViews_AgreeOnEveryKind(t *testing.T) { agreeOnEveryKind(t, fixture.Sample) }
+func TestViews_AgreeOnEveryKind(t *testing.T) { agreeOnEveryKind(t, admintest.Sample) }
 
 func agreeOnEveryKind(t *testing.T, site func(testing.TB) *admintest.Cluster) {
 	page, err := os.ReadFile("../../docs/alarms.md") // A test of package problems compares it with the table.

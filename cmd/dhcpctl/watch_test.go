@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -20,7 +19,7 @@ import (
 // Each change after the start of the watch is printed as one line, and the command stops after --count
 // changes.
 func TestLeaseWatch_LinesAsThingsHappen(t *testing.T) {
-	cluster := fixture.Sample(t)
+	cluster := admintest.Sample(t)
 	socket := filepath.Join(t.TempDir(), "admin.sock")
 	server, err := admin.NewServer(admin.Options{Cluster: cluster, Socket: socket})
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"port67/client"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -62,7 +61,7 @@ func newNetwork(t *testing.T) *network {
 // newNetworkAt is newNetwork for a cluster at that feature level.
 func newNetworkAt(t *testing.T, level uint32) *network {
 	t.Helper()
-	cluster := fixture.SampleAt(t, level)
+	cluster := admintest.SampleAt(t, level)
 	if err := cluster.AddIPv6(); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -248,7 +247,7 @@ resource "port67_reservation" "r%[1]d" {
 }
 `
 	n.apply(fmt.Sprintf(resource, 20, "below the level of the mark"))
-	fixture.Raise(t, n.cluster, storage.Level)
+	admintest.Raise(t, n.cluster, storage.Level)
 	n.apply(fmt.Sprintf(resource, 20, "updated") + fmt.Sprintf(resource, 21, "created"))
 	got, err := n.api.ImportReservations(t.Context(), &adminv1.ImportReservationsRequest{
 		Table: []byte("ip,mac\n10.67.0.20,02:67:00:00:00:aa\n10.67.0.21,02:67:00:00:00:bb\n"), LeaveRefused: true,

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -36,7 +35,7 @@ func TestAudit_EveryChange(t *testing.T) {
 
 // Below feature.Records, a reservation changes the configuration, and the end of an action has no record.
 func TestAudit_EveryChangeBeforeRecords(t *testing.T) {
-	auditEveryChange(t, fixture.SampleAt(t, feature.Records-1), [][4]string{
+	auditEveryChange(t, admintest.SampleAt(t, feature.Records-1), [][4]string{
 		{"ada", "LeaseService/ReleaseLease", "lease 10.67.1.5", "granted"},
 		{"ada", "ReservationService/CreateReservation", "config", "granted"},
 		{"ada", "ClusterService/DrainNode", "node n2", "begun"},

@@ -18,7 +18,6 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"port67/internal/server/hearing"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -57,7 +56,7 @@ type apiRig struct {
 }
 
 func newAPIRig(t *testing.T, level uint32) *apiRig {
-	r := &apiRig{Cluster: fixture.SampleAt(t, level), t: t, methods: map[string]protoreflect.MethodDescriptor{}}
+	r := &apiRig{Cluster: admintest.SampleAt(t, level), t: t, methods: map[string]protoreflect.MethodDescriptor{}}
 	r.conn = serveWith(t, admin.Options{
 		Cluster: r.Cluster, Explainer: r.Explainer(), Recaller: r.Explainer(), Restarter: obliging{},
 		Certificates: obliging{}, Sources: obliging{},

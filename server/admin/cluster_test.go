@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -317,7 +316,7 @@ func TestGetStatus_P16_WhatHoldsTheLevelBack(t *testing.T) {
 // The feature level rises only on request, and only if every member supports the new level.
 func TestFinalizeUpgrade_P16(t *testing.T) {
 	const former = storage.Level - 1
-	cluster := fixture.SampleAt(t, former)
+	cluster := admintest.SampleAt(t, former)
 	client := adminv1.NewClusterServiceClient(serve(t, cluster))
 	level := func() uint32 {
 		t.Helper()

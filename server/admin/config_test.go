@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -176,7 +175,7 @@ func TestDiffConfig_NamesStrandedLeases(t *testing.T) {
 }
 
 func TestConfig_BeforeTheFirst(t *testing.T) {
-	conn := serve(t, fixture.New(t))
+	conn := serve(t, admintest.New(t))
 	configs := adminv1.NewConfigServiceClient(conn)
 	_, err := configs.GetConfig(deadline(t), &adminv1.GetConfigRequest{})
 	wantCode(t, err, codes.NotFound)

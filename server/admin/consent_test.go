@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -56,7 +55,7 @@ func TestDeleteLease_P1_NeedsEveryMember(t *testing.T) {
 		{"the device boots and leaves", false, true, 2, "changed during the deletion", lease.Released},
 	} {
 		for _, level := range []uint32{feature.Promise - 1, storage.Level} {
-			c := &unreliable{Cluster: fixture.SampleAt(t, level), silent: tc.silent}
+			c := &unreliable{Cluster: admintest.SampleAt(t, level), silent: tc.silent}
 			var before lease.Lease
 			c.Read(func(v storage.View) { before, _ = v.Lease(address) })
 			c.Advance(time.Second)

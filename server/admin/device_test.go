@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -110,7 +109,7 @@ func TestFindDevices_Deleted(t *testing.T) {
 
 // BenchmarkFindDevices measures a search through 50,000 leases, for which a console user has to wait.
 func BenchmarkFindDevices(b *testing.B) {
-	c := fixture.Crowd(b, 50_000)
+	c := admintest.Crowd(b, 50_000)
 	api := adminv1.NewDeviceServiceClient(serve(b, c))
 	for search, want := range map[string]int{
 		"device-49999": 1, "0a:67:00:00:c3:4f": 1, "10.80.195.80": 1, "device": 50, "nobody": 0,

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -52,7 +51,7 @@ func TestDeviceBlock_KeepsTheText(t *testing.T) {
 		"hundreds":         subnets + hundreds,
 	} {
 		t.Run(name, func(t *testing.T) {
-			conn := serve(t, fixture.New(t))
+			conn := serve(t, admintest.New(t))
 			applyText(t, conn, source)
 			applyText(t, conn, draftBlock(t, conn, &adminv1.DraftDeviceBlockRequest{Device: "0267.000D.0E0F", Reason: reason}).GetSource())
 			list, err := adminv1.NewDeviceServiceClient(conn).ListDeviceBlocks(deadline(t), &adminv1.ListDeviceBlocksRequest{})

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -211,7 +210,7 @@ func TestDiffConfig_OneForecast(t *testing.T) {
 // BenchmarkListDevices measures the first page of a million devices, without a roster from an earlier call.
 func BenchmarkListDevices(b *testing.B) {
 	const source, n = "subnets: [{prefix: 10.0.0.0/8, pools: [10.0.0.1-10.255.255.254]}]", 1_000_000
-	c := fixture.New(b)
+	c := admintest.New(b)
 	conf, err := admintest.Parse(source)
 	if err != nil {
 		b.Fatal(err)

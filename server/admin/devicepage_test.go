@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -26,7 +25,7 @@ func largeSite(b *testing.B) *admintest.Cluster {
 	if err != nil {
 		b.Fatal(err)
 	}
-	c := fixture.New(b)
+	c := admintest.New(b)
 	c.Configure(conf, source.String())
 	for i := range subnets {
 		var binds []storage.Command

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -18,7 +17,7 @@ import (
 
 // A dry run has the same status as the real call, and leaves the state as it is.
 func TestDryRun_SameResult(t *testing.T) {
-	low, high := fixture.SampleAt(t, feature.Records-1), sample(t)
+	low, high := admintest.SampleAt(t, feature.Records-1), sample(t)
 	const apply = adminv1.ConfigService_ApplyConfig_FullMethodName
 	text := func(s string) proto.Message { return &adminv1.ApplyConfigRequest{Source: s} }
 	const plain = "subnets: [{prefix: 10.67.0.0/16}]\n"

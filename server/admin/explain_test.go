@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -70,7 +69,7 @@ func TestExplain_SaysWhatIsSo(t *testing.T) {
 	}
 	_, err = explaining(t, c, nil).Explain(deadline(t), req)
 	wantCode(t, err, codes.Unimplemented)
-	bare := fixture.New(t)
+	bare := admintest.New(t)
 	_, err = explaining(t, bare, bare.Explainer()).Explain(deadline(t), req)
 	wantCode(t, err, codes.FailedPrecondition)
 }
@@ -102,7 +101,7 @@ func TestExplain_IAIDOfTheLease(t *testing.T) {
 
 // DHCPv6 clients are explained both on the node's own link and behind a relay agent.
 func TestExplain_IPv6(t *testing.T) {
-	c := fixture.New(t)
+	c := admintest.New(t)
 	text := `
 shared-networks: [{name: floor-3, subnets: [10.67.0.0/16, "2001:db8:67::/64"]}]
 subnets:
@@ -156,7 +155,7 @@ subnets:
 
 // The explanation includes the client's DNS name, or the reason why it gets none.
 func TestExplain_Name(t *testing.T) {
-	c := fixture.New(t)
+	c := admintest.New(t)
 	text := `
 ddns: {domain: example.org}
 subnets:

@@ -7,8 +7,8 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
 	"port67/storage"
 )
 
@@ -21,7 +21,7 @@ subnets:
     options: {routers: [10.67.0.1], 121: "hex:100a440a430001"}
 `
 	for _, finalized := range []bool{false, true} {
-		cluster := fixture.SampleAt(t, feature.Defaults-1)
+		cluster := admintest.SampleAt(t, feature.Defaults-1)
 		colleague(t, cluster, text)
 		conn := serve(t, cluster)
 		want := func(when string, adds bool) {
@@ -33,7 +33,7 @@ subnets:
 			})
 		}
 		if finalized {
-			fixture.Raise(t, cluster, storage.Level)
+			admintest.Raise(t, cluster, storage.Level)
 		}
 		want("as stored", false)
 		edit := printer("10.67.0.101")

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 )
@@ -21,7 +20,7 @@ import (
 // sample returns the sample cluster, at the newest feature level.
 func sample(t testing.TB) *admintest.Cluster {
 	t.Helper()
-	return fixture.Sample(t)
+	return admintest.Sample(t)
 }
 
 // serve runs a server for c on a local socket and returns a connection to it.

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -31,7 +30,7 @@ func TestImpairments(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster := fixture.New(t)
+	cluster := admintest.New(t)
 	cluster.Configure(conf, "")
 	on := func(addr string, alive bool) admin.MemberStatus {
 		return admin.MemberStatus{

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/testing/protocmp"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
 	"port67/storage"
 )
 
@@ -88,7 +88,7 @@ func TestImportLeases_Refused(t *testing.T) {
 	cluster.Fail(storage.ErrUnknown)
 	_, err = client.ImportLeases(deadline(t), &adminv1.ImportLeasesRequest{Leases: many[:1]})
 	wantCode(t, err, codes.DeadlineExceeded)
-	bare := adminv1.NewLeaseServiceClient(serve(t, fixture.New(t)))
+	bare := adminv1.NewLeaseServiceClient(serve(t, admintest.New(t)))
 	resp, err := bare.ImportLeases(deadline(t), &adminv1.ImportLeasesRequest{Leases: many[:1], ValidateOnly: true})
 	if err != nil || resp.GetResults()[0].GetTaken() {
 		t.Errorf("without a configuration: %v, %v", resp, err)

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"port67/internal/server/waiting"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -153,7 +152,7 @@ func TestLastMessage_IPv6(t *testing.T) {
 
 // A subnet that names an interface has the clients on it, whatever the node's address there.
 func TestExplain_LinkFollowsTheInterfacesOfSubnets(t *testing.T) {
-	c := fixture.New(t)
+	c := admintest.New(t)
 	const text = `subnets:
   - {prefix: 10.67.0.0/16, pools: [10.67.1.0-10.67.1.99]}
   - {prefix: 10.72.0.0/24, pools: [10.72.0.10-10.72.0.99], interfaces: [eth0]}

@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 )
@@ -75,7 +74,7 @@ func TestListLeases_Order(t *testing.T) {
 // Numbers in names are sorted by value, across many pages, and the totals count only matching leases.
 func TestListLeases_OrderOfMany(t *testing.T) {
 	const n = 1500
-	c := fixture.Crowd(t, n)
+	c := admintest.Crowd(t, n)
 	var want []string
 	for i := n - 1; i >= 0; i-- {
 		if name := fmt.Sprint("device-", i); strings.HasPrefix(name, "device-1") {

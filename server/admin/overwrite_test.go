@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -87,7 +86,7 @@ func TestApplyConfig_BackToAnEarlierFile(t *testing.T) {
 		feature.Records - 1: codes.FailedPrecondition,
 		storage.Level:       codes.OK,
 	} {
-		conn := serve(t, fixture.SampleAt(t, level))
+		conn := serve(t, admintest.SampleAt(t, level))
 		client, reservations := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
 		apply := func(text string, want codes.Code) {
 			t.Helper()
@@ -224,7 +223,7 @@ func TestDiffConfig_ClassesThatBeginAlike(t *testing.T) {
 // A job goes on editing the file that it has applied with an earlier release. A revision without a mark is
 // no file once all nodes mark files.
 func TestApplyConfig_FileOfAnEarlierRelease(t *testing.T) {
-	older := fixture.SampleAt(t, feature.Dates-1)
+	older := admintest.SampleAt(t, feature.Dates-1)
 	finalized, _ := dated(t)
 	for c, want := range map[*admintest.Cluster]codes.Code{older: codes.OK, finalized: codes.FailedPrecondition} {
 		file := admintest.Source + theirSubnet + "    pools: [10.69.0.10-10.69.0.19]\n"

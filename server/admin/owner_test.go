@@ -7,8 +7,8 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
 	"port67/storage"
 )
 
@@ -58,7 +58,7 @@ func TestOwner_PreviewsAndRollbacksKeepACopiedRecord(t *testing.T) {
 
 func TestFinalize_NamesTheReservationsThatItDeletes(t *testing.T) {
 	for last, cards := range map[string][2]string{"/25": {"0a", "b"}, "/24": {"0b", "a"}, "/26": {"0a", "b"}} {
-		older := fixture.SampleAt(t, feature.Together-1)
+		older := admintest.SampleAt(t, feature.Together-1)
 		r := sourceRigOf(t, older, "")
 		for _, step := range [][2]string{{"/24", "0a"}, {"/25", "0b"}} {
 			r.change(officeWith("10.67.2.0" + step[0]))

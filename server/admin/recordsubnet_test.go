@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/reservations"
 	"port67/storage"
@@ -159,7 +159,7 @@ func TestChange_OwnOptionsOfARecord(t *testing.T) {
 }
 
 func TestFinalize_NamesTheReservationsThatWorkAgain(t *testing.T) {
-	older := fixture.SampleAt(t, feature.Together-1)
+	older := admintest.SampleAt(t, feature.Together-1)
 	r := sourceRigOf(t, older, "")
 	r.change(officeWith("10.67.2.0/24"))
 	r.must("", "5=a 200=b")

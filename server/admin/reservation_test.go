@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage/lease"
@@ -41,7 +40,7 @@ func TestCreateReservation(t *testing.T) {
 
 // Below feature.AddedHosts, a reservation with a comment is written to the configuration file.
 func TestCreateReservation_InTheFile(t *testing.T) {
-	createReservation(t, fixture.SampleAt(t, feature.AddedHosts-1), &adminv1.Reservation{
+	createReservation(t, admintest.SampleAt(t, feature.AddedHosts-1), &adminv1.Reservation{
 		Subnet: "10.67.0.0/16", Address: "10.67.0.101", Hardware: []string{"02:67:00:00:00:02"}, Hostname: "scanner",
 	})
 }

@@ -11,7 +11,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -32,7 +31,7 @@ subnets:
   - {prefix: "2001:db8:71::/64", name: lab}
   - {prefix: 10.72.0.0/24, name: global, pools: [10.72.0.10-10.72.0.99]}
 `
-	c := fixture.New(t)
+	c := admintest.New(t)
 	conf, err := admintest.Parse(source)
 	if err != nil {
 		t.Fatal(err)
@@ -199,7 +198,7 @@ func (c *timedCluster) Read(f func(storage.View)) {
 // BenchmarkSuggest measures one node with 50,000 leases and as many last messages.
 func BenchmarkSuggest(b *testing.B) {
 	const clients = 50_000
-	crowd := fixture.Crowd(b, clients)
+	crowd := admintest.Crowd(b, clients)
 	store := lastseen.New(clients)
 	for i := range clients {
 		payload := admintest.Relayed(0, "10.80.0.1", "\x35\x03", fmt.Sprint("\x0cdevice-", i))

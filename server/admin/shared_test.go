@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -33,7 +32,7 @@ type sharedSite struct {
 
 func newSharedSite(t *testing.T) sharedSite {
 	t.Helper()
-	s := sharedSite{fixture.New(t), t}
+	s := sharedSite{admintest.New(t), t}
 	conf, err := admintest.Parse(sharedConfig)
 	if err != nil {
 		t.Fatal(err)

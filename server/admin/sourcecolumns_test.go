@@ -14,7 +14,6 @@ import (
 
 	"port67/internal/feature"
 	"port67/internal/test/bulk"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/server/admin/internal/problems"
@@ -57,7 +56,7 @@ func TestSource_StartPaused(t *testing.T) {
 }
 
 func TestSource_NoRowReservesARouter(t *testing.T) {
-	older := fixture.SampleAt(t, feature.Together-1) // At its level, the log accepts a router with a reserved address.
+	older := admintest.SampleAt(t, feature.Together-1) // At its level, the log accepts a router with a reserved address.
 	r := sourceRigOf(t, older, "")
 	const text = `reservation-sources: [{name: a}]
 subnets:

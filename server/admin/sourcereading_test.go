@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
 )
 
 // spelled expands a table with spaces between its rows, in which A1 is an address and M1 a card.
@@ -103,7 +103,7 @@ func TestSource_OnlyItsOwnReservationsShowAReading(t *testing.T) {
 
 // Before the key columns exists, a source with a URL keeps its reading, and gets a remedy without that key.
 func TestSource_ReadingBeforeFinalize(t *testing.T) {
-	c := fixture.SampleAt(t, feature.NamedColumns-1)
+	c := admintest.SampleAt(t, feature.NamedColumns-1)
 	r, i := sourceRigOf(t, c, ""), newInventory(t)
 	r.follow(i, "")
 	i.set(says(200, spelled("ilo_ip,os_ip,mac A1,A5,M1")))

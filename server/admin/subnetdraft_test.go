@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -18,7 +17,7 @@ import (
 // in applies a configuration text and returns a client for the node.
 func in(t *testing.T, source string) adminv1.SubnetServiceClient {
 	t.Helper()
-	c := fixture.New(t)
+	c := admintest.New(t)
 	if source != "" {
 		conf, err := admintest.Parse(source)
 		if err != nil {
@@ -215,7 +214,7 @@ func TestDraftSubnet_SingleLeaseTime(t *testing.T) {
 			t.Errorf("%+v: got %q, %v", test, got.GetSource(), err)
 		}
 	}
-	old := adminv1.NewSubnetServiceClient(serve(t, fixture.NewAt(t, feature.SingleLease-1)))
+	old := adminv1.NewSubnetServiceClient(serve(t, admintest.NewAt(t, feature.SingleLease-1)))
 	got, err := old.DraftSubnet(t.Context(), &adminv1.DraftSubnetRequest{
 		Prefix: "10.69.0.0/24", LeaseTime: "3h", SingleLeaseTime: true,
 	})

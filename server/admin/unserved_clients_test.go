@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"port67/internal/server/hearing"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
@@ -63,7 +62,7 @@ func (s *relaySite) Upper() (now lease.Instant, ok bool) {
 }
 
 func newRelaySite(t *testing.T) *relaySite {
-	s := &relaySite{Cluster: fixture.New(t), t: t}
+	s := &relaySite{Cluster: admintest.New(t), t: t}
 	s.configure(campus)
 	s.server = server.New(s.options())
 	return s

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/test/fixture"
+	"port67/server/admin/admintest"
 )
 
 // Measures the requests of each page with 50,000 leases. Together they should take less than a second.
 func BenchmarkPages(b *testing.B) {
-	cluster := fixture.Crowd(b, 50_000)
+	cluster := admintest.Crowd(b, 50_000)
 	n := serveCluster(b, cluster)
 	ada := n.client(b, "ada")
 	for page, calls := range map[string][]string{

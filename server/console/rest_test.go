@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/fixture"
 	"port67/proto/admin/v1/rest"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -30,7 +29,7 @@ type node struct {
 
 func serve(t *testing.T) *node {
 	t.Helper()
-	cluster := fixture.Sample(t)
+	cluster := admintest.Sample(t)
 	return serveCluster(t, cluster)
 }
 

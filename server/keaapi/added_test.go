@@ -11,8 +11,8 @@ import (
 
 	"port67/internal/feature"
 	"port67/internal/test/bulk"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -122,7 +122,7 @@ func TestAddedHosts_BeforeTheUpgrade(t *testing.T) {
 	n := site(t, feature.AddedHosts-1)
 	n.change(t, "reservation-add", `"subnet-id":4,"ip-address":"10.67.3.1","boot-file-name":"x"`)
 	want := n.change(t, "reservation-add", `"subnet-id":6,"hostname":"door"`)
-	fixture.Raise(t, n.cluster, feature.AddedHosts)
+	admintest.Raise(t, n.cluster, feature.AddedHosts)
 	for _, comment := range []string{"# first\n", "# second\n"} {
 		n.apply(t, comment+siteFile)
 		if diff := cmp.Diff(want, n.observe(t)); diff != "" {
@@ -180,7 +180,7 @@ func TestAddedHosts_MoreThanTheHistoryShows(t *testing.T) {
 			n.ask(t, "dhcp4", "reservation-add",
 				fmt.Sprintf(`{"reservation":{"subnet-id":0,"hw-address":"0267000004%02d","ip-address":"10.67.4.%[1]d"}}`, i))
 		}
-		fixture.Raise(t, n.cluster, storage.Level)
+		admintest.Raise(t, n.cluster, storage.Level)
 		n.apply(t, siteFile)
 		n.cluster.Read(func(v storage.View) {
 			got := fmt.Sprint(v.ReservedAddresses())

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -45,7 +44,7 @@ func serveAt(t *testing.T, level uint32) *node {
 // serveBy returns a node that is reached over https or http.
 func serveBy(t *testing.T, scheme string, level uint32) *node {
 	t.Helper()
-	cluster := fixture.SampleAt(t, level)
+	cluster := admintest.SampleAt(t, level)
 	if err := cluster.AddIPv6(); err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/internal/feature"
-	"port67/internal/test/fixture"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
@@ -257,7 +257,7 @@ func TestReservations_UserContext(t *testing.T) {
 		}
 	}
 	expect(command("reservation-add", 21), "", "Host added. Without its user-context, because the feature level")
-	fixture.Raise(t, n.cluster, storage.Level)
+	admintest.Raise(t, n.cluster, storage.Level)
 	expect(command("reservation-update", 21), "", `"Host updated."`)
 	expect(`{"command":"reservation-get-by-address","arguments":{"ip-address":"10.67.2.21"}}`, "", context)
 	floor := "Bearer " + n.withAccount(t, "floor", adminv1.Role_ROLE_EDITOR, "10.67.0.0/16")

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"port67/internal/server/boot"
-	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/config"
@@ -27,7 +26,7 @@ subnets:
     reservations:
       - {hardware: "02:67:00:00:00:01", hostname: holder}
 `
-	c := fixture.New(t)
+	c := admintest.New(t)
 	configure := func(text string) {
 		conf, problems := configfile.Decode("dhcp.yaml", []byte(text))
 		if len(problems) > 0 {
@@ -80,7 +79,7 @@ subnets:
 
 // A script has no address that the machine must give up, and no machine gets the script of the next holder.
 func TestDecide_NoWrongAddress(t *testing.T) {
-	c := fixture.New(t)
+	c := admintest.New(t)
 	reserve := func(list string) {
 		text := `boot-scripts: {address: "{{address}}", both: "{{hostname}} {{address}}", name: "{{hostname}}", any: a}
 options: {boot-file-name: {template: "{{address}}.cfg"}}

@@ -29,7 +29,6 @@ func TestLevels_ComeFromTheTable(t *testing.T) {
 // A fixture begins at the newest feature level, which every new cluster has. A test of an older level names
 // that level with a constant of internal/feature.
 func TestLevels_FixturesBeginAtTheNewest(t *testing.T) {
-	firstLevel := regexp.MustCompile(`\badmintest\.(New|Sample|Crowd)\b`)
 	number := regexp.MustCompile(
 		`\b(Node|SetLevel)\{([^{}]|\{[^{}]*\})*\bLevel: +[1-9]|\b(newWorldAt|NewAt|SampleAt)\(t, [0-9]`)
 	// The tests of these packages have the samples of earlier releases, or records without a state.
@@ -37,9 +36,6 @@ func TestLevels_FixturesBeginAtTheNewest(t *testing.T) {
 	for _, f := range load(t).files {
 		if !f.test() || slices.Contains(exempt, f.dir()) {
 			continue
-		}
-		for _, found := range firstLevel.FindAllString(f.src, -1) {
-			t.Errorf("%s: %s begins at the first feature level: use internal/test/fixture", f.path, found)
 		}
 		for _, found := range number.FindAllString(f.src, -1) {
 			t.Errorf("%s: %q: use storage.Level, or a constant of internal/feature", f.path, found)

@@ -116,7 +116,6 @@ var toolRows = []row{
 		[]string{"cluster/logcodec", "cluster/salvage", "storage", "storage/backup", "storage/lease"},
 		[]string{"filippo.io/age", "github.com/hashicorp/raft"}, "writes backups and logs for the product to restore",
 	},
-	{"internal/test/fixture", machinery, []string{"server/admin/admintest", "storage"}, nil, ""},
 	{"internal/test/clients", machinery, nil, []string{"github.com/insomniacslk/dhcp/..."}, "a different codec than the servers use"},
 	{
 		"internal/test/sites", machinery,

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"testing"
 	"time"
 
 	"port67/server/admin"
@@ -50,21 +51,31 @@ type Cluster struct {
 // Self is the node that answers.
 const Self = storage.NodeID("11111111-0000-4000-8000-000000000001")
 
-// New returns a founded cluster of three nodes, n1 to n3, without a configuration. n1 leads and answers.
-func New() *Cluster {
+// New returns a founded cluster of three nodes, n1 to n3, without a configuration. n1 leads and answers. The
+// cluster is at the newest feature level, like every new cluster.
+func New(t testing.TB) *Cluster {
+	t.Helper()
+	return NewAt(t, storage.Level)
+}
+
+// NewAt is New for a cluster whose nodes support no higher feature level than the given one. A test names
+// that level with a constant of internal/feature.
+func NewAt(t testing.TB, level uint32) *Cluster {
+	t.Helper()
 	c := &Cluster{state: storage.New(), now: lease.Genesis, leader: Self}
 	for i := range 3 {
-		c.Apply(member(i + 1))
+		must(t, granted(c.Apply(member(i+1, level))))
 	}
+	must(t, granted(c.Apply(storage.SetLevel{Level: level})))
 	return c
 }
 
-// member returns the command that makes node i a member.
-func member(i int) storage.Command {
+// member returns the command that makes node i a member that supports a feature level.
+func member(i int, level uint32) storage.Command {
 	node := storage.Node{
 		ID: storage.NodeID(fmt.Sprintf("%d1111111-0000-4000-8000-%012d", i, i)), Name: fmt.Sprintf("n%d", i),
 		PeerAddr: fmt.Sprintf("10.67.0.%d:6701", i+1), AdminAddr: fmt.Sprintf("10.67.0.%d:6702", i+1),
-		Addresses: []netip.Addr{netip.AddrFrom4([4]byte{10, 67, 0, byte(i + 1)})}, Level: 1, Version: "1.0.0",
+		Addresses: []netip.Addr{netip.AddrFrom4([4]byte{10, 67, 0, byte(i + 1)})}, Level: level, Version: "1.0.0",
 	}
 	if i == 1 {
 		node.ID = Self

@@ -20,8 +20,8 @@ const (
 	rebuilds, audited = 30, 260
 )
 
-// Old returns the cluster of Sample at the newest feature level, after five years of use. Its answers about
-// the present must be those of Sample. The past has left:
+// Old returns the cluster of Sample after five years of use. Its answers about the present must be those of
+// Sample. The past has left:
 //
 //   - 1,200 ended leases named laptop, at lower addresses, in a subnet that no longer exists;
 //   - an ended IPv6 address and prefix of 40 of these machines;
@@ -31,23 +31,15 @@ const (
 //   - 40 removed nodes named n3.
 func Old() (*Cluster, error) {
 	c := &Cluster{state: storage.New(), now: lease.Genesis, leader: Self}
-	first := member(1).(storage.Found)
-	first.Node.Level = storage.Level
-	err := granted(c.Apply(first, storage.SetLevel{Level: storage.Level}, currentMember(2)))
+	first := member(1, storage.Level)
+	err := granted(c.Apply(first, storage.SetLevel{Level: storage.Level}, member(2, storage.Level)))
 	for period := 0; period < periods && err == nil; period++ {
 		err = c.live(period)
 	}
-	if err := errors.Join(err, granted(c.Apply(currentMember(3)))); err != nil {
+	if err := errors.Join(err, granted(c.Apply(member(3, storage.Level)))); err != nil {
 		return nil, err
 	}
 	return withSample(c)
-}
-
-// currentMember is like member, for a node that supports the newest feature level.
-func currentMember(i int) storage.PutNode {
-	put := member(i).(storage.PutNode)
-	put.Node.Level = storage.Level
-	return put
 }
 
 // live plays one period of the past.
@@ -80,7 +72,7 @@ func (c *Cluster) live(period int) error {
 			commands = append(commands, Bind6(who, fmt.Sprintf("2001:db8:1001:%x00::/56", period)))
 		}
 	}
-	third := currentMember(3)
+	third := member(3, storage.Level).(storage.PutNode)
 	third.Node.ID = storage.NodeID(fmt.Sprint("former-", period))
 	by := lease.Seconds(periodLen / time.Second)
 	commands = append(commands, third, storage.RemoveNode{ID: third.Node.ID}, storage.AdvanceTime{By: by})

@@ -3,6 +3,7 @@ package admintest
 import (
 	"fmt"
 	"net/netip"
+	"testing"
 
 	"port67/storage"
 	"port67/storage/config"
@@ -52,7 +53,40 @@ func Client(n uint8, hostname string) storage.Client {
 //	10.67.1.6   released  client 6, phone
 //	10.67.1.7   declined  client 7
 //	10.68.0.11  bound     client 8, camera, behind a relay: circuit ge-0/0/1, remote 0a0b
-func Sample() (*Cluster, error) { return withSample(New()) }
+func Sample(t testing.TB) *Cluster {
+	t.Helper()
+	return SampleAt(t, storage.Level)
+}
+
+// SampleAt is Sample for the cluster of NewAt.
+func SampleAt(t testing.TB, level uint32) *Cluster {
+	t.Helper()
+	c, err := withSample(NewAt(t, level))
+	must(t, err)
+	return c
+}
+
+// Raise upgrades the members of c that do not support a feature level, and raises c to that level.
+func Raise(t testing.TB, c *Cluster, level uint32) {
+	t.Helper()
+	var commands []storage.Command
+	for _, m := range c.Status().Members {
+		if m.Node.Level < level {
+			m.Node.Level = level
+			commands = append(commands, storage.PutNode{Node: m.Node})
+		}
+	}
+	commands = append(commands, storage.SetLevel{Level: level})
+	must(t, granted(c.Apply(commands...)))
+}
+
+// must ends the test if err is not nil.
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // withSample gives c the sample configuration and leases.
 func withSample(c *Cluster) (*Cluster, error) {

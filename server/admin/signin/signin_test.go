@@ -22,7 +22,6 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/fixture"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/server/admin/gate"
@@ -43,7 +42,7 @@ var passwordHash = sync.OnceValues(func() (string, error) {
 // returns the node's address.
 func serve(t *testing.T, p *provider) string {
 	t.Helper()
-	cluster := fixture.Sample(t)
+	cluster := admintest.Sample(t)
 	hash, err := passwordHash()
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/internal/test/fixture"
 	"port67/server/admin/admintest"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/devices"
@@ -31,7 +30,7 @@ func tangled(t *testing.T, seed uint64) *admintest.Cluster {
   - prefix: 2001:db8:67::/64
     pools: [{range: "2001:db8:100::/40", length: 56}]
 `
-	c, random := fixture.New(t), rand.New(rand.NewPCG(seed, 0))
+	c, random := admintest.New(t), rand.New(rand.NewPCG(seed, 0))
 	conf, err := admintest.Parse(source)
 	if err != nil {
 		t.Fatal(err)
