@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"port67/internal/server/hearing"
+	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
@@ -56,12 +57,14 @@ type apiRig struct {
 }
 
 func newAPIRig(t *testing.T, level uint32) *apiRig {
-	r := &apiRig{Cluster: admintest.SampleAt(t, level), t: t, methods: map[string]protoreflect.MethodDescriptor{}}
+	r := &apiRig{
+		Cluster: admintest.SampleAt(t, level), t: t, methods: map[string]protoreflect.MethodDescriptor{},
+	}
 	r.conn = serveWith(t, admin.Options{
 		Cluster: r.Cluster, Explainer: r.Explainer(), Recaller: r.Explainer(), Restarter: obliging{},
 		Certificates: obliging{}, Sources: obliging{},
-		TakeOver: func(context.Context, bool, bool) (survivors, absent []string, err error) {
-			return []string{"n1"}, []string{"n2"}, nil
+		Continue: func(context.Context, survival.Wish) (survival.Continued, error) {
+			return survival.Continued{Survivors: []string{"n1"}, Absent: []string{"n2"}}, nil
 		},
 	})
 	protoregistry.GlobalFiles.RangeFilesByPackage("port67.admin.v1", func(f protoreflect.FileDescriptor) bool {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server/admin/internal/activity"
@@ -36,12 +35,6 @@ func (s *Server) newMembers() *members.Service {
 	}
 	s.memory = &memory.Store{Path: o.Memory, Cluster: o.Cluster, Ask: o.AskReport, Log: o.Log}
 	s.memory.Load()
-	if plain := o.TakeOver; o.Continue == nil && plain != nil {
-		o.Continue = func(ctx context.Context, w survival.Wish) (c survival.Continued, err error) {
-			c.Survivors, c.Absent, err = plain(ctx, w.AfterRestart, w.ValidateOnly)
-			return c, err
-		}
-	}
 	return &members.Service{
 		Backend: s.backend, Finder: s.finder, Members: o.Cluster, Examine: o.Examine, Traffic: o.Traffic,
 		Explainer: o.Explainer, WayBack: o.WayBack, Continue: o.Continue, Restarter: o.Restarter,
@@ -74,15 +67,10 @@ func (s *Server) CountSharedAddresses() map[string]int {
 // Teller returns the EventSource of s.
 func (s *Server) Teller() *EventSource { return &EventSource{Events: s.newEvents(nil)} }
 
-// Kinds of an Impairment.
+// The kinds of an Impairment that other packages name.
 const (
-	ImpairedAddress  = problems.ImpairedAddress
-	ImpairedCommits  = problems.ImpairedCommits
-	ImpairedLog      = problems.ImpairedLog
-	ImpairedOffers   = problems.ImpairedOffers
-	ImpairedReceiver = problems.ImpairedReceiver
-	ImpairedSubnet   = problems.ImpairedSubnet
-	ImpairedZone     = problems.ImpairedZone
+	ImpairedCommits = problems.ImpairedCommits
+	ImpairedZone    = problems.ImpairedZone
 )
 
 // Impairments returns the impairments of the cluster and of the local node.

@@ -109,10 +109,7 @@ type Options struct {
 	Work func() Work
 	// Sources knows the relay agents and links that each node receives. It may be nil.
 	Sources Sources
-	// TakeOver continues the cluster with half of its voters, and returns the names of both halves. It may be
-	// nil.
-	TakeOver func(ctx context.Context, afterRestart, validateOnly bool) (survivors, absent []string, err error)
-	// Continue is TakeOver with all choices and results, and takes precedence. It may be nil.
+	// Continue continues the cluster with half of its voters. It may be nil.
 	Continue func(context.Context, survival.Wish) (survival.Continued, error)
 	// Restarter checks the installed programs, and restarts nodes. It may be nil.
 	Restarter Restarter

@@ -78,8 +78,6 @@ func (s *Service) fromOther(ctx context.Context, name string, kind peerv1.Report
 	switch subject := "node " + n.GetName(); status.Code(err) {
 	case codes.OK:
 		return true, proto.Unmarshal(reply.GetResponse(), resp)
-	case codes.Unimplemented:
-		return true, api.ErrState("NODE", subject, "runs an earlier release: connect to that node directly")
 	case codes.Unavailable, codes.DeadlineExceeded:
 		return true, api.ErrState("NODE", subject, "not responding to "+s.SelfName()+
 			": check that the node runs, or connect to it directly")
