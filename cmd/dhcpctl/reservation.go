@@ -300,8 +300,9 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, old oldDevice, r *admin
 		r.Address, req.ChooseAddress = "", true
 	} else if r.GetAddress()+r.GetHostname() == "" && r.GetSubnet() != "" && !c.Flags().Changed("address") {
 		req.ChooseAddress = true
-		if reservationapi.WhyInFile(req, reservationapi.RecordsLevel) != "" {
-			req.ChooseAddress = false // The cluster chooses addresses only for records.
+		hasOptions := len(r.GetOptions())+len(r.GetOptions6()) > 0
+		if hasOptions || e.comment != "" || reservationapi.WhyInFile(req) != "" {
+			req.ChooseAddress = false // Such a reservation gets an address only with --address next.
 		}
 	}
 	resp, err := stated(t, c, old, func(dry bool) (*adminv1.CreateReservationResponse, error) {

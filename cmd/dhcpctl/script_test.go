@@ -107,16 +107,14 @@ func TestScripts(t *testing.T) {
 // checks the behaviour of that level or an upgrade, and can go on with the command newest.
 func scriptLevel(script string) uint32 {
 	older := map[string]uint32{
-		"import":               feature.Notes - 1,
-		"import-csv":           feature.Records - 1,
-		"import-names":         feature.SentNames - 1,
-		"name":                 feature.Zones - 1,
-		"others":               feature.Records - 1,
-		"reservation":          feature.Records - 1,
-		"reservation_record":   feature.AddedHosts - 1,
-		"reservation_reminder": feature.Records - 1,
-		"source":               feature.Sources - 1,
-		"upgrade":              feature.First,
+		"import":             feature.Notes - 1,
+		"import-csv":         feature.Records - 1,
+		"import-names":       feature.SentNames - 1,
+		"name":               feature.Zones - 1,
+		"others":             feature.Records - 1,
+		"reservation_record": feature.AddedHosts - 1,
+		"source":             feature.Sources - 1,
+		"upgrade":            feature.First,
 	}
 	return cmp.Or(older[script], storage.Level)
 }

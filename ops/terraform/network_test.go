@@ -17,7 +17,6 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/storage"
 )
 
 // plugins is the folder in which make terraform has installed the provider for all tests.
@@ -55,13 +54,7 @@ type network struct {
 // newNetwork starts the API of a cluster with a few subnets.
 func newNetwork(t *testing.T) *network {
 	t.Helper()
-	return newNetworkAt(t, storage.Level)
-}
-
-// newNetworkAt is newNetwork for a cluster at that feature level.
-func newNetworkAt(t *testing.T, level uint32) *network {
-	t.Helper()
-	cluster := admintest.SampleAt(t, level)
+	cluster := admintest.Sample(t)
 	if err := cluster.AddIPv6(); err != nil {
 		t.Fatal(err)
 	}

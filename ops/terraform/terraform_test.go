@@ -11,10 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
-	"port67/storage"
 )
 
 // The example in the manual works unchanged, with its commands and a token.
@@ -238,7 +236,7 @@ resource "port67_reservation" "a" {
 
 // A table cannot take a reservation that Terraform has updated or created.
 func TestReservation_SurvivesATable(t *testing.T) {
-	n := newNetworkAt(t, feature.AddedHosts-1)
+	n := newNetwork(t)
 	const resource = `
 resource "port67_reservation" "r%[1]d" {
   address  = "10.67.0.%[1]d"
@@ -246,8 +244,12 @@ resource "port67_reservation" "r%[1]d" {
   note     = "%[2]s"
 }
 `
-	n.apply(fmt.Sprintf(resource, 20, "below the level of the mark"))
-	admintest.Raise(t, n.cluster, storage.Level)
+	n.others(&adminv1.ReservationChange{
+		Reservation: &adminv1.Reservation{Address: "10.67.0.20", Hardware: []string{"02:67:00:00:00:20"}},
+	})
+	n.write(n.dir, "main.tf", head+fmt.Sprintf(resource, 20, "without the mark"))
+	n.must("init")
+	n.must("import", "port67_reservation.r20", "10.67.0.20")
 	n.apply(fmt.Sprintf(resource, 20, "updated") + fmt.Sprintf(resource, 21, "created"))
 	got, err := n.api.ImportReservations(t.Context(), &adminv1.ImportReservationsRequest{
 		Table: []byte("ip,mac\n10.67.0.20,02:67:00:00:00:aa\n10.67.0.21,02:67:00:00:00:bb\n"), LeaveRefused: true,

@@ -33,11 +33,11 @@ func TestAudit_EveryChange(t *testing.T) {
 	})
 }
 
-// Below feature.Records, a reservation changes the configuration, and the end of an action has no record.
-func TestAudit_EveryChangeBeforeRecords(t *testing.T) {
-	auditEveryChange(t, admintest.SampleAt(t, feature.Records-1), [][4]string{
+// Below feature.Conclusions, the end of an action has no record.
+func TestAudit_EveryChangeBeforeConclusions(t *testing.T) {
+	auditEveryChange(t, admintest.SampleAt(t, feature.Conclusions-1), [][4]string{
 		{"ada", "LeaseService/ReleaseLease", "lease 10.67.1.5", "granted"},
-		{"ada", "ReservationService/CreateReservation", "config", "granted"},
+		{"ada", "ReservationService/CreateReservation", "reservation 10.67.0.101 for scanner", "granted"},
 		{"ada", "ClusterService/DrainNode", "node n2", "begun"},
 		{"ada", "ClusterService/CreateToken", "token for a node, for 1h0m0s", "begun"},
 		{"ada", "LeaseService/ImportLeases", "0 leases", "begun"},

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
@@ -19,6 +20,7 @@ func TestConfig_FormerDefault(t *testing.T) {
 subnets:
   - prefix: 10.67.0.0/16
     options: {routers: [10.67.0.1], 121: "hex:100a440a430001"}
+    reservations: [{hardware: "02:67:00:00:00:02", address: 10.67.0.101}]
 `
 	for _, finalized := range []bool{false, true} {
 		cluster := admintest.SampleAt(t, feature.Defaults-1)
@@ -36,9 +38,11 @@ subnets:
 			admintest.Raise(t, cluster, storage.Level)
 		}
 		want("as stored", false)
-		edit := printer("10.67.0.101")
-		edit.Comment = "into the file"
-		_, err := adminv1.NewReservationServiceClient(conn).CreateReservation(deadline(t), edit)
+		_, err := adminv1.NewReservationServiceClient(conn).UpdateReservation(deadline(t),
+			&adminv1.UpdateReservationRequest{
+				Key: "10.67.0.101", Reservation: &adminv1.Reservation{Hostname: "scanner"},
+				UpdateMask: &fieldmaskpb.FieldMask{Paths: []string{"hostname"}},
+			})
 		wantCode(t, err, codes.OK)
 		want("after an edit", false)
 		client := adminv1.NewConfigServiceClient(conn)

@@ -80,12 +80,9 @@ func TestApplyConfig_WhatOthersWrote(t *testing.T) {
 
 // A user who applies one file after another may go back to the first, because all are the user's own work. A
 // reservation that was added in between is in none of the files, so it must not be lost. It is a record, so only
-// the file without its subnet is refused. Below feature.Records it is in the configuration, so both are.
+// the file without its subnet is refused. That holds at every level with records.
 func TestApplyConfig_BackToAnEarlierFile(t *testing.T) {
-	for level, again := range map[uint32]codes.Code{
-		feature.Records - 1: codes.FailedPrecondition,
-		storage.Level:       codes.OK,
-	} {
+	for _, level := range []uint32{feature.Records, storage.Level} {
 		conn := serve(t, admintest.SampleAt(t, level))
 		client, reservations := adminv1.NewConfigServiceClient(conn), adminv1.NewReservationServiceClient(conn)
 		apply := func(text string, want codes.Code) {
@@ -102,7 +99,7 @@ func TestApplyConfig_BackToAnEarlierFile(t *testing.T) {
 			Reservation: &adminv1.Reservation{Address: "10.69.0.7", Hardware: []string{"02:67:00:00:00:07"}},
 		})
 		wantCode(t, err, codes.OK)
-		apply(second, again)
+		apply(second, codes.OK)
 		apply(first, codes.FailedPrecondition)
 		got, err := reservations.ListReservations(deadline(t), &adminv1.ListReservationsRequest{Subnet: "10.69.0.0/24"})
 		if err != nil || len(got.GetReservations()) != 1 {

@@ -13,6 +13,7 @@ import (
 	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
+	"port67/storage"
 	"port67/storage/lease"
 )
 
@@ -28,21 +29,17 @@ func printer(address string) *adminv1.CreateReservationRequest {
 	}}
 }
 
+// A reservation with a comment is a record at every feature level that has records.
 func TestCreateReservation(t *testing.T) {
-	cluster := sample(t)
-	author := admintest.User() + " via socket"
-	now := timestamppb.New(cluster.Wall(lease.Genesis))
-	createReservation(t, cluster, &adminv1.Reservation{
-		Subnet: "10.67.0.0/16", Address: "10.67.0.101", Hardware: []string{"02:67:00:00:00:02"}, Hostname: "scanner",
-		Number: 1, RecordRevision: 1, CreatedBy: author, CreateTime: now, ChangedBy: author, ChangeTime: now,
-	})
-}
-
-// Below feature.AddedHosts, a reservation with a comment is written to the configuration file.
-func TestCreateReservation_InTheFile(t *testing.T) {
-	createReservation(t, admintest.SampleAt(t, feature.AddedHosts-1), &adminv1.Reservation{
-		Subnet: "10.67.0.0/16", Address: "10.67.0.101", Hardware: []string{"02:67:00:00:00:02"}, Hostname: "scanner",
-	})
+	for _, level := range []uint32{feature.Records, storage.Level} {
+		cluster := admintest.SampleAt(t, level)
+		author := admintest.User() + " via socket"
+		now := timestamppb.New(cluster.Wall(lease.Genesis))
+		createReservation(t, cluster, &adminv1.Reservation{
+			Subnet: "10.67.0.0/16", Address: "10.67.0.101", Hardware: []string{"02:67:00:00:00:02"}, Hostname: "scanner",
+			Number: 1, RecordRevision: 1, CreatedBy: author, CreateTime: now, ChangedBy: author, ChangeTime: now,
+		})
+	}
 }
 
 // createReservation creates a reservation with a comment, and expects want and a revision with that comment.

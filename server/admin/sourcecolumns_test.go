@@ -56,7 +56,8 @@ func TestSource_StartPaused(t *testing.T) {
 }
 
 func TestSource_NoRowReservesARouter(t *testing.T) {
-	older := admintest.SampleAt(t, feature.Together-1) // At its level, the log accepts a router with a reserved address.
+	// At this level, the log accepts a router with a reserved address.
+	older := admintest.SampleAt(t, feature.Together-1)
 	r := sourceRigOf(t, older, "")
 	const text = `reservation-sources: [{name: a}]
 subnets:

@@ -101,14 +101,14 @@ func TestSource_OnlyItsOwnReservationsShowAReading(t *testing.T) {
 	}
 }
 
-// Before the key columns exists, a source with a URL keeps its reading, and gets a remedy without that key.
+// Before the key columns exists, a source with a URL keeps its reading.
 func TestSource_ReadingBeforeFinalize(t *testing.T) {
 	c := admintest.SampleAt(t, feature.NamedColumns-1)
 	r, i := sourceRigOf(t, c, ""), newInventory(t)
 	r.follow(i, "")
 	i.set(says(200, spelled("ilo_ip,os_ip,mac A1,A5,M1")))
-	if err := r.sync(); !strings.Contains(fmt.Sprint(err), "change the right headings to address") {
-		t.Errorf("got %v, want a remedy with headings", err)
+	if err := r.sync(); !strings.Contains(fmt.Sprint(err), "in the configuration of the source") {
+		t.Errorf("got %v, want a remedy with the key columns", err)
 	}
 	for _, table := range []string{"address,label:os_ip,mac A1,A5,M1", "ilo_ip,os_ip,mac A1,A5,M1 A2,A6,M2"} {
 		i.set(says(200, spelled(table)))

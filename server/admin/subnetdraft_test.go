@@ -8,7 +8,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
-	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
@@ -213,12 +212,5 @@ func TestDraftSubnet_SingleLeaseTime(t *testing.T) {
 		if got.GetSource() != text(test.want) {
 			t.Errorf("%+v: got %q, %v", test, got.GetSource(), err)
 		}
-	}
-	old := adminv1.NewSubnetServiceClient(serve(t, admintest.NewAt(t, feature.SingleLease-1)))
-	got, err := old.DraftSubnet(t.Context(), &adminv1.DraftSubnetRequest{
-		Prefix: "10.69.0.0/24", LeaseTime: "3h", SingleLeaseTime: true,
-	})
-	if want := "lease: {default: 3h, max: 3h}"; !strings.Contains(got.GetSource(), want) {
-		t.Errorf("at a lower feature level: got %q, %v, want %s", got.GetSource(), err, want)
 	}
 }

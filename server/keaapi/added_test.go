@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -86,17 +87,23 @@ func (n *node) revision() (revision uint64) {
 	return revision
 }
 
-// Every kind of host survives the site's file, and has the same effects as at the previous feature level.
+// Every kind of host survives the site's file, and has the same effects as a host in the configuration.
 func TestAddedHosts_SurviveAFile(t *testing.T) {
-	old, n := site(t, feature.AddedHosts-1), site(t, storage.Level)
+	inFile, n := site(t, storage.Level), site(t, storage.Level)
 	records, others := addedHosts()
 	for i, host := range append(records, others...) {
 		if i%bulk.Size(1, 5) != 0 {
 			continue
 		}
+		subnet, _, _ := strings.Cut(host, ",")
 		both := func(command, fields string) {
 			t.Helper()
-			want, before := old.change(t, command, fields), n.revision()
+			edit := command
+			if command == "reservation-add" && !slices.Contains(others, fields) {
+				inFile.change(t, command, subnet) // A host without fields goes to the file, and stays there.
+				edit = "reservation-update"
+			}
+			want, before := inFile.change(t, edit, fields), n.revision()
 			n.change(t, command, fields)
 			if i < len(records) && n.revision() != before {
 				t.Errorf("%s %s: got a new revision, want none", command, fields)
@@ -106,7 +113,6 @@ func TestAddedHosts_SurviveAFile(t *testing.T) {
 				t.Fatalf("%s %s (-want +got):\n%s", command, fields, diff)
 			}
 		}
-		subnet, _, _ := strings.Cut(host, ",")
 		plain := subnet + `,"hostname":"gate"`
 		both("reservation-add", host)
 		both("reservation-update", plain)
@@ -117,16 +123,68 @@ func TestAddedHosts_SurviveAFile(t *testing.T) {
 	}
 }
 
+// addedBefore stores a text as a release below feature.AddedHosts did for reservation-add.
+func (n *node) addedBefore(t *testing.T, source string) {
+	t.Helper()
+	conf, err := admintest.Parse(source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set := storage.SetConfig{Expected: n.revision(), Config: conf, Source: source, Comment: "reservation-add"}
+	if got := n.cluster.Apply(set)[0]; got.Refusal != storage.Granted {
+		t.Fatalf("got %v, want a new revision", got)
+	}
+}
+
 // The history shows which hosts in the file were added before the upgrade.
 func TestAddedHosts_BeforeTheUpgrade(t *testing.T) {
 	n := site(t, feature.AddedHosts-1)
-	n.change(t, "reservation-add", `"subnet-id":4,"ip-address":"10.67.3.1","boot-file-name":"x"`)
-	want := n.change(t, "reservation-add", `"subnet-id":6,"hostname":"door"`)
+	source := strings.Replace(siteFile, "4}",
+		"4, reservations: [{hardware: '02:67:00:00:03:01', address: 10.67.3.1, next-server: 10.67.0.8}]}", 1)
+	n.addedBefore(t, source)
+	n.addedBefore(t, source+"    reservations: [{hardware: '02:67:00:00:03:01', hostname: door}]\n")
+	want := n.observe(t)
 	admintest.Raise(t, n.cluster, feature.AddedHosts)
 	for _, comment := range []string{"# first\n", "# second\n"} {
 		n.apply(t, comment+siteFile)
 		if diff := cmp.Diff(want, n.observe(t)); diff != "" {
 			t.Fatalf("(-want +got):\n%s", diff)
+		}
+	}
+}
+
+// Below feature.AddedHosts, no host can be added or get its own settings, and the answer names finalize.
+func TestAddedHosts_RefusedUntilFinalize(t *testing.T) {
+	records, others := addedHosts()
+	for _, level := range []uint32{feature.UserContext - 1, feature.AddedHosts - 1} {
+		n := site(t, level)
+		refused := func(command, fields string) {
+			t.Helper()
+			service := "dhcp4"
+			if strings.Contains(fields, `"subnet-id":6`) {
+				service = "dhcp6"
+			}
+			want := n.observe(t)
+			got := n.ask(t, service, command, `{"reservation":{"hw-address":"02:67:00:00:03:01",`+fields+`}}`)
+			if got.Result != 1 || !strings.Contains(got.Text, "dhcpctl cluster upgrade finalize") {
+				t.Errorf("level %d, %s %s: got %v, want a refusal that names finalize", level, command, fields, got)
+			}
+			if diff := cmp.Diff(want, n.observe(t)); diff != "" {
+				t.Fatalf("level %d, %s %s (-want +got):\n%s", level, command, fields, diff)
+			}
+		}
+		for _, host := range append(records, others...) {
+			refused("reservation-add", host)
+		}
+		_, err := adminv1.NewReservationServiceClient(n.root).CreateReservation(t.Context(),
+			&adminv1.CreateReservationRequest{
+				Reservation: &adminv1.Reservation{Address: "10.67.3.1", Hardware: []string{"02:67:00:00:03:01"}},
+			})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, host := range records[1:4] {
+			refused("reservation-update", host)
 		}
 	}
 }
@@ -175,8 +233,14 @@ func TestSubnetID_OfAFormerMask(t *testing.T) {
 func TestAddedHosts_MoreThanTheHistoryShows(t *testing.T) {
 	for _, level := range []uint32{feature.AddedHosts - 1, storage.Level} {
 		n := site(t, level)
-		n.apply(t, siteFile+"reservations: [{client-id: text:own, address: 10.67.5.1}]\n")
+		source := siteFile + "reservations:\n  - {client-id: text:own, address: 10.67.5.1}\n"
+		n.apply(t, source)
 		for i := range 40 {
+			if level < feature.AddedHosts {
+				source += fmt.Sprintf("  - {hardware: '02:67:00:00:04:%02d', address: 10.67.4.%[1]d}\n", i)
+				n.addedBefore(t, source)
+				continue
+			}
 			n.ask(t, "dhcp4", "reservation-add",
 				fmt.Sprintf(`{"reservation":{"subnet-id":0,"hw-address":"0267000004%02d","ip-address":"10.67.4.%[1]d"}}`, i))
 		}
@@ -185,7 +249,7 @@ func TestAddedHosts_MoreThanTheHistoryShows(t *testing.T) {
 		n.cluster.Read(func(v storage.View) {
 			got := fmt.Sprint(v.ReservedAddresses())
 			if strings.Contains(got, "10.67.5.1") || !strings.Contains(got, "10.67.4.39") ||
-				level == feature.AddedHosts && len(v.ReservedAddresses()) != 40 {
+				level >= feature.AddedHosts && len(v.ReservedAddresses()) != 40 {
 				t.Errorf("level %d: got %s, want only the program's hosts", level, got)
 			}
 		})
@@ -235,14 +299,15 @@ func TestAddedHosts_CopiedIntoTheFile(t *testing.T) {
 }
 
 func TestAddedHosts_StayInTheirSubnet(t *testing.T) {
-	for _, level := range []uint32{feature.AddedHosts - 1, storage.Level} {
-		n := site(t, level)
+	// The first host is in the file, and the second is a record.
+	for _, host := range []string{`"subnet-id":4`, `"subnet-id":4,"ip-address":"10.67.3.1"`} {
+		n := site(t, storage.Level)
 		n.apply(t, siteFile+"  - {prefix: 10.70.0.0/24}\n")
-		n.change(t, "reservation-add", `"subnet-id":4,"ip-address":"10.67.3.1"`)
+		n.change(t, "reservation-add", host)
 		got := n.ask(t, "dhcp4", "reservation-update",
 			`{"reservation":{"subnet-id":4,"hw-address":"026700000301","ip-address":"10.70.0.1"}}`)
 		if got.Result != 1 || !strings.Contains(got.Text, "outside 10.67.0.0/16") {
-			t.Errorf("level %d: got %v, want result 1 with the subnet", level, got)
+			t.Errorf("%s: got %v, want result 1 with the subnet", host, got)
 		}
 	}
 }

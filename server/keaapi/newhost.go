@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
-	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/internal/hostsettings"
 	"port67/server/reservationapi"
@@ -170,38 +169,17 @@ func hasExtras(r *config.Reservation) bool {
 // omit records that a part of n is not stored.
 func (n *newHost) omit(what, why string) { n.without += " Without " + what + ", because " + why + "." }
 
-// level returns the feature level of the cluster.
-func (s *server) level(ctx context.Context) (uint32, error) {
-	now, err := s.cluster.GetStatus(ctx, &adminv1.GetStatusRequest{})
-	return now.GetLevel(), err
-}
-
-// fitToLevel removes the user context if the cluster cannot store it yet.
-func (s *server) fitToLevel(ctx context.Context, n *newHost) error {
-	if n.UserContext == "" {
-		return nil
-	}
-	level, err := s.level(ctx)
-	if err == nil && level < feature.UserContext {
-		n.UserContext = ""
-		n.omit("its user-context", fmt.Sprintf("the feature level is below %d", feature.UserContext))
-	}
-	return err
-}
-
-// dispenses reports whether clients notice nothing if the admin API writes n. If so, it records the loss of
-// the user context.
-func (n *newHost) dispenses(why string) bool {
+// dispenses reports whether clients notice nothing if an account that may not change the configuration
+// writes n through the admin API. If so, it records the loss of the user context.
+func (n *newHost) dispenses() bool {
 	if len(n.Hostnames) > 0 || !n.conf.inherits(n.subnet, n.Settings) {
 		return false
 	}
 	if n.UserContext != "" {
-		n.omit("its user-context", why)
+		n.omit("its user-context", "this account may not change the configuration")
 	}
 	return true
 }
-
-const restricted = "this account may not change the configuration"
 
 // addAfterEdit answers reservation-add. Stork edits a host by deleting and adding it, and does not undo the
 // deletion, so a refusal says that. Kea's own texts stay as they are, because programs compare them.
@@ -228,7 +206,7 @@ func (s *server) addReservation(ctx context.Context, q *query) (answer, error) {
 		return answer{}, err
 	}
 	several := len(n.Names()) > 0
-	if err = cmp.Or(n.read(), s.fitToLevel(ctx, n)); err != nil {
+	if err = n.read(); err != nil {
 		return answer{}, err
 	}
 	if several || n.subnet == globalSubnet { // Another host of the same reservation may have brought it back.
@@ -268,7 +246,7 @@ func (s *server) create(ctx context.Context, n *newHost) error {
 		if _, err := s.reservations.CreateReservation(ctx, req); !isRefusal(err) {
 			return err
 		}
-		req.Settings = hostsettings.None // The steps below serve lower feature levels and restricted accounts.
+		req.Settings = hostsettings.None // The steps below serve restricted accounts, and described hosts.
 	}
 	if described {
 		req.Reservation.Name, req.Reservation.Note, req.Reservation.Labels = "", "", nil
@@ -278,13 +256,9 @@ func (s *server) create(ctx context.Context, n *newHost) error {
 	if _, err := s.reservations.CreateReservation(ctx, req); err != nil {
 		return err
 	}
-	level, err := s.level(ctx)
-	if err != nil {
-		return err
-	}
-	n.Keep = level >= feature.AddedHosts
-	err = s.configure(ctx, n, nil)
-	if status.Code(err) == codes.PermissionDenied && n.dispenses(restricted) {
+	n.Keep = true
+	err := s.configure(ctx, n, nil)
+	if status.Code(err) == codes.PermissionDenied && n.dispenses() {
 		req.ValidateOnly = false
 		_, err = s.reservations.CreateReservation(ctx, req)
 	}
@@ -308,7 +282,7 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 		return answer{Result: empty, Text: "Host not updated (not found)."}, err
 	}
 	_, n.Entry = h.split(q.v6)
-	if err = cmp.Or(n.read(), n.checkSubnet(), s.fitToLevel(ctx, n)); err != nil {
+	if err = cmp.Or(n.read(), n.checkSubnet()); err != nil {
 		return answer{}, err
 	}
 	key, err := s.keyOf(ctx, h)
@@ -329,7 +303,7 @@ func (s *server) updateReservation(ctx context.Context, q *query) (answer, error
 		err = s.updateRecord(ctx, n, &old.Reservation, req)
 	} else if _, err = s.reservations.UpdateReservation(ctx, req); err == nil && inFile {
 		err = s.configure(ctx, n, h.file)
-		if status.Code(err) == codes.PermissionDenied && !hasExtras(h.file) && n.dispenses(restricted) {
+		if status.Code(err) == codes.PermissionDenied && !hasExtras(h.file) && n.dispenses() {
 			req.ValidateOnly = false
 			_, err = s.reservations.UpdateReservation(ctx, req)
 		}
@@ -351,21 +325,12 @@ func (n *newHost) checkSubnet() error {
 func (s *server) updateRecord(ctx context.Context, n *newHost, old *config.Reservation,
 	req *adminv1.UpdateReservationRequest,
 ) error {
-	level, err := s.level(ctx)
-	switch {
-	case err != nil:
+	req.Settings = hostsettings.Encode(&n.Reservation)
+	_, err := s.reservations.UpdateReservation(ctx, req)
+	if status.Code(err) != codes.PermissionDenied || hasExtras(old) || !n.dispenses() {
 		return err
-	case level >= feature.AddedHosts:
-		req.Settings = hostsettings.Encode(&n.Reservation)
-		_, err = s.reservations.UpdateReservation(ctx, req)
-		if status.Code(err) != codes.PermissionDenied || hasExtras(old) || !n.dispenses(restricted) {
-			return err
-		}
-		req.Settings = ""
-	case !n.dispenses("the reservation is outside the configuration file"):
-		return errors.New("reservation: a reservation outside the configuration file cannot get " +
-			"its own settings: use reservation-del and reservation-add")
 	}
+	req.Settings = ""
 	_, err = s.reservations.UpdateReservation(ctx, req)
 	return err
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -108,19 +107,24 @@ func TestReservations_OfSeveralDevices(t *testing.T) {
 	}
 }
 
-// A reservation's own settings are returned as they were given. They are stored in its record, or below
-// feature.AddedHosts in the configuration.
+// A reservation's own settings are returned as they were given. They are stored in its record, or in
+// the configuration if the host is there.
 func TestReservations_SettingsOfTheirOwn(t *testing.T) {
 	t.Run("record", func(t *testing.T) { settingsOfTheirOwn(t, serve(t), false) })
-	t.Run("file", func(t *testing.T) { settingsOfTheirOwn(t, serveAt(t, feature.AddedHosts-1), true) })
+	t.Run("file", func(t *testing.T) { settingsOfTheirOwn(t, serve(t), true) })
 }
 
 func settingsOfTheirOwn(t *testing.T, n *node, inFile bool) {
 	const subnet = `"subnet-id":172195840`
 	const host = `"hw-address":"02:67:00:00:00:02","ip-address":"10.67.0.102","hostname":"web"`
-	got := n.ask(t, "dhcp4", "reservation-add", `{"reservation":{`+subnet+`,`+host+
+	command, done := "reservation-add", "Host added."
+	if inFile { // A host with neither an address nor a name goes to the file.
+		n.ask(t, "dhcp4", command, `{"reservation":{`+subnet+`,"hw-address":"02:67:00:00:00:02"}}`)
+		command, done = "reservation-update", "Host updated."
+	}
+	got := n.ask(t, "dhcp4", command, `{"reservation":{`+subnet+`,`+host+
 		`,"next-server":"10.67.0.9","boot-file-name":"x.efi","option-data":[{"name":"routers","data":"10.67.0.2"}]}}`)
-	if got.Result != 0 || got.Text != "Host added." {
+	if got.Result != 0 || got.Text != done {
 		t.Fatalf("got %v", got)
 	}
 	got = n.ask(t, "dhcp4", "reservation-get", `{`+subnet+`,"ip-address":"10.67.0.102"}`)
@@ -135,8 +139,8 @@ func settingsOfTheirOwn(t *testing.T, n *node, inFile bool) {
 		!strings.Contains(r.GetSource(), "# The sample network.") {
 		t.Errorf("got %v, %v; want the text with its comments, and with the settings: %v", now, err, inFile)
 	}
-	if inFile && (r.GetAuthor() != "ada" || r.GetComment() != "reservation-add") {
-		t.Errorf("got %v, want a revision of reservation-add, by ada", now)
+	if inFile && (r.GetAuthor() != "ada" || r.GetComment() != command) {
+		t.Errorf("got %v, want a revision of %s, by ada", now, command)
 	}
 	got = n.ask(t, "dhcp4", "reservation-add", `{"reservation":{`+subnet+
 		`,"hw-address":"02:67:00:00:00:03","option-data":[{"name":"routers","data":"here"}]}}`)
@@ -149,14 +153,16 @@ func settingsOfTheirOwn(t *testing.T, n *node, inFile bool) {
 	}
 }
 
-// These answers depend on new hosts being in the configuration file, as they are below feature level 7
+// A host with neither an address nor a name is added to the configuration file, and stays there
 // (design/configuration.md#record-or-file).
 func TestReservations_AddedToTheFile(t *testing.T) {
-	n := serveAt(t, feature.AddedHosts-1)
+	n := serve(t)
 	const door = `"hw-address":"02:67:00:00:00:02"`
 	for _, c := range []struct{ command, host, want string }{
-		{"reservation-add", door + `,"ip-address":"10.67.0.102"`, "Host added."},
-		{"reservation-add", `"hw-address":"02:67:00:00:00:03","ip-address":"10.67.0.102","boot-file-name":"x"`, "only once"},
+		{"reservation-add", door, "Host added."},
+		{"reservation-update", door + `,"ip-address":"10.67.0.102"`, "Host updated."},
+		{"reservation-add", `"hw-address":"02:67:00:00:00:03"`, "Host added."},
+		{"reservation-update", `"hw-address":"02:67:00:00:00:03","ip-address":"10.67.0.102","boot-file-name":"x"`, "only once"},
 		{"reservation-update", door, "Host updated."},
 	} {
 		got := n.ask(t, "dhcp4", c.command, `{"reservation":{"subnet-id":172195840,`+c.host+`}}`)

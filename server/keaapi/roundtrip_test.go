@@ -10,9 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/grpc/status"
 
-	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
@@ -243,7 +241,7 @@ func TestRoundTrip_Record(t *testing.T) {
 
 // The user-context is returned with all its digits. If it cannot be stored, the answer says so.
 func TestReservations_UserContext(t *testing.T) {
-	n := serveAt(t, feature.UserContext-1)
+	n := serve(t)
 	const context = `"user-context":{"asset":9007199254740993,"comment":"left"}`
 	command := func(name string, last int) string {
 		return fmt.Sprintf(`{"command":%q,"arguments":{"reservation":{"subnet-id":172195840,"hw-address":"02:67:00:00:00:%d",`+
@@ -256,8 +254,7 @@ func TestReservations_UserContext(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", body, got, want)
 		}
 	}
-	expect(command("reservation-add", 21), "", "Host added. Without its user-context, because the feature level")
-	admintest.Raise(t, n.cluster, storage.Level)
+	expect(command("reservation-add", 21), "", `"Host added."`)
 	expect(command("reservation-update", 21), "", `"Host updated."`)
 	expect(`{"command":"reservation-get-by-address","arguments":{"ip-address":"10.67.2.21"}}`, "", context)
 	floor := "Bearer " + n.withAccount(t, "floor", adminv1.Role_ROLE_EDITOR, "10.67.0.0/16")

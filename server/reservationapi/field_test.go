@@ -68,29 +68,27 @@ func TestWhyInFile(t *testing.T) {
 	type request = adminv1.CreateReservationRequest
 	two := []string{"01", "02"}
 	for i, c := range []struct {
-		level  uint32
 		change func(*request, *adminv1.Reservation)
 		want   string
 	}{
-		{3, func(*request, *adminv1.Reservation) {}, ""},
-		{2, func(*request, *adminv1.Reservation) {}, "the feature level is below 3"},
-		{3, func(q *request, _ *adminv1.Reservation) { q.Comment = "why" }, "the request has a comment"},
-		{3, func(q *request, _ *adminv1.Reservation) { q.ExpectedRevision = new(uint64) }, "the request expects a revision"},
-		{3, func(_ *request, r *adminv1.Reservation) { r.Subnet = Global }, "only the file supports the subnet global"},
-		{3, func(_ *request, r *adminv1.Reservation) { r.Class = two }, "only the file supports class"},
-		{3, func(_ *request, r *adminv1.Reservation) { r.Prefix = "2001:db8::/56" }, "only the file supports prefix"},
-		{3, func(_ *request, r *adminv1.Reservation) { r.Rarp = true }, "only the file supports rarp"},
-		{3, func(_ *request, r *adminv1.Reservation) { r.CircuitId = two }, "only the file supports several values of circuit_id"},
-		{3, func(_ *request, r *adminv1.Reservation) { r.RemoteId = two }, "only the file supports several values of remote_id"},
-		{3, func(_ *request, r *adminv1.Reservation) { r.RelayId = two }, "only the file supports several values of relay_id"},
-		{3, func(_ *request, r *adminv1.Reservation) { r.RelayId, r.ClientId = two[:1], two }, ""},
-		{3, func(_ *request, r *adminv1.Reservation) { r.Address = "" }, "it has neither an address nor a host name"},
-		{3, func(_ *request, r *adminv1.Reservation) { r.Address, r.Hostname = "", "printer" }, ""},
-		{3, func(q *request, r *adminv1.Reservation) { r.Address, q.ChooseAddress = "", true }, ""},
+		{func(*request, *adminv1.Reservation) {}, ""},
+		{func(q *request, _ *adminv1.Reservation) { q.Comment = "why" }, ""},
+		{func(q *request, _ *adminv1.Reservation) { q.ExpectedRevision = new(uint64) }, "the request expects a revision"},
+		{func(_ *request, r *adminv1.Reservation) { r.Subnet = Global }, "only the file supports the subnet global"},
+		{func(_ *request, r *adminv1.Reservation) { r.Class = two }, "only the file supports class"},
+		{func(_ *request, r *adminv1.Reservation) { r.Prefix = "2001:db8::/56" }, "only the file supports prefix"},
+		{func(_ *request, r *adminv1.Reservation) { r.Rarp = true }, "only the file supports rarp"},
+		{func(_ *request, r *adminv1.Reservation) { r.CircuitId = two }, "only the file supports several values of circuit_id"},
+		{func(_ *request, r *adminv1.Reservation) { r.RemoteId = two }, "only the file supports several values of remote_id"},
+		{func(_ *request, r *adminv1.Reservation) { r.RelayId = two }, "only the file supports several values of relay_id"},
+		{func(_ *request, r *adminv1.Reservation) { r.RelayId, r.ClientId = two[:1], two }, ""},
+		{func(_ *request, r *adminv1.Reservation) { r.Address = "" }, "it has neither an address nor a host name"},
+		{func(_ *request, r *adminv1.Reservation) { r.Address, r.Hostname = "", "printer" }, ""},
+		{func(q *request, r *adminv1.Reservation) { r.Address, q.ChooseAddress = "", true }, ""},
 	} {
 		req := &request{Reservation: &adminv1.Reservation{Address: "10.67.0.5"}}
 		c.change(req, req.GetReservation())
-		if got := WhyInFile(req, c.level); got != c.want {
+		if got := WhyInFile(req); got != c.want {
 			t.Errorf("case %d: got %q, want %q", i, got, c.want)
 		}
 	}

@@ -1,34 +1,22 @@
 package reservationapi
 
-import "port67/internal/feature"
-
 import adminv1 "port67/proto/admin/v1"
 
-const (
-	// Global replaces the subnet for reservations that belong to no subnet.
-	Global = "global"
-	// RecordsLevel is the first feature level with records.
-	RecordsLevel = feature.Records
-)
+// Global replaces the subnet for reservations that belong to no subnet.
+const Global = "global"
 
-// WhyInFile returns why a cluster at that feature level writes a new reservation to the configuration file,
-// as a clause that can follow "because". It returns "" if the reservation becomes a record
+// WhyInFile returns why the cluster writes a new reservation to the configuration file, as a clause that can
+// follow "because". It returns "" if the reservation becomes a record
 // (design/configuration.md#record-or-file).
-func WhyInFile(req *adminv1.CreateReservationRequest, level uint32) string {
+func WhyInFile(req *adminv1.CreateReservationRequest) string {
 	m := req.GetReservation()
 	switch why := WhyNoRecord(m); {
 	case why != "":
 		return why
-	case req.GetComment() != "" && level < feature.AddedHosts:
-		return "the request has a comment"
 	case req.ExpectedRevision != nil:
 		return "the request expects a revision"
 	case m.GetAddress() == "" && m.GetHostname() == "" && !req.GetChooseAddress():
 		return "it has neither an address nor a host name"
-	case level < RecordsLevel:
-		return "the feature level is below 3"
-	case level < feature.RecordOptions && len(m.GetOptions())+len(m.GetOptions6()) > 0:
-		return "it has options, and the feature level is below 6"
 	}
 	return ""
 }

@@ -12,7 +12,6 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"port67/internal/feature"
 	"port67/internal/memlimit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
@@ -140,11 +139,8 @@ type State struct {
 	marksSince lease.Instant
 }
 
-// AcceptsSingleLease reports whether all members can read the form lease: 1h.
-func (p *State) AcceptsSingleLease() bool { return p.level >= feature.SingleLease }
-
 // pinDefaults gives a new configuration the defaults of this release, if the cluster's feature level has
-// other defaults.
+// other defaults. The gate would accept the configuration without them, and clients would get other routes.
 func (p *State) pinDefaults(next *config.Config) {
 	if p.level < feature.Defaults {
 		next.PinDefaults()

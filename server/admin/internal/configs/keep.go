@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/feature"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/configfile"
@@ -54,7 +53,7 @@ func (k keeping) warnings() []string {
 // (design/configuration.md#record-or-file). It does not modify its arguments.
 func withKept(now *State, file Next) (Next, keeping) {
 	var k keeping
-	if file.isRollback || now.Config == nil || now.level < feature.AddedHosts {
+	if file.isRollback || now.Config == nil {
 		return file, k
 	}
 	var from base

@@ -58,7 +58,7 @@ func (p *planned) conflicts() (out []string) {
 		}
 	}
 	for _, loss := range []fit.Loss{fit.AddressTaken, fit.WrongOptions} {
-		if p.guarded[loss].Count > 0 && p.level >= feature.AddedHosts {
+		if p.guarded[loss].Count > 0 {
 			out = append(out, fmt.Sprint("a reservation outside the file ", loss))
 		}
 	}
@@ -113,7 +113,7 @@ func (p *planned) findLosses() {
 // overwritten returns the losses of records that protect covers, if next is a file. Its author may not know
 // what commands and programs have added.
 func (p *planned) overwritten(next *Next) (out []*adminv1.Overwritten) {
-	if !next.isFile || p.level < feature.AddedHosts {
+	if !next.isFile {
 		return nil
 	}
 	for _, loss := range []fit.Loss{fit.NoSubnet, fit.AddressTaken} {

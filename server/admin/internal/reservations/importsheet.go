@@ -16,7 +16,6 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
-	"port67/server/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/reservation"
@@ -43,11 +42,9 @@ func (s *Service) ImportReservations(ctx context.Context, req *adminv1.ImportRes
 	if err != nil {
 		return nil, err
 	}
-	level := uint32(0)
-	if s.Cluster.Read(func(v storage.View) { level = v.Level() }); level < reservationapi.RecordsLevel {
-		return nil, api.ErrState("LEVEL", "cluster",
-			"importing reservations needs feature level 3, and the cluster "+
-				fmt.Sprintf("is at %d: see dhcpctl cluster upgrade", level))
+	// A preview proposes no command, so it would not meet the gate.
+	if r, beyond := storage.Beyond(storage.ChangeReservations{}, s.level()); beyond {
+		return nil, api.ErrRefusal("table", r)
 	}
 	book, err := currentRecords(ctx, s.Backend, false)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/configs"
 	"port67/storage"
@@ -26,9 +25,6 @@ func markProgramHost(r *reservation.Record) {
 // markManaged marks the records whose change in req has the field managed. It skips a record that has extras
 // already, so that keepOptions keeps them.
 func (s *Service) markManaged(req *adminv1.ChangeReservationsRequest, changes []storage.ReservationChange) {
-	if s.level() < feature.AddedHosts {
-		return
-	}
 	_, book := s.inForce()
 	for i, c := range req.GetChanges() {
 		if !c.GetManaged() || c.GetDelete() {

@@ -195,7 +195,7 @@ func (s *Service) commitRecords(ctx context.Context, book *reservation.Book,
 
 // keepOptions gives each changed record its present options, unless the change has a list of options, which
 // may be empty. The same holds for its extras, but another machine must not inherit a boot file. Tables and
-// earlier programs know neither. A program's host keeps its mark in any case.
+// some programs know neither. A program's host keeps its mark in any case.
 func keepOptions(book *reservation.Book, changes []storage.ReservationChange) {
 	for i := range changes {
 		r := &changes[i].Record
@@ -416,11 +416,11 @@ func (s *Service) createRecord(ctx context.Context, req *adminv1.CreateReservati
 	change := storage.ReservationChange{
 		Record: reservation.Record{Subnet: present.Prefix}, Choose: req.GetChooseAddress() && !e.Address.IsValid(),
 	}
-	if change.Choose && s.level() >= feature.Together {
+	if change.Choose && s.level() >= feature.Together { // Below, the log accepts only the prefix of a subnet.
 		change.Record.Subnet = ownPart(ctx, in.Prefix)
 	}
 	e.Store(&change.Record)
-	if req.GetSettings() != "" && s.level() >= feature.AddedHosts {
+	if req.GetSettings() != "" {
 		markProgramHost(&change.Record)
 	}
 	made, err := s.changeRecord(ctx, change, req.GetComment(), req.GetValidateOnly())

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -48,7 +47,7 @@ func (s *Service) updateRecord(ctx context.Context, old reservation.Record,
 	needsFile := why != "" || !e.Address.IsValid() && e.Hostname == ""
 	needsRecord := e.Name+e.Note+old.Source != "" || len(e.Labels) > 0
 	switch {
-	case needsFile && !needsRecord && s.level() >= feature.AddedHosts:
+	case needsFile && !needsRecord:
 		resp.Reservation = Describe(now.Config, in, &e.Reservation)
 		resp.Revision, err = s.moveToFile(ctx, &old, &e.Reservation, change.Expected, guard)
 		return resp, err

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
@@ -130,7 +129,7 @@ func (s *Service) create(ctx context.Context, req *adminv1.CreateReservationRequ
 		return nil, err
 	}
 	made := entry.Reservation
-	why := cmp.Or(reservationapi.WhyInFile(req, s.level()), whySettingsInFile(&made, at.Prefix))
+	why := cmp.Or(reservationapi.WhyInFile(req), whySettingsInFile(&made, at.Prefix))
 	switch {
 	case why == "":
 		warnings := s.foresee(ctx, transition{now: &made, subnet: at.Prefix, gone: req.GetOldDeviceGone()})
@@ -171,7 +170,7 @@ func (s *Service) addTo(ctx context.Context, c *config.Config, at configs.Scope,
 	if err := s.mayWrite(ctx, in.Scope, was, &made); err != nil {
 		return configfile.Edit{}, err
 	}
-	made.Keep = s.level() >= feature.AddedHosts
+	made.Keep = true
 	*in.List = append(*in.List, made)
 	return in.Edit(c, len(*in.List)-1, configfile.Add), nil
 }

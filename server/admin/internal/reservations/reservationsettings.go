@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/feature"
 	"port67/server/admin/internal/api"
 	"port67/server/admin/internal/configs"
 	"port67/server/internal/hostsettings"
@@ -32,11 +31,7 @@ func (s *Service) setSettings(ctx context.Context, r *config.Reservation, settin
 		return nil
 	}
 	if settings == hostsettings.None && hostsettings.Encode(r) == hostsettings.Encode(&config.Reservation{}) {
-		return nil // Nothing changes, so neither the level nor the account matters.
-	}
-	if s.level() < feature.AddedHosts {
-		return api.ErrField("settings", "needs feature level %d: run dhcpctl cluster upgrade finalize",
-			feature.AddedHosts)
+		return nil // Nothing changes, so the account does not matter.
 	}
 	if err := api.Allowed(ctx, netip.Prefix{}); err != nil {
 		return err

@@ -15,7 +15,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"port67/internal/feature"
 	"port67/internal/prose"
 	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
@@ -34,7 +33,6 @@ type sourceView struct {
 	state    storage.SourceState
 	conf     *config.Compiled
 	revision uint64 // of conf
-	level    uint32 // the feature level of the cluster
 	book     *reservation.Book
 	total    int  // the number of rows that the server says it has, or 0
 	begun    bool // this call has noted that it has begun a table
@@ -130,7 +128,7 @@ func (s *Service) viewSource(ctx context.Context, name string) (*sourceView, err
 	err := s.Read(ctx, false, func(v storage.View) {
 		at = sourceView{
 			Source: v.Config().Source(name), state: v.Source(name), conf: v.Config(), revision: v.Revision(),
-			book: v.Reservations().Copy(), level: v.Level(),
+			book: v.Reservations().Copy(),
 		}
 	})
 	if err == nil && at.Source == nil {
@@ -216,7 +214,7 @@ func (s *Service) read(ctx context.Context, at *sourceView, req *adminv1.ImportR
 	}
 	switch a := new(sheet.Ambiguous); {
 	case errors.As(err, &a) && a.Headed && at.URL != "":
-		return nil, at.errAmbiguous(a)
+		return nil, errors.New(a.Say(asKey) + " in the configuration of the source")
 	case errors.Is(err, sheet.ErrNoTable), errors.As(err, &a) && at.URL != "":
 		return nil, errNotTable
 	case err != nil:
@@ -240,16 +238,6 @@ func (s *Service) read(ctx context.Context, at *sourceView, req *adminv1.ImportR
 			`with the row "# end"`)
 	}
 	return p, nil
-}
-
-// errAmbiguous returns the error for an ambiguous table from a URL, with a remedy for the feature level.
-func (at *sourceView) errAmbiguous(a *sheet.Ambiguous) error {
-	if at.level < feature.NamedColumns {
-		return errors.New(a.Why + ": in the inventory's table, change the right headings to address, hardware or " +
-			`hostname, and write "label:" before the headings of similar columns; after the upgrade is ` +
-			"finalized, the key columns of the source can name the columns instead")
-	}
-	return errors.New(a.Say(asKey) + " in the configuration of the source")
 }
 
 // asKey returns named columns as the key of a source.

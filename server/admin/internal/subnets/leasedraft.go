@@ -14,7 +14,7 @@ func (d *subnetDraft) setLeaseTime(ctx context.Context, value string, single boo
 	delete(others, "default")
 	delete(others, "max")
 	wasSingle := d.subnet != nil && d.subnet.Lease.Single
-	if wasSingle || single && len(others) == 0 && d.now.AcceptsSingleLease() {
+	if wasSingle || single && len(others) == 0 {
 		return d.set("this subnet", "lease", value)
 	}
 	if err := d.set("this subnet", "lease.default", value); err != nil || !single {
