@@ -8,10 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
-	"port67/internal/feature"
 	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
@@ -19,15 +15,12 @@ import (
 
 // Program is the program that a node would run after a restart.
 type Program interface {
-	// Check returns the version and the highest feature level of the program. The level is 0 if the program
-	// does not report it. An error says why the node would not come back.
+	// Check returns the version and the highest feature level of the program. An error says why the node
+	// would not come back.
 	Check(ctx context.Context) (version string, level uint32, err error)
 	// Restart makes the node drain and exit. It does not wait.
 	Restart()
 }
-
-// unreportedLevel is the feature level of 0.4.0, the last release that does not report its level.
-const unreportedLevel = feature.Restore
 
 // stoppingWait is the time in which a member must say whether it is stopping.
 const stoppingWait = 2 * time.Second
@@ -41,10 +34,6 @@ type restarts struct {
 	// undraining is true while this node ends its last drain. The next drain waits, so that it comes later.
 	undraining atomic.Bool
 }
-
-// errEarlierRelease means that a node lacks the calls for restarts.
-var errEarlierRelease = errors.New("it runs a release before 0.5.0, which cannot restart itself: " +
-	"run port67d check and systemctl restart port67 there")
 
 // InstalledProgram checks the program that a member would run after a restart.
 func (n *Node) InstalledProgram(ctx context.Context, id storage.NodeID) (string, uint32, error) {
@@ -64,10 +53,7 @@ func (n *Node) askProgram(ctx context.Context, id storage.NodeID, in *peerv1.Pro
 	if err == nil {
 		reply, err = client.Program(ctx, in)
 	}
-	switch {
-	case status.Code(err) == codes.Unimplemented:
-		return nil, errEarlierRelease
-	case err != nil:
+	if err != nil {
 		return nil, errors.New("not responding; unless it is restarting, start it or remove it")
 	}
 	return reply, nil
@@ -96,7 +82,7 @@ func (n *Node) ownProgram(ctx context.Context, in *peerv1.ProgramRequest) *peerv
 		reply.Version, reply.Level, err = r.program.Check(ctx)
 		if level := n.replica.level(); err != nil {
 			reply.Problem = err.Error()
-		} else if level > max(reply.GetLevel(), unreportedLevel) {
+		} else if level > reply.GetLevel() {
 			reply.Problem = fmt.Sprintf("the installed release %s does not support the cluster's feature level %d: "+
 				"install a newer release", reply.GetVersion(), level)
 		}
@@ -111,9 +97,6 @@ func (n *Node) RestartNode(ctx context.Context, id storage.NodeID, validateOnly 
 		func() error { return n.restartHere(ctx, id, validateOnly) },
 		func(leader peerv1.PeerClient) error {
 			_, err := leader.Restart(ctx, &peerv1.RestartRequest{Id: string(id), ValidateOnly: validateOnly})
-			if status.Code(err) == codes.Unimplemented {
-				return status.Error(codes.Aborted, "the leader: "+errEarlierRelease.Error())
-			}
 			return err
 		})
 }
@@ -166,7 +149,7 @@ func (n *Node) restartRefusal(ctx context.Context, id storage.NodeID) string {
 		}
 		reply, err := n.askProgram(ctx, m.Node.ID, &peerv1.ProgramRequest{})
 		switch name := "node " + m.Node.Name; {
-		case err != nil && !errors.Is(err, errEarlierRelease):
+		case err != nil:
 			return name + ": " + err.Error()
 		case reply.GetStopping():
 			return name + " is stopping; wait until it is back"

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	adminv1 "port67/proto/admin/v1"
 )
@@ -115,9 +113,6 @@ func alarmAge(a *adminv1.Alarm) string {
 func (t *tool) bootAlarms(c *cobra.Command) ([]*adminv1.Alarm, error) {
 	resp, err := call(t, c, waitDefault, adminv1.NewAlarmServiceClient,
 		adminv1.AlarmServiceClient.ListAlarms, &adminv1.ListAlarmsRequest{})
-	if status.Code(err) == codes.Unimplemented { // Older nodes serve no boot files.
-		return nil, nil
-	}
 	return slices.DeleteFunc(resp.GetAlarms(),
 		func(a *adminv1.Alarm) bool { return a.GetKind() != "boot_files_missing" }), err
 }

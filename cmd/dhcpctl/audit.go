@@ -71,7 +71,7 @@ func (t *tool) auditList() *cobra.Command {
 	c.Flags().Int32Var(&limit, "limit", 50, "show at most this many records")
 	c.Flags().StringVar(&req.Author, "user", "", "only changes by this user, also through login links")
 	c.Flags().StringVar(&req.Search, "search", "", "only records that contain this text")
-	return t.reads(renamed(c, map[string]string{"last": "limit"}))
+	return t.reads(c)
 }
 
 // auditSubject returns the SUBJECT column. The subject of a reservation, an account or the configuration

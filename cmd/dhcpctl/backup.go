@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -136,7 +137,17 @@ func (t *tool) backupCreate() *cobra.Command {
 		"keep only this many of the cluster's full backups in the directory (default all)")
 	c.Flags().BoolVar(&incremental, "incremental", false,
 		"back up only the changes since the newest backup in the directory")
-	return t.reads(renamed(c, map[string]string{"changes": "incremental"}))
+	c.Flags().SetNormalizeFunc(acceptChanges)
+	return t.reads(c)
+}
+
+// acceptChanges reads --changes as --incremental, because backup schedule has written that flag into its
+// units up to release 1.1.0.
+func acceptChanges(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	if name == "changes" {
+		return "incremental"
+	}
+	return pflag.NormalizedName(name)
 }
 
 // checkNotExist returns an error if the file already exists.
@@ -208,10 +219,6 @@ func (t *tool) fetchBackup(c *cobra.Command, req *adminv1.CreateBackupRequest, n
 	}
 	if name == "" {
 		name = filepath.Join(dir, a.Name())
-	}
-	if len(req.GetAfter()) > 0 && a.After == 0 {
-		return "", nil, errors.New("the node runs an older release than this dhcpctl, and can create only " +
-			"full backups")
 	}
 	if err = checkNotExist(name); err == nil {
 		err = os.Rename(f.Name(), name)

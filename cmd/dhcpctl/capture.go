@@ -69,7 +69,7 @@ some are dropped and counted.`,
 	f.StringVar(&req.Interface, "interface", "", "only messages on this interface of the node")
 	f.StringVar(&node, "node", "", "capture on this node (default: the node that dhcpctl is connected to)")
 	f.BoolVar(&all, "all-nodes", false, "capture on all nodes; requires --server or --context")
-	return aboutOneNode(renamed(c, map[string]string{"messages": "count"}))
+	return aboutOneNode(c)
 }
 
 // capture prints the captured messages or writes them to a file. It stops after the given number of messages;

@@ -53,7 +53,7 @@ func protectFlag(c *cobra.Command) {
 }
 
 // protects reports whether a script has asked not to undo changes by others: with --protect, or with a text
-// that names its base revision. Scripts that were written for release 0.1.0 do neither.
+// that names its base revision.
 func protects(c *cobra.Command, asked *adminv1.DiffConfigRequest) bool {
 	on, err := c.Flags().GetBool("protect")
 	_, _, said := configfile.CutHeading(asked.GetSource())

@@ -184,10 +184,6 @@ func (t *tool) devicePage(c *cobra.Command, d *adminv1.Device, missing []string,
 
 // addForecasts adds what the device would get now in each IP version that it uses, and returns its subnets.
 func addForecasts(p *pairs, d *adminv1.Device) (subnets []string) {
-	if len(d.GetForecasts()) == 0 {
-		p.add("would get now", "unknown, because the node runs an earlier release: use dhcpctl explain")
-		return []string{firstMessage(d).GetSubnet()}
-	}
 	for _, f := range d.GetForecasts() {
 		subnets = append(subnets, f.GetSubnet())
 		switch x := f.GetExplanation(); {
@@ -216,7 +212,7 @@ func (t *tool) addProblems(c *cobra.Command, p *pairs, subnets []string) {
 	if err != nil {
 		p.add("problems", "unknown: "+t.link.describeError(err))
 	}
-	sources, _ := call(t, c, waitDefault, adminv1.NewSourceServiceClient, // An earlier release has no sources.
+	sources, _ := call(t, c, waitDefault, adminv1.NewSourceServiceClient,
 		adminv1.SourceServiceClient.ListSources, &adminv1.ListSourcesRequest{Stale: true})
 	for _, f := range resp.GetFindings() {
 		if slices.ContainsFunc(sources.GetSources(), func(s *adminv1.Source) bool {

@@ -67,7 +67,6 @@ all events since that position, dhcpctl reports this.`,
 			if a.left = count; count == 0 {
 				a.left = -1
 			}
-			a.req.Search = normalizeSearch(a.req.GetSearch())
 			return t.followEvents(c, a)
 		},
 	}

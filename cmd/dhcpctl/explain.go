@@ -85,7 +85,7 @@ client that accepts an offer.`,
 		},
 	}
 	d.flags(c)
-	return aboutOneNode(renamed(c, map[string]string{"asked": "requested-address"}))
+	return aboutOneNode(c)
 }
 
 // flags adds the flags that describe a message and its path.
@@ -100,7 +100,7 @@ func (d *explainFlags) flags(c *cobra.Command) {
 	f.BoolVar(&r.Delegation, "delegation", false, "with --duid: the client asks for a prefix, too")
 	f.StringVar(&r.Hostname, "hostname", "",
 		"host name that the client sends (option 12, or DHCPv6 option 39)")
-	f.StringVar(&r.Asked, "requested-address", "", "address that the client requests (option 50)")
+	f.StringVar(&r.RequestedAddress, "requested-address", "", "address that the client requests (option 50)")
 	f.StringVar(&r.Ciaddr, "ciaddr", "", "address that the client uses now")
 	f.StringVar(&r.ServerId, "server-id", "", "server whose offer the client accepts (option 54)")
 	f.StringVar(&r.VendorClass, "vendor-class", "", "vendor class identifier (option 60)")
@@ -225,7 +225,7 @@ func (t *tool) explanation(x *adminv1.ExplainResponse, wide bool) error {
 	}
 	p.add("answer", answerWords(x))
 	p.add("outcome", x.GetOutcome()+": "+x.GetOutcomeMeaning())
-	if x.OutcomeAdvice == nil || x.GetOutcomeAdvice() != "" { // Earlier releases omit the field.
+	if x.GetOutcomeAdvice() != "" {
 		p.add("what to do", x.GetOutcomeRemedy())
 	}
 	if err := p.print(t.out); err != nil {
@@ -274,11 +274,6 @@ func explanationTables(x *adminv1.ExplainResponse) []columns {
 	candidates := columns{names: []string{"SOURCE", "ADDRESS OR POOL", "RESULT", "WHY"}}
 	for _, a := range x.GetCandidates() {
 		candidates.add(a.GetSource(), orNone(a.GetPlace()), a.GetResult(), orNone(a.GetReason()))
-	}
-	if len(candidates.rows) == 0 { // Nodes of earlier releases send rungs instead of candidates.
-		for _, r := range x.GetRungs() {
-			candidates.add(r.GetRung(), orNone(r.GetWhere()), r.GetVerdict(), orNone(r.GetWhy()))
-		}
 	}
 	pools := columns{names: []string{"POOL", "OPEN", "USED", "SIZE", "DECLINED", "CLASSES"}}
 	for _, p := range x.GetPools() {

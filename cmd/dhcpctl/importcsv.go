@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -107,14 +106,6 @@ func (t *tool) importCSV() *cobra.Command {
 func (t *tool) deliverTable(c *cobra.Command, name string, req *adminv1.ImportReservationsRequest,
 	apply, strict, all bool,
 ) error {
-	if _, err := t.listSources(c, ""); err != nil { // An earlier release would import the table as a manual one.
-		return err
-	}
-	if req.ValidateOnly = true; apply && len(req.GetColumns()) > 0 { // An earlier release would ignore them.
-		if _, err := t.importRows(c, req); errors.Is(err, errNoColumns) {
-			return err
-		}
-	}
 	req.ValidateOnly, req.LeaveRefused = !apply || t.dryRun, !strict
 	resp, err := t.importRows(c, req)
 	if err != nil {
@@ -167,16 +158,9 @@ func (t *tool) importTable(c *cobra.Command, name string, req *adminv1.ImportRes
 // importRows asks the cluster to compare a table with its reservations, or to import the table.
 func (t *tool) importRows(c *cobra.Command, req *adminv1.ImportReservationsRequest,
 ) (*adminv1.ImportReservationsResponse, error) {
-	resp, err := call(t, c, waitEdit, adminv1.NewReservationServiceClient,
+	return call(t, c, waitEdit, adminv1.NewReservationServiceClient,
 		adminv1.ReservationServiceClient.ImportReservations, req)
-	if err == nil && len(req.GetColumns()) > 0 &&
-		!slices.ContainsFunc(resp.GetColumns(), (*adminv1.ImportedColumn).GetNamed) {
-		return nil, errNoColumns
-	}
-	return resp, err
 }
-
-var errNoColumns = errors.New("the node's release ignores --column: upgrade it, or change the headings")
 
 // confirmRows shows what would change, and asks whether to continue without the refused rows.
 func (t *tool) confirmRows(c *cobra.Command, resp *adminv1.ImportReservationsResponse, all bool) error {

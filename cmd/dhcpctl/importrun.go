@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,9 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/internal/feature"
 	"port67/internal/server/sheet"
-	"port67/internal/storage/imported"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 	"port67/storage/configfile"
@@ -209,41 +206,6 @@ func (k *importJob) checkLength() error {
 	return nil
 }
 
-// fitToLevel omits what an importer has added of its own accord, if the nodes can read everything else. So an
-// import also works during a cluster upgrade.
-func (t *tool) fitToLevel(c *cobra.Command, k *importJob) error {
-	needs, _ := k.made.Level()
-	if needs <= 1 {
-		return nil
-	}
-	cluster, err := t.status(c)
-	if err != nil || needs <= cluster.GetLevel() {
-		return err
-	}
-	omitted := "the names for DHCPv6 clients that send none (client-fqdn in always-send6) are left out"
-	if cluster.GetLevel() < feature.Notes { // Such a cluster has no DHCPv6 either.
-		omitted = "names, notes and kea-id are left out"
-		k.made.DropLabels()
-	} else {
-		dropSentNames(k.made)
-	}
-	if needs, _ = k.made.Level(); needs > max(cluster.GetLevel(), 1) {
-		return nil // The cluster will report the unsupported feature.
-	}
-	fmt.Fprintf(t.err, "%s: the cluster is at feature level %d; to include them, run dhcpctl cluster upgrade "+
-		"finalize and import again\n", omitted, cluster.GetLevel())
-	return k.write()
-}
-
-// dropSentNames removes client-fqdn from always-send6 at the levels where importers write it.
-func dropSentNames(c *config.Config) {
-	isName := func(code uint16) bool { return code == imported.SentName }
-	c.AlwaysSend6 = slices.DeleteFunc(c.AlwaysSend6, isName)
-	for i := range c.Subnets {
-		c.Subnets[i].AlwaysSend6 = slices.DeleteFunc(c.Subnets[i].AlwaysSend6, isName)
-	}
-}
-
 // wrongServerHint returns a message if the file is the configuration of a different server, with the command
 // to use instead. It returns "" if the file may belong to the server that the user named.
 func (k *importJob) wrongServerHint(file []byte) string {
@@ -305,9 +267,6 @@ func (t *tool) applyImport(c *cobra.Command, k *importJob, leases *kea.Leases) e
 		}
 	}
 	if k.apply {
-		if err := t.fitToLevel(c, k); err != nil {
-			return err
-		}
 		if !t.yes {
 			k.amend = func(d *adminv1.DiffConfigResponse) error { return t.addUndoneEdits(c, k.source, d) }
 		}

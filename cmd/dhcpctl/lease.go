@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -11,8 +10,6 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
-	"port67/storage/configfile"
-	"port67/storage/text"
 )
 
 // leasePage is the number of leases that are requested per page.
@@ -70,7 +67,7 @@ in which it is recorded.`,
 				return err
 			}
 			req := &adminv1.ListLeasesRequest{
-				Subnet: subnet, Statuses: statuses, Search: normalizeSearch(search), Stale: t.stale, Client: client,
+				Subnet: subnet, Statuses: statuses, Search: search, Stale: t.stale, Client: client,
 				Family: version,
 			}
 			all, err := t.allLeases(c, req, limit)
@@ -90,25 +87,7 @@ in which it is recorded.`,
 	c.Flags().StringSliceVar(&words, "status", nil, "only leases with this status")
 	c.Flags().StringVar(&search, "search", "", "only leases that contain this text")
 	c.Flags().IntVar(&limit, "limit", 0, "show at most this many leases (default all)")
-	return t.reads(tabular(renamed(c, map[string]string{"state": "status"})))
-}
-
-// otherHardware matches a hardware address in the notations of Windows, Cisco, Solaris and dhcpd files.
-var otherHardware = regexp.MustCompile(`^(?i:(ethernet )?(([0-9a-f]{1,2}[:-]){5,6}[0-9a-f]{1,2}|` +
-	`([0-9a-f]{4}\.){2}[0-9a-f]{4}))$`)
-
-// normalizeSearch normalizes a search text: a hardware address in any known notation is converted to the form
-// used in lists. Nodes of this release also do this, and accept more notations.
-func normalizeSearch(words string) string {
-	words = text.Trim(words)
-	if !otherHardware.MatchString(words) {
-		return words
-	}
-	octets, err := configfile.ParseHardware(words)
-	if err != nil {
-		return words
-	}
-	return config.FormatHardware(octets)
+	return t.reads(tabular(c))
 }
 
 // families are the values of --family. They never change.
@@ -203,7 +182,7 @@ func (t *tool) leaseTable(all *adminv1.ListLeasesResponse, wide bool) error {
 	return nil
 }
 
-// deviceName returns the name of a lease's device. A node of an earlier release knows only the host name.
+// deviceName returns the name of a lease's device. The answers to changes have only the host name.
 func deviceName(l *adminv1.Lease) string { return cmp.Or(l.GetDeviceName(), l.GetHostname()) }
 
 // hardwareOf returns a client's hardware address for display, or the identifier of a DHCPv6 client that has
@@ -408,11 +387,6 @@ still give it the address. Subnets with without-quorum always need every node.`,
 					Address: args[0], Force: force, ValidateOnly: t.dryRun, ExpectedClient: l.GetClient(),
 					WithoutNodes: without,
 				})
-			for _, name := range without {
-				if err != nil && strings.Contains(err.Error(), "node "+name+": not responding") {
-					return fmt.Errorf("the answering node's release ignores --without-node: %w", err)
-				}
-			}
 			if err != nil {
 				return err
 			}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -35,8 +34,6 @@ addresses that you have quarantined yourself. All nodes must be running.`,
 			switch {
 			case all == (len(args) == 1):
 				return usagef(c, "%s: either ADDRESS or --all is required", c.CommandPath())
-			case force && t.runsOlderNode(c):
-				return errors.New("--force needs a node of release 0.6.0 or later: connect to such a node")
 			case force:
 				err = t.confirm(c, "Free %s at once? If a device still uses one, two devices can have the same address.",
 					cmp.Or(address, "all declined addresses"))
@@ -57,13 +54,6 @@ addresses that you have quarantined yourself. All nodes must be running.`,
 	c.Flags().BoolVar(&all, "all", false, "put all declined addresses back into service")
 	c.Flags().BoolVar(&force, "force", false, "also end the bookings, so that the addresses are free at once")
 	return t.asks(c)
-}
-
-// runsOlderNode reports whether the connected node is of a release that would ignore --force.
-func (t *tool) runsOlderNode(c *cobra.Command) bool {
-	st, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
-		&adminv1.GetStatusRequest{AllNodes: true})
-	return err == nil && st.GetProblems() == nil // After an error, the change fails too.
 }
 
 // clearedWords says which addresses were cleared, and when they are free. argument selects them in a command.

@@ -50,7 +50,7 @@ exit code is 1 if a client was not served, or if two clients got the same addres
 		"renewal time)")
 	f.DurationVar(&p.wait, "wait", 30*time.Second, "how long to wait for clients that are not served")
 	f.BoolVarP(&t.yes, "yes", "y", false, "do not ask for confirmation")
-	return renamed(c, map[string]string{"ask": "dhcp-server"})
+	return c
 }
 
 // runLoad runs the simulated clients, and prints the report.

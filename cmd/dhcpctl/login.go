@@ -149,7 +149,7 @@ func (l *login) run(addresses string) error {
 	}
 	// The context trusts what the cluster trusts: both authorities during a replacement, and one afterwards.
 	trusted, _ := call(l.tool, l.c, waitDefault, adminv1.NewClusterServiceClient,
-		adminv1.ClusterServiceClient.GetAuthorities, &adminv1.GetAuthoritiesRequest{}) // 0.4.0 lacks the call.
+		adminv1.ClusterServiceClient.GetAuthorities, &adminv1.GetAuthoritiesRequest{})
 	if all := prose.Each(trusted.GetAuthorities(), (*adminv1.Authority).GetCertificate); len(all) > 0 {
 		if err := contexts.WritePrivate(l.saved.CA, []byte(strings.Join(all, ""))); err != nil {
 			return err

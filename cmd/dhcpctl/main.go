@@ -9,7 +9,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -19,7 +18,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"google.golang.org/grpc"
 
 	"port67/internal/synopsis"
@@ -214,14 +212,6 @@ func nounOnly(c *cobra.Command, args []string) error {
 		return usagef(c, "%s: unknown command %q: did you mean %s", c.CommandPath(), args[0], joinWords(near))
 	}
 	return usagef(c, "%s: unknown command %q: use one of %s", c.CommandPath(), args[0], joinWords(verbs))
-}
-
-// renamed makes a command also accept the former names of its flags. The help does not list the former names.
-func renamed(c *cobra.Command, names map[string]string) *cobra.Command {
-	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		return pflag.NormalizedName(cmp.Or(names[name], name))
-	})
-	return c
 }
 
 // needsLinux makes a command refuse to run on other systems, before it checks its arguments.

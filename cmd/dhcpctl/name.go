@@ -33,7 +33,7 @@ address to the name. If a record is missing, TROUBLE shows the reason and the re
 			if limit < 0 {
 				return usagef(c, "--limit %d: must not be negative", limit)
 			}
-			req.Search, req.Stale = normalizeSearch(req.GetSearch()), t.stale
+			req.Stale = t.stale
 			all, err := t.allNames(c, req, limit)
 			if err != nil {
 				return err

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -52,24 +51,18 @@ func withoutNodeFlag(f *pflag.FlagSet, names *[]string) {
 		"responding; the old device must stay off until its booking ends; may be repeated")
 }
 
-var errNoStatement = errors.New("nothing was changed, because the node's release ignores " +
-	"--old-device-gone: upgrade it, or leave out the flag and run dhcpctl lease delete ADDRESS --force")
-
-// checkStatement finds out with a dry run whether the node knows the statement, and asks for the
-// confirmation that --without-node needs.
+// checkStatement asks for the confirmation that --without-node needs. A dry run finds the leases that the
+// question names.
 func (t *tool) checkStatement(c *cobra.Command, o oldDevice, dryRun func() (*adminv1.FreedAddresses, error),
 ) error {
 	if !o.gone && len(o.without) > 0 {
 		return usagef(c, "%s: --without-node requires --old-device-gone", c.CommandPath())
 	}
-	if !o.gone {
+	if len(o.without) == 0 {
 		return nil
 	}
 	freed, err := dryRun()
-	switch {
-	case err == nil && freed == nil, err != nil && strings.Contains(err.Error(), "must name the fields"):
-		return errNoStatement
-	case err != nil || len(o.without) == 0 || len(freed.GetAddresses()) == 0:
+	if err != nil || len(freed.GetAddresses()) == 0 {
 		return err
 	}
 	var questions []string

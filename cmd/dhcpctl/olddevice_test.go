@@ -3,7 +3,6 @@
 package main
 
 import (
-	"errors"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 	"testing"
 
 	"port67/internal/storage/blocked"
-	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/lease"
@@ -400,18 +398,6 @@ func TestReservation_WarnsOfTheOtherFamily(t *testing.T) {
 	r.says(0, "reservation add --address 2001:db8:72::21 --client-id duid:00030001026700000021 --hostname db", "added")
 	r.says(0, "reservation update 10.72.0.21 --hardware @22", "update 2001:db8:72::21 --client-id duid:NEW")
 	r.says(0, "reservation update 2001:db8:72::21 --client-id duid:00030001026700000022", "for duid:\\S+22 updated")
-}
-
-func TestOldDevice_EarlierReleaseChangesNothing(t *testing.T) {
-	_, err := stated(&tool{}, nil, oldDevice{gone: true}, func(dry bool) (*adminv1.UpdateReservationResponse, error) {
-		if !dry {
-			t.Error("got a change, want only a dry run")
-		}
-		return &adminv1.UpdateReservationResponse{}, nil
-	})
-	if !errors.Is(err, errNoStatement) {
-		t.Errorf("got %v, want %v", err, errNoStatement)
-	}
 }
 
 func TestReservation_FollowsItsServer(t *testing.T) {

@@ -105,7 +105,7 @@ server answers.`,
 	f.BoolVar(&p.Bind, "bind", false, "accept the first offer, and release the address at once")
 	f.DurationVar(&p.Wait, "wait", 2*time.Second, "how long to wait for answers")
 	f.BoolVarP(&t.yes, "yes", "y", false, "do not ask for confirmation")
-	return renamed(c, map[string]string{"ask": "dhcp-server"})
+	return c
 }
 
 // complete validates the flags, and fills in the fields that no flag sets directly.

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
-	"port67/internal/feature"
 	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/reservationapi"
@@ -178,7 +177,7 @@ func (t *tool) allReservations(c *cobra.Command, subnet, search string,
 		page, err := call(t, c, waitDefault, adminv1.NewReservationServiceClient,
 			adminv1.ReservationServiceClient.ListReservations, &adminv1.ListReservationsRequest{
 				PageSize: reservationPage, PageToken: all.GetNextPageToken(), Subnet: subnet,
-				Search: normalizeSearch(search), Stale: t.stale,
+				Search: search, Stale: t.stale,
 			})
 		if err != nil {
 			return nil, err
@@ -314,9 +313,6 @@ func (t *tool) addReservation(c *cobra.Command, e *edit, old oldDevice, r *admin
 		return err
 	}
 	t.warn(resp.GetWarnings())
-	if resp.GetReservation().GetNumber() == 0 && !t.dryRun && !t.hasLevel(c, feature.AddedHosts) {
-		t.remindOfFile(resp.GetReservation())
-	}
 	words := e.revisionWords(c, resp.GetReservation(), resp.GetRevision())
 	if e.comment != "" && resp.GetRevision() != 0 { // A comment creates a revision for a record, too.
 		words = fmt.Sprintf(", revision %d", resp.GetRevision())

@@ -100,8 +100,7 @@ func (t *tool) backupUnits(s *encryptionFlags, dir, at string, keep int) ([][2]s
 	if err != nil || len(s.recipients) == 0 {
 		return files, err
 	}
-	// --changes is the former name of --incremental. With it, the unit also works after a downgrade.
-	changes, err := t.scheduled(&encryptionFlags{recipients: s.recipients}, "--directory", dir, "--changes")
+	changes, err := t.scheduled(&encryptionFlags{recipients: s.recipients}, "--directory", dir, "--incremental")
 	return append(files,
 		[2]string{changesService, fmt.Sprintf(service, "Changes since the last backup", changes)},
 		[2]string{changesTimer, fmt.Sprintf(timer, "Changes between backups", "minutely\nAccuracySec=1s")}), err

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -45,42 +44,8 @@ The exit code is 0 whatever the verdict is; monitoring systems use dhcpctl check
 
 // judgedStatus fetches the status with the problems of the whole cluster.
 func (t *tool) judgedStatus(c *cobra.Command) (*adminv1.GetStatusResponse, error) {
-	st, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
+	return call(t, c, waitDefault, adminv1.NewClusterServiceClient, adminv1.ClusterServiceClient.GetStatus,
 		&adminv1.GetStatusRequest{AllNodes: true})
-	if err == nil && st.GetProblems() == nil {
-		lacking, _ := t.bootAlarms(c) // The status of such a node has only its own.
-		st.Problems = problemsOfOlderNode(st, lacking, c.Parent().Name() == "check")
-	}
-	return st, err
-}
-
-// problemsOfOlderNode judges the status of a node before release 0.6.0, which sends no verdict. more are
-// further alarms. The checks of those releases judge pools only by their usage.
-func problemsOfOlderNode(st *adminv1.GetStatusResponse, more []*adminv1.Alarm, forCheck bool,
-) *adminv1.ListAlarmsResponse {
-	list := &adminv1.ListAlarmsResponse{
-		Verdict: "as far as dhcpctl can judge a node before 0.6.0; an upgraded node knows more problems",
-	}
-	for _, f := range findings.Examine(&findings.Facts{Status: st}) {
-		a := &adminv1.Alarm{Area: f.Check, Title: f.Text, Details: f.Text, Remedy: f.Remedy, Severity: warning}
-		switch {
-		case f.Verdict == findings.OK, forCheck && f.Check == "pools":
-			continue
-		case f.Verdict == findings.Problem:
-			a.Severity = critical
-		case f.Check == "versions", f.Outcome == "no_open_pool", f.Outcome == "untrusted_relay":
-			a.Severity = adminv1.AlarmSeverity_ALARM_SEVERITY_NOTICE // Clients are often excluded on purpose.
-		}
-		list.Alarms = append(list.Alarms, a)
-	}
-	list.Alarms = append(list.Alarms, more...)
-	slices.SortStableFunc(list.Alarms, func(a, b *adminv1.Alarm) int {
-		return cmp.Compare(b.GetSeverity(), a.GetSeverity())
-	})
-	if len(list.GetAlarms()) > 0 {
-		list.Severity = list.GetAlarms()[0].GetSeverity()
-	}
-	return list
 }
 
 // printStatus prints the first screen.

@@ -23,20 +23,10 @@ The rest of the text stays as it is. Without --pool, only reserved devices get a
 			for _, o := range options.GetOptions() {
 				req.Options[o.GetName()] = o.GetValue()
 			}
-			if len(req.GetExclude()) > 0 { // An earlier release would ignore the field, but refuses this call.
-				_, err := call(t, c, waitDefault, adminv1.NewDeviceServiceClient,
-					adminv1.DeviceServiceClient.ListDeviceBlocks, &adminv1.ListDeviceBlocksRequest{PageSize: 1})
-				if err != nil {
-					return err
-				}
-			}
 			draft, err := call(t, c, waitEdit, adminv1.NewSubnetServiceClient,
 				adminv1.SubnetServiceClient.DraftSubnet, req)
 			if err != nil {
 				return err
-			}
-			if req.GetSingleLeaseTime() {
-				draft.Source = withLeaseMax(draft.GetSource())
 			}
 			return t.replaceConfig(c, &e, "subnet "+args[0], e.basedOn(c, draft))
 		},
@@ -50,7 +40,6 @@ The rest of the text stays as it is. Without --pool, only reserved devices get a
 	f.StringSliceVar(&req.DnsServers, "dns-server", nil, "address of a DNS server; may be repeated")
 	f.StringSliceVar(&req.Relays, "relay", nil, "accept only this relay agent; may be repeated")
 	f.StringVar(&req.LeaseTime, "lease", "", "default and maximum lease time, such as 8h (default: inherited)")
-	addLeaseTimeFlag(c, req)
 	optionFlag(f, options)
 	e.flags(f)
 	return t.asks(c)

@@ -123,9 +123,6 @@ func (t *tool) runSync(c *cobra.Command, j *syncJob) (err error) {
 	if err := j.convert(); err != nil {
 		return err
 	}
-	if err := t.fitToLevel(c, j.importJob); err != nil {
-		return err
-	}
 	if err := j.addSite(c.CommandPath()); err != nil {
 		return err
 	}

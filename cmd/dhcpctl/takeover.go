@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -72,10 +71,6 @@ If you cannot rule out that the absent nodes served alone before they failed, us
 			resp, err := takeOver(true)
 			if err != nil {
 				return err
-			}
-			if request.GetClosePools() && resp.GetDoubt() == "" {
-				return errors.New("the node runs a release that cannot close the pools at a take-over: restore the " +
-					"cluster instead, as docs/operations/emergency.md describes")
 			}
 			if err = t.confirm(c, "%s", takeOverQuestion(resp)); err == nil && !t.dryRun {
 				resp, err = takeOver(false)

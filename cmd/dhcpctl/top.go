@@ -43,7 +43,7 @@ with --node.`,
 	c.Flags().IntVar(&count, "count", 0, "stop after this many updates (default never)")
 	c.Flags().StringVar(&node, "node", "",
 		"show the messages of this node (default: the node that dhcpctl is connected to)")
-	return aboutOneNode(renamed(c, map[string]string{"looks": "count"}))
+	return aboutOneNode(c)
 }
 
 // traffic is a snapshot of a node's message counters.

@@ -117,7 +117,7 @@ func (t *tool) upgradeForPeople(c *cobra.Command, st *adminv1.GetStatusResponse,
 	table := columns{names: []string{"NODE", "VERSION", "SUPPORTS-LEVEL", "ALIVE", "+ID", "+INSTALLED"}}
 	installed := map[string]string{}
 	if wide {
-		programs, _ := t.programs(c) // Viewers and earlier releases get no answer.
+		programs, _ := t.programs(c) // Viewers get no answer.
 		for _, p := range programs {
 			installed[p.GetNodeId()] = p.GetVersion()
 		}
@@ -240,8 +240,7 @@ func (t *tool) obstacles(c *cobra.Command, s *steadiness) (*adminv1.GetStatusRes
 	out := s.obstaclesIn(st)
 	same, err := call(t, c, waitDefault, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.CompareNodes, &adminv1.CompareNodesRequest{})
-	// Release 0.1.0 lacks CompareNodes. It compares states every 30 s, and reports differences in the status.
-	if err != nil && status.Code(err) != codes.Unimplemented {
+	if err != nil {
 		return nil, nil, err
 	}
 	if same.GetDiverged() {
@@ -284,7 +283,7 @@ func (s *steadiness) obstaclesIn(st *adminv1.GetStatusResponse) []string {
 		return out
 	case len(st.GetCleanStops()) > 0:
 		return obstaclesOfLosses(st.GetCleanStops(), s.allowOutage)
-	case st.GetLossesBearable() > 0:
+	case st.GetFailureTolerance() > 0:
 		return obstaclesOfLosses(st.GetLosses(), s.allowOutage)
 	case len(st.GetNodes()) > 2:
 		return []string{"the cluster cannot tolerate the loss of a node yet; if this lasts, see dhcpctl status"}

@@ -13,27 +13,27 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/internal/feature"
 	"port67/internal/prose"
 	adminv1 "port67/proto/admin/v1"
 )
 
-// restartLoop is the advice for a cluster whose nodes cannot restart themselves.
-const restartLoop = `the node runs a release before 0.5.0, which cannot restart nodes. Use this loop instead:
-  for node in %s; do
-    dhcpctl cluster upgrade wait && ssh "$node" 'port67d check && systemctl restart port67' || break
-  done`
+// rollingRelease is the oldest release whose nodes can share a cluster with nodes of this release, and
+// rollingLevel is its feature level.
+const (
+	rollingRelease = "1.1.0"
+	rollingLevel   = 10
+)
 
-// pairLevel is the feature level of 0.6.0, the first release in which one of two nodes can serve while the
-// other restarts.
-const pairLevel = feature.Rivals
-
-// pairAdvice is the refusal to restart two nodes with a release below pairLevel.
-const pairAdvice = `no node was restarted: before release 0.6.0, two nodes cannot tolerate the loss of one.
-Use this loop at a quiet time, because it interrupts service for new clients:
-  for node in %s; do
-    ssh "$node" 'port67d check && systemctl restart port67' && sleep 30 || break
-  done`
+// oldNodesAdvice is the refusal to restart a cluster that has nodes before rollingRelease.
+const oldNodesAdvice = `no node was restarted: a rolling upgrade needs release %[1]s or later, but %[2]s.
+To upgrade without an interruption, install %[1]s on all nodes, and run this with its dhcpctl:
+  dhcpctl cluster upgrade run
+Then install the new release, and repeat the command.
+To upgrade in one step, with an interruption, create a backup, and install the new release on all nodes.
+Then run each of these lines as root on all nodes, before you go on to the next line:
+  port67d check
+  systemctl stop port67
+  systemctl start port67`
 
 // rollout is one run of a rolling upgrade.
 type rollout struct {
@@ -55,7 +55,8 @@ func (t *tool) clusterUpgradeRun() *cobra.Command {
 		Short: "Restart the nodes one at a time with the installed release",
 		Long: `Restart the nodes one at a time, so that they run the release that is installed on their
 machines. Install the package on all nodes first: the cluster never distributes programs.
-To go back, install the older package, and run this command again.
+To go back, install the older package, and run this command again. If a node runs a
+release before 1.1.0, the command restarts nothing, and prints the steps for that upgrade.
 
 Nothing is restarted unless all nodes were started by systemd and have the same release
 installed, which supports the feature level and accepts their node files. Before each
@@ -97,6 +98,9 @@ func (r *rollout) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := refuseOldNodes(st); err != nil {
+		return err
+	}
 	programs, err := r.programs(r.c)
 	// A node may still be restarting after an interrupted run, and only a running node can be checked.
 	if !r.dryRun && slices.ContainsFunc(programs,
@@ -106,9 +110,6 @@ func (r *rollout) run(ctx context.Context) error {
 		}
 		programs, err = r.programs(r.c)
 	}
-	if status.Code(err) == codes.Unimplemented {
-		return fmt.Errorf(restartLoop, strings.Join(prose.Each(r.outdated(st), (*adminv1.Node).GetName), " "))
-	}
 	if err := cmp.Or(err, r.check(programs)); err != nil {
 		return err
 	}
@@ -116,9 +117,6 @@ func (r *rollout) run(ctx context.Context) error {
 	switch {
 	case len(left) == 0:
 		return r.report(st, "all nodes already run the installed release %s", version)
-	case len(st.GetNodes()) == 2 && min(r.program.GetLevel(), st.GetLevelCommon()) < pairLevel:
-		// On the way back, the waits would find this out only after the first restart.
-		return fmt.Errorf(pairAdvice, strings.Join(prose.Each(left, (*adminv1.Node).GetName), " "))
 	case r.dryRun:
 		why := r.obstaclesIn(st)
 		if len(why) == 0 {
@@ -147,7 +145,21 @@ func (r *rollout) run(ctx context.Context) error {
 	return r.report(st, "all nodes run %s", version)
 }
 
-// check sets r.program, unless an installed program has a problem or the programs differ.
+// refuseOldNodes returns the way forward if a node runs a release before rollingRelease.
+func refuseOldNodes(st *adminv1.GetStatusResponse) error {
+	var old []string
+	for _, n := range st.GetNodes() {
+		if n.GetLevel() < rollingLevel {
+			old = append(old, n.GetName()+" runs "+cmp.Or(n.GetVersion(), "an older release"))
+		}
+	}
+	if len(old) == 0 {
+		return nil
+	}
+	return fmt.Errorf(oldNodesAdvice, rollingRelease, prose.List(old, "and"))
+}
+
+// check sets r.program, unless an installed program has a problem or is too old, or the programs differ.
 func (r *rollout) check(programs []*adminv1.Program) error {
 	var problems []string
 	for _, p := range programs {
@@ -157,6 +169,9 @@ func (r *rollout) check(programs []*adminv1.Program) error {
 		switch name := "node " + p.GetNodeName(); {
 		case p.GetProblem() != "":
 			problems = append(problems, name+": "+p.GetProblem())
+		case p.GetLevel() < rollingLevel:
+			problems = append(problems, fmt.Sprintf("%s has %s installed, which is too old for a rolling restart: "+
+				"install %s or later", name, p.GetVersion(), rollingRelease))
 		case p.GetVersion() != r.program.GetVersion():
 			problems = append(problems, fmt.Sprintf("%s has %s installed, but %s has %s: install the same release",
 				name, p.GetVersion(), r.program.GetNodeName(), r.program.GetVersion()))
@@ -215,16 +230,6 @@ func (r *rollout) leaderRefusal(st *adminv1.GetStatusResponse) []string {
 func (r *rollout) restart(ctx context.Context, n *adminv1.Node, st *adminv1.GetStatusResponse,
 ) (*adminv1.GetStatusResponse, error) {
 	name, version := n.GetName(), r.program.GetVersion()
-	// With a release before 0.5.0, the connected node could not pass on the leader's restart. So the connected
-	// node becomes the leader, and comes last.
-	if r.program.GetLevel() == 0 && n.GetSelf() && len(r.outdated(st)) > 1 {
-		if _, err := call(r.tool, r.c, waitLong, adminv1.NewClusterServiceClient,
-			adminv1.ClusterServiceClient.TransferLeadership,
-			&adminv1.TransferLeadershipRequest{Node: n.GetId()}); err != nil {
-			return nil, err
-		}
-		return r.await(ctx, nil)
-	}
 	lacked, err := r.bootAlarms(r.c)
 	if err != nil {
 		return nil, err

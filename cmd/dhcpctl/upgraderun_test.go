@@ -27,8 +27,8 @@ type upgradable struct {
 	hangs      string // the node that never finishes stopping
 	staysDown  string // the node that does not respond after its restart
 	pair       bool   // n3 does not exist
-	running    uint32 // the level of a pair's running release; 0 stands for 7
-	level      uint32 // of v2; 0 stands for 5
+	oldNode    string // the node that runs release 1.0.0
+	level      uint32 // of v2; 0 stands for 11
 	tolerance  int32
 	losses     []*adminv1.Loss
 
@@ -40,9 +40,12 @@ type upgradable struct {
 func (u *upgradable) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adminv1.GetStatusResponse, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	st := &adminv1.GetStatusResponse{HasQuorum: true, LeaderId: "n1", LossesBearable: u.tolerance, Losses: u.losses}
+	st := &adminv1.GetStatusResponse{HasQuorum: true, LeaderId: "n1", FailureTolerance: u.tolerance, Losses: u.losses}
 	for _, name := range []string{"n1", "n2", "n3"} {
-		n := &adminv1.Node{Id: name, Name: name, Alive: true, Buckets: 1, Version: "v1"}
+		n := &adminv1.Node{Id: name, Name: name, Alive: true, Buckets: 1, Version: "v1", Level: 10}
+		if name == u.oldNode {
+			n.Version, n.Level = "v1.0.0", 9
+		}
 		if slices.Contains(u.restarted, name) {
 			n.Version = "v2"
 			n.Alive = name != u.staysDown
@@ -50,7 +53,6 @@ func (u *upgradable) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adm
 		st.Nodes = append(st.Nodes, n)
 	}
 	if u.pair {
-		st.LevelCommon = cmp.Or(u.running, 7)
 		st.Nodes, st.CleanStops = st.Nodes[:2], []*adminv1.Loss{{Node: "n1"}, {Node: "n2"}}
 	}
 	return st, nil
@@ -67,7 +69,7 @@ func (u *upgradable) ListAlarms(context.Context, *adminv1.ListAlarmsRequest) (*a
 }
 
 func (u *upgradable) ListPrograms(context.Context, *adminv1.ListProgramsRequest) (*adminv1.ListProgramsResponse, error) {
-	return &adminv1.ListProgramsResponse{Programs: []*adminv1.Program{{Version: "v2", Level: cmp.Or(u.level, 5)}}}, nil
+	return &adminv1.ListProgramsResponse{Programs: []*adminv1.Program{{Version: "v2", Level: cmp.Or(u.level, 11)}}}, nil
 }
 
 func (u *upgradable) RestartNode(_ context.Context, req *adminv1.RestartNodeRequest) (*adminv1.RestartNodeResponse, error) {
@@ -114,12 +116,11 @@ func TestUpgradeRun(t *testing.T) {
 		},
 		{"the last node never stops", "node restart --all --steady 0s --within 2s", &upgradable{tolerance: 1, hangs: "n1"}, 1, "n2 n3 n1", "n1 is stopping"},
 		{"a restarting node needs no start", upgrade + brief, &upgradable{tolerance: 1, staysDown: "n2"}, 1, "n2", "waiting: node n2: not responding yet after its restart\n"},
-		{"a pair cannot go back to 0.5.0", upgrade, &upgradable{pair: true}, 1, "", "no node was restarted|for node in n2 n1;"},
-		{"its dry run says so", upgrade + " --dry-run", &upgradable{pair: true}, 1, "", "for node in n2 n1;"},
-		{"so does restart --all", "node restart --all --steady 0s", &upgradable{pair: true}, 1, "", "for node in n2 n1;"},
-		{"a pair is halfway back", upgrade, &upgradable{pair: true, restarted: []string{"n2"}}, 1, "n2", "for node in n1;"},
-		{"a pair comes from 0.5.0", upgrade, &upgradable{pair: true, running: 5, level: 7}, 1, "", "for node in n2 n1;"},
-		{"a pair goes back to 0.6.0", upgrade, &upgradable{pair: true, level: 6}, 0, "n2 n1", ""},
+		{"a node is too old", upgrade, &upgradable{tolerance: 1, oldNode: "n3"}, 1, "", "but n3 runs v1.0.0.|install 1.1.0|systemctl stop port67"},
+		{"the dry run says so", upgrade + " --dry-run", &upgradable{tolerance: 1, oldNode: "n1"}, 1, "", "but n1 runs v1.0.0."},
+		{"so does restart --all", "node restart --all --steady 0s", &upgradable{tolerance: 1, oldNode: "n2"}, 1, "", "but n2 runs v1.0.0."},
+		{"the installed release is too old", upgrade, &upgradable{tolerance: 1, level: 9}, 1, "", "no node was restarted|install 1.1.0 or later"},
+		{"a pair goes back to 1.1.0", upgrade, &upgradable{pair: true, level: 10}, 0, "n2 n1", ""},
 		{"the quorum still counts", upgrade + brief + allow, &upgradable{losses: alone}, 1, "", "cannot tolerate the loss"},
 		{"so does the only serving node", upgrade + brief + allow, &upgradable{tolerance: 1, losses: only}, 1, "", "no new leases anywhere"},
 	} {

@@ -49,7 +49,6 @@ fails or is cut off. This command then ends with exit code 3.`,
 			if err != nil {
 				return err
 			}
-			req.Search = normalizeSearch(req.GetSearch())
 			stream, err := client.WatchLeases(ctx, req)
 			if err == nil {
 				err = t.watch(stream, count)
@@ -70,7 +69,7 @@ fails or is cut off. This command then ends with exit code 3.`,
 	c.Flags().StringVar(&req.Client, "client", "", "only leases of this machine or client")
 	familyFlag(c, &family)
 	c.Flags().IntVar(&count, "count", 0, "stop after this many changes (default never)")
-	return renamed(c, map[string]string{"changes": "count"})
+	return c
 }
 
 // untilStopped returns the context for a command that runs until Ctrl-C or SIGTERM.

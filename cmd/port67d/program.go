@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -41,9 +40,12 @@ func (p installed) Check(ctx context.Context) (version string, level uint32, err
 	if len(words) < 2 || words[0] != "port67d" {
 		return "", 0, fmt.Errorf("%s does not print a version of port67d: install the package again", p.args[0])
 	}
-	out, _ = p.output(ctx, "level") // Releases before 0.5.0 lack the command.
-	if n, err := strconv.ParseUint(out, 10, 32); err == nil {
-		level = uint32(n)
+	out, err = p.output(ctx, "level")
+	if err != nil {
+		return words[1], 0, err
+	}
+	if _, err := fmt.Sscan(out, &level); err != nil {
+		return words[1], 0, fmt.Errorf("%s does not print a feature level: install the package again", p.args[0])
 	}
 	verb := slices.Index(p.args, "run")
 	if !p.supervised || verb < 1 {
