@@ -19,7 +19,7 @@ groups:
           (port67_raft_failure_tolerance < 0 and on (job, cluster) max by (job, cluster) (port67_raft_failure_tolerance) >= 0))
 
       # The same problems with the labels of their target and object. The nodes learn of the end of an alarm at
-      # different times, so the last labels stay for a moment. Nodes before release 0.7.0 export no details.
+      # different times, so the last labels stay for a moment.
       - record: instance:port67_problems:details
         expr: >-
           (port67_problem_details or on (job, cluster, kind, severity) last_over_time(port67_problem_details[2m]))

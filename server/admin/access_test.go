@@ -90,7 +90,7 @@ func TestLogin_UntilLogoutOrNewPassword(t *testing.T) {
 	wantCode(t, err, codes.Unauthenticated)
 	first, second := login(t, conn, "ada"), login(t, conn, "ada")
 	me, err := ada.WhoAmI(first, &adminv1.WhoAmIRequest{})
-	if err != nil || me.GetName() != "ada" || me.GetRole() != adminv1.Role_ROLE_VIEWER || me.GetWay() != "login" {
+	if err != nil || me.GetName() != "ada" || me.GetRole() != adminv1.Role_ROLE_VIEWER || me.GetAuthMethod() != "login" {
 		t.Errorf("got %v, %v, want ada the viewer by login", me, err)
 	}
 	if _, err := ada.Logout(first, &adminv1.LogoutRequest{}); err != nil {

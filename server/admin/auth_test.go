@@ -265,7 +265,7 @@ func TestCreateAPIToken_Certificate(t *testing.T) {
 	id, remote := certifiedCaller(t, local, s.Addr().String())
 	who, err := remote.WhoAmI(deadline(t), &adminv1.WhoAmIRequest{})
 	if err != nil || who.GetName() != "ada" || who.GetRole() != adminv1.Role_ROLE_VIEWER ||
-		who.GetWay() != "certificate" || who.GetExpireTime() == nil {
+		who.GetAuthMethod() != "certificate" || who.GetExpireTime() == nil {
 		t.Errorf("got %v, %v; want ada as a viewer", who, err)
 	}
 	if _, err = local.RevokeAPIToken(deadline(t), &adminv1.RevokeAPITokenRequest{Id: id}); err != nil {

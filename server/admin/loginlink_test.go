@@ -69,7 +69,7 @@ func TestLoginLink_AnyNode(t *testing.T) {
 		}
 		for _, at := range []adminv1.AccessServiceClient{first, other} {
 			who, err := at.WhoAmI(bearing(t, resp.GetToken()), &adminv1.WhoAmIRequest{})
-			if err != nil || who.GetWay() != "login" || !strings.HasSuffix(who.GetName(), " as console") {
+			if err != nil || who.GetAuthMethod() != "login" || !strings.HasSuffix(who.GetName(), " as console") {
 				t.Errorf("%s: %v, %v, want a login as console at every node", test.name, who, err)
 			}
 		}

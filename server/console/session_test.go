@@ -39,7 +39,7 @@ func TestSession(t *testing.T) {
 		{"no JSON", "POST", "/session", "name=ada", 400, "JSON"},
 		{"a wrong password", "POST", "/session", `{"name":"ada","password":"wrong horse"}`, 401, "password"},
 		{"login", "POST", "/session", `{"name":"ada","password":"` + password + `"}`, 200, ""},
-		{"who is it", "GET", "/v1/whoami", "", 200, `"way":"login"`},
+		{"who is it", "GET", "/v1/whoami", "", 200, `"auth_method":"login"`},
 		{"how", "GET", "/v1/whoami", "", 200, `"auth_method":"login"`},
 		{"a change", "POST", "/v1/leases/10.67.1.5:release", "{}", 200, "LEASE_STATUS_RELEASED"},
 		{"logout", "DELETE", "/session", "", 200, ""},

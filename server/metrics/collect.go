@@ -85,9 +85,9 @@ type collector struct {
 
 	pools pools
 
-	term, commit, applied, lag, leader, leaderKnown, voters, alive, losses, tolerance, snapshotAge gauge
-	historyLost, leaseLog, logDropped, spansDropped, queries, diskFree, diskSize, certificate      gauge
-	commitTime, lossStops, lossSubnets                                                             gauge
+	term, commit, applied, lag, leader, leaderKnown, voters, alive, tolerance, snapshotAge    gauge
+	historyLost, leaseLog, logDropped, spansDropped, queries, diskFree, diskSize, certificate gauge
+	commitTime, lossStops, lossSubnets                                                        gauge
 }
 
 func newCollector(o *Options) *collector {
@@ -127,7 +127,6 @@ func newCollector(o *Options) *collector {
 		alive:       newGauge("raft_voters_alive", "Number of voting nodes that are responding."),
 		tolerance: newGauge("raft_failure_tolerance",
 			"Number of voters that can still fail without losing the quorum, or -1 if the quorum is lost."),
-		losses:      newGauge("raft_losses_bearable", "Former name of port67_raft_failure_tolerance."),
 		snapshotAge: newGauge("raft_snapshot_age_seconds", "Time since the last snapshot of this node."),
 		historyLost: newCounter("history_lost_entries_total",
 			"Log entries that are missing from the lease history of this node, for example because its disk "+
@@ -159,7 +158,7 @@ func (c *collector) Describe(to chan<- *prometheus.Desc) {
 	own := []gauge{
 		c.clock, c.index, c.revision, c.nodes, c.buckets, c.leases, c.anomalies, c.diverged, c.recovery,
 		c.term, c.commit, c.applied, c.lag, c.leader, c.leaderKnown,
-		c.voters, c.alive, c.tolerance, c.losses, c.snapshotAge, c.historyLost, c.leaseLog, c.queries,
+		c.voters, c.alive, c.tolerance, c.snapshotAge, c.historyLost, c.leaseLog, c.queries,
 		c.diskFree, c.diskSize, c.certificate, c.logDropped, c.spansDropped, c.commitTime, c.lossStops,
 		c.lossSubnets,
 	}
@@ -196,7 +195,6 @@ func (c *collector) collectStats(to chan<- prometheus.Metric, s Stats) {
 	c.voters.send(to, float64(s.Voters))
 	c.alive.send(to, float64(s.VotersAlive))
 	c.tolerance.send(to, float64(s.LossesBearable))
-	c.losses.send(to, float64(s.LossesBearable))
 	c.historyLost.send(to, float64(s.HistoryLost))
 	c.leaseLog.send(to, s.LeaseLogBehind.Seconds())
 	c.logDropped.send(to, float64(s.LogDropped))

@@ -64,7 +64,7 @@ func TestCollector_State(t *testing.T) {
 	const pool = `{pool="10.67.0.10-10.67.0.19",subnet="10.67.0.0/24"}`
 	for _, line := range []string{
 		"port67_pool_addresses" + pool + " 9",
-		"port67_pool_used_addresses" + pool + " 2", "port67_pool_held_addresses" + pool + " 2",
+		"port67_pool_used_addresses" + pool + " 2",
 		"port67_pool_bound_addresses" + pool + " 1",
 		"port67_pool_declined_addresses" + pool + " 1",
 		"port67_pool_booking_factor_ratio" + pool + " 2",

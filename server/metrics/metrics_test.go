@@ -161,7 +161,7 @@ func TestMetrics_Values(t *testing.T) {
 		`port67_irregular_packets_total{kind="cloned_client"} 1`,      // V4-085
 		`port67_raft_term 7`,
 		`port67_raft_leader 1`,
-		`port67_raft_failure_tolerance -1`, `port67_raft_losses_bearable -1`,
+		`port67_raft_failure_tolerance -1`,
 	} {
 		if !strings.Contains(got, line+"\n") {
 			t.Errorf("scrape has no line %s", line)

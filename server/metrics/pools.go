@@ -11,7 +11,7 @@ import (
 )
 
 // pools holds the metrics of the configured subnets and pools.
-type pools struct{ leases, size, used, free, held, bound, randomMAC, declined, factor gauge }
+type pools struct{ leases, size, used, free, bound, randomMAC, declined, factor gauge }
 
 func newPools() pools {
 	of := func(name, help string) gauge { return newGauge("pool_"+name, help, "subnet", "pool") }
@@ -23,7 +23,6 @@ func newPools() pools {
 		used: of("used_addresses", "Addresses of the pool that are booked, on offer in the log, or declined."),
 		free: of("free_addresses", "Addresses of the pool that a new client can get now. The value is 0 while "+
 			"the pool waits for the end of a recovery."),
-		held: of("held_addresses", "Former name of port67_pool_used_addresses."),
 		bound: of("bound_addresses",
 			"Addresses of the pool that are bound to a client, including those in the grace period after a "+
 				"booking."),
@@ -38,7 +37,7 @@ func newPools() pools {
 }
 
 func (p *pools) all() []gauge {
-	return []gauge{p.leases, p.size, p.used, p.free, p.held, p.bound, p.randomMAC, p.declined, p.factor}
+	return []gauge{p.leases, p.size, p.used, p.free, p.bound, p.randomMAC, p.declined, p.factor}
 }
 
 // collect releases the state's lock after each subnet and each pool, so that a large configuration does not
@@ -90,7 +89,6 @@ func (p *pools) collectPool(to chan<- prometheus.Metric, reader server.Reader, p
 		free = use.Size - min(use.Size, use.Held)
 	}
 	p.free.send(to, float64(free), labels...)
-	p.held.send(to, float64(use.Held), labels...)
 	p.bound.send(to, float64(use.Bound), labels...)
 	p.randomMAC.send(to, float64(use.MadeUp), labels...)
 	p.declined.send(to, float64(use.Declined), labels...)

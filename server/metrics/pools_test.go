@@ -80,7 +80,6 @@ func (p *poolSite) want(when string, want poolGauges) {
 	for name, value := range map[string]int{
 		"port67_pool_addresses":            want.size,
 		"port67_pool_used_addresses":       want.used,
-		"port67_pool_held_addresses":       want.used,
 		"port67_pool_free_addresses":       want.free,
 		"port67_pool_bound_addresses":      want.bound,
 		"port67_pool_random_mac_addresses": want.random,

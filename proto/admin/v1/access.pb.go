@@ -1226,8 +1226,6 @@ type WhoAmIResponse struct {
 	// auth_method is the caller's authentication method: socket, certificate, login, token, or view for a
 	// read-only link.
 	AuthMethod string `protobuf:"bytes,6,opt,name=auth_method,json=authMethod,proto3" json:"auth_method,omitempty"`
-	// way is the former name of auth_method.
-	Way string `protobuf:"bytes,4,opt,name=way,proto3" json:"way,omitempty"`
 	// expire_time is the time at which the caller's token or account certificate expires. It is unset if the
 	// caller uses neither.
 	ExpireTime    *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=expire_time,json=expireTime,proto3" json:"expire_time,omitempty"`
@@ -1289,13 +1287,6 @@ func (x *WhoAmIResponse) GetSubnets() []string {
 func (x *WhoAmIResponse) GetAuthMethod() string {
 	if x != nil {
 		return x.AuthMethod
-	}
-	return ""
-}
-
-func (x *WhoAmIResponse) GetWay() string {
-	if x != nil {
-		return x.Way
 	}
 	return ""
 }
@@ -2406,16 +2397,15 @@ const file_admin_v1_access_proto_rawDesc = "" +
 	"\aaccount\x18\x03 \x01(\v2\x18.port67.admin.v1.AccountR\aaccount\"\x0f\n" +
 	"\rLogoutRequest\"\x10\n" +
 	"\x0eLogoutResponse\"\x0f\n" +
-	"\rWhoAmIRequest\"\xd9\x01\n" +
+	"\rWhoAmIRequest\"\xd2\x01\n" +
 	"\x0eWhoAmIResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.port67.admin.v1.RoleR\x04role\x12\x18\n" +
 	"\asubnets\x18\x03 \x03(\tR\asubnets\x12\x1f\n" +
 	"\vauth_method\x18\x06 \x01(\tR\n" +
-	"authMethod\x12\x10\n" +
-	"\x03way\x18\x04 \x01(\tR\x03way\x12;\n" +
+	"authMethod\x12;\n" +
 	"\vexpire_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"expireTime\"Q\n" +
+	"expireTimeJ\x04\b\x04\x10\x05R\x03way\"Q\n" +
 	"\x13ListAccountsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +

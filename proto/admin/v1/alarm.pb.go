@@ -65,8 +65,7 @@ type ListAlarmsResponse struct {
 	// whole cluster come first, and then the alarms with the most affected devices. An alarm that explains others
 	// stands directly above them, and muted alarms come last.
 	Alarms []*Alarm `protobuf:"bytes,1,rep,name=alarms,proto3" json:"alarms,omitempty"`
-	// severity is the highest severity of the alarms that are not muted. It is unspecified if there are none, and
-	// in the answers of releases before 0.6.0.
+	// severity is the highest severity of the alarms that are not muted. It is unspecified if there are none.
 	Severity AlarmSeverity `protobuf:"varint,2,opt,name=severity,proto3,enum=port67.admin.v1.AlarmSeverity" json:"severity,omitempty"`
 	// verdict says in a few words what that severity means for devices.
 	Verdict string `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"`

@@ -166,8 +166,7 @@ type Node struct {
 	// unset if the node is not responding, or if the node's release or the leader's release does not report the
 	// number.
 	Answered *uint64 `protobuf:"varint,16,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
-	// trouble_kind classifies trouble for programs. It is unspecified if trouble is empty, or if the answering
-	// node runs an earlier release.
+	// trouble_kind classifies trouble for programs. It is unspecified if trouble is empty.
 	TroubleKind TroubleKind `protobuf:"varint,17,opt,name=trouble_kind,json=troubleKind,proto3,enum=port67.admin.v1.TroubleKind" json:"trouble_kind,omitempty"`
 	// room names the nodes that can fail together. It is empty if the node file names none.
 	Room string `protobuf:"bytes,18,opt,name=room,proto3" json:"room,omitempty"`
@@ -436,7 +435,7 @@ type GetStatusResponse struct {
 	// failure_tolerance is the number of additional voters that can fail without loss of the quorum. It is -1
 	// if the quorum is lost.
 	FailureTolerance int32 `protobuf:"varint,32,opt,name=failure_tolerance,json=failureTolerance,proto3" json:"failure_tolerance,omitempty"`
-	// losses_bearable is the former name of failure_tolerance.
+	// losses_bearable is the former name of failure_tolerance. dhcpctl 1.1.0 reads it.
 	LossesBearable int32 `protobuf:"varint,14,opt,name=losses_bearable,json=lossesBearable,proto3" json:"losses_bearable,omitempty"`
 	// quorum_margin describes the failure tolerance in words.
 	QuorumMargin string  `protobuf:"bytes,15,opt,name=quorum_margin,json=quorumMargin,proto3" json:"quorum_margin,omitempty"`
@@ -455,7 +454,7 @@ type GetStatusResponse struct {
 	Recovery        string                 `protobuf:"bytes,21,opt,name=recovery,proto3" json:"recovery,omitempty"`
 	RecoveryEndTime *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=recovery_end_time,json=recoveryEndTime,proto3" json:"recovery_end_time,omitempty"`
 	// recovery_closed_pools is the number of pools from which new clients get no address during the recovery.
-	// It is unset without a recovery, and if the answering node runs an earlier release.
+	// It is unset without a recovery.
 	RecoveryClosedPools *uint32 `protobuf:"varint,41,opt,name=recovery_closed_pools,json=recoveryClosedPools,proto3,oneof" json:"recovery_closed_pools,omitempty"`
 	// answers is the number of exchanges that the node answered with an offer, an ACK or a NAK. answer_time is
 	// the total duration of these exchanges, each measured from the time at which the node read the message.
@@ -463,7 +462,7 @@ type GetStatusResponse struct {
 	AnswerTime *durationpb.Duration `protobuf:"bytes,24,opt,name=answer_time,json=answerTime,proto3" json:"answer_time,omitempty"`
 	// impairments lists the problems that affect clients, in the cluster or on the answering node.
 	Impairments []*Impairment `protobuf:"bytes,25,rep,name=impairments,proto3" json:"impairments,omitempty"`
-	// problems is the answer of AlarmService.ListAlarms. It is set with all_nodes, from release 0.6.0 on.
+	// problems is the answer of AlarmService.ListAlarms. It is set with all_nodes.
 	Problems *ListAlarmsResponse `protobuf:"bytes,49,opt,name=problems,proto3" json:"problems,omitempty"`
 	// devices is set with all_nodes, unless the answering node has not applied the log.
 	Devices *DeviceCounts `protobuf:"bytes,50,opt,name=devices,proto3" json:"devices,omitempty"`
@@ -472,7 +471,7 @@ type GetStatusResponse struct {
 	// rebuild_commands are the commands that create a new cluster from this node's data if the other nodes are
 	// permanently lost. Run the commands as root on this node. The field is set only while the quorum is lost.
 	RebuildCommands []string `protobuf:"bytes,33,rep,name=rebuild_commands,json=rebuildCommands,proto3" json:"rebuild_commands,omitempty"`
-	// way_back is the former name of rebuild_commands.
+	// way_back is the former name of rebuild_commands. dhcpctl 1.1.0 reads it.
 	WayBack []string `protobuf:"bytes,31,rep,name=way_back,json=wayBack,proto3" json:"way_back,omitempty"`
 	// unserved_clients lists the links whose clients get no address from the answering node or, with
 	// all_nodes, from any node. Several nodes may report the same link.
@@ -507,8 +506,7 @@ type GetStatusResponse struct {
 	// lost.
 	AddressLoss string `protobuf:"bytes,56,opt,name=address_loss,json=addressLoss,proto3" json:"address_loss,omitempty"`
 	// restore_wait says how long the pools would be closed to new clients if the answering node's state were
-	// restored now, and names the setting or the lease that causes the longest wait. It is set only on request,
-	// and not by nodes before release 1.1.0.
+	// restored now, and names the setting or the lease that causes the longest wait. It is set only on request.
 	RestoreWait   string `protobuf:"bytes,57,opt,name=restore_wait,json=restoreWait,proto3" json:"restore_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4236,7 +4234,7 @@ type Program struct {
 	NodeName string                 `protobuf:"bytes,2,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	// version is empty if it is unknown.
 	Version string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	// level is the highest feature level that the program supports. It is 0 for releases before 0.5.0.
+	// level is the highest feature level that the program supports. It is 0 if it is unknown.
 	Level uint32 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`
 	// problem is the reason why the node cannot be restarted with the program. It is empty otherwise.
 	Problem       string `protobuf:"bytes,5,opt,name=problem,proto3" json:"problem,omitempty"`
@@ -4419,8 +4417,7 @@ type BootFolder struct {
 	// trouble says why machines cannot boot from the node, and remedy says what to do. Both may be empty.
 	Trouble string `protobuf:"bytes,4,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	Remedy  string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	// check_age is the time since the node began the check that gave these results. It is unset for release 0.5.0,
-	// which has none of the following fields.
+	// check_age is the time since the node began the check that gave these results.
 	CheckAge *durationpb.Duration `protobuf:"bytes,6,opt,name=check_age,json=checkAge,proto3" json:"check_age,omitempty"`
 	// contents has a digest for each file that the node can serve, by name. If there are too many files, it has
 	// one digest for each folder instead, and the names end with a slash.

@@ -121,7 +121,7 @@ type ClusterServiceClient interface {
 	// outcome.
 	GetTraffic(ctx context.Context, in *GetTrafficRequest, opts ...grpc.CallOption) (*GetTrafficResponse, error)
 	// GetActivity returns the work of all nodes in the last hour. The nodes keep it in memory, so it survives
-	// while at least one node runs. Nodes of release 0.4.0 report nothing.
+	// while at least one node runs.
 	GetActivity(ctx context.Context, in *GetActivityRequest, opts ...grpc.CallOption) (*GetActivityResponse, error)
 }
 
@@ -467,7 +467,7 @@ type ClusterServiceServer interface {
 	// outcome.
 	GetTraffic(context.Context, *GetTrafficRequest) (*GetTrafficResponse, error)
 	// GetActivity returns the work of all nodes in the last hour. The nodes keep it in memory, so it survives
-	// while at least one node runs. Nodes of release 0.4.0 report nothing.
+	// while at least one node runs.
 	GetActivity(context.Context, *GetActivityRequest) (*GetActivityResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }

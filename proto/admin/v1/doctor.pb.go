@@ -82,8 +82,7 @@ type ListFindingsRequest struct {
 	// caller's token, so without a token only the answering node is examined.
 	Nodes bool `protobuf:"varint,1,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	// only_alarms, if true, returns only the findings that are alarms, and nodes has no effect. The call is
-	// then quick even on a large site, where the alarms may be ten seconds old. Nodes before release 0.8.0 ignore
-	// this field.
+	// then quick even on a large site, where the alarms may be ten seconds old.
 	OnlyAlarms bool `protobuf:"varint,2,opt,name=only_alarms,json=onlyAlarms,proto3" json:"only_alarms,omitempty"`
 	// alarm_subnets lists prefixes. only_alarms omits the alarms about all other subnets.
 	AlarmSubnets  []string `protobuf:"bytes,3,rep,name=alarm_subnets,json=alarmSubnets,proto3" json:"alarm_subnets,omitempty"`

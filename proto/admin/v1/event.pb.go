@@ -673,8 +673,7 @@ func (x *NodeEvent) GetName() string {
 	return ""
 }
 
-// Alarm is a problem that needs an operator's attention. Releases before 0.5.0 set only subject, text and
-// over.
+// Alarm is a problem that needs an operator's attention.
 type Alarm struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// subject names the affected object, such as node n1, subnet 10.67.0.0/16 or quorum.

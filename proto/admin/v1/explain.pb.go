@@ -38,7 +38,7 @@ type ExplainRequest struct {
 	ClientId string `protobuf:"bytes,4,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
 	// requested_address is the address that the client asks for (option 50).
 	RequestedAddress string `protobuf:"bytes,20,opt,name=requested_address,json=requestedAddress,proto3" json:"requested_address,omitempty"`
-	// asked is the former name of requested_address.
+	// asked is the former name of requested_address. dhcpctl 1.1.0 sends it.
 	Asked string `protobuf:"bytes,5,opt,name=asked,proto3" json:"asked,omitempty"`
 	// ciaddr is the client's current address.
 	Ciaddr string `protobuf:"bytes,6,opt,name=ciaddr,proto3" json:"ciaddr,omitempty"`
@@ -375,11 +375,9 @@ type ExplainResponse struct {
 	Steps   []*ExplainStep  `protobuf:"bytes,13,rep,name=steps,proto3" json:"steps,omitempty"`
 	Classes []*ExplainClass `protobuf:"bytes,14,rep,name=classes,proto3" json:"classes,omitempty"`
 	// candidates are the addresses and pools that were considered, in order. The list is empty for DHCPv6.
-	Candidates []*ExplainCandidate `protobuf:"bytes,21,rep,name=candidates,proto3" json:"candidates,omitempty"`
-	// rungs is the former name of candidates.
-	Rungs   []*ExplainRung        `protobuf:"bytes,15,rep,name=rungs,proto3" json:"rungs,omitempty"`
-	Pools   []*ExplainPool        `protobuf:"bytes,16,rep,name=pools,proto3" json:"pools,omitempty"`
-	Options []*ExplainReplyOption `protobuf:"bytes,17,rep,name=options,proto3" json:"options,omitempty"`
+	Candidates []*ExplainCandidate   `protobuf:"bytes,21,rep,name=candidates,proto3" json:"candidates,omitempty"`
+	Pools      []*ExplainPool        `protobuf:"bytes,16,rep,name=pools,proto3" json:"pools,omitempty"`
+	Options    []*ExplainReplyOption `protobuf:"bytes,17,rep,name=options,proto3" json:"options,omitempty"`
 	// packet is the explained message, and reply_packet is the reply. Both are UDP payloads in hex digits.
 	Packet      string `protobuf:"bytes,18,opt,name=packet,proto3" json:"packet,omitempty"`
 	ReplyPacket string `protobuf:"bytes,19,opt,name=reply_packet,json=replyPacket,proto3" json:"reply_packet,omitempty"`
@@ -535,13 +533,6 @@ func (x *ExplainResponse) GetClasses() []*ExplainClass {
 func (x *ExplainResponse) GetCandidates() []*ExplainCandidate {
 	if x != nil {
 		return x.Candidates
-	}
-	return nil
-}
-
-func (x *ExplainResponse) GetRungs() []*ExplainRung {
-	if x != nil {
-		return x.Rungs
 	}
 	return nil
 }
@@ -797,79 +788,6 @@ func (x *ExplainCandidate) GetReason() string {
 	return ""
 }
 
-// ExplainRung is the former version of ExplainCandidate. Its field rung corresponds to source, but uses the
-// value "own" for "previous" and "asked" for "requested".
-type ExplainRung struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// rung is reserved, own, asked or free.
-	Rung string `protobuf:"bytes,1,opt,name=rung,proto3" json:"rung,omitempty"`
-	// where is an address or a pool; empty if there was none.
-	Where string `protobuf:"bytes,2,opt,name=where,proto3" json:"where,omitempty"`
-	// verdict is taken, passed over, or nothing there.
-	Verdict       string `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"`
-	Why           string `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ExplainRung) Reset() {
-	*x = ExplainRung{}
-	mi := &file_admin_v1_explain_proto_msgTypes[6]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ExplainRung) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ExplainRung) ProtoMessage() {}
-
-func (x *ExplainRung) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_explain_proto_msgTypes[6]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ExplainRung.ProtoReflect.Descriptor instead.
-func (*ExplainRung) Descriptor() ([]byte, []int) {
-	return file_admin_v1_explain_proto_rawDescGZIP(), []int{6}
-}
-
-func (x *ExplainRung) GetRung() string {
-	if x != nil {
-		return x.Rung
-	}
-	return ""
-}
-
-func (x *ExplainRung) GetWhere() string {
-	if x != nil {
-		return x.Where
-	}
-	return ""
-}
-
-func (x *ExplainRung) GetVerdict() string {
-	if x != nil {
-		return x.Verdict
-	}
-	return ""
-}
-
-func (x *ExplainRung) GetWhy() string {
-	if x != nil {
-		return x.Why
-	}
-	return ""
-}
-
 // ExplainPool is a pool of the client's link.
 type ExplainPool struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -884,7 +802,7 @@ type ExplainPool struct {
 
 func (x *ExplainPool) Reset() {
 	*x = ExplainPool{}
-	mi := &file_admin_v1_explain_proto_msgTypes[7]
+	mi := &file_admin_v1_explain_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -896,7 +814,7 @@ func (x *ExplainPool) String() string {
 func (*ExplainPool) ProtoMessage() {}
 
 func (x *ExplainPool) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_explain_proto_msgTypes[7]
+	mi := &file_admin_v1_explain_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -909,7 +827,7 @@ func (x *ExplainPool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainPool.ProtoReflect.Descriptor instead.
 func (*ExplainPool) Descriptor() ([]byte, []int) {
-	return file_admin_v1_explain_proto_rawDescGZIP(), []int{7}
+	return file_admin_v1_explain_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ExplainPool) GetRange() string {
@@ -959,7 +877,7 @@ type ExplainReplyOption struct {
 
 func (x *ExplainReplyOption) Reset() {
 	*x = ExplainReplyOption{}
-	mi := &file_admin_v1_explain_proto_msgTypes[8]
+	mi := &file_admin_v1_explain_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +889,7 @@ func (x *ExplainReplyOption) String() string {
 func (*ExplainReplyOption) ProtoMessage() {}
 
 func (x *ExplainReplyOption) ProtoReflect() protoreflect.Message {
-	mi := &file_admin_v1_explain_proto_msgTypes[8]
+	mi := &file_admin_v1_explain_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +902,7 @@ func (x *ExplainReplyOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainReplyOption.ProtoReflect.Descriptor instead.
 func (*ExplainReplyOption) Descriptor() ([]byte, []int) {
-	return file_admin_v1_explain_proto_rawDescGZIP(), []int{8}
+	return file_admin_v1_explain_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ExplainReplyOption) GetCode() uint32 {
@@ -1075,7 +993,7 @@ const file_admin_v1_explain_proto_rawDesc = "" +
 	"\r_architecture\"9\n" +
 	"\rExplainOption\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x8a\b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xe3\a\n" +
 	"\x0fExplainResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x18\n" +
@@ -1097,7 +1015,6 @@ const file_admin_v1_explain_proto_rawDesc = "" +
 	"\n" +
 	"candidates\x18\x15 \x03(\v2!.port67.admin.v1.ExplainCandidateR\n" +
 	"candidates\x122\n" +
-	"\x05rungs\x18\x0f \x03(\v2\x1c.port67.admin.v1.ExplainRungR\x05rungs\x122\n" +
 	"\x05pools\x18\x10 \x03(\v2\x1c.port67.admin.v1.ExplainPoolR\x05pools\x12=\n" +
 	"\aoptions\x18\x11 \x03(\v2#.port67.admin.v1.ExplainReplyOptionR\aoptions\x12\x16\n" +
 	"\x06packet\x18\x12 \x01(\tR\x06packet\x12!\n" +
@@ -1107,7 +1024,7 @@ const file_admin_v1_explain_proto_rawDesc = "" +
 	"\tboot_file\x18Z \x01(\tR\bbootFile\x12\x17\n" +
 	"\x06script\x18\xa0\x01 \x01(\tR\x06script\x12&\n" +
 	"\x0escript_refusal\x18\xa1\x01 \x01(\tR\rscriptRefusalB\x11\n" +
-	"\x0f_outcome_advice\"7\n" +
+	"\x0f_outcome_adviceJ\x04\b\x0f\x10\x10R\x05rungs\"7\n" +
 	"\vExplainStep\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\"N\n" +
@@ -1119,12 +1036,7 @@ const file_admin_v1_explain_proto_rawDesc = "" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x14\n" +
 	"\x05place\x18\x02 \x01(\tR\x05place\x12\x16\n" +
 	"\x06result\x18\x03 \x01(\tR\x06result\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"c\n" +
-	"\vExplainRung\x12\x12\n" +
-	"\x04rung\x18\x01 \x01(\tR\x04rung\x12\x14\n" +
-	"\x05where\x18\x02 \x01(\tR\x05where\x12\x18\n" +
-	"\averdict\x18\x03 \x01(\tR\averdict\x12\x10\n" +
-	"\x03why\x18\x04 \x01(\tR\x03why\"\x7f\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x7f\n" +
 	"\vExplainPool\x12\x14\n" +
 	"\x05range\x18\x01 \x01(\tR\x05range\x12\x12\n" +
 	"\x04open\x18\x02 \x01(\bR\x04open\x12\x18\n" +
@@ -1153,7 +1065,7 @@ func file_admin_v1_explain_proto_rawDescGZIP() []byte {
 	return file_admin_v1_explain_proto_rawDescData
 }
 
-var file_admin_v1_explain_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_admin_v1_explain_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_admin_v1_explain_proto_goTypes = []any{
 	(*ExplainRequest)(nil),      // 0: port67.admin.v1.ExplainRequest
 	(*ExplainOption)(nil),       // 1: port67.admin.v1.ExplainOption
@@ -1161,31 +1073,29 @@ var file_admin_v1_explain_proto_goTypes = []any{
 	(*ExplainStep)(nil),         // 3: port67.admin.v1.ExplainStep
 	(*ExplainClass)(nil),        // 4: port67.admin.v1.ExplainClass
 	(*ExplainCandidate)(nil),    // 5: port67.admin.v1.ExplainCandidate
-	(*ExplainRung)(nil),         // 6: port67.admin.v1.ExplainRung
-	(*ExplainPool)(nil),         // 7: port67.admin.v1.ExplainPool
-	(*ExplainReplyOption)(nil),  // 8: port67.admin.v1.ExplainReplyOption
-	(*durationpb.Duration)(nil), // 9: google.protobuf.Duration
-	(*LastMessage)(nil),         // 10: port67.admin.v1.LastMessage
-	(*Usage)(nil),               // 11: port67.admin.v1.Usage
+	(*ExplainPool)(nil),         // 6: port67.admin.v1.ExplainPool
+	(*ExplainReplyOption)(nil),  // 7: port67.admin.v1.ExplainReplyOption
+	(*durationpb.Duration)(nil), // 8: google.protobuf.Duration
+	(*LastMessage)(nil),         // 9: port67.admin.v1.LastMessage
+	(*Usage)(nil),               // 10: port67.admin.v1.Usage
 }
 var file_admin_v1_explain_proto_depIdxs = []int32{
 	1,  // 0: port67.admin.v1.ExplainRequest.options:type_name -> port67.admin.v1.ExplainOption
-	9,  // 1: port67.admin.v1.ExplainResponse.lease_time:type_name -> google.protobuf.Duration
+	8,  // 1: port67.admin.v1.ExplainResponse.lease_time:type_name -> google.protobuf.Duration
 	3,  // 2: port67.admin.v1.ExplainResponse.steps:type_name -> port67.admin.v1.ExplainStep
 	4,  // 3: port67.admin.v1.ExplainResponse.classes:type_name -> port67.admin.v1.ExplainClass
 	5,  // 4: port67.admin.v1.ExplainResponse.candidates:type_name -> port67.admin.v1.ExplainCandidate
-	6,  // 5: port67.admin.v1.ExplainResponse.rungs:type_name -> port67.admin.v1.ExplainRung
-	7,  // 6: port67.admin.v1.ExplainResponse.pools:type_name -> port67.admin.v1.ExplainPool
-	8,  // 7: port67.admin.v1.ExplainResponse.options:type_name -> port67.admin.v1.ExplainReplyOption
-	10, // 8: port67.admin.v1.ExplainResponse.last_message:type_name -> port67.admin.v1.LastMessage
-	11, // 9: port67.admin.v1.ExplainPool.usage:type_name -> port67.admin.v1.Usage
-	0,  // 10: port67.admin.v1.ExplainService.Explain:input_type -> port67.admin.v1.ExplainRequest
-	2,  // 11: port67.admin.v1.ExplainService.Explain:output_type -> port67.admin.v1.ExplainResponse
-	11, // [11:12] is the sub-list for method output_type
-	10, // [10:11] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	6,  // 5: port67.admin.v1.ExplainResponse.pools:type_name -> port67.admin.v1.ExplainPool
+	7,  // 6: port67.admin.v1.ExplainResponse.options:type_name -> port67.admin.v1.ExplainReplyOption
+	9,  // 7: port67.admin.v1.ExplainResponse.last_message:type_name -> port67.admin.v1.LastMessage
+	10, // 8: port67.admin.v1.ExplainPool.usage:type_name -> port67.admin.v1.Usage
+	0,  // 9: port67.admin.v1.ExplainService.Explain:input_type -> port67.admin.v1.ExplainRequest
+	2,  // 10: port67.admin.v1.ExplainService.Explain:output_type -> port67.admin.v1.ExplainResponse
+	10, // [10:11] is the sub-list for method output_type
+	9,  // [9:10] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_admin_v1_explain_proto_init() }
@@ -1203,7 +1113,7 @@ func file_admin_v1_explain_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admin_v1_explain_proto_rawDesc), len(file_admin_v1_explain_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

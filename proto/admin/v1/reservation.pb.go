@@ -541,8 +541,7 @@ func (x *BlockedAddress) GetMissingNodes() []string {
 	return nil
 }
 
-// FreedAddresses is the result of old_device_gone. Nodes before release 0.8.0 ignore that field, and do not
-// send this message: call with validate_only first to find out.
+// FreedAddresses is the result of old_device_gone.
 type FreedAddresses struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// addresses describes the leases that were deleted or, with validate_only, would be deleted. With
@@ -2036,8 +2035,7 @@ type DeleteReservationRequest struct {
 	ExpectedRevision *uint64 `protobuf:"varint,3,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	Comment          string  `protobuf:"bytes,4,opt,name=comment,proto3" json:"comment,omitempty"`
 	ValidateOnly     bool    `protobuf:"varint,5,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// record_revision, if set, must be the current record_revision of the reservation. Nodes before release
-	// 1.1.0 ignore this field.
+	// record_revision, if set, must be the current record_revision of the reservation.
 	RecordRevision uint64 `protobuf:"varint,6,opt,name=record_revision,json=recordRevision,proto3" json:"record_revision,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

@@ -238,7 +238,7 @@ func (s *Service) WhoAmI(ctx context.Context, _ *adminv1.WhoAmIRequest) (*adminv
 	c := api.CallerOf(ctx)
 	resp := &adminv1.WhoAmIResponse{
 		Name: c.Name, Role: adminv1.Role(c.Role), Subnets: prose.Each(c.Subnets, netip.Prefix.String),
-		AuthMethod: c.Way, Way: c.Way,
+		AuthMethod: c.Way,
 	}
 	if c.Way == viewWay {
 		v, _ := s.views.get(c.Token.Hash)

@@ -119,9 +119,6 @@ func explanationOf(x *explanation.Explanation) *adminv1.ExplainResponse {
 		out.Candidates = append(out.Candidates, &adminv1.ExplainCandidate{
 			Source: sourceWord(r.Rung), Place: r.Where, Result: r.Verdict, Reason: r.Why,
 		})
-		out.Rungs = append(out.Rungs, &adminv1.ExplainRung{
-			Rung: r.Rung, Where: r.Where, Verdict: r.Verdict, Why: r.Why,
-		})
 	}
 	for _, p := range x.Pools {
 		u := p.Use

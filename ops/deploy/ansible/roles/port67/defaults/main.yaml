@@ -11,7 +11,7 @@ port67_config: dhcp.yaml
 port67_node: {}
 # How long all nodes must have been healthy before the next node is restarted.
 port67_steady: 30s
-# Whether to restart a node on which a subnet depends. The installed dhcpctl must be of release 0.6.0 or later.
+# Whether to restart a node on which a subnet depends.
 port67_allow_subnet_outage: false
 # The ports to open if firewalld is running. Port 53 is for DNS queries for client names.
 port67_ports: >-
