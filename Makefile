@@ -16,7 +16,7 @@
 # make openapi    validate the OpenAPI file, and call a node from a client that is generated from the file
 # make format     run gofmt
 # make lab        run only the tests with real clients and processes in network namespaces; to select tests: make lab LAB=TestClients (root)
-# make upgrades   upgrade a cluster from every earlier release under load, and go back; make verify runs two of them (root)
+# make upgrades   upgrade a cluster from the last release under load and back, and from each older one with all nodes stopped; make verify runs two of them (root)
 # make race       run only the unit tests, under the race detector
 # make fuzz       fuzz every target for a minute; for longer: make fuzz TIME=10m; to select targets: make fuzz FUZZ=logcodec
 # make inputs     run every fuzz target with a fixed set of mutated inputs; for another set: make inputs SEED=67

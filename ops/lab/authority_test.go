@@ -44,7 +44,7 @@ func TestAuthority_ReplacedUnderLoad(t *testing.T) {
 	types("user certificate ada --for earlier --out " + ada + "-earlier")
 	types("cluster authority add")
 	r.refused("once more", "cluster", "authority", "add")
-	types(backup + " --changes")
+	types(backup + " --incremental")
 	r.says(2, "doctor", "dhcpctl cluster authority retire")
 	r.must(os.WriteFile(filepath.Join(dir, "both"), []byte(types("cluster authority show")), 0o600))
 	types("user certificate ada --for later --out " + ada)
@@ -62,12 +62,12 @@ func TestAuthority_ReplacedUnderLoad(t *testing.T) {
 			t.Errorf("dhcpctl %s works after the old authority is retired", stale)
 		}
 	}
-	r.refused("create a full backup", strings.Fields(backup+" --changes")...)
+	r.refused("create a full backup", strings.Fields(backup+" --incremental")...)
 	r.pass(time.Second) // The names of full backups differ by their second.
 	types(backup)
 	r.steady(2)
 	r.bound(crowd, crowd.Bound()+20)
-	types(backup + " --changes")
+	types(backup + " --incremental")
 	r.allAnswered("the replacement", crowd.Report())
 	r.allThere(r.leader(), r.load.Checker().Held(r.load.Now()))
 }

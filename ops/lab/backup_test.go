@@ -49,7 +49,7 @@ func TestBackup_P1_EverythingIsLost(t *testing.T) {
 	_, err = r.Ctl(t.Context(), 2, save...)
 	r.must(err)
 	r.bound(old, 400)
-	_, err = r.Ctl(t.Context(), 3, append(save, "--changes")...)
+	_, err = r.Ctl(t.Context(), 3, append(save, "--incremental")...)
 	r.must(err)
 	files, err := filepath.Glob(filepath.Join(folder, "*.backup"))
 	r.must(err)
@@ -132,12 +132,12 @@ func TestBackup_FromTheSurvivor(t *testing.T) {
 	var way []string
 	for tries := 0; len(way) == 0; tries++ {
 		var s struct {
-			WayBack []string `json:"way_back"`
+			RebuildCommands []string `json:"rebuild_commands"`
 		}
 		out, err := r.Ctl(t.Context(), 1, "cluster", "status", "-o", "json")
 		r.must(err)
 		r.must(json.Unmarshal([]byte(out), &s))
-		if way = s.WayBack; tries == 60 {
+		if way = s.RebuildCommands; tries == 60 {
 			t.Fatal("the survivor says no way back")
 		}
 		r.pass(time.Second)
@@ -199,7 +199,7 @@ func TestBackup_ToAMoment(t *testing.T) {
 		return nil
 	}))
 	must(l.Ctl(ctx, 1, "reservation", "delete", "10.67.0.100", "--yes"))
-	must(l.Ctl(ctx, 1, append(save, "--changes")...))
+	must(l.Ctl(ctx, 1, append(save, "--incremental")...))
 	files, err := filepath.Glob(filepath.Join(folder, "*.backup"))
 	must("", errors.Join(err, n.Kill(), os.RemoveAll(n.Data())))
 

@@ -134,36 +134,3 @@ func TestCondition_AllViewsAgree(t *testing.T) {
 		})
 	}
 }
-
-// A node of release 0.6.0 reports guesses and facts as texts. A newer leader acts only on the facts, and an
-// older leader still understands the facts of a newer node.
-//
-//lab:long
-func TestCondition_NextToTexts(t *testing.T) {
-	all := releases(t)
-	old := all[slices.IndexFunc(all, func(r release) bool { return r.version == "0.6.0" })].build(t)
-	sites := []sickSite{{service: true, defect: lostReplies}, {agent: 1, service: true, defect: closedIn}}
-	r := newResultRigOf(t, old, sites)
-	older := r.holderOf()
-	newer := allBut(older)
-	for _, i := range newer {
-		r.exchange(i, nextRelease(t))
-	}
-	r.steady(newer[0])
-	r.lead(newer[0])
-	repair := r.serveDespite(&sites[0], older)
-	r.agree(0, newer...)
-
-	repair()
-	r.exchange(older, old)
-	r.steady(older)
-	r.lead(older)
-	sick := r.holderOf()
-	r.serveDespite(&sites[1], sick)
-	// For a moment after it has taken the service address, release 0.6.0 records its messages as broadcasts.
-	<-time.After(time.Second)
-	if !r.ask(&sites[1], 1)(time.Minute) {
-		t.Fatal("the new holder of the service address serves no client")
-	}
-	r.agree(sick, 1, 2, 3)
-}

@@ -103,7 +103,7 @@ func (r *rig) says(i int, command, pattern string) {
 	}))
 }
 
-// upgrade follows the loop of upgrade.md. Clients are served while each node is stopped.
+// upgrade restarts one node at a time with the next release. Clients are served while each node is stopped.
 func (r *layout) upgrade() {
 	r.t.Helper()
 	next := nextRelease(r.t)

@@ -47,7 +47,7 @@ func (r *rig) longestWait(what string, sick int) time.Duration {
 type diagnosis struct {
 	Term        json.Number
 	Leader      string   `json:"leader_name"`
-	Losses      int      `json:"losses_bearable"`
+	Losses      int      `json:"failure_tolerance"`
 	Rebuild     []string `json:"rebuild_commands"`
 	Impairments []struct{ Text string }
 }

@@ -87,11 +87,8 @@ type resultRig struct {
 	first   int // the agent with the index 0 in the load generator
 }
 
-func newResultRig(t *testing.T, sites []sickSite) *resultRig { return newResultRigOf(t, "", sites) }
-
-// newResultRigOf is newResultRig with another port67d, as in Options.Daemon.
-func newResultRigOf(t *testing.T, daemon string, sites []sickSite) *resultRig {
-	o := Options{Daemon: daemon, IPv6: true, DataSize: "128m", Config: "subnets:\n"}
+func newResultRig(t *testing.T, sites []sickSite) *resultRig {
+	o := Options{IPv6: true, DataSize: "128m", Config: "subnets:\n"}
 	o.Config += "  - {prefix: 10.67.0.0/16, service-address: " + serviceAddress + "}\n"
 	lo := load.Options{NoUnicast: true}
 	for _, s := range sites {

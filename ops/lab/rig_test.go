@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -49,10 +48,6 @@ type rig struct {
 	t    *testing.T
 	host *Host
 	load *load.Load
-
-	// forgetsOffers has the addresses of the nodes that run an earlier release. Release 0.1.0 ends the hold of
-	// an address before its own state shows the lease, so a node that lags can offer the address again.
-	forgetsOffers sync.Map
 }
 
 // via returns a simulated relay agent that forwards to the given nodes.
@@ -149,9 +144,6 @@ func (r *rig) plugLoad(ctx context.Context, lo load.Options) error {
 			if n.Addr == server.String() {
 				at = n.Began()
 			}
-		}
-		if _, ok := r.forgetsOffers.Load(server); ok {
-			return time.Now()
 		}
 		return at
 	}

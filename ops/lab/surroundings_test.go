@@ -68,9 +68,6 @@ func TestHalfDead_L1_MixedCluster(t *testing.T) {
 	r := newRig(t, Options{Daemon: releases(t)[0].build(t)}, load.Options{NoUnicast: true, Relays: []load.Relay{
 		via("10.70.0.1", 1, 2, 3), via("10.70.0.2", 2, 3),
 	}})
-	for _, n := range r.Nodes() {
-		r.forgetsOffers.Store(addrOf(n.Index), true)
-	}
 	r.exchange(1, nextRelease(t))
 	r.exchange(2, nextRelease(t))
 	r.steady(1)

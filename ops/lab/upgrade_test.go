@@ -31,8 +31,8 @@ func TestUpgrade_P16_FromTheLastRelease(t *testing.T) {
 	upgradeFrom(t, releases(t)[0], 50, 2*time.Minute) // An upgrade may pause for a long time between two nodes.
 }
 
-// The sample is one of the older releases. The commit under test is the seed that chooses the release, so a
-// run can be repeated.
+// An older release is upgraded with all nodes stopped. The sample is one of the older releases. The commit under
+// test is the seed that chooses the release, so a run can be repeated.
 //
 //lab:heavy
 func TestUpgrade_P16_FromOlderReleases(t *testing.T) {
@@ -44,12 +44,68 @@ func TestUpgrade_P16_FromOlderReleases(t *testing.T) {
 	for _, from := range older {
 		t.Run(fmt.Sprint("level", from.level), func(t *testing.T) {
 			t.Parallel()
-			upgradeFrom(t, from, 15, 40*time.Second) // The pause is longer than the time between two checkpoints.
+			upgradeStopped(t, from)
 		})
 	}
 }
 
-// upgradeFrom upgrades a cluster from an earlier release to this source, node by node and under load. The
+// upgradeStopped follows the steps that upgrade run prints when it refuses a rolling upgrade. The cluster must
+// keep its leases, serve clients at the old feature level, and refuse later features until it is finalized.
+func upgradeStopped(t *testing.T, from release) {
+	ctx, now := t.Context(), nextRelease(t)
+	r := newRig(t, Options{Daemon: from.build(t), IPv6: true}, load.Options{
+		NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},
+	})
+	r.bound(r.load.Add(load.Group{Clients: 50, Rate: 15}), 50)
+	held := r.load.Checker().Held(r.load.Now())
+
+	_, err := r.Ctl(ctx, 2, "cluster", "upgrade", "run")
+	var refusal *CtlError
+	if !errors.As(err, &refusal) || refusal.Code != 1 || !strings.Contains(refusal.Text, "no node was restarted") {
+		t.Fatalf("got %v, want a refusal before the first restart", err)
+	}
+	_, steps, found := strings.Cut(refusal.Text, "next line:\n")
+	if !found {
+		t.Fatalf("got %s, want the steps for all nodes", refusal.Text)
+	}
+	for line := range strings.Lines(steps) {
+		for _, n := range r.Nodes() {
+			n.Daemon = now
+			r.must(playStep(ctx, n, strings.TrimSpace(line)))
+		}
+	}
+	for _, n := range r.Nodes() {
+		r.must(r.WaitServing(ctx, n.Index))
+	}
+	r.says(1, "cluster upgrade status", `(?s)(99\.0\.0.*){3}`)
+	r.steady(2)
+	r.allThere(r.leader(), held)
+
+	crowd := r.load.Add(load.Group{Clients: 40_000, Rate: 15, Plan: load.Plan{RenewAfter: 10 * time.Second}})
+	r.bound(crowd, 50)
+	refusals := r.tryLaterFeatures(from.level, 1)
+	r.finalize(from, crowd)
+	r.allAnswered("an upgrade with all nodes stopped", crowd.Report())
+	r.allThere(r.leader(), r.load.Checker().Held(r.load.Now()))
+	t.Logf("FIGURE upgrade from level %d with all nodes stopped: %d leases kept, %d uses of later features refused",
+		from.level, len(held), refusals)
+}
+
+// playStep runs a command of the upgrade steps on a node. The lab stands in for systemd.
+func playStep(ctx context.Context, n *Node, command string) error {
+	switch command {
+	case "port67d check":
+		_, err := n.Exec(ctx, n.Daemon, "check", "--node", n.NodeFile())
+		return err
+	case "systemctl stop port67":
+		return n.Terminate(ctx)
+	case "systemctl start port67":
+		return n.Start()
+	}
+	return fmt.Errorf("the test does not know the step %q", command)
+}
+
+// upgradeFrom upgrades a cluster from the last release to this source, node by node and under load. The
 // features of higher levels are refused, and all nodes can go back, until the feature level is raised. rate
 // is the number of new clients per second, and pause is the time for which the cluster stays mixed.
 func upgradeFrom(t *testing.T, from release, rate int, pause time.Duration) {
@@ -59,7 +115,6 @@ func upgradeFrom(t *testing.T, from release, rate int, pause time.Duration) {
 		NoUnicast: true, Relays: []load.Relay{via("10.70.0.1", 1, 2, 3)},
 	})
 	for _, n := range r.Nodes() {
-		r.forgetsOffers.Store(addrOf(n.Index), true)
 		// The new release simulates a higher feature level, even if no feature needs one yet, and takes
 		// snapshots early.
 		r.must(n.Break(`{"Level": 99, "SnapshotEntries": 100}`))
@@ -97,18 +152,7 @@ func upgradeFrom(t *testing.T, from release, rate int, pause time.Duration) {
 		r.exchange(n.Index, now)
 	}
 
-	r.steady(2)
-	finalize := r.at(2).sees("dhcpctl doctor", `run (dhcpctl cluster upgrade [a-z]+)`)
-	newest := slices.MaxFunc(laterKeys(), func(a, b laterKey) int { return cmp.Compare(a.level, b.level) })
-	if newest.level > from.level {
-		r.at(2).sees("dhcpctl config apply --yes "+r.fileWith(newest), finalize)
-	}
-	r.at(2).types(finalize)
-	for _, k := range laterKeys() {
-		_, err := r.Ctl(t.Context(), 2, "config", "apply", r.fileWith(k), "--yes")
-		r.must(err)
-	}
-	r.withIPv6(r.fileWith(laterKey{3, upgradeIPv6}), crowd)
+	r.finalize(from, crowd)
 	r.must(Poll(t.Context(), "no way back", 10*time.Second, func(context.Context) error {
 		for _, n := range r.Nodes() {
 			if b, err := os.ReadFile(filepath.Join(n.Data(), "format")); err != nil || string(b) != "port67 data 99\n" {
@@ -124,6 +168,23 @@ func upgradeFrom(t *testing.T, from release, rate int, pause time.Duration) {
 	r.allThere(r.leader(), r.load.Checker().Held(r.load.Now()))
 	t.Logf("FIGURE upgrade from level %d, back and up again: %d clients bound, %d uses of later features refused",
 		from.level, crowd.Bound(), refusals)
+}
+
+// finalize raises the feature level as the doctor advises, and then uses the keys of all levels.
+func (r *rig) finalize(from release, crowd *load.Crowd) {
+	r.t.Helper()
+	r.steady(2)
+	finalize := r.at(2).sees("dhcpctl doctor", `run (dhcpctl cluster upgrade [a-z]+)`)
+	newest := slices.MaxFunc(laterKeys(), func(a, b laterKey) int { return cmp.Compare(a.level, b.level) })
+	if newest.level > from.level {
+		r.at(2).sees("dhcpctl config apply --yes "+r.fileWith(newest), finalize)
+	}
+	r.at(2).types(finalize)
+	for _, k := range laterKeys() {
+		_, err := r.Ctl(r.t.Context(), 2, "config", "apply", r.fileWith(k), "--yes")
+		r.must(err)
+	}
+	r.withIPv6(r.fileWith(laterKey{3, upgradeIPv6}), crowd)
 }
 
 // upgradeIPv6 has the subnets that an operator adds to rigConfig after the upgrade.
@@ -163,10 +224,6 @@ func (r *rig) exchange(i int, daemon string) {
 	r.steady(i)
 	r.must(r.Node(i).Terminate(r.t.Context()))
 	r.Node(i).Daemon = daemon
-	r.forgetsOffers.Delete(addrOf(i))
-	if daemon == r.opts.Daemon { // The lab was created with the earlier release.
-		r.forgetsOffers.Store(addrOf(i), true)
-	}
 	r.restart(i)
 }
 

@@ -3,7 +3,6 @@
 package lab
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -103,11 +102,7 @@ func (r *rig) tryLaterFeatures(level uint32, leader int) (refusals int) {
 		r.must(err)
 		return out
 	}
-	// Under load, a leader of release 0.4.0 often lets a transfer time out, so it is asked again.
-	r.must(Poll(r.t.Context(), "a transfer", 30*time.Second, func(ctx context.Context) error {
-		_, err := r.Ctl(ctx, 2, "cluster", "transfer", r.Node(leader).Name)
-		return err
-	}))
+	ctl(2, "cluster", "transfer", r.Node(leader).Name)
 	r.steady(2)
 	needs := func(later uint32, command string) {
 		r.t.Helper()

@@ -5,7 +5,6 @@ package lab
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -130,70 +129,11 @@ func TestRestartAll_UnderLoad(t *testing.T) {
 	r.allAnswered("node restart --all", crowd.Report())
 }
 
-// The command also goes back to the last release. At full size, it goes back to every release down to 0.4.0,
-// whose nodes cannot restart themselves.
 func TestUpgradeRun_BackToTheLastRelease(t *testing.T) {
-	for i, to := range releases(t) {
-		refusal, restarts := "systemd did not start it", to.level > 4
-		if !restarts {
-			refusal = "older release"
-		}
-		if i > 0 && (!full() || to.level < 4) {
-			continue
-		}
-		t.Run(to.version, func(t *testing.T) {
-			before := to.build(t)
-			r, crowd := supervised(t, Options{Daemon: before}, refusal)
-			_, err := r.Ctl(t.Context(), 1, "cluster", "transfer", "n1")
-			r.must(err)
-			r.install(before, r.Nodes()...)
-			r.rollsOut(crowd, "v99.0.0")
-			if !restarts {
-				r.refused("Use this loop instead", "cluster", "upgrade", "run")
-			}
-		})
-	}
-}
-
-// remoteShell stands in for ssh and systemd. The variables n1 and n2 hold the process of a node's restartScript,
-// its folder and its node file.
-const remoteShell = `ssh() { line=$2; eval "set -- \$$1"; script=$1 dir=$2 file=$3; eval "$line"; }
-port67d() { nsenter --net --target "$script" "$dir/port67d" "$@" --node "$file"; }
-systemctl() { kill "$(pgrep --parent "$script")"; }
-`
-
-// Two nodes cannot go back to release 0.5.0 without an interruption, so the command restarts nothing, and
-// prints a loop.
-//
-//lab:long
-func TestUpgradeRun_TwoMachinesGoBack(t *testing.T) {
-	for _, to := range releases(t) {
-		if to.level != 5 {
-			continue
-		}
-		before := to.build(t)
-		r, _ := supervised(t, Options{Nodes: 2, Daemon: before}, "systemd did not start it")
-		r.install(before, r.Nodes()...)
-		_, err := r.Ctl(t.Context(), 2, "cluster", "upgrade", "run", "--steady", "1s", "--within", "40s")
-		var refusal *CtlError
-		if !errors.As(err, &refusal) || !strings.Contains(refusal.Text, "no node was restarted") {
-			t.Fatalf("got %v, want a refusal before the first restart", err)
-		}
-		t.Log(refusal.Text)
-		script := remoteShell
-		for _, n := range r.Nodes() {
-			script += fmt.Sprintf("%s='%d %s %s'\n", n.Name, n.PID(), n.Dir, n.NodeFile())
-		}
-		_, loop, _ := strings.Cut(refusal.Text, "clients:\n")
-		_, err = run(t.Context(), "sh", "-c", script+loop)
-		r.must(err)
-		status, err := r.Ctl(t.Context(), 1, "cluster", "upgrade", "status")
-		if err != nil || strings.Count(status, to.version) != 2 {
-			t.Errorf("%v:\n%s\nwant two nodes with %s", err, status, to.version)
-		}
-		r.must(r.WaitServing(t.Context(), 1))
-		r.must(r.WaitServing(t.Context(), 2))
-		r.bound(r.load.Add(load.Group{Clients: 20, Rate: 100}), 20)
-		r.allThere(r.leader(), r.load.Checker().Held(r.load.Now()))
-	}
+	before := releases(t)[0].build(t)
+	r, crowd := supervised(t, Options{Daemon: before}, "systemd did not start it")
+	_, err := r.Ctl(t.Context(), 1, "cluster", "transfer", "n1")
+	r.must(err)
+	r.install(before, r.Nodes()...)
+	r.rollsOut(crowd, "v99.0.0")
 }

@@ -29,7 +29,7 @@ options6:
   domain-search: [example.org]
   sntp-servers: ["2001:db8:67::1"]
   bootfile-url: [{classes: [pxe-uefi-x64], template: "tftp://{{node}}/EFI/Shim.efi"}]
-always-send6: [domain-search]
+always-send6: [domain-search, client-fqdn]
 by-class:
   - {classes: [pxe-uefi-x64], boot-file-name: EFI/Shim.efi}
 boot-all-subnets: on

@@ -38,9 +38,12 @@
   path: '^/out/11$'
   optional: true
 
-# Additions to lists
-- why: The doctor also says how long a restore would close the pools. This finding changes no exit code.
-  path: '/findings/restore$'
+# Former names
+- why: The fields way and rungs were former names of auth_method and candidates.
+  path: '^/out/way$|/rungs$'
+  optional: true
+- why: These metrics were former names of port67_pool_used_addresses and port67_raft_failure_tolerance.
+  path: '^/port67_(pool_held_addresses|raft_losses_bearable)\b'
   optional: true
 
 # The clock
