@@ -43,7 +43,7 @@
   path: '^/out/way$|/rungs$'
   optional: true
 - why: These metrics were former names of port67_pool_used_addresses and port67_raft_failure_tolerance.
-  path: '^/port67_(pool_held_addresses|raft_losses_bearable)\b'
+  path: '^/(TYPE )?port67_(pool_held_addresses|raft_losses_bearable)\b'
   optional: true
 
 # The clock
