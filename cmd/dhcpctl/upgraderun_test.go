@@ -68,6 +68,10 @@ func (u *upgradable) ListAlarms(context.Context, *adminv1.ListAlarmsRequest) (*a
 	return resp, nil
 }
 
+func (u *upgradable) CompareNodes(context.Context, *adminv1.CompareNodesRequest) (*adminv1.CompareNodesResponse, error) {
+	return &adminv1.CompareNodesResponse{}, nil
+}
+
 func (u *upgradable) ListPrograms(context.Context, *adminv1.ListProgramsRequest) (*adminv1.ListProgramsResponse, error) {
 	return &adminv1.ListProgramsResponse{Programs: []*adminv1.Program{{Version: "v2", Level: cmp.Or(u.level, 11)}}}, nil
 }
