@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -28,7 +29,7 @@ type upgradable struct {
 	staysDown  string // the node that does not respond after its restart
 	pair       bool   // n3 does not exist
 	oldNode    string // the node that runs release 1.0.0
-	level      uint32 // of v2; 0 stands for 11
+	level      uint32 // of v2; 0 stands for the newest level
 	tolerance  int32
 	losses     []*adminv1.Loss
 
@@ -42,9 +43,9 @@ func (u *upgradable) GetStatus(context.Context, *adminv1.GetStatusRequest) (*adm
 	defer u.mu.Unlock()
 	st := &adminv1.GetStatusResponse{HasQuorum: true, LeaderId: "n1", FailureTolerance: u.tolerance, Losses: u.losses}
 	for _, name := range []string{"n1", "n2", "n3"} {
-		n := &adminv1.Node{Id: name, Name: name, Alive: true, Buckets: 1, Version: "v1", Level: 10}
+		n := &adminv1.Node{Id: name, Name: name, Alive: true, Buckets: 1, Version: "v1", Level: rollingLevel}
 		if name == u.oldNode {
-			n.Version, n.Level = "v1.0.0", 9
+			n.Version, n.Level = "v1.0.0", rollingLevel-1
 		}
 		if slices.Contains(u.restarted, name) {
 			n.Version = "v2"
@@ -73,7 +74,7 @@ func (u *upgradable) CompareNodes(context.Context, *adminv1.CompareNodesRequest)
 }
 
 func (u *upgradable) ListPrograms(context.Context, *adminv1.ListProgramsRequest) (*adminv1.ListProgramsResponse, error) {
-	return &adminv1.ListProgramsResponse{Programs: []*adminv1.Program{{Version: "v2", Level: cmp.Or(u.level, 11)}}}, nil
+	return &adminv1.ListProgramsResponse{Programs: []*adminv1.Program{{Version: "v2", Level: cmp.Or(u.level, feature.Latest)}}}, nil
 }
 
 func (u *upgradable) RestartNode(_ context.Context, req *adminv1.RestartNodeRequest) (*adminv1.RestartNodeResponse, error) {
@@ -123,8 +124,8 @@ func TestUpgradeRun(t *testing.T) {
 		{"a node is too old", upgrade, &upgradable{tolerance: 1, oldNode: "n3"}, 1, "", "but n3 runs v1.0.0.|install 1.1.0|systemctl stop port67"},
 		{"the dry run says so", upgrade + " --dry-run", &upgradable{tolerance: 1, oldNode: "n1"}, 1, "", "but n1 runs v1.0.0."},
 		{"so does restart --all", "node restart --all --steady 0s", &upgradable{tolerance: 1, oldNode: "n2"}, 1, "", "but n2 runs v1.0.0."},
-		{"the installed release is too old", upgrade, &upgradable{tolerance: 1, level: 9}, 1, "", "no node was restarted|install 1.1.0 or later"},
-		{"a pair goes back to 1.1.0", upgrade, &upgradable{pair: true, level: 10}, 0, "n2 n1", ""},
+		{"the installed release is too old", upgrade, &upgradable{tolerance: 1, level: rollingLevel - 1}, 1, "", "no node was restarted|install 1.1.0 or later"},
+		{"a pair goes back to 1.1.0", upgrade, &upgradable{pair: true, level: rollingLevel}, 0, "n2 n1", ""},
 		{"the quorum still counts", upgrade + brief + allow, &upgradable{losses: alone}, 1, "", "cannot tolerate the loss"},
 		{"so does the only serving node", upgrade + brief + allow, &upgradable{tolerance: 1, losses: only}, 1, "", "no new leases anywhere"},
 	} {
