@@ -14,6 +14,7 @@ import (
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/lease"
+	"port67/storage/membership"
 	"port67/storage/storagetest"
 )
 
@@ -34,7 +35,7 @@ func decisions(seed uint64, conditions []condition.Member) string {
 			Node: m.Node, Self: m.Leader, HasLog: true, Voter: m.Voter, Heard: true, DiskLow: m.DiskLow,
 			Findings: m.Findings, Trouble: m.Trouble,
 		})
-		successor := policy.Successor{Answers: m.Alive, Findings: m.Findings, Trouble: m.Trouble}
+		successor := membership.Successor{Answers: m.Alive, Findings: m.Findings, Trouble: m.Trouble}
 		out = append(out, successor.Unfit(), m.Condition().Sound(), m.Trouble)
 	}
 	site := survival.SiteOf(members)

@@ -43,7 +43,6 @@
 //	old.go                 the search for nodes that this cluster has continued without
 //	restart.go             restarts: checks installed programs, and restarts one node at a time
 //	status.go              the cluster as this node sees it, and its lease history
-//	compat.go              superseded options
 //
 // Comments cite the guards against weaknesses of hashicorp/raft by their numbers in safety.md §5 (G1 … G26).
 //

@@ -19,7 +19,7 @@ func (s *State) Digest() [32]byte {
 		s.accessDigest = cache{valid: true, digest: sha256.Sum256(writeAccess(s, nil))}
 	}
 	if !s.zonesDigest.valid {
-		s.zonesDigest = cache{valid: true, digest: sha256.Sum256(appendZones(nil, &s.zones.Matters))}
+		s.zonesDigest = cache{valid: true, digest: sha256.Sum256(appendZones(nil, &s.zones.ZoneStates))}
 	}
 	if !s.receiversDigest.valid && !s.receivers.Empty() {
 		s.receiversDigest = cache{valid: true, digest: sha256.Sum256(appendReceivers(nil, &s.receivers))}

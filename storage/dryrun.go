@@ -15,7 +15,7 @@ func (v View) DryRun(c Command) Result {
 		return r
 	case PutAccount, AddAPIToken, PutZoneKey, PutReceiverKey:
 		s := *v.s // These commands change no slice in place.
-		s.zones = &zone.Table{Matters: s.zones.Matters}
+		s.zones = &zone.Table{ZoneStates: s.zones.ZoneStates}
 		return s.dispatch(c)
 	}
 	return Result{}

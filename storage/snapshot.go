@@ -110,7 +110,7 @@ func (f Frozen) WriteTo(to io.Writer) (int64, error) {
 	}
 	writeBatches(&w, leasesSection, f.leases.Records(netip.Addr{}), appendText)
 	if !f.zones.Empty() {
-		w.section(zonesSection, appendZones(nil, &f.zones.Matters))
+		w.section(zonesSection, appendZones(nil, &f.zones.ZoneStates))
 		writeBatches(&w, namesSection, f.zones.Records(), appendRecord)
 	}
 	if f.reservations.Last > 0 || f.reservations.Revision > 0 {
@@ -292,7 +292,7 @@ func (r *restorer) take(name string, payload []byte) error {
 	case name == leasesSection && r.settled == len(settled):
 		r.takeLeases(&p)
 	case name == zonesSection && r.settled == len(settled):
-		r.state.zones.Matters = p.zones()
+		r.state.zones.ZoneStates = p.zones()
 	case name == namesSection && r.settled == len(settled):
 		for len(p.rest) > 0 && p.err == nil {
 			r.state.zones.Put(p.record())

@@ -138,14 +138,14 @@ func TestEverything_P14(t *testing.T) {
 			t.Errorf("field %s: everything leaves it empty", name)
 		}
 		if name == "zones" {
-			if diff := cmp.Diff(s.zones.Matters, got.zones.Matters); diff != "" || !slices.Equal(ViewOf(s).ZoneRecords(netip.Addr{}, 9), ViewOf(got).ZoneRecords(netip.Addr{}, 9)) {
+			if diff := cmp.Diff(s.zones.ZoneStates, got.zones.ZoneStates); diff != "" || !slices.Equal(ViewOf(s).ZoneRecords(netip.Addr{}, 9), ViewOf(got).ZoneRecords(netip.Addr{}, 9)) {
 				t.Errorf("zones: written (-), restored (+):\n%s", diff)
 			}
 			continue
 		}
 		if name == "reservations" {
 			wrote, read := slices.Collect(s.reservations.All(0)), slices.Collect(got.reservations.All(0))
-			if diff := cmp.Diff(wrote, read, cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})); diff != "" || s.reservations.Given != got.reservations.Given {
+			if diff := cmp.Diff(wrote, read, cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})); diff != "" || s.reservations.Counters != got.reservations.Counters {
 				t.Errorf("reservations: written (-), restored (+):\n%s", diff)
 			}
 			continue

@@ -22,7 +22,6 @@
 //	grantees.go            the identities that get such a reservation
 //	effect.go              what a planned change would do to the promises
 //	passing.go             whether a lease would pass to another identity, for advice
-//	compat.go              names of earlier releases
 //	splitcard.go           why a card of such a reservation keeps its usual client identifier
 //	provisional.go         leases that may still turn out to belong to firmware
 //	shared.go              the addresses that two machines use now

@@ -30,7 +30,7 @@ type Book struct {
 	places  [8]int       // number of records by RelayIdentity.Kinds
 	sum     [4]uint64    // sum of the digests of all records, in four lanes
 	recent  [32]uint64   // the numbers of the last records that were put or deleted, newest first
-	Given
+	Counters
 }
 
 // Counters holds the counters from which records get their numbers and revisions.
@@ -38,9 +38,6 @@ type Counters struct {
 	Last     uint64 // the highest number assigned
 	Revision uint64 // the number of changes to the records, and to the holders of promised addresses
 }
-
-// Given is another name of Counters. Structs embed it under this name, so that their field keeps its name.
-type Given = Counters
 
 // entry is a record in the encoding of Append, which takes less memory than a Record. It is parsed on each
 // access.
@@ -102,7 +99,7 @@ func (b *Book) Any() bool { return b.size.Load() > 0 }
 func (b *Book) Empty() bool { return b.Last == 0 && b.Revision == 0 }
 
 // SetGiven sets the counters to those of the book that is being restored.
-func (b *Book) SetGiven(last, revision uint64) { b.Given = Counters{last, revision} }
+func (b *Book) SetGiven(last, revision uint64) { b.Counters = Counters{last, revision} }
 
 // AppendGiven appends the arguments for SetGiven, as uvarints.
 func (g Counters) AppendGiven(b []byte) []byte {
@@ -327,7 +324,7 @@ func (b *Book) Now() iter.Seq[Record] {
 
 // Frozen is a snapshot of the records of a Book.
 type Frozen struct {
-	Given
+	Counters
 	records tree.Tree[entry]
 }
 
@@ -338,14 +335,14 @@ func (b *Book) Copy() *Book {
 	defer b.mu.Unlock()
 	out := &Book{
 		records: tree.Copy(b.records), found: tree.Copy(b.found), placed: tree.Copy(b.placed),
-		taken: b.taken.Copy(), places: b.places, sum: b.sum, recent: b.recent, Given: b.Given,
+		taken: b.taken.Copy(), places: b.places, sum: b.sum, recent: b.recent, Counters: b.Counters,
 	}
 	out.size.Store(b.size.Load())
 	return out
 }
 
 // Freeze returns a snapshot of the records in O(1). Later changes are copy-on-write.
-func (b *Book) Freeze() Frozen { return Frozen{b.Given, tree.Copy(b.records)} }
+func (b *Book) Freeze() Frozen { return Frozen{b.Counters, tree.Copy(b.records)} }
 
 // Records returns the records by number, each in the encoding of Append.
 func (f Frozen) Records() iter.Seq[string] {

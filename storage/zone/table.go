@@ -29,8 +29,8 @@ type Table struct {
 	named   tree.Tree[nameKey]
 	sum     [4]uint64 // sum of the digests of all records, in four lanes
 
-	// The slices of Matters are never changed in place.
-	Matters
+	// The slices of ZoneStates are never changed in place.
+	ZoneStates
 }
 
 // ZoneStates holds the data that concerns whole zones.
@@ -40,10 +40,6 @@ type ZoneStates struct {
 	Keys     []Key     // sorted by name
 	Troubles []Trouble // sorted by zone
 }
-
-// Matters is another name of ZoneStates. Structs embed it under this name, so that their field keeps its
-// name.
-type Matters = ZoneStates
 
 // nameKey indexes a record by its name.
 type nameKey struct {
@@ -64,7 +60,7 @@ func NewTable() *Table {
 }
 
 // Empty reports whether no names were ever written to a zone, and there are no keys.
-func (t *Table) Empty() bool { return tree.Of(t.records).Len() == 0 && t.Matters.empty() }
+func (t *Table) Empty() bool { return tree.Of(t.records).Len() == 0 && t.ZoneStates.empty() }
 
 func (m *ZoneStates) empty() bool { return m.Term == 0 && len(m.Keys) == 0 && len(m.Troubles) == 0 }
 
@@ -232,15 +228,15 @@ func (m *ZoneStates) DeleteKey(name string) {
 
 // Frozen is a snapshot of a Table.
 type Frozen struct {
-	Matters
+	ZoneStates
 	records tree.Tree[Record]
 }
 
 // Freeze returns a snapshot of t, in O(1).
-func (t *Table) Freeze() Frozen { return Frozen{t.Matters, tree.Copy(t.records)} }
+func (t *Table) Freeze() Frozen { return Frozen{t.ZoneStates, tree.Copy(t.records)} }
 
 // Empty reports whether the Table was empty.
-func (f *Frozen) Empty() bool { return tree.Of(f.records).Len() == 0 && f.Matters.empty() }
+func (f *Frozen) Empty() bool { return tree.Of(f.records).Len() == 0 && f.ZoneStates.empty() }
 
 // Records returns the records by address and name.
 func (f *Frozen) Records() iter.Seq[Record] { return tree.Of(f.records).Scan }

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"port67/internal/feature"
 	"port67/internal/memlimit"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/internal/api"
