@@ -81,7 +81,7 @@ demo: build
 	@exec bin/port67d dev
 
 run: packages-run build
-	$(GO) build -o build/demo ./ops/lab/demo
+	$(GO) build -o build/demo ./test/lab/demo
 	@build/demo
 
 check: formatted lint
@@ -91,22 +91,22 @@ formatted:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo 'not formatted, run make format:'; \
 		gofmt -l $$(git ls-files '*.go'); exit 1; }
 
-# internal/test/suite runs the parts of these targets. They do not ask git for the version, because git refuses root in a
+# test/runner runs the parts of these targets. They do not ask git for the version, because git refuses root in a
 # clone that belongs to another user.
 SUITES := test ci ci-parts verify lab race
 $(SUITES): GOFLAGS += -buildvcs=false
 $(SUITES): export PATH := $(PATH):$(CURDIR)/build/bin
 $(SUITES):
 	@[ "$$(id -u)" != 0 ] || [ -e /etc/ssl/certs/ca-certificates.crt ] || ! command -v apt-get >/dev/null || .ci/packages ca-certificates
-	@GOGC=400 $(GO) build -o build/suite ./internal/test/suite
-	@exec build/suite $(if $(JOBS),-jobs $(JOBS)) $(if $(AGAIN),-again='$(AGAIN)') -part '$(PART)' -run '$(LAB)' $@
+	@GOGC=400 $(GO) build -o build/runner ./test/runner
+	@exec build/runner $(if $(JOBS),-jobs $(JOBS)) $(if $(AGAIN),-again='$(AGAIN)') -part '$(PART)' -run '$(LAB)' $@
 
 upgrades:
 	@$(MAKE) --no-print-directory lab LAB=TestUpgrade_P16 LAB_FULL=1
 
 # Compiles what make race and make chaos need, so that make ci and make verify can do this next to other parts.
 race-build:
-	CGO_ENABLED=1 $(GO) list -race -export -f '{{/* no output */}}' -deps -test ./cluster/... ./server/... ./cmd/... ./ops/chaos
+	CGO_ENABLED=1 $(GO) list -race -export -f '{{/* no output */}}' -deps -test ./cluster/... ./server/... ./cmd/... ./test/chaos
 
 lint:
 	$(GO) tool -modfile=.ci/tools.mod golangci-lint run --config .ci/golangci.yml ./...
@@ -116,7 +116,7 @@ scripts:
 	@.ci/scripts
 
 compat:
-	$(GO) run ./internal/test/compat
+	$(GO) run ./test/compat
 
 alerts:
 	@.ci/packages prometheus
@@ -135,7 +135,7 @@ fuzz:
 # Real fuzzing needs a separate build of all libraries, and tries different inputs each time.
 inputs:
 	@mkdir -p build/corpora && tar -C build/corpora -xzf .ci/corpora.tar.gz
-	$(GO) build -o build/inputs ./internal/test/inputs
+	$(GO) build -o build/inputs ./test/fuzz
 	@GO='$(GO)' exec nice -n 19 build/inputs -corpora build/corpora/port67 -seed $(or $(filter-out 0,$(SEED)),1)
 
 corpora:
@@ -145,7 +145,7 @@ corpora:
 SEEDS ?= 1000
 FROM  ?= 1
 sim:
-	$(GO) build -o build/sim ./internal/test/sim/play
+	$(GO) build -o build/sim ./test/sim/play
 	@exec build/sim -seeds $(SEEDS) -from $(FROM)
 
 # SEED selects the schedule of faults; 0 chooses a new seed each time. With an odd seed, all nodes are on one link. With an
@@ -154,32 +154,32 @@ SEED ?= 0
 chaos: TIME := 10m
 chaos: packages-run
 	@.ci/packages gcc libc6-dev isc-dhcp-relay
-	@for seed in $(SEED); do $(GO) run ./ops/chaos -time $(TIME) -seed $$seed || exit; done
+	@for seed in $(SEED); do $(GO) run ./test/chaos -time $(TIME) -seed $$seed || exit; done
 
 bench: packages-verify
 	.ci/last
 	$(GO) build -C build/last -buildvcs=false -o bin/ ./cmd/...
-	$(GO) run ./ops/bench -beside '$(CURDIR)/build/last/bin' -rounds 3 -v $(if $(ONLY),-only '$(ONLY)') -page docs/performance.md
+	$(GO) run ./test/bench -beside '$(CURDIR)/build/last/bin' -rounds 3 -v $(if $(ONLY),-only '$(ONLY)') -page docs/performance.md
 
 stages:
 	@GO=$(GO) .ci/stages
 
 conformance: packages-verify
-	$(GO) test -tags conformance,grpcnotrace -count 1 -timeout 10m -p 1 -run TestMatrix ./ops/conformance/...
+	$(GO) test -tags conformance,grpcnotrace -count 1 -timeout 10m -p 1 -run TestMatrix ./test/conformance/...
 
 recordings: packages-verify
 	@.ci/packages ovmf ipxe u-boot-qemu grub-pc-bin grub-efi-amd64-bin
-	$(GO) test -count 1 -tags lab,record,grpcnotrace ./ops/lab -run 'TestRecorder/$(ONLY)' -parallel 4 -timeout 30m
+	$(GO) test -count 1 -tags lab,record,grpcnotrace ./test/lab -run 'TestRecorder/$(ONLY)' -parallel 4 -timeout 30m
 	$(GO) test ./server/rehearsal -run TestRecordings -update
 
 firmware: packages-verify
 	@.ci/packages ovmf ipxe u-boot-qemu grub-efi-amd64-bin grub-efi-amd64-signed shim-signed debian-installer-12-netboot-amd64
-	$(GO) test -count 1 -tags lab,grpcnotrace ./ops/lab -v -run 'TestNetboot|TestBootFiles_Firmware|TestHarmless' -all-firmware -timeout 1h
+	$(GO) test -count 1 -tags lab,grpcnotrace ./test/lab -v -run 'TestNetboot|TestBootFiles_Firmware|TestHarmless' -all-firmware -timeout 1h
 
 # EVERY=4 tests only every fourth bug.
 EVERY ?= 1
 mutants:
-	$(GO) build -o build/mutants ./internal/test/mutants
+	$(GO) build -o build/mutants ./test/sim/mutants
 	@exec nice -n 19 build/mutants -every $(EVERY)
 
 golden:
@@ -188,7 +188,7 @@ golden:
 	$(GO) test -count 1 ./cluster/logcodec -run TestGolden -release '$(RELEASE)'
 
 release:
-	$(GO) test ./cluster/logcodec ./internal/test/tidy
+	$(GO) test ./cluster/logcodec ./test/lint
 	@.ci/tag '$(RELEASE)'
 
 dist:
@@ -239,18 +239,18 @@ proto:
 	proto/gen.sh
 
 docs:
-	$(GO) test ./server ./server/outcome ./server/metrics ./storage/config ./internal/test/tidy -update
+	$(GO) test ./server ./server/dhcp/outcome ./server/metrics ./storage/config ./test/lint -update
 	$(GO) test ./storage/configfile -run TestReference_Comments -update
 	$(GO) test ./cmd/dhcpctl ./cmd/port67d ./server/admin -run 'TestHelp|TestDocument' -update
 
 screenshot:
 	@.ci/packages chromium iproute2
-	LAB_FULL=1 $(GO) test -count 1 -tags lab,grpcnotrace ./ops/lab -run '^TestDemo$$'
+	LAB_FULL=1 $(GO) test -count 1 -tags lab,grpcnotrace ./test/lab -run '^TestDemo$$'
 	cp build/console/failover-desk.png docs/failover.png
 
 clauses:
 	@mkdir -p build
-	$(GO) test -count 1 ./internal/test/tidy -run TestRFC_Index -clauses $(CURDIR)/build/clauses.md
+	$(GO) test -count 1 ./test/lint -run TestRFC_Index -clauses $(CURDIR)/build/clauses.md
 
 clean:
 	rm -rf bin build

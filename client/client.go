@@ -26,9 +26,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"port67/client/internal/dial"
+	"port67/client/failover"
 	"port67/internal/certs"
-	"port67/internal/client/quorum"
 )
 
 // Options specify how to reach a cluster: through the socket of the local node, or over the network.
@@ -62,9 +61,9 @@ func Dial(o Options, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 		return nil, err
 	}
 	more = slices.Clone(more)
-	preference := quorum.Prefer(quorum.Options{
+	preference := failover.Prefer(failover.Options{
 		Servers: o.Servers,
-		Stays:   quorum.AboutOneNode(),
+		Stays:   failover.AboutOneNode(),
 		Dial: func(server string) (*grpc.ClientConn, error) {
 			one := o
 			one.Servers = []string{server}
@@ -172,5 +171,5 @@ func isNodeURI(u *url.URL) bool { return u.Scheme == "port67" && strings.HasPref
 // connections. So until the first byte arrives, the connection can move to the next address, where it sends
 // the written bytes again. This is safe for TLS, whose first message changes nothing on a server.
 func DialFirst(ctx context.Context, servers []string) (net.Conn, error) {
-	return dial.First(ctx, servers)
+	return failover.DialFirst(ctx, servers)
 }

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"port67/client"
-	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
+	"port67/test/bulk"
 )
 
 // The example program in the manual, built with the manual's commands, fetches this module from a git

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/cluster/trust"
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -156,7 +156,7 @@ func (n *Node) updateTrustOf(ctx context.Context, id storage.NodeID, renew bool)
 		case codes.OK:
 			return reply.GetCertificate(), nil
 		case codes.Unavailable, codes.DeadlineExceeded:
-			if time.Since(began) < reconnectMax && beat.Sleep(ctx, 50*time.Millisecond) {
+			if time.Since(began) < reconnectMax && wallclock.Sleep(ctx, 50*time.Millisecond) {
 				continue
 			}
 			why = "it is not responding: start it and try again, or see docs/security.md"

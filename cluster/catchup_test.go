@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
 )
 
 // pausedClock is the clock of a machine that a test pauses without waiting.
@@ -14,9 +14,9 @@ type pausedClock struct{ pause atomic.Int64 }
 
 func (c *pausedClock) CheapNow() time.Time { return time.Now().Add(time.Duration(c.pause.Load())) }
 
-func (c *pausedClock) Now() ctime.Reading {
+func (c *pausedClock) Now() clustertime.Reading {
 	now, pause := MachineClock{}.Now(), time.Duration(c.pause.Load())
-	return ctime.Reading{Raw: now.Raw + pause, Boot: now.Boot + pause, Wall: now.Wall + pause}
+	return clustertime.Reading{Raw: now.Raw + pause, Boot: now.Boot + pause, Wall: now.Wall + pause}
 }
 
 // A node that returns must not act on its state while it lacks even one entry, which may have moved its service

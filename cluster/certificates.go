@@ -17,7 +17,7 @@ import (
 
 	"port67/cluster/members"
 	"port67/cluster/trust"
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
@@ -85,7 +85,7 @@ func (c *certificates) keepRenewed(ctx context.Context) error {
 		if !inTouch && err == nil {
 			wait = time.Second // After a start with new names, do not wait for a minute.
 		}
-		if !beat.Sleep(ctx, min(wait, c.timing.CertificateLife/12)) {
+		if !wallclock.Sleep(ctx, min(wait, c.timing.CertificateLife/12)) {
 			return ctx.Err()
 		}
 	}

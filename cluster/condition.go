@@ -5,8 +5,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/internal/condition"
 	"port67/storage"
+	"port67/storage/membership/condition"
 )
 
 // ownCondition returns the findings of this node about itself, which it reports to the other nodes.

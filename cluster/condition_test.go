@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"port67/cluster/policy"
-	"port67/internal/condition"
-	"port67/internal/storage/survival"
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/lease"
 	"port67/storage/membership"
+	"port67/storage/membership/condition"
+	"port67/storage/membership/redundancy"
 	"port67/storage/storagetest"
 )
 
@@ -38,9 +38,9 @@ func decisions(seed uint64, conditions []condition.Member) string {
 		successor := membership.Successor{Answers: m.Alive, Findings: m.Findings, Trouble: m.Trouble}
 		out = append(out, successor.Unfit(), m.Condition().Sound(), m.Trouble)
 	}
-	site := survival.SiteOf(members)
+	site := redundancy.SiteOf(members)
 	for i := range members {
-		out = append(out, site.FullDisks(survival.Only(i)), site.Serving(survival.Only(i)))
+		out = append(out, site.FullDisks(redundancy.Only(i)), site.Serving(redundancy.Only(i)))
 	}
 	return fmt.Sprint(out, site.Tolerance(), view.MostDisksLow(), new(policy.Promotions).Observe(&view, 0, 0),
 		view.ShareBuckets([lease.Buckets]storage.NodeID{}))

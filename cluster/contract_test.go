@@ -13,12 +13,12 @@ import (
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
 	"port67/cluster/transport"
-	"port67/internal/test/bulk"
 	"port67/storage"
+	"port67/test/bulk"
 )
 
 // TestContract_P2 shows that the Raft library, with this package's settings and guards, behaves as its model
-// in internal/test/sim/raftlog.go may. TestContract in that package checks the same items for the model.
+// in test/sim/raftlog.go may. TestContract in that package checks the same items for the model.
 func TestContract_P2(t *testing.T) {
 	for _, item := range []struct {
 		name string

@@ -9,9 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/storage/drain"
-	"port67/internal/storage/survival"
 	"port67/storage"
+	"port67/storage/membership/redundancy"
 )
 
 // renewal is a request that a recovering cluster grants.
@@ -110,7 +109,7 @@ func TestTakeOver_TheRecoveryEndsWithTheDoubt(t *testing.T) {
 			_, _ = all[0].kill(), all[1].kill()
 			all[0].back()
 			eventually(t, "the take-over", func() bool {
-				_, err := all[0].Continue(patient(t), survival.Wish{ClosePools: c.closePools})
+				_, err := all[0].Continue(patient(t), redundancy.Wish{ClosePools: c.closePools})
 				return err == nil
 			})
 			eventually(t, "a recovery", all[0].recovering)
@@ -178,11 +177,11 @@ func TestTakeOver_CancelsTheRemovalOfTheSurvivor(t *testing.T) {
 		m.memberChanges.removing.Add(1) // Nobody completes the removal.
 	}
 	survivor := all[1]
-	survivor.mustPropose(storage.DrainNode{ID: survivor.id, Drained: true, Cause: drain.Removal})
-	eventually(t, "the drain", func() bool { return survivor.drainCause(survivor.id) == drain.Removal })
+	survivor.mustPropose(storage.DrainNode{ID: survivor.id, Drained: true, Cause: storage.DrainForRemoval})
+	eventually(t, "the drain", func() bool { return survivor.drainCause(survivor.id) == storage.DrainForRemoval })
 	_ = all[0].kill()
 	survivor.takesOver()
-	eventually(t, "the end of the removal", func() bool { return survivor.drainCause(survivor.id) != drain.Removal })
+	eventually(t, "the end of the removal", func() bool { return survivor.drainCause(survivor.id) != storage.DrainForRemoval })
 }
 
 // A returning node can get cluster time from the survivor before it sees the claim. That does not make it a

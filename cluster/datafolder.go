@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"port67/cluster/policy"
-	"port67/internal/beat"
-	"port67/internal/storage/diskspace"
+	"port67/internal/wallclock"
 	"port67/storage"
 	"port67/storage/disk"
+	"port67/storage/disk/diskspace"
 )
 
 // Further thresholds of free space, besides those of package diskspace (safety.md G4).
@@ -104,7 +104,7 @@ func (d *dataFolder) watch(ctx context.Context) error {
 		case <-d.store.Failed(): // G4: after the first error, the content of the store is unknown.
 			return fmt.Errorf("data folder %s: %w; free some space or replace the disk, then start again",
 				d.folder.Dir(), d.store.Err())
-		case <-beat.After(min(spaceEvery, d.timing.DiskHung/4)):
+		case <-wallclock.After(min(spaceEvery, d.timing.DiskHung/4)):
 		}
 		if stuck := min(d.store.Stuck(), running.since(time.Now())); stuck > d.timing.DiskHung { // G3
 			return fmt.Errorf("data folder %s: %w: a write has been hanging for %v", d.folder.Dir(), errDiskHung,

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"port67/cluster/ctime"
-	"port67/internal/beat"
+	"port67/cluster/clustertime"
 	"port67/internal/feature"
+	"port67/internal/wallclock"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -33,7 +33,7 @@ func (n *Node) compareCalendar() (lacks bool, behind int64) {
 func (n *Node) awaitNextSecond(ctx context.Context, last lease.Instant) {
 	const margin = 10 * time.Millisecond // Cluster time may run slow.
 	now, _, leading := n.clusterClock.LeaderTime(last)
-	if left := ctime.Of(last+1) - now; leading && left > 0 {
-		beat.Sleep(ctx, time.Duration(left)*time.Millisecond+margin)
+	if left := clustertime.Of(last+1) - now; leading && left > 0 {
+		wallclock.Sleep(ctx, time.Duration(left)*time.Millisecond+margin)
 	}
 }

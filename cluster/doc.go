@@ -18,15 +18,15 @@
 //	localnode.go           localNode: this node's identity, and whether it serves clients
 //	datafolder.go          dataFolder: the disk and its free space; refuses commands when it is low
 //	certificates.go        certificates: issues and renews node certificates; identifies callers
-//	alone.go               what a node serves without a quorum
-//	consent.go             the addresses that the leader frees once every member has confirmed
+//	noquorum.go               what a node serves without a quorum
+//	force.go             the addresses that the leader frees once every member has confirmed
 //	authority.go           the replacement of the certificate authority; renewals on request
 //	propose.go forward.go  proposer: commits commands on the leader, or forwards them to the leader
 //	replica.go             replica: this node's copy of the state
 //	                       stateComparison: compares the state with those of the other nodes
 //	raft.go                raftNode: the Raft library and its settings; snapshotter: takes snapshots
 //	timeouts.go            changes to the timeouts of the running library
-//	rivals.go              candidates take turns, so that they do not split the vote
+//	candidates.go              candidates take turns, so that they do not split the vote
 //	succession.go          connects package absence, which notices that the leader is gone
 //	lead.go                leaderLoop: the leader's periodic tasks
 //	dates.go               the leader's comparison of its clock with the calendar

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/cluster/fence"
-	"port67/cluster/internal/takeover"
 	"port67/cluster/members"
 	"port67/cluster/policy"
+	"port67/cluster/takeover"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )

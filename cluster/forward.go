@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/cluster/logcodec"
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -391,7 +391,7 @@ func (pr *proposer) extend(ctx context.Context) error {
 			return ctx.Err()
 		case <-timer.C:
 		}
-		if claims := pr.flush(ctx); len(claims) > 0 && beat.Sleep(ctx, claimAgain) {
+		if claims := pr.flush(ctx); len(claims) > 0 && wallclock.Sleep(ctx, claimAgain) {
 			for _, c := range claims {
 				pr.extensions.add(c)
 			}

@@ -14,10 +14,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
-	"port67/cluster/internal/former"
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
 	"port67/cluster/salvage"
+	"port67/cluster/splitbrain"
 	"port67/cluster/trust"
 	"port67/storage"
 	"port67/storage/config"
@@ -164,7 +164,7 @@ func firstEntries(id string, a *trust.Authority, node storage.Node, first *First
 	found := storage.Found{ClusterID: id, CACert: a.CertDER(), CAKey: key, Node: node}
 	commands, revision := []storage.Command{found}, uint64(0)
 	if old != nil {
-		was, warrant := storage.ViewOf(old).ClusterID(), former.Warrant(storage.ViewOf(old), now)
+		was, warrant := storage.ViewOf(old).ClusterID(), splitbrain.Warrant(storage.ViewOf(old), now)
 		if r := old.Prepare(found, now.Unix()); r.Refusal != storage.Granted {
 			return nil, fmt.Errorf("backup: refused (%d): %s", r.Refusal, r.Detail)
 		}

@@ -11,29 +11,28 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/cluster/fence"
-	"port67/cluster/internal/takeover"
-	"port67/internal/beat"
+	"port67/cluster/takeover"
 	"port67/internal/feature"
-	"port67/internal/storage/drain"
-	"port67/internal/storage/survival"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
+	"port67/storage/membership/redundancy"
 )
 
 // TakeOver is Continue for callers that need no details.
 func (n *Node) TakeOver(ctx context.Context, afterRestart, validateOnly bool,
 ) (survivors, absent []string, err error) {
-	c, err := n.Continue(ctx, survival.Wish{AfterRestart: afterRestart, ValidateOnly: validateOnly})
+	c, err := n.Continue(ctx, redundancy.Wish{AfterRestart: afterRestart, ValidateOnly: validateOnly})
 	return c.Survivors, c.Absent, err
 }
 
 // Continue continues the cluster after exactly half of its voters have failed. It must never be called on
 // both halves while both run.
-func (n *Node) Continue(ctx context.Context, wish survival.Wish) (survival.Continued, error) {
+func (n *Node) Continue(ctx context.Context, wish redundancy.Wish) (redundancy.Continued, error) {
 	continued, err := n.taker.TakeOver(ctx, wish)
-	if err == nil && !wish.ValidateOnly && n.Barrier(ctx) == nil && n.drainCause(n.id) == drain.Removal {
+	if err == nil && !wish.ValidateOnly && n.Barrier(ctx) == nil && n.drainCause(n.id) == storage.DrainForRemoval {
 		// The operator has chosen this node since. After an error, the status shows it as drained.
-		_ = n.drainFor(ctx, drain.Operator, n.id, false)
+		_ = n.drainFor(ctx, storage.DrainByOperator, n.id, false)
 	}
 	return continued, err
 }
@@ -47,7 +46,7 @@ func (n *Node) abstain(ctx context.Context) error {
 			_, err = client.Abstain(ctx, &peerv1.AbstainRequest{})
 			err = fromStatus(err)
 		}
-		if errors.Is(err, storage.ErrRefused) || !beat.Sleep(ctx, 20*time.Millisecond) {
+		if errors.Is(err, storage.ErrRefused) || !wallclock.Sleep(ctx, 20*time.Millisecond) {
 			return err
 		}
 	}
@@ -67,7 +66,7 @@ func (n *Node) returnVote(ctx context.Context) {
 	id := n.taker.Released()
 	for id != "" && n.InTouch() && !n.isHalted(id) && time.Since(n.health.Peer(id).LastContact) < aliveMax {
 		n.memberChanges.hurried.Store(true)
-		if n.members.Voters()[id] || !beat.Sleep(ctx, 20*time.Millisecond) {
+		if n.members.Voters()[id] || !wallclock.Sleep(ctx, 20*time.Millisecond) {
 			return
 		}
 	}
@@ -159,7 +158,7 @@ func (n *Node) loadTaker(servedElsewhere func() bool) (err error) {
 			return n.Leader()
 		},
 		EndRecovery: n.endRecovery, ServedElsewhere: servedElsewhere,
-		Doubt: func(hasSign bool) string { return survival.Doubt(n.info.Name, n.hasFollowed(), hasSign) },
+		Doubt: func(hasSign bool) string { return redundancy.Doubt(n.info.Name, n.hasFollowed(), hasSign) },
 		Leads: func() bool {
 			library := n.raft.started.Load()
 			return library != nil && library.State() == raft.Leader
@@ -195,7 +194,7 @@ func (n *Node) judgedMembers(ctx context.Context) (all []MemberStatus, err error
 	}
 	for began := time.Now(); !n.mesh.Settled(n.id) ||
 		time.Since(began) < aliveMax && slices.ContainsFunc(n.members.Others(), failing); {
-		if !beat.Sleep(ctx, 50*time.Millisecond) {
+		if !wallclock.Sleep(ctx, 50*time.Millisecond) {
 			return nil, errors.New("this node has just started: repeat the command in a few seconds")
 		}
 	}

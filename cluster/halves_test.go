@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/storage/survival"
 	"port67/storage"
+	"port67/storage/membership/redundancy"
 )
 
 // clusterOf makes a cluster of n nodes, in which each node has saved that its members are committed.
@@ -38,12 +38,12 @@ func whole(t *testing.T, all []*member) {
 }
 
 // takesOver repeats the command until the absent nodes have been silent for long enough.
-func (m *member) takesOver() (c survival.Continued) {
+func (m *member) takesOver() (c redundancy.Continued) {
 	m.t.Helper()
 	var last string
 	eventually(m.t, m.info.Name+" takes over", func() bool {
 		var err error
-		c, err = m.Continue(patient(m.t), survival.Wish{})
+		c, err = m.Continue(patient(m.t), redundancy.Wish{})
 		if refusal := fmt.Sprint(err); refusal != last {
 			m.t.Log("take-over:", refusal)
 			last = refusal

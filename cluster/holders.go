@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"port67/cluster/policy"
-	"port67/internal/condition"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/membership/condition"
 )
 
 // keepServiceAddresses exchanges buckets in a new table so that no service address leaves a node that still

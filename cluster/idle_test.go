@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/internal/test/bubble"
 	"port67/storage"
+	"port67/test/testenv"
 )
 
 // pass lets virtual time pass.
@@ -53,7 +53,7 @@ func TestG24_LeaderSurvivesAPause(t *testing.T) {
 
 func TestVerifier_ReportsShareARound(t *testing.T) {
 	for patience, want := range map[time.Duration]int{0: 2, reportsApart: 1} {
-		bubble.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			rounds := 0
 			v := newVerifier(func() error { rounds++; return nil })
 			go func() { _ = v.run(t.Context()) }()

@@ -15,19 +15,19 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/beat"
-	"port67/internal/test/ramdisk"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/test/testenv"
 )
 
 // TestMain keeps the data folders of a short run in memory, because the syncs of a disk would cost a third of
 // its processor time. make ci plays the same tests on the disk.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if dir := ramdisk.Folder(); dir != "" && testing.Short() {
+	if dir := testenv.RAMDisk(); dir != "" && testing.Short() {
 		_ = os.Setenv("TMPDIR", dir) // The name and the value are valid.
 	}
 	m.Run()
@@ -242,7 +242,7 @@ func stalled(err error) bool {
 // onceHeard repeats a request while its result is stalled.
 func onceHeard(t *testing.T, request func(context.Context) error) (err error) {
 	t.Helper()
-	for ctx := patient(t); ; beat.Sleep(ctx, 10*time.Millisecond) {
+	for ctx := patient(t); ; wallclock.Sleep(ctx, 10*time.Millisecond) {
 		if err = request(patient(t)); !stalled(err) || ctx.Err() != nil {
 			return err
 		}

@@ -8,10 +8,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"port67/cluster/policy"
-	"port67/internal/beat"
-	"port67/internal/storage/alone"
+	"port67/internal/wallclock"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/noquorum"
 )
 
 const (
@@ -47,7 +47,7 @@ func (n *Node) follow(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-seen:
-		case <-beat.After(n.timing.ReportInterval): // An observation may be lost.
+		case <-wallclock.After(n.timing.ReportInterval): // An observation may be lost.
 		case leads := <-n.raft.leaderCh:
 			stop()
 			stop = func() {}
@@ -77,11 +77,11 @@ func (n *Node) startLead(ctx context.Context) (stop func()) {
 
 // lead runs one term of leadership. It first waits until this node has applied all earlier commits. Then it
 // commits a tick before any other command. The tick ties this leader's clock to its term, so that no later
-// leader continues from an older and faster clock (ctime.ClusterClock.StartLeading).
+// leader continues from an older and faster clock (clustertime.ClusterClock.StartLeading).
 func (n *Node) lead(ctx context.Context) {
 	n.members.ForgetReports()
 	for ctx.Err() == nil && !n.startTerm(ctx) {
-		beat.Sleep(ctx, startAgain)
+		wallclock.Sleep(ctx, startAgain)
 	}
 	if ctx.Err() != nil {
 		return
@@ -94,7 +94,7 @@ func (n *Node) lead(ctx context.Context) {
 	if n.Serving() {
 		l.shareBuckets(ctx) // The buckets of an absent leader do not wait for the first round.
 	}
-	for beat.Sleep(ctx, beat.Until(n.timing.ReportInterval)) {
+	for wallclock.Sleep(ctx, wallclock.Until(n.timing.ReportInterval)) {
 		l.round(ctx)
 	}
 	n.data.space.setShort(false)
@@ -147,7 +147,7 @@ type leaderLoop struct {
 	ticked     time.Time // when the last tick was proposed; at most one per second
 	checked    time.Time // when the last checkpoint was committed; initially the start of the term
 	checkpoint uint64    // log index of the last checkpoint, 0 before the first
-	proven     uint64    // alone.Changes at the last checkpoint
+	proven     uint64    // noquorum.Changes at the last checkpoint
 
 	slowRound  time.Time // when the less urgent checks last ran
 	promotions policy.Promotions
@@ -245,7 +245,7 @@ func (l *leaderLoop) commitCheckpoint(ctx context.Context, now time.Time, tick b
 	n := l.n
 	var checkpoint storage.Checkpoint
 	var changes uint64
-	n.replica.read(func(v storage.View) { checkpoint, changes = v.Checkpoint(now.Unix()), alone.Changes(v) })
+	n.replica.read(func(v storage.View) { checkpoint, changes = v.Checkpoint(now.Unix()), noquorum.Changes(v) })
 	index := checkpoint.Index
 	since, interval := now.Sub(l.checked).Milliseconds(), n.timing.Checkpoint.Milliseconds()
 	entries := index - min(index, l.checkpoint)

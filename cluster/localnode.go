@@ -9,13 +9,13 @@ import (
 	"sync"
 	"time"
 
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
+	"port67/cluster/health"
 	"port67/cluster/trust"
-	"port67/internal/cluster/gauge"
-	"port67/internal/condition"
-	"port67/internal/warnings"
+	"port67/internal/ratelog"
 	"port67/storage"
 	"port67/storage/disk"
+	"port67/storage/membership/condition"
 )
 
 // localNode holds the information about this node that all parts of a Node share: its identity, its settings,
@@ -26,14 +26,14 @@ type localNode struct {
 	process string // new at each start, so that other nodes can detect a restart or a clone of this node
 
 	timing          Timing
-	machineClock    ctime.Clock
+	machineClock    clustertime.Clock
 	answeredTotal   func() uint64           // Options.Answered
 	clientCondition func() condition.Member // Options.Condition
 	observer        Observer
 	logger          *slog.Logger
 	perMinute       *slog.Logger // for warnings that can repeat: once per minute for each cause
 	*lifecycle
-	gauge gauge.Gauge // measures the commit path
+	gauge health.CommitGauge // measures the commit path
 
 	infoMu sync.Mutex // protects info.Addresses
 	info   NodeInfo   // this node's description of itself
@@ -42,7 +42,7 @@ type localNode struct {
 // setLogger sets this node's logger.
 func (l *localNode) setLogger(to *slog.Logger) {
 	l.logger, l.lifecycle.logger = to, to
-	l.perMinute = warnings.Limit(to, slog.LevelWarn)
+	l.perMinute = ratelog.Limit(to, slog.LevelWarn)
 }
 
 // replaceRemedy tells the operator how to replace this node, whose data in the folder dir is wrong.

@@ -12,17 +12,16 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
 	"port67/cluster/health"
-	"port67/cluster/internal/mesh"
-	"port67/cluster/internal/takeover"
 	"port67/cluster/members"
+	"port67/cluster/mesh"
 	"port67/cluster/policy"
+	"port67/cluster/takeover"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
-	"port67/internal/beat"
 	"port67/internal/feature"
-	"port67/internal/storage/drain"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/lease"
@@ -83,11 +82,11 @@ func (n *Node) Drain(ctx context.Context, id storage.NodeID, drained bool) error
 		return fmt.Errorf("%w: node %s is a witness: to let it serve clients, set witness: off in its node file, "+
 			"and restart it", storage.ErrRefused, node.Name)
 	}
-	return n.drainFor(ctx, drain.Operator, id, drained)
+	return n.drainFor(ctx, storage.DrainByOperator, id, drained)
 }
 
 // drainFor is Drain for any cause.
-func (n *Node) drainFor(ctx context.Context, cause drain.Cause, id storage.NodeID, drained bool) error {
+func (n *Node) drainFor(ctx context.Context, cause storage.DrainCause, id storage.NodeID, drained bool) error {
 	r, err := n.Propose(ctx, storage.DrainNode{ID: id, Drained: drained, Cause: cause})
 	if err != nil {
 		return err
@@ -132,12 +131,12 @@ func (n *Node) Leave(ctx context.Context) error {
 // drainForStop drains this node until its next start. Below feature.DrainCauses, fileDrained holds the cause.
 func (n *Node) drainForStop(ctx context.Context) error {
 	for n.restarts.undraining.Load() {
-		if !beat.Sleep(ctx, 10*time.Millisecond) {
+		if !wallclock.Sleep(ctx, 10*time.Millisecond) {
 			return ctx.Err()
 		}
 	}
 	if max(n.replica.level(), n.data.folder.Format()) >= feature.DrainCauses {
-		return n.drainFor(ctx, drain.Stop, n.id, true)
+		return n.drainFor(ctx, storage.DrainForStop, n.id, true)
 	}
 	limited, cancel := context.WithTimeout(ctx, commitMax)
 	defer cancel()
@@ -154,21 +153,21 @@ func (n *Node) drainForStop(ctx context.Context) error {
 // be committed after the start. A witness drains itself instead, for levels that cannot store what it is.
 func (n *Node) endDrain(ctx context.Context) error {
 	for due := n.data.folder.Has(fileDrained) || n.info.Witness; due; {
-		if n.changeOwnDrain(ctx, drain.Operator, n.info.Witness) {
+		if n.changeOwnDrain(ctx, storage.DrainByOperator, n.info.Witness) {
 			break
 		}
-		due = beat.Sleep(ctx, time.Second)
+		due = wallclock.Sleep(ctx, time.Second)
 	}
-	for beat.Wait(ctx, n.timing.ReportInterval) {
-		if n.drainCause(n.id) == drain.Stop && n.InTouch() {
-			n.changeOwnDrain(ctx, drain.Stop, false)
+	for wallclock.Wait(ctx, n.timing.ReportInterval) {
+		if n.drainCause(n.id) == storage.DrainForStop && n.InTouch() {
+			n.changeOwnDrain(ctx, storage.DrainForStop, false)
 		}
 	}
 	return nil
 }
 
 // changeOwnDrain makes one attempt for endDrain, unless this node is stopping, and reports its success.
-func (n *Node) changeOwnDrain(ctx context.Context, cause drain.Cause, drained bool) bool {
+func (n *Node) changeOwnDrain(ctx context.Context, cause storage.DrainCause, drained bool) bool {
 	n.restarts.undraining.Store(true)
 	defer n.restarts.undraining.Store(false)
 	if n.restarts.stopping.Load() {
@@ -183,19 +182,19 @@ func (n *Node) changeOwnDrain(ctx context.Context, cause drain.Cause, drained bo
 	return n.data.folder.Remove(fileDrained) == nil
 }
 
-func (n *Node) drainCause(id storage.NodeID) (cause drain.Cause) {
+func (n *Node) drainCause(id storage.NodeID) (cause storage.DrainCause) {
 	n.Read(func(v storage.View) { cause = v.DrainCause(id) })
 	return cause
 }
 
 // completeRemovals is the goroutine in which the leader continues the removals that were interrupted.
 func (n *Node) completeRemovals(ctx context.Context) error {
-	for beat.Wait(ctx, time.Second) {
+	for wallclock.Wait(ctx, time.Second) {
 		if !n.Leads() || !n.Serving() || n.memberChanges.removing.Load() > 0 {
 			continue
 		}
 		for _, m := range n.members.All() {
-			if n.drainCause(m.ID) != drain.Removal {
+			if n.drainCause(m.ID) != storage.DrainForRemoval {
 				continue
 			}
 			limited, cancel := context.WithTimeout(ctx, 2*n.timing.ContactTimeout+2*commitMax)
@@ -216,7 +215,7 @@ type memberChanges struct {
 	*localNode
 	raft         *raftNode
 	replica      *replica
-	clusterClock *ctime.ClusterClock
+	clusterClock *clustertime.ClusterClock
 	members      *members.Directory
 	health       *health.Table
 	space        *spaceMonitor
@@ -253,7 +252,7 @@ func (c *memberChanges) waitDrained(ctx context.Context, id storage.NodeID) erro
 		if !owns || alone {
 			return nil
 		}
-		if !beat.Sleep(ctx, 20*time.Millisecond) {
+		if !wallclock.Sleep(ctx, 20*time.Millisecond) {
 			return fmt.Errorf("node %s: drained, but it still has clients: no other node was ready to take them", id)
 		}
 	}
@@ -293,9 +292,9 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 		c.replica.level() >= feature.Rivals
 	begin := storage.DrainNode{ID: id, Drained: true}
 	if c.replica.level() >= feature.DrainCauses {
-		begin.Cause = drain.Removal
+		begin.Cause = storage.DrainForRemoval
 	}
-	if !silent || begin.Cause == drain.Removal {
+	if !silent || begin.Cause == storage.DrainForRemoval {
 		if _, err := c.proposer.propose(ctx, begin); err != nil {
 			return err
 		}
@@ -309,7 +308,7 @@ func (c *memberChanges) removeHere(ctx context.Context, id storage.NodeID) error
 		if leadershipMoved(err) {
 			return errNotLeader
 		}
-		if !errors.Is(err, errTimedOut) && begin.Cause != drain.Removal { // The node remains a member.
+		if !errors.Is(err, errTimedOut) && begin.Cause != storage.DrainForRemoval { // The node remains a member.
 			_, _ = c.proposer.propose(ctx, storage.DrainNode{ID: id, Drained: false})
 		}
 		return fmt.Errorf("node %s: %w", id, err)
@@ -471,7 +470,7 @@ func (n *Node) saveAddresses() error {
 
 // saveKnowledge is the goroutine that saves the high-water marks, the list of members and their addresses.
 func (n *Node) saveKnowledge(ctx context.Context) error {
-	for beat.Sleep(ctx, beat.Until(saveEvery)) {
+	for wallclock.Sleep(ctx, wallclock.Until(saveEvery)) {
 		if err := errors.Join(n.fence.saveMarks(), n.saveMembers(), n.saveAddresses()); err != nil {
 			n.perMinute.Warn("the positions of the other nodes in the log could not be stored",
 				"folder", n.data.folder.Dir(), "error", err, "remedy", "free some space, and check the disk")

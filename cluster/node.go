@@ -13,19 +13,18 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
 	"port67/cluster/fence"
 	"port67/cluster/health"
-	"port67/cluster/internal/absence"
-	"port67/cluster/internal/former"
-	"port67/cluster/internal/mesh"
-	"port67/cluster/internal/takeover"
 	"port67/cluster/journal"
+	"port67/cluster/leaderwatch"
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
+	"port67/cluster/mesh"
+	"port67/cluster/splitbrain"
+	"port67/cluster/takeover"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
-	"port67/internal/cluster/dial"
 	"port67/storage"
 	"port67/storage/disk"
 )
@@ -69,7 +68,7 @@ type Node struct {
 
 	raft         *raftNode
 	replica      *replica // this node's copy of the state
-	clusterClock *ctime.ClusterClock
+	clusterClock *clustertime.ClusterClock
 	proposer     *proposer
 	states       *stateComparison
 	lone         atomic.Pointer[loneCopy] // nil while it has a quorum
@@ -79,7 +78,7 @@ type Node struct {
 	health  *health.Table
 	leader  *leaderTracker
 	port    *trust.Port
-	inbox   *absence.Inbox
+	inbox   *leaderwatch.Inbox
 	peers   *peers
 	dialer  *mesh.Dialer
 	mesh    *mesh.Mesh
@@ -93,7 +92,7 @@ type Node struct {
 	memberChanges *memberChanges
 	taker         *takeover.Taker
 
-	former *former.Watch // looks for nodes that this cluster has continued without
+	former *splitbrain.Watch // looks for nodes that this cluster has continued without
 }
 
 // newNode creates the parts of a node that need no data folder.
@@ -108,7 +107,7 @@ func newNode(o Options) *Node {
 		raft:    &raftNode{leaderCh: make(chan bool, 16)},
 		replica: newReplica(),
 		leader:  newLeaderTracker(),
-		inbox:   absence.NewInbox(),
+		inbox:   leaderwatch.NewInbox(),
 		health:  health.NewTable(timing.ContactTimeout),
 	}
 	n.setLogger(o.logger())
@@ -117,7 +116,7 @@ func newNode(o Options) *Node {
 		n.machineClock = MachineClock{}
 	}
 	n.data = &dataFolder{localNode: n.localNode}
-	n.clusterClock = ctime.New(n.machineClock)
+	n.clusterClock = clustertime.New(n.machineClock)
 	n.replica.onJump = n.clusterClock.ObserveJump
 	n.replica.onChange = func() { n.members.NoteChange() }
 	n.replica.onHalt = func(err error) {
@@ -188,7 +187,7 @@ func Open(o Options) (n *Node, err error) {
 	if err := n.startRaft(listener, o); err != nil {
 		return nil, err
 	}
-	if err := n.refuseBesideOld(dial.With(context.Background(), o.dial)); err != nil {
+	if err := n.refuseBesideOld(trust.WithDialer(context.Background(), o.dial)); err != nil {
 		n.close(false)
 		undo = []func() error{listener.Close}
 		return nil, err

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"port67/cluster/internal/former"
+	"port67/cluster/splitbrain"
 	"port67/cluster/trust"
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -23,7 +23,7 @@ var ErrPredecessor = errors.New("the old cluster is still running, and two clust
 // seekOld returns ErrPredecessor if a member of an old cluster answers, and has not stopped permanently.
 func seekOld(ctx context.Context, old []storage.OldMember) error {
 	var running []string
-	for _, f := range former.Seek(ctx, old, nil, false, nil) {
+	for _, f := range splitbrain.Seek(ctx, old, nil, false, nil) {
 		if !f.Reply.GetStopped() {
 			running = append(running, f.String())
 		}
@@ -36,7 +36,7 @@ func seekOld(ctx context.Context, old []storage.OldMember) error {
 
 // loadFormer creates the part of a node that looks for old nodes, and answers the calls of a successor.
 func (n *Node) loadFormer(o Options, identity *trust.NodeIdentity) {
-	n.former = former.New(former.Options{
+	n.former = splitbrain.New(splitbrain.Options{
 		Cluster: n.cluster, Folder: n.data.folder, Logger: n.perMinute, Now: n.Time, Via: o.dial,
 		InTouch: n.InTouch, Halt: n.halt, Sought: n.sought, Unused: n.unused, Barrier: n.Barrier,
 		Certificate: identity.Certificate,
@@ -136,7 +136,7 @@ func (n *Node) noteRecovered(ctx context.Context) error {
 		case founded && !recovers:
 			_ = n.data.folder.WriteFile(fileRecovered, nil) // After an error, the next round tries again.
 		}
-		if !beat.Sleep(ctx, beat.Until(time.Second)) {
+		if !wallclock.Sleep(ctx, wallclock.Until(time.Second)) {
 			return ctx.Err()
 		}
 	}

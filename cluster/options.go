@@ -8,15 +8,14 @@ import (
 	"net/netip"
 	"time"
 
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
-	"port67/internal/cluster/dial"
-	"port67/internal/condition"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/disk"
+	"port67/storage/membership/condition"
 )
 
 // NodeInfo is the description of itself that a node reports to the other nodes.
@@ -132,7 +131,7 @@ type Options struct {
 	// The remaining fields have good defaults. Tests set them.
 
 	// Clock reads the machine's clocks.
-	Clock ctime.Clock
+	Clock clustertime.Clock
 	// Listener is used instead of listening on Node.PeerListen.
 	Listener net.Listener
 	// Listen opens the peer port if there is no Listener; nil: net.Listen.
@@ -190,16 +189,16 @@ func (o Options) dial(ctx context.Context, addr string) (conn net.Conn, err erro
 			return nil, err
 		}
 	}
-	if network, ok := o.Listener.(dial.Network); ok {
+	if network, ok := o.Listener.(trust.Network); ok {
 		return network.DialPeer(ctx, addr)
 	}
-	return dial.Direct(ctx, addr)
+	return trust.DialDirect(ctx, addr)
 }
 
 // connect returns the function that connects to members.
 func (o Options) connect(next transport.Dialer) transport.Dialer {
 	return func(ctx context.Context, addr, want, proto string) (net.Conn, error) {
-		return next(dial.With(ctx, o.dial), addr, want, proto)
+		return next(trust.WithDialer(ctx, o.dial), addr, want, proto)
 	}
 }
 

@@ -18,10 +18,10 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
 	"port67/cluster/transport"
 	"port67/cluster/trust"
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 )
@@ -221,7 +221,7 @@ func (p *peers) tell(ctx context.Context, l *link, bound func() int64) {
 		if err == nil && tellFirst(stream, p.onOffer()) {
 			p.tellOn(ctx, l, stream, bound)
 		}
-		beat.Sleep(ctx, 200*time.Millisecond)
+		wallclock.Sleep(ctx, 200*time.Millisecond)
 		for len(l.tells) > 0 { // These exchanges are too old to be useful.
 			<-l.tells
 		}
@@ -258,7 +258,7 @@ func (p *peers) tellOn(ctx context.Context, l *link, stream tellStream, bound fu
 			return
 		}
 		if len(l.tells) < batchMax {
-			beat.Sleep(ctx, tellEvery)
+			wallclock.Sleep(ctx, tellEvery)
 		}
 		message := p.newBatch(bound())
 		message.Exchanges = append(message.Exchanges, first.proto())
@@ -372,7 +372,7 @@ func (s *service) Tell(stream grpc.ClientStreamingServer[peerv1.ExchangesRequest
 			return status.Error(codes.PermissionDenied, "node removed")
 		}
 		if in.GetTimeBoundMillis() > 0 {
-			s.n.clusterClock.ObserveBound(ctime.Millis(in.GetTimeBoundMillis()))
+			s.n.clusterClock.ObserveBound(clustertime.Millis(in.GetTimeBoundMillis()))
 		}
 		if s.n.peers.onHandled == nil {
 			continue
@@ -443,7 +443,7 @@ func (s *service) Heard(ctx context.Context, in *peerv1.HeardRequest) (*peerv1.H
 		return nil, status.Error(codes.Unimplemented, "this node does not report which messages it has received")
 	}
 	h := handledOf(in.GetExchange())
-	heard := has(h) || beat.Sleep(ctx, hearingMax) && has(h)
+	heard := has(h) || wallclock.Sleep(ctx, hearingMax) && has(h)
 	return &peerv1.HeardReply{Heard: heard}, nil
 }
 

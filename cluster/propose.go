@@ -10,11 +10,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
+	"port67/cluster/health"
 	"port67/cluster/logcodec"
 	"port67/cluster/policy"
-	"port67/internal/beat"
-	"port67/internal/cluster/gauge"
+	"port67/internal/wallclock"
 	"port67/storage"
 )
 
@@ -70,11 +70,11 @@ type proposer struct {
 	raft        *raftNode
 	replica     *replica
 	leader      *leaderTracker
-	clock       *ctime.ClusterClock // timestamps entries
-	peers       *peers              // forwards proposals
-	space       *spaceMonitor       // refuses some commands when the disk fills up
+	clock       *clustertime.ClusterClock // timestamps entries
+	peers       *peers                    // forwards proposals
+	space       *spaceMonitor             // refuses some commands when the disk fills up
 	observer    Observer
-	gauge       *gauge.Gauge
+	gauge       *health.CommitGauge
 	serving     func() bool     // a node that does not serve proposes nothing
 	done        <-chan struct{} // closed when queue is no longer read
 	extendAfter time.Duration   // the time for which extensions are collected
@@ -236,7 +236,7 @@ const (
 func waitNextEntry(ctx context.Context, last time.Time, commands int) {
 	pause := entryEvery*time.Duration(min(commands, crowd))/crowd - time.Since(last)
 	if pause > 0 {
-		beat.Sleep(ctx, pause)
+		wallclock.Sleep(ctx, pause)
 	}
 }
 

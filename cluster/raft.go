@@ -18,8 +18,8 @@ import (
 
 	"port67/cluster/policy"
 	"port67/cluster/transport"
-	"port67/internal/beat"
-	"port67/internal/warnings"
+	"port67/internal/ratelog"
+	"port67/internal/wallclock"
 	"port67/storage"
 	"port67/storage/disk"
 )
@@ -157,7 +157,7 @@ type snapshotter struct {
 func (s *snapshotter) run(ctx context.Context) error {
 	wait, crowded := trimEvery, false
 	var measured uint64 // index of the snapshot whose size s.space knows
-	for beat.Sleep(ctx, wait-trimEvery+beat.Until(trimEvery)) {
+	for wallclock.Sleep(ctx, wait-trimEvery+wallclock.Until(trimEvery)) {
 		wait = trimEvery
 		octets := s.replica.unsaved()
 		applied, newest := s.raft.AppliedIndex(), s.snapshots.NewestIndex()
@@ -281,7 +281,7 @@ func (s *snapshotter) keepEntries(count uint64) error {
 // dead node five times per second.
 func raftLogger(to *slog.Logger) hclog.Logger {
 	logger := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Debug})
-	logger.RegisterSink(&logSink{to: warnings.Limit(to, slog.LevelInfo)})
+	logger.RegisterSink(&logSink{to: ratelog.Limit(to, slog.LevelInfo)})
 	return logger
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"port67/cluster/members"
 	"port67/cluster/trust"
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/lease"
@@ -117,7 +117,7 @@ func (r *rejoiner) run(ctx context.Context) error {
 				"remedy", "follow the error text, or replace the node. "+r.replaceRemedy(r.data.folder.Dir()))
 			wait = replaceAgain
 		}
-		if !beat.Sleep(ctx, wait) {
+		if !wallclock.Sleep(ctx, wait) {
 			return ctx.Err()
 		}
 	}
@@ -259,7 +259,7 @@ func (c *memberChanges) awaitedSuccessor(old, id storage.NodeID) (storage.Node, 
 // If so, the process that asks for a new membership is a clone, and the original has lost no data.
 func (c *memberChanges) isCloned(ctx context.Context, id storage.NodeID) bool {
 	began := time.Now()
-	beat.Sleep(ctx, 2*c.timing.ContactTimeout)
+	wallclock.Sleep(ctx, 2*c.timing.ContactTimeout)
 	return c.health.RunsTwice(id, began)
 }
 

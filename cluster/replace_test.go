@@ -15,11 +15,11 @@ import (
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
 	"port67/cluster/trust"
-	"port67/internal/test/bulk"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // strand puts a follower into a state that the library cannot repair (G5), and starts it. After the common

@@ -12,18 +12,17 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/cluster/feed"
+	"port67/cluster/health"
 	"port67/cluster/journal"
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
 	"port67/cluster/policy"
 	"port67/cluster/transport"
-	"port67/internal/beat"
-	"port67/internal/cluster/gauge"
-	"port67/internal/storage/consent"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
+	"port67/storage/force"
 	"port67/storage/history"
 	"port67/storage/lease"
 )
@@ -36,9 +35,9 @@ type replica struct {
 	onChange func()           // members, buckets or the level may have changed; must not block
 	onHalt   func(error)      // the node must stop serving; must not block
 	journal  *journal.Journal // nil if no journal is kept
-	feed     *feed.Feed
+	feed     *journal.Feed
 	touched  []netip.Addr // leases changed by the entry being applied; the buffer is reused
-	gauge    *gauge.Gauge
+	gauge    *health.CommitGauge
 	codec    logcodec.Ahead
 	// onJump is called with the clock of the state if cluster time may have been advanced. It must not block.
 	onJump func(lease.Instant)
@@ -66,8 +65,8 @@ var _ raft.FSM = (*replica)(nil)
 
 func newReplica() *replica {
 	return &replica{
-		state: storage.New(), feed: feed.New(feedMax), stored: func(uint64) error { return nil },
-		onJump: func(lease.Instant) {}, gauge: new(gauge.Gauge),
+		state: storage.New(), feed: journal.NewFeed(feedMax), stored: func(uint64) error { return nil },
+		onJump: func(lease.Instant) {}, gauge: new(health.CommitGauge),
 	}
 }
 
@@ -92,7 +91,7 @@ func (r *replica) Apply(l *raft.Log) any {
 		return r.halted
 	}
 	results := r.state.Apply(l.Index, entry)
-	if consent.Advances(entry) {
+	if force.Advances(entry) {
 		r.onJump(storage.ViewOf(r.state).Clock())
 	}
 	r.journal.SetCalendar(storage.ViewOf(r.state).Calendar())
@@ -356,7 +355,7 @@ type stateComparison struct {
 // from the leader's.
 func (c *stateComparison) watch(ctx context.Context) error {
 	compared := uint64(0)
-	for beat.Sleep(ctx, beat.Until(c.timing.ReportInterval)) {
+	for wallclock.Sleep(ctx, wallclock.Until(c.timing.ReportInterval)) {
 		var index uint64
 		var parted bool
 		c.replica.read(func(v storage.View) { index, _, _, parted = v.Divergence() })
@@ -421,7 +420,7 @@ func (c *stateComparison) digestsAt(ctx context.Context, index uint64,
 					out[m.ID] = reply
 					return
 				}
-				if err != nil || !beat.Sleep(ctx, pause) {
+				if err != nil || !wallclock.Sleep(ctx, pause) {
 					return
 				}
 			}

@@ -12,15 +12,15 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
 	"port67/cluster/fence"
 	"port67/cluster/health"
 	"port67/cluster/members"
 	"port67/cluster/policy"
-	"port67/internal/beat"
-	"port67/internal/condition"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
+	"port67/storage/membership/condition"
 )
 
 const (
@@ -43,7 +43,7 @@ type reporter struct {
 	data         *dataFolder
 	raft         *raftNode
 	replica      *replica
-	clusterClock *ctime.ClusterClock
+	clusterClock *clustertime.ClusterClock
 	leader       *leaderTracker
 	members      *members.Directory
 	health       *health.Table
@@ -74,10 +74,10 @@ func (r *reporter) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-beat.After(r.timing.ReportInterval):
+		case <-wallclock.After(r.timing.ReportInterval):
 		case <-r.leader.current().changed:
 			// Report to a new leader at once, but not more often than it can answer.
-			if !beat.Sleep(ctx, 10*time.Millisecond) {
+			if !wallclock.Sleep(ctx, 10*time.Millisecond) {
 				return ctx.Err()
 			}
 		}
@@ -156,9 +156,9 @@ func (r *reporter) reportTo(ctx context.Context, id storage.NodeID) (*peerv1.Hea
 	}
 	if reply.GetLeading() {
 		r.clusterClock.ObserveApplied(reply.GetApplied())
-		r.clusterClock.ObserveLeader(reply.GetTerm(), ctime.Millis(reply.GetTimeMillis()), sent)
+		r.clusterClock.ObserveLeader(reply.GetTerm(), clustertime.Millis(reply.GetTimeMillis()), sent)
 	} else if reply.GetTimeBoundMillis() > 0 {
-		r.clusterClock.ObserveBound(ctime.Millis(reply.GetTimeBoundMillis()))
+		r.clusterClock.ObserveBound(clustertime.Millis(reply.GetTimeBoundMillis()))
 	}
 	return reply, nil
 }
@@ -245,7 +245,7 @@ func (r *reporter) boundMillis() int64 {
 // reads the values first, and then waits until a majority confirms the leadership. It also updates this
 // node's own bounds of cluster time. For patience, see verifier.verify.
 func (r *reporter) verified(ctx context.Context, patience time.Duration,
-) (at ctime.Millis, term, index uint64, err error) {
+) (at clustertime.Millis, term, index uint64, err error) {
 	if !r.leader.current().ready {
 		return 0, 0, 0, storage.ErrNoLeader
 	}
@@ -365,7 +365,7 @@ func (s *service) Pulse(ctx context.Context, in *peerv1.HealthReportRequest,
 		n.members.Report(members.FromProto(in.GetSelf()))
 	}
 	if in.GetTimeBoundMillis() > 0 {
-		n.clusterClock.ObserveBound(ctime.Millis(in.GetTimeBoundMillis()))
+		n.clusterClock.ObserveBound(clustertime.Millis(in.GetTimeBoundMillis()))
 	}
 	position := n.replica.position()
 	reply := &peerv1.HealthReportReply{
@@ -419,7 +419,7 @@ func (MachineClock) CheapNow() time.Time { return time.Now() }
 
 // Now reads the three clocks, which all exist since Linux 2.6.39. It panics on an error, because a wrong time
 // could assign an address to two clients.
-func (MachineClock) Now() ctime.Reading {
+func (MachineClock) Now() clustertime.Reading {
 	read := func(id int32) time.Duration {
 		var ts unix.Timespec
 		if err := unix.ClockGettime(id, &ts); err != nil {
@@ -427,7 +427,7 @@ func (MachineClock) Now() ctime.Reading {
 		}
 		return time.Duration(ts.Nano())
 	}
-	return ctime.Reading{
+	return clustertime.Reading{
 		Raw:  read(unix.CLOCK_MONOTONIC_RAW),
 		Boot: read(unix.CLOCK_BOOTTIME),
 		Wall: read(unix.CLOCK_REALTIME),

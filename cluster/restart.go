@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
+	"port67/storage/membership/redundancy"
 )
 
 // Program is the program that a node would run after a restart.
@@ -157,15 +157,15 @@ func (n *Node) restartRefusal(ctx context.Context, id storage.NodeID) string {
 			return name + " does not serve clients yet; wait until it does"
 		}
 	}
-	site := survival.SiteOf(st.Members)
+	site := redundancy.SiteOf(st.Members)
 	i := site.Index(id)
 	if st.Yields && i >= 0 {
 		site = site.Yielded(i)
 	}
-	if spared := st.Yields && i >= 0 && site.Answering&^survival.Only(i) != 0; st.LossesBearable < 1 && !spared {
+	if spared := st.Yields && i >= 0 && site.Answering&^redundancy.Only(i) != 0; st.LossesBearable < 1 && !spared {
 		return "the cluster cannot tolerate the loss of a node; at a quiet time, run systemctl restart port67 there"
 	}
-	if i >= 0 && site.FullDisks(0) == 0 && site.FullDisks(survival.Only(i)) != 0 {
+	if i >= 0 && site.FullDisks(0) == 0 && site.FullDisks(redundancy.Only(i)) != 0 {
 		return "without it, too few disks have room for new leases; dhcpctl status names the full disks"
 	}
 	return ""

@@ -13,18 +13,17 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/cluster/ctime"
-	"port67/cluster/feed"
+	"port67/cluster/clustertime"
 	"port67/cluster/journal"
-	"port67/internal/condition"
 	"port67/internal/feature"
-	"port67/internal/storage/survival"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
 	"port67/storage/history"
 	"port67/storage/lease"
 	"port67/storage/membership"
+	"port67/storage/membership/condition"
+	"port67/storage/membership/redundancy"
 )
 
 // Status is the cluster as this node sees it.
@@ -89,7 +88,7 @@ func (n *Node) Status() Status {
 	}
 	s.LossesBearable = -1
 	if alive > len(voters)/2 { // Nothing is lost while a majority can be reached.
-		s.LossesBearable = survival.SiteOf(s.Members).Tolerance()
+		s.LossesBearable = redundancy.SiteOf(s.Members).Tolerance()
 	} else {
 		s.Doubt = n.taker.Doubt()
 	}
@@ -172,11 +171,11 @@ func (n *Node) Wall(i lease.Instant) time.Time {
 	if i == lease.Never || i == 0 {
 		return time.Time{}
 	}
-	now := ctime.Of(n.replica.position().clock)
+	now := clustertime.Of(n.replica.position().clock)
 	if upper, ok := n.clusterClock.UpperBound(); ok {
 		now = max(now, upper)
 	}
-	return time.Now().Add(time.Duration(ctime.Of(i)-now) * time.Millisecond).Round(time.Second)
+	return time.Now().Add(time.Duration(clustertime.Of(i)-now) * time.Millisecond).Round(time.Second)
 }
 
 // openJournal opens the lease journal. If that fails, the node serves clients without a journal.
@@ -203,7 +202,7 @@ func (n *Node) openJournal(most int64) {
 }
 
 // Changes returns the feed of the lease changes that this node applies.
-func (n *Node) Changes() *feed.Feed { return n.replica.feed }
+func (n *Node) Changes() *journal.Feed { return n.replica.feed }
 
 // History returns lease events from this node's journal. It needs no quorum.
 func (n *Node) History(ctx context.Context, q history.Query) (history.Page, error) {

@@ -5,14 +5,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/cluster/internal/absence"
+	"port67/cluster/leaderwatch"
 	"port67/cluster/transport"
 	"port67/storage"
 )
 
 // newAbsenceWatch returns the part of a node that finds out whether its leader is gone.
-func newAbsenceWatch(n *Node) *absence.Watch {
-	return absence.New(absence.Options{
+func newAbsenceWatch(n *Node) *leaderwatch.Watch {
+	return leaderwatch.New(leaderwatch.Options{
 		Inbox:   n.inbox,
 		Silence: n.timing.silence(),
 		Leader:  n.followedLeader,
@@ -22,8 +22,8 @@ func newAbsenceWatch(n *Node) *absence.Watch {
 }
 
 // followedLeader returns the other node that the Raft library follows.
-func (n *Node) followedLeader() absence.Leader {
-	l := absence.Leader{Term: n.raft.CurrentTerm(), Heard: n.raft.LastContact()}
+func (n *Node) followedLeader() leaderwatch.Leader {
+	l := leaderwatch.Leader{Term: n.raft.CurrentTerm(), Heard: n.raft.LastContact()}
 	if _, id := n.raft.LeaderWithID(); id != raft.ServerID(n.id) {
 		l.ID = storage.NodeID(id)
 	}
@@ -47,7 +47,7 @@ func (n *Node) passCalls(ctx context.Context) error {
 // throughInbox is a transport whose incoming calls have passed an Inbox.
 type throughInbox struct {
 	transport.Network
-	inbox *absence.Inbox
+	inbox *leaderwatch.Inbox
 }
 
 // Consumer is part of raft.Transport.

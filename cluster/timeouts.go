@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 
 	"github.com/hashicorp/raft"
 )
@@ -84,7 +84,7 @@ func (r *raftNode) watchLeader(ctx context.Context, usual time.Duration) error {
 			}
 			wait = timeout
 		}
-		if !beat.Sleep(ctx, min(wait, usual)+rand.N(usual/5)) { // The random part makes rivals rare.
+		if !wallclock.Sleep(ctx, min(wait, usual)+rand.N(usual/5)) { // The random part makes rivals rare.
 			return ctx.Err()
 		}
 	}

@@ -12,14 +12,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"port67/cluster/health"
-	"port67/cluster/internal/absence"
-	"port67/cluster/internal/former"
-	"port67/cluster/internal/mesh"
+	"port67/cluster/leaderwatch"
 	"port67/cluster/members"
+	"port67/cluster/mesh"
 	"port67/cluster/policy"
+	leading "port67/cluster/policy/leadership"
+	"port67/cluster/splitbrain"
 	"port67/cluster/trust"
-	"port67/internal/beat"
-	"port67/internal/cluster/leading"
+	"port67/internal/wallclock"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/membership"
@@ -46,7 +46,7 @@ type leadership struct {
 	health  *health.Table
 	peers   *peers
 	mesh    *mesh.Mesh
-	absence *absence.Watch
+	absence *leaderwatch.Watch
 }
 
 // stepDown asks the node id to transfer leadership if it leads. It does not use callLeader, because another
@@ -262,7 +262,7 @@ func (n *Node) admit(id trust.Identity, proto string) error {
 // Check is part of peerv1.PeerServer.
 func (s *service) Check(ctx context.Context, in *peerv1.Vitals) (*peerv1.Vitals, error) {
 	from := callerOf(ctx)
-	if s.n.taker.Dismisses(from, former.Caller(ctx), in.GetStanding()) {
+	if s.n.taker.Dismisses(from, splitbrain.Caller(ctx), in.GetStanding()) {
 		from = "" // The measurements are not those of a member.
 	}
 	return s.n.mesh.Check(from, in), nil
@@ -285,7 +285,7 @@ var errStalled = errors.New("this node is the leader, but commits nothing")
 func (l *leadership) watchCommits(ctx context.Context) error {
 	var s policy.StallDetector
 	began := time.Now()
-	for beat.Sleep(ctx, beat.Until(min(l.timing.ElectionTimeout, l.timing.ReportInterval))) {
+	for wallclock.Sleep(ctx, wallclock.Until(min(l.timing.ElectionTimeout, l.timing.ReportInterval))) {
 		sending := l.raft.transport.LongestTransfer(l.members.Voters()).Milliseconds()
 		lasts := s.Observe(l.observe(time.Since(began))) - sending
 		if policy.StallIsFinal(lasts, l.timing.ElectionTimeout.Milliseconds(), l.gauge.Progress(time.Now()).Led) {

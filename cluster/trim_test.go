@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/internal/test/bulk"
 	"port67/storage"
 	"port67/storage/disk"
+	"port67/test/bulk"
 )
 
 // reconfigure applies a configuration that takes about size bytes of the log, count times.

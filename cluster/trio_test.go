@@ -14,17 +14,17 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
 	"port67/cluster/fence"
-	"port67/cluster/internal/takeover"
 	"port67/cluster/logcodec"
 	"port67/cluster/members"
+	"port67/cluster/takeover"
 	"port67/cluster/transport"
-	"port67/internal/test/bubble"
 	peerv1 "port67/proto/peer/v1"
 	"port67/storage"
 	"port67/storage/disk"
 	"port67/storage/lease"
+	"port67/test/testenv"
 )
 
 // trio runs three Raft nodes in one process and in virtual time. It uses this package's
@@ -56,7 +56,7 @@ type seat struct {
 // inVirtualTime runs f with three nodes. The first node is the initial leader.
 func inVirtualTime(t *testing.T, f func(*testing.T, *trio)) {
 	t.Helper()
-	bubble.Test(t, func(t *testing.T) { withTrio(t, f) })
+	testenv.Bubble(t, func(t *testing.T) { withTrio(t, f) })
 }
 
 // withTrio runs f with three nodes, without starting a bubble. Use it for tests that leave goroutines behind,
@@ -242,9 +242,9 @@ func (c *trio) alike() {
 // bubbleClock is a Clock whose readings all show the time of the bubble.
 type bubbleClock struct{}
 
-func (bubbleClock) Now() ctime.Reading {
+func (bubbleClock) Now() clustertime.Reading {
 	now := time.Duration(time.Now().UnixNano())
-	return ctime.Reading{Raw: now, Boot: now, Wall: now}
+	return clustertime.Reading{Raw: now, Boot: now, Wall: now}
 }
 
 func (bubbleClock) CheapNow() time.Time { return time.Now() }

@@ -14,14 +14,14 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/internal/test/bubble"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/outcome"
-	"port67/server/wire4"
+	"port67/server/dhcp4/wire4"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/storagetest"
+	"port67/test/testenv"
 )
 
 // behind is a site whose node proposes to a cluster that is ahead of the node's own copy of the state. The
@@ -315,7 +315,7 @@ func sharedPool(t *testing.T) (*slowLog, *Server) {
 // A leader whose own addresses are all on offer proposes further offers. No address is offered twice, because the
 // second client would get a NAK, and boot firmware then gives up.
 func TestServe4_V4_106_OffersThroughTheLogAtOnce(t *testing.T) {
-	bubble.Test(t, offersThroughTheLogAtOnce)
+	testenv.Bubble(t, offersThroughTheLogAtOnce)
 }
 
 func offersThroughTheLogAtOnce(t *testing.T) {

@@ -9,13 +9,13 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/internal/server/hearing"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
-	"port67/server/outcome"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
+	"port67/server/diag/coverage"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -26,14 +26,14 @@ import (
 type shop struct {
 	*site
 	server   *Server
-	in       answering.Ingress
+	in       dhcp.Ingress
 	discover []byte
 	request  []byte
 	xid      uint32
 }
 
 func newShop(b *testing.B) *shop {
-	s := &shop{in: answering.Ingress{
+	s := &shop{in: dhcp.Ingress{
 		Interface: "eth0", Src: netip.MustParseAddrPort("10.67.0.1:67"), Dst: netip.MustParseAddr("10.67.0.2"),
 		Local: netip.MustParseAddr("10.67.0.2"),
 	}}
@@ -83,7 +83,7 @@ func BenchmarkResults(b *testing.B) {
 	s := newShop(b)
 	var c *config.Compiled
 	s.Read(func(v storage.View) { c = v.Config() })
-	s.server.results = hearing.NewTable(func() *config.Compiled { return c }, s.Now())
+	s.server.results = coverage.NewTable(func() *config.Compiled { return c }, s.Now())
 	s.dora(b)
 	outcomes, parsed := []outcome.Outcome{outcome.Offered, outcome.Acknowledged}, make([]buffers4, 2)
 	for i, payload := range [][]byte{s.discover, s.request} {

@@ -5,47 +5,47 @@ import (
 	"errors"
 	"time"
 
-	"port67/internal/server/results"
-	"port67/internal/server/waiting"
-	"port67/server/answering"
-	"port67/server/outcome"
-	"port67/server/wire6"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp6/wire6"
+	"port67/server/diag/delivery"
+	"port67/server/diag/waiting"
 	"port67/storage"
 )
 
 // broadcastTable records the sources of broadcasts. Note must not block, or keep its arguments' slices.
 // Other programs can implement this interface, so it must not change.
 type broadcastTable interface {
-	Note(answering.Ingress, answering.PacketSummary, time.Time)
+	Note(dhcp.Ingress, dhcp.PacketSummary, time.Time)
 }
 
-// resultTable is a broadcastTable that also records whether clients get addresses. hearing.Table documents
+// resultTable is a broadcastTable that also records whether clients get addresses. coverage.Table documents
 // the methods. They take values, because a pointer would move each message to the heap.
 type resultTable interface {
 	SweepWith(sweep func())
-	Shown(map[results.Origin]*results.Evidence)
-	Arrived(in answering.Ingress, g answering.PacketSummary, retransmits bool, at time.Time)
-	Asked(answering.Ingress, answering.PacketSummary, time.Time)
-	Answered(results.Origin, results.Kind, time.Time)
+	Shown(map[delivery.Origin]*delivery.Evidence)
+	Arrived(in dhcp.Ingress, g dhcp.PacketSummary, retransmits bool, at time.Time)
+	Asked(dhcp.Ingress, dhcp.PacketSummary, time.Time)
+	Answered(delivery.Origin, delivery.Kind, time.Time)
 	Stuck(time.Time) (clients uint64, since time.Duration)
 }
 
 // seeks reports whether a message is of a kind that a client without an address sends to all servers. It
 // makes a DHCPv6 relay agent without a link-address known by its source.
-func seeks(in *Datagram, g *answering.PacketSummary) bool {
+func seeks(in *Datagram, g *dhcp.PacketSummary) bool {
 	if in.Ingress.Dst.Is6() && wire6.Relayed(in.Payload) && !g.Relay.IsGlobalUnicast() {
 		g.Relay = in.Ingress.Src.Addr()
 	}
-	return g.Purpose == answering.Discover || g.Purpose == answering.Request
+	return g.Purpose == dhcp.Discover || g.Purpose == dhcp.Request
 }
 
 // noteBroadcast records a message that has reached this node.
-func (s *Server) noteBroadcast(in *Datagram, g answering.PacketSummary) {
+func (s *Server) noteBroadcast(in *Datagram, g dhcp.PacketSummary) {
 	if !seeks(in, &g) {
 		return
 	}
-	if g.Purpose == answering.Discover {
-		path := results.Path{Relay: g.Relay}
+	if g.Purpose == dhcp.Discover {
+		path := delivery.Path{Relay: g.Relay}
 		if g.Relay.IsUnspecified() || g.Relay.IsLinkLocalUnicast() {
 			path.IfIndex = in.Ingress.IfIndex
 		}
@@ -59,7 +59,7 @@ func (s *Server) noteBroadcast(in *Datagram, g answering.PacketSummary) {
 }
 
 // handover returns the buckets that followers answer for a message.
-func (s *Server) handover(leader storage.NodeID, in *Datagram, now time.Time) answering.Handover {
+func (s *Server) handover(leader storage.NodeID, in *Datagram, now time.Time) dhcp.Handover {
 	return s.pauses.Handover(in.Heard, s.balancer.Handover(leader, now))
 }
 
@@ -87,12 +87,12 @@ func (s *Server) retransmits(in *Datagram) bool {
 func (s *diagnosis) noteReply(r *waiting.Record, at time.Time) {
 	switch failure, failed := errors.AsType[*outcome.SendError](r.Err); {
 	case r.Outcome == outcome.Offered:
-		s.results.Answered(r.Origin, results.Offer, at)
+		s.results.Answered(r.Origin, delivery.Offer, at)
 	case waiting.Grants(r.Outcome):
-		s.results.Answered(r.Origin, results.Ack, at)
+		s.results.Answered(r.Origin, delivery.Ack, at)
 	case failed && failure.Fault == outcome.Firewalled:
-		s.results.Answered(r.Origin, results.NotSent, at)
+		s.results.Answered(r.Origin, delivery.NotSent, at)
 	case failed:
-		s.results.Answered(r.Origin, results.Unroutable, at)
+		s.results.Answered(r.Origin, delivery.Unroutable, at)
 	}
 }

@@ -3,10 +3,10 @@ package server
 import (
 	"net/netip"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp6"
-	"port67/server/names"
-	"port67/server/outcome"
+	"port67/server/dns/names"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -69,7 +69,7 @@ func (s *Server) claimName(a netip.Addr, holder lease.Key, r *storage.Result, se
 			l, _ = v.Lease(a)
 		}
 		if (holder == "" || l.Client == holder) && !(several && l.Moved) && names.Contested(v, &l) {
-			booted = answering.Present(v, upper, anchored)
+			booted = dhcp.Present(v, upper, anchored)
 		}
 	})
 	if booted != 0 {

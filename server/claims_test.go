@@ -11,7 +11,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/server/names"
+	"port67/server/dns/names"
 	"port67/storage"
 	"port67/storage/lease"
 )

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"port67/server/answering"
-	"port67/server/classify"
+	"port67/server/dhcp"
+	"port67/server/dhcp/classify"
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
 	"port67/storage/config"
@@ -85,7 +85,7 @@ type dualClassifier interface {
 }
 
 // Of implements dhcp4.Classes.
-func (s *classSet) Of(q *dhcp4.Query, in *answering.Ingress, relayInfo []byte, known bool,
+func (s *classSet) Of(q *dhcp4.Query, in *dhcp.Ingress, relayInfo []byte, known bool,
 ) ([]string, []error) {
 	return s.set.Of(&classify.Packet{
 		Type: q.Type.Word(), HType: q.HType, HLen: q.HLen, Hops: q.Hops, XID: q.XID, Secs: q.Secs,

@@ -3,14 +3,14 @@ package server
 import (
 	"encoding/binary"
 
-	"port67/server/answering"
-	"port67/server/classify"
+	"port67/server/dhcp"
+	"port67/server/dhcp/classify"
 	"port67/server/dhcp6"
 	"port67/storage/config"
 )
 
 // Of6 implements dhcp6.Classes.
-func (s *classSet) Of6(q *dhcp6.Query, in *answering.Ingress, hardware, relayInfo string, known bool,
+func (s *classSet) Of6(q *dhcp6.Query, in *dhcp.Ingress, hardware, relayInfo string, known bool,
 ) ([]string, []error) {
 	return s.set.Of(&classify.Packet{
 		Type: q.Type.Word(), HType: 1, HLen: uint8(len(hardware)), XID: q.XID, Source: in.Src.Addr(),

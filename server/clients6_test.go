@@ -8,7 +8,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 )
 
 // Tests for messages of real clients that the RFC does not describe, or describes differently.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 )
 
 // TestServe4_V4_085_W_040_Alarm: clones are counted, and logged at most once per minute. Clients without an

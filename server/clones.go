@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/recent"
-	"port67/internal/warnings"
+	"port67/internal/fifomap"
+	"port67/internal/ratelog"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
-	"port67/server/exchange"
-	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -29,7 +29,7 @@ const (
 // sightings holds this node's own evidence of clones, by address.
 type sightings struct {
 	mu sync.Mutex
-	of *recent.Map[netip.Addr, storage.SharedAddress] // nil until the first sighting
+	of *fifomap.Map[netip.Addr, storage.SharedAddress] // nil until the first sighting
 }
 
 // SeenShared returns this node's evidence that clones share addresses. The log may lack this evidence, and
@@ -136,7 +136,7 @@ func (s *diagnosis) suspect(client lease.Key, link string, x *exchange.Suspicion
 	if l.Addr.IsValid() {
 		s.sightings.mu.Lock()
 		if s.sightings.of == nil {
-			s.sightings.of = recent.NewMap[netip.Addr, storage.SharedAddress](sightingsMax)
+			s.sightings.of = fifomap.NewMap[netip.Addr, storage.SharedAddress](sightingsMax)
 		}
 		s.sightings.of.Put(l.Addr, seen)
 		s.sightings.mu.Unlock()
@@ -172,7 +172,7 @@ func (s *diagnosis) reportClone(shared *storage.SharedAddress, in *Datagram, whe
 	s.observer.Irregular(outcome.ClonedClient)
 	m, other := &shared.Machines[0], &shared.Machines[1]
 	level := slog.LevelDebug
-	leftOut, due := s.warnings.Due(warnings.Cause{Trouble: "cloned client", Place: m.Client.String()}, in.Heard)
+	leftOut, due := s.warnings.Due(ratelog.Cause{Trouble: "cloned client", Place: m.Client.String()}, in.Heard)
 	if due {
 		level = slog.LevelWarn
 	}

@@ -4,14 +4,14 @@ import (
 	"errors"
 	"time"
 
-	"port67/internal/server/results"
-	"port67/internal/server/turn"
-	"port67/internal/server/waiting"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
 	"port67/server/dhcp6"
-	"port67/server/exchange"
-	"port67/server/lastseen"
-	"port67/server/outcome"
+	"port67/server/diag/delivery"
+	"port67/server/diag/lastseen"
+	"port67/server/diag/waiting"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -22,7 +22,7 @@ type record struct {
 	in       Datagram
 	began    time.Time
 	roles    roles // at that time
-	exchange answering.Exchange
+	exchange dhcp.Exchange
 	turn     turn.Verdict      // of the first decision
 	lone     lonePeers         // if the node had no quorum at the first decision
 	result   storage.Result    // on which the reply is based
@@ -78,7 +78,7 @@ func (s *diagnosis) observe6(b *buffers6) {
 func (s *diagnosis) notePath(r *record) waiting.Record {
 	g := glance(&r.in) // The paths are known by the summary, which a full parse may not match.
 	seeking := seeks(&r.in, &g)
-	origin, toAll := results.OriginOf(&r.in.Ingress, &g)
+	origin, toAll := delivery.OriginOf(&r.in.Ingress, &g)
 	out := waiting.Record{
 		Ingress: &r.in.Ingress, Origin: origin, Exchange: r.exchange, Turn: r.turn.Why, Outcome: r.outcome,
 		Err: r.err, BootFile: r.bootFile, LeaseTime: r.given[0].Time,

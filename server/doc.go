@@ -9,7 +9,7 @@
 // first commits its command, and the reply is built from the committed result.
 //
 // If another node should answer first, this node waits between deciding and acting, and stays silent if the
-// other node answers meanwhile (internal/server/turn). Once the other node is known to
+// other node answers meanwhile (server/dhcp/turn). Once the other node is known to
 // receive the same messages, StandBy takes them before Serve4. Package exchange holds this node's memory of
 // exchanges.
 //
@@ -28,11 +28,11 @@
 //	claims.go                 clients that boot and take their DNS name back
 //	clones.go                 machines that send the same client identifier
 //	foreign.go                detection of foreign DHCP servers
-//	alone.go                  reservations that are served without a quorum
-//	rival.go                  signs that other members serve while this node has no quorum
+//	noquorum.go                  reservations that are served without a quorum
+//	elsewhere.go                  signs that other members serve while this node has no quorum
 //	override.go               the server identifiers that relay agents have chosen for the cluster
 //	omitted.go                options that did not fit into replies
-//	waiting.go                views of the devices without an address (internal/server/waiting)
+//	waiting.go                views of the devices without an address (server/diag/waiting)
 //	recovery.go               the outcome for pools that are closed after a restore
 //	broadcasts.go             the relay agents and links from which this node receives broadcasts
 //	report.go                 reporting of outcomes to the observer and the log

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/explanation"
-	"port67/server/outcome"
-	"port67/server/wire4"
+	"port67/server/dhcp4/wire4"
+	"port67/server/diag/explain"
 	"port67/storage"
 )
 
@@ -21,8 +21,8 @@ import (
 //
 // Rate limits are not checked, because a single message exceeds none of them. An address that would be probed
 // first is assumed not to answer.
-func (s *Server) Explain4(ctx context.Context, in Datagram) *explanation.Explanation {
-	x := &explanation.Explanation{Ingress: in.Ingress, Self: s.self}
+func (s *Server) Explain4(ctx context.Context, in Datagram) *explain.Explanation {
+	x := &explain.Explanation{Ingress: in.Ingress, Self: s.self}
 	in.Heard = s.clock.Now()
 	x.Query, x.Err = wire4.Parse(in.Payload)
 	if x.Err != nil {
@@ -43,7 +43,7 @@ func (s *Server) Explain4(ctx context.Context, in Datagram) *explanation.Explana
 }
 
 // double returns a Server for the dry run of one exchange, which records its results in x.
-func (s *Server) double(x *explanation.Explanation, of answering.Exchange) *Server {
+func (s *Server) double(x *explain.Explanation, of dhcp.Exchange) *Server {
 	r := &dryRun{clock: s.clock, reader: s.reader, x: x}
 	double := New(Options{
 		Self: s.self, Cluster: s.cluster, Reader: s.reader, Proposer: r, Timekeeper: s.time, Notifier: r,
@@ -61,7 +61,7 @@ func (s *Server) double(x *explanation.Explanation, of answering.Exchange) *Serv
 type dryRun struct {
 	clock  Clock
 	reader Reader
-	x      *explanation.Explanation
+	x      *explain.Explanation
 }
 
 // Propose implements Proposer: it predicts the cluster's result.
@@ -80,13 +80,13 @@ func (r *dryRun) Probe(_ context.Context, targets []dhcp4.Probe) ([]ProbeAnswer,
 }
 
 // Handled implements Notifier.
-func (r *dryRun) Handled(answering.Exchange, netip.Addr) {}
+func (r *dryRun) Handled(dhcp.Exchange, netip.Addr) {}
 
 // Ask implements Notifier: nobody is asked.
-func (r *dryRun) Ask(answering.Exchange, []storage.NodeID) {}
+func (r *dryRun) Ask(dhcp.Exchange, []storage.NodeID) {}
 
 // Send4 implements Sender4: it records the reply.
-func (r *dryRun) Send4(_ context.Context, payload []byte, to answering.Dest) error {
+func (r *dryRun) Send4(_ context.Context, payload []byte, to dhcp.Dest) error {
 	r.x.Payload, r.x.To = slices.Clone(payload), to
 	return nil
 }
@@ -103,7 +103,7 @@ func (r *dryRun) WithTimeout(ctx context.Context, d time.Duration) (context.Cont
 func (r *dryRun) Wait(_ context.Context, d time.Duration, _ <-chan struct{}) { r.x.Wait += d }
 
 // Ended implements Observer. Like the methods below it does nothing, because a dry run is not counted.
-func (r *dryRun) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
+func (r *dryRun) Ended(dhcp.Kind, outcome.Outcome, time.Duration) {}
 
 // Ignored implements Observer.
 func (r *dryRun) Ignored(int) {}

@@ -3,17 +3,17 @@ package server
 import (
 	"context"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp6"
-	"port67/server/explanation"
-	"port67/server/outcome"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
+	"port67/server/diag/explain"
 	"port67/storage"
 )
 
 // Explain6 is Explain4 for a DHCPv6 datagram.
-func (s *Server) Explain6(ctx context.Context, in Datagram) *explanation.OfIPv6 {
-	x := &explanation.OfIPv6{Explanation: explanation.Explanation{Ingress: in.Ingress, Self: s.self}}
+func (s *Server) Explain6(ctx context.Context, in Datagram) *explain.OfIPv6 {
+	x := &explain.OfIPv6{Explanation: explain.Explanation{Ingress: in.Ingress, Self: s.self}}
 	in.Heard = s.clock.Now()
 	b := &buffers6{record: record{in: in}}
 	if x.Query, x.Err = wire6.Parse(in.Payload); x.Err != nil {
@@ -35,6 +35,6 @@ func (s *Server) Explain6(ctx context.Context, in Datagram) *explanation.OfIPv6 
 }
 
 // Send6 implements Sender6: it records the reply.
-func (r *dryRun) Send6(ctx context.Context, payload []byte, to answering.Dest) error {
+func (r *dryRun) Send6(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	return r.Send4(ctx, payload, to)
 }

@@ -10,21 +10,21 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bulk"
-	"port67/server/answering"
-	"port67/server/exchange"
-	"port67/server/explanation"
-	"port67/server/outcome"
-	"port67/server/wire4"
+	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp4/wire4"
+	"port67/server/diag/explain"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/storagetest"
+	"port67/test/bulk"
 )
 
 // foretoldOptions returns the differences between an explanation and the reply that was then sent: address,
 // lease time, and every option with its value.
-func foretoldOptions(x *explanation.Explanation, sent []byte) []string {
+func foretoldOptions(x *explain.Explanation, sent []byte) []string {
 	var wrong []string
 	if sent == nil {
 		if x.Address().IsValid() || len(x.Options()) > 0 || x.ReplyWord() != "" {
@@ -327,7 +327,7 @@ func TestExplanation_OwnRules(t *testing.T) {
 }
 
 // inWords returns the whole text of an explanation, one item per line.
-func inWords(x *explanation.Explanation) string {
+func inWords(x *explain.Explanation) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "message %s\n", x.Message())
 	for _, l := range x.Lines() {
@@ -357,7 +357,7 @@ func TestExplain4_Turn(t *testing.T) {
 		if x.Outcome != outcome.Offered && x.Outcome != outcome.Acknowledged || x.Wait == 0 || len(x.Trace.Ahead) == 0 {
 			t.Errorf("%v after %v behind %v", x.Outcome, x.Wait, x.Trace.Ahead)
 		}
-		if held := s.server.offers.At(s.clock.now, answering.Exchange{}).Held(); held.Has(x.Address()) {
+		if held := s.server.offers.At(s.clock.now, dhcp.Exchange{}).Held(); held.Has(x.Address()) {
 			t.Errorf("%v is on offer since it was explained", x.Address())
 		}
 		if k, _ := x.Query.ClientKey(); s.server.peers.Unanswered(exchangeOf("test", &x.Query, k)) {
@@ -366,7 +366,7 @@ func TestExplain4_Turn(t *testing.T) {
 	}
 	first := s.server.Explain4(t.Context(), Datagram{Payload: payload, Ingress: in}).Address()
 	other := exchange.Client{Key: lease.HardwareKey(1, []byte{1}), Link: "10.67.0.0/24"}
-	s.server.offers.Hold(other, answering.Offer{Addr: first}, false, s.clock.now)
+	s.server.offers.Hold(other, dhcp.Offer{Addr: first}, false, s.clock.now)
 	if x := s.server.Explain4(t.Context(), Datagram{Payload: payload, Ingress: in}); x.Address() == first {
 		t.Errorf("%v is explained as free, and is on offer to another client", first)
 	}

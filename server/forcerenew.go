@@ -7,10 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/forcerenew"
-	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -86,7 +85,7 @@ func (s *Server) Recall(ctx context.Context, leases iter.Seq[lease.Lease], perSe
 func (s *Server) askAgain(ctx context.Context, w *pendingRenewal, room *int) outcome.Outcome {
 	now := s.clock.Now()
 	var id netip.Addr
-	var secret forcerenew.Secret
+	var secret dhcp4.ForceRenewSecret
 	renewed := false
 	upper, anchored := s.time.Upper()
 	s.reader.Read(func(v storage.View) {
@@ -94,11 +93,11 @@ func (s *Server) askAgain(ctx context.Context, w *pendingRenewal, room *int) out
 		if renewed = w.tries > 0 && (w.heard(v) || !early && w.moved(v)); renewed || early {
 			return
 		}
-		id, secret = s.speaksAs(v, w.lease.Addr), v.Secret(forcerenew.Purpose)
+		id, secret = s.speaksAs(v, w.lease.Addr), v.Secret(dhcp4.ForceRenewPurpose)
 		if w.tries == 0 {
 			w.at = v.Clock()
 		}
-		upper = answering.Present(v, upper, anchored)
+		upper = dhcp.Present(v, upper, anchored)
 	})
 	switch {
 	case renewed:
@@ -113,7 +112,7 @@ func (s *Server) askAgain(ctx context.Context, w *pendingRenewal, room *int) out
 		return outcome.NoIdentifier
 	}
 	*room--
-	to := answering.Dest{Kind: answering.DestRouted, Addr: w.lease.Addr, Port: dhcp4.ClientPort, Source: id}
+	to := dhcp.Dest{Kind: dhcp.DestRouted, Addr: w.lease.Addr, Port: dhcp4.ClientPort, Source: id}
 	if err := s.sender.Send4(ctx, secret.Message(&w.lease, id, upper), to); err != nil {
 		s.log.Debug("cannot tell the client to renew", "address", w.lease.Addr, "error", err)
 		return outcome.SendFailed

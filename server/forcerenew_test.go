@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -28,11 +28,11 @@ type flock struct {
 }
 
 // Send4 implements Sender4.
-func (f *flock) Send4(_ context.Context, payload []byte, to answering.Dest) error {
+func (f *flock) Send4(_ context.Context, payload []byte, to dhcp.Dest) error {
 	if to.Addr.As4()[3] == 99 {
 		return errors.New("no route")
 	}
-	if payload[242] != 9 || to.Kind != answering.DestRouted || to.Port != 68 || to.Source.String() != "10.67.0.2" {
+	if payload[242] != 9 || to.Kind != dhcp.DestRouted || to.Port != 68 || to.Source.String() != "10.67.0.2" {
 		return errors.New("not a unicast DHCPFORCERENEW from this node: " + to.Addr.String())
 	}
 	f.times[to.Addr] = append(f.times[to.Addr], f.clock.now.Sub(f.began))

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/outcome"
-	"port67/server/wire4"
+	"port67/server/dhcp4/wire4"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -34,7 +34,7 @@ type OverheardReply struct {
 	Source    netip.Addr
 	Hardware  string // the frame's source address, in raw octets
 	Interface string
-	Loopback  []netip.Addr // as in answering.Ingress
+	Loopback  []netip.Addr // as in dhcp.Ingress
 }
 
 // ForeignServer is a DHCP server outside the cluster that this node has noticed.
@@ -115,7 +115,7 @@ func (f *foreignTable) notice(k foreignKey, now time.Time, change func(*ForeignS
 // because any client can name many servers.
 func (f *foreignTable) makeRoom() {
 	var oldest *foreignEntry
-	for _, e := range f.found { //tidy:sorted the result depends on the entries alone
+	for _, e := range f.found { //lint:sorted the result depends on the entries alone
 		if oldest == nil || less(e, oldest) {
 			oldest = e
 		}

@@ -13,10 +13,10 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/internal/storage/alone"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/noquorum"
 )
 
 // twoFloors books exactly one lease time. Client 1 has a reservation.
@@ -44,7 +44,7 @@ const (
 // loneScene is a scene in which client 1 has its address, and the node then loses its peers.
 type loneScene struct {
 	*scene
-	copy *alone.Copy
+	copy *noquorum.Copy
 }
 
 func newLoneScene(t *testing.T, text string) *loneScene {
@@ -56,11 +56,11 @@ func newLoneScene(t *testing.T, text string) *loneScene {
 	}
 	s.touch = false
 	s.quorum = storage.ErrNoLeader
-	s.copy = alone.Build(s.State, "n1", s.Index, func(func(uint64, storage.Entry) bool) {})
+	s.copy = noquorum.Build(s.State, "n1", s.Index, func(func(uint64, storage.Entry) bool) {})
 	return s
 }
 
-func (s *loneScene) Alone() *alone.Copy       { return s.copy }
+func (s *loneScene) Alone() *noquorum.Copy    { return s.copy }
 func (s *loneScene) GrantedAlone(lease.Lease) {}
 
 // answer delivers a message, and returns the type of the reply, or "none".

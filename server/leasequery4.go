@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/leasequery"
-	"port67/server/outcome"
-	"port67/server/wire4"
+	"port67/server/dhcp4/leasequery"
+	"port67/server/dhcp4/wire4"
 	"port67/storage"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -306,7 +306,7 @@ func (s *Server) leaseQuery4(ctx context.Context, query *dhcp4.Query, in Datagra
 		return outcome.TooOld, nil
 	}
 	var m dhcp4.Message
-	var to answering.Dest
+	var to dhcp.Dest
 	var why outcome.Outcome
 	at := s.moment()
 	s.reader.Read(func(v storage.View) { m, to, why = leasequery.Answer(v, query, &in.Ingress, at) })

@@ -1,10 +1,10 @@
 package server
 
 import (
-	"port67/server/answering"
-	"port67/server/outcome"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp4/wire4"
+	"port67/server/dhcp6/wire6"
 )
 
 // Admit reports whether a datagram is within the rate limits, and counts it if it is not. The listener calls
@@ -22,7 +22,7 @@ func (s *Server) Admit(in Datagram) bool {
 }
 
 // glance summarizes a DHCPv4 or DHCPv6 datagram without parsing it fully.
-func glance(in *Datagram) answering.PacketSummary {
+func glance(in *Datagram) dhcp.PacketSummary {
 	if !in.Ingress.Dst.Is6() {
 		return wire4.Look(in.Payload)
 	}
@@ -38,7 +38,7 @@ func glance(in *Datagram) answering.PacketSummary {
 
 // admitStranger reports whether a proposal for a possibly forged client is within limits.strangers. If not,
 // it counts the drop for the limit, but not the outcome.
-func (s *Server) admitStranger(g answering.PacketSummary, in *Datagram) bool {
+func (s *Server) admitStranger(g dhcp.PacketSummary, in *Datagram) bool {
 	ok, name := s.limits.Stranger(&in.Ingress, in.Heard, g.Relay)
 	if !ok {
 		s.limited(outcome.LimitStranger, name, in, &g)
@@ -47,7 +47,7 @@ func (s *Server) admitStranger(g answering.PacketSummary, in *Datagram) bool {
 }
 
 // limited counts a message that exceeded l, and periodically logs the senders with the most drops.
-func (s *Server) limited(l outcome.Limit, name uint64, in *Datagram, g *answering.PacketSummary) {
+func (s *Server) limited(l outcome.Limit, name uint64, in *Datagram, g *dhcp.PacketSummary) {
 	s.observer.Limited(l)
 	for _, t := range s.topSenders.Note(l, name, &in.Ingress, in.Heard, g) {
 		s.log.Warn("messages dropped because of a limit", "limit", t.Limit.String(), "most", t.Who,

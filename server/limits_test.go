@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/storagetest"
@@ -102,7 +102,7 @@ func TestLimited_NamesSubnetAndSetting(t *testing.T) {
 	s.Read(func(v storage.View) { server.limits.Follow(v.Config()) })
 	for _, after := range []time.Duration{0, time.Second} {
 		d := Datagram{Heard: s.Now().Add(after)}
-		g := answering.PacketSummary{Relay: netip.MustParseAddr("10.67.1.1"), Client: []byte{0, 0, 0, 0, 0, 7}}
+		g := dhcp.PacketSummary{Relay: netip.MustParseAddr("10.67.1.1"), Client: []byte{0, 0, 0, 0, 0, 7}}
 		server.limited(outcome.LimitClient, 7, &d, &g)
 	}
 	for _, want := range []string{
@@ -162,7 +162,7 @@ func TestAdmit_W_053_IPv6(t *testing.T) {
 		"renewals behind a circuit": {func(n int) string { return relayed(message(5, n)) }, 0},
 	} {
 		s, server := newSite(t)
-		in := answering.Ingress{
+		in := dhcp.Ingress{
 			IfIndex: 2, Src: netip.MustParseAddrPort("[fe80::5]:546"), Dst: netip.MustParseAddr("ff02::1:2"),
 		}
 		passed, sent := uint32(0), test.burst+100

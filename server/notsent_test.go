@@ -10,24 +10,24 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 )
 
 // failingSender records the last destination, and fails with err.
 type failingSender struct {
-	to  answering.Dest
+	to  dhcp.Dest
 	err error
 }
 
-func (s *failingSender) Send4(_ context.Context, _ []byte, to answering.Dest) error {
+func (s *failingSender) Send4(_ context.Context, _ []byte, to dhcp.Dest) error {
 	s.to = to
 	return s.err
 }
 
 func TestServe_RepliesGetTheVRFAndTheNeighbour(t *testing.T) {
 	hardware := [6]byte{2, 0x67, 0, 0, 0, 1}
-	check := func(to answering.Dest) {
+	check := func(to dhcp.Dest) {
 		t.Helper()
 		if to.VRF != 7 || to.HW != hardware || to.IfIndex == 0 {
 			t.Errorf("the reply goes to %+v, want VRF 7, the hardware address and the interface", to)
@@ -37,12 +37,12 @@ func TestServe_RepliesGetTheVRFAndTheNeighbour(t *testing.T) {
 	sender := new(failingSender)
 	server.sender = sender
 	payload, in := parseScript(t, strings.Fields("INFORM ciaddr=10.67.1.5"))
-	in.VRF, in.Neighbour = 7, answering.Neighbour{Addr: netip.MustParseAddr("10.67.1.5"), HW: hardware}
+	in.VRF, in.Neighbour = 7, dhcp.Neighbour{Addr: netip.MustParseAddr("10.67.1.5"), HW: hardware}
 	server.Serve4(t.Context(), Datagram{Payload: payload, Ingress: in, Heard: s.Now()})
 	check(sender.to)
 
 	six := newSite6(t, "subnets: [{prefix: 2001:db8:67::/64, pools: [2001:db8:67::/64]}]")
-	six.in.VRF, six.in.Neighbour = 7, answering.Neighbour{Addr: six.in.Src.Addr(), HW: hardware}
+	six.in.VRF, six.in.Neighbour = 7, dhcp.Neighbour{Addr: six.in.Src.Addr(), HW: hardware}
 	six.say(message(dhcpv6.MessageTypeSolicit, 1, &dhcpv6.OptIANA{}))
 	check(six.to)
 }
@@ -66,7 +66,7 @@ func TestUnservedClients_LostACKsAreReported(t *testing.T) {
 
 // hearFromThree serves a message from each of three clients, whose number replaces # in words. The replies
 // fail with err, unless it is nil.
-func (s *scene) hearFromThree(words string, err error) (heard []answering.Exchange) {
+func (s *scene) hearFromThree(words string, err error) (heard []dhcp.Exchange) {
 	s.unexplained, s.server.sender = true, &failingSender{err: err}
 	for _, n := range []string{"1", "2", "3"} {
 		s.hear(strings.Fields(strings.ReplaceAll(words+" client=# xid=#", "#", n)))

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/recent"
+	"port67/internal/fifomap"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -32,7 +32,7 @@ type Omission struct {
 type omissionTable struct {
 	mu    sync.Mutex
 	under *config.Compiled
-	found *recent.Map[Omission, Omission] // by Link and Code
+	found *fifomap.Map[Omission, Omission] // by Link and Code
 }
 
 // noteOmitted records the options that a reply lacks. BOOTP is left out: its 64 octets nearly never hold all
@@ -51,7 +51,7 @@ func (s *diagnosis) noteOmitted(b *buffers4) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.found == nil || t.under != d.Config {
-		t.under, t.found = d.Config, recent.NewMap[Omission, Omission](omissionsMax)
+		t.under, t.found = d.Config, fifomap.NewMap[Omission, Omission](omissionsMax)
 	}
 	for _, code := range b.omitted {
 		k := Omission{Link: d.Path.Link, Code: code}

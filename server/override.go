@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/recent"
-	"port67/internal/server/turn"
+	"port67/internal/fifomap"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
 	"port67/server/dhcp4"
-	"port67/server/outcome"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 // another agent, as with a pair of switches that both relay every broadcast.
 type overrideTable struct {
 	mu   sync.Mutex
-	seen *recent.Map[netip.Addr, override]
+	seen *fifomap.Map[netip.Addr, override]
 }
 
 // override holds the giaddr and the time of the last message with a server identifier override.
@@ -43,7 +43,7 @@ func (t *overrideTable) note(b *buffers4) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.seen == nil {
-		t.seen = recent.NewMap[netip.Addr, override](overridesMax)
+		t.seen = fifomap.NewMap[netip.Addr, override](overridesMax)
 	}
 	t.seen.Put(a, override{b.query.GIAddr, b.in.Heard})
 }

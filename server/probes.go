@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/warnings"
-	"port67/server/answering"
+	"port67/internal/ratelog"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -260,7 +260,7 @@ func (s *Server) inUse(ctx context.Context, in *Datagram, target dhcp4.Probe, ow
 func (s *Server) ask(ctx context.Context, targets []dhcp4.Probe) []ProbeAnswer {
 	answers, err := s.probes.port.Probe(ctx, targets)
 	if err != nil {
-		if leftOut, due := s.warnings.Due(warnings.Cause{Trouble: "unprobed"}, s.clock.Now()); due {
+		if leftOut, due := s.warnings.Due(ratelog.Cause{Trouble: "unprobed"}, s.clock.Now()); due {
 			s.log.Warn("addresses are offered without a probe: give port67d CAP_NET_RAW, or turn probe off",
 				"error", err,
 				"left_out", leftOut)
@@ -294,7 +294,7 @@ func (s *Server) found(ctx context.Context, a netip.Addr, answer *ProbeAnswer, o
 	who := config.FormatHardware([]byte(answer.Hardware))
 	switch {
 	case !believed:
-		if leftOut, due := s.warnings.Due(warnings.Cause{Trouble: "not believed", Place: who}, s.clock.Now()); due {
+		if leftOut, due := s.warnings.Due(ratelog.Cause{Trouble: "not believed", Place: who}, s.clock.Now()); due {
 			s.log.Warn("a device answers probes for too many addresses, so its answers are ignored",
 				"address", a.String(),
 				"subnet", subnet, "hardware", who, "by", answer.By,
@@ -324,7 +324,7 @@ func (s *Server) found(ctx context.Context, a netip.Addr, answer *ProbeAnswer, o
 
 // warnInUse logs that a was quarantined, at most once a minute per device.
 func (s *Server) warnInUse(a netip.Addr, subnet, who, by string) {
-	c := warnings.Cause{Trouble: outcome.AddressesInUse.String(), Place: subnet + " " + who}
+	c := ratelog.Cause{Trouble: outcome.AddressesInUse.String(), Place: subnet + " " + who}
 	if leftOut, due := s.warnings.Due(c, s.clock.Now()); due {
 		s.log.Warn("address in use: out of service", "address", a.String(), "subnet", subnet, "hardware", who,
 			"by", by, "remedy",
@@ -375,7 +375,7 @@ func (s *Server) targets() []dhcp4.Probe {
 	for range min(len(pools), aheadMax) {
 		p := pools[s.probes.turn(len(pools))]
 		var free []netip.Addr
-		offers := s.offers.At(s.clock.Now(), answering.Exchange{})
+		offers := s.offers.At(s.clock.Now(), dhcp.Exchange{})
 		s.reader.Read(func(v storage.View) { free = s.nextOf(v, p, &own, offers.Held(), want) })
 		offers.Return()
 		how := p.Effective.Probe.InDoubt(doubt)

@@ -3,8 +3,8 @@ package server
 import (
 	"slices"
 
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp6"
-	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/config"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 )
 
 // through returns m as forwarded by a relay agent with the address link on the client's link.

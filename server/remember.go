@@ -3,10 +3,10 @@ package server
 import (
 	"slices"
 
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
-	"port67/server/lastseen"
-	"port67/server/outcome"
+	"port67/server/diag/lastseen"
 	"port67/storage/lease"
 )
 

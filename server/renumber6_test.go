@@ -8,7 +8,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/configfile"
 )

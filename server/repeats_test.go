@@ -7,7 +7,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 )
 
 // joins reports whether this node serves a message without waiting for the leader, which answers next.

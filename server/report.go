@@ -6,10 +6,10 @@ import (
 	"net/netip"
 	"time"
 
-	"port67/internal/warnings"
+	"port67/internal/ratelog"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp6"
-	"port67/server/explanation"
-	"port67/server/outcome"
+	"port67/server/diag/explain"
 )
 
 // report4 counts the outcome of an exchange, and logs it at debug level. An outcome that needs an operator's
@@ -47,7 +47,7 @@ func (s *Server) levelOf(o outcome.Outcome, iface string, relay netip.Addr, now 
 ) (slog.Level, uint64) {
 	if o.NeedsAttention() {
 		place := iface + " " + relay.String()
-		if leftOut, due := s.warnings.Due(warnings.Cause{Trouble: o.String(), Place: place}, now); due {
+		if leftOut, due := s.warnings.Due(ratelog.Cause{Trouble: o.String(), Place: place}, now); due {
 			return slog.LevelWarn, leftOut
 		}
 	}
@@ -85,7 +85,7 @@ func (s *Server) report6(b *buffers6) {
 
 // warning returns the log attributes that explain outcome o, taken from x. If the dry run x ended in a
 // different outcome, only its address and subnet are used.
-func warning(x *explanation.Explanation, o outcome.Outcome) []slog.Attr {
+func warning(x *explain.Explanation, o outcome.Outcome) []slog.Attr {
 	var attrs []slog.Attr
 	add := func(key, value string) {
 		if value != "" {

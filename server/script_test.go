@@ -20,11 +20,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"port67/server/answering"
-	"port67/server/classify"
+	"port67/server/dhcp"
+	"port67/server/dhcp/classify"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/outcome"
-	"port67/server/wire4"
+	"port67/server/dhcp4/wire4"
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/lease"
@@ -104,9 +104,9 @@ type scene struct {
 	onCommit time.Duration  // how long a commit takes
 	onProbe  time.Duration  // how long a probe takes
 	ended    outcome.Outcome
-	served   answering.Exchange // the last exchange that n1 received
-	sent     []byte             // the last reply, and where it went
-	sentTo   answering.Dest
+	served   dhcp.Exchange // the last exchange that n1 received
+	sent     []byte        // the last reply, and where it went
+	sentTo   dhcp.Dest
 
 	squatters map[netip.Addr]string // the device that answers probes for an address: hardware address in hex, or "router"
 	mute      bool                  // probing is impossible
@@ -247,7 +247,7 @@ func (s *scene) explain(d Datagram) func(outcome.Outcome) {
 		s.t.Errorf("to explain a message changed the state, or did this: %v", s.trace)
 	}
 	unforeseen := s.quorum != nil || s.answers != "" || s.age != 0 || s.onCommit != 0 || s.onProbe != 0
-	s.sentTo, s.answered = answering.Dest{}, false
+	s.sentTo, s.answered = dhcp.Dest{}, false
 	return func(o outcome.Outcome) {
 		if unforeseen || o == outcome.RateLimited || s.answered {
 			return
@@ -336,20 +336,20 @@ func (s *scene) InTouch() bool { return s.touch }
 func (s *scene) Leader() storage.NodeID { return "" }
 
 // Handled implements Neighbours.
-func (s *scene) Handled(x answering.Exchange, _ netip.Addr) { s.say("tell     handled xid=%x", x.XID) }
+func (s *scene) Handled(x dhcp.Exchange, _ netip.Addr) { s.say("tell     handled xid=%x", x.XID) }
 
 // Ask implements Notifier. The other nodes do not answer.
-func (s *scene) Ask(answering.Exchange, []storage.NodeID) {}
+func (s *scene) Ask(dhcp.Exchange, []storage.NodeID) {}
 
 // Send4 implements Sender4.
-func (s *scene) Send4(_ context.Context, payload []byte, to answering.Dest) error {
+func (s *scene) Send4(_ context.Context, payload []byte, to dhcp.Dest) error {
 	if len(payload) < 300 {
 		return errors.New("payload shorter than 300 octets") // V4-031
 	}
 	s.sent, s.sentTo = slices.Clone(payload), to
 	s.say("reply    %s", describeReply(payload))
-	how := map[answering.DestKind]string{answering.DestRouted: "routed", answering.DestRaw: "raw",
-		answering.DestBroadcast: "broadcast"}
+	how := map[dhcp.DestKind]string{dhcp.DestRouted: "routed", dhcp.DestRaw: "raw",
+		dhcp.DestBroadcast: "broadcast"}
 	s.say("send     %s %v:%s from %v", how[to.Kind], to.Addr, strconv.Itoa(int(to.Port)), to.Source)
 	return nil
 }
@@ -365,4 +365,4 @@ func (s *scene) Limited(l outcome.Limit) { s.say("limited  by %v", l) }
 
 func (s *scene) ClassErrors(n int) { s.say("classes  %d tests failed", n) }
 
-func (s *scene) Ended(_ answering.Kind, o outcome.Outcome, _ time.Duration) { s.ended = o }
+func (s *scene) Ended(_ dhcp.Kind, o outcome.Outcome, _ time.Duration) { s.ended = o }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 	"port67/server/dhcp4"
 	"port67/storage"
 )
@@ -25,13 +25,13 @@ var typeWords = map[string]dhcp4.MessageType{
 
 // parseScript turns a line like "DISCOVER xid=1 client=1 giaddr=10.68.0.1" into a datagram that n1 receives
 // on eth0, as a broadcast unless dst is set. client=N is the hardware address 02:67:00:00:00:N.
-func parseScript(t testing.TB, words []string) ([]byte, answering.Ingress) {
+func parseScript(t testing.TB, words []string) ([]byte, dhcp.Ingress) {
 	t.Helper()
 	b := make([]byte, 240)
 	b[0], b[1], b[2] = 1, 1, 6
 	copy(b[28:], []byte{2, 0x67, 0, 0, 0, 1})
 	copy(b[236:], []byte{99, 130, 83, 99})
-	in := answering.Ingress{
+	in := dhcp.Ingress{
 		IfIndex: 3, Interface: "eth0", Src: netip.MustParseAddrPort("0.0.0.0:68"),
 		Dst: netip.MustParseAddr("255.255.255.255"), Local: netip.MustParseAddr("10.67.0.2"),
 		Prefixes: []netip.Prefix{netip.MustParsePrefix("10.67.0.2/24")},
@@ -47,7 +47,7 @@ func parseScript(t testing.TB, words []string) ([]byte, answering.Ingress) {
 }
 
 // field sets a field of the fixed header or of the ingress, or returns an option.
-func field(t testing.TB, b []byte, in *answering.Ingress, name, value string) []byte {
+func field(t testing.TB, b []byte, in *dhcp.Ingress, name, value string) []byte {
 	t.Helper()
 	number := func(bits int) uint64 {
 		n, err := strconv.ParseUint(value, 0, bits)

@@ -4,14 +4,14 @@ import (
 	"context"
 	"net/netip"
 
-	"port67/internal/storage/alone"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/exchange"
-	"port67/server/outcome"
-	"port67/server/wire4"
+	"port67/server/dhcp4/wire4"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/noquorum"
 )
 
 // Serve4 handles one DHCPv4 or BOOTP datagram, sends the reply, hands the record of the exchange to the
@@ -50,9 +50,9 @@ type buffers4 struct {
 	omitted  []uint8 // the options for which a reply of at most maxSize octets had no room
 	maxSize  int
 
-	otherAgent netip.Addr  // result of overrideTable.namedBy
-	onlyCopy   bool        // as in dhcp4.Self
-	loneCopy   *alone.Copy // in a dry run, the copy on which the decision is based; nil for the node's state
+	otherAgent netip.Addr     // result of overrideTable.namedBy
+	onlyCopy   bool           // as in dhcp4.Self
+	loneCopy   *noquorum.Copy // in a dry run, the copy on which the decision is based; nil for the node's state
 }
 
 // exchange4 runs all steps from a parsed message to its reply. The error is only for logs and explanations.
@@ -174,7 +174,7 @@ func (b *buffers4) decide(v storage.View, classes dualClassifier) {
 // no proposal.
 func (s *Server) limitStranger(b *buffers4) outcome.Outcome {
 	d := &b.decision
-	if !d.Proposal.Stranger || s.admitStranger(answering.PacketSummary{Relay: relayOf(&b.query)}, &b.in) {
+	if !d.Proposal.Stranger || s.admitStranger(dhcp.PacketSummary{Relay: relayOf(&b.query)}, &b.in) {
 		return 0
 	}
 	if d.Proposal.Rapid {
@@ -259,7 +259,7 @@ func (s *Server) reply4(ctx context.Context, b *buffers4, result storage.Result,
 }
 
 // send4 encodes a reply and sends it.
-func (s *Server) send4(ctx context.Context, b *buffers4, m *dhcp4.Message, to answering.Dest) error {
+func (s *Server) send4(ctx context.Context, b *buffers4, m *dhcp4.Message, to dhcp.Dest) error {
 	b.payload, b.omitted = wire4.Encode(*m, b.payload[:0])
 	b.maxSize = m.MaxSize
 	return s.sender.Send4(ctx, b.payload, b.in.Ingress.Back(to))
@@ -304,8 +304,8 @@ func outcomeOfLeaving(t dhcp4.MessageType, r storage.Refusal) outcome.Outcome {
 }
 
 // exchangeOf returns the Exchange that identifies message q of client k.
-func exchangeOf(cluster string, q *dhcp4.Query, k lease.Key) answering.Exchange {
-	return answering.ExchangeOf(cluster, k, q.Type.Kind(), q.XID, relayOf(q))
+func exchangeOf(cluster string, q *dhcp4.Query, k lease.Key) dhcp.Exchange {
+	return dhcp.ExchangeOf(cluster, k, q.Type.Kind(), q.XID, relayOf(q))
 }
 
 // relayOf returns the relay agent that q came through, 0.0.0.0 if there is none.

@@ -16,14 +16,14 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bulk"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/storagetest"
+	"port67/test/bulk"
 )
 
 // site implements all ports of a Server for many concurrent clients. It has one state, and keeps replies by
@@ -81,14 +81,14 @@ func (s *site) Propose(_ context.Context, c storage.Command) (storage.Result, er
 	return r, nil
 }
 
-func (s *site) Extend(storage.Extend)                                {}
-func (s *site) Upper() (lease.Instant, bool)                         { return lease.Genesis, true }
-func (s *site) InTouch() bool                                        { return true }
-func (s *site) Leader() storage.NodeID                               { return "" }
-func (s *site) Handled(answering.Exchange, netip.Addr)               {}
-func (s *site) Ask(answering.Exchange, []storage.NodeID)             {}
-func (s *site) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
-func (s *site) Ignored(options int)                                  { s.ignored.Add(int64(options)) }
+func (s *site) Extend(storage.Extend)                           {}
+func (s *site) Upper() (lease.Instant, bool)                    { return lease.Genesis, true }
+func (s *site) InTouch() bool                                   { return true }
+func (s *site) Leader() storage.NodeID                          { return "" }
+func (s *site) Handled(dhcp.Exchange, netip.Addr)               {}
+func (s *site) Ask(dhcp.Exchange, []storage.NodeID)             {}
+func (s *site) Ended(dhcp.Kind, outcome.Outcome, time.Duration) {}
+func (s *site) Ignored(options int)                             { s.ignored.Add(int64(options)) }
 
 // Irregular counts clones.
 func (s *site) Irregular(i outcome.Irregularity) {
@@ -108,7 +108,7 @@ func (s *site) WithTimeout(ctx context.Context, _ time.Duration) (context.Contex
 	return context.WithCancel(ctx)
 }
 
-func (s *site) Send4(_ context.Context, payload []byte, _ answering.Dest) error {
+func (s *site) Send4(_ context.Context, payload []byte, _ dhcp.Dest) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.replies[binary.BigEndian.Uint32(payload[4:])] = bytes.Clone(payload)

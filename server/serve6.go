@@ -6,11 +6,11 @@ import (
 	"net/netip"
 	"time"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp6"
-	"port67/server/exchange"
-	"port67/server/outcome"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
 	"port67/storage"
 )
 
@@ -213,9 +213,9 @@ func (s *Server) reply6(ctx context.Context, b *buffers6, result *storage.Result
 // destination6 returns the destination of a reply: the sender of the message, on the standard port regardless
 // of a client's source port (V6-015, V6-096). A relay agent can ask for replies on its source port
 // (RFC 8357).
-func destination6(q *dhcp6.Query, in *answering.Ingress) answering.Dest {
-	to := answering.Dest{
-		Kind: answering.DestRouted, Addr: in.Src.Addr(), Port: clientPort6, IfIndex: in.IfIndex,
+func destination6(q *dhcp6.Query, in *dhcp.Ingress) dhcp.Dest {
+	to := dhcp.Dest{
+		Kind: dhcp.DestRouted, Addr: in.Src.Addr(), Port: clientPort6, IfIndex: in.IfIndex,
 	}
 	if !in.Dst.IsMulticast() {
 		to.Source = in.Dst
@@ -229,6 +229,6 @@ func destination6(q *dhcp6.Query, in *answering.Ingress) answering.Dest {
 }
 
 // exchangeOf6 returns the Exchange that identifies message q.
-func exchangeOf6(cluster string, q *dhcp6.Query) answering.Exchange {
-	return answering.ExchangeOf(cluster, dhcp6.Machine(q), q.Type.Kind(), q.XID, q.Path())
+func exchangeOf6(cluster string, q *dhcp6.Query) dhcp.Exchange {
+	return dhcp.ExchangeOf(cluster, dhcp6.Machine(q), q.Type.Kind(), q.XID, q.Path())
 }

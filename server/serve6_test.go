@@ -14,8 +14,8 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/insomniacslk/dhcp/iana"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/lease"
@@ -28,10 +28,10 @@ type site6 struct {
 	t      testing.TB
 	server *Server
 	sent   []byte
-	to     answering.Dest
+	to     dhcp.Dest
 	ended  outcome.Outcome
 	waits  int // for other nodes
-	in     answering.Ingress
+	in     dhcp.Ingress
 }
 
 const floor6 = `
@@ -53,7 +53,7 @@ func newSite6(t testing.TB, text string) *site6 {
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	s := &site6{t: t, site: &site{alone: storagetest.New()}, in: answering.Ingress{
+	s := &site6{t: t, site: &site{alone: storagetest.New()}, in: dhcp.Ingress{
 		Interface: "eth0", IfIndex: 2, Src: netip.MustParseAddrPort("[fe80::67ff:fe00:1]:546"),
 		Dst: netip.MustParseAddr("ff02::1:2"), Prefixes6: []netip.Prefix{netip.MustParsePrefix("2001:db8:67::2/64")},
 	}}
@@ -77,7 +77,7 @@ func (s *site6) Upper() (lease.Instant, bool) { return s.alone.At, true }
 
 func (s *site6) Wait(context.Context, time.Duration, <-chan struct{}) { s.waits++ }
 
-func (s *site6) Send6(ctx context.Context, payload []byte, to answering.Dest) error {
+func (s *site6) Send6(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -371,7 +371,7 @@ func TestServe6_InformationRequest(t *testing.T) {
 
 func TestServe6_Relayed(t *testing.T) {
 	s := newSite6(t, floor6)
-	s.in = answering.Ingress{Interface: "eth1", IfIndex: 3, Src: netip.MustParseAddrPort("[2001:db8:99::9]:547"),
+	s.in = dhcp.Ingress{Interface: "eth1", IfIndex: 3, Src: netip.MustParseAddrPort("[2001:db8:99::9]:547"),
 		Dst: netip.MustParseAddr("2001:db8:99::2")}
 	relay := func(m dhcpv6.DHCPv6, link string) dhcpv6.DHCPv6 {
 		r, err := dhcpv6.EncapsulateRelay(m, dhcpv6.MessageTypeRelayForward, net.ParseIP(link), net.ParseIP("fe80::1"))

@@ -9,15 +9,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"port67/internal/recent"
-	"port67/internal/server/results"
-	"port67/internal/server/waiting"
-	"port67/internal/warnings"
-	"port67/server/answering"
+	"port67/internal/fifomap"
+	"port67/internal/ratelog"
+	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/exchange"
-	"port67/server/lastseen"
-	"port67/server/outcome"
+	"port67/server/diag/delivery"
+	"port67/server/diag/lastseen"
+	"port67/server/diag/waiting"
 	"port67/storage"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -27,7 +27,7 @@ import (
 // to.
 type Datagram struct {
 	Payload []byte
-	Ingress answering.Ingress
+	Ingress dhcp.Ingress
 	// Heard is the kernel's wall-clock time of receipt. It is used only for the packet's age (safety.md P11).
 	// The clock may step, so a packet with a time in the future counts as old.
 	Heard time.Time
@@ -68,10 +68,10 @@ type Timekeeper interface {
 type Notifier interface {
 	// Handled notifies the other nodes that this node has answered x. offered is valid if the answer was an
 	// OFFER. Handled does not block.
-	Handled(x answering.Exchange, offered netip.Addr)
+	Handled(x dhcp.Exchange, offered netip.Addr)
 	// Ask asks nodes whether they have also received x. It does not block; the answers arrive through
 	// HeardBy.
-	Ask(x answering.Exchange, nodes []storage.NodeID)
+	Ask(x dhcp.Exchange, nodes []storage.NodeID)
 }
 
 // Changes provides the lease changes that this node has applied: the addresses of recent changes by sequence
@@ -113,18 +113,18 @@ type Turns interface {
 // Sender4 transmits DHCPv4 replies.
 type Sender4 interface {
 	// Send4 keeps no reference to payload.
-	Send4(ctx context.Context, payload []byte, to answering.Dest) error
+	Send4(ctx context.Context, payload []byte, to dhcp.Dest) error
 }
 
 // Sender6 transmits DHCPv6 replies.
 type Sender6 interface {
 	// Send6 keeps no reference to payload.
-	Send6(ctx context.Context, payload []byte, to answering.Dest) error
+	Send6(ctx context.Context, payload []byte, to dhcp.Dest) error
 }
 
 // EndObserver receives the outcome of every exchange. It must not block.
 type EndObserver interface {
-	Ended(kind answering.Kind, o outcome.Outcome, took time.Duration)
+	Ended(kind dhcp.Kind, o outcome.Outcome, took time.Duration)
 }
 
 // Observer receives the outcome of every exchange, and counts what was ignored or dropped. It must not block.
@@ -147,7 +147,7 @@ type Observer interface {
 // limit of 0 selects its default.
 type Options struct {
 	Self       storage.NodeID
-	Cluster    string // ID of the cluster; an input of answering.ExchangeOf
+	Cluster    string // ID of the cluster; an input of dhcp.ExchangeOf
 	Reader     Reader
 	Proposer   Proposer
 	Timekeeper Timekeeper
@@ -198,8 +198,8 @@ type Server struct {
 	standby     standby
 	backlog     exchange.Backlog
 	balancer    *exchange.Balancer
-	pauses      results.Pauses
-	canHandOver atomic.Bool // answering.CanHandOver at the last decision
+	pauses      delivery.Pauses
+	canHandOver atomic.Bool // dhcp.CanHandOver at the last decision
 }
 
 // common holds the ports of a Server, and the tables of the steps that diagnosis also reads.
@@ -223,7 +223,7 @@ type common struct {
 	peers     *exchange.Peers
 	rival     *rivalSigns
 	overrides overrideTable
-	warnings  warnings.Limiter
+	warnings  ratelog.Limiter
 }
 
 // New returns a Server that uses the ports in o.
@@ -259,7 +259,7 @@ func New(o Options) *Server {
 		limits:     exchange.NewLimits(watched),
 		probes:     newProbes(o.Clock, o.Prober),
 		standby: standby{
-			paths:  recent.NewMap[origin, answering.Path](originsMax),
+			paths:  fifomap.NewMap[origin, dhcp.Path](originsMax),
 			unused: sync.Pool{New: func() any { return &pendingMessage{} }},
 		},
 		balancer: exchange.NewBalancer(o.Self, cmp.Or(o.BalanceInterval, exchange.BalanceInterval),
@@ -280,16 +280,16 @@ func (noTurns) Rest()       {}
 func (noTurns) Resume(bool) {}
 
 // HandledBy records that the node from has answered x. offered is valid if the answer was an OFFER.
-func (s *Server) HandledBy(from storage.NodeID, x answering.Exchange, offered netip.Addr) {
+func (s *Server) HandledBy(from storage.NodeID, x dhcp.Exchange, offered netip.Addr) {
 	s.peers.AnsweredBy(from, x)
 	s.OfferedElsewhere(x, offered)
 }
 
 // Heard reports whether this node has received x. Other nodes ask this to decide whether to wait for it.
-func (s *Server) Heard(x answering.Exchange) bool { return s.peers.Heard(x) }
+func (s *Server) Heard(x dhcp.Exchange) bool { return s.peers.Heard(x) }
 
 // HeardBy records another node's answer to the question whether it has received x.
-func (s *Server) HeardBy(from storage.NodeID, x answering.Exchange, heard bool) {
+func (s *Server) HeardBy(from storage.NodeID, x dhcp.Exchange, heard bool) {
 	s.peers.HeardBy(from, x, heard)
 }
 
@@ -301,7 +301,7 @@ func (s *Server) Connected(from storage.NodeID, is bool) {
 
 // OfferedElsewhere records that another node has offered an address to the client of x. If offered is
 // invalid, that node has answered x without an offer.
-func (s *Server) OfferedElsewhere(x answering.Exchange, offered netip.Addr) {
+func (s *Server) OfferedElsewhere(x dhcp.Exchange, offered netip.Addr) {
 	switch {
 	case offered.IsValid():
 		s.offers.OfferedElsewhere(x, offered, s.clock.Now())
@@ -312,7 +312,7 @@ func (s *Server) OfferedElsewhere(x answering.Exchange, offered netip.Addr) {
 }
 
 // OnOffer calls tell for each address that this node has on offer, with the exchange in which it was offered.
-func (s *Server) OnOffer(tell func(x answering.Exchange, offered netip.Addr)) {
+func (s *Server) OnOffer(tell func(x dhcp.Exchange, offered netip.Addr)) {
 	for _, h := range s.offers.Own(s.clock.Now()) {
 		q := dhcp4.Query{Type: dhcp4.Discover, XID: h.Transaction.XID, GIAddr: h.Relay}
 		tell(exchangeOf(s.cluster, &q, h.Transaction.Key), h.Addr)

@@ -7,16 +7,16 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/recent"
-	"port67/internal/warnings"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/internal/fifomap"
+	"port67/internal/ratelog"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/rarp"
 	"port67/storage"
 )
 
 // byRARP is the Kind of all RARP exchanges.
-var byRARP = answering.Kind{Family: answering.RARP}
+var byRARP = dhcp.Kind{Family: dhcp.RARP}
 
 const (
 	// devicesMax is the maximum number of devices to remember. Only devices with reservations are entered, so
@@ -30,9 +30,9 @@ const (
 // during the call it is passed to.
 type RARPFrame struct {
 	Octets  []byte
-	Ingress answering.Ingress // without Src and Dst
-	Own     rarp.MAC          // of the interface
-	Heard   time.Time         // as in Datagram
+	Ingress dhcp.Ingress // without Src and Dst
+	Own     rarp.MAC     // of the interface
+	Heard   time.Time    // as in Datagram
 }
 
 // SenderRARP transmits a frame on the interface with index ifIndex.
@@ -43,7 +43,7 @@ type SenderRARP interface {
 // RARPOptions configures a RARP. All fields are required.
 type RARPOptions struct {
 	Self       storage.NodeID
-	Cluster    string // ID of the cluster; an input of answering.ExchangeOf
+	Cluster    string // ID of the cluster; an input of dhcp.ExchangeOf
 	Reader     Reader
 	Timekeeper Timekeeper
 	Notifier   Notifier
@@ -58,11 +58,11 @@ type RARPOptions struct {
 // from any number of goroutines.
 type RARP struct {
 	o        RARPOptions
-	warnings warnings.Limiter
+	warnings ratelog.Limiter
 
 	mu        sync.Mutex
 	memory    *rarp.Memory
-	misplaced *recent.Map[misplacedDevice, struct{}] // devices that were already logged
+	misplaced *fifomap.Map[misplacedDevice, struct{}] // devices that were already logged
 }
 
 // misplacedDevice is a device that sent a request on a link to which its reserved address does not belong.
@@ -74,7 +74,7 @@ type misplacedDevice struct {
 // NewRARP returns a RARP that uses the ports in o.
 func NewRARP(o RARPOptions) *RARP {
 	return &RARP{
-		o: o, memory: rarp.NewMemory(devicesMax), misplaced: recent.NewMap[misplacedDevice, struct{}](misplacedMax),
+		o: o, memory: rarp.NewMemory(devicesMax), misplaced: fifomap.NewMap[misplacedDevice, struct{}](misplacedMax),
 	}
 }
 
@@ -129,13 +129,13 @@ func (r *RARP) exchange(ctx context.Context, x *exchangeByRARP) outcome.Outcome 
 }
 
 // name returns the Exchange by which the nodes identify the device.
-func (r *RARP) name(x *exchangeByRARP) answering.Exchange {
-	return answering.ExchangeOf(r.o.Cluster, x.decision.Key, byRARP, 0, netip.IPv4Unspecified())
+func (r *RARP) name(x *exchangeByRARP) dhcp.Exchange {
+	return dhcp.ExchangeOf(r.o.Cluster, x.decision.Key, byRARP, 0, netip.IPv4Unspecified())
 }
 
 // HandledBy records that another node has answered x, and reports whether x is a RARP exchange.
-func (r *RARP) HandledBy(x answering.Exchange) bool {
-	if x.Kind.Family != answering.RARP {
+func (r *RARP) HandledBy(x dhcp.Exchange) bool {
+	if x.Kind.Family != dhcp.RARP {
 		return false
 	}
 	now := millis(r.o.Clock.Now())
@@ -162,7 +162,7 @@ func (r *RARP) ended(x *exchangeByRARP) {
 	case x.outcome == outcome.ReservedElsewhere && r.isNews(misplacedDevice{x.frame.THA, x.decision.Reserved}):
 		level = slog.LevelWarn
 	case x.outcome.NeedsAttention():
-		c := warnings.Cause{Trouble: x.outcome.String(), Place: x.in.Ingress.Interface}
+		c := ratelog.Cause{Trouble: x.outcome.String(), Place: x.in.Ingress.Interface}
 		if _, due := r.warnings.Due(c, now); due {
 			level = slog.LevelWarn
 		}

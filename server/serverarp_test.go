@@ -14,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/rarp"
 	"port67/storage"
 	"port67/storage/configfile"
@@ -114,10 +114,10 @@ func (f *floor) WithTimeout(ctx context.Context, _ time.Duration) (context.Conte
 	return context.WithCancel(ctx)
 }
 
-func (s *stand) Upper() (lease.Instant, bool)                               { return lease.Genesis, true }
-func (s *stand) InTouch() bool                                              { return s.touch }
-func (s *stand) Leader() storage.NodeID                                     { return "" }
-func (s *stand) Ended(_ answering.Kind, o outcome.Outcome, _ time.Duration) { s.ended = o }
+func (s *stand) Upper() (lease.Instant, bool)                          { return lease.Genesis, true }
+func (s *stand) InTouch() bool                                         { return s.touch }
+func (s *stand) Leader() storage.NodeID                                { return "" }
+func (s *stand) Ended(_ dhcp.Kind, o outcome.Outcome, _ time.Duration) { s.ended = o }
 
 func (s *stand) SendRARP(_ context.Context, ifIndex int, frame []byte) error {
 	if s.trouble != nil {
@@ -130,9 +130,9 @@ func (s *stand) SendRARP(_ context.Context, ifIndex int, frame []byte) error {
 	return nil
 }
 
-func (s *stand) Ask(answering.Exchange, []storage.NodeID) {}
+func (s *stand) Ask(dhcp.Exchange, []storage.NodeID) {}
 
-func (s *stand) Handled(x answering.Exchange, _ netip.Addr) {
+func (s *stand) Handled(x dhcp.Exchange, _ netip.Addr) {
 	for _, other := range s.nodes {
 		if other != s && !other.off && !other.deaf && !other.rarp.HandledBy(x) {
 			s.t.Errorf("%s does not know the word of %s for one by RARP", other.id, s.id)
@@ -157,7 +157,7 @@ func (s *stand) hear(octets []byte) outcome.Outcome {
 	s.t.Helper()
 	o := s.rarp.Serve(s.t.Context(), RARPFrame{
 		Octets: octets, Own: s.mac(), Heard: s.now,
-		Ingress: answering.Ingress{
+		Ingress: dhcp.Ingress{
 			IfIndex: 7, Interface: "eth0", Local: netip.MustParseAddr("10.67.0.2"),
 			Prefixes: []netip.Prefix{netip.MustParsePrefix("10.67.0.2/24")},
 		},

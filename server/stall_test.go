@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"port67/server/exchange"
-	"port67/server/outcome"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
 )
 
 // stalled is the report of a leader whose messages have waited during a stall.

@@ -6,16 +6,16 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/recent"
-	"port67/internal/server/turn"
-	"port67/internal/warnings"
-	"port67/server/answering"
+	"port67/internal/fifomap"
+	"port67/internal/ratelog"
+	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
-	"port67/server/exchange"
-	"port67/server/outcome"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
 	"port67/storage"
 )
 
@@ -31,9 +31,9 @@ const (
 // hold, or that no node answers in time, goes through Serve4 or Serve6.
 type standby struct {
 	mu      sync.Mutex
-	paths   *recent.Map[origin, answering.Path] // from the last full decision to wait
-	pending []*pendingMessage                   // oldest first
-	unused  sync.Pool                           // of *pendingMessage
+	paths   *fifomap.Map[origin, dhcp.Path] // from the last full decision to wait
+	pending []*pendingMessage               // oldest first
+	unused  sync.Pool                       // of *pendingMessage
 
 	// The values at the last sweep. Only Sweep uses them.
 	roles    roles
@@ -44,13 +44,13 @@ type standby struct {
 type origin struct {
 	relay   netip.Addr
 	ifIndex int
-	family  answering.Family
+	family  dhcp.Family
 }
 
 // roles is the input from the cluster that decides which node answers first.
 type roles struct {
 	leader   storage.NodeID
-	handover answering.Handover
+	handover dhcp.Handover
 }
 
 // same reports whether the same node answers first for a bucket under r and under other.
@@ -61,9 +61,9 @@ func (r roles) same(other roles, bucket uint8) bool {
 // pendingMessage is a message that the node first should answer, according to roles.
 type pendingMessage struct {
 	in       Datagram
-	exchange answering.Exchange
+	exchange dhcp.Exchange
 	bucket   uint8
-	path     answering.Path
+	path     dhcp.Path
 	roles    roles
 	first    storage.NodeID
 	payload  []byte // memory for in.Payload
@@ -73,11 +73,11 @@ type pendingMessage struct {
 // peersOf binds the node's Peers to one exchange, because WaitsFor does not know the exchange of its message.
 type peersOf struct {
 	*exchange.Peers
-	x *answering.Exchange
+	x *dhcp.Exchange
 }
 
 // Previous implements turn.Memory.
-func (p *peersOf) Previous(answering.Exchange) turn.Previous { return p.Peers.Previous(*p.x) }
+func (p *peersOf) Previous(dhcp.Exchange) turn.Previous { return p.Peers.Previous(*p.x) }
 
 // StandBy reports whether another node should answer the datagram. In this case the server keeps a copy until
 // Sweep counts it or returns it; otherwise the caller serves the datagram. StandBy reads only the header
@@ -166,7 +166,7 @@ func (s *Server) assign(m *pendingMessage) {
 	m.first = ""
 	handover := s.pauses.Handover(m.in.Heard, m.roles.handover)
 	m.peers = peersOf{s.peers, &m.exchange}
-	turn := answering.Turn{Node: s.self, Leader: m.roles.leader, Peers: &m.peers, Handover: handover}
+	turn := dhcp.Turn{Node: s.self, Leader: m.roles.leader, Peers: &m.peers, Handover: handover}
 	if m.in.Ingress.Dst.Is6() {
 		b := s.buffers6.Get().(*buffers6)
 		defer s.buffers6.Put(b)
@@ -188,7 +188,7 @@ func (s *Server) assign(m *pendingMessage) {
 }
 
 // locate sets the exchange and the path of m, and reports whether the path is known.
-func (b *standby) locate(m *pendingMessage, x answering.Exchange) (known bool) {
+func (b *standby) locate(m *pendingMessage, x dhcp.Exchange) (known bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m.exchange = x
@@ -240,13 +240,13 @@ func (b *standby) putBack(kept []*pendingMessage) bool {
 }
 
 // learn records the path that a full decision has found for messages with the origin of x.
-func (b *standby) learn(x answering.Exchange, in *Datagram, p answering.Path) {
+func (b *standby) learn(x dhcp.Exchange, in *Datagram, p dhcp.Path) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.paths.Put(originOf(x, in), p)
 }
 
-func originOf(x answering.Exchange, in *Datagram) origin {
+func originOf(x dhcp.Exchange, in *Datagram) origin {
 	return origin{x.Relay, in.Ingress.IfIndex, x.Kind.Family}
 }
 
@@ -259,7 +259,7 @@ func (s *Server) roles(now time.Time) roles {
 func (s *Server) noteServing(v storage.View) {
 	serving, _ := v.Serving()
 	s.balancer.SetServing(len(serving))
-	s.canHandOver.Store(answering.CanHandOver(v))
+	s.canHandOver.Store(dhcp.CanHandOver(v))
 }
 
 // observeDelay records how long a datagram has waited in this node's queues. StandBy has done so already for
@@ -271,7 +271,7 @@ func (s *Server) observeDelay(in *Datagram, now time.Time) {
 	if !s.balancer.Observe(s.time.Leader(), in.Heard.Add(in.Paused), now) {
 		return
 	}
-	if leftOut, due := s.warnings.Due(warnings.Cause{Trouble: "busy"}, now); due {
+	if leftOut, due := s.warnings.Due(ratelog.Cause{Trouble: "busy"}, now); due {
 		s.log.Info("the leader is busy, so its followers answer a share of the new clients",
 			"delay", s.balancer.Load().Delay, "left_out", leftOut)
 	}

@@ -13,12 +13,12 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/internal/server/turn"
-	"port67/server/answering"
-	"port67/server/exchange"
-	"port67/server/outcome"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
+	"port67/server/dhcp4/wire4"
+	"port67/server/dhcp6/wire6"
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/storagetest"
@@ -76,12 +76,12 @@ func newWatcher(tb testing.TB) *watcher {
 	return w
 }
 
-func (w *watcher) Now() time.Time                                             { return w.now }
-func (w *watcher) Leader() storage.NodeID                                     { return w.leader }
-func (w *watcher) Ask(answering.Exchange, []storage.NodeID)                   { w.asked++ }
-func (w *watcher) Handled(answering.Exchange, netip.Addr)                     { w.notices++ }
-func (w *watcher) Send6(context.Context, []byte, answering.Dest) error        { return nil }
-func (w *watcher) Ended(_ answering.Kind, o outcome.Outcome, _ time.Duration) { w.ended[o]++ }
+func (w *watcher) Now() time.Time                                        { return w.now }
+func (w *watcher) Leader() storage.NodeID                                { return w.leader }
+func (w *watcher) Ask(dhcp.Exchange, []storage.NodeID)                   { w.asked++ }
+func (w *watcher) Handled(dhcp.Exchange, netip.Addr)                     { w.notices++ }
+func (w *watcher) Send6(context.Context, []byte, dhcp.Dest) error        { return nil }
+func (w *watcher) Ended(_ dhcp.Kind, o outcome.Outcome, _ time.Duration) { w.ended[o]++ }
 
 func (w *watcher) Wait(_ context.Context, d time.Duration, _ <-chan struct{}) {
 	w.waited += d
@@ -103,7 +103,7 @@ func (w *watcher) solicit(client byte, more ...dhcpv6.Option) Datagram {
 	if err != nil {
 		w.tb.Fatal(err)
 	}
-	return Datagram{Payload: r.ToBytes(), Heard: w.now, Ingress: answering.Ingress{
+	return Datagram{Payload: r.ToBytes(), Heard: w.now, Ingress: dhcp.Ingress{
 		Src: netip.MustParseAddrPort("[2001:db8:67::1]:547"), Dst: netip.MustParseAddr("2001:db8:67::2"),
 	}}
 }
@@ -235,7 +235,7 @@ func TestStandBy_DoesNotWaitForATimeout(t *testing.T) {
 
 func TestCongested_OnlyIfBusyAndTheLogIsBehind(t *testing.T) {
 	for _, c := range []struct {
-		handover answering.Handover
+		handover dhcp.Handover
 		waits    time.Duration
 		want     bool
 	}{{160, backlogMax, false}, {0, time.Second, false}, {160, time.Second, true}} {

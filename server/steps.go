@@ -6,10 +6,10 @@ import (
 	"net/netip"
 	"time"
 
-	"port67/internal/server/turn"
-	"port67/server/answering"
-	"port67/server/exchange"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/exchange"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -78,7 +78,7 @@ func (s *Server) look(b decider, offers *exchange.OffersAt) {
 
 // takeTurn records the verdict of the first decision. Unless no other node can have the message, or none
 // would answer it, takeTurn also remembers the message for their queries and for its retransmissions.
-func (s *Server) takeTurn(r *record, v turn.Verdict, p answering.Path, private bool,
+func (s *Server) takeTurn(r *record, v turn.Verdict, p dhcp.Path, private bool,
 	silence outcome.Outcome,
 ) {
 	r.turn = v
@@ -98,7 +98,7 @@ func (s *Server) bounded(ctx context.Context, waits bool) (context.Context, cont
 
 // awaitTurn waits as the verdict of r demands, and returns an outcome if the exchange ends meanwhile. Other
 // exchanges run during the wait.
-func (s *Server) awaitTurn(ctx context.Context, r *record, p answering.Path) outcome.Outcome {
+func (s *Server) awaitTurn(ctx context.Context, r *record, p dhcp.Path) outcome.Outcome {
 	if r.turn.Why == turn.NoBootFiles {
 		s.speakLast(ctx, true, &r.in)
 		if o := s.outdated(r); o != 0 {
@@ -161,7 +161,7 @@ func outcomeOfError(err error) outcome.Outcome {
 
 // answered records that this node has handled x, and notifies the other nodes unless x was private. offered
 // is the offered address, if the other nodes should hold it.
-func (s *Server) answered(x answering.Exchange, private bool, offered netip.Addr) {
+func (s *Server) answered(x dhcp.Exchange, private bool, offered netip.Addr) {
 	if !private {
 		s.peers.Answered(x)
 		s.notifier.Handled(x, offered)
@@ -185,5 +185,5 @@ func late(age time.Duration) lease.Seconds {
 	if age < promptly {
 		return 0
 	}
-	return lease.Seconds(age/time.Second) + answering.LateMin
+	return lease.Seconds(age/time.Second) + dhcp.LateMin
 }

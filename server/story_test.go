@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bulk"
-	"port67/server/classify"
+	"port67/server/dhcp/classify"
 	"port67/server/dhcp4"
-	"port67/server/wire4"
+	"port67/server/dhcp4/wire4"
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // FuzzStories turns bytes into a story in which several machines, an operator and faults act on one node over

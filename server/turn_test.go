@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/server/turn"
-	"port67/server/explanation"
-	"port67/server/lastseen"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
+	"port67/server/diag/explain"
+	"port67/server/diag/lastseen"
 )
 
 // brokenBoot is a boot server that lacks its files.
@@ -25,8 +25,8 @@ func (c waitingClock) Wait(_ context.Context, d time.Duration, _ <-chan struct{}
 	c.now = c.now.Add(d)
 }
 
-func turnLine(lines []explanation.Line) string {
-	if i := slices.IndexFunc(lines, func(l explanation.Line) bool { return l.Topic == "turn" }); i >= 0 {
+func turnLine(lines []explain.Line) string {
+	if i := slices.IndexFunc(lines, func(l explain.Line) bool { return l.Topic == "turn" }); i >= 0 {
 		return lines[i].Text
 	}
 	return ""

@@ -4,8 +4,8 @@ import (
 	"hash/crc32"
 	"time"
 
-	"port67/internal/server/waiting"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/diag/waiting"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -32,13 +32,13 @@ type UnservedClients struct {
 // waitingPorts implements waiting.Node.
 type waitingPorts struct{ c *common }
 
-func (p waitingPorts) Now() time.Time                      { return p.c.clock.Now() }
-func (p waitingPorts) Read(f func(storage.View))           { p.c.reader.Read(f) }
-func (p waitingPorts) Upper() (lease.Instant, bool)        { return p.c.time.Upper() }
-func (p waitingPorts) InTouch() bool                       { return p.c.time.InTouch() }
-func (p waitingPorts) Elsewhere(x answering.Exchange) bool { return p.c.peers.ReportedSince(x) }
+func (p waitingPorts) Now() time.Time                 { return p.c.clock.Now() }
+func (p waitingPorts) Read(f func(storage.View))      { p.c.reader.Read(f) }
+func (p waitingPorts) Upper() (lease.Instant, bool)   { return p.c.time.Upper() }
+func (p waitingPorts) InTouch() bool                  { return p.c.time.InTouch() }
+func (p waitingPorts) Elsewhere(x dhcp.Exchange) bool { return p.c.peers.ReportedSince(x) }
 
-func (p waitingPorts) LastElsewhere(x answering.Exchange) time.Time { return p.c.peers.LastReport(x) }
+func (p waitingPorts) LastElsewhere(x dhcp.Exchange) time.Time { return p.c.peers.LastReport(x) }
 
 // WaitingDevices returns the devices that have asked this node in vain in the last ten minutes, and have got
 // no address from any node since.
@@ -56,8 +56,8 @@ func (s *Server) WaitingClients() (hashes []uint32) {
 // UnservedClients returns the confirmed causes for which clients have recently got no address from this node.
 // It omits causes that have been removed since, as far as the state shows.
 func (s *Server) UnservedClients() (out []UnservedClients) {
-	list := s.waiting.Unserved(func(f func(storage.View, answering.Offers)) {
-		offers := s.offers.At(s.clock.Now(), answering.Exchange{})
+	list := s.waiting.Unserved(func(f func(storage.View, dhcp.Offers)) {
+		offers := s.offers.At(s.clock.Now(), dhcp.Exchange{})
 		defer offers.Return()
 		s.reader.Read(func(v storage.View) { f(v, offers) })
 	})

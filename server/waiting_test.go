@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/server/waiting"
+	"port67/server/diag/waiting"
 )
 
 // later is a clock on which all attempts are forgotten.

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/internal/storage/ceiling"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/lease"
@@ -65,7 +64,7 @@ func checkCeiling(c *config.Compiled, sub *config.CompiledSubnet, pool *config.C
 						limit, classes, asked, told)
 				}
 			}
-			needed := ceiling.Ceiling{KeepsExpiry: e.KeepExpiry}
+			needed := config.Ceiling{KeepsExpiry: e.KeepExpiry}
 			if pool != nil && e.BOOTP.Dynamic {
 				needed.BOOTP = e.BOOTP.Lease
 			}

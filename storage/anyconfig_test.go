@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"port67/internal/feature"
-	"port67/internal/test/bulk"
 	"port67/storage/configfile"
 	"port67/storage/lease"
 	"port67/storage/reservation"
+	"port67/test/bulk"
 )
 
 var (

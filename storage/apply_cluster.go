@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/internal/storage/standing"
 	"port67/storage/lease"
+	"port67/storage/reservation/pinned"
 )
 
 // Node is a member of the cluster as all members know it.
@@ -273,7 +273,7 @@ func (s *State) setLevel(level uint32) Result {
 				cmp.Or(n.Name, string(n.ID)), n.Level))
 		}
 	}
-	var promises []standing.Wait
+	var promises []pinned.Wait
 	if s.reaches(feature.Together, level) && s.reservations.Any() {
 		// Records from before a change of prefixes apply again, with their names.
 		promises = s.riskAllPromises()

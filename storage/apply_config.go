@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/internal/storage/fit"
-	"port67/internal/storage/standing"
 	"port67/storage/config"
+	"port67/storage/config/crosscheck"
 	"port67/storage/lease"
+	"port67/storage/reservation/pinned"
 )
 
 // Limits of the configuration history, which includes the current revision: the number of revisions, and the
@@ -49,7 +49,7 @@ type Revision struct {
 type checkedConfig struct {
 	compiled *config.Compiled
 	text     []byte
-	promises []standing.Wait
+	promises []pinned.Wait
 }
 
 // checkConfig returns the configuration of c, or nil and the refusal of c. It does not change s.
@@ -87,7 +87,7 @@ func (s *State) whyClashes(next *config.Compiled) string {
 	if s.before(feature.Together) || !s.reservations.Any() {
 		return ""
 	}
-	for _, c := range fit.NewClashes(s.config, next, s.reservations) {
+	for _, c := range crosscheck.NewClashes(s.config, next, s.reservations) {
 		if !c.InFile {
 			return c.String()
 		}

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/internal/storage/fit"
 	"port67/storage/config"
+	"port67/storage/config/crosscheck"
 	"port67/storage/lease"
 	"port67/storage/reservation"
 )
@@ -152,7 +152,7 @@ type reservationPlan struct {
 	addresses map[netip.Addr]bool
 	clients   map[linkIdentity]bool
 	next      map[*config.CompiledPool]netip.Addr // where the search for a free address continues
-	routers   fit.Routers
+	routers   crosscheck.Routers
 	last      uint64
 }
 
@@ -163,7 +163,7 @@ func PlanReservations(changes []ReservationChange, most int) *ReservationPlan {
 		Records: make([]reservation.Record, len(changes)), changes: changes, most: most,
 		as: reservationPlan{
 			going: make(map[uint64]bool), addresses: make(map[netip.Addr]bool), clients: make(map[linkIdentity]bool),
-			next: make(map[*config.CompiledPool]netip.Addr), deleted: make(map[uint64]bool), routers: fit.Routers{},
+			next: make(map[*config.CompiledPool]netip.Addr), deleted: make(map[uint64]bool), routers: crosscheck.Routers{},
 		},
 	}
 	for i := range changes {
@@ -243,7 +243,7 @@ func (p *reservationPlan) take(r *reservation.Record, c *ReservationChange) (why
 	}
 	named := r.Subnet
 	if named.Contains(r.Address) || c.Choose && !r.Address.IsValid() { // A caller may know a former prefix.
-		r.Subnet = fit.Subnet(p.config, r)
+		r.Subnet = crosscheck.Subnet(p.config, r)
 	}
 	sub, ok := p.config.Subnet(r.Subnet)
 	if !ok {
@@ -278,7 +278,7 @@ func (p *reservationPlan) clientsFree(r *reservation.Record, sub *config.Compile
 	}
 	for _, id := range r.Identities() {
 		for _, o := range p.reservations.Having(id) {
-			if fit.OnLink(p.config, &o, sub.Link) && !p.going[o.Number] && !p.prevails(r, &o, id, sub.Link) {
+			if crosscheck.OnLink(p.config, &o, sub.Link) && !p.going[o.Number] && !p.prevails(r, &o, id, sub.Link) {
 				return fmt.Sprintf("the client already has a reservation on this link: %s", recordWords(&o))
 			}
 		}
@@ -297,7 +297,7 @@ func (p *reservationPlan) prevails(r, rival *reservation.Record, identity string
 	old, _ := p.reservations.Get(r.Number)
 	_, present := p.config.Subnet(old.Subnet)
 	_, rivalPresent := p.config.Subnet(rival.Subnet)
-	had := slices.Contains(old.Identities(), identity) && fit.OnLink(p.config, &old, l)
+	had := slices.Contains(old.Identities(), identity) && crosscheck.OnLink(p.config, &old, l)
 	return had && !rivalPresent && (present || old.Number > rival.Number)
 }
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"port67/internal/storage/fit"
 	"port67/storage/config"
+	"port67/storage/config/crosscheck"
 	"port67/storage/lease"
 	"port67/storage/reservation"
 )
@@ -158,7 +158,7 @@ func (s *State) whyNotOwn(r *reservation.Record, deletes bool) string {
 		}
 	}
 	old, had := s.reservations.Get(r.Number)
-	old.Subnet = fit.Subnet(s.config, &old)
+	old.Subnet = crosscheck.Subnet(s.config, &old)
 	switch owner := OwnerOf(s.config, &old); {
 	case !had, owner == r.Source, owner == "" && !deletes && old.SameContent(r):
 		return ""

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"port67/internal/feature"
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	"port67/storage/access"
 )
 
@@ -86,7 +86,7 @@ func TestChangeAuthority_RevokesTheCertificatesOfTheOldAuthority(t *testing.T) {
 		w = w.restored()
 		w.must(change)
 		book := w.restored().view().Accounts()
-		if got := prose.Commas(book.Tokens(), func(t access.Token) string { return t.Name }); got != want {
+		if got := humanize.Commas(book.Tokens(), func(t access.Token) string { return t.Name }); got != want {
 			t.Errorf("step %d: got %s, want %s", change.Step, got, want)
 		}
 		change.Step++

@@ -6,9 +6,9 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // bootp opens the pools to BOOTP clients, with a lease of that many seconds.

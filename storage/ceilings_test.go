@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"port67/internal/feature"
-	"port67/internal/storage/ceiling"
 	"port67/storage/config"
 	"port67/storage/configfile"
 	"port67/storage/lease"
@@ -213,7 +212,7 @@ func TestBind_SuccessorOfABOOTPDeviceGetsTheUsualTime(t *testing.T) {
 // The table here lacks a layer of settings, as it would after a careless change.
 func TestBind_P1_NoGrantExceedsItsCeiling(t *testing.T) {
 	w := newWorld(t, decoded(t, officeFile("lease: 8h\nbootp: {dynamic: on}", "", "")))
-	w.s.config.Ceilings = ceiling.NewTable(nil, ceiling.Ceiling{Usual: oneHour, Asked: 2 * oneHour, BOOTP: day})
+	w.s.config.Ceilings = config.NewCeilingTable(nil, config.Ceiling{Usual: oneHour, Asked: 2 * oneHour, BOOTP: day})
 	for asked, want := range map[lease.Seconds]lease.Seconds{0: oneHour, day: 2 * oneHour} {
 		b := selecting(1, "10.67.0.10")
 		b.AskedLease = asked

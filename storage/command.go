@@ -3,8 +3,6 @@ package storage
 import (
 	"net/netip"
 
-	"port67/internal/storage/auditdiff"
-	"port67/internal/storage/drain"
 	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -246,7 +244,7 @@ type (
 	DrainNode struct {
 		ID      NodeID
 		Drained bool
-		Cause   drain.Cause // of the drain that begins or ends (level 7)
+		Cause   DrainCause // of the drain that begins or ends (level 7)
 	}
 
 	// AddToken adds a join token, which until Expires admits one node whose secret has the SHA-256 Hash.
@@ -303,7 +301,7 @@ type (
 	Audited struct {
 		Origin  access.Origin
 		Command Command
-		Diff    auditdiff.Stored // the old and new values, as the proposer has derived them (level 10)
+		Diff    access.Stored // the old and new values, as the proposer has derived them (level 10)
 	}
 
 	// Conclude changes nothing. In an Audited with the origin of an earlier Tick, it records the end of that

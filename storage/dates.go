@@ -4,12 +4,11 @@ import (
 	"net/netip"
 
 	"port67/internal/feature"
-	"port67/internal/storage/calendar"
 	"port67/storage/lease"
 )
 
 // Calendar returns the dates of past instants. It is nil below feature level 7.
-func (v View) Calendar() *calendar.Calendar { return v.s.calendar }
+func (v View) Calendar() *lease.Calendar { return v.s.calendar }
 
 // noteDate adds the leader's wall time to the calendar. The time that cluster time has missed counts against
 // the join tokens, because they do not store when they were made.

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"port67/internal/feature"
-	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // These tests play three days of a site to the state machine, and compare it with a single server that keeps

@@ -3,14 +3,12 @@ package storage
 import (
 	"bytes"
 	"testing"
-
-	"port67/internal/storage/drain"
 )
 
 func TestDrainNode_Causes(t *testing.T) {
-	byOperator, undrain := DrainNode{nodeA, true, drain.Operator}, DrainNode{nodeA, false, drain.Operator}
-	stop, start := DrainNode{nodeA, true, drain.Stop}, DrainNode{nodeA, false, drain.Stop}
-	removal := DrainNode{nodeA, true, drain.Removal}
+	byOperator, undrain := DrainNode{nodeA, true, DrainByOperator}, DrainNode{nodeA, false, DrainByOperator}
+	stop, start := DrainNode{nodeA, true, DrainForStop}, DrainNode{nodeA, false, DrainForStop}
+	removal := DrainNode{nodeA, true, DrainForRemoval}
 	for name, c := range map[string]struct {
 		commands []DrainNode
 		want     DrainNode

@@ -5,11 +5,11 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/storage/fit"
-	"port67/internal/storage/standing"
 	"port67/storage/config"
+	"port67/storage/config/crosscheck"
 	"port67/storage/lease"
 	"port67/storage/reservation"
+	"port67/storage/reservation/pinned"
 )
 
 // This file tells previews what a change of the configuration, or of records, would do to promised addresses.
@@ -30,7 +30,7 @@ func (v View) Planned(changes []ReservationChange) (next *config.Compiled, conce
 		named = append(named, r)
 		book.Delete(r.Number)
 		if !changes[i].Delete {
-			r.Subnet = fit.Subnet(s.config, &r)
+			r.Subnet = crosscheck.Subnet(s.config, &r)
 			made = append(made, r)
 		}
 	}
@@ -57,7 +57,7 @@ func (s *State) leasedEarlier(records []reservation.Record, in subnetSet) []neti
 			if !k.IsHardware() {
 				keys[k] = true
 			} else if byCard {
-				cards[standing.CardIn(k)] = true
+				cards[pinned.CardIn(k)] = true
 			}
 		}
 		for _, duid := range records[i].DUID {
@@ -78,7 +78,7 @@ func (s *State) leasedEarlier(records []reservation.Record, in subnetSet) []neti
 }
 
 // EffectOf returns what the configuration next, with its records, would do to the promise of address a.
-func (v View) EffectOf(next *config.Compiled, a netip.Addr) (e standing.Effect) {
+func (v View) EffectOf(next *config.Compiled, a netip.Addr) (e pinned.Effect) {
 	s, after := v.s, State{config: next}
 	promises := s.promisesAt([]netip.Addr{a})
 	e.Refusal = s.whySplitBy(next, slices.Concat(promises, s.ended.At(a)))
@@ -86,7 +86,7 @@ func (v View) EffectOf(next *config.Compiled, a netip.Addr) (e standing.Effect) 
 		return e
 	}
 	addressOf := func(m lease.Machine) netip.Addr { return after.addressFor(m, a) }
-	w, kept := &promises[0], standing.Promise{}
+	w, kept := &promises[0], pinned.Promise{}
 	if !s.losesAnchor(w, addressOf) {
 		kept = next.Standing(a)
 		kept.Grantees = w.Grantees // Another first card bars no client.
@@ -100,7 +100,7 @@ func (v View) EffectOf(next *config.Compiled, a netip.Addr) (e standing.Effect) 
 
 // losesAnchor reports whether a change takes an anchor from the promise of w. next returns the address that
 // is reserved for a client after the change.
-func (s *State) losesAnchor(w *standing.Wait, next func(lease.Machine) netip.Addr) bool {
+func (s *State) losesAnchor(w *pinned.Wait, next func(lease.Machine) netip.Addr) bool {
 	return slices.ContainsFunc(w.Anchors(), func(m lease.Machine) bool {
 		return next(m) != w.Addr && s.reservesFor(m, w.Addr)
 	})
@@ -111,7 +111,7 @@ func (s *State) losesAnchor(w *standing.Wait, next func(lease.Machine) netip.Add
 func (s *State) separates(a netip.Addr, next func(lease.Machine) netip.Addr) bool {
 	targets := map[netip.Addr]bool{}
 	for _, grantee := range s.promiseAt(a).Grantees {
-		_, firmware := standing.OfCard(grantee.CHAddr)
+		_, firmware := pinned.OfCard(grantee.CHAddr)
 		for _, m := range []lease.Machine{grantee, firmware} {
 			if to := next(m); !targets[to] && (to.IsValid() || m == grantee) && s.reservesFor(m, a) {
 				targets[to] = true

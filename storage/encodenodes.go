@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"port67/internal/storage/drain"
 	"port67/storage/lease"
 )
 
@@ -69,7 +68,7 @@ func parseNodes(s *State, p *parser) {
 	}
 	if len(p.rest) > 0 {
 		for i := range s.nodes {
-			s.setDrainCause(s.nodes[i].ID, drain.Cause(p.uint32()))
+			s.setDrainCause(s.nodes[i].ID, DrainCause(p.uint32()))
 		}
 	}
 	if len(p.rest) > 0 {

@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // family is a model of machines with one hardware address each. They boot with firmware that stops when their

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"port67/internal/feature"
-	"port67/internal/storage/waitwords"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -38,8 +37,8 @@ func RestoreWait(read func(func(View))) string {
 		}
 	}
 	const start = "a restore would close the pools to new clients"
-	shortest := waitwords.Duration(f.clock, earliest)
-	longest := waitwords.Duration(f.clock, latest)
+	shortest := DescribeWait(f.clock, earliest)
+	longest := DescribeWait(f.clock, latest)
 	words := fmt.Sprintf("%s %s, because %s", start, longest, f.cause(last))
 	if shortest != longest {
 		words = fmt.Sprintf("%s %s or longer. The pool %v would stay closed longest, %s, because %s", start,
@@ -112,9 +111,9 @@ func (f *restoreForecast) cause(p *config.CompiledPool) string {
 	case f.out(c, 0) == lease.Never:
 		return "booking.grace or booking.pause has no end"
 	case f.out(c, highest.Usual) == until:
-		words = waitwords.LeaseTime(c, p, highest.Usual)
+		words = DescribeLeaseTime(c, p, highest.Usual)
 	case highest.BOOTP != 0 && f.out(c, highest.BOOTP) == until:
-		words = waitwords.BOOTP(c, p, highest.BOOTP)
+		words = DescribeBOOTP(c, p, highest.BOOTP)
 	case blamed:
 		words = fmt.Sprintf("the lease time of %v is %s", running.addr, config.FormatSeconds(running.told))
 		if running.addr.Is4() && running.told <= highest.Asked {
@@ -187,11 +186,11 @@ func ClosedBy(read func(func(View)), next *config.Compiled) (warnings []string) 
 		case exists:
 			warnings = append(warnings, fmt.Sprintf("after this change, the recovery closes the pool %v to new "+
 				"clients %s, because the absent nodes may have granted such longer leases", p.Range,
-				waitwords.Duration(s.clock, until)))
+				DescribeWait(s.clock, until)))
 		default:
 			warnings = append(warnings, fmt.Sprintf("the new pool %v is closed to new clients too, %s, because "+
 				"the cluster is recovering and does not know whether its addresses are in use", p.Range,
-				waitwords.Duration(s.clock, until)))
+				DescribeWait(s.clock, until)))
 		}
 	}
 	return warnings

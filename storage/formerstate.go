@@ -4,9 +4,9 @@ import (
 	"net/netip"
 
 	"port67/internal/feature"
-	"port67/internal/storage/fit"
-	"port67/internal/storage/statement"
+	"port67/storage/config/crosscheck"
 	"port67/storage/lease"
+	"port67/storage/reservation/olddevice"
 )
 
 // This file converts the state of a lower feature level when finalize or a restore raises the level.
@@ -52,7 +52,7 @@ func (s *State) storeTerms() {
 
 // dropReplacedRecords leaves one record per address, for feature.Together.
 func (s *State) dropReplacedRecords() {
-	for dropped, kept := range fit.Replaced(s.config, s.reservations) {
+	for dropped, kept := range crosscheck.Replaced(s.config, s.reservations) {
 		s.reservations.Revision++
 		s.reservations.Delete(dropped.Number)
 		s.reservations.Delete(kept.Number)
@@ -94,6 +94,6 @@ func (s *State) unmarkLeftPlaces() {
 }
 
 func (s *State) mayHaveLeft(l *lease.Lease) bool {
-	r := statement.ReservationAt(ViewOf(s), l)
-	return r != nil && statement.MayHaveLeft(s.level, r, l) && !statement.Lists(s.config, r, l)
+	r := olddevice.ReservationAt(ViewOf(s), l)
+	return r != nil && olddevice.MayHaveLeft(s.level, r, l) && !olddevice.Lists(s.config, r, l)
 }

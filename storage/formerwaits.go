@@ -5,7 +5,6 @@ import (
 	"net/netip"
 
 	"port67/internal/feature"
-	"port67/internal/storage/ceiling"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -15,7 +14,7 @@ import (
 // (operations/upgrade-levels.md#until-you-finalize).
 
 // ceilingAsOf returns the longest times that a cluster at the given feature level can have granted under c.
-func ceilingAsOf(c ceiling.Ceiling, level uint32) ceiling.Ceiling {
+func ceilingAsOf(c config.Ceiling, level uint32) config.Ceiling {
 	if level < feature.Ceilings {
 		return formerCeiling(c)
 	}
@@ -23,7 +22,7 @@ func ceilingAsOf(c ceiling.Ceiling, level uint32) ceiling.Ceiling {
 }
 
 // formerCeiling returns the longest times that a cluster below feature.Ceilings can have granted under c.
-func formerCeiling(c ceiling.Ceiling) ceiling.Ceiling {
+func formerCeiling(c config.Ceiling) config.Ceiling {
 	c.Usual = max(c.Usual, c.Least) // lease.min prevails over a shorter lease.max.
 	c.Asked = max(c.Asked, c.Usual)
 	if c.KeepsExpiry { // The successor of a BOOTP device gets lease.max without a request.

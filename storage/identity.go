@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/internal/storage/standing"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation/pinned"
 )
 
 // linkClient is a client on a link, with its identifiers and its reservation there. All of it is derived from
@@ -170,7 +170,7 @@ func (c *linkClient) holds(sub *config.CompiledSubnet, l *lease.Lease) bool {
 // which the holder's reservation does not match. An equal identifier then proves nothing, because a clone has
 // it too. A reservation without an address protects no pool address (design/clients.md#reservations).
 func (c *linkClient) isOtherCard(sub *config.CompiledSubnet, l *lease.Lease) bool {
-	if c.s.before(feature.ReservedCards) || sub == nil || !standing.CardsDiffer(l.CHAddr, c.chaddr) {
+	if c.s.before(feature.ReservedCards) || sub == nil || !pinned.CardsDiffer(l.CHAddr, c.chaddr) {
 		return false
 	}
 	r, reserved := sub.ReservationAt(l.Addr)
@@ -195,7 +195,7 @@ func (c *linkClient) sharesReservation(link *config.Link, holder *config.ClientI
 // presents reports whether the client presents the identity in l.
 func (c *linkClient) presents(l *lease.Lease) bool {
 	self := lease.Machine{Client: c.key, CHAddr: c.chaddr}
-	return standing.SameMachine(l.Machine(), self, c.omitsIdentifier(l))
+	return pinned.SameMachine(l.Machine(), self, c.omitsIdentifier(l))
 }
 
 // mayBeAnothers reports whether, after a restore, another identity may use the address of l, a lease in sub,

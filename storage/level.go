@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"port67/internal/feature"
-	"port67/internal/storage/auditdiff"
+	"port67/storage/access"
 	"port67/storage/config"
 )
 
@@ -185,7 +185,7 @@ func requirementOf(c Command, floor uint32) (n requirement) {
 	if n.level == 0 {
 		return requirement{^uint32(0), "an unknown kind of command"}
 	}
-	if audited.Diff != (auditdiff.Stored{}) {
+	if audited.Diff != (access.Stored{}) {
 		n.raise(feature.AuditDiffs, "an audit record with old and new values")
 	}
 	switch c := c.(type) {

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // use is one way to use a feature in a command: a field that is set, or a value in a field.

@@ -2,8 +2,8 @@ package storage
 
 import (
 	"port67/internal/feature"
-	"port67/internal/storage/standing"
 	"port67/storage/lease"
+	"port67/storage/reservation/pinned"
 )
 
 // One lease can be granted under several identities: to clones with one identifier, to the identifiers of one
@@ -16,13 +16,13 @@ func (c *Client) machine() lease.Machine { return lease.Machine{Client: c.Key, C
 // changesMachine reports whether the log must learn that c uses l, a running lease of another identity.
 func (s *State) changesMachine(l *lease.Lease, c *Client) bool {
 	return !s.before(feature.Promise) && l.Status == lease.Bound && l.Booked > s.clock &&
-		!standing.SameMachine(l.Machine(), c.machine(), l.Varies || c.Varies)
+		!pinned.SameMachine(l.Machine(), c.machine(), l.Varies || c.Varies)
 }
 
 // hadBefore reports whether l was granted to c before it went to its holder.
 func hadBefore(l *lease.Lease, c *Client) bool {
 	for m := range l.Earlier.All() {
-		if standing.SameMachine(m, c.machine(), c.Varies) {
+		if pinned.SameMachine(m, c.machine(), c.Varies) {
 			return true
 		}
 	}

@@ -2,9 +2,9 @@ package storage
 
 import (
 	"port67/internal/feature"
-	"port67/internal/storage/statement"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation/olddevice"
 )
 
 // marksReserved returns Lease.Reserved for a lease that e allows.
@@ -20,7 +20,7 @@ func (s *State) leavesReservation(sub *config.CompiledSubnet, before, after *lea
 	if !reserved || s.before(feature.LeftPlaces) {
 		return false
 	}
-	return statement.Lists(s.config, r.Reservation, before) && !statement.Lists(s.config, r.Reservation, after)
+	return olddevice.Lists(s.config, r.Reservation, before) && !olddevice.Lists(s.config, r.Reservation, after)
 }
 
 // Replaced reports whether identity.old-device-gone says that the holder of l is gone: the holder got the
@@ -31,6 +31,6 @@ func (v View) Replaced(l *lease.Lease) bool {
 		return false
 	}
 	sub, _ := v.s.config.SubnetOf(l.Addr)
-	gone := statement.Statement{Form: statement.BySetting, Now: statement.ReservationAt(v, l)}
+	gone := olddevice.Statement{Form: olddevice.BySetting, Now: olddevice.ReservationAt(v, l)}
 	return sub.Link.Identity.OldDeviceGone && gone.Covers(v, l)
 }

@@ -10,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"port67/internal/test/bulk"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // routers is the promise model for IPv6, with hosts and routers that trust the server's replies. The

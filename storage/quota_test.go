@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"port67/internal/feature"
-	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // onPort returns b as it arrives through a relay agent that adds circuit and remote.

@@ -12,7 +12,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/storage/calendar"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/receiver"
@@ -320,7 +319,7 @@ func (r *restorer) take(name string, payload []byte) error {
 	case name == endedSection && r.settled == len(settled):
 		r.state.ended = p.ended()
 	case name == calendarSection && r.settled == len(settled):
-		r.state.calendar = calendar.Parse(p.varint)
+		r.state.calendar = lease.ParseCalendar(p.varint)
 	case name == diffsSection && r.settled == len(settled):
 		parseDiffs(r.state, &p)
 	case name == endSection && r.settled == len(settled):

@@ -14,12 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
-	"port67/internal/storage/calendar"
-	"port67/internal/storage/drain"
-	"port67/internal/storage/standing"
 	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation/pinned"
 	"port67/storage/zone"
 )
 
@@ -79,8 +77,8 @@ func everything(t testing.TB) *State {
 	s.declines, s.sources = make([]declineRecord, 1), make([]SourceState, 1)
 	fill(t, reflect.ValueOf(&s.sources[0]).Elem())
 	fill(t, reflect.ValueOf(&s.declines[0]).Elem())
-	s.ended = standing.Of([]standing.Wait{{
-		Addr: addr("10.67.0.16"), Change: 4, Promise: standing.Promise{
+	s.ended = pinned.Of([]pinned.Wait{{
+		Addr: addr("10.67.0.16"), Change: 4, Promise: pinned.Promise{
 			Device: []string{"ha", "hb"}, Lease: 600, Grantees: []lease.Machine{{Client: "cx", CHAddr: "a"}},
 		},
 		Since: 5, Until: lease.Never,
@@ -100,7 +98,7 @@ func everything(t testing.TB) *State {
 	}
 	s.leases.SetCounted(addr("10.67.0.3"), true)
 	s.leases.Put(l)
-	s.setDrainCause(s.nodes[0].ID, drain.Stop)
+	s.setDrainCause(s.nodes[0].ID, DrainForStop)
 	s.settled.changed()
 	return s
 }
@@ -150,7 +148,7 @@ func TestEverything_P14(t *testing.T) {
 			}
 			continue
 		}
-		opts := cmp.Options{cmp.Comparer(func(a, b *calendar.Calendar) bool { return reflect.DeepEqual(a, b) }), cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, secondAuthority{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, recoveryProgress{}, zone.Serials{}, standing.Waits{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
+		opts := cmp.Options{cmp.Comparer(func(a, b *lease.Calendar) bool { return reflect.DeepEqual(a, b) }), cmp.AllowUnexported(access.Book{}, access.Trail{}, identity{}, secondAuthority{}, declineRecord{}, formerIdentifier{}, recoveryWait{}, clockAnchor{}, predecessor{}, recoveryProgress{}, zone.Serials{}, pinned.Waits{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})}
 		if diff := cmp.Diff(a.Interface(), b.Interface(), opts); diff != "" {
 			t.Errorf("field %s: written (-), restored (+):\n%s", name, diff)
 		}
@@ -170,7 +168,7 @@ func TestEverything_P14(t *testing.T) {
 func TestDigest_SeesEveryField_P9(t *testing.T) {
 	base := everything(t).Digest()
 	changes := map[string]func(*State){
-		"ended": func(s *State) { s.setEnded(standing.Waits{}) },
+		"ended": func(s *State) { s.setEnded(pinned.Waits{}) },
 		"clock": func(s *State) { s.clock++ }, "dated": func(s *State) { s.dated.wall++ }, "waits": func(s *State) { s.waits[0].until++ },
 		"anomalies": func(s *State) { s.anomalies++ }, "level": func(s *State) { s.level++ },
 		"calendar": func(s *State) { s.calendar = s.calendar.Note(68, 1) },

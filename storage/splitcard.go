@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/storage/standing"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/reservation"
+	"port67/storage/reservation/pinned"
 )
 
 // A node without a quorum serves a network card with and without its usual client identifier, because the
@@ -29,20 +29,20 @@ func (c promisedCard) refusal() string {
 
 // isSplit reports whether the card has its address in s, but not with its usual identifier.
 func (c promisedCard) isSplit(s *State) bool {
-	usual, bare := standing.OfCard(c.card)
+	usual, bare := pinned.OfCard(c.card)
 	return c.card != "" && !s.reservesFor(usual, c.addr) && s.reservesFor(bare, c.addr)
 }
 
 // cardsAtRisk returns the promised cards whose usual identifiers r lists for another address.
 func (s *State) cardsAtRisk(r *reservation.Record) (out []promisedCard) {
 	for _, id := range r.ClientID {
-		card := standing.CardIn(lease.ClientIDKey(id))
+		card := pinned.CardIn(lease.ClientIDKey(id))
 		if card == "" || slices.Contains(r.Identities(), reservation.HardwareIdentity(card)) {
 			continue
 		}
-		usual, _ := standing.OfCard(card)
+		usual, _ := pinned.OfCard(card)
 		a, identity := s.addressFor(usual, r.Subnet.Addr()), []string{reservation.HardwareIdentity(card)}
-		waits := slices.ContainsFunc(s.ended.At(a), func(w standing.Wait) bool { return w.Lists(identity) })
+		waits := slices.ContainsFunc(s.ended.At(a), func(w pinned.Wait) bool { return w.Lists(identity) })
 		if a != r.Address && (waits || s.config.Standing(a).Lists(identity)) {
 			out = append(out, promisedCard{card, a})
 		}
@@ -62,11 +62,11 @@ func (p *reservationPlan) whySplit(r *reservation.Record) string {
 
 // whySplitBy returns a refusal if the configuration next would split a card of these promises, and otherwise
 // "".
-func (s *State) whySplitBy(next *config.Compiled, promises []standing.Wait) string {
+func (s *State) whySplitBy(next *config.Compiled, promises []pinned.Wait) string {
 	after := State{config: next}
 	for i := range promises {
 		for _, id := range promises[i].Device {
-			m, _ := standing.Showing(id)
+			m, _ := pinned.Showing(id)
 			if c := (promisedCard{m.CHAddr, promises[i].Addr}); c.isSplit(&after) && !c.isSplit(s) {
 				return c.refusal()
 			}

@@ -7,7 +7,7 @@
 // from the Result.
 //
 //	state.go               the state, and the cluster's server identifiers
-//	command.go joint.go    commands and their results; several commands for one message
+//	command.go batch.go    commands and their results; several commands for one message
 //	errors.go              the errors of proposing a command
 //	level.go               the feature level that each command needs
 //	apply.go               Apply: one log entry, command by command
@@ -18,9 +18,9 @@
 //	booking.go quota.go    the length of a booking; limits on the number of leases
 //	terms.go machines.go   firm and revocable leases; proof that two machines use one address
 //	olddevice.go           the lease of a device whose reserved address has passed to another device
-//	standing.go            reservations that are served without a quorum; the waits after them
-//	grantees.go            the identities that get such a reservation
-//	effect.go              what a planned change would do to the promises
+//	pinned.go            reservations that are served without a quorum; the waits after them
+//	pinnedclients.go            the identities that get such a reservation
+//	effect.go              what a planned change would do to pinned addresses
 //	passing.go             whether a lease would pass to another identity, for advice
 //	splitcard.go           why a card of such a reservation keeps its usual client identifier
 //	provisional.go         leases that may still turn out to belong to firmware
@@ -37,12 +37,13 @@
 //	apply_source.go        inventories that own reservations
 //	apply_receiver.go      event receivers and their progress
 //	apply_cluster.go       nodes, buckets, tokens, levels
-//	drain.go               drained nodes, and the causes
+//	drain.go draincause.go               drained nodes, and the causes
 //	apply_authority.go     the replacement of the certificate authority
 //	recovery.go            the recovery after a restore from a backup
 //	restored.go waits.go   which leases of the backup are certain; how long each pool stays closed
 //	forecast.go            how long a restore or a change would close the pools
-//	hindsight.go           what a restore has read besides the restored state
+//	waittext.go  the waits of a recovery, described for operators
+//	restoreevidence.go           what a restore has read besides the restored state
 //	recoveryend.go         the end of a recovery, and of its precautions
 //	predecessor.go         what a cluster keeps of the nodes that it has continued without
 //	dates.go               what follows wall time: the calendar, join tokens, serial numbers
@@ -64,14 +65,12 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/storage/calendar"
-	"port67/internal/storage/drain"
-	"port67/internal/storage/standing"
 	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/receiver"
 	"port67/storage/reservation"
+	"port67/storage/reservation/pinned"
 	"port67/storage/zone"
 )
 
@@ -114,7 +113,7 @@ type State struct {
 	// predecessor describes the nodes that this cluster has continued without.
 	predecessor predecessor
 	// calendar holds the dates of past instants (level 7).
-	calendar *calendar.Calendar
+	calendar *lease.Calendar
 	// hindsight is empty except in a state that is being restored.
 	hindsight hindsight
 
@@ -146,7 +145,7 @@ type State struct {
 	sources       []SourceState
 	sourcesDigest cache
 	// ended holds the addresses whose reservation was served without a quorum (level 6). Call setEnded.
-	ended       standing.Waits
+	ended       pinned.Waits
 	endedDigest cache
 	// regrants is the result of View.Regrants. It is in no digest and no snapshot.
 	regrants uint64
@@ -159,7 +158,7 @@ type State struct {
 	// trace records address searches. It is nil except in a copy made by View.Traced.
 	trace *Trace
 
-	drainCauses map[NodeID]drain.Cause // of the nodes; never modified
+	drainCauses map[NodeID]DrainCause // of the nodes; never modified
 }
 
 // ownership holds the buckets of each node that owns any, and the members with and without buckets, sorted by

@@ -6,14 +6,13 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/internal/storage/auditdiff"
 	"port67/storage/access"
 )
 
 // diffOf returns the values that the audit record of a keeps. A refused command has changed nothing.
-func (s *State) diffOf(a *Audited, r *Result) auditdiff.Stored {
+func (s *State) diffOf(a *Audited, r *Result) access.Stored {
 	if s.before(feature.AuditDiffs) || r.Refusal != Granted {
-		return auditdiff.Stored{}
+		return access.Stored{}
 	}
 	diff := a.Diff
 	c, _ := a.Command.(ChangeReservations)

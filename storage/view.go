@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/internal/storage/clue"
 	"port67/storage/access"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -179,7 +178,7 @@ func (v View) BoundLeasesHaving(f lease.Facet, value string, limit int) ([]lease
 }
 
 // SiftLeases continues a search for the leases that fit wanted: see lease.Table.Sift.
-func (v View) SiftLeases(found []lease.Lease, wanted clue.Set, from netip.Addr) ([]lease.Lease, netip.Addr) {
+func (v View) SiftLeases(found []lease.Lease, wanted lease.Signatures, from netip.Addr) ([]lease.Lease, netip.Addr) {
 	return v.s.leases.Sift(found, wanted, from)
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"port67/internal/test/bulk"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // TestOutlook_IsWhatApplySays: after any history, the outlook for a command of a client or a probe equals the

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/internal/storage/ceiling"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -97,7 +96,7 @@ func (s *State) grantsUnder(c *config.Compiled) oldGrants {
 }
 
 // longest returns the longest lease time among g for addresses with the Ceiling c.
-func (g oldGrants) longest(c ceiling.Ceiling) lease.Seconds {
+func (g oldGrants) longest(c config.Ceiling) lease.Seconds {
 	c = ceilingAsOf(c, g.level)
 	return max(c.Usual, c.For(g.asked))
 }

@@ -16,7 +16,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"port67/storage/text"
+	"port67/internal/textfile"
 )
 
 // Local is the name of the built-in context, which uses the socket of the local node.
@@ -73,7 +73,7 @@ func Read(getenv func(string) string) (File, error) {
 	if err != nil {
 		return f, fmt.Errorf("contexts: %w", err)
 	}
-	source, err := text.Decode(b)
+	source, err := textfile.Decode(b)
 	if err != nil {
 		return f, fmt.Errorf("contexts: %s: %w", path, err)
 	}

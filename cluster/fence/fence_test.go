@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"port67/cluster/policy"
-	"port67/internal/test/bubble"
 	"port67/storage"
+	"port67/test/testenv"
 )
 
 const timeout = 500 * time.Millisecond
@@ -82,7 +82,7 @@ func TestConfirm_WhenItOpens_P15(t *testing.T) {
 		{"a new voter is unknown", three(map[storage.NodeID]reply{"n2": {0, grown}, "n3": {0, grown}}), timeout + 2*askEvery, timeout - time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				f, done := New(), make(chan error, 1)
 				go func() { done <- f.Confirm(ctx, c.node, timeout) }()
@@ -110,7 +110,7 @@ func TestConfirm_WhenItOpens_P15(t *testing.T) {
 
 // In this test, a member has a higher mark than the node's position, and answers after the fence has opened.
 func TestConfirm_LostData_P15(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		lost := Answer{Mark: policy.LogPosition{Term: 3, Index: 51}}
 		node := three(map[storage.NodeID]reply{"n2": {}, "n3": {100 * time.Millisecond, lost}})
 		f := New()

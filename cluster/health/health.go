@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"port67/cluster/policy"
-	"port67/internal/condition"
 	"port67/storage"
+	"port67/storage/membership/condition"
 )
 
 // Report is a member's report about itself.

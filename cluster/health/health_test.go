@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"port67/cluster/policy"
-	"port67/internal/condition"
 	"port67/storage"
+	"port67/storage/membership/condition"
 )
 
 const timeout = time.Second

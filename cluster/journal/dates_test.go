@@ -3,15 +3,15 @@ package journal
 import (
 	"testing"
 
-	"port67/internal/storage/calendar"
 	"port67/storage"
 	"port67/storage/history"
+	"port67/storage/lease"
 )
 
 // A node receives entries from before and after an outage late.
 func TestDates_AcrossAnOutage(t *testing.T) {
 	w := newWorld(t)
-	var c *calendar.Calendar
+	var c *lease.Calendar
 	w.SetCalendar(c.Note(100, 10_000).Note(500, 49_500))
 	w.bind(1, 200, 1)
 	w.Applied(2, storage.Entry{Commands: []storage.Command{storage.Extend{}}}, []storage.Result{bound(1, 1, 200)}, 600)

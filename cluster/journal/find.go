@@ -7,10 +7,10 @@ import (
 	"io/fs"
 	"net/netip"
 
-	"port67/internal/storage/calendar"
 	"port67/storage"
 	"port67/storage/disk"
 	"port67/storage/history"
+	"port67/storage/lease"
 )
 
 // ErrOff means that a node keeps no journal.
@@ -57,7 +57,7 @@ type search struct {
 	seen map[netip.Addr]bool
 	next disk.Stamp // of the oldest frame read so far
 
-	calendar *calendar.Calendar
+	calendar *lease.Calendar
 }
 
 // match is an event or a gap that belongs in the page.

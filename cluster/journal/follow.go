@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"port67/internal/storage/calendar"
 	"port67/storage/disk"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -75,7 +74,7 @@ func (j *Journal) reader(at disk.Place, after history.Position) func() ([]histor
 }
 
 // appendAfter appends the events of a frame that come after a position.
-func appendAfter(list []history.Entry, f disk.Frame, after history.Position, c *calendar.Calendar,
+func appendAfter(list []history.Entry, f disk.Frame, after history.Position, c *lease.Calendar,
 ) []history.Entry {
 	at := history.Position{Index: f.Index}
 	for body := f.Body; f.Index >= after.Index; at.Ordinal++ {
@@ -92,7 +91,7 @@ func appendAfter(list []history.Entry, f disk.Frame, after history.Position, c *
 }
 
 // entryOf returns an event with its position and times.
-func entryOf(raw *history.Raw, at history.Position, s disk.Stamp, c *calendar.Calendar) history.Entry {
+func entryOf(raw *history.Raw, at history.Position, s disk.Stamp, c *lease.Calendar) history.Entry {
 	e := history.Entry{
 		Position: at, Event: raw.Event(), Clock: lease.Instant(s.Clock), Wall: s.Wall, Reckoned: s.Reckoned,
 	}

@@ -13,8 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"port67/internal/beat"
-	"port67/internal/storage/calendar"
+	"port67/internal/wallclock"
 	"port67/storage"
 	"port67/storage/disk"
 	"port67/storage/history"
@@ -63,7 +62,7 @@ type Journal struct {
 	present atomic.Int64
 	lost    uint64 // the count that was last logged
 
-	calendar atomic.Pointer[calendar.Calendar]
+	calendar atomic.Pointer[lease.Calendar]
 }
 
 // Open opens the journal of a data folder.
@@ -79,7 +78,7 @@ func Open(o Options) (*Journal, error) {
 }
 
 // SetCalendar passes the calendar of the state. Call it before Applied and Restored.
-func (j *Journal) SetCalendar(c *calendar.Calendar) {
+func (j *Journal) SetCalendar(c *lease.Calendar) {
 	if j != nil {
 		j.calendar.Store(c)
 	}
@@ -202,7 +201,7 @@ func (j *Journal) Run(ctx context.Context) error {
 			return ctx.Err()
 		case <-j.store.Waiting():
 			due = true
-		case <-beat.After(clockEvery):
+		case <-wallclock.After(clockEvery):
 			j.compare()
 			due = j.opt.Now().Sub(flushed).Abs() >= flushEvery
 		}

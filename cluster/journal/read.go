@@ -3,7 +3,6 @@ package journal
 import (
 	"errors"
 
-	"port67/internal/storage/calendar"
 	"port67/storage/disk"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -58,7 +57,7 @@ func (j *Journal) After(p Place) (records []Record, next Place, err error) {
 }
 
 // take adds the events of a frame after p, and moves p to its end.
-func (p *Place) take(records []Record, f disk.Frame, c *calendar.Calendar) []Record {
+func (p *Place) take(records []Record, f disk.Frame, c *lease.Calendar) []Record {
 	if f.Index < p.Last.Index {
 		return records
 	}

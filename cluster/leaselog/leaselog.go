@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"port67/cluster/journal"
-	"port67/internal/output"
+	"port67/internal/outputhealth"
 	"port67/storage/history"
 )
 
@@ -56,7 +56,7 @@ type Log struct {
 	done  atomic.Int64 // when the whole journal was last written, ns since 1970
 	alone aloneLines
 
-	health output.Health
+	health outputhealth.Health
 }
 
 // New returns a Log that writes while Run runs.

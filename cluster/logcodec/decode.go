@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"port67/internal/storage/drain"
 	raftlogv1 "port67/proto/raftlog/v1"
 	"port67/storage"
 	"port67/storage/access"
@@ -214,7 +213,7 @@ func (d *decoder) clusterCommand(m *raftlogv1.Command) storage.Command {
 		return storage.ReplaceNode{Old: storage.NodeID(k.ReplaceNode.Old), Node: d.node(k.ReplaceNode.Node)}
 	case *raftlogv1.Command_DrainNode:
 		d.check("DrainNode", k.DrainNode)
-		cause := drain.Cause(d.octet("cause", k.DrainNode.Cause))
+		cause := storage.DrainCause(d.octet("cause", k.DrainNode.Cause))
 		return storage.DrainNode{ID: storage.NodeID(k.DrainNode.Id), Drained: k.DrainNode.Drained, Cause: cause}
 	case *raftlogv1.Command_AddToken:
 		d.check("AddToken", k.AddToken)

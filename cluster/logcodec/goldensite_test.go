@@ -5,8 +5,6 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/internal/storage/auditdiff"
-	"port67/internal/storage/drain"
 	"port67/storage"
 	"port67/storage/access"
 	"port67/storage/config"
@@ -66,7 +64,7 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 		one(t+1,
 			storage.EndRecovery{TookOver: 7},
 			storage.EndRecovery{Author: "anna"},
-			storage.DrainNode{ID: n1.ID, Drained: true, Cause: drain.Stop},
+			storage.DrainNode{ID: n1.ID, Drained: true, Cause: storage.DrainForStop},
 			storage.ChangeReservations{Changes: []storage.ReservationChange{{Record: bootHost}}}),
 		upgrade(t+10, 8),
 		one(t+11, storage.SetConfig{Expected: 1, Config: dualStackConfig(), Source: "subnets: …\n"}),
@@ -93,9 +91,9 @@ func dualStackStory(t lease.Instant, n1 storage.Node) []storage.Entry {
 }
 
 // sampleValues returns the old and new values of an audit record, in their stored form.
-func sampleValues() auditdiff.Stored {
+func sampleValues() access.Stored {
 	const text = "4:salt,1:0,6:global,7:changed,1:1,12:always-send6,0:,11:client-fqdn,"
-	return auditdiff.Stored{Text: text, Restricted: true}
+	return access.Stored{Text: text, Restricted: true}
 }
 
 // dualStackConfig adds names, a second link, IPv6 and the keys of levels 7 and 8 to goldenConfig.

@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
-	"port67/internal/condition"
 	"port67/storage"
 	"port67/storage/lease"
 	"port67/storage/membership"
+	"port67/storage/membership/condition"
 )
 
 // Timing holds a leader's time limits for the other members, in milliseconds.

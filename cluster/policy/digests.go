@@ -17,7 +17,7 @@ func Compare(self, leader storage.NodeID, digests map[storage.NodeID][32]byte, v
 ) (v Verdict) {
 	own := digests[self]
 	count := map[[32]byte]int{}
-	for id, digest := range digests { //tidy:sorted they are counted
+	for id, digest := range digests { //lint:sorted they are counted
 		if voters[id] {
 			count[digest]++
 		}
@@ -27,7 +27,7 @@ func Compare(self, leader storage.NodeID, digests map[storage.NodeID][32]byte, v
 		return v
 	}
 	most := len(voters)/2 + 1
-	for digest, n := range count { //tidy:sorted only one can have a majority
+	for digest, n := range count { //lint:sorted only one can have a majority
 		v.Wrong = v.Wrong || n >= most && digest != own
 	}
 	theirs, known := digests[leader]

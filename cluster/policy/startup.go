@@ -59,7 +59,7 @@ func (s Startup) Confirmed() bool {
 			answered++
 		}
 	}
-	for id := range voters { //tidy:sorted they are counted
+	for id := range voters { //lint:sorted they are counted
 		if !known[id] { // It cannot be asked, but its vote counts.
 			others++
 		}

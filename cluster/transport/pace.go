@@ -74,7 +74,7 @@ func (p *pacer) end(id raft.ServerID, answered bool) {
 func (p *pacer) choose() map[raft.ServerID]bool {
 	voters := p.voters()
 	var known []raft.ServerID
-	for id := range p.took { //tidy:sorted below
+	for id := range p.took { //lint:sorted below
 		if voters[storage.NodeID(id)] {
 			known = append(known, id)
 		}
@@ -112,7 +112,7 @@ func (p *pacer) mayRest(id raft.ServerID) bool {
 	if len(p.needed) == 0 || p.needed[id] {
 		return false
 	}
-	for other := range p.needed { //tidy:sorted one of them is enough
+	for other := range p.needed { //lint:sorted one of them is enough
 		if began, waits := p.began[other]; waits && time.Since(began) > overdue {
 			return false
 		}

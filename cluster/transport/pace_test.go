@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/internal/test/bubble"
 	"port67/storage"
+	"port67/test/testenv"
 )
 
 // followers answers each follower's calls after its configured time. Followers with the time 0 are dead.
@@ -69,7 +69,7 @@ func TestPace_WhoIsNotNeededHearsOfSeveralEntriesTogether(t *testing.T) {
 		{"both catch up", quick, slow, CallEntries, true, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				g, _ := leading(c.n2, c.n3)
 				calls := make(chan int)
 				go func() { calls <- feed(g, "n2", c.entries) }()
@@ -88,7 +88,7 @@ func TestPace_WhoIsNotNeededHearsOfSeveralEntriesTogether(t *testing.T) {
 }
 
 func TestPace_NobodyRestsWhileANeededFollowerHangs(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		g, f := leading(500*time.Microsecond, 900*time.Microsecond)
 		feed(g, "n2", 1)
 		f.take["n2"] = 2 * time.Second

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"port67/internal/test/bubble"
 	"port67/storage"
+	"port67/test/testenv"
 )
 
 // slowNetwork answers each heartbeat after a second.
@@ -26,7 +26,7 @@ func TestG23_SlackExtendsTheLeaseButProvesNothing(t *testing.T) {
 	for slack, want := range map[time.Duration]time.Duration{
 		0: time.Second, 400 * time.Millisecond: 600 * time.Millisecond, time.Minute: excuseEvery,
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			answered := false
 			g := New(slowNetwork{}, Guards{
 				Slack: func(storage.NodeID) time.Duration { return slack },

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 )
 
 const (
@@ -44,9 +44,9 @@ func closeUnresponsive(c net.Conn) {
 			_ = tcp.Close()
 			return
 		}
-		time.AfterFunc(beat.Until(ackCheckEvery), look)
+		time.AfterFunc(wallclock.Until(ackCheckEvery), look)
 	}
-	time.AfterFunc(beat.Until(ackCheckEvery), look)
+	time.AfterFunc(wallclock.Until(ackCheckEvery), look)
 }
 
 // tcpInfo returns the kernel's state of c, or nil if c is closed or not a TCP connection.

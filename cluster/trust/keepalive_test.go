@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/internal/test/privilege"
+	"port67/test/testenv"
 )
 
 // linked returns both ends of a connection between two nodes.
@@ -65,7 +65,7 @@ func TestSilence_ADeadPeerIsNoticed(t *testing.T) {
 // deafen makes the kernel drop everything that arrives on a connection.
 func deafen(t *testing.T, c *net.TCPConn) {
 	t.Helper()
-	privilege.Need(t) // Only privileged processes may attach a filter to a TCP socket.
+	testenv.NeedRoot(t) // Only privileged processes may attach a filter to a TCP socket.
 	raw, err := c.SyscallConn()
 	if err != nil {
 		t.Fatal(err)

@@ -14,8 +14,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"port67/internal/cluster/dial"
 )
 
 // The protocols of the peer port, distinguished by ALPN.
@@ -307,7 +305,7 @@ func DialToJoin(ctx context.Context, addr string, t Token) (net.Conn, error) {
 		InsecureSkipVerify: true, // VerifyConnection checks against the pin.
 		VerifyConnection:   func(s tls.ConnectionState) error { return t.verify(s.PeerCertificates) },
 	}
-	conn, err := dial.TLS(ctx, addr, config)
+	conn, err := DialTLS(ctx, addr, config)
 	if err != nil {
 		return nil, fmt.Errorf("join: %s: %w", addr, err)
 	}

@@ -10,8 +10,6 @@ import (
 	"net/netip"
 	"sync"
 	"time"
-
-	"port67/internal/cluster/dial"
 )
 
 const (
@@ -235,7 +233,7 @@ func (p *Port) Dial(ctx context.Context, addr, want, proto string) (net.Conn, er
 
 // Dial calls node want (a UUID; empty: any node of the cluster) at addr with one of the protocols.
 func (k *NodeIdentity) Dial(ctx context.Context, addr, want, proto string) (net.Conn, error) {
-	raw, err := dial.TCP(ctx, addr)
+	raw, err := DialTCP(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

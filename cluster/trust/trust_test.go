@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bubble"
+	"port67/test/testenv"
 )
 
 const cluster = "0c6f6e0e-8f0e-4b8e-9d8a-4f5f2f0f6767"
@@ -282,7 +282,7 @@ func TestPort_StrangersHoldFewConnections(t *testing.T) {
 func TestPort_JoiningEnds(t *testing.T) {
 	ours := newAuthority(t, cluster)
 	keeper := newIdentity(t, ours, node("n1"), ours)
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		listener, done := newProtocolListener(&net.TCPAddr{}), make(chan error)
 		ctx, cancel := context.WithCancel(t.Context())
 		p := NewPort(keeper, listener, nil)

@@ -14,10 +14,10 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/access"
 	"port67/storage/lease"
-	"port67/storage/text"
 )
 
 // auditNoun returns the commands for the audit log.
@@ -271,7 +271,7 @@ func readRecords(name string) ([]*adminv1.AuditRecord, error) {
 		return nil, err
 	}
 	var records []*adminv1.AuditRecord
-	for line := range strings.Lines(text.Lenient(b)) { // PowerShell saves the output of ssh as UTF-16.
+	for line := range strings.Lines(textfile.Lenient(b)) { // PowerShell saves the output of ssh as UTF-16.
 		var m adminv1.AuditRecord
 		if err := protojson.Unmarshal([]byte(line), &m); err != nil {
 			return nil, fmt.Errorf("%s:%d: not a record written by dhcpctl audit export: %w", name,

@@ -6,17 +6,17 @@ import (
 	"fmt"
 	"strings"
 
-	"port67/internal/storage/auditdiff"
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/access"
 )
 
 // valuesOf converts the values of an audit record. m may be nil.
-func valuesOf(m *adminv1.AuditDiff) auditdiff.Diff {
-	d := auditdiff.Diff{Salt: m.GetSalt(), Omitted: int(m.GetOmitted())}
+func valuesOf(m *adminv1.AuditDiff) access.Diff {
+	d := access.Diff{Salt: m.GetSalt(), Omitted: int(m.GetOmitted())}
 	for _, o := range m.GetObjects() {
-		object := auditdiff.Object{Name: o.GetName(), Kind: o.GetKind()}
+		object := access.DiffObject{Name: o.GetName(), Kind: o.GetKind()}
 		for _, f := range o.GetFields() {
-			field := auditdiff.Field{Name: f.GetField(), Before: f.GetBefore(), After: f.GetAfter()}
+			field := access.DiffField{Name: f.GetField(), Before: f.GetBefore(), After: f.GetAfter()}
 			object.Fields = append(object.Fields, field)
 		}
 		d.Objects = append(d.Objects, object)
@@ -65,7 +65,7 @@ func (t *tool) printValues(m *adminv1.AuditDiff, wide bool) error {
 		return err
 	}
 	_, err := fmt.Fprintf(t.out, "The record is cut at %d KiB. Objects that are missing or incomplete: %d.\n",
-		auditdiff.LenMax>>10, m.GetOmitted())
+		access.DiffLenMax>>10, m.GetOmitted())
 	return err
 }
 
@@ -116,11 +116,11 @@ func lacksValues(last uint64) string {
 func intact(r *adminv1.AuditRecord) bool {
 	m := r.GetDiff()
 	d := valuesOf(m)
-	stored, digest := auditdiff.Stored{Text: d.Encode()}, hashOf(m.GetDigest())
+	stored, digest := access.Stored{Text: d.Encode()}, hashOf(m.GetDigest())
 	matches := stored.Digest() == digest
 	if m.GetWithheld() {
 		matches = m.GetRestricted() && stored.Text == ""
 	}
-	sum := auditdiff.Sum(hashOf(m.GetPrevious()), hashOf(r.GetHash()), digest, m.GetRestricted())
+	sum := access.DiffSum(hashOf(m.GetPrevious()), hashOf(r.GetHash()), digest, m.GetRestricted())
 	return matches && sum == hashOf(m.GetHash())
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/storage/auditdiff"
 	adminv1 "port67/proto/admin/v1"
+	"port67/storage/access"
 )
 
 // chainedExport returns a record without values, and then three records with values.
@@ -18,7 +18,7 @@ func chainedExport() []*adminv1.AuditRecord {
 			{Name: "account ada", Fields: []*adminv1.FieldChange{{Field: "role", Before: "viewer", After: "editor"}}},
 		}}
 		d := valuesOf(r.GetDiff())
-		link := auditdiff.Link{Stored: auditdiff.Stored{Text: d.Encode(), Restricted: r.GetDiff().GetRestricted()}}
+		link := access.ChainLink{Stored: access.Stored{Text: d.Encode(), Restricted: r.GetDiff().GetRestricted()}}
 		link.Chain(previous, hashOf(r.GetHash()))
 		digest := link.Digest()
 		r.Diff.Digest = hex.EncodeToString(digest[:])

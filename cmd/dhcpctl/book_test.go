@@ -5,20 +5,20 @@ package main
 import (
 	"testing"
 
-	"port67/internal/test/book"
-	"port67/internal/test/bulk"
+	"port67/test/bulk"
+	"port67/test/doctest"
 )
 
 // Every dhcpctl command in the operator's pages is valid.
 func TestBook_AreUnderstood(t *testing.T) {
 	bulk.Postpone(t)
-	all, err := book.Commands("../..", "dhcpctl")
+	all, err := doctest.Commands("../..", "dhcpctl")
 	if err != nil || len(all) == 0 {
 		t.Fatalf("%d commands, %v", len(all), err)
 	}
 	for _, c := range all {
 		tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-		if err := book.Check(tool.root(), c); err != nil {
+		if err := doctest.Check(tool.root(), c); err != nil {
 			t.Errorf("%s: dhcpctl %q: %v", c.Place, c.Words, err)
 		}
 	}
@@ -27,7 +27,7 @@ func TestBook_AreUnderstood(t *testing.T) {
 // TestHelp checks that docs/dhcpctl.md matches the help texts, so that changes to them are reviewed.
 func TestHelp(t *testing.T) {
 	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-	if err := book.Reference(tool.root(), "../../docs", updating()); err != nil {
+	if err := doctest.Reference(tool.root(), "../../docs", updating()); err != nil {
 		t.Error(err)
 	}
 }

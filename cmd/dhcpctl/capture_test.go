@@ -15,7 +15,7 @@ import (
 
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/tap"
+	"port67/server/diag/tap"
 	"port67/storage"
 )
 

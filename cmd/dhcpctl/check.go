@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/diag/checks"
 )
 
 // level is the state of a check for a monitoring system, and also its exit code (Monitoring Plugins
@@ -353,7 +353,7 @@ func clusterResult(st *adminv1.GetStatusResponse) checkResult {
 		})
 		out.text, more = alarmWithRemedy(all[max(worst, 0)]), more-1
 	} else {
-		out.text = checkup.Summary(st)
+		out.text = checks.Summary(st)
 	}
 	if more > 0 && out.level == levelOK {
 		out.text += fmt.Sprintf(" (notices and muted alarms: %d)", more)

@@ -9,9 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 // digestLenShown is the number of characters of a digest that are shown without -o wide.
@@ -79,7 +78,7 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 		leader = nameOr(st.GetLeaderName(), st.GetLeaderId())
 	}
 	config := fmt.Sprintf("revision %d", st.GetRevision())
-	if checkup.Unconfigured(st.GetHasQuorum(), st.GetRevision(), st.GetAppliedIndex(), st.GetCommitIndex()) {
+	if checks.Unconfigured(st.GetHasQuorum(), st.GetRevision(), st.GetAppliedIndex(), st.GetCommitIndex()) {
 		config = "none yet: dhcpctl config apply FILE"
 	} else if st.GetRevision() == 0 {
 		config = "unknown until this node has applied the log"
@@ -91,8 +90,8 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	p.add("quorum", st.GetQuorumMargin())
 	addAddressLoss(&p, st)
 	addLosses(&p, st)
-	if checkup.IsPair(st.GetNodes()) && st.GetHasQuorum() {
-		p.add("two nodes", checkup.PairAdvice)
+	if checks.IsPair(st.GetNodes()) && st.GetHasQuorum() {
+		p.add("two nodes", checks.PairAdvice)
 	}
 	p.add("log", logProgress(st))
 	digest := st.GetDigest()
@@ -130,7 +129,7 @@ func (t *tool) statusForPeople(st *adminv1.GetStatusResponse, wide bool) error {
 	if err := t.nodeTable(st.GetNodes(), wide); err != nil {
 		return err
 	}
-	if words := findings.WayBack(st); words != "" {
+	if words := checks.WayBack(st); words != "" {
 		fmt.Fprintln(t.err, "\nThe quorum is lost: "+words)
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -122,13 +122,13 @@ func (t *tool) completeWith(list func(c *cobra.Command, begin string) ([]string,
 func (t *tool) nodeNames(c *cobra.Command, _ string) ([]string, error) {
 	resp, err := call(t, c, completionTimeout, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.ListNodes, &adminv1.ListNodesRequest{})
-	return prose.Each(resp.GetNodes(), (*adminv1.Node).GetName), err
+	return humanize.Each(resp.GetNodes(), (*adminv1.Node).GetName), err
 }
 
 // subnetPrefixes lists the prefixes and the names of the subnets.
 func (t *tool) subnetPrefixes(c *cobra.Command, _ string) ([]string, error) {
 	resp, err := t.allSubnets(c, true)
-	words := prose.Each(resp.GetSubnets(), (*adminv1.Subnet).GetPrefix)
+	words := humanize.Each(resp.GetSubnets(), (*adminv1.Subnet).GetPrefix)
 	for _, s := range resp.GetSubnets() {
 		if s.GetName() != "" {
 			words = append(words, s.GetName()+"\t"+s.GetPrefix())
@@ -143,7 +143,7 @@ func (t *tool) leaseAddresses(c *cobra.Command, begin string) ([]string, error) 
 		resp, err := call(t, c, completionTimeout, adminv1.NewLeaseServiceClient,
 			adminv1.LeaseServiceClient.ListLeases,
 			&adminv1.ListLeasesRequest{Search: begin, Statuses: statuses, PageSize: completionsMax, Stale: true})
-		return prose.Each(resp.GetLeases(), (*adminv1.Lease).GetAddress), err
+		return humanize.Each(resp.GetLeases(), (*adminv1.Lease).GetAddress), err
 	}
 	first, err := list()
 	if len(first) < completionsMax {
@@ -173,21 +173,21 @@ func (t *tool) reservationKeys(c *cobra.Command, begin string) (keys []string, e
 func (t *tool) zoneNames(c *cobra.Command, _ string) ([]string, error) {
 	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListZones,
 		&adminv1.ListZonesRequest{Stale: true})
-	return prose.Each(resp.GetZones(), (*adminv1.Zone).GetName), err
+	return humanize.Each(resp.GetZones(), (*adminv1.Zone).GetName), err
 }
 
 // zoneKeyNames lists the keys for DNS servers.
 func (t *tool) zoneKeyNames(c *cobra.Command, _ string) ([]string, error) {
 	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient,
 		adminv1.NameServiceClient.ListZoneKeys, &adminv1.ListZoneKeysRequest{Stale: true})
-	return prose.Each(resp.GetKeys(), (*adminv1.ZoneKey).GetName), err
+	return humanize.Each(resp.GetKeys(), (*adminv1.ZoneKey).GetName), err
 }
 
 // troubledNames lists names that cannot be resolved.
 func (t *tool) troubledNames(c *cobra.Command, begin string) ([]string, error) {
 	resp, err := call(t, c, completionTimeout, adminv1.NewNameServiceClient, adminv1.NameServiceClient.ListNames,
 		&adminv1.ListNamesRequest{Search: begin, Troubled: true, PageSize: completionsMax, Stale: true})
-	return prose.Each(resp.GetNames(), (*adminv1.Name).GetName), err
+	return humanize.Each(resp.GetNames(), (*adminv1.Name).GetName), err
 }
 
 // revisionNumbers lists the revisions with their comments, newest first.

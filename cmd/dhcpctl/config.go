@@ -11,9 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
-	"port67/internal/storage/schema"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/classify"
+	"port67/server/dhcp/classify"
 	"port67/storage/config"
 	"port67/storage/configfile"
 )
@@ -166,7 +165,7 @@ The schema checks the keys and the structure. dhcpctl config validate checks the
 		Example: "  dhcpctl config schema > dhcp.schema.json",
 		Args:    exactly(),
 		RunE: func(*cobra.Command, []string) error {
-			_, err := raw(t.out).Write(schema.JSON())
+			_, err := raw(t.out).Write(configfile.Schema())
 			return err
 		},
 	}

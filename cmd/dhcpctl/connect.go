@@ -26,8 +26,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/client"
+	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
-	"port67/storage/text"
 )
 
 const (
@@ -209,7 +209,7 @@ func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]strin
 	if err != nil {
 		return nil, status.Errorf(codes.Unauthenticated, "token: %v", err)
 	}
-	return map[string]string{"authorization": "Bearer " + text.Trim(text.Lenient(token))}, nil
+	return map[string]string{"authorization": "Bearer " + textfile.Trim(textfile.Lenient(token))}, nil
 }
 
 // RequireTransportSecurity implements credentials.PerRPCCredentials.
@@ -346,7 +346,7 @@ func (l *link) unreachable(s *status.Status) string {
 // readPEM reads a certificate or key file, even if an editor has saved it in another encoding.
 func readPEM(name string) ([]byte, error) {
 	b, err := os.ReadFile(name)
-	return []byte(text.Lenient(b)), err
+	return []byte(textfile.Lenient(b)), err
 }
 
 // keyPair reads a certificate and its key.

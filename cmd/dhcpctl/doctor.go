@@ -8,7 +8,7 @@ import (
 
 	"port67/ops/doctor"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 // doctorCommand returns the command that diagnoses problems.
@@ -38,7 +38,7 @@ muted. Otherwise it is 0, even if there are warnings.`,
 			if err := t.showFindings(found); err != nil {
 				return err
 			}
-			if findings.Worst(found) == findings.Problem {
+			if checks.Worst(found) == checks.Problem {
 				return &doneError{exitRefused}
 			}
 			return nil
@@ -50,7 +50,7 @@ muted. Otherwise it is 0, even if there are warnings.`,
 func (t *tool) facts(c *cobra.Command) *doctor.Facts {
 	ctx, cancel := t.deadline(c, waitDefault)
 	defer cancel()
-	f := &doctor.Facts{Facts: findings.Facts{Now: time.Now()}}
+	f := &doctor.Facts{Facts: checks.Facts{Now: time.Now()}}
 	conn, err := t.dial(c)
 	if err == nil {
 		f.Status, err = adminv1.NewClusterServiceClient(conn).GetStatus(ctx,
@@ -118,13 +118,13 @@ func (t *tool) addBootFiles(c *cobra.Command, f *doctor.Facts) {
 		if err != nil {
 			f.NotAsked = append(f.NotAsked, "boot files of node "+n.GetName()+": "+t.link.describeError(err))
 		} else {
-			f.BootOnly = append(f.BootOnly, findings.Node{ExamineNodeResponse: x})
+			f.BootOnly = append(f.BootOnly, checks.Node{ExamineNodeResponse: x})
 		}
 	}
 }
 
 // examine asks a node for the results of its local checks.
-func (t *tool) examine(c *cobra.Command, name string) (x findings.Node, err error) {
+func (t *tool) examine(c *cobra.Command, name string) (x checks.Node, err error) {
 	if err := t.switchToNode(c, name); err != nil {
 		return x, err
 	}
@@ -134,11 +134,11 @@ func (t *tool) examine(c *cobra.Command, name string) (x findings.Node, err erro
 	}
 	ctx, cancel := t.deadline(c, waitDefault)
 	defer cancel()
-	return findings.Ask(ctx, adminv1.NewClusterServiceClient(conn))
+	return checks.Ask(ctx, adminv1.NewClusterServiceClient(conn))
 }
 
 // showFindings prints the findings. In human-readable output, each remedy follows its finding.
-func (t *tool) showFindings(found []findings.Finding) error {
+func (t *tool) showFindings(found []checks.Finding) error {
 	var list []any
 	for _, f := range found {
 		severity := ""
@@ -168,7 +168,7 @@ func (t *tool) showFindings(found []findings.Finding) error {
 }
 
 // bootFileFields returns the field that lists the boot files of a finding, if it has any.
-func bootFileFields(f *findings.Finding) []field {
+func bootFileFields(f *checks.Finding) []field {
 	var files []any
 	for _, group := range f.BootFiles {
 		for _, name := range group.GetFiles() {
@@ -182,8 +182,8 @@ func bootFileFields(f *findings.Finding) []field {
 }
 
 // findingWord returns the verdict of a finding, except for an alarm that is muted or only a notice.
-func findingWord(f *findings.Finding) string {
-	if f.Alarm != nil && f.Verdict != findings.Problem {
+func findingWord(f *checks.Finding) string {
+	if f.Alarm != nil && f.Verdict != checks.Problem {
 		return severityWord(f.Alarm)
 	}
 	return f.Verdict.String()

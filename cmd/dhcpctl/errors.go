@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 // The exit codes.
@@ -137,7 +137,7 @@ func (t *tool) showWayBack() {
 	ctx, cancel := context.WithTimeout(context.Background(), wayBackWait)
 	defer cancel()
 	st, err := adminv1.NewClusterServiceClient(t.conn).GetStatus(ctx, &adminv1.GetStatusRequest{})
-	if words := findings.WayBack(st); err == nil && words != "" {
+	if words := checks.WayBack(st); err == nil && words != "" {
 		fmt.Fprintln(t.err, "The quorum is lost: "+words)
 	}
 }

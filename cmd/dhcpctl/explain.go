@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
-	"port67/storage/text"
 )
 
 // explainFlags holds the flags of explain, which describe a client's message.
@@ -171,7 +171,7 @@ func (d *explainFlags) complete(c *cobra.Command, in io.Reader) error {
 			return -1
 		}
 		return r
-	}, text.Lenient(file))
+	}, textfile.Lenient(file))
 	d.Packet, err = hex.DecodeString(digits)
 	if err != nil || len(d.Packet) == 0 {
 		return fmt.Errorf("packet %s: the file must contain the UDP payload of the message in hex digits, "+

@@ -11,13 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"port67/internal/apijson"
+	"port67/internal/csvfile"
+	"port67/ops/importer/kea"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/classify"
+	"port67/server/dhcp/classify"
 	"port67/storage/config"
 	"port67/storage/configfile"
-	"port67/storage/importer/kea"
 	"port67/storage/lease"
-	"port67/storage/table"
 )
 
 // exportNoun returns the commands that export data to other servers and programs.
@@ -66,7 +66,7 @@ func writeLeaseTable(w io.Writer, leases []*adminv1.Lease) error {
 			rows[j+1] = append(rows[j+1], cell)
 		}
 	}
-	return table.Write(w, rows)
+	return csvfile.Write(w, rows)
 }
 
 // cellOf returns a value without the quotes that it has in JSON.

@@ -11,16 +11,16 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"port67/internal/client/syncguard"
-	"port67/internal/prose"
+	"port67/internal/humanize"
+	"port67/ops/importer"
+	"port67/ops/importer/dnsmasq"
+	"port67/ops/importer/isc"
+	"port67/ops/importer/kea"
+	"port67/ops/importer/microsoft"
+	"port67/ops/importer/syncguard"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/classify"
+	"port67/server/dhcp/classify"
 	"port67/storage/config"
-	"port67/storage/importer"
-	"port67/storage/importer/dnsmasq"
-	"port67/storage/importer/isc"
-	"port67/storage/importer/kea"
-	"port67/storage/importer/microsoft"
 )
 
 const (
@@ -327,7 +327,7 @@ func addInterfaces(to *dnsmasq.Sources) error {
 		if err != nil {
 			return err
 		}
-		own := dnsmasq.Interface{Name: i.Name, Addrs: prose.Each(addrs, net.Addr.String)}
+		own := dnsmasq.Interface{Name: i.Name, Addrs: humanize.Each(addrs, net.Addr.String)}
 		to.Interfaces, to.Addrs = append(to.Interfaces, own), append(to.Addrs, own.Addrs...)
 	}
 	return nil

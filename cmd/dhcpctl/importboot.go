@@ -7,9 +7,9 @@ import (
 	"path"
 	"slices"
 
+	"port67/ops/importer"
+	"port67/ops/importer/kea"
 	"port67/storage/config"
-	"port67/storage/importer"
-	"port67/storage/importer/kea"
 )
 
 // checkBootFolder reports the private files in the folder of a TFTP server that the nodes replace, because

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/devicetable"
 )
 
 // rowsShown is the maximum number of rows that are shown for each result without --all.
@@ -198,7 +198,7 @@ func rowsForPeople(w io.Writer, resp *adminv1.ImportReservationsResponse, all, a
 
 // rowDetails is rowsForPeople without the summary.
 func rowDetails(w io.Writer, resp *adminv1.ImportReservationsResponse, all, applied bool) error {
-	for _, line := range slices.Concat(sheet.Meanings(resp.GetColumns()), resp.GetRemarks()) {
+	for _, line := range slices.Concat(devicetable.Meanings(resp.GetColumns()), resp.GetRemarks()) {
 		fmt.Fprintln(w, line)
 	}
 	table, more := rowTable(resp, all)

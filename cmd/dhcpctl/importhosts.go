@@ -5,10 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"port67/ops/importer"
+	"port67/ops/importer/isc"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
-	"port67/storage/importer"
-	"port67/storage/importer/isc"
 )
 
 // reportLostHosts reports the hosts in the lease files of ISC dhcpd for which the cluster has no reservation.

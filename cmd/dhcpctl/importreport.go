@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"port67/ops/importer"
 	"port67/storage/config"
-	"port67/storage/importer"
 )
 
 // firstOfGroup is the number of elements that are shown from a group with the same reason.

@@ -17,13 +17,13 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/internal/server/sheet"
+	"port67/internal/textfile"
+	"port67/ops/importer"
+	"port67/ops/importer/kea"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/devicetable"
 	"port67/storage/config"
 	"port67/storage/configfile"
-	"port67/storage/importer"
-	"port67/storage/importer/kea"
-	"port67/storage/text"
 )
 
 // importCommand sets up c as an import command for k, with the flags that all imports share.
@@ -175,7 +175,7 @@ func (k *importJob) convertConfig() error {
 		}
 	}
 	if k.devices != "" {
-		k.records = sheet.Take(in.Config, in.Reserved)
+		k.records = devicetable.Take(in.Config, in.Reserved)
 	}
 	k.made = in.Config
 	return nil
@@ -209,7 +209,7 @@ func (k *importJob) checkLength() error {
 // wrongServerHint returns a message if the file is the configuration of a different server, with the command
 // to use instead. It returns "" if the file may belong to the server that the user named.
 func (k *importJob) wrongServerHint(file []byte) string {
-	product, command := configfile.Recognize(text.Lenient(file))
+	product, command := configfile.Recognize(textfile.Lenient(file))
 	if command != "" && command != k.command {
 		return "a configuration of " + product + ": import it with dhcpctl import " + command + " FILE"
 	}
@@ -252,7 +252,7 @@ func readMemfile(memfile string, to *kea.Leases) error {
 func (t *tool) applyImport(c *cobra.Command, k *importJob, leases *kea.Leases) error {
 	if k.devices != "" && !t.dryRun {
 		var file strings.Builder
-		if err := sheet.Write(&file, k.records); err != nil {
+		if err := devicetable.Write(&file, k.records); err != nil {
 			return err
 		}
 		if err := writeNew(k.devices, file.String()); err != nil {

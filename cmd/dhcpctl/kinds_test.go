@@ -13,16 +13,16 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/server/hearing"
-	"port67/internal/server/ports"
-	"port67/internal/server/results"
-	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/admin/gate"
-	"port67/server/outcome"
+	"port67/server/admin/authz"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/coverage"
+	"port67/server/diag/delivery"
+	"port67/server/diag/waiting"
+	"port67/server/listen/ports"
 	"port67/storage"
 	"port67/storage/access"
 	"port67/storage/lease"
@@ -131,18 +131,18 @@ func missingInterface(c *troubled) {
 }
 
 // oneRelay is a relay agent that sends to all nodes. The function completes the source of a member.
-type oneRelay func(s *hearing.Source, member int)
+type oneRelay func(s *coverage.Source, member int)
 
 func measured(f oneRelay) cause { return func(c *troubled) { c.options.Sources = f } }
 
 func (oneRelay) Forget(*admin.ClusterStatus, netip.Addr) {}
 
-func (f oneRelay) Reports(st *admin.ClusterStatus, _ time.Duration) map[storage.NodeID]*hearing.Report {
-	all, now := map[storage.NodeID]*hearing.Report{}, time.Now().UnixMilli()
+func (f oneRelay) Reports(st *admin.ClusterStatus, _ time.Duration) map[storage.NodeID]*coverage.Report {
+	all, now := map[storage.NodeID]*coverage.Report{}, time.Now().UnixMilli()
 	for i, m := range st.Members {
-		s := hearing.Source{Link: "10.68.0.0/24", Relay: netip.MustParseAddr("10.68.0.1"), Evidence: hearing.Evidence{Last: now}}
+		s := coverage.Source{Link: "10.68.0.0/24", Relay: netip.MustParseAddr("10.68.0.1"), Evidence: coverage.Evidence{Last: now}}
 		f(&s, i)
-		all[m.Node.ID] = &hearing.Report{At: now, Sources: []hearing.Source{s}, Addresses: []netip.Addr{netip.MustParseAddr("10.67.0.67")}}
+		all[m.Node.ID] = &coverage.Report{At: now, Sources: []coverage.Source{s}, Addresses: []netip.Addr{netip.MustParseAddr("10.67.0.67")}}
 	}
 	return all
 }
@@ -150,7 +150,7 @@ func (f oneRelay) Reports(st *admin.ClusterStatus, _ time.Duration) map[storage.
 // stuck makes three devices on the link of 10.68.0.0/24 ask again after their offers.
 func stuck(w waiting.Weight) cause {
 	return func(c *troubled) {
-		measured(func(*hearing.Source, int) {})(c)
+		measured(func(*coverage.Source, int) {})(c)
 		c.options.WaitingDevices = func() (all []waiting.Device) {
 			for n := range uint8(3) {
 				why := waiting.Cause{Outcome: outcome.Offered, Link: "10.68.0.0/24"}
@@ -214,7 +214,7 @@ func causes() map[string]cause {
 			Area: "cluster", Page: "alarms.md", Details: "the alarms are old", Remedy: "report this bug",
 		}}}),
 		"interface_unserved": missingInterface,
-		"link_at_risk": measured(func(s *hearing.Source, member int) {
+		"link_at_risk": measured(func(s *coverage.Source, member int) {
 			if member > 0 {
 				s.Fault = "it has no route"
 			}
@@ -224,9 +224,9 @@ func causes() map[string]cause {
 			missingInterface(c)
 			c.status = func(st *admin.ClusterStatus) { st.Members, st.LossesBearable = st.Members[:1], 0 }
 		},
-		"offers_untaken": measured(func(s *hearing.Source, member int) {
+		"offers_untaken": measured(func(s *coverage.Source, member int) {
 			if s.Results.Finished = s.Last - 1000; member == 0 {
-				s.To, s.Results.Stuck = netip.MustParseAddr("10.67.0.67"), results.Stuck{Since: s.Last - 2000, Ends: s.Last + 1000}
+				s.To, s.Results.Stuck = netip.MustParseAddr("10.67.0.67"), delivery.Stuck{Since: s.Last - 2000, Ends: s.Last + 1000}
 			}
 		}),
 		"devices_stuck": stuck(waiting.Stranger),
@@ -343,7 +343,7 @@ func causesInState() map[string]cause {
 		},
 		"credential_expires": func(c *troubled) {
 			t := access.Token{Account: "robot", Role: access.Viewer}
-			c.token, t.Hash = gate.NewToken()
+			c.token, t.Hash = authz.NewToken()
 			c.Read(func(v storage.View) { t.Expires = v.Clock() + 30*86400 })
 			c.must(storage.PutAccount{Account: access.Account{Name: "robot", Role: access.Viewer}}, storage.AddAPIToken{Token: t})
 			c.Advance(25 * 24 * time.Hour)

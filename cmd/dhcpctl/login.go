@@ -23,9 +23,9 @@ import (
 
 	"port67/client"
 	"port67/client/contexts"
+	"port67/client/failover"
 	"port67/internal/certs"
-	"port67/internal/client/quorum"
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -150,7 +150,7 @@ func (l *login) run(addresses string) error {
 	// The context trusts what the cluster trusts: both authorities during a replacement, and one afterwards.
 	trusted, _ := call(l.tool, l.c, waitDefault, adminv1.NewClusterServiceClient,
 		adminv1.ClusterServiceClient.GetAuthorities, &adminv1.GetAuthoritiesRequest{})
-	if all := prose.Each(trusted.GetAuthorities(), (*adminv1.Authority).GetCertificate); len(all) > 0 {
+	if all := humanize.Each(trusted.GetAuthorities(), (*adminv1.Authority).GetCertificate); len(all) > 0 {
 		if err := contexts.WritePrivate(l.saved.CA, []byte(strings.Join(all, ""))); err != nil {
 			return err
 		}
@@ -337,7 +337,7 @@ func (l *login) withPassword(conf *tls.Config) (string, error) {
 	ctx, cancel := l.deadline(l.c, waitDefault)
 	defer cancel()
 	token, err := l.link.logIn(ctx, conf, req)
-	if !quorum.IsMissing(err) {
+	if !failover.IsMissing(err) {
 		return token, err
 	}
 	// Without a token, only a login shows whether a node has a quorum.

@@ -24,10 +24,10 @@ import (
 
 	"port67/client/contexts"
 	"port67/internal/certs"
-	"port67/internal/handback"
+	"port67/internal/ssocallback"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/admin/gate"
+	"port67/server/admin/authz"
 	"port67/storage"
 	"port67/storage/access"
 )
@@ -90,7 +90,7 @@ func fileWith(t *testing.T, content []byte) string {
 
 func TestLogin_Password(t *testing.T) {
 	cluster := admintest.Sample(t)
-	hash, err := gate.NewPasswords().Hash(t.Context(), "correct horse")
+	hash, err := authz.NewPasswords().Hash(t.Context(), "correct horse")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +171,7 @@ type browserOfUser struct {
 // Write implements io.Writer.
 func (b *browserOfUser) Write(text []byte) (int, error) {
 	if _, request, ok := strings.Cut(string(text), "?tool="); ok {
-		back, err := handback.URL(strings.Fields(request)[0], "secret")
+		back, err := ssocallback.URL(strings.Fields(request)[0], "secret")
 		if err != nil {
 			b.t.Fatal(err)
 		}

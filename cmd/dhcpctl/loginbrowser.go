@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"port67/internal/certs"
-	"port67/internal/handback"
+	"port67/internal/ssocallback"
 )
 
 // signInWait is the time that a user may spend at the identity provider.
@@ -41,7 +41,7 @@ func (l *login) withBrowser(conf *tls.Config) (string, error) {
 		return "", err
 	}
 	defer listener.Close()
-	request, open, err := handback.New(listener.Addr().(*net.TCPAddr).AddrPort().Port())
+	request, open, err := ssocallback.New(listener.Addr().(*net.TCPAddr).AddrPort().Port())
 	if err != nil {
 		return "", err
 	}

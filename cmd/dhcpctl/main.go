@@ -20,10 +20,10 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"port67/internal/synopsis"
+	"port67/cmd/internal/cli"
+	"port67/internal/textfile"
 	"port67/storage/config"
 	"port67/storage/configfile"
-	"port67/storage/text"
 )
 
 func main() {
@@ -86,7 +86,7 @@ func trimAddresses(args []string) []string {
 			at := strings.IndexByte(arg, '=') + 1
 			flag, word = arg[:at], arg[at:]
 		}
-		trimmed := text.Trim(word)
+		trimmed := textfile.Trim(word)
 		if trimmed == word {
 			continue
 		}
@@ -131,7 +131,7 @@ be reached; 4 dhcpctl rehearse found differences.`,
 		RunE:              nounOnly,
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return t.checkFlags(c) },
 	}
-	synopsis.Of(root, version())
+	cli.SetUsage(root, version())
 	root.SetIn(t.in)
 	root.SetOut(t.out)
 	root.SetErr(t.err)

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"port67/internal/client/quorum"
+	"port67/client/failover"
 )
 
 // oneNode is the annotation of a command that is about the node to which dhcpctl is connected.
@@ -26,7 +26,7 @@ func (t *tool) preference(c *cobra.Command) []grpc.DialOption {
 		return nil
 	}
 	l := t.link
-	return quorum.Prefer(quorum.Options{
+	return failover.Prefer(failover.Options{
 		Servers: l.servers,
 		Dial:    func(server string) (*grpc.ClientConn, error) { return l.at(server).connect() },
 	})

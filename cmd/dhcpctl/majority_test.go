@@ -16,12 +16,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/test/book"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/admin/gate"
+	"port67/server/admin/authz"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/test/doctest"
 )
 
 // Each command is either about one node, or listed here. The list has the verbs of each noun.
@@ -61,7 +61,7 @@ func TestCommands_AboutOneNode(t *testing.T) {
 		"zone key":          "add delete list",
 	}
 	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-	book.Every(tool.root(), func(c *cobra.Command) {
+	doctest.Every(tool.root(), func(c *cobra.Command) {
 		if c.HasSubCommands() {
 			return
 		}
@@ -131,7 +131,7 @@ func TestServer_PrefersAQuorum(t *testing.T) {
 }
 
 func TestLogin_PassesACutOffNode(t *testing.T) {
-	hash, err := gate.NewPasswords().Hash(t.Context(), "correct horse")
+	hash, err := authz.NewPasswords().Hash(t.Context(), "correct horse")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bulk"
 	"port67/server/admin/admintest"
-	"port67/server/names"
+	"port67/server/dns/names"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/test/bulk"
 )
 
 const namedSource = "ddns: {domain: example.org}\n" + admintest.Source + admintest.Source6

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/storage/blocked"
 	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/reservation/blocked"
 )
 
 // rack is a cluster in which card 21 has 10.72.0.21, which is reserved under the name db.

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"port67/internal/progress"
+	"port67/cmd/internal/cli"
 )
 
 // none is the placeholder for an empty table cell.
@@ -269,11 +269,11 @@ var errNotConfirmed = errors.New("nothing was changed: the answer was not yes")
 func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
 // line returns the progress indicator for long operations, or nil for JSON and YAML output.
-func (t *tool) line() *progress.Line {
+func (t *tool) line() *cli.Progress {
 	if t.format == "json" || t.format == "yaml" {
 		return nil
 	}
-	return progress.On(raw(t.err))
+	return cli.NewProgress(raw(t.err))
 }
 
 // spanOrInfinite formats a duration. It returns "infinite" for nil.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -225,5 +225,5 @@ func (t *tool) receiverKeyDelete() *cobra.Command {
 func (t *tool) receiverNames(c *cobra.Command, _ string) ([]string, error) {
 	resp, err := call(t, c, completionTimeout, adminv1.NewEventServiceClient,
 		adminv1.EventServiceClient.ListReceivers, &adminv1.ListReceiversRequest{Stale: true})
-	return prose.Each(resp.GetReceivers(), (*adminv1.Receiver).GetName), err
+	return humanize.Each(resp.GetReceivers(), (*adminv1.Receiver).GetName), err
 }

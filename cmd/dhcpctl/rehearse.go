@@ -12,17 +12,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/server/sheet"
+	"port67/internal/textfile"
 	"port67/ops/capture"
-	"port67/ops/migration"
-	"port67/server/classify"
+	"port67/ops/importer"
+	"port67/ops/importer/dnsmasq"
+	"port67/ops/importer/kea"
+	"port67/ops/rehearse"
+	"port67/server/admin/devicetable"
+	"port67/server/dhcp/classify"
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/configfile"
-	"port67/storage/importer"
-	"port67/storage/importer/dnsmasq"
-	"port67/storage/importer/kea"
-	"port67/storage/text"
 )
 
 // rehearseJob holds the inputs of one rehearsal.
@@ -115,20 +115,20 @@ func (t *tool) rehearse(c *cobra.Command, j *rehearseJob) error {
 	}
 	o.Imported, o.Leases, o.TellsRemainder = k.made, leases.All(), k.command == "isc"
 	if k.command == "isc" && !o.Pair.Paired {
-		o.Pair = migration.ReadPair(&k.report, j.leases, os.ReadFile)
+		o.Pair = rehearse.ReadPair(&k.report, j.leases, os.ReadFile)
 	}
 	o.SkipsReserved = k.command == "isc"
 	o.WritesNoLeases = slices.ContainsFunc(k.report.Entries, func(e importer.Entry) bool {
 		return e.Why == importer.NoLeaseFile
 	})
-	o.Sources = migration.ReadOmissions(os.ReadFile, &k.report, &leases.Report)
+	o.Sources = rehearse.ReadOmissions(os.ReadFile, &k.report, &leases.Report)
 	if o.Config, err = j.edited(); err != nil {
 		return err
 	}
 	if err := j.expect.observe(&o); err != nil {
 		return err
 	}
-	move, err := migration.New(o)
+	move, err := rehearse.New(o)
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (t *tool) rehearse(c *cobra.Command, j *rehearseJob) error {
 		return err
 	}
 	result, err := move.Finish()
-	if errors.Is(err, migration.ErrNothingCompared) {
+	if errors.Is(err, rehearse.ErrNothingCompared) {
 		if len(result.Others) > 0 {
 			return fmt.Errorf("%w: the answers are from %s, with addresses that are not in %s: check --from, or "+
 				"name the server with --old-server", err, joinWords(result.Others), k.config)
@@ -154,7 +154,7 @@ func (t *tool) rehearse(c *cobra.Command, j *rehearseJob) error {
 }
 
 // options validates the flags, and returns the options that they set.
-func (j *rehearseJob) options(c *cobra.Command) (o migration.Options, err error) {
+func (j *rehearseJob) options(c *cobra.Command) (o rehearse.Options, err error) {
 	o.Now = time.Now()
 	switch {
 	case len(j.from) == 0:
@@ -181,7 +181,7 @@ func (j *rehearseJob) options(c *cobra.Command) (o migration.Options, err error)
 	for _, i := range host.Interfaces {
 		for _, a := range i.Addrs {
 			p, _ := netip.ParsePrefix(a) // An invalid address matches no message.
-			o.Interfaces = append(o.Interfaces, migration.Interface{Name: i.Name, Addr: p.Addr()})
+			o.Interfaces = append(o.Interfaces, rehearse.Interface{Name: i.Name, Addr: p.Addr()})
 		}
 	}
 	return o, err
@@ -193,7 +193,7 @@ func (j *rehearseJob) importJob() (*importJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, command := configfile.Recognize(text.Lenient(b))
+	_, command := configfile.Recognize(textfile.Lenient(b))
 	ofKea, ofISC := keaJob(), iscJob()
 	jobs := []*importJob{ofKea, ofISC, microsoftJob(), dnsmasqJob()}
 	i := slices.IndexFunc(jobs, func(k *importJob) bool { return k.command == command })
@@ -239,7 +239,7 @@ func (j *rehearseJob) edited() (*config.Config, error) {
 	if b, err = os.ReadFile(j.reservations); err != nil {
 		return nil, err
 	}
-	return c, sheet.Put(c, j.reservations, b)
+	return c, devicetable.Put(c, j.reservations, b)
 }
 
 // countingReader adds the number of bytes that were read to a sum.
@@ -304,7 +304,7 @@ func (j *rehearseJob) close() {
 }
 
 // playCapture adds d and the following messages to the rehearsal.
-func (t *tool) playCapture(j *rehearseJob, move *migration.Move, all *capture.Merged, d *capture.Datagram,
+func (t *tool) playCapture(j *rehearseJob, move *rehearse.Move, all *capture.Merged, d *capture.Datagram,
 ) error {
 	line := t.line()
 	defer line.End()

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"port67/ops/migration"
-	"port67/server/expectation"
+	"port67/ops/rehearse"
 	"port67/server/rehearsal"
+	"port67/server/rehearsal/expectation"
 )
 
 // expectationFile is the file of rehearse --write-expectations. Without a name, its methods do nothing.
@@ -23,7 +23,7 @@ type expectationFile struct {
 
 // observe makes the rehearsal collect its clients. It checks the file's place first, because a capture can
 // take long to play.
-func (f *expectationFile) observe(o *migration.Options) error {
+func (f *expectationFile) observe(o *rehearse.Options) error {
 	if f.name == "" {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (f *expectationFile) observe(o *migration.Options) error {
 }
 
 // write writes the file, and tells its numbers on log.
-func (f *expectationFile) write(log io.Writer, r *migration.Result, now time.Time) error {
+func (f *expectationFile) write(log io.Writer, r *rehearse.Result, now time.Time) error {
 	if f.name == "" {
 		return nil
 	}

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"port67/server/expectation"
 	"port67/server/rehearsal"
+	"port67/server/rehearsal/expectation"
 	"port67/storage/configfile"
 )
 

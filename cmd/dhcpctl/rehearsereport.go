@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"port67/ops/capture"
-	"port67/ops/migration"
+	"port67/ops/importer"
+	"port67/ops/rehearse"
 	"port67/server/rehearsal"
-	"port67/storage/importer"
 )
 
 // groupsShown is the maximum number of groups that are printed without -o wide.
@@ -20,19 +20,19 @@ const groupsShown = 20
 // finding is a group of differences, with its place in the old server's files.
 type finding struct {
 	*rehearsal.Group
-	place migration.Place
+	place rehearse.Place
 	// places is set instead of the clients for statements that could not be checked.
 	places []string
 }
 
 // reportRehearsal prints the result. It returns an error with the exit code if clients would notice the move,
 // or could not be checked.
-func (t *tool) reportRehearsal(j *rehearseJob, k *importJob, r *migration.Result, leases *importer.Report,
+func (t *tool) reportRehearsal(j *rehearseJob, k *importJob, r *rehearse.Result, leases *importer.Report,
 ) error {
 	noticed, harmless := r.Groups()
 	var findings []finding
 	if len(noticed)+len(r.Statements) > 0 {
-		sources := migration.ReadSources(&k.report, os.ReadFile)
+		sources := rehearse.ReadSources(&k.report, os.ReadFile)
 		for _, g := range noticed {
 			findings = append(findings, finding{g, sources.Find(g), nil})
 		}
@@ -72,7 +72,7 @@ func (t *tool) reportRehearsal(j *rehearseJob, k *importJob, r *migration.Result
 }
 
 // rehearsalSummary returns the first line, and whether everything could be read and checked.
-func rehearsalSummary(j *rehearseJob, r *migration.Result, leases *importer.Report) (string, bool) {
+func rehearsalSummary(j *rehearseJob, r *rehearse.Result, leases *importer.Report) (string, bool) {
 	line, unread, partial := r.Headline(), leases.Count(importer.Omitted), 0
 	for _, c := range j.readers {
 		partial += c.Fragmented
@@ -90,7 +90,7 @@ func rehearsalSummary(j *rehearseJob, r *migration.Result, leases *importer.Repo
 	return line, r.Unchecked+unread+partial == 0
 }
 
-func uncheckedStatements(r *migration.Result) (n int) {
+func uncheckedStatements(r *rehearse.Result) (n int) {
 	for _, s := range r.Statements {
 		n += len(s.Places)
 	}
@@ -143,7 +143,7 @@ func (f *finding) pairs(wide bool) *pairs {
 }
 
 // rehearsalNotes returns sentences on what the forecast is based on, and what it leaves out.
-func rehearsalNotes(j *rehearseJob, k *importJob, r *migration.Result, leases *importer.Report,
+func rehearsalNotes(j *rehearseJob, k *importJob, r *rehearse.Result, leases *importer.Report,
 	noticed []*rehearsal.Group,
 ) []string {
 	notes := []string{"Without a capture, only addresses are compared. Add --capture to compare settings too."}
@@ -188,7 +188,7 @@ func rehearsalNotes(j *rehearseJob, k *importJob, r *migration.Result, leases *i
 }
 
 // rehearsalFields returns the result for JSON and YAML output.
-func rehearsalFields(r *migration.Result, summary string, findings []finding, harmless []*rehearsal.Group,
+func rehearsalFields(r *rehearse.Result, summary string, findings []finding, harmless []*rehearsal.Group,
 	notes []string,
 ) []field {
 	list := func(words []string) []any {

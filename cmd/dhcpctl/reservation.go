@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
-	"port67/internal/server/sheet"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/reservationapi"
+	"port67/server/admin/devicetable"
+	"port67/server/admin/reservationapi"
 )
 
 const (
@@ -154,7 +154,7 @@ import csv can read back.`,
 				return outside && r.GetNumber() == 0
 			})
 			if t.format == formatCSV {
-				return sheet.Write(t.out, all.GetReservations())
+				return devicetable.Write(t.out, all.GetReservations())
 			}
 			return t.show(all, func(wide bool) error {
 				defer t.warnOfBlocks(all.GetReservations())

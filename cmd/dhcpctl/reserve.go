@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/reservationapi"
+	"port67/server/admin/reservationapi"
 	"port67/storage/lease"
 )
 

@@ -25,11 +25,11 @@ import (
 
 	"port67/cluster/logcodec"
 	"port67/internal/feature"
-	"port67/internal/test/book"
-	"port67/internal/test/bulk"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/test/bulk"
+	"port67/test/doctest"
 )
 
 func TestMain(m *testing.M) {
@@ -309,7 +309,7 @@ func updating() bool { return flag.Lookup("update").Value.String() == "true" }
 // Every command has a long help text and an example, and every flag has a description.
 func TestHelp_Complete(t *testing.T) {
 	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-	book.Every(tool.root(), func(c *cobra.Command) {
+	doctest.Every(tool.root(), func(c *cobra.Command) {
 		if c.Short == "" || c.Long == "" {
 			t.Errorf("%s: no help text", c.CommandPath())
 		}
@@ -355,7 +355,7 @@ func TestFlags_OfWhatChanges(t *testing.T) {
 		"dhcpctl block add", "dhcpctl block delete",
 	}
 	tool := &tool{terminal: terminal{getenv: func(string) string { return "" }}}
-	book.Every(tool.root(), func(c *cobra.Command) {
+	doctest.Every(tool.root(), func(c *cobra.Command) {
 		if c.HasSubCommands() {
 			return
 		}

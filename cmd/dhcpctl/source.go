@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -56,7 +56,7 @@ func (t *tool) ofSource(c *cobra.Command) *cobra.Command {
 	c.ValidArgsFunction = t.completeWith(func(c *cobra.Command, _ string) ([]string, error) {
 		resp, err := call(t, c, completionTimeout, adminv1.NewSourceServiceClient,
 			adminv1.SourceServiceClient.ListSources, &adminv1.ListSourcesRequest{Stale: true})
-		return prose.Each(resp.GetSources(), (*adminv1.Source).GetName), err
+		return humanize.Each(resp.GetSources(), (*adminv1.Source).GetName), err
 	})
 	return c
 }

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bulk"
 	"port67/server/admin/admintest"
+	"port67/test/bulk"
 )
 
 // stage is a program that asks for an address while a machine boots. The identities are those of the recordings

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/thousands"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 // problemsShownMax is the number of problems that a status shows without -o wide, so that it fits on a
@@ -76,7 +76,7 @@ func (t *tool) printStatus(c *cobra.Command, st *adminv1.GetStatusResponse, wide
 			return err
 		}
 	}
-	if words := findings.WayBack(st); words != "" {
+	if words := checks.WayBack(st); words != "" {
 		fmt.Fprintln(t.out, "\nThe quorum is lost: "+words)
 	}
 	_, err := fmt.Fprintln(t.err, "\nEarlier problems: dhcpctl alarm history")
@@ -101,11 +101,11 @@ func (t *tool) deviceWords(c *cobra.Command, d *adminv1.DeviceCounts) string {
 		&adminv1.ListDevicesRequest{PageSize: 1})
 	if err != nil {
 		return fmt.Sprintf("%s leases; %s waiting for an address",
-			thousands.Format(int(d.GetWithIpv4()+d.GetWithIpv6())), thousands.Format(int(d.GetWaiting())))
+			humanize.Count(int(d.GetWithIpv4()+d.GetWithIpv6())), humanize.Count(int(d.GetWaiting())))
 	}
 	totals := list.GetTotals()
 	return fmt.Sprintf("%s with an address; %s waiting for one",
-		thousands.Format(int(totals.GetWithAddress())), thousands.Format(int(totals.GetWithoutAddress())))
+		humanize.Count(int(totals.GetWithAddress())), humanize.Count(int(totals.GetWithoutAddress())))
 }
 
 // confirmationOf returns the clause that says on which evidence a green verdict rests.

@@ -10,9 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/storage/singlepool"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/findings"
+	"port67/server/diag/checks"
 	"port67/storage/config"
 )
 
@@ -120,7 +119,7 @@ func (t *tool) subnetTable(subnets []*adminv1.Subnet, wide bool) error {
 	if err := table.print(t.out, wide); err != nil {
 		return err
 	}
-	for _, f := range findings.OfPools(slices.DeleteFunc(slices.Clone(subnets), isFullByDesign)) {
+	for _, f := range checks.OfPools(slices.DeleteFunc(slices.Clone(subnets), isFullByDesign)) {
 		if f.Remedy != "" {
 			fmt.Fprintf(t.err, "%s\n  → %s\n", f.Text, f.Remedy)
 		}
@@ -141,7 +140,7 @@ func mayBeFull(p *adminv1.Pool) bool {
 	if err != nil {
 		r, err = config.ParseAddrRange6(p.GetRange())
 	}
-	facts := singlepool.Pool{
+	facts := config.SingleDevicePool{
 		Range:       r,
 		Length:      uint8(p.GetLength()),
 		Size:        p.GetUsage().GetSize(),

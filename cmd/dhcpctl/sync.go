@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/client/syncguard"
-	"port67/server/classify"
+	"port67/internal/textfile"
+	"port67/ops/importer/syncguard"
+	"port67/server/dhcp/classify"
 	"port67/storage/configfile"
-	"port67/storage/text"
 )
 
 const syncFolderDefault = "/var/lib/port67-sync"
@@ -165,8 +165,8 @@ func (j *syncJob) addSite(command string) error {
 		}
 		return fmt.Errorf("%s is invalid, or contradicts %s:%s", j.run.Site, j.run.Files, &lines)
 	}
-	for line := range strings.Lines(text.Lenient(site)) {
-		line = text.Trim(line)
+	for line := range strings.Lines(textfile.Lenient(site)) {
+		line = textfile.Trim(line)
 		if line != "" && !strings.HasPrefix(line, "#") {
 			j.run.After.SiteHasKeys = true
 		}

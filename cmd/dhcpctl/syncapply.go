@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/client/syncguard"
+	"port67/ops/importer/syncguard"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 	"port67/storage/configfile"

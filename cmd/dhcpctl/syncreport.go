@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"port67/internal/client/syncguard"
-	"port67/internal/prose"
+	"port67/internal/humanize"
+	"port67/ops/importer"
+	"port67/ops/importer/syncguard"
 	adminv1 "port67/proto/admin/v1"
-	"port67/storage/importer"
 )
 
 // reportSync prints the result of a run, and returns an error if the run was refused.
@@ -44,7 +44,7 @@ func (t *tool) reportSync(j *syncJob, r *syncResult) error {
 	if err := t.showFields(fields, func(wide bool) error { return t.syncForPeople(j, r, wide) }); err != nil {
 		return err
 	}
-	t.printFirst(prose.Each(r.blocked, func(host *adminv1.Reservation) string {
+	t.printFirst(humanize.Each(r.blocked, func(host *adminv1.Reservation) string {
 		return "warning: " + blockWords(host)
 	}))
 	if len(r.behind) > 0 {
@@ -67,7 +67,7 @@ func (t *tool) syncForPeople(j *syncJob, r *syncResult, wide bool) error {
 	} else {
 		t.syncNews(j, r)
 	}
-	t.printFirst(prose.Each(r.refusals, func(refusal syncguard.Refusal) string {
+	t.printFirst(humanize.Each(r.refusals, func(refusal syncguard.Refusal) string {
 		if j.accept {
 			return "accepted: " + refusal.Cause()
 		}
@@ -85,7 +85,7 @@ func (t *tool) syncForPeople(j *syncJob, r *syncResult, wide bool) error {
 // syncNews prints the changes of a run without a person, its warnings, and what it has newly left out.
 func (t *tool) syncNews(j *syncJob, r *syncResult) {
 	if r.applied {
-		t.printFirst(prose.Each(r.preview.GetChanges(), func(ch *adminv1.Change) string {
+		t.printFirst(humanize.Each(r.preview.GetChanges(), func(ch *adminv1.Change) string {
 			return ch.GetPath() + ": " + ch.GetText()
 		}))
 	}
@@ -94,9 +94,9 @@ func (t *tool) syncNews(j *syncJob, r *syncResult) {
 		warnings = r.preview.GetWarnings()
 	}
 	if len(r.refusals) == 0 {
-		warnings = append(prose.Each(j.run.MoreFrequent(), syncguard.Refusal.Cause), warnings...)
+		warnings = append(humanize.Each(j.run.MoreFrequent(), syncguard.Refusal.Cause), warnings...)
 	}
-	t.printFirst(prose.Each(warnings, func(w string) string { return "warning: " + w }))
+	t.printFirst(humanize.Each(warnings, func(w string) string { return "warning: " + w }))
 }
 
 // syncPreview prints the report of the importer, and the effects of the change.

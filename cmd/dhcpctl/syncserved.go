@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/beat"
-	"port67/internal/client/syncguard"
+	"port67/internal/wallclock"
+	"port67/ops/importer/syncguard"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -38,7 +38,7 @@ func (t *tool) awaitServed(c *cobra.Command, j *syncJob, r *syncResult) (err err
 		if err != nil || len(r.behind) == 0 || time.Now().After(deadline) {
 			return err
 		}
-		beat.Sleep(c.Context(), syncServedRetry)
+		wallclock.Sleep(c.Context(), syncServedRetry)
 	}
 }
 
@@ -59,7 +59,7 @@ func (t *tool) awaitFreed(c *cobra.Command, a netip.Addr, deadline time.Time,
 		if err != nil || !soon || time.Now().After(deadline) {
 			return blocked, err
 		}
-		beat.Sleep(c.Context(), syncServedRetry)
+		wallclock.Sleep(c.Context(), syncServedRetry)
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -22,14 +22,14 @@ func addLosses(p *pairs, st *adminv1.GetStatusResponse) {
 		lost[l.GetText()] = append(lost[l.GetText()], cmp.Or(l.GetNode(), "room "+l.GetRoom()))
 	}
 	for _, effect := range effects {
-		p.add("if lost", prose.List(lost[effect], "or")+": "+effect)
+		p.add("if lost", humanize.List(lost[effect], "or")+": "+effect)
 	}
 	if all := st.GetUnjudgedSubnets(); len(all) > 0 && len(st.GetLosses()) > 0 && len(st.GetNodes()) > 1 {
 		const named = 3
 		if len(all) > named+1 {
 			all = append(all[:named:named], fmt.Sprint(len(all)-named, " more"))
 		}
-		p.add("not judged", "no node has received a broadcast from "+prose.List(all, "or"))
+		p.add("not judged", "no node has received a broadcast from "+humanize.List(all, "or"))
 	}
 }
 
@@ -89,9 +89,9 @@ If you cannot rule out that the absent nodes served alone before they failed, us
 }
 
 func takeOverQuestion(r *adminv1.TakeOverResponse) string {
-	absent := prose.List(r.GetAbsent(), "or")
-	question := fmt.Sprintf("Continue with %s, and without %s? ", prose.List(r.GetSurvivors(), "and"),
-		prose.List(r.GetAbsent(), "and"))
+	absent := humanize.List(r.GetAbsent(), "or")
+	question := fmt.Sprintf("Continue with %s, and without %s? ", humanize.List(r.GetSurvivors(), "and"),
+		humanize.List(r.GetAbsent(), "and"))
 	if r.GetDoubt() == "" {
 		return question + "That is safe only if nobody has run this command on " + absent + " since the " +
 			"failure, or will. If somebody may have run it, answer no, and use --close-pools. Are you sure?"
@@ -103,7 +103,7 @@ func takeOverQuestion(r *adminv1.TakeOverResponse) string {
 }
 
 func takeOverResult(r *adminv1.TakeOverResponse) string {
-	here, there := prose.List(r.GetSurvivors(), "and"), prose.List(r.GetAbsent(), "and")
+	here, there := humanize.List(r.GetSurvivors(), "and"), humanize.List(r.GetAbsent(), "and")
 	if r.GetDoubt() == "" {
 		return "the cluster continues with " + here + "; " + there + " will join again automatically"
 	}
@@ -137,7 +137,7 @@ lists them. Run this command when their data folders are wiped or destroyed.`,
 			if err != nil {
 				return err
 			}
-			old := prose.List(resp.GetOldNodes(), "and")
+			old := humanize.List(resp.GetOldNodes(), "and")
 			if old == "" {
 				return t.report(resp, "there are no old nodes to forget")
 			}

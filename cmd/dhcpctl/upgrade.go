@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"port67/internal/feature"
-	"port67/internal/server/checkup"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/diag/checks"
 )
 
 const (
@@ -265,12 +265,12 @@ func (s *steadiness) obstaclesIn(st *adminv1.GetStatusResponse) []string {
 			out = append(out, "node "+name+": not responding yet after its restart")
 		case !n.GetAlive():
 			out = append(out, "node "+name+": not responding; start it, or remove it if it does not come back")
-		case !checkup.Sound(n):
+		case !checks.Sound(n):
 			out = append(out, "node "+name+": "+n.GetTrouble())
 		case n.GetRole() == adminv1.NodeRole_NODE_ROLE_LEARNER:
 			out = append(out, "node "+name+": has no vote yet")
-		case checkup.Spare(st.GetNodes(), n) && n.GetLag() <= lagMax:
-		case n.GetDrained() && !checkup.Spare(st.GetNodes(), n):
+		case checks.Spare(st.GetNodes(), n) && n.GetLag() <= lagMax:
+		case n.GetDrained() && !checks.Spare(st.GetNodes(), n):
 			out = append(out, "node "+name+": drained; give it clients again with dhcpctl node undrain "+name)
 		case n.GetBuckets() == 0 && !n.GetDrained() && st.GetHasQuorum(): // A starting node sees no buckets.
 			out = append(out, "node "+name+": has no clients yet")

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -126,7 +126,7 @@ func (r *rollout) run(ctx context.Context) error {
 			fmt.Fprintln(r.err, "would wait:", strings.Join(why, "; "))
 		}
 		return r.report(st, "would restart %s with %s, in this order",
-			prose.Commas(left, (*adminv1.Node).GetName), version)
+			humanize.Commas(left, (*adminv1.Node).GetName), version)
 	}
 	if st, err = r.await(ctx, nil); err != nil {
 		return err
@@ -156,7 +156,7 @@ func refuseOldNodes(st *adminv1.GetStatusResponse) error {
 	if len(old) == 0 {
 		return nil
 	}
-	return fmt.Errorf(oldNodesAdvice, rollingRelease, prose.List(old, "and"))
+	return fmt.Errorf(oldNodesAdvice, rollingRelease, humanize.List(old, "and"))
 }
 
 // check sets r.program, unless an installed program has a problem or is too old, or the programs differ.

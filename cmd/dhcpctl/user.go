@@ -19,8 +19,8 @@ import (
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	"port67/internal/certs"
+	"port67/internal/textfile"
 	adminv1 "port67/proto/admin/v1"
-	"port67/storage/text"
 )
 
 const roleHelp = `Each role includes the permissions of the roles listed above it:
@@ -253,7 +253,7 @@ func (t *tool) passwordOnce(c *cobra.Command, file, question string) (string, er
 		if err != nil {
 			return "", err
 		}
-		words, err := text.Decode(b)
+		words, err := textfile.Decode(b)
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", file, err)
 		}

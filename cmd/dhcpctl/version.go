@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
-	"port67/internal/origin"
+	"port67/internal/buildinfo"
 )
 
 // release is set by the linker for packages.
 var release string
 
 // version returns the version this program was built as.
-func version() string { return origin.Version(release) }
+func version() string { return buildinfo.Version(release) }
 
 // versionCommand returns the command that shows the version of this program.
 func (t *tool) versionCommand() *cobra.Command {
@@ -32,11 +32,11 @@ func (t *tool) versionCommand() *cobra.Command {
 				{"version", scalar(version())},
 				{"go", scalar(runtime.Version())},
 				{"platform", scalar(runtime.GOOS + "/" + runtime.GOARCH)},
-				{"commit", scalar(origin.Commit())},
+				{"commit", scalar(buildinfo.Commit())},
 			}
 			return t.showFields(fields, func(bool) error {
 				_, err := fmt.Fprintf(t.out, "dhcpctl %s, %s, %s/%s, commit %s\n", version(), runtime.Version(),
-					runtime.GOOS, runtime.GOARCH, origin.Commit())
+					runtime.GOOS, runtime.GOARCH, buildinfo.Commit())
 				return err
 			})
 		},

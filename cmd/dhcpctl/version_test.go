@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"port67/internal/test/book"
+	"port67/test/doctest"
 )
 
 // Every visible command has a manual page with its text, usage and example. Hidden commands have none.
@@ -23,7 +23,7 @@ func TestMan(t *testing.T) {
 		t.Fatalf("exit %d: %s", code, out.String())
 	}
 	pages := map[string]bool{}
-	book.Every((&tool{terminal: term}).root(), func(c *cobra.Command) {
+	doctest.Every((&tool{terminal: term}).root(), func(c *cobra.Command) {
 		name := strings.ReplaceAll(c.CommandPath(), " ", "-") + ".1"
 		pages[name] = true
 		page, err := os.ReadFile(filepath.Join(dir, name))
@@ -61,7 +61,7 @@ func plain(page string) string {
 // A command that takes arguments names them in its usage line, and has an example.
 func TestArguments_AreExplained(t *testing.T) {
 	term := terminal{getenv: func(string) string { return "" }}
-	book.Every((&tool{terminal: term}).root(), func(c *cobra.Command) {
+	doctest.Every((&tool{terminal: term}).root(), func(c *cobra.Command) {
 		if c.HasSubCommands() {
 			return
 		}

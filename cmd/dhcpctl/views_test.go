@@ -21,14 +21,14 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
-	"port67/internal/server/hearing"
-	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/diag/coverage"
 	"port67/server/metrics"
 	"port67/storage"
+	"port67/test/bulk"
 )
 
 // views are the ways in which a node shows its problems.
@@ -342,22 +342,22 @@ func TestViews_AGuessHidesNoFact(t *testing.T) {
 
 func TestViews_ADesertedLinkNeedsVictims(t *testing.T) {
 	for name, tt := range map[string]struct {
-		fault func(*hearing.Source)
+		fault func(*coverage.Source)
 		want  string
 	}{
-		"the route to a silent agent is gone": {func(s *hearing.Source) { s.Unrouted = true }, "warning"},
-		"rp_filter drops its messages": {func(s *hearing.Source) {
+		"the route to a silent agent is gone": {func(s *coverage.Source) { s.Unrouted = true }, "warning"},
+		"rp_filter drops its messages": {func(s *coverage.Source) {
 			s.Unrouted = true
 			s.Results.Doubted = s.Last + 1
 		}, "critical"},
-		"firewalls drop a scanner": {func(s *hearing.Source) { s.Measured, s.NoLease = true, true }, "warning"},
-		"firewalls drop an agent":  {func(s *hearing.Source) { s.Measured = true }, "critical"},
+		"firewalls drop a scanner": {func(s *coverage.Source) { s.Measured, s.NoLease = true, true }, "warning"},
+		"firewalls drop an agent":  {func(s *coverage.Source) { s.Measured = true }, "critical"},
 	} {
 		c := newTroubled(t)
 		if tt.want == "critical" { // The guess must not hide the fact.
 			causes()["offers_lost"](c)
 		}
-		measured(func(s *hearing.Source, _ int) {
+		measured(func(s *coverage.Source, _ int) {
 			s.Fault = name
 			tt.fault(s)
 		})(c)

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"port67/client/failover"
 	"port67/internal/apijson"
-	"port67/internal/client/quorum"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -56,7 +56,7 @@ fails or is cut off. This command then ends with exit code 3.`,
 			if ctx.Err() != nil || errors.Is(err, io.EOF) {
 				return nil
 			}
-			if errors.Is(err, quorum.ErrLeft) { // A watch has no position, so it cannot continue without a gap.
+			if errors.Is(err, failover.ErrLeft) { // A watch has no position, so it cannot continue without a gap.
 				fmt.Fprintln(t.err, "dhcpctl: the node has lost its quorum, so changes are missing: repeat the "+
 					"command to watch another node, or use dhcpctl events, which misses nothing")
 				return &doneError{exitUnreachable}

@@ -6,19 +6,19 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/test/book"
+	"port67/test/doctest"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/port67d.md")
 
 // Every port67d command in the operator's pages is valid.
 func TestBook_AreUnderstood(t *testing.T) {
-	all, err := book.Commands("../..", "port67d")
+	all, err := doctest.Commands("../..", "port67d")
 	if err != nil || len(all) == 0 {
 		t.Fatalf("%d commands, %v", len(all), err)
 	}
 	for _, c := range all {
-		if err := book.Check(rootCommand(), c); err != nil {
+		if err := doctest.Check(rootCommand(), c); err != nil {
 			t.Errorf("%s: port67d %q: %v", c.Place, c.Words, err)
 		}
 	}
@@ -26,7 +26,7 @@ func TestBook_AreUnderstood(t *testing.T) {
 
 // TestHelp checks that docs/port67d.md matches the help texts, so that changes to them are reviewed.
 func TestHelp(t *testing.T) {
-	if err := book.Reference(rootCommand(), "../../docs", *update, nodeFileSection()); err != nil {
+	if err := doctest.Reference(rootCommand(), "../../docs", *update, nodeFileSection()); err != nil {
 		t.Error(err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"port67/internal/server/tftp"
+	"port67/server/boot/tftp"
 	"port67/storage/config"
 )
 

@@ -21,16 +21,16 @@ import (
 
 	"port67/cluster"
 	"port67/cluster/logcodec"
-	"port67/internal/cmd/node"
-	"port67/internal/progress"
-	"port67/internal/server/bootserver"
-	"port67/internal/shellword"
-	"port67/server/classify"
+	"port67/cmd/internal/cli"
+	"port67/cmd/port67d/node"
+	"port67/internal/shellquote"
+	"port67/internal/textfile"
+	"port67/server/boot/bootserver"
+	"port67/server/dhcp/classify"
 	"port67/storage"
 	"port67/storage/backup"
 	"port67/storage/config"
 	"port67/storage/configfile"
-	"port67/storage/text"
 )
 
 func initCommand() *cobra.Command {
@@ -84,7 +84,7 @@ a lost cluster. They are read from a backup, or from the data folder of a stoppe
 				return err
 			}
 		} else if *archive != "" {
-			if saved, err = restore(*archive, wish, progress.On(cmd.ErrOrStderr())); err != nil {
+			if saved, err = restore(*archive, wish, cli.NewProgress(cmd.ErrOrStderr())); err != nil {
 				return err
 			}
 			old = saved.State
@@ -104,7 +104,7 @@ a lost cluster. They are read from a backup, or from the data folder of a stoppe
 }
 
 // restore opens a backup.
-func restore(file string, wish backup.RestoreOptions, line *progress.Line) (*backup.Restored, error) {
+func restore(file string, wish backup.RestoreOptions, line *cli.Progress) (*backup.Restored, error) {
 	if (wish.Identity == "") == (wish.Passphrase == "") {
 		return nil, usage(fmt.Errorf("--restore %s: a backup file requires either --identity or "+
 			"--passphrase-file. To restore a data folder, unpack it if necessary, and specify the folder", file))
@@ -222,7 +222,7 @@ func readToken(flag string, in io.Reader) (token, addr string, err error) {
 		if err != nil {
 			return "", "", fmt.Errorf("token from standard input: %w", err)
 		}
-		flag = text.Lenient(b)
+		flag = textfile.Lenient(b)
 	}
 	words := strings.Fields(flag)
 	if len(words) == 0 {
@@ -405,7 +405,7 @@ func commandLine(cmd *cobra.Command, verb string) string {
 	}
 	for _, name := range flags {
 		if f := cmd.Flags().Lookup(strings.TrimPrefix(name, "--")); f.Changed {
-			line += " " + name + " " + shellword.Quote(f.Value.String())
+			line += " " + name + " " + shellquote.Quote(f.Value.String())
 		}
 	}
 	return line
@@ -416,5 +416,5 @@ func socketFlag(s nodeSettings) string {
 	if s.AdminSocket == defaultSocket {
 		return ""
 	}
-	return " --socket " + shellword.Quote(s.AdminSocket)
+	return " --socket " + shellquote.Quote(s.AdminSocket)
 }

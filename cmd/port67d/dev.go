@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/cmd/node"
-	"port67/ops/sandbox"
-	"port67/server/lastseen"
+	"port67/cmd/port67d/demo"
+	"port67/cmd/port67d/node"
+	"port67/server/diag/lastseen"
 )
 
 func devCommand() *cobra.Command {
@@ -53,7 +53,7 @@ find a server that starts later, or one that ignores this machine.`,
 			return err
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "Probing %s for other DHCP servers.\n", *name)
-		if err := sandbox.CheckNoServer(cmd.Context(), *name); err != nil {
+		if err := demo.CheckNoServer(cmd.Context(), *name); err != nil {
 			return fmt.Errorf("%w\nnothing was served; to use a simulated site, run port67d dev without --interface",
 				err)
 		}

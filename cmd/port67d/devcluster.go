@@ -22,12 +22,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"port67/client"
-	"port67/cmd/port67d/internal/front"
-	"port67/cmd/port67d/internal/lines"
-	"port67/cmd/port67d/internal/site"
-	"port67/internal/beat"
-	"port67/internal/cmd/node"
-	"port67/internal/shellword"
+	"port67/cmd/port67d/demo"
+	"port67/cmd/port67d/node"
+	"port67/internal/shellquote"
+	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -48,21 +46,21 @@ var errInterrupted = errors.New("interrupted")
 type devCluster struct {
 	failover atomic.Pointer[devFailover]
 	dir      string
-	site     *site.Site
+	site     *demo.Site
 	nodes    []*devNode
 	lines    []devLine
 
 	acting sync.Mutex // serializes the starts and stops of nodes
 
 	mu     sync.Mutex
-	chosen *node.Node  // the node that serves the console and the socket; nil: none
-	target *front.Node // describes chosen
-	retire func()      // ends the requests to chosen
+	chosen *node.Node      // the node that serves the console and the socket; nil: none
+	target *demo.ProxyNode // describes chosen
+	retire func()          // ends the requests to chosen
 }
 
 // devLine is the line between two nodes.
 type devLine struct {
-	*lines.Line
+	*demo.Line
 	between [2]string
 }
 
@@ -83,7 +81,7 @@ func serveSite(cmd *cobra.Command, nodes int) (err error) {
 	}
 	defer log.Close()
 	slog.SetDefault(slog.New(newHandler(nodeSettings{}, log)))
-	if c.site, err = site.New(nodes); err != nil {
+	if c.site, err = demo.NewSite(nodes); err != nil {
 		return err
 	}
 	group, ctx := errgroup.WithContext(cmd.Context())
@@ -128,7 +126,7 @@ func (c *devCluster) create(ctx context.Context, nodes int) error {
 		}
 		for _, other := range c.nodes {
 			a, b := other.settings.PeerAdvertise, d.settings.PeerAdvertise
-			l, err := lines.Open(ctx, a, b)
+			l, err := demo.OpenLine(ctx, a, b)
 			if err != nil {
 				return err
 			}
@@ -150,7 +148,7 @@ func (c *devCluster) run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	console := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: front.New(front.Options{
+	console := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: demo.NewProxy(demo.Options{
 		Port: strconv.Itoa(l.Addr().(*net.TCPAddr).Port), Token: token, Controls: c.controls(ctx), Node: c.choose,
 	})}
 	defer console.Close()
@@ -167,8 +165,8 @@ In another terminal:
 The log is %s. Press Ctrl-C to stop; this removes its folder.
 Open the web console with this link:
   http://%s/#/link/%s
-`, who, shellword.Quote(c.socket()), filepath.Join(c.dir, "nodes.log"), l.Addr(), token)
-	for beat.Sleep(ctx, devChoose) {
+`, who, shellquote.Quote(c.socket()), filepath.Join(c.dir, "nodes.log"), l.Addr(), token)
+	for wallclock.Sleep(ctx, devChoose) {
 		c.choose()
 	}
 	return nil
@@ -180,7 +178,7 @@ func (c *devCluster) start(ctx context.Context) (token string, err error) {
 	starting, cancel := context.WithTimeout(ctx, devStartMax)
 	defer cancel()
 	first := c.nodes[0]
-	if err := createSample(first.settings, c.dir, site.Config()); err != nil {
+	if err := createSample(first.settings, c.dir, demo.SiteConfig()); err != nil {
 		return "", err
 	}
 	if err := first.start(ctx); err != nil {
@@ -231,7 +229,7 @@ func createDevAccount(ctx context.Context, access adminv1.AccessServiceClient) (
 
 // await waits until all these nodes serve clients, and see each other as voters.
 func (c *devCluster) await(ctx context.Context, nodes []*devNode) (why error) {
-	for beat.Sleep(ctx, devPoll) {
+	for wallclock.Sleep(ctx, devPoll) {
 		why = nil
 		for _, d := range nodes {
 			n := d.running.Load()
@@ -257,7 +255,7 @@ func (c *devCluster) socket() string { return filepath.Join(c.dir, "admin.sock")
 // choose returns the node for the console and for dhcpctl, or nil if no node is running. It keeps the last
 // choice unless that node has stopped, or lacks the contact with a leader that another node has. It begins with
 // the last node, which does not lead at first, so that the stop of the leader does not interrupt the page.
-func (c *devCluster) choose() *front.Node {
+func (c *devCluster) choose() *demo.ProxyNode {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var best *node.Node
@@ -285,7 +283,7 @@ func (c *devCluster) choose() *front.Node {
 		return nil
 	}
 	retired, transport := make(chan struct{}), adminTransport(best)
-	c.target = &front.Node{Addr: best.Settings().AdminListen, Transport: transport, Retired: retired}
+	c.target = &demo.ProxyNode{Addr: best.Settings().AdminListen, Transport: transport, Retired: retired}
 	c.retire = func() { close(retired) }
 	next := c.socket() + ".new"
 	if err := errors.Join(os.Symlink(best.Settings().AdminSocket, next), os.Rename(next, c.socket())); err != nil {

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"port67/client"
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -37,7 +37,7 @@ func showConsole(ctx context.Context, socket string, out io.Writer) {
 			fmt.Fprintf(out, "Open the web console with this link, which works once within ten minutes:\n  %s\n", resp.GetUrl())
 			return
 		}
-		if !beat.Sleep(ctx, linkPause) {
+		if !wallclock.Sleep(ctx, linkPause) {
 			return // The node was stopped, or did not start in time.
 		}
 	}

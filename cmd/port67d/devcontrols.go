@@ -11,15 +11,15 @@ import (
 	"strconv"
 	"time"
 
-	"port67/cmd/port67d/internal/site"
-	"port67/internal/beat"
+	"port67/cmd/port67d/demo"
+	"port67/internal/wallclock"
 )
 
 // devState is the answer to every call of the controls.
 type devState struct {
 	Nodes   []devNodeState `json:"nodes"`
 	Lines   []devLineState `json:"lines"`
-	Devices site.Figures   `json:"devices"`
+	Devices demo.Figures   `json:"devices"`
 	// Failover is set if the last action has stopped the leader.
 	Failover *devFailover `json:"failover"`
 }
@@ -88,7 +88,7 @@ func (c *devCluster) controls(ctx context.Context) http.Handler {
 		return nil
 	})
 	action("devices", func(r *http.Request) error {
-		count := cmp.Or(r.URL.Query().Get("count"), strconv.Itoa(site.Crowd))
+		count := cmp.Or(r.URL.Query().Get("count"), strconv.Itoa(demo.Crowd))
 		n, err := strconv.Atoi(count)
 		if err != nil {
 			return fmt.Errorf("count: %q is not a number of devices", count)
@@ -103,7 +103,7 @@ func (c *devCluster) watchFailover(ctx context.Context, former *devNode, stopped
 	pending := &devFailover{Stopped: former.settings.Name}
 	c.failover.Store(pending)
 	go func() {
-		for c.failover.Load() == pending && beat.Sleep(ctx, 10*time.Millisecond) {
+		for c.failover.Load() == pending && wallclock.Sleep(ctx, 10*time.Millisecond) {
 			if next := c.leader(); next != nil {
 				c.failover.CompareAndSwap(pending,
 					&devFailover{pending.Stopped, next.settings.Name, time.Since(stopped).Seconds()})

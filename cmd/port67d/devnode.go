@@ -12,9 +12,8 @@ import (
 
 	"port67/client"
 	"port67/cluster"
-	"port67/cmd/port67d/internal/lines"
-	"port67/cmd/port67d/internal/site"
-	"port67/internal/cmd/node"
+	"port67/cmd/port67d/demo"
+	"port67/cmd/port67d/node"
 	"port67/server/listen"
 )
 
@@ -23,7 +22,7 @@ import (
 type devNode struct {
 	settings nodeSettings
 	log      *slog.Logger
-	site     *site.Site
+	site     *demo.Site
 	index    int                // in site
 	lines    map[string]lineEnd // by the peer address of the other node
 
@@ -37,7 +36,7 @@ type devNode struct {
 
 // lineEnd is a line, with the end at which a node is.
 type lineEnd struct {
-	*lines.Line
+	*demo.Line
 	own int
 }
 

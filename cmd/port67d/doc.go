@@ -1,7 +1,7 @@
 // Command port67d is one node of the service: it answers DHCP clients, keeps its copy of the cluster's state
 // and takes part in every decision about an address.
 //
-// This package has the commands, the node file and the signals. Package internal/cmd/node builds the node.
+// This package has the commands, the node file and the signals. Package cmd/port67d/node builds the node.
 //
 //	main.go commands.go         the commands, with their flags
 //	serve.go host.go            the signals and the heap of a running node; this machine as its host

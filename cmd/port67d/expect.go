@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"port67/server/admin"
-	"port67/server/expectation"
 	"port67/server/rehearsal"
+	"port67/server/rehearsal/expectation"
 	"port67/storage/config"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"port67/cluster"
-	"port67/cluster/ctime"
+	"port67/cluster/clustertime"
 )
 
 // faults describes the faults to inject, as read from the file "faults" next to the data folder. Durations
@@ -81,11 +81,11 @@ func (f *faultFile) write() error {
 // skewedClock is a clock with injected offsets and drift.
 type skewedClock struct {
 	file *faultFile
-	ctime.Clock
+	clustertime.Clock
 }
 
-// Now implements ctime.Clock.
-func (c skewedClock) Now() ctime.Reading {
+// Now implements clustertime.Clock.
+func (c skewedClock) Now() clustertime.Reading {
 	wrong, r := c.file.read(), c.Clock.Now()
 	for _, hand := range []struct {
 		at   *time.Duration

@@ -5,10 +5,10 @@ import (
 	"io"
 	"os"
 
-	"port67/server/classify"
+	"port67/ops/importer"
+	"port67/ops/importer/kea"
+	"port67/server/dhcp/classify"
 	"port67/storage/configfile"
-	"port67/storage/importer"
-	"port67/storage/importer/kea"
 )
 
 // checkKea checks whether a Kea configuration can be imported, and prints what would be changed or left out.

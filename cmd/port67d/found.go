@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"port67/cluster"
-	"port67/internal/cmd/node"
+	"port67/cmd/port67d/node"
 	"port67/storage"
 	"port67/storage/backup"
 	"port67/storage/config"

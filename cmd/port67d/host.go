@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/cluster"
-	"port67/internal/cmd/node"
-	"port67/internal/server/hearing/routes"
+	"port67/cmd/port67d/node"
 	"port67/server/listen"
+	"port67/server/listen/routes"
 )
 
 // linuxHost returns this machine as the host of a node.

@@ -1,6 +1,6 @@
 package main
 
-import "port67/server/keaapi"
+import "port67/ops/keaapi"
 
 // keaKeys returns the node file keys for Kea's command API.
 func keaKeys(listen func(func(*nodeSettings) *string) func(*nodeSettings, rawValue) error,

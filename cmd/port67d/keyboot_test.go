@@ -12,8 +12,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 
-	"port67/internal/test/privilege"
-	"port67/internal/test/tftpclient"
+	"port67/test/clients"
+	"port67/test/testenv"
 )
 
 // This file observes the keys for boot files. Their ports are fixed, so each node needs a network namespace.
@@ -93,12 +93,12 @@ func (x *transfer) Write(b []byte) (int, error) {
 // fetch downloads the boot file with blocks of at most 1400 octets, as soon as the node serves it.
 func (b *bootNode) fetch(t *testing.T) (x *transfer) {
 	t.Helper()
-	privilege.Need(t)
+	testenv.NeedRoot(t)
 	b.dial(t) // The node opens the ports for boot files before its admin socket.
 	eventually(t, func() error {
 		x = new(transfer)
 		began := time.Now()
-		err := tftpclient.Client{Block: 1400}.Get(b.socket(t), bootServer(), "loader", x)
+		err := clients.TFTP{Block: 1400}.Get(b.socket(t), bootServer(), "loader", x)
 		x.took = time.Since(began)
 		return err
 	})

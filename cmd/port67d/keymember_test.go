@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"port67/cluster"
-	"port67/cmd/port67d/internal/site"
-	"port67/internal/test/privilege"
+	"port67/cmd/port67d/demo"
 	adminv1 "port67/proto/admin/v1"
+	"port67/test/testenv"
 )
 
 // This file observes the keys that describe a node as a member of its cluster.
@@ -34,7 +34,7 @@ func observeInterfaces(t *testing.T, k *keyNodes) {
 	asked := strings.Join(k.serving.clients.Interfaces, " ")
 	wantEqual(t, "the interfaces that the node opens", asked, "virtual0 virtual1")
 	t.Run("sockets", func(t *testing.T) {
-		privilege.Need(t)
+		testenv.NeedRoot(t)
 		served := k.bootPlain.examine(t).GetInterfaces()
 		isLoopback := func(i *adminv1.ServedInterface) bool { return i.GetName() == "lo" && i.GetTrouble() == "" }
 		if !slices.ContainsFunc(served, isLoopback) {
@@ -65,7 +65,7 @@ func observeAllowSlowDisk(t *testing.T, k *keyNodes) {
 	start := func(r role) error {
 		n := k.newNode(t, r)
 		n.create(t, "init")
-		devices, err := site.New(1)
+		devices, err := demo.NewSite(1)
 		must(t, err)
 		ctx, stop := context.WithCancel(t.Context())
 		stop() // The node is built, and stops at once.

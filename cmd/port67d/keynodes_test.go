@@ -22,12 +22,12 @@ import (
 
 	"port67/client"
 	"port67/cluster"
-	"port67/cmd/port67d/internal/site"
-	"port67/internal/beat"
-	"port67/internal/cmd/node"
-	"port67/internal/test/privilege"
+	"port67/cmd/port67d/demo"
+	"port67/cmd/port67d/node"
+	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/listen"
+	"port67/test/testenv"
 )
 
 // keyDevices is the number of devices that have a lease from the serving node.
@@ -69,7 +69,7 @@ func eventually(t *testing.T, check func() error) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for err := check(); err != nil; err = check() {
-		if !beat.Sleep(ctx, devPoll) {
+		if !wallclock.Sleep(ctx, devPoll) {
 			t.Fatal(err)
 		}
 	}
@@ -78,7 +78,7 @@ func eventually(t *testing.T, check func() error) {
 // startKeyNodes starts the nodes that several rows observe. They run until the test ends.
 func startKeyNodes(t *testing.T, rows []keyRow) *keyNodes {
 	k := &keyNodes{rows: rows, collector: startCollector(t), provider: startIdentityProvider(t)}
-	if privilege.Held() {
+	if testenv.IsRoot() {
 		k.bootLimited = startBootNode(t, k.newNode(t, bootLimited))
 		k.bootPlain = startBootNode(t, k.newNode(t, bootPlain))
 	}
@@ -91,8 +91,8 @@ func (k *keyNodes) startServing(t *testing.T) {
 	n := k.newNode(t, serving)
 	k.serving = n
 	writeOldLeaseLog(t, n.path("leases"))
-	n.create(t, "init", "--config", writeFile(t, "dhcp.yaml", site.Config()))
-	devices, err := site.New(1)
+	n.create(t, "init", "--config", writeFile(t, "dhcp.yaml", demo.SiteConfig()))
+	devices, err := demo.NewSite(1)
 	must(t, err)
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
@@ -206,7 +206,7 @@ func (n *keyNode) runProcess(t *testing.T, environ ...string) {
 
 // runHere starts the node from its node file on the host of port67d dev, because the sockets of DHCP need
 // privileges. It returns when the node is built, or else the reason why the node does not start.
-func (n *keyNode) runHere(ctx context.Context, t *testing.T, devices *site.Site, adapt func(*cluster.Options),
+func (n *keyNode) runHere(ctx context.Context, t *testing.T, devices *demo.Site, adapt func(*cluster.Options),
 ) error {
 	t.Helper()
 	s, err := settingsSource{file: n.path("node.yaml"), must: true}.load()

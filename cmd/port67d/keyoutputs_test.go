@@ -19,7 +19,7 @@ import (
 	"port67/cluster/journal"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
-	"port67/server/lastseen"
+	"port67/server/diag/lastseen"
 )
 
 // This file observes the keys for the records of a node: its history, its lease log, its traces and its log.

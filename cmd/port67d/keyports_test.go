@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"port67/client"
-	"port67/internal/test/privilege"
 	adminv1 "port67/proto/admin/v1"
+	"port67/test/testenv"
 )
 
 // This file observes the keys of the ports for operators.
@@ -61,7 +61,7 @@ func observeAdminSocket(t *testing.T, k *keyNodes) {
 // socketGroup returns the ID of admin.group. Only root can give a socket to a group that is not its own.
 func socketGroup() int {
 	const daemon = 1
-	if _, err := user.LookupGroupId(strconv.Itoa(daemon)); err == nil && privilege.Held() {
+	if _, err := user.LookupGroupId(strconv.Itoa(daemon)); err == nil && testenv.IsRoot() {
 		return daemon
 	}
 	return os.Getgid()

@@ -128,7 +128,7 @@ func TestNodeFile_EveryKeyHasItsEffect(t *testing.T) {
 // unless that test exists, and gives a node the flag of the key.
 func wantLabTest(t *testing.T, file, test, key string) {
 	t.Helper()
-	parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../../ops/lab", file), nil, 0)
+	parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../../test/lab", file), nil, 0)
 	must(t, err)
 	unvisited := map[string]*ast.FuncDecl{}
 	for _, d := range parsed.Decls {
@@ -153,6 +153,6 @@ func wantLabTest(t *testing.T, file, test, key string) {
 	}
 	visit(ast.NewIdent(test))
 	if !used {
-		t.Errorf("ops/lab/%s has no test %s that uses %s", file, test, flag)
+		t.Errorf("test/lab/%s has no test %s that uses %s", file, test, flag)
 	}
 }

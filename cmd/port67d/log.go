@@ -12,7 +12,7 @@ import (
 	"go.opentelemetry.io/otel"
 	"google.golang.org/grpc/grpclog"
 
-	"port67/internal/cmd/node"
+	"port67/cmd/port67d/node"
 )
 
 // startLog puts a queue in front of the command's standard error, and returns a logger that writes to the

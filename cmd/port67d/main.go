@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra/doc"
 
 	"port67/cluster"
-	"port67/internal/cmd/node"
-	"port67/internal/origin"
-	"port67/internal/synopsis"
+	"port67/cmd/internal/cli"
+	"port67/cmd/port67d/node"
+	"port67/internal/buildinfo"
 )
 
 // The exit statuses. The systemd unit does not restart the node after exitRemoved.
@@ -86,7 +86,7 @@ To try out Port67 on one machine, use port67d dev.`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	synopsis.Of(root, version())
+	cli.SetUsage(root, version())
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage(err) })
 	root.AddCommand(initCommand(), joinCommand(), runCommand(), devCommand(), checkCommand(), versionCommand(),
@@ -135,7 +135,7 @@ func versionCommand() *cobra.Command {
 		Use: "version", Short: "Show the version of port67d", Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "port67d %s %s %s/%s, commit %s\n", version(), runtime.Version(),
-				runtime.GOOS, runtime.GOARCH, origin.Commit())
+				runtime.GOOS, runtime.GOARCH, buildinfo.Commit())
 			return err
 		},
 	}
@@ -166,4 +166,4 @@ var release string
 var voteAfter string
 
 // version returns the release that the program was built as.
-func version() string { return origin.Version(release) }
+func version() string { return buildinfo.Version(release) }

@@ -11,9 +11,9 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
-	"port67/internal/cmd/node"
+	"port67/cmd/port67d/node"
+	"port67/internal/textfile"
 	"port67/storage/configfile"
-	"port67/storage/text"
 )
 
 // defaultNodeFile is the path of the node file if --node is not given.
@@ -103,7 +103,7 @@ func (src settingsSource) load() (nodeSettings, error) {
 			continue
 		}
 		for i, v := range word.values {
-			word.values[i] = text.Trim(v)
+			word.values[i] = textfile.Trim(v)
 		}
 		if err := k.take(&s, word); err != nil {
 			problems = append(problems, settingProblem{word.origin, k.path, err.Error()})

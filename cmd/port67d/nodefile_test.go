@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"port67/server/admin/signin"
+	"port67/server/admin/sso"
 )
 
 func writeFile(t *testing.T, name, text string) string {
@@ -70,10 +70,10 @@ func TestSettings_File(t *testing.T) {
 		HistorySize: 2 << 30, LastMessages: 50_000, LeaseLog: "/var/log/port67", LeaseLogSize: 1 << 30, LeaseLogDays: 180,
 		Traces: "https://otel.example.org:4317", TracesShare: 0.005,
 		ReadyFile: "/run/port67/ready", AllowSlowDisk: true, LogLevel: slog.LevelDebug, LogJSON: true,
-		SignIn: signin.Options{
+		SignIn: sso.Options{
 			Issuer: "https://login.example.org/realms/dc", ClientID: "port67", SecretFile: "/etc/port67/sign-in.secret",
 			URL: "https://n1.example.org:6702", Claim: "memberOf", Person: "preferred_username", Scopes: []string{"groups"},
-			Grants: []signin.Grant{{Value: "CN=netops,DC=example,DC=org", Account: "operators"}, {Value: "all", Account: "guests"}},
+			Grants: []sso.Grant{{Value: "CN=netops,DC=example,DC=org", Account: "operators"}, {Value: "all", Account: "guests"}},
 		},
 	}
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })); diff != "" {

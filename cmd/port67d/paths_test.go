@@ -14,7 +14,7 @@ import (
 
 // The lab runs every key under the systemd unit, and port67d check tests every path.
 func TestSettingKeys_AreTriedUnderTheUnit(t *testing.T) {
-	const file = "ops/lab/testdata/node.yaml"
+	const file = "test/lab/testdata/node.yaml"
 	text, err := os.ReadFile("../../" + file)
 	tried := map[string]rawValue{}
 	if problems := readNodeFile(file, text, tried); err != nil || len(problems) > 0 {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"port67/server/listen/holder"
+	"port67/server/listen/portowner"
 	"port67/storage/config"
 )
 
@@ -20,9 +20,9 @@ import (
 func checkPorts(s *nodeSettings) (warnings []string, err error) {
 	// A running node has the same ports. So an unknown process counts only if this one can recognise that node.
 	restart := startedByNode()
-	taken := func(key, port string, holders []holder.Holder) string {
-		if len(holders) == 0 || slices.ContainsFunc(holders, func(h holder.Holder) bool {
-			return isNode(h) || h.Process == holder.Unknown && !restart
+	taken := func(key, port string, holders []portowner.Holder) string {
+		if len(holders) == 0 || slices.ContainsFunc(holders, func(h portowner.Holder) bool {
+			return isNode(h) || h.Process == portowner.Unknown && !restart
 		}) {
 			return ""
 		}
@@ -31,11 +31,11 @@ func checkPorts(s *nodeSettings) (warnings []string, err error) {
 	tcp := func(key, address string) string { return taken(key, "TCP "+address, tcpHolders(address)) }
 	needed := []string{tcp("peer.listen", s.PeerListen.String()), tcp("admin.listen", s.AdminListen)}
 	if restart && !s.Witness && len(s.Interfaces) == 0 { // Before a first start, the old DHCP server still runs.
-		needed = append(needed, taken("interfaces", "UDP port 67", slices.DeleteFunc(holder.UDP(67), isNode)))
+		needed = append(needed, taken("interfaces", "UDP port 67", slices.DeleteFunc(portowner.UDP(67), isNode)))
 	}
 	warnings = []string{tcp("metrics.listen", s.MetricsListen), tcp("kea.listen", s.KeaListen)}
 	if s.BootFolder != "" {
-		warnings = append(warnings, cmp.Or(taken("boot.folder", "UDP port 69", holder.UDP(69)),
+		warnings = append(warnings, cmp.Or(taken("boot.folder", "UDP port 69", portowner.UDP(69)),
 			tcp("boot.folder", fmt.Sprint(":", config.BootHTTPPort))))
 	}
 	for _, text := range needed {
@@ -53,13 +53,13 @@ func startedByNode() bool {
 	_, hidden := os.Readlink(parent + "/exe")
 	line, _ := os.ReadFile(parent + "/cmdline")
 	runs := slices.Contains(strings.Split(string(line), "\x00"), "run")
-	return isNode(holder.Holder{Process: string(name)}) && runs && hidden == nil
+	return isNode(portowner.Holder{Process: string(name)}) && runs && hidden == nil
 }
 
-func isNode(h holder.Holder) bool { return strings.HasPrefix(h.Process, "port67d") }
+func isNode(h portowner.Holder) bool { return strings.HasPrefix(h.Process, "port67d") }
 
 // tcpHolders returns the processes that keep this process from listening on an address.
-func tcpHolders(address string) []holder.Holder {
+func tcpHolders(address string) []portowner.Holder {
 	_, port, err := net.SplitHostPort(address)
 	at, bad := netip.ParseAddrPort("0.0.0.0:" + port)
 	if err != nil || bad != nil {
@@ -72,5 +72,5 @@ func tcpHolders(address string) []holder.Holder {
 	if !errors.Is(err, syscall.EADDRINUSE) {
 		return nil
 	}
-	return holder.TCP(at.Port())
+	return portowner.TCP(at.Port())
 }

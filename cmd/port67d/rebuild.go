@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"port67/cluster"
-	"port67/internal/cmd/node"
-	"port67/internal/shellword"
+	"port67/cmd/port67d/node"
+	"port67/internal/shellquote"
 	"port67/storage"
 	"port67/storage/disk"
 )
@@ -66,7 +66,7 @@ func (p *process) command(verb string) string {
 	flags = slices.DeleteFunc(flags, func(f string) bool { return f == "--wait" || strings.HasPrefix(f, "--wait=") })
 	words = slices.Concat(words, []string{p.args[0], verb}, flags)
 	for i := range words {
-		words[i] = shellword.Quote(words[i])
+		words[i] = shellquote.Quote(words[i])
 	}
 	return strings.Join(words, " ")
 }
@@ -120,17 +120,17 @@ func rebuildCommands(s *nodeSettings, p *process, v localData) []string {
 	stop := fmt.Sprintf("kill %d; while kill -0 %[1]d 2>/dev/null; do sleep 1; done", p.pid)
 	start := p.command("run")
 	if service := p.service(); service != "" {
-		stop, start = "systemctl stop "+shellword.Quote(service), "systemctl start "+shellword.Quote(service)
+		stop, start = "systemctl stop "+shellquote.Quote(service), "systemctl start "+shellquote.Quote(service)
 	}
 	if p.hasRelativePath() {
-		lines = append(lines, "cd "+shellword.Quote(p.dir))
+		lines = append(lines, "cd "+shellquote.Quote(p.dir))
 	}
 	data := filepath.Clean(s.Data)
 	id, _, _ := strings.Cut(v.cluster, "-")
-	old := shellword.Quote(data + "-old-" + id)
+	old := shellquote.Quote(data + "-old-" + id)
 	return append(lines,
 		stop,
-		"mkdir -m 700 "+old+" && mv "+shellword.Quote(data)+"/* "+old+"/",
+		"mkdir -m 700 "+old+" && mv "+shellquote.Quote(data)+"/* "+old+"/",
 		p.command("init")+" --restore "+old,
 		start)
 }

@@ -8,9 +8,9 @@ import (
 	"runtime"
 	"syscall"
 
-	"port67/internal/cmd/node"
+	"port67/cmd/port67d/node"
 	"port67/internal/memlimit"
-	"port67/server/lastseen"
+	"port67/server/diag/lastseen"
 )
 
 // heapUnused is the size of a heap ballast, which is never written and so uses no physical memory. Garbage is

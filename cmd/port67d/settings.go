@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"port67/cluster"
-	"port67/server/lastseen"
+	"port67/server/diag/lastseen"
 	"port67/storage/config"
 )
 

@@ -5,13 +5,13 @@ import (
 	"net/url"
 	"strings"
 
-	"port67/server/admin/signin"
+	"port67/server/admin/sso"
 	"port67/storage/access"
 )
 
 // signInKeys returns the node file keys for single sign-on.
 func signInKeys() []settingKey {
-	text := func(of func(*signin.Options) *string) func(*nodeSettings, rawValue) error {
+	text := func(of func(*sso.Options) *string) func(*nodeSettings, rawValue) error {
 		return func(s *nodeSettings, word rawValue) error {
 			*of(&s.SignIn) = strings.Join(word.values, "")
 			return nil
@@ -23,7 +23,7 @@ func signInKeys() []settingKey {
 				return takeHTTPS(&s.SignIn.Issuer, word)
 			}},
 		{path: "sign-in.client-id", text: "single sign-on: client ID of this cluster at the provider", value: "text", example: "port67",
-			take: text(func(o *signin.Options) *string { return &o.ClientID })},
+			take: text(func(o *sso.Options) *string { return &o.ClientID })},
 		{path: "sign-in.secret-file", text: "single sign-on: file with the client secret", value: absolutePath,
 			example: "/etc/port67/sign-in.secret", take: func(s *nodeSettings, word rawValue) error {
 				return takePath(&s.SignIn.SecretFile, strings.Join(word.values, ""))
@@ -34,10 +34,10 @@ func signInKeys() []settingKey {
 			"accounts (the first match applies)", value: "pairs of a value and an account",
 			example: "netops=operators", list: true, take: takeGrants},
 		{path: "sign-in.claim", text: "single sign-on: claim to compare with sign-in.accounts", value: "text", example: "memberOf",
-			preset: "groups", take: text(func(o *signin.Options) *string { return &o.Claim })},
+			preset: "groups", take: text(func(o *sso.Options) *string { return &o.Claim })},
 		{path: "sign-in.person", text: "single sign-on: claim that names the person in audit records",
 			value: "text", example: "preferred_username", preset: "email",
-			take: text(func(o *signin.Options) *string { return &o.Person })},
+			take: text(func(o *sso.Options) *string { return &o.Person })},
 		{path: "sign-in.scopes", text: "single sign-on: scopes to request besides openid",
 			value: "list of scopes", example: "groups",
 			preset: "profile,email", list: true, take: func(s *nodeSettings, word rawValue) error {
@@ -76,7 +76,7 @@ func takeGrants(s *nodeSettings, word rawValue) error {
 			return fmt.Errorf("%q: must be a claim value from the provider and an account name, as in "+
 				"netops=operators", v)
 		}
-		s.SignIn.Grants = append(s.SignIn.Grants, signin.Grant{Value: v[:i], Account: v[i+1:]})
+		s.SignIn.Grants = append(s.SignIn.Grants, sso.Grant{Value: v[:i], Account: v[i+1:]})
 	}
 	return nil
 }

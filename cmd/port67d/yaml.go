@@ -9,8 +9,8 @@ import (
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 
+	"port67/internal/textfile"
 	"port67/storage/configfile"
-	"port67/storage/text"
 )
 
 // nodeFileMax is the maximum size of a node file in bytes, so that a wrong path (a disk image, a log) does
@@ -33,7 +33,7 @@ func parseNodeFile(name string, at func(line, column int) string, octets []byte)
 			len(octets), nodeFileMax)}
 	}
 	source, _, err := configfile.DecodeYAML(octets)
-	if wrong, ok := errors.AsType[*text.Error](err); ok {
+	if wrong, ok := errors.AsType[*textfile.Error](err); ok {
 		return nil, &settingProblem{Origin: at(wrong.Line, wrong.Column), Text: wrong.Text}
 	}
 	place := func(t *token.Token) string {

@@ -7,7 +7,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 )
 
 // runtimeOwn is the memory for stacks and for the collector's own data, in bytes.
@@ -29,7 +29,7 @@ func Watch(ctx context.Context) {
 		memory := usable()
 		for range 10 {
 			limitHeap(memory)
-			if !beat.Wait(ctx, time.Second) {
+			if !wallclock.Wait(ctx, time.Second) {
 				return
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"port67/internal/recent"
+	"port67/internal/fifomap"
 )
 
 // Command is the tcpdump command that captures whole DHCP messages of both protocols, with their fragments.
@@ -59,7 +59,7 @@ type Reader struct {
 	order      binary.ByteOrder
 	ng         bool
 	interfaces []sourceFormat
-	fragments  *recent.Map[fragmentKey, *assembly]
+	fragments  *fifomap.Map[fragmentKey, *assembly]
 	packets    int
 	current    Datagram
 }
@@ -75,7 +75,7 @@ type sourceFormat struct {
 func NewReader(name string, from io.Reader) (*Reader, error) {
 	r := &Reader{
 		Name: name, from: bufio.NewReaderSize(from, recordMax),
-		fragments: recent.NewMap[fragmentKey, *assembly](assembliesMax),
+		fragments: fifomap.NewMap[fragmentKey, *assembly](assembliesMax),
 	}
 	head, err := r.from.Peek(24)
 	if len(head) >= 2 && head[0] == 0x1f && head[1] == 0x8b {

@@ -10,12 +10,12 @@ package doctor
 import (
 	"slices"
 
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 // Facts is the input of the checks.
 type Facts struct {
-	findings.Facts
+	checks.Facts
 	// Machine describes the local machine. It is nil if no node is expected here.
 	Machine *Machine
 }
@@ -48,17 +48,17 @@ func (f *Facts) servesElsewhere() bool {
 }
 
 // Examine runs all checks. A check that finds no problem reports that it passed or was skipped.
-func Examine(f *Facts) (all []findings.Finding) {
+func Examine(f *Facts) (all []checks.Finding) {
 	if f.Machine != nil {
 		f.Local = &f.Machine.Local
 	}
 	for _, c := range []struct {
 		name string
-		look func(*Facts, *findings.Report)
+		look func(*Facts, *checks.Report)
 	}{{"port", checkPort}, {"firewall", checkFirewall}, {"relays", checkRelays}} {
-		r := findings.Report{Check: c.name}
+		r := checks.Report{Check: c.name}
 		c.look(f, &r)
 		all = append(all, r.Findings...)
 	}
-	return append(all, findings.Examine(&f.Facts)...)
+	return append(all, checks.Examine(&f.Facts)...)
 }

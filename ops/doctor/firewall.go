@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 // checkFirewall checks whether nftables accepts messages from clients. It tests every served interface
 // against every chain on the path to the server's socket.
-func checkFirewall(f *Facts, r *findings.Report) {
+func checkFirewall(f *Facts, r *checks.Report) {
 	if f.Machine == nil {
 		r.Fine("not checked: no node is expected on this machine")
 		return
@@ -22,13 +22,13 @@ func checkFirewall(f *Facts, r *findings.Report) {
 	}
 	checkReversePath(f, r)
 	if f.Machine.RulesetError != "" {
-		r.Add(findings.Warning, "run dhcpctl doctor as root, with nft installed", "not checked: %s",
+		r.Add(checks.Warning, "run dhcpctl doctor as root, with nft installed", "not checked: %s",
 			f.Machine.RulesetError)
 		return
 	}
 	rules, err := parseRuleset(f.Machine.Ruleset)
 	if err != nil {
-		r.Add(findings.Warning,
+		r.Add(checks.Warning,
 			"check nft list ruleset yourself", "cannot read the nftables rules: %v", err)
 		return
 	}
@@ -64,7 +64,7 @@ func (f *Facts) served(six bool) []string {
 }
 
 // judgeRules reports the chains that drop client messages of protocol p.
-func judgeRules(rules *ruleset, p *protocol, served []string, r *findings.Report) {
+func judgeRules(rules *ruleset, p *protocol, served []string, r *checks.Report) {
 	reported := map[string]bool{}
 	for _, name := range served {
 		for _, c := range rules.chains {
@@ -77,7 +77,7 @@ func judgeRules(rules *ruleset, p *protocol, served []string, r *findings.Report
 
 // judgeChain reports a finding if chain c drops, or may drop, a client's first message. reported holds the
 // causes that were already reported.
-func judgeChain(rules *ruleset, c *chain, p *packet, reported map[string]bool, r *findings.Report) {
+func judgeChain(rules *ruleset, c *chain, p *packet, reported map[string]bool, r *checks.Report) {
 	way := walk{rules: rules, p: p}
 	fate := way.through(c, 0)
 	where := c.fullName()
@@ -99,19 +99,19 @@ func judgeChain(rules *ruleset, c *chain, p *packet, reported map[string]bool, r
 	reported[how] = true
 	if p.protocol == &tftp { // The request's addresses are unknown, so only a certain drop is reported.
 		if fate == fateDrop {
-			r.Add(findings.Warning, rules.remedy(c, p.protocol), "nftables drops requests for boot files to UDP "+
+			r.Add(checks.Warning, rules.remedy(c, p.protocol), "nftables drops requests for boot files to UDP "+
 				"port 69: %s", how)
 		}
 		return
 	}
 	if fate != fateDrop { // The message may also be accepted.
-		r.Add(findings.Warning,
+		r.Add(checks.Warning,
 			"check nft list chain "+where+"; dhcpctl capture shows whether messages arrive",
 			"not understood: %s; unless it applies, nftables drops messages from clients to UDP port %s: %s",
 			strings.Join(way.doubts, ", "), p.port, how)
 		return
 	}
-	r.Add(findings.Problem, rules.remedy(c, p.protocol),
+	r.Add(checks.Problem, rules.remedy(c, p.protocol),
 		"nftables drops messages from clients to UDP port %s: %s", p.port, how)
 }
 

@@ -9,7 +9,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 // For each ruleset in testdata, doctor predicts what a real kernel did with a client's message.
@@ -35,7 +35,7 @@ func TestFirewall_AsTheKernel(t *testing.T) {
 			found := judged(f.Data, saved[name], six)
 			got := "heard"
 			if len(found) > 0 {
-				got = map[findings.Verdict]string{findings.Warning: "not sure", findings.Problem: "silent"}[found[0].Verdict]
+				got = map[checks.Verdict]string{checks.Warning: "not sure", checks.Problem: "silent"}[found[0].Verdict]
 			}
 			if got != want || len(found) > 1 {
 				t.Errorf("%s: %+v, want one that says %s", name, found, want)
@@ -49,7 +49,7 @@ func TestFirewall_AsTheKernel(t *testing.T) {
 }
 
 // judged returns the firewall findings for one protocol.
-func judged(listed []byte, saved string, six bool) []findings.Finding {
+func judged(listed []byte, saved string, six bool) []checks.Finding {
 	f := healthy()
 	f.Machine.Ruleset, f.Machine.Iptables = listed, saved
 	port := "port 67:"
@@ -58,9 +58,9 @@ func judged(listed []byte, saved string, six bool) []findings.Finding {
 		f.Subnets = append(f.Subnets, &adminv1.Subnet{Prefix: "2001:db8:67::/64", Interfaces: []string{"eth0"}})
 		port = "port 547:"
 	}
-	r := findings.Report{}
+	r := checks.Report{}
 	checkFirewall(f, &r)
-	return slices.DeleteFunc(r.Findings, func(f findings.Finding) bool { return !strings.Contains(f.Text, port) })
+	return slices.DeleteFunc(r.Findings, func(f checks.Finding) bool { return !strings.Contains(f.Text, port) })
 }
 
 // Without the output of iptables-save there is only a warning, because nft does not list the arguments of
@@ -73,18 +73,18 @@ func TestFirewall_RulesOfIptables(t *testing.T) {
 	const saved = "*filter\n:INPUT DROP [0:0]\n" + `-A INPUT -m comment --comment "all \"new\" -j DROP" -m conntrack `
 	for _, c := range []struct {
 		saved string
-		want  findings.Verdict
+		want  checks.Verdict
 		text  string
 	}{
-		{"", findings.Warning, "not understood: xt"},
-		{saved + "--ctstate NEW -j ACCEPT\nCOMMIT\n", findings.OK, "accepts messages to UDP port 67"},
-		{saved + "--ctstate ESTABLISHED -j ACCEPT\nCOMMIT\n", findings.Problem, "no rule of chain ip filter INPUT"},
-		{saved + "! --ctstate ESTABLISHED,RELATED -j ACCEPT\nCOMMIT\n", findings.OK, ""},
-		{saved + "--new-fangled 3 -j ACCEPT\nCOMMIT\n", findings.Warning, "--new-fangled 3"},
+		{"", checks.Warning, "not understood: xt"},
+		{saved + "--ctstate NEW -j ACCEPT\nCOMMIT\n", checks.OK, "accepts messages to UDP port 67"},
+		{saved + "--ctstate ESTABLISHED -j ACCEPT\nCOMMIT\n", checks.Problem, "no rule of chain ip filter INPUT"},
+		{saved + "! --ctstate ESTABLISHED,RELATED -j ACCEPT\nCOMMIT\n", checks.OK, ""},
+		{saved + "--new-fangled 3 -j ACCEPT\nCOMMIT\n", checks.Warning, "--new-fangled 3"},
 	} {
 		f := healthy()
 		f.Machine.Ruleset, f.Machine.Iptables = []byte(listed), c.saved
-		r := findings.Report{}
+		r := checks.Report{}
 		checkFirewall(f, &r)
 		if got := r.Findings[0]; got.Verdict != c.want || !strings.Contains(got.Text, c.text) {
 			t.Errorf("%q: got %+v, want %v with %q", c.saved, got, c.want, c.text)
@@ -101,11 +101,11 @@ func TestFirewall_BootFiles(t *testing.T) {
 		{"/srv/tftp", "-A INPUT -p udp -m udp --dport 69 -j ACCEPT\n", ""},
 		{"/srv/tftp", "-A INPUT -s 10.67.0.0/16 -p udp -m udp --dport 69 -j ACCEPT\n", ""},
 	} {
-		f, r := healthy(), findings.Report{}
+		f, r := healthy(), checks.Report{}
 		f.Nodes[0].Boot = &adminv1.BootFolder{Path: c.folder}
 		f.Machine.Ruleset, f.Machine.Iptables = []byte(`{"nftables":[]}`), closed+c.rule+"COMMIT\n"
 		checkFirewall(f, &r)
-		if got := r.Findings[0]; (got.Verdict == findings.OK) != (c.remedy == "") ||
+		if got := r.Findings[0]; (got.Verdict == checks.OK) != (c.remedy == "") ||
 			!strings.HasPrefix(got.Remedy, c.remedy) {
 			t.Errorf("%+v: got %+v", c, r.Findings)
 		}

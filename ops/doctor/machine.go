@@ -15,15 +15,15 @@ import (
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 
-	"port67/server/findings"
-	"port67/server/listen/holder"
+	"port67/server/diag/checks"
+	"port67/server/listen/portowner"
 )
 
 // Machine holds the facts about the local machine.
 type Machine struct {
 	// Holders lists the processes that use UDP port 67, and Holders6 the processes that use UDP port 547 over
 	// IPv6.
-	Holders, Holders6 []holder.Holder
+	Holders, Holders6 []portowner.Holder
 	// Ruleset is the nftables ruleset as JSON. RulesetError is the reason why it could not be read.
 	Ruleset      []byte
 	RulesetError string
@@ -36,7 +36,7 @@ type Machine struct {
 	// that the filter has dropped on all interfaces.
 	StrictPaths []string
 	PathDrops   uint64
-	findings.Local
+	checks.Local
 	// Ping returns the reason why an address does not answer, or "" if it answers. Ping is nil if this process
 	// is not allowed to send ICMP messages.
 	Ping func(addr string) string
@@ -51,7 +51,7 @@ const (
 
 // LookAround collects the facts about the local machine.
 func LookAround(ctx context.Context) *Machine {
-	m := &Machine{Holders: holder.UDP(serverPort), Holders6: holder.UDP6(serverPort6)}
+	m := &Machine{Holders: portowner.UDP(serverPort), Holders6: portowner.UDP6(serverPort6)}
 	if conn, _, err := listenICMP(netip.IPv4Unspecified()); !errors.Is(err, os.ErrPermission) {
 		m.Ping = ping
 		if err == nil {

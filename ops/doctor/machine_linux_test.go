@@ -7,11 +7,11 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/test/privilege"
+	"port67/test/testenv"
 )
 
 func TestPing_BothVersionsOfIP(t *testing.T) {
-	privilege.Need(t)
+	testenv.NeedRoot(t)
 	runtime.LockOSThread() // The thread ends with the test, and so does its namespace.
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		t.Fatal(err)

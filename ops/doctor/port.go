@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"port67/server/findings"
-	"port67/server/listen/holder"
+	"port67/server/diag/checks"
+	"port67/server/listen/portowner"
 )
 
 // daemon is the name of a node's process.
@@ -13,7 +13,7 @@ const daemon = "port67d"
 
 // Serves reports whether a node on this machine uses UDP port 67.
 func (m *Machine) Serves() bool {
-	return slices.ContainsFunc(m.Holders, func(h holder.Holder) bool {
+	return slices.ContainsFunc(m.Holders, func(h portowner.Holder) bool {
 		return strings.HasPrefix(h.Process, daemon)
 	})
 }
@@ -25,12 +25,12 @@ type occupants struct {
 	unknown    bool     // the port is used by a process that doctor is not allowed to inspect
 }
 
-func occupantsOf(holders []holder.Holder) (o occupants) {
+func occupantsOf(holders []portowner.Holder) (o occupants) {
 	for _, h := range holders {
 		switch {
 		case strings.HasPrefix(h.Process, daemon):
 			o.ours = append(o.ours, h.String())
-		case h.Process == holder.Unknown:
+		case h.Process == portowner.Unknown:
 			o.unknown = true
 		case h.Interface == "" && len(h.Serves) == 0:
 			o.everywhere = append(o.everywhere, h.Process)
@@ -44,23 +44,23 @@ func occupantsOf(holders []holder.Holder) (o occupants) {
 
 // conflict reports another server that listens on all interfaces. Such a server blocks the port for a node,
 // or answers the same clients.
-func (o *occupants) conflict(port string, r *findings.Report) {
+func (o *occupants) conflict(port string, r *checks.Report) {
 	switch {
 	case len(o.everywhere) == 0:
 	case len(o.ours) > 0:
-		r.Add(findings.Warning,
+		r.Add(checks.Warning,
 			"stop that server, or restrict it to its own interface: with dnsmasq, set a single interface= line",
 			"UDP port %s is used by %s, and on all interfaces by %s: clients get answers from both", port,
 			o.ours[0], strings.Join(o.everywhere, ", "))
 	case !o.unknown:
-		r.Add(findings.Problem, "stop that server and disable it, or serve from another machine",
+		r.Add(checks.Problem, "stop that server and disable it, or serve from another machine",
 			"UDP port %s is used by %s, so port67d cannot use it", port, strings.Join(o.everywhere, ", "))
 	}
 }
 
 // checkPort checks which processes use the DHCP server ports. Each interface may have its own server, so
 // another server is a conflict only if it is not bound to specific interfaces.
-func checkPort(f *Facts, r *findings.Report) {
+func checkPort(f *Facts, r *checks.Report) {
 	if f.Machine == nil {
 		r.Fine("not checked: no node is expected on this machine")
 		return
@@ -84,20 +84,20 @@ func checkPort(f *Facts, r *findings.Report) {
 	case four.unknown && f.Status != nil:
 		r.Fine("UDP port 67 is in use, and a node answers; run as root to see the process")
 	case four.unknown:
-		r.Add(findings.Warning,
+		r.Add(checks.Warning,
 			"run dhcpctl doctor as root", "UDP port 67 is in use, but only root can see which process uses it")
 	case len(four.all) == 0 && len(f.Status.GetUnserved()) > 0:
 		i := f.Status.GetUnserved()[0]
-		r.Add(findings.Problem, "compare interfaces in the node file with the output of ip link",
+		r.Add(checks.Problem, "compare interfaces in the node file with the output of ip link",
 			"UDP port 67 is not in use: port67d is running, but cannot serve %s: %s", i.GetName(), i.GetTrouble())
 	case len(four.all) > 0:
-		r.Add(findings.Problem,
+		r.Add(checks.Problem,
 			"start port67d: systemctl start port67; to serve these interfaces too, stop that server "+
 				"and disable it first",
 			"UDP port 67 is used by %s, but not by a node: port67d can only serve other interfaces",
 			strings.Join(four.all, ", "))
 	default:
-		r.Add(findings.Problem,
+		r.Add(checks.Problem,
 			"start port67d: systemctl start port67; if it does not keep running, read its log",
 			"UDP port 67 is not in use: no DHCP server runs on this machine")
 	}

@@ -3,12 +3,12 @@ package doctor
 import (
 	"slices"
 
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 // checkRelays checks whether the configured relay agents are reachable from this machine, because replies to
 // relayed messages are sent to them.
-func checkRelays(f *Facts, r *findings.Report) {
+func checkRelays(f *Facts, r *checks.Report) {
 	var relays []string
 	for _, s := range f.Subnets {
 		for _, a := range s.GetRelays() {
@@ -30,7 +30,7 @@ func checkRelays(f *Facts, r *findings.Report) {
 	}
 	for _, a := range relays {
 		if why := f.Machine.Ping(a); why != "" {
-			r.Add(findings.Warning,
+			r.Add(checks.Warning,
 				"check the route: ip route get "+a+". Some relay agents do not answer ping; check with "+
 					"dhcpctl capture --address "+a+" whether its messages arrive",
 				"relay agent %s does not answer ping: %s", a, why)

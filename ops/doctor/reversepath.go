@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 // reversePaths returns Machine.StrictPaths and Machine.PathDrops. A file that cannot be read counts as empty.
@@ -33,12 +33,12 @@ func reversePaths(proc fs.FS, interfaces []string) (strict []string, drops uint6
 
 // checkReversePath warns if the kernel may have dropped relayed messages. It counts all packets together, so
 // it does not show whether these were DHCP messages.
-func checkReversePath(f *Facts, r *findings.Report) {
+func checkReversePath(f *Facts, r *checks.Report) {
 	strict := slices.DeleteFunc(f.served(false), func(name string) bool {
 		return !slices.Contains(f.Machine.StrictPaths, name)
 	})
 	if len(strict) > 0 && f.Machine.PathDrops > 0 {
-		r.Add(findings.Warning, "if relayed messages are missing, set net.ipv4.conf.all.rp_filter to 2, or route "+
+		r.Add(checks.Warning, "if relayed messages are missing, set net.ipv4.conf.all.rp_filter to 2, or route "+
 			"the source address of each relay agent through the receiving interface",
 			"rp_filter is 1 on %s, so the kernel drops messages from relay agents to which the route leads through "+
 				"another interface; packets of all protocols dropped so far: %d",

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"port67/server/findings"
+	"port67/server/diag/checks"
 )
 
 func TestExamine_ReversePathFilter(t *testing.T) {
@@ -26,7 +26,7 @@ func TestExamine_ReversePathFilter(t *testing.T) {
 			"net/netstat":                      file("TcpExt: A IPReversePathFilter B\nTcpExt: 3 " + tt.drops + " 5"),
 		}, f.Machine.Interfaces)
 		found := Examine(f)
-		if got := slices.ContainsFunc(found, func(f findings.Finding) bool {
+		if got := slices.ContainsFunc(found, func(f checks.Finding) bool {
 			return strings.HasPrefix(f.Text, "rp_filter is 1 on eth0,") && strings.HasSuffix(f.Text, ": "+tt.drops)
 		}); got != tt.want {
 			t.Errorf("%+v: findings = %v", tt, found)

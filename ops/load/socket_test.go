@@ -14,13 +14,13 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/test/privilege"
+	"port67/test/testenv"
 )
 
 // inOwnNetwork calls f on a thread with its own network namespace, in which only lo is up.
 func inOwnNetwork(t testing.TB, f func() error) {
 	t.Helper()
-	privilege.Need(t)
+	testenv.NeedRoot(t)
 	done := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine

@@ -12,7 +12,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"github.com/insomniacslk/dhcp/rfc1035label"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 )
 
 // Words formats the value of an option as in a configuration file, using the clients' library. It returns ""
@@ -52,7 +52,7 @@ func Words(code uint8, data []byte) string {
 
 // joined formats the elements of list in one line. It returns "" if any element cannot be formatted.
 func joined[T any](list []T, word func(T) string) string {
-	words := prose.Each(list, word)
+	words := humanize.Each(list, word)
 	if slices.Contains(words, "") {
 		return ""
 	}

@@ -259,7 +259,7 @@ tests:
         expr: count_over_time(ALERTS{alertstate="firing", severity="critical"}[30m])
         exp_samples: []
   # Sites route and silence alerts by these labels, so a label may be added here, but never removed. site stands for
-  # the labels of a target. internal/test/tidy checks that no alert is missing.
+  # the labels of a target. test/lint checks that no alert is missing.
   - name: every alert keeps its labels
     interval: 1m
     input_series:

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/internal/client/quorum"
+	"port67/client/failover"
 	adminv1 "port67/proto/admin/v1"
 )
 
@@ -110,7 +110,7 @@ func (c *cluster) change(ctx context.Context, change *adminv1.ReservationChange,
 // inWords converts an error into the summary and detail of a diagnostic.
 func inWords(err error) (summary, detail string) {
 	s := status.Convert(err)
-	if quorum.IsMissing(err) {
+	if failover.IsMissing(err) {
 		return "The node has no quorum", s.Message() +
 			"\n\nIf the provider lists further nodes, try again. Otherwise run on a node: dhcpctl cluster status"
 	}

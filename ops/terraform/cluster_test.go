@@ -3,12 +3,12 @@ package main
 import (
 	"testing"
 
-	"port67/internal/client/quorum"
+	"port67/client/failover"
 )
 
 // Other nodes may well answer while one is cut off.
 func TestInWords_NamesAMissingQuorum(t *testing.T) {
-	if summary, _ := inWords(quorum.ErrLeft); summary != "The node has no quorum" {
+	if summary, _ := inWords(failover.ErrLeft); summary != "The node has no quorum" {
 		t.Errorf("got %q", summary)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/reservationapi"
+	"port67/server/admin/reservationapi"
 	"port67/storage/config"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"port67/client"
 	"port67/client/contexts"
-	"port67/storage/text"
+	"port67/internal/textfile"
 )
 
 // port67 is the provider.
@@ -143,12 +143,12 @@ func (s *settings) options(getenv func(string) string) (o client.Options, err er
 	if o.CA, err = read("ca", cmp.Or(s.CA.ValueString(), saved.CA)); err != nil {
 		return o, err
 	}
-	if o.Token = text.Trim(s.Token.ValueString()); o.Token != "" {
+	if o.Token = textfile.Trim(s.Token.ValueString()); o.Token != "" {
 		return o, nil
 	}
 	if file := cmp.Or(s.TokenFile.ValueString(), saved.Token); file != "" && s.Cert.ValueString() == "" {
 		token, err := read("token_file", file)
-		o.Token = text.Trim(string(token))
+		o.Token = textfile.Trim(string(token))
 		return o, err
 	}
 	cert := cmp.Or(s.Cert.ValueString(), saved.Cert)
@@ -184,7 +184,7 @@ func read(setting, value string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", setting, err)
 	}
-	return []byte(text.Lenient(b)), nil
+	return []byte(textfile.Lenient(b)), nil
 }
 
 // Resources implements provider.Provider.

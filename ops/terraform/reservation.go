@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/reservationapi"
+	"port67/server/admin/reservationapi"
 )
 
 // reservations is the resource port67_reservation: a reservation that is stored outside the configuration.

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/schema/validator"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"port67/internal/textfile"
 	"port67/storage/config"
-	"port67/storage/text"
 )
 
 // spelling parses a value in any accepted form, and returns its canonical form.
@@ -22,7 +22,7 @@ type spelling func(string) (string, error)
 func plain(s string) (string, error) { return s, nil }
 
 func spellHardware(s string) (string, error) {
-	b, err := config.ParseHardware(text.Trim(s))
+	b, err := config.ParseHardware(textfile.Trim(s))
 	if err == nil && len(b) != 6 {
 		err = fmt.Errorf("%q is not a hardware address: use the form 02:67:00:00:00:01", s)
 	}
@@ -32,7 +32,7 @@ func spellHardware(s string) (string, error) {
 // spellHex returns the spelling for the octets that parse accepts.
 func spellHex(parse func(string) ([]byte, error)) spelling {
 	return func(s string) (string, error) {
-		b, err := parse(text.Trim(s))
+		b, err := parse(textfile.Trim(s))
 		return hex.EncodeToString(b), err
 	}
 }

@@ -9,17 +9,17 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/server/waiting"
-	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/admin/internal/api"
-	"port67/server/admin/internal/memory"
-	"port67/server/admin/internal/problems"
-	"port67/server/outcome"
+	"port67/server/admin/alarms"
+	"port67/server/admin/api"
+	"port67/server/admin/localstore"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/waiting"
 	"port67/storage"
+	"port67/test/testenv"
 )
 
 // rows returns the result of ListAlarms with one line per alarm.
@@ -115,7 +115,7 @@ func TestListAlarms_OfOtherNodes(t *testing.T) {
 
 // The age does not depend on callers, and a node that starts later learns it from the others.
 func TestAlarms_Age(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		const subject = "subnet 10.70.0.0/24"
 		s := newRelaySite(t)
 		small := strings.Replace(campus, "[10.70.0.10]", "[10.70.0.9-10.70.0.10]", 1)
@@ -205,9 +205,9 @@ func TestAlarms_DevicesWithoutQuorum(t *testing.T) {
 		for i := range count {
 			devices = append(devices, waiting.Device{Hardware: fmt.Sprint("till ", i)})
 		}
-		fi := &problems.Finder{Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: c}}}
+		fi := &alarms.Finder{Backend: api.Backend{Cluster: api.AuditedCluster{Cluster: c}}}
 		fi.WaitingDevices = func() []waiting.Device { return devices }
-		fi.Memory = new(memory.Store)
+		fi.Memory = new(localstore.Store)
 		a := fi.List().GetAlarms()[0]
 		if a.GetKind() != "quorum_lost" || int(a.GetDeviceCount()) != count || (a.DeviceCount == nil) != (count == 0) {
 			t.Errorf("%d devices wait: got %v", count, a)

@@ -14,15 +14,15 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/internal/server/waiting"
-	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/waiting"
 	"port67/storage"
+	"port67/test/testenv"
 )
 
 // night is the sample cluster in virtual time. Its nodes n1 and n2 have servers, each with its own file.
@@ -155,7 +155,7 @@ func (n *night) wantHistory(when string, i int, want ...string) {
 // The history has a flapping problem once, includes a lost quorum, and survives the restart of all nodes and the
 // loss of the node that saw a problem.
 func TestAlarmHistory_OfANight(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		for devices := range 3 {
 			n.change(func() { n.strays = 1 + devices })
@@ -183,7 +183,7 @@ func TestAlarmHistory_OfANight(t *testing.T) {
 
 // A node that was cut off believed that the quorum was lost. The history knows better.
 func TestAlarmHistory_ACutOffNodeIsNoOutage(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		n.change(func() { n.cutOff = true })
 		<-time.After(2 * time.Minute)
@@ -198,7 +198,7 @@ func TestAlarmHistory_ACutOffNodeIsNoOutage(t *testing.T) {
 }
 
 func TestActivity_OfADaySurvivesRestarts(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		<-time.After(3 * time.Minute)
 		n.stop(0)
@@ -215,7 +215,7 @@ func TestActivity_OfADaySurvivesRestarts(t *testing.T) {
 
 // A mute outlasts its alarm and a restart. It ends with its time, and when the alarm becomes more severe.
 func TestMute_Ends(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		after := func(when string, devices int, muted bool) {
 			t.Helper()
@@ -257,7 +257,7 @@ func TestMute_Ends(t *testing.T) {
 
 // Two outages that different nodes have seen are two episodes, and the time between them is no outage.
 func TestAlarmHistory_EpisodesOfDifferentNodes(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		for i := range 2 {
 			n.stop(i)
@@ -303,7 +303,7 @@ func (n *night) fullFor(d time.Duration, devices uint32) {
 }
 
 func TestMute_OfAPoolThatIsFullByDesign(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		n.fullFor(20*time.Second, 3)
 		n.mute("subnet_full")
@@ -323,7 +323,7 @@ func TestMute_OfAPoolThatIsFullByDesign(t *testing.T) {
 }
 
 func TestMute_DoesNotPassToAReplacement(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		n.change(func() { n.third = func(m *admin.MemberStatus) { m.Alive = false } })
 		n.mute("node n3")
@@ -334,7 +334,7 @@ func TestMute_DoesNotPassToAReplacement(t *testing.T) {
 }
 
 func TestAlarmHistory_ShowsWhenAnAlarmWasCritical(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		for range 2 {
 			n.fullFor(2*time.Minute, 0)
@@ -347,7 +347,7 @@ func TestAlarmHistory_ShowsWhenAnAlarmWasCritical(t *testing.T) {
 }
 
 func TestAlarmHistory_AFailureBetweenPlannedStops(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		for _, drained := range []bool{true, false, true} {
 			n.change(func() { n.third = func(m *admin.MemberStatus) { m.Alive, m.Node.Drained = false, drained } })
@@ -369,7 +369,7 @@ func TestAlarmHistory_AFailureBetweenPlannedStops(t *testing.T) {
 }
 
 func TestMute_OfStuckDevicesFollowsTheLink(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		n := newNight(t)
 		report := func(kind, subject string) {
 			n.change(func() { n.reported = &adminv1.Alarm{Kind: kind, Subject: subject, Area: "clients", Severity: 1} })

@@ -11,12 +11,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
-	"port67/server/admin/gate"
-	"port67/server/admin/internal/api"
-	"port67/server/admin/internal/memory"
+	"port67/server/admin/api"
+	"port67/server/admin/authz"
+	"port67/server/admin/localstore"
 	"port67/storage"
 	"port67/storage/access"
 )
@@ -27,7 +27,7 @@ const pendingPause = 500 * time.Millisecond
 // needsRecord reports whether the server must see to it that a call of a method leaves an audit record. That
 // is the rule for every method that is not named here, so a new method cannot be forgotten.
 func needsRecord(method string) bool {
-	if need, _ := gate.NeedOf(method); need.Role <= access.Viewer {
+	if need, _ := authz.NeedOf(method); need.Role <= access.Viewer {
 		return false // These methods only read, or change the caller's own session or password by the log.
 	}
 	switch method {
@@ -108,10 +108,10 @@ func (s *Server) settle(ctx context.Context, method string, req any, receipt *ap
 		return
 	}
 	now := time.Now()
-	if err := s.memory.Spread(ctx, &memory.Note{
+	if err := s.memory.Spread(ctx, &localstore.Note{
 		Key: fmt.Sprint(s.pendingPrefix(), now.UnixNano()), Start: now.UnixMilli(), End: now.UnixMilli(),
-		Keep: memory.Keep.Milliseconds(), Weight: memory.Heavy,
-		Body: memory.Encode(&peerv1.PendingAudit{
+		Keep: localstore.Keep.Milliseconds(), Weight: localstore.Heavy,
+		Body: localstore.Encode(&peerv1.PendingAudit{
 			Author: origin.Author, Role: uint32(origin.Role), Source: origin.Source, Method: origin.Method,
 			Subject: strings.ToValidUTF8(origin.Subject, "?"),
 		}),
@@ -143,7 +143,7 @@ func (s *Server) commitRecord(ctx context.Context, origin *access.Origin) error 
 // commitPending commits the audit records that have waited for a quorum, until ctx ends. A note without a
 // body has been committed.
 func (s *Server) commitPending(ctx context.Context) error {
-	for beat.Sleep(ctx, pendingPause) {
+	for wallclock.Sleep(ctx, pendingPause) {
 		for _, n := range s.memory.List(s.pendingPrefix()) {
 			p := new(peerv1.PendingAudit)
 			if len(n.GetBody()) == 0 || proto.Unmarshal(n.GetBody(), p) != nil {
@@ -155,7 +155,7 @@ func (s *Server) commitPending(ctx context.Context) error {
 			}) != nil {
 				break
 			}
-			s.memory.Add(&memory.Note{
+			s.memory.Add(&localstore.Note{
 				Key: n.GetKey(), Start: n.GetStart(), End: n.GetEnd(), Keep: n.GetKeep(), Rank: 1,
 			})
 			_ = s.memory.Save() // Save logs its error.

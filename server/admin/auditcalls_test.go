@@ -17,13 +17,13 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"port67/internal/server/hearing"
-	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/diag/coverage"
 	"port67/storage"
 	"port67/storage/access"
+	"port67/storage/membership/redundancy"
 	"port67/storage/zone"
 )
 
@@ -42,9 +42,9 @@ func (obliging) RenewCertificate(context.Context, storage.NodeID) (time.Time, er
 	return time.Now(), nil
 }
 
-func (obliging) Reports(*admin.ClusterStatus, time.Duration) map[storage.NodeID]*hearing.Report {
-	return map[storage.NodeID]*hearing.Report{admintest.Self: {
-		Sources: []hearing.Source{{Link: "10.68.0.0/24", Relay: netip.MustParseAddr("10.68.0.1")}},
+func (obliging) Reports(*admin.ClusterStatus, time.Duration) map[storage.NodeID]*coverage.Report {
+	return map[storage.NodeID]*coverage.Report{admintest.Self: {
+		Sources: []coverage.Source{{Link: "10.68.0.0/24", Relay: netip.MustParseAddr("10.68.0.1")}},
 	}}
 }
 
@@ -63,8 +63,8 @@ func newAPIRig(t *testing.T, level uint32) *apiRig {
 	r.conn = serveWith(t, admin.Options{
 		Cluster: r.Cluster, Explainer: r.Explainer(), Recaller: r.Explainer(), Restarter: obliging{},
 		Certificates: obliging{}, Sources: obliging{},
-		Continue: func(context.Context, survival.Wish) (survival.Continued, error) {
-			return survival.Continued{Survivors: []string{"n1"}, Absent: []string{"n2"}}, nil
+		Continue: func(context.Context, redundancy.Wish) (redundancy.Continued, error) {
+			return redundancy.Continued{Survivors: []string{"n1"}, Absent: []string{"n2"}}, nil
 		},
 	})
 	protoregistry.GlobalFiles.RangeFilesByPackage("port67.admin.v1", func(f protoreflect.FileDescriptor) bool {

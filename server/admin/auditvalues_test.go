@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/storage/auditdiff"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/access"
@@ -102,15 +101,15 @@ func TestAudit_OldAndNewValues(t *testing.T) {
 func TestAudit_PagesFitTheDefaultLimitOfGRPC(t *testing.T) {
 	const changes = 600
 	r := newAPIRig(t, storage.Level)
-	var d auditdiff.Diff
+	var d access.Diff
 	for !d.Full() {
-		d.Add(auditdiff.Object{Name: "lease 10.67.1.77 of " + strings.Repeat("0", 80), Kind: auditdiff.Added})
+		d.Add(access.DiffObject{Name: "lease 10.67.1.77 of " + strings.Repeat("0", 80), Kind: access.Added})
 	}
 	for range changes {
 		r.Apply(storage.Audited{
 			Command: storage.Conclude{},
 			Origin:  access.Origin{Author: "ada", Method: "LeaseService/ImportLeases", Subject: "500 leases"},
-			Diff:    auditdiff.Stored{Text: d.Encode()},
+			Diff:    access.Stored{Text: d.Encode()},
 		})
 	}
 	listed := 0

@@ -24,9 +24,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"port67/server/admin/gate"
-	"port67/server/admin/internal/accounts"
-	"port67/server/admin/internal/api"
+	"port67/server/admin/accounts"
+	"port67/server/admin/api"
+	"port67/server/admin/authz"
 	"port67/storage"
 	"port67/storage/access"
 )
@@ -103,7 +103,7 @@ func (s *callerStream) SendMsg(m any) error {
 
 // admit returns the context of a call with the caller added, or an error if the caller may not make the call.
 func (s *Server) admit(ctx context.Context, method string) (context.Context, error) {
-	need, _ := gate.NeedOf(method)
+	need, _ := authz.NeedOf(method)
 	c, err := s.identify(ctx)
 	switch {
 	case need.Role == access.Nobody:
@@ -156,7 +156,7 @@ func (s *Server) identify(ctx context.Context) (api.Caller, error) {
 
 // identifyByToken authenticates a caller by its token.
 func (s *Server) identifyByToken(c api.Caller, header string) (api.Caller, error) {
-	hash, ok := gate.ParseBearer(header)
+	hash, ok := authz.ParseBearer(header)
 	if !ok {
 		return c, &api.CallError{Code: codes.Unauthenticated,
 			Text: "authorization: the header must have the form Bearer TOKEN"}

@@ -11,11 +11,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
 	"port67/storage/backup"
+	"port67/test/bulk"
 )
 
 func TestBudget_RefusesOnlyWhatDoesNotFit(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
-	"port67/server/tap"
+	"port67/server/diag/tap"
 )
 
 func capturer(t *testing.T, messages *tap.Tap) adminv1.CaptureServiceClient {

@@ -11,8 +11,8 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/admin/gate"
-	"port67/server/lastseen"
+	"port67/server/admin/authz"
+	"port67/server/diag/lastseen"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -118,8 +118,8 @@ func TestDiffConfig_ARehearsalCanBeCancelled(t *testing.T) {
 }
 
 func TestDiffConfig_NeedsTheRoleThatMaySeeClients(t *testing.T) {
-	diff, _ := gate.NeedOf(adminv1.ConfigService_DiffConfig_FullMethodName)
-	devices, _ := gate.NeedOf(adminv1.DeviceService_FindDevices_FullMethodName)
+	diff, _ := authz.NeedOf(adminv1.ConfigService_DiffConfig_FullMethodName)
+	devices, _ := authz.NeedOf(adminv1.DeviceService_FindDevices_FullMethodName)
 	if diff.Role < devices.Role || devices.Anywhere && !diff.Anywhere {
 		t.Errorf("a rehearsal shows clients to %+v, but their last messages need %+v", diff, devices)
 	}

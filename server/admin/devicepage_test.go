@@ -11,7 +11,7 @@ import (
 	"port67/storage/lease"
 )
 
-// largeSite returns a cluster with a million leases in 4,000 subnets, like the large site of ops/bench.
+// largeSite returns a cluster with a million leases in 4,000 subnets, like the large site of test/bench.
 func largeSite(b *testing.B) *admintest.Cluster {
 	b.Helper()
 	const subnets, hosts = 4000, 250

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"port67/proto/admin/v1/rest"
-	"port67/server/admin/gate"
+	"port67/server/admin/authz"
 	"port67/storage/access"
 )
 
@@ -71,7 +71,7 @@ func TestDocument_IsTheTruth(t *testing.T) {
 		"To get started, see [REST](operations/console.md#rest) or [Go programs](operations/go.md).\n" +
 		"Go programs use the package `port67/client`, with " +
 		"`replace port67 => git.example.org/port67.git v1.2.3` in go.mod.\n" +
-		"This page is generated from `proto/admin/v1` and `server/admin/gate`.\n")
+		"This page is generated from `proto/admin/v1` and `server/admin/authz`.\n")
 	for _, service := range api.Tags {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n", service.Name, service.Description)
 		api.Paths.write(&b, service.Name)
@@ -115,7 +115,7 @@ func TestDocument_RequiresTheTokenAsTheServerDoes(t *testing.T) {
 	}
 	for _, methods := range api.Paths {
 		for _, call := range methods {
-			need, _ := gate.NeedOf("/port67.admin.v1." + strings.Replace(call.ID, "_", "/", 1))
+			need, _ := authz.NeedOf("/port67.admin.v1." + strings.Replace(call.ID, "_", "/", 1))
 			want := security{{"token": {}}}
 			if need.Role == access.Nobody {
 				want = security{}
@@ -136,7 +136,7 @@ func (c calls) write(b *strings.Builder, service string) {
 			if !ours {
 				continue
 			}
-			need, _ := gate.NeedOf("/port67.admin.v1." + service + "/" + name)
+			need, _ := authz.NeedOf("/port67.admin.v1." + service + "/" + name)
 			who := need.Role.String()
 			if need.Role == access.Nobody {
 				who = "anybody"

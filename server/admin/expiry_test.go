@@ -8,11 +8,11 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"port67/internal/storage/alone"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/noquorum"
 )
 
 // survivor is a node that can answer clients without a quorum.
@@ -23,11 +23,11 @@ type survivor struct {
 
 func (s survivor) Upper() (lease.Instant, bool) { return s.Status().Clock, !s.restarted }
 
-func (s survivor) Alone() *alone.Copy {
+func (s survivor) Alone() *noquorum.Copy {
 	var b bytes.Buffer
 	s.Freeze(func(storage.View) {}).WriteTo(&b)
 	state, _ := storage.Restore(&b)
-	return alone.Build(state, admintest.Self, 0, func(func(uint64, storage.Entry) bool) {})
+	return noquorum.Build(state, admintest.Self, 0, func(func(uint64, storage.Entry) bool) {})
 }
 
 // A reserved device gets a lease of one hour, which is booked for two. The quorum is lost some time later.

@@ -2,7 +2,7 @@ package admin
 
 import (
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/internal/events"
+	"port67/server/admin/events"
 )
 
 // AlarmsOf and ClusterOf return services of s, for tests in virtual time, which cannot use sockets.

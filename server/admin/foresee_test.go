@@ -15,7 +15,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/findings"
+	"port67/server/diag/checks"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -265,7 +265,7 @@ func TestDevice_NoAdviceForAGuestWithItsOwnAddress(t *testing.T) {
 }
 
 func TestDoctor_SuggestsWithoutQuorum(t *testing.T) {
-	all := findings.Examine(&findings.Facts{
+	all := checks.Examine(&checks.Facts{
 		Status: &adminv1.GetStatusResponse{Level: 6, Nodes: []*adminv1.Node{{}, {}, {}}},
 		Subnets: []*adminv1.Subnet{
 			{Prefix: "10.1.0.0/24", ReservationCount: 1},

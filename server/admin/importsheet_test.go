@@ -10,10 +10,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"port67/internal/server/sheet"
-	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/devicetable"
 	"port67/storage"
+	"port67/test/bulk"
 )
 
 // rowsOf formats the results of the rows, one per line.
@@ -76,7 +76,7 @@ func TestImportReservations(t *testing.T) {
 		t.Fatal(err)
 	}
 	var file bytes.Buffer
-	if err := sheet.Write(&file, list.GetReservations()); err != nil {
+	if err := devicetable.Write(&file, list.GetReservations()); err != nil {
 		t.Fatal(err)
 	}
 	again, err := client.ImportReservations(deadline(t), &adminv1.ImportReservationsRequest{Table: file.Bytes()})

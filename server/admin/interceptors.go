@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/server/admin/internal/api"
+	"port67/server/admin/api"
 )
 
 // report converts errors to gRPC statuses, and logs internal errors, whose text the caller does not get.

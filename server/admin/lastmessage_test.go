@@ -11,11 +11,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/waiting"
 	"port67/storage"
 	"port67/storage/history"
 	"port67/storage/lease"

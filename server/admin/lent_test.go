@@ -15,13 +15,13 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/internal/test/bubble"
-	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
 	"port67/storage/lease"
 	"port67/storage/reservation"
+	"port67/test/bulk"
+	"port67/test/testenv"
 )
 
 // lockMeter records the most work done during a single lock of the state, which blocks the log.
@@ -153,7 +153,7 @@ func lentTable(known, unknown int) []byte {
 // it stands still while the server waits on a real socket.
 func TestLent_InParts(t *testing.T) {
 	bulk.Postpone(t)
-	bubble.Test(t, lentInParts)
+	testenv.Bubble(t, lentInParts)
 }
 
 func lentInParts(t *testing.T) {

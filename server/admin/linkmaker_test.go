@@ -12,7 +12,7 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
-	"port67/server/admin/gate"
+	"port67/server/admin/authz"
 	"port67/storage"
 	"port67/storage/access"
 	"port67/storage/lease"
@@ -44,7 +44,7 @@ func (a *accountSite) linked(maker credential, account string) credential {
 
 // session returns a login of account with the given name, as single sign-on and release 1.0.0 store it.
 func (a *accountSite) session(person, account string) credential {
-	secret, hash := gate.NewToken()
+	secret, hash := authz.NewToken()
 	a.cluster.Apply(storage.AddAPIToken{Token: access.Token{
 		Hash: hash, Account: account, Name: person, Role: access.Administrator, Session: true,
 		Expires: a.cluster.Status().Clock + lease.Instant(time.Hour.Seconds()),

@@ -5,10 +5,10 @@ import (
 
 	"google.golang.org/grpc/credentials/insecure"
 
-	"port67/server/admin/gate"
+	"port67/server/admin/authz"
 )
 
-// Every method of the server is listed in gate.NeedOf.
+// Every method of the server is listed in authz.NeedOf.
 func TestMethods_EachHasItsRole(t *testing.T) {
 	s, err := NewServer(Options{})
 	if err != nil {
@@ -17,7 +17,7 @@ func TestMethods_EachHasItsRole(t *testing.T) {
 	for service, info := range s.newGRPC(t.Context(), insecure.NewCredentials()).GetServiceInfo() {
 		for _, m := range info.Methods {
 			method := "/" + service + "/" + m.Name
-			if _, ok := gate.NeedOf(method); !ok {
+			if _, ok := authz.NeedOf(method); !ok {
 				t.Errorf("%s: say in gate.NeedOf which role it needs", method)
 			}
 		}

@@ -13,8 +13,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/admin/internal/api"
-	"port67/server/admin/internal/lastmessage"
+	"port67/server/admin/api"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -85,7 +84,7 @@ func TestListNames_SearchEqualsFilteredList(t *testing.T) {
 		"0267.0000.0014", "00:05", "Büro", "Büro-Lampe", "打印机",
 	} {
 		search := api.SearchFor(words)
-		lastmessage.AddSenders(deadline(t), backend, &search)
+		api.AddSenders(deadline(t), backend, &search)
 		want := slices.DeleteFunc(slices.Clone(all), func(n *adminv1.Name) bool {
 			return !search.In(n.GetName(), n.GetAddress(), n.GetClient())
 		})

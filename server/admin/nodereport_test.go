@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
+	"port67/test/testenv"
 )
 
 // unlistening returns a Server for tests that make no calls over a network.
@@ -28,7 +28,7 @@ func unlistening(t *testing.T, opt admin.Options) *admin.Server {
 
 // The alarms of a node include those of the other nodes, which are asked only every ten seconds.
 func TestAlarms_OfOtherNodes(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		s := newRelaySite(t)
 		for n := range byte(3) {
 			s.send(n, "10.71.0.1", outcome.UnknownLink)

@@ -8,9 +8,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
+	"port67/test/bulk"
 )
 
 func TestOldSite_ShortListsBeginWithThePresent(t *testing.T) {

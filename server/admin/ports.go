@@ -1,7 +1,7 @@
 // Package admin serves the gRPC API through which operators and programs inspect and change the cluster.
 //
 // It opens the listeners (server.go, web.go), authenticates and authorizes each call (auth.go), sees to its
-// audit record (audit.go), and connects the services. Each subject is a package below internal, and gets
+// audit record (audit.go), and connects the services. Each subject is a package below this one, and gets
 // only the parts of Cluster that it uses.
 //
 // This package is a shell.
@@ -11,13 +11,13 @@ import (
 	"context"
 	"time"
 
-	"port67/server/admin/internal/api"
-	"port67/server/admin/internal/dnsnames"
-	"port67/server/admin/internal/events"
-	"port67/server/admin/internal/leases"
-	"port67/server/admin/internal/members"
-	"port67/server/admin/internal/problems"
-	"port67/server/admin/internal/reservations"
+	"port67/server/admin/alarms"
+	"port67/server/admin/api"
+	"port67/server/admin/dnsnames"
+	"port67/server/admin/events"
+	"port67/server/admin/leases"
+	"port67/server/admin/members"
+	"port67/server/admin/reservations"
 	"port67/storage"
 	"port67/storage/history"
 	"port67/storage/lease"
@@ -67,21 +67,21 @@ type Cluster interface {
 
 // Types of the parts below internal. Their comments are at their definitions.
 type (
-	AskNode       = problems.AskNode
+	AskNode       = alarms.AskNode
 	Certificates  = members.Certificates
 	ClusterStatus = api.ClusterStatus
 	EventSource   = events.EventSource
 	Examination   = members.Examination
-	Exchanges     = problems.Exchanges
+	Exchanges     = alarms.Exchanges
 	Explainer     = api.Explainer
-	ForeignServer = problems.ForeignServer
-	Impairment    = problems.Impairment
+	ForeignServer = alarms.ForeignServer
+	Impairment    = alarms.Impairment
 	LastMessages  = api.LastMessages
 	MemberStatus  = api.MemberStatus
-	NodeReport    = problems.NodeReport
+	NodeReport    = alarms.NodeReport
 	Recaller      = leases.Recaller
 	Restarter     = members.Restarter
-	Sources       = problems.Sources
+	Sources       = alarms.Sources
 	Traffic       = members.Traffic
 	ZoneCheck     = dnsnames.ZoneCheck
 )

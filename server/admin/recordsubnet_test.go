@@ -14,8 +14,8 @@ import (
 	"port67/internal/feature"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
-	"port67/server/admin/internal/api"
-	"port67/server/admin/internal/reservations"
+	"port67/server/admin/api"
+	"port67/server/admin/reservations"
 	"port67/storage"
 	"port67/storage/access"
 )

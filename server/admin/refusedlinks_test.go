@@ -9,7 +9,7 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin/admintest"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 )
 
 // sendDirectly sends a message of a device without a relay agent. from is its source and its ciaddr.

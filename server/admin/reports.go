@@ -6,11 +6,11 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	peerv1 "port67/proto/peer/v1"
-	"port67/server/admin/internal/activity"
-	"port67/server/admin/internal/api"
-	"port67/server/admin/internal/members"
-	"port67/server/admin/internal/memory"
-	"port67/server/admin/internal/problems"
+	"port67/server/admin/activity"
+	"port67/server/admin/alarms"
+	"port67/server/admin/api"
+	"port67/server/admin/localstore"
+	"port67/server/admin/members"
 	"port67/storage"
 )
 
@@ -33,7 +33,7 @@ func (s *Server) newMembers() *members.Service {
 			return nil, errors.New("this node cannot call other nodes")
 		}
 	}
-	s.memory = &memory.Store{Path: o.Memory, Cluster: o.Cluster, Ask: o.AskReport, Log: o.Log}
+	s.memory = &localstore.Store{Path: o.Memory, Cluster: o.Cluster, Ask: o.AskReport, Log: o.Log}
 	s.memory.Load()
 	return &members.Service{
 		Backend: s.backend, Finder: s.finder, Members: o.Cluster, Examine: o.Examine, Traffic: o.Traffic,
@@ -47,7 +47,7 @@ func (s *Server) newMembers() *members.Service {
 // impairments that follow from it. It is for metrics, so it may use reports that are some seconds old.
 func (s *Server) Losses() ([]*adminv1.Loss, []Impairment) {
 	st := s.opt.Cluster.Status()
-	o := s.finder.Outlook(&st, problems.FreshForAlarms)
+	o := s.finder.Outlook(&st, alarms.FreshForAlarms)
 	return o.Losses(), o.Impairments()
 }
 
@@ -56,7 +56,7 @@ func (s *Server) Alarms() []*adminv1.Alarm { return s.finder.AlarmsNow().List().
 
 // CountSharedAddresses counts the addresses that several machines use, by kind. It calls no other node.
 func (s *Server) CountSharedAddresses() map[string]int {
-	count, list := map[string]int{problems.SharedClones: 0, problems.SharedTakeover: 0},
+	count, list := map[string]int{alarms.SharedClones: 0, alarms.SharedTakeover: 0},
 		s.finder.SharedAddresses(nil)
 	for i := range list {
 		count[list[i].Kind()]++
@@ -69,14 +69,14 @@ func (s *Server) Teller() *EventSource { return &EventSource{Events: s.newEvents
 
 // The kinds of an Impairment that other packages name.
 const (
-	ImpairedCommits = problems.ImpairedCommits
-	ImpairedZone    = problems.ImpairedZone
+	ImpairedCommits = alarms.ImpairedCommits
+	ImpairedZone    = alarms.ImpairedZone
 )
 
 // Impairments returns the impairments of the cluster and of the local node.
 func Impairments(c Cluster, e Exchanges) []Impairment {
-	return problems.Impairments(api.Backend{Cluster: api.AuditedCluster{Cluster: c}}, e)
+	return alarms.Impairments(api.Backend{Cluster: api.AuditedCluster{Cluster: c}}, e)
 }
 
 // CountImpairments counts impairments by kind. Kinds that do not occur have the count 0.
-func CountImpairments(list []Impairment) map[string]int { return problems.CountImpairments(list) }
+func CountImpairments(list []Impairment) map[string]int { return alarms.CountImpairments(list) }

@@ -14,10 +14,10 @@ import (
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/lastseen"
-	"port67/server/outcome"
-	"port67/server/wire4"
+	"port67/server/dhcp4/wire4"
+	"port67/server/diag/lastseen"
 	"port67/storage"
 )
 

@@ -21,29 +21,29 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"port67/internal/memlimit"
-	"port67/internal/server/ports"
-	"port67/internal/server/waiting"
-	"port67/internal/storage/survival"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
-	"port67/server/admin/gate"
-	"port67/server/admin/internal/accounts"
-	"port67/server/admin/internal/api"
-	"port67/server/admin/internal/backups"
-	"port67/server/admin/internal/configs"
-	"port67/server/admin/internal/devices"
-	"port67/server/admin/internal/dnsnames"
-	"port67/server/admin/internal/events"
-	"port67/server/admin/internal/leases"
-	"port67/server/admin/internal/members"
-	"port67/server/admin/internal/memory"
-	"port67/server/admin/internal/problems"
-	"port67/server/admin/internal/reservations"
-	"port67/server/admin/internal/subnets"
-	"port67/server/admin/signin"
-	"port67/server/tap"
+	"port67/server/admin/accounts"
+	"port67/server/admin/alarms"
+	"port67/server/admin/api"
+	"port67/server/admin/authz"
+	"port67/server/admin/backups"
+	"port67/server/admin/configs"
+	"port67/server/admin/devices"
+	"port67/server/admin/dnsnames"
+	"port67/server/admin/events"
+	"port67/server/admin/leases"
+	"port67/server/admin/localstore"
+	"port67/server/admin/members"
+	"port67/server/admin/reservations"
+	"port67/server/admin/sso"
+	"port67/server/admin/subnets"
+	"port67/server/diag/tap"
+	"port67/server/diag/waiting"
+	"port67/server/listen/ports"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/membership/redundancy"
 	"port67/storage/receiver"
 	"port67/storage/zone"
 )
@@ -77,7 +77,7 @@ type Options struct {
 	Other Port
 	// SignIn is the identity provider that can authenticate browser users, in addition to passwords and
 	// certificates; nil: none.
-	SignIn *signin.Provider
+	SignIn *sso.Provider
 	// Identity returns this node's certificate and the authority that signs client certificates. It is called
 	// for each handshake, so a renewed certificate needs no restart. It is required only with Listen.
 	Identity func() (tls.Certificate, *x509.CertPool, error)
@@ -110,7 +110,7 @@ type Options struct {
 	// Sources knows the relay agents and links that each node receives. It may be nil.
 	Sources Sources
 	// Continue continues the cluster with half of its voters. It may be nil.
-	Continue func(context.Context, survival.Wish) (survival.Continued, error)
+	Continue func(context.Context, redundancy.Wish) (redundancy.Continued, error)
 	// Restarter checks the installed programs, and restarts nodes. It may be nil.
 	Restarter Restarter
 	// SeenShared returns this node's evidence of clones, which the log may lack. It may be nil.
@@ -118,7 +118,7 @@ type Options struct {
 	// Foreign returns the other DHCP servers that this node has detected. It may be nil.
 	Foreign func() []ForeignServer
 	// Boot serves the boot files of this node. It may be nil.
-	Boot problems.BootServer
+	Boot alarms.BootServer
 	// ClosedPorts holds the optional parts that cannot open their ports. If it is set, Other is such a part.
 	// Listen never is, because a node that nobody can manage should not start unnoticed.
 	ClosedPorts *ports.Closed
@@ -170,8 +170,8 @@ type Server struct {
 	// followers is a semaphore that limits the running WatchEvents calls.
 	followers chan struct{}
 	backend   api.Backend
-	finder    *problems.Finder
-	memory    *memory.Store
+	finder    *alarms.Finder
+	memory    *localstore.Store
 	members   *members.Service
 	sources   *reservations.Sources
 	uses      *subnets.UsageHistory
@@ -207,7 +207,7 @@ func NewServer(opt Options) (*Server, error) {
 	}
 	s.backend = api.Backend{Cluster: api.AuditedCluster{Cluster: opt.Cluster}, Log: opt.Log,
 		LastMessages: opt.LastMessages}
-	s.finder = &problems.Finder{
+	s.finder = &alarms.Finder{
 		Backend: s.backend, Sources: opt.Sources, AskNode: opt.AskNode, Foreign: opt.Foreign,
 		Identity: opt.Identity, Exchanges: opt.Exchanges, SeenShared: opt.SeenShared, Unserved: opt.Unserved,
 		UnservedClients: opt.UnservedClients, Omissions: opt.Omissions, Boot: opt.Boot, Outputs: opt.Outputs,
@@ -233,7 +233,7 @@ func NewServer(opt Options) (*Server, error) {
 			continue
 		}
 		if port.to == &s.other && opt.ClosedPorts != nil {
-			s.other = gate.Bound(opt.ClosedPorts.Listen(port.key, port.address))
+			s.other = authz.Bound(opt.ClosedPorts.Listen(port.key, port.address))
 			continue
 		}
 		l, err := s.openPort(port.key, port.address)

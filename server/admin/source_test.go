@@ -13,10 +13,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
-	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
 	"port67/storage"
+	"port67/test/bulk"
 )
 
 // sourceRig is the sample cluster with reservation sources.

@@ -13,14 +13,14 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"port67/internal/feature"
-	"port67/internal/test/bulk"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin/admintest"
-	"port67/server/admin/internal/problems"
-	"port67/server/admin/internal/reservations"
+	"port67/server/admin/alarms"
+	"port67/server/admin/reservations"
 	"port67/storage"
 	"port67/storage/lease"
 	"port67/storage/reservation"
+	"port67/test/bulk"
 )
 
 // The advice for an ambiguous table works word for word, and the status says what became of the columns.
@@ -145,7 +145,7 @@ func TestSource_UnfinishedTable(t *testing.T) {
 	r := newSourceRig(t, "{name: a}")
 	large := tableOf("1=a") + strings.Repeat("# filler\n", 40_000)
 	r.Apply(storage.NoteSource{
-		Name: "a", Failed: true, Status: storage.SourceStatus{Trouble: problems.Unfinished("n2", 1<<20)},
+		Name: "a", Failed: true, Status: storage.SourceStatus{Trouble: alarms.Unfinished("n2", 1<<20)},
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 	defer cancel()
@@ -158,7 +158,7 @@ func TestSource_UnfinishedTable(t *testing.T) {
 	_, err = r.sources.PauseSource(deadline(t), &adminv1.PauseSourceRequest{Name: "a", Resume: true})
 	wantCode(t, err, codes.OK)
 	for _, table := range []string{large, "x\n" + large[30:], large + "\n"} {
-		if _, _ = r.deliver("a", table, ""); problems.IsUnfinished(r.status().GetTrouble()) {
+		if _, _ = r.deliver("a", table, ""); alarms.IsUnfinished(r.status().GetTrouble()) {
 			t.Errorf("the note stays: %v", r.status())
 		}
 	}

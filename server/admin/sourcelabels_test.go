@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"port67/internal/server/boot"
 	adminv1 "port67/proto/admin/v1"
+	"port67/server/boot"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"

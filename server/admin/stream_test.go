@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"port67/internal/test/bubble"
+	"port67/test/testenv"
 )
 
 // stalledStream is a stream whose caller reads nothing, so SendMsg blocks until the call has ended.
@@ -24,7 +24,7 @@ func (u stalledStream) SendMsg(any) error {
 }
 
 func TestStream_WhoTakesNothingLosesItsPlace(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		over := make(chan struct{})
 		defer close(over)
 		began := time.Now()

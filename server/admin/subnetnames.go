@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/admin/internal/api"
-	"port67/server/reservationapi"
+	"port67/server/admin/api"
+	"port67/server/admin/reservationapi"
 	"port67/storage"
 	"port67/storage/config"
 )

@@ -9,7 +9,7 @@ import (
 
 	"port67/server"
 	"port67/server/admin/admintest"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 )
 

@@ -12,14 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/server/hearing"
+	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/answering"
-	wallclock "port67/server/clock"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/coverage"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -43,18 +43,18 @@ type relaySite struct {
 	server          *server.Server
 	ago             time.Duration
 	xid             byte
-	table           *hearing.Table // nil unless record was called
+	table           *coverage.Table // nil unless record was called
 }
 
-func (s *relaySite) Now() time.Time                                     { return time.Now().Add(-s.ago) }
-func (*relaySite) Extend(storage.Extend)                                {}
-func (*relaySite) InTouch() bool                                        { return true }
-func (*relaySite) Leader() storage.NodeID                               { return admintest.Self }
-func (*relaySite) Handled(answering.Exchange, netip.Addr)               {}
-func (*relaySite) Ask(answering.Exchange, []storage.NodeID)             {}
-func (*relaySite) Send4(context.Context, []byte, answering.Dest) error  { return nil }
-func (*relaySite) Send6(context.Context, []byte, answering.Dest) error  { return nil }
-func (*relaySite) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
+func (s *relaySite) Now() time.Time                                { return time.Now().Add(-s.ago) }
+func (*relaySite) Extend(storage.Extend)                           {}
+func (*relaySite) InTouch() bool                                   { return true }
+func (*relaySite) Leader() storage.NodeID                          { return admintest.Self }
+func (*relaySite) Handled(dhcp.Exchange, netip.Addr)               {}
+func (*relaySite) Ask(dhcp.Exchange, []storage.NodeID)             {}
+func (*relaySite) Send4(context.Context, []byte, dhcp.Dest) error  { return nil }
+func (*relaySite) Send6(context.Context, []byte, dhcp.Dest) error  { return nil }
+func (*relaySite) Ended(dhcp.Kind, outcome.Outcome, time.Duration) {}
 
 func (s *relaySite) Upper() (now lease.Instant, ok bool) {
 	s.Read(func(v storage.View) { now = v.Clock() })
@@ -78,7 +78,7 @@ func (s *relaySite) options() server.Options {
 // record restarts the server with a record of results. The site is then the admin.Sources of its alarms.
 func (s *relaySite) record() {
 	o := s.options()
-	s.table = hearing.NewTable(s.config, s.Now())
+	s.table = coverage.NewTable(s.config, s.Now())
 	o.Broadcasts = s.table
 	s.server = server.New(o)
 }
@@ -90,14 +90,14 @@ func (s *relaySite) config() (c *config.Compiled) {
 
 func (*relaySite) Forget(*admin.ClusterStatus, netip.Addr) {}
 
-func (s *relaySite) Reports(*admin.ClusterStatus, time.Duration) map[storage.NodeID]*hearing.Report {
+func (s *relaySite) Reports(*admin.ClusterStatus, time.Duration) map[storage.NodeID]*coverage.Report {
 	if s.table == nil {
 		return nil
 	}
-	h := &hearing.Host{Config: s.config(), Attached: new(admintest.Explainer).Served()}
+	h := &coverage.Host{Config: s.config(), Attached: new(admintest.Explainer).Served()}
 	h.Addresses = []netip.Addr{h.Attached[0].Local}
 	h.Obstacle = func(_, _ netip.Addr, _ int) (string, bool) { return "", false }
-	return map[storage.NodeID]*hearing.Report{admintest.Self: s.table.Report(h, s.Now())}
+	return map[storage.NodeID]*coverage.Report{admintest.Self: s.table.Report(h, s.Now())}
 }
 
 // admit passes a message to the record of results, as a listener does.

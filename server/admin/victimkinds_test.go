@@ -11,8 +11,8 @@ import (
 	"port67/server"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp6"
-	"port67/server/outcome"
 	"port67/storage"
 	"port67/storage/shortage"
 )

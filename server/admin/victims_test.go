@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/server/waiting"
 	adminv1 "port67/proto/admin/v1"
 	"port67/server/admin"
 	"port67/server/admin/admintest"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/waiting"
 	"port67/storage"
 	"port67/storage/lease"
 )

@@ -19,10 +19,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"port67/server/admin/gate"
-	"port67/server/admin/inprocess"
-	"port67/server/admin/internal/accounts"
-	"port67/server/admin/internal/api"
+	"port67/server/admin/accounts"
+	"port67/server/admin/api"
+	"port67/server/admin/authz"
 )
 
 const (
@@ -88,13 +87,13 @@ func (s *Server) openPort(key, address string) (net.Listener, error) {
 		return nil, fmt.Errorf("%s %s: %w: choose another address, or stop the process that uses it (ss -ltnp)",
 			key, address, err)
 	}
-	return gate.Bound(l), nil
+	return authz.Bound(l), nil
 }
 
 // callable returns a connection on which HTTP handlers make gRPC calls. The calls are authorized like all
 // others, by the peer and the token of the HTTP request.
 func (s *Server) callable(ctx context.Context, group *errgroup.Group) (*grpc.ClientConn, error) {
-	line := inprocess.New()
+	line := newInProcessConn()
 	conn, err := line.Dial(messageLenMax)
 	if err != nil {
 		return nil, err

@@ -14,11 +14,10 @@ import (
 	"google.golang.org/grpc"
 
 	"port67/docs"
-	"port67/internal/origin"
-	"port67/internal/storage/schema"
+	"port67/internal/buildinfo"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/console/internal/manual"
-	"port67/server/reservationapi"
+	"port67/server/admin/reservationapi"
+	"port67/server/console/manual"
 	"port67/storage/configfile"
 )
 
@@ -52,7 +51,7 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 	mux.Handle("GET "+manual.Path, manual.Handler{
 		Pages:   docs.Manual,
 		Example: configfile.Reference(),
-		Release: origin.Release,
+		Release: buildinfo.Release,
 	})
 	mux.Handle("/", http.FileServerFS(pages))
 	return guarded(mux), nil
@@ -61,7 +60,7 @@ func New(api *grpc.ClientConn) (http.Handler, error) {
 // configSchema serves the JSON Schema of the configuration file.
 func configSchema(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(schema.JSON()) // An error means that the caller has disconnected.
+	_, _ = w.Write(configfile.Schema()) // An error means that the caller has disconnected.
 }
 
 // reservationFields serves the fields of a reservation as a JavaScript module.

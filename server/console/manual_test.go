@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"port67/docs"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 )
 
 // Every link of the console or of an alarm to the manual, and every link within the manual, leads to a page
@@ -34,7 +34,7 @@ func TestManual_LinksLeadSomewhere(t *testing.T) {
 		return fetched[to.Path]
 	}
 	scripts, _ := filepath.Glob("static/*.js") // The pattern is valid.
-	alarms, _ := filepath.Glob("../admin/internal/problems/*.go")
+	alarms, _ := filepath.Glob("../admin/alarms/*.go")
 	alarms = slices.DeleteFunc(alarms, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
 	for _, script := range append(scripts, alarms...) {
 		text, err := os.ReadFile(script)

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"strings"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -225,7 +225,7 @@ func bootFile(q *Query, e *config.Effective, configured string) string {
 
 // bootSize returns the largest datagram that a BOOTP client accepts: the size in option 57 if present,
 // otherwise the size of its request, with a vendor area of at least 64 octets (BP-006).
-func (q *Query) bootSize(in *answering.Ingress) int {
+func (q *Query) bootSize(in *dhcp.Ingress) int {
 	if b, _ := q.Options.Get(optMaxSize); len(b) == 2 {
 		return q.maxSize(in)
 	}
@@ -272,11 +272,11 @@ func (d *Decision) bootOptions(m *Message, g *grant) []ReplyOption {
 //	giaddr set      to the relay at giaddr, port 67
 //	broadcast bit   broadcast on the ingress link, port 68
 //	otherwise       to yiaddr at the client's hardware address, port 68, without ARP
-func bootDestination(q *Query, m *Message, in *answering.Ingress) answering.Dest {
-	d := answering.Dest{Source: source(m, in), Port: ClientPort}
+func bootDestination(q *Query, m *Message, in *dhcp.Ingress) dhcp.Dest {
+	d := dhcp.Dest{Source: source(m, in), Port: ClientPort}
 	switch {
 	case unicast(q.CIAddr):
-		d.Kind, d.Addr = answering.DestRouted, q.CIAddr
+		d.Kind, d.Addr = dhcp.DestRouted, q.CIAddr
 		if onLink(in, q.CIAddr) {
 			d.IfIndex = in.IfIndex
 		}
@@ -285,7 +285,7 @@ func bootDestination(q *Query, m *Message, in *answering.Ingress) answering.Dest
 	case q.Flags&BroadcastFlag != 0 || m.AlwaysBroadcast || q.HType != hardwareEthernet || q.HLen != 6:
 		toAll(&d, in)
 	default:
-		d.Kind, d.Addr, d.IfIndex = answering.DestRaw, m.YIAddr, in.IfIndex
+		d.Kind, d.Addr, d.IfIndex = dhcp.DestRaw, m.YIAddr, in.IfIndex
 		d.HW = [6]byte(q.CHAddr[:6])
 	}
 	return d

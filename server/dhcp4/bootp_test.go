@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -33,7 +33,7 @@ func bootWorld(t *testing.T, change func(*config.Config)) *world {
 }
 
 // boots sends q and expects a BOOTREPLY.
-func (w *world) boots(q *Query, in *answering.Ingress) answer {
+func (w *world) boots(q *Query, in *dhcp.Ingress) answer {
 	w.t.Helper()
 	a := w.exchange(q, in)
 	if a.why != 0 {
@@ -97,7 +97,7 @@ func TestBOOTP_BP_002_Silence(t *testing.T) {
 		name   string
 		change func(*config.Config)
 		q      *Query
-		in     *answering.Ingress
+		in     *dhcp.Ingress
 		want   outcome.Outcome
 	}{
 		{"BP-002 unknown", func(c *config.Config) { c.BOOTP.Dynamic = nil }, bootrequest(1), heard("", ""), outcome.BOOTPUnserved},
@@ -245,26 +245,26 @@ func TestBOOTP_BP_007_BP_008_NoCookie(t *testing.T) {
 }
 
 func TestBOOTP_BP_013_Destination(t *testing.T) {
-	raw := answering.Dest{Kind: answering.DestRaw, Port: ClientPort, HW: [6]byte(mac(1)), Source: addrN1, IfIndex: 3}
+	raw := dhcp.Dest{Kind: dhcp.DestRaw, Port: ClientPort, HW: [6]byte(mac(1)), Source: addrN1, IfIndex: 3}
 	for _, tt := range []struct {
 		name string
 		q    *Query
-		in   *answering.Ingress
-		want answering.Dest
+		in   *dhcp.Ingress
+		want dhcp.Dest
 	}{
 		{"BP-013 ciaddr", bootrequest(1).from("", "10.67.0.9"), heard("10.67.0.9", ""),
-			answering.Dest{Kind: answering.DestRouted, Addr: ip("10.67.0.9"), Port: ClientPort, Source: addrN1, IfIndex: 3}},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip("10.67.0.9"), Port: ClientPort, Source: addrN1, IfIndex: 3}},
 		{"BP-013 ciaddr before giaddr", bootrequest(1).from("10.68.0.1", "10.68.0.9"), relayed("10.68.0.1"),
-			answering.Dest{Kind: answering.DestRouted, Addr: ip("10.68.0.9"), Port: ClientPort, Source: addrN1}},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip("10.68.0.9"), Port: ClientPort, Source: addrN1}},
 		{"BP-013 giaddr", bootrequest(1).from("10.68.0.1", ""), relayed("10.68.0.1"),
-			answering.Dest{Kind: answering.DestRouted, Addr: relayG, Port: ServerPort, Source: addrN1}},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: relayG, Port: ServerPort, Source: addrN1}},
 		{"BP-013 broadcast", flagged(bootrequest(1), BroadcastFlag), heard("", ""),
-			answering.Dest{Kind: answering.DestBroadcast, Addr: broadcastAddr, Port: ClientPort, Source: addrN1, IfIndex: 3}},
+			dhcp.Dest{Kind: dhcp.DestBroadcast, Addr: broadcastAddr, Port: ClientPort, Source: addrN1, IfIndex: 3}},
 		{"BP-013 raw", bootrequest(1), heard("", ""), raw},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			a := bootWorld(t, nil).boots(tt.q, tt.in)
-			if tt.want.Kind == answering.DestRaw {
+			if tt.want.Kind == dhcp.DestRaw {
 				tt.want.Addr = a.msg.YIAddr
 			}
 			if d := cmp.Diff(tt.want, a.dest, cmp.Comparer(func(x, y netip.Addr) bool { return x == y })); d != "" {
@@ -340,7 +340,7 @@ func TestBOOTP_BP_021_Class(t *testing.T) {
 // bootClass puts BOOTP clients into the class bootp.
 type bootClass struct{}
 
-func (bootClass) Of(q *Query, _ *answering.Ingress, _ []byte, _ bool) ([]string, []error) {
+func (bootClass) Of(q *Query, _ *dhcp.Ingress, _ []byte, _ bool) ([]string, []error) {
 	if q.Type == 0 {
 		return []string{config.BOOTP}, nil
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -16,7 +16,7 @@ import (
 // classesOf maps the last octet of a client's hardware address to its classes.
 type classesOf map[byte][]string
 
-func (c classesOf) Of(q *Query, _ *answering.Ingress, _ []byte, _ bool) ([]string, []error) {
+func (c classesOf) Of(q *Query, _ *dhcp.Ingress, _ []byte, _ bool) ([]string, []error) {
 	if c == nil {
 		return nil, []error{errors.New("class phones: failed")}
 	}
@@ -39,7 +39,7 @@ func classyWorld(t *testing.T, change func(*config.Config)) *world {
 // In a shared network, any subnet that is open to the client can be used. The shared network itself can also
 // be restricted.
 func TestDiscover_V4_113_GuardsInASharedNetwork(t *testing.T) {
-	floor := func(i byte) (*Query, *answering.Ingress) {
+	floor := func(i byte) (*Query, *dhcp.Ingress) {
 		return query(Discover, i).from("10.69.0.1", ""), relayed("10.69.0.1")
 	}
 	first, second := netip.MustParsePrefix("10.69.0.0/24"), netip.MustParsePrefix("10.70.0.0/24")
@@ -113,7 +113,7 @@ func TestDecide_V4_088_DeniedClientsHearNothing(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		q    *Query
-		in   *answering.Ingress
+		in   *dhcp.Ingress
 	}{
 		{"DISCOVER", query(Discover, 7), heard("", "")},
 		{"REQUEST selecting", query(Request, 7, with(optRequestedAddress, "10.67.0.120"), sid), heard("", "")},
@@ -159,7 +159,7 @@ func TestRequest_V4_088_NakDenied(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		q      *Query
-		in     *answering.Ingress
+		in     *dhcp.Ingress
 		holder bool
 		passed lease.Seconds
 		want   verdict
@@ -352,7 +352,7 @@ func TestDecide_NoClassesNoCost(t *testing.T) {
 // byCircuit classifies clients by their circuit, which is the only sub-option of option 82.
 type byCircuit struct{}
 
-func (byCircuit) Of(_ *Query, _ *answering.Ingress, relayInfo []byte, _ bool) ([]string, []error) {
+func (byCircuit) Of(_ *Query, _ *dhcp.Ingress, relayInfo []byte, _ bool) ([]string, []error) {
 	if string(relayInfo) == "\x01\x01\x07" {
 		return []string{"phones"}, nil
 	}

@@ -6,8 +6,7 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/server/answering"
-	"port67/server/forcerenew"
+	"port67/server/dhcp"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -85,8 +84,8 @@ func (q *Query) ClientKey() (lease.Key, bool) {
 }
 
 // transaction returns the Transaction of q for the client with key k.
-func (q *Query) transaction(k lease.Key) answering.Transaction {
-	return answering.Transaction{Key: k, XID: q.XID, HType: q.HType, HLen: q.HLen, CHAddr: q.CHAddr}
+func (q *Query) transaction(k lease.Key) dhcp.Transaction {
+	return dhcp.Transaction{Key: k, XID: q.XID, HType: q.HType, HLen: q.HLen, CHAddr: q.CHAddr}
 }
 
 // recognised returns the Sender with the identity under which a was offered to it. Some firmware sends a
@@ -207,7 +206,7 @@ func (q *Query) secs() uint16 {
 // (RFC 6704 §3.1.1).
 func (q *Query) renewable() bool {
 	algorithms, ok := q.Options.Get(optNonceCapable)
-	return ok && q.XID != 0 && forcerenew.Takes(algorithms)
+	return ok && q.XID != 0 && AcceptsForceRenew(algorithms)
 }
 
 // exchange returns the XID to store in commands, or 0 if the client does not support DHCPFORCERENEW.

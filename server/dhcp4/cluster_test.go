@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"port67/internal/feature"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -202,7 +202,7 @@ func regroup(w *world) {
 
 // stale decides about q with n1's current state, applies change to the cluster, and replies with the
 // cluster's result.
-func (w *world) stale(q *Query, in *answering.Ingress, change func(*world)) answer {
+func (w *world) stale(q *Query, in *dhcp.Ingress, change func(*world)) answer {
 	a := answer{d: w.decide(q, in)}
 	change(w)
 	if a.why = a.d.Silence; a.why != 0 {
@@ -220,7 +220,7 @@ func TestCluster_P13_V4_149_HA_015_NoDenialByAnotherConfiguration(t *testing.T) 
 	for _, c := range []struct {
 		name string
 		q    *Query
-		in   *answering.Ingress
+		in   *dhcp.Ingress
 		want verdict
 	}{
 		{"renewing", query(Request, 1).from("", addr), heard(addr, "10.67.0.2"), ack},

@@ -5,14 +5,13 @@ import (
 	"slices"
 
 	"port67/internal/feature"
-	"port67/internal/server/turn"
-	"port67/internal/storage/alone"
-	"port67/server/answering"
-	"port67/server/forcerenew"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/noquorum"
 )
 
 // hopsMax is the maximum number of relay agents that a message may have passed.
@@ -22,7 +21,7 @@ const hopsMax = 16
 type Self struct {
 	Node storage.NodeID
 	// Exchange identifies the message among the nodes.
-	Exchange answering.Exchange
+	Exchange dhcp.Exchange
 	// Upper is an upper bound on cluster time. It is valid only if Anchored is true.
 	Upper    lease.Instant
 	Anchored bool
@@ -33,7 +32,7 @@ type Self struct {
 	// Leader is the leader as far as this node knows. It may be empty.
 	Leader storage.NodeID
 	// Handover is the number of buckets that the leader leaves to its followers.
-	Handover answering.Handover
+	Handover dhcp.Handover
 	// Waited is true if this node has already waited for the nodes ahead, so that it is now its turn.
 	Waited bool
 	// OnlyCopy is true if the client names the server identifier override of another relay agent, and no copy
@@ -42,11 +41,11 @@ type Self struct {
 	// CannotBoot is true if this node cannot deliver its boot files.
 	CannotBoot bool
 	// Alone is set if the view is that of this copy, from which a node without a quorum serves reservations.
-	Alone *alone.Copy
+	Alone *noquorum.Copy
 	// Trace records how the decision and the reply were made. It may be nil.
 	Trace  *Trace
-	Offers answering.Offers
-	Peers  answering.Peers
+	Offers dhcp.Offers
+	Peers  dhcp.Peers
 	// Probes may be nil, in which case nothing is probed.
 	Probes Probes
 	// Classes are the classes of the view's configuration. They may be nil if it has no Named classes.
@@ -58,7 +57,7 @@ type Classes interface {
 	// Of returns, in order, the Named classes that the sender of q is in, and the errors of failed tests,
 	// which count as false. relayInfo replaces option 82 of q. known is true if the client has a reservation
 	// on its link.
-	Of(q *Query, in *answering.Ingress, relayInfo []byte, known bool) ([]string, []error)
+	Of(q *Query, in *dhcp.Ingress, relayInfo []byte, known bool) ([]string, []error)
 }
 
 // Decide returns the decision about one client message, based on this node's knowledge.
@@ -70,7 +69,7 @@ type Classes interface {
 //
 // Decide cannot fail: for a message that gets no answer, it sets Silence. The Decision refers to q and in
 // until Reply has been called.
-func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Decision {
+func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *Self) Decision {
 	view = self.Trace.begin(view, self.Waited)
 	key, identified := q.ClientKey()
 	switch {
@@ -90,8 +89,8 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 		unlabelled: self.Alone != nil,
 	}}
 	if q.renewable() {
-		secret := forcerenew.Secret(view.Secret(forcerenew.Purpose))
-		c.nonces, c.now = &secret, answering.Present(view, self.Upper, self.Anchored)
+		secret := ForceRenewSecret(view.Secret(ForceRenewPurpose))
+		c.nonces, c.now = &secret, dhcp.Present(view, self.Upper, self.Anchored)
 	}
 	if o := c.heedRelayAgent(); o != 0 {
 		return Decision{Silence: o, Sender: Sender{Key: key}}
@@ -100,7 +99,7 @@ func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Deci
 	c.leaveToOthers(&d)
 	if c.missesSelection(q, d.Silence) {
 		d.Silence = outcome.UntrustedRelay
-		c.Path = answering.Path{}
+		c.Path = dhcp.Path{}
 	}
 	if d.Reply != 0 {
 		c.dnsName = c.prospect()
@@ -170,11 +169,11 @@ func (c *chooser) locate(has netip.Addr) outcome.Outcome {
 }
 
 // path returns the Path of the message for the named link.
-func (c *chooser) path(link string) answering.Path {
+func (c *chooser) path(link string) dhcp.Path {
 	if c.query.Relayed() {
-		return answering.Path{Link: link, Relay: c.query.GIAddr}
+		return dhcp.Path{Link: link, Relay: c.query.GIAddr}
 	}
-	return answering.Path{Link: link, Relay: netip.IPv4Unspecified()}
+	return dhcp.Path{Link: link, Relay: netip.IPv4Unspecified()}
 }
 
 // classified returns the Sender at p, with its classes. On a link without a subnet, every client is unknown.
@@ -230,8 +229,8 @@ func (c *chooser) client() storage.Client {
 }
 
 // Offer returns the record that a node keeps of its offer of a.
-func (s *Sender) Offer(a netip.Addr) answering.Offer {
-	return answering.Offer{
+func (s *Sender) Offer(a netip.Addr) dhcp.Offer {
+	return dhcp.Offer{
 		Addr: a, Transaction: s.query.transaction(s.Key), Relay: s.Path.Relay, Config: s.Config, Classes: s.Classes,
 	}
 }
@@ -249,7 +248,7 @@ func (c *chooser) identify() outcome.Outcome {
 // agent's override (V4-059), the identifier of ours that the client chose, the destination of a direct
 // client's unicast unless it came through NAT, the link's shared identifier, the destination of a relay
 // agent's unicast, and this node's address on the link (HA-001).
-func identifier(p *clientLink, q *Query, in *answering.Ingress) netip.Addr {
+func identifier(p *clientLink, q *Query, in *dhcp.Ingress) netip.Addr {
 	if a, ok := q.relayAddr(raiServerID); ok && unicast(a) {
 		return a
 	}
@@ -267,10 +266,10 @@ func identifier(p *clientLink, q *Query, in *answering.Ingress) netip.Addr {
 }
 
 // private reports whether no other node can have received the message.
-func private(q *Query, in *answering.Ingress) bool { return !q.Relayed() && addressed(in) }
+func private(q *Query, in *dhcp.Ingress) bool { return !q.Relayed() && addressed(in) }
 
 // addressed reports whether the datagram was sent to this node alone.
-func addressed(in *answering.Ingress) bool {
+func addressed(in *dhcp.Ingress) bool {
 	if !unicast(in.Dst) {
 		return false
 	}

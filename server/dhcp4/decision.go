@@ -3,11 +3,10 @@ package dhcp4
 import (
 	"net/netip"
 
-	"port67/internal/server/turn"
-	"port67/server/answering"
-	"port67/server/forcerenew"
-	"port67/server/names"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
+	"port67/server/dns/names"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -86,7 +85,7 @@ type Sender struct {
 	// Key identifies the client. Holder is the key under which this node holds offers for it: Key, unless the
 	// link distinguishes clients by hardware address.
 	Key, Holder lease.Key
-	Path        answering.Path
+	Path        dhcp.Path
 	// Private is true if no other node can have received the message.
 	Private bool
 	// Irregular is a defect of the message that does not keep it from being served.
@@ -98,7 +97,7 @@ type Sender struct {
 	ClassErrors []error
 
 	query   *Query
-	ingress *answering.Ingress
+	ingress *dhcp.Ingress
 	trace   *Trace
 	// revision is the revision of the configuration in which the link was found.
 	revision uint64
@@ -118,7 +117,7 @@ type Sender struct {
 	dnsName   *names.PendingName // the DNS name to report, if the client asks for it
 	// nonces is the secret for the nonce of an ACK, or nil if the client does not support nonces. now is an
 	// estimate of the current cluster time that errs on the late side.
-	nonces *forcerenew.Secret
+	nonces *ForceRenewSecret
 	now    lease.Instant
 }
 

@@ -1,7 +1,7 @@
 package dhcp4
 
 import (
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 )
 
 // The well-known ports (RFC 2131 §4.1).
@@ -30,32 +30,32 @@ const hardwareEthernet = 1
 // giaddr and ciaddr are the fields of the reply, so the answer to a relayed INFORM goes straight to the
 // client. If a client sends a ciaddr that the reply does not repeat (a REQUEST in the style of RFC 1541),
 // reach decides which one applies.
-func Destination(q *Query, m *Message, in *answering.Ingress) answering.Dest {
+func Destination(q *Query, m *Message, in *dhcp.Ingress) dhcp.Dest {
 	if q.Type == 0 {
 		return bootDestination(q, m, in)
 	}
-	d := answering.Dest{Source: source(m, in), Port: ClientPort}
+	d := dhcp.Dest{Source: source(m, in), Port: ClientPort}
 	c := reach(q, m, in)
 	switch {
 	case !m.GIAddr.IsUnspecified() && q.Relayed():
 		toRelay(&d, q, m, in)
 	case m.Type == NAK && m.ToCIAddr:
-		d.Kind, d.Addr = answering.DestRouted, q.CIAddr
+		d.Kind, d.Addr = dhcp.DestRouted, q.CIAddr
 	case m.Type == NAK:
 		toAll(&d, in)
 		d.Holder = holderOf(q, m)
 	case unicast(c) && (onLink(in, c) || addressed(in) && !m.OnLink):
-		d.Kind, d.Addr = answering.DestRouted, c
+		d.Kind, d.Addr = dhcp.DestRouted, c
 		if onLink(in, c) {
 			d.IfIndex = in.IfIndex
 		}
 	case unicast(c) && m.HType == hardwareEthernet && m.HLen == 6:
-		d.Kind, d.Addr, d.IfIndex, d.HW = answering.DestRaw, c, in.IfIndex, [6]byte(m.CHAddr[:6])
+		d.Kind, d.Addr, d.IfIndex, d.HW = dhcp.DestRaw, c, in.IfIndex, [6]byte(m.CHAddr[:6])
 	case m.Flags&BroadcastFlag != 0 || m.AlwaysBroadcast || m.HType != hardwareEthernet || m.HLen != 6,
 		m.YIAddr.IsUnspecified():
 		toAll(&d, in)
 	default:
-		d.Kind, d.Addr, d.IfIndex = answering.DestRaw, m.YIAddr, in.IfIndex
+		d.Kind, d.Addr, d.IfIndex = dhcp.DestRaw, m.YIAddr, in.IfIndex
 		d.HW = [6]byte(m.CHAddr[:6])
 		if q.Type == Discover && onLink(in, q.CIAddr) {
 			d.Addr = q.CIAddr // V4-028: a discovering client may not answer ARP for it.
@@ -65,7 +65,7 @@ func Destination(q *Query, m *Message, in *answering.Ingress) answering.Dest {
 }
 
 // reach returns the unicast address of a direct client, or 0.0.0.0 if it must be reached on its link.
-func reach(q *Query, m *Message, in *answering.Ingress) netip.Addr {
+func reach(q *Query, m *Message, in *dhcp.Ingress) netip.Addr {
 	none := netip.IPv4Unspecified()
 	switch {
 	case !m.CIAddr.IsUnspecified():
@@ -80,23 +80,23 @@ func reach(q *Query, m *Message, in *answering.Ingress) netip.Addr {
 
 // holderOf returns the client that gets a copy of the broadcast NAK m, or zero (V4-026). The copy goes to
 // chaddr, because another machine may answer ARP for ciaddr.
-func holderOf(q *Query, m *Message) answering.Neighbour {
+func holderOf(q *Query, m *Message) dhcp.Neighbour {
 	const groupBit = 1
 	if !m.toHolder || m.HType != hardwareEthernet || m.HLen != 6 || m.CHAddr[0]&groupBit != 0 {
-		return answering.Neighbour{}
+		return dhcp.Neighbour{}
 	}
-	return answering.Neighbour{Addr: q.CIAddr, HW: [6]byte(m.CHAddr[:6])}
+	return dhcp.Neighbour{Addr: q.CIAddr, HW: [6]byte(m.CHAddr[:6])}
 }
 
 // toAll sets d to a broadcast on the ingress link.
-func toAll(d *answering.Dest, in *answering.Ingress) {
-	d.Kind, d.Addr, d.IfIndex = answering.DestBroadcast, broadcastAddr, in.IfIndex
+func toAll(d *dhcp.Dest, in *dhcp.Ingress) {
+	d.Kind, d.Addr, d.IfIndex = dhcp.DestBroadcast, broadcastAddr, in.IfIndex
 }
 
 // source returns the IP source of a reply. For a unicast message it is the message's destination, because
 // firewalls and some relay agents accept replies only from there. For a broadcast it is the server identifier
 // if that is an address of this node, otherwise this node's address on the link (V4-029).
-func source(m *Message, in *answering.Ingress) netip.Addr {
+func source(m *Message, in *dhcp.Ingress) netip.Addr {
 	switch {
 	case addressed(in):
 		return in.Dst
@@ -107,7 +107,7 @@ func source(m *Message, in *answering.Ingress) netip.Addr {
 }
 
 // local reports whether a is an address of this node, as far as the ingress shows.
-func local(in *answering.Ingress, a netip.Addr) bool {
+func local(in *dhcp.Ingress, a netip.Addr) bool {
 	if !unicast(a) {
 		return false
 	}
@@ -118,6 +118,6 @@ func local(in *answering.Ingress, a netip.Addr) bool {
 }
 
 // onLink reports whether a belongs to the link on which the message arrived.
-func onLink(in *answering.Ingress, a netip.Addr) bool {
+func onLink(in *dhcp.Ingress, a netip.Addr) bool {
 	return unicast(a) && slices.ContainsFunc(in.Prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 }

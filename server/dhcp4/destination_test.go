@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 	"port67/storage/config"
 )
 
@@ -12,9 +12,9 @@ import (
 type destinationCase struct {
 	name string
 	q    *Query
-	in   *answering.Ingress
+	in   *dhcp.Ingress
 	m    Message
-	want answering.Dest
+	want dhcp.Dest
 }
 
 func runDestinations(t *testing.T, cases []destinationCase) {
@@ -37,23 +37,23 @@ func TestDestination_RFC2131_4_1_ToTheRelay(t *testing.T) {
 			"V4-020 relayed OFFER with broadcast bit", query(Discover, 1).from("10.68.0.1", ""),
 			relayed("10.68.0.1"),
 			Message{Type: OfferMsg, GIAddr: relayG, YIAddr: ip("10.68.0.9"), Flags: BroadcastFlag},
-			answering.Dest{Kind: answering.DestRouted, Addr: relayG, Port: 67},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: relayG, Port: 67},
 		},
 		{
 			"V4-020 relayed ACK with ciaddr", query(Request, 1).from("10.68.0.1", "10.68.0.9"),
 			relayed("10.68.0.1"),
 			Message{Type: ACK, GIAddr: relayG, YIAddr: ip("10.68.0.9"), CIAddr: ip("10.68.0.9")},
-			answering.Dest{Kind: answering.DestRouted, Addr: relayG, Port: 67},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: relayG, Port: 67},
 		},
 		{
 			"V4-021 relay with a port of its own", query(Discover, 1, rai(19, 0)).from("10.68.0.1", ""),
-			&answering.Ingress{Src: netip.MustParseAddrPort("10.68.0.1:4067"), Dst: addrN1, Local: addrN1},
-			Message{Type: OfferMsg, GIAddr: relayG}, answering.Dest{Kind: answering.DestRouted, Addr: relayG, Port: 4067},
+			&dhcp.Ingress{Src: netip.MustParseAddrPort("10.68.0.1:4067"), Dst: addrN1, Local: addrN1},
+			Message{Type: OfferMsg, GIAddr: relayG}, dhcp.Dest{Kind: dhcp.DestRouted, Addr: relayG, Port: 4067},
 		},
 		{
 			"V4-027 NAK through a relay", query(Request, 1).from("10.68.0.1", ""), relayed("10.68.0.1"),
 			Message{Type: NAK, GIAddr: relayG, Flags: BroadcastFlag},
-			answering.Dest{Kind: answering.DestRouted, Addr: relayG, Port: 67},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: relayG, Port: 67},
 		},
 	})
 }
@@ -64,27 +64,27 @@ func TestDestination_RFC2131_4_1_ToTheLink(t *testing.T) {
 		{
 			"V4-023 V4-030 broadcast bit", query(Discover, 1), heard("", ""),
 			Message{Type: OfferMsg, YIAddr: ip("10.67.0.9"), Flags: BroadcastFlag},
-			answering.Dest{Kind: answering.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
+			dhcp.Dest{Kind: dhcp.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
 		},
 		{
 			"V4-024 V4-030 no broadcast bit", query(Discover, 1), heard("", ""),
 			Message{Type: OfferMsg, YIAddr: ip("10.67.0.9")},
-			answering.Dest{Kind: answering.DestRaw, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3, HW: eth},
+			dhcp.Dest{Kind: dhcp.DestRaw, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3, HW: eth},
 		},
 		{
 			"W-003 client that cannot hear a unicast", query(Discover, 1), heard("", ""),
 			Message{Type: OfferMsg, YIAddr: ip("10.67.0.9"), AlwaysBroadcast: true},
-			answering.Dest{Kind: answering.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
+			dhcp.Dest{Kind: dhcp.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
 		},
 		{
 			"V4-025 hardware that is not Ethernet", query(Discover, 1), heard("", ""),
 			Message{Type: OfferMsg, YIAddr: ip("10.67.0.9"), HType: 32},
-			answering.Dest{Kind: answering.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
+			dhcp.Dest{Kind: dhcp.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
 		},
 		{
 			"V4-010 giaddr of all ones", query(Discover, 1).from("255.255.255.255", ""), heard("", ""),
 			Message{Type: OfferMsg, GIAddr: broadcastAddr, YIAddr: ip("10.67.0.9"), Flags: BroadcastFlag},
-			answering.Dest{Kind: answering.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
+			dhcp.Dest{Kind: dhcp.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
 		},
 	})
 }
@@ -96,65 +96,65 @@ func TestDestination_RFC2131_4_1_ClientsWithAnAddress(t *testing.T) {
 			"V4-022 renewal on the link, broadcast bit or not", query(Request, 1).from("", "10.67.0.9"),
 			heard("10.67.0.9", "10.67.0.2"),
 			Message{Type: ACK, CIAddr: ip("10.67.0.9"), YIAddr: ip("10.67.0.9"), Flags: BroadcastFlag},
-			answering.Dest{Kind: answering.DestRouted, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3},
 		},
 		{
 			"V4-022 renewal through a router", query(Request, 1).from("", offLink),
 			heard(offLink, "10.67.0.2"),
 			Message{Type: ACK, CIAddr: ip(offLink), YIAddr: ip(offLink)},
-			answering.Dest{Kind: answering.DestRouted, Addr: ip(offLink), Port: 68},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip(offLink), Port: 68},
 		},
 		{
 			"V4-022 rebinding in a subnet of the link where this node has no address",
 			query(Request, 1).from("", offLink), heard(offLink, ""),
 			Message{Type: ACK, CIAddr: ip(offLink), YIAddr: ip(offLink)},
-			answering.Dest{Kind: answering.DestRaw, Addr: ip(offLink), Port: 68, IfIndex: 3, HW: eth},
+			dhcp.Dest{Kind: dhcp.DestRaw, Addr: ip(offLink), Port: 68, IfIndex: 3, HW: eth},
 		},
 		{
 			"V4-125 SELECTING in the manner of RFC 1541, on the link", query(Request, 1).from("", "10.67.0.9"),
 			heard("", ""), Message{Type: ACK, YIAddr: ip("10.67.0.9")},
-			answering.Dest{Kind: answering.DestRaw, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3, HW: eth},
+			dhcp.Dest{Kind: dhcp.DestRaw, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3, HW: eth},
 		},
 		{
 			"V4-125 SELECTING in the manner of RFC 1541, off the link", query(Request, 1).from("", offLink),
 			heard(offLink, "10.67.0.2"), Message{Type: ACK, YIAddr: ip(offLink)},
-			answering.Dest{Kind: answering.DestRouted, Addr: ip(offLink), Port: 68},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip(offLink), Port: 68},
 		},
 		{
 			"V4-125 SELECTING in the manner of RFC 1541, in a subnet of the link where this node has no address",
 			query(Request, 1).from("", offLink), heard("", ""), Message{Type: ACK, YIAddr: ip(offLink)},
-			answering.Dest{Kind: answering.DestRaw, Addr: ip(offLink), Port: 68, IfIndex: 3, HW: eth},
+			dhcp.Dest{Kind: dhcp.DestRaw, Addr: ip(offLink), Port: 68, IfIndex: 3, HW: eth},
 		},
 		{
 			"V4-151 NAK to a client behind a router, if that is wanted", query(Request, 1).from("", offLink),
 			heard(offLink, "10.67.0.2"), Message{Type: NAK, ToCIAddr: true},
-			answering.Dest{Kind: answering.DestRouted, Addr: ip(offLink), Port: 68},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip(offLink), Port: 68},
 		},
 		{
 			"V4-105 OFFER of no address", query(Discover, 1), heard("", ""), Message{Type: OfferMsg},
-			answering.Dest{Kind: answering.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
+			dhcp.Dest{Kind: dhcp.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
 		},
 		{
 			"V4-026 NAK although ciaddr is set", query(Request, 1).from("", "10.67.0.9"),
 			heard("10.67.0.9", "10.67.0.2"),
-			Message{Type: NAK}, answering.Dest{Kind: answering.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
+			Message{Type: NAK}, dhcp.Dest{Kind: dhcp.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3},
 		},
 		{
 			"V4-028 DISCOVER with a ciaddr that is no unicast",
 			query(Discover, 1).from("", "255.255.255.255"), heard("", ""),
 			Message{Type: OfferMsg, YIAddr: ip("10.67.0.9")},
-			answering.Dest{Kind: answering.DestRaw, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3, HW: eth},
+			dhcp.Dest{Kind: dhcp.DestRaw, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3, HW: eth},
 		},
 		{
 			"V4-028 DISCOVER with a ciaddr off the link", query(Discover, 1).from("", offLink), heard("", ""),
 			Message{Type: OfferMsg, YIAddr: ip("10.67.0.9")},
-			answering.Dest{Kind: answering.DestRaw, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3, HW: eth},
+			dhcp.Dest{Kind: dhcp.DestRaw, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3, HW: eth},
 		},
 		{
 			"V4-028 DISCOVER with a ciaddr on the link", query(Discover, 1).from("", "10.67.0.8"),
 			heard("10.67.0.8", ""),
 			Message{Type: OfferMsg, YIAddr: ip("10.67.0.9")},
-			answering.Dest{Kind: answering.DestRaw, Addr: ip("10.67.0.8"), Port: 68, IfIndex: 3, HW: eth},
+			dhcp.Dest{Kind: dhcp.DestRaw, Addr: ip("10.67.0.8"), Port: 68, IfIndex: 3, HW: eth},
 		},
 	})
 }
@@ -164,24 +164,24 @@ func TestDestination_RFC2131_4_3_5_Inform(t *testing.T) {
 		{
 			"V4-190 answer to INFORM", query(Inform, 1).from("", "10.67.0.9"), heard("10.67.0.9", ""),
 			Message{Type: ACK, CIAddr: ip("10.67.0.9")},
-			answering.Dest{Kind: answering.DestRouted, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3},
 		},
 		{
 			"V4-191 answer to a relayed INFORM", query(Inform, 1).from("10.68.0.1", "10.68.0.9"),
 			relayed("10.68.0.1"),
 			Message{Type: ACK, CIAddr: ip("10.68.0.9")},
-			answering.Dest{Kind: answering.DestRouted, Addr: ip("10.68.0.9"), Port: 68},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip("10.68.0.9"), Port: 68},
 		},
 		{
 			"V4-192 answer to INFORM without ciaddr", query(Inform, 1), heard("10.67.0.9", ""),
 			Message{Type: ACK},
-			answering.Dest{Kind: answering.DestRouted, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip("10.67.0.9"), Port: 68, IfIndex: 3},
 		},
 		{
 			"V4-193 answer to a relayed INFORM without ciaddr", query(Inform, 1).from("10.68.0.1", ""),
 			relayed("10.68.0.1"),
 			Message{Type: ACK, GIAddr: relayG, Flags: BroadcastFlag},
-			answering.Dest{Kind: answering.DestRouted, Addr: relayG, Port: 67},
+			dhcp.Dest{Kind: dhcp.DestRouted, Addr: relayG, Port: 67},
 		},
 	})
 }
@@ -192,16 +192,16 @@ func TestDestination_V4_026_OnlyTheHolderGetsACopyOfItsNAK(t *testing.T) {
 	id := with(61, "\x00web1")
 	first := func() *Query { return query(Request, 1, id).from("", held) }
 	second := func(a string) *Query { return query(Request, 2).from("", a) }
-	renewing := func(a string) *answering.Ingress { return heard(a, "10.67.0.2") }
-	holder, nobody := answering.Neighbour{Addr: ip(held), HW: [6]byte(mac(1))}, answering.Neighbour{}
+	renewing := func(a string) *dhcp.Ingress { return heard(a, "10.67.0.2") }
+	holder, nobody := dhcp.Neighbour{Addr: ip(held), HW: [6]byte(mac(1))}, dhcp.Neighbour{}
 	group, infiniband := first(), first()
 	group.CHAddr[0] |= 1
 	infiniband.HType = 32
 	for _, c := range []struct {
 		name string
 		q    *Query
-		in   *answering.Ingress
-		want answering.Neighbour
+		in   *dhcp.Ingress
+		want dhcp.Neighbour
 	}{
 		{"the holder renews", first(), renewing(held), holder},
 		{"the holder rebinds", first(), heard(held, ""), holder},
@@ -221,7 +221,7 @@ func TestDestination_V4_026_OnlyTheHolderGetsACopyOfItsNAK(t *testing.T) {
 					config.Reservation{ClientID: [][]byte{id.Data}, Address: ip("10.67.0.51")})
 			})
 			a := w.exchange(c.q, c.in)
-			broadcast := a.dest.Kind == answering.DestBroadcast
+			broadcast := a.dest.Kind == dhcp.DestBroadcast
 			if a.verdict() != nak || broadcast == c.q.Relayed() || a.dest.Holder != c.want {
 				t.Errorf("got %v to %+v, want a NAK with a copy for %v", a, a.dest, c.want)
 			}

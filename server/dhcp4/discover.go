@@ -4,7 +4,7 @@ import (
 	"net/netip"
 
 	"port67/internal/feature"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"

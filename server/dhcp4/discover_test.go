@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -218,7 +218,7 @@ func TestDiscover_Silence(t *testing.T) {
 		name  string
 		scene func(*world)
 		q     *Query
-		in    *answering.Ingress
+		in    *dhcp.Ingress
 		want  outcome.Outcome
 	}{
 		{
@@ -278,7 +278,7 @@ func TestLink_V4_112_Order(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		q    *Query
-		in   *answering.Ingress
+		in   *dhcp.Ingress
 		want netip.Prefix
 	}{
 		{
@@ -321,7 +321,7 @@ func TestLink_V4_112_Renewal(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		q    *Query
-		in   *answering.Ingress
+		in   *dhcp.Ingress
 		want string
 	}{
 		{"ciaddr before the interface", query(Request, 1).from("", addr), heard(addr, "10.67.0.2"), "floor"},
@@ -403,7 +403,7 @@ func TestLink_RelaysOfASubnet_NoWayAround(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		q    *Query
-		in   *answering.Ingress
+		in   *dhcp.Ingress
 		want outcome.Outcome
 	}{
 		{"subnet selection without a relay", query(Discover, 1, sel), heard("", ""), outcome.UnknownRelay},
@@ -459,7 +459,7 @@ func TestDiscover_V4_101_V4_103_OnHoldForAnother(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, testConfig())
 			c.scene(w)
-			w.held[other] = answering.Offer{Addr: ip(c.addr)}
+			w.held[other] = dhcp.Offer{Addr: ip(c.addr)}
 			a := w.exchange(query(Discover, c.i), heard("", ""))
 			same := a.msg.YIAddr == ip(c.addr)
 			if a.msg.Type != OfferMsg || !a.d.Answer.Hold || a.d.Answer.Firm != c.same || same != c.same {

@@ -3,7 +3,6 @@ package dhcp4
 import (
 	"testing"
 
-	"port67/server/forcerenew"
 	"port67/storage/config"
 )
 
@@ -18,7 +17,7 @@ func capable(kind MessageType, xid uint32, options ...Option) *Query {
 // every ACK, a different one for each exchange. The log records which exchange was the last.
 func TestReply_RFC6704_3_1_3_Nonce(t *testing.T) {
 	w := newWorld(t, testConfig())
-	secret := forcerenew.Secret(w.view().Secret(forcerenew.Purpose))
+	secret := ForceRenewSecret(w.view().Secret(ForceRenewPurpose))
 	wantNonce := func(a answer, xid uint32) {
 		t.Helper()
 		if a.verdict() != ack {

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"strings"
 
-	"port67/server/hostname"
-	"port67/server/names"
+	"port67/server/dhcp"
+	"port67/server/dns/names"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -37,7 +37,7 @@ func (q *Query) fqdn() (data []byte, name string, ok bool) {
 	if data[0]&fqdnEncoded == 0 {
 		return data, strings.TrimSuffix(string(data[fqdnHeaderLen:]), "."), true // RFC 4702 §2.3.1
 	}
-	name, ok = hostname.FromLabels(data[fqdnHeaderLen:])
+	name, ok = dhcp.HostnameFromLabels(data[fqdnHeaderLen:])
 	return data, name, ok
 }
 
@@ -94,7 +94,7 @@ func (q *Query) answerFQDN(has string) []byte {
 	case has == "":
 		flags |= fqdnNoUpdates
 	case flags != 0:
-		flags, name = flags|fqdnServer, hostname.Labels(has)
+		flags, name = flags|fqdnServer, dhcp.HostnameLabels(has)
 	default:
 		flags, name = flags|fqdnServer, []byte(has)
 	}
@@ -112,7 +112,7 @@ func (q *Query) Hostname() string {
 		name = q.plainName()
 	}
 	name, _, _ = strings.Cut(name, "\x00")
-	return hostname.Clean(name)
+	return dhcp.CleanHostname(name)
 }
 
 // plainName returns the name in option 12. A NUL ends a name, because some clients send their whole buffer

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -86,7 +86,7 @@ type world struct {
 	index uint64
 	now   lease.Instant
 	self  Self
-	held  map[lease.Key]answering.Offer
+	held  map[lease.Key]dhcp.Offer
 	// unanswered and deaf are the results of the Ears methods.
 	unanswered bool
 	deaf       map[storage.NodeID]bool
@@ -102,7 +102,7 @@ func newWorld(t *testing.T, c *config.Config) *world {
 // newWorldAt is newWorld for a cluster at that feature level.
 func newWorldAt(t *testing.T, level uint32, c *config.Config) *world {
 	t.Helper()
-	w := &world{t: t, state: storage.New(), now: lease.Genesis, held: map[lease.Key]answering.Offer{},
+	w := &world{t: t, state: storage.New(), now: lease.Genesis, held: map[lease.Key]dhcp.Offer{},
 		deaf: map[storage.NodeID]bool{}}
 	w.self = Self{Node: n1, Anchored: true, InTouch: true, Offers: w, Peers: w}
 	w.must(storage.Found{ClusterID: "test", Node: storage.Node{ID: n1, Name: "n1",
@@ -116,15 +116,15 @@ func newWorldAt(t *testing.T, level uint32, c *config.Config) *world {
 }
 
 // Of, To and Held implement Offers, Unanswered and Deaf implement Ears.
-func (w *world) Of(k lease.Key, _ string) (answering.Offer, bool) { h, ok := w.held[k]; return h, ok }
+func (w *world) Of(k lease.Key, _ string) (dhcp.Offer, bool) { h, ok := w.held[k]; return h, ok }
 
-func (w *world) To(a netip.Addr) (lease.Key, answering.Offer, bool) {
+func (w *world) To(a netip.Addr) (lease.Key, dhcp.Offer, bool) {
 	for k, h := range w.held {
 		if h.Addr == a {
 			return k, h, true
 		}
 	}
-	return "", answering.Offer{}, false
+	return "", dhcp.Offer{}, false
 }
 
 func (w *world) Held() *lease.Space {
@@ -135,12 +135,12 @@ func (w *world) Held() *lease.Space {
 	return space
 }
 
-func (w *world) Unanswered(answering.Exchange) bool              { return w.unanswered }
-func (w *world) Busy(id storage.NodeID) bool                     { return w.busy == id }
-func (w *world) Silent(_ answering.Path, id storage.NodeID) bool { return w.deaf[id] }
-func (w *world) view() storage.View                              { return storage.ViewOf(w.state) }
-func (w *world) lease(a string) lease.Lease                      { l, _ := w.view().Lease(ip(a)); return l }
-func (w *world) advance(d lease.Seconds)                         { w.now = w.now.Add(d); w.apply(storage.Tick{}) }
+func (w *world) Unanswered(dhcp.Exchange) bool              { return w.unanswered }
+func (w *world) Busy(id storage.NodeID) bool                { return w.busy == id }
+func (w *world) Silent(_ dhcp.Path, id storage.NodeID) bool { return w.deaf[id] }
+func (w *world) view() storage.View                         { return storage.ViewOf(w.state) }
+func (w *world) lease(a string) lease.Lease                 { l, _ := w.view().Lease(ip(a)); return l }
+func (w *world) advance(d lease.Seconds)                    { w.now = w.now.Add(d); w.apply(storage.Tick{}) }
 func (w *world) own(of func(bucket int) storage.NodeID) {
 	_, epoch := w.view().BucketOwner(0)
 	b := storage.SetBuckets{Epoch: epoch + 1}
@@ -180,7 +180,7 @@ func (w *world) reconfigure(change func(*config.Config)) {
 }
 
 // decide asks for a decision with clocks that agree.
-func (w *world) decide(q *Query, in *answering.Ingress) Decision {
+func (w *world) decide(q *Query, in *dhcp.Ingress) Decision {
 	w.self.Upper = w.now + 1
 	return Decide(w.view(), q, in, &w.self)
 }
@@ -191,11 +191,11 @@ type answer struct {
 	result storage.Result
 	msg    Message
 	why    outcome.Outcome
-	dest   answering.Dest
+	dest   dhcp.Dest
 }
 
 // exchange decides, commits and replies, and holds the offered address.
-func (w *world) exchange(q *Query, in *answering.Ingress) answer {
+func (w *world) exchange(q *Query, in *dhcp.Ingress) answer {
 	w.self.Waited = true
 	a := answer{d: w.decide(q, in)}
 	w.self.Waited = false
@@ -275,8 +275,8 @@ func (q *Query) from(giaddr, ciaddr string) *Query {
 }
 
 // heard is an ingress on n1's eth0: broadcast if dst is empty.
-func heard(src, dst string) *answering.Ingress {
-	in := &answering.Ingress{
+func heard(src, dst string) *dhcp.Ingress {
+	in := &dhcp.Ingress{
 		IfIndex: 3, Interface: "eth0", Src: netip.MustParseAddrPort("0.0.0.0:68"), Dst: broadcastAddr,
 		Local: addrN1, Prefixes: []netip.Prefix{netip.MustParsePrefix("10.67.0.2/24")},
 	}
@@ -290,7 +290,7 @@ func heard(src, dst string) *answering.Ingress {
 }
 
 // relayed is an ingress for a message that a relay agent sent to n1.
-func relayed(src string) *answering.Ingress {
+func relayed(src string) *dhcp.Ingress {
 	in := heard(src, addrN1.String())
 	in.Src = netip.AddrPortFrom(ip(src), ServerPort)
 	return in

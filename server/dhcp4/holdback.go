@@ -1,9 +1,9 @@
 package dhcp4
 
 import (
-	"port67/internal/server/turn"
-	"port67/server/outcome"
-	"port67/server/timers"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -56,7 +56,7 @@ func (c *chooser) holdsBack(a *Answer, usual lease.Seconds) bool {
 // afterT2 returns the time from T2 to the end of a lease of valid seconds.
 func (c *chooser) afterT2(valid lease.Seconds) lease.Seconds {
 	settings := c.settingsFor(c.named)
-	_, t2 := timers.Of(valid, settings, timers.ShareOf(c.Key, settings.TimerSpread))
+	_, t2 := dhcp.Timers(valid, settings, dhcp.ShareOf(c.Key, settings.TimerSpread))
 	if t2 == 0 || settings.NeverSend[optT2] {
 		return valid / 8 // The client uses its default.
 	}

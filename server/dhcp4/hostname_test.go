@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"port67/internal/feature"
-	"port67/server/answering"
+	"port67/server/dhcp"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -42,17 +42,17 @@ func TestQuery_Hostname(t *testing.T) {
 func TestExchange_HostnameStays(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		next func(held string) (*Query, *answering.Ingress)
+		next func(held string) (*Query, *dhcp.Ingress)
 		want string
 	}{
-		{"the client starts again", func(a string) (*Query, *answering.Ingress) {
+		{"the client starts again", func(a string) (*Query, *dhcp.Ingress) {
 			return query(Request, 1, with(optRequestedAddress, a)), heard("", "")
 		}, "tv"},
-		{"with another name", func(a string) (*Query, *answering.Ingress) {
+		{"with another name", func(a string) (*Query, *dhcp.Ingress) {
 			return query(Request, 1, with(optRequestedAddress, a), with(optHostname, "tv-2")), heard("", "")
 		}, "tv-2"},
-		{"it rebinds", func(a string) (*Query, *answering.Ingress) { return query(Request, 1).from("", a), heard(a, "") }, "tv"},
-		{"its firmware, which shows no identifier", func(a string) (*Query, *answering.Ingress) {
+		{"it rebinds", func(a string) (*Query, *dhcp.Ingress) { return query(Request, 1).from("", a), heard(a, "") }, "tv"},
+		{"its firmware, which shows no identifier", func(a string) (*Query, *dhcp.Ingress) {
 			q := query(Request, 1, with(optRequestedAddress, a), with(optVendorClass, "PXEClient"))
 			q.Options.Remove(optClientID)
 			return q, heard("", "")

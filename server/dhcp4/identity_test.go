@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"

@@ -2,8 +2,8 @@ package dhcp4
 
 import (
 	"net/netip"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"testing"
 )
 
@@ -12,18 +12,18 @@ func prefixOf(s string) netip.Prefix { return netip.MustParsePrefix(s) }
 // TestDecide_Irregular: an irregularity is reported, and the message is served as if it were correct.
 func TestDecide_Irregular(t *testing.T) {
 	const addr = "10.67.0.120"
-	renew := func(src, dst string, g string) (*Query, *answering.Ingress) {
+	renew := func(src, dst string, g string) (*Query, *dhcp.Ingress) {
 		if g != "" {
 			return query(Request, 1).from(g, addr), relayed(g)
 		}
 		return query(Request, 1).from("", addr), heard(src, dst)
 	}
-	discover := func(o ...Option) (*Query, *answering.Ingress) { return query(Discover, 1, o...), heard("", "") }
+	discover := func(o ...Option) (*Query, *dhcp.Ingress) { return query(Discover, 1, o...), heard("", "") }
 	type message struct {
 		q  *Query
-		in *answering.Ingress
+		in *dhcp.Ingress
 	}
-	of := func(q *Query, in *answering.Ingress) message { return message{q, in} }
+	of := func(q *Query, in *dhcp.Ingress) message { return message{q, in} }
 	for _, c := range []struct {
 		name string
 		m    message

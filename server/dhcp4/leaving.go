@@ -4,8 +4,8 @@ import (
 	"net/netip"
 
 	"port67/internal/feature"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -38,7 +38,7 @@ func (c *chooser) decline() Decision {
 	}
 	if c.view.Level() >= feature.Arrivals {
 		command.Heard, command.Knew = c.leaving(a)
-		command.Heard = answering.Believed(command.Heard, command.Knew, c.self.Late)
+		command.Heard = dhcp.Believed(command.Heard, command.Knew, c.self.Late)
 	}
 	return Decision{Drop: held, Proposal: Proposal{Command: command}}
 }
@@ -54,7 +54,7 @@ func (c *chooser) onHold(a netip.Addr) bool {
 // been reassigned since. A client with a reservation may hold a under another of its keys.
 func (c *chooser) heldByOther(a netip.Addr) bool {
 	l, ok := c.view.Lease(a)
-	if !ok || c.owns(&l) || l.FreeFrom() <= answering.Present(c.view, c.self.Upper, c.self.Anchored) {
+	if !ok || c.owns(&l) || l.FreeFrom() <= dhcp.Present(c.view, c.self.Upper, c.self.Anchored) {
 		return false
 	}
 	_, reserved := c.reservation(c.place.link)
@@ -93,9 +93,9 @@ func (c *chooser) release() Decision {
 
 // leaving returns the approximate arrival time of the message, and when the holder of a was last answered.
 func (c *chooser) leaving(a netip.Addr) (heard, knew lease.Instant) {
-	now := answering.Present(c.view, c.self.Upper, c.self.Anchored)
-	heard = answering.Arrival(c.view, now, c.self.Late, c.self.InTouch && c.self.Leader != "")
-	return heard, answering.LastTold(c.view, a, c.onHold(a), now)
+	now := dhcp.Present(c.view, c.self.Upper, c.self.Anchored)
+	heard = dhcp.Arrival(c.view, now, c.self.Late, c.self.InTouch && c.self.Leader != "")
+	return heard, dhcp.LastTold(c.view, a, c.onHold(a), now)
 }
 
 // inform answers a client that got its address by other means with options but no lease (RFC 2131 §4.3.5,

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -73,11 +73,11 @@ func TestDecline_V4_176_AnotherAddressThen(t *testing.T) {
 func TestRelease_RFC2131_4_3_4(t *testing.T) {
 	own := with(optServerID, addrN1)
 	release := func(i byte, a string, o ...Option) *Query { return query(Release, i, o...).from("", a) }
-	from := func(a string) *answering.Ingress { return heard(a, "10.67.0.2") }
+	from := func(a string) *dhcp.Ingress { return heard(a, "10.67.0.2") }
 	for _, c := range []struct {
 		name string
 		q    *Query
-		in   *answering.Ingress
+		in   *dhcp.Ingress
 		want outcome.Outcome
 	}{
 		{"V4-180 its lease", release(1, "10.67.0.120", own), from("10.67.0.120"), 0},
@@ -133,7 +133,7 @@ func TestLeaving_TheLogJudgesWhatThisNodeDoesNotKnow(t *testing.T) {
 		name   string
 		before func(*world)
 		q      *Query
-		in     *answering.Ingress
+		in     *dhcp.Ingress
 		behind func(*world) // what this node does not know yet
 		want   storage.Refusal
 	}{
@@ -185,7 +185,7 @@ func TestInform_RFC2131_4_3_5(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		q    *Query
-		in   *answering.Ingress
+		in   *dhcp.Ingress
 		want outcome.Outcome
 	}{
 		{"V4-190 direct", query(Inform, 1).from("", "10.67.0.20"), heard("10.67.0.20", ""), 0},

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage/config"
 )
 

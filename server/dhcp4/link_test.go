@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage/config"
 )
 
@@ -25,7 +25,7 @@ func subnetOn(n byte, say func(*config.Subnet)) config.Subnet {
 type placed struct {
 	name string
 	q    *Query
-	in   *answering.Ingress
+	in   *dhcp.Ingress
 	want string
 	why  outcome.Outcome
 }
@@ -96,8 +96,8 @@ func TestLink_RelayAgentOfSeveral(t *testing.T) {
 // An interface has addresses in several subnets that are not in a shared network. A new client belongs to the
 // subnet of the first address, unless another subnet expects it.
 func TestLink_SeveralSubnetsOnOneInterface(t *testing.T) {
-	both := func() *answering.Ingress {
-		return &answering.Ingress{IfIndex: 3, Interface: "eth0", Dst: broadcastAddr, Src: netip.MustParseAddrPort("0.0.0.0:68"),
+	both := func() *dhcp.Ingress {
+		return &dhcp.Ingress{IfIndex: 3, Interface: "eth0", Dst: broadcastAddr, Src: netip.MustParseAddrPort("0.0.0.0:68"),
 			Local: ip("10.81.0.2"), Prefixes: []netip.Prefix{netip.MustParsePrefix("10.81.0.2/24"),
 				netip.MustParsePrefix("10.82.0.2/24")}}
 	}
@@ -122,7 +122,7 @@ func TestLink_SeveralSubnetsOnOneInterface(t *testing.T) {
 
 func TestLink_IPv6SubnetOnTheInterfaceIsNoCandidate(t *testing.T) {
 	six := config.Subnet{Prefix: netip.MustParsePrefix("2001:db8:81::/64"), Interfaces: []string{"eth1"}}
-	in := &answering.Ingress{IfIndex: 4, Interface: "eth1", Dst: broadcastAddr, Src: netip.MustParseAddrPort("0.0.0.0:68"),
+	in := &dhcp.Ingress{IfIndex: 4, Interface: "eth1", Dst: broadcastAddr, Src: netip.MustParseAddrPort("0.0.0.0:68"),
 		Local: ip("10.81.0.2"), Prefixes: []netip.Prefix{netip.MustParsePrefix("10.81.0.2/24")}}
 	runPlaced(t, []config.Subnet{six, subnetOn(81, nil)}, []placed{{"dual stack", query(Discover, 1), in, "10.81.0.0/24", 0}})
 }
@@ -132,7 +132,7 @@ func TestLink_ByNameOfTheInterface(t *testing.T) {
 	subnets := []config.Subnet{
 		subnetOn(81, nil), subnetOn(82, func(s *config.Subnet) { s.Interfaces = []string{"eth7", "eth1"} }),
 	}
-	other := &answering.Ingress{IfIndex: 4, Interface: "eth1", Dst: broadcastAddr, Src: netip.MustParseAddrPort("0.0.0.0:68"),
+	other := &dhcp.Ingress{IfIndex: 4, Interface: "eth1", Dst: broadcastAddr, Src: netip.MustParseAddrPort("0.0.0.0:68"),
 		Local: ip("10.81.0.2"), Prefixes: []netip.Prefix{netip.MustParsePrefix("10.81.0.2/24")}}
 	none := *other
 	none.Local, none.Prefixes, none.Elsewhere = netip.Addr{}, nil, ip("10.67.0.2")
@@ -153,7 +153,7 @@ func TestLink_ByNameOfTheInterface(t *testing.T) {
 	}
 	renewal := none
 	renewal.Src, renewal.Dst = netip.AddrPortFrom(a, 68), none.Elsewhere
-	if got := w.exchange(query(Request, 1).from("", a.String()), &renewal).dest; got.Kind != answering.DestRaw ||
+	if got := w.exchange(query(Request, 1).from("", a.String()), &renewal).dest; got.Kind != dhcp.DestRaw ||
 		got.Addr != a || got.IfIndex != none.IfIndex || got.HW != [6]byte(mac(1)) {
 		t.Errorf("renewal answered to %+v, want a frame on the link: no route leads there", got)
 	}

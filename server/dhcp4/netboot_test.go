@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage/config"
 )
 

@@ -5,8 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"port67/server/forcerenew"
-	"port67/server/timers"
+	"port67/server/dhcp"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -100,7 +99,7 @@ func (b *builder) nonce(m *Message) {
 	switch {
 	case b.d.nonces == nil || b.g.NeverSend[optNonceCapable]:
 	case m.Type == OfferMsg:
-		b.put(optNonceCapable, rankRequested, []byte{forcerenew.HMACMD5})
+		b.put(optNonceCapable, rankRequested, []byte{HMACMD5})
 	case m.Type == ACK && b.d.query.Type != Inform:
 		b.put(optAuthentication, RankKeep, b.d.nonces.Nonce(m.YIAddr, m.XID, b.g.now))
 	}
@@ -139,7 +138,7 @@ func (b *builder) alwaysSent() {
 // times appends lease time, T1 and T2.
 func (b *builder) times() {
 	b.put(optLeaseTime, RankKeep, b.short(seconds(b.g.told)...))
-	t1, t2 := timers.Of(b.g.told, b.g.Effective, timers.ShareOf(b.d.Key, b.g.TimerSpread))
+	t1, t2 := dhcp.Timers(b.g.told, b.g.Effective, dhcp.ShareOf(b.d.Key, b.g.TimerSpread))
 	if b.d.Answer.shortened {
 		t1, t2 = leaveTimeToRebind(b.g.told, t1, t2)
 	}

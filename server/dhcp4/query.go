@@ -9,12 +9,13 @@
 //	query.go client.go               a client's message, and what it says of the client
 //	link.go relay.go                 the client's link, and whether its relay agent is trusted
 //	responder.go                     which node answers first
-//	alone.go                         the answers of a node that serves reservations alone
+//	noquorum.go                         the answers of a node that has no quorum
 //	holdback.go                      the short answers that a node without a quorum leaves to others
 //	discover.go without.go           which address is offered, or what is sent instead
 //	request.go deny.go               REQUEST, and when a client gets a NAK
 //	leaving.go                       DECLINE, RELEASE and INFORM
 //	bootp.go                         BOOTP requests and replies
+//	forcerenew.go  DHCPFORCERENEW, and its authentication
 //	reply.go message.go              the reply and its fields
 //	options.go fqdn.go effective.go  its options, and the settings that they come from
 //	template.go                      the values for its templates
@@ -29,8 +30,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/server/answering"
-	"port67/server/forcerenew"
+	"port67/server/dhcp"
 )
 
 // MessageType is the value of option 53 (RFC 2132 §9.6). 0 is a BOOTP message.
@@ -47,7 +47,7 @@ const (
 	Release  MessageType = 7
 	Inform   MessageType = 8
 
-	ForceRenew MessageType = forcerenew.Type // sent by the server to clients
+	ForceRenew MessageType = ForceRenewType // sent by the server to clients
 
 	LeaseQuery      MessageType = 10 // this and the next three: RFC 4388 §6.1
 	LeaseUnassigned MessageType = 11
@@ -62,24 +62,24 @@ const (
 )
 
 // Kind returns the kind of an exchange that begins with a message of type t.
-func (t MessageType) Kind() answering.Kind { return answering.Kind{Type: uint8(t)} }
+func (t MessageType) Kind() dhcp.Kind { return dhcp.Kind{Type: uint8(t)} }
 
 // Purpose returns the purpose of a message of type t. bound is true if the client already has its address.
-func (t MessageType) Purpose(bound bool) answering.Purpose {
+func (t MessageType) Purpose(bound bool) dhcp.Purpose {
 	switch t {
 	case Discover:
-		return answering.Discover
+		return dhcp.Discover
 	case Request:
 		if bound {
-			return answering.Renew
+			return dhcp.Renew
 		}
-		return answering.Request
+		return dhcp.Request
 	case Release, Decline:
-		return answering.GiveBack
+		return dhcp.GiveBack
 	case LeaseQuery:
-		return answering.Ask
+		return dhcp.Ask
 	}
-	return answering.Other
+	return dhcp.Other
 }
 
 // typeWords holds the names of the message types, by number. It never changes.

@@ -3,7 +3,7 @@ package dhcp4
 import (
 	"testing"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"

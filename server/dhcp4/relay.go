@@ -3,8 +3,8 @@ package dhcp4
 import (
 	"net/netip"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -84,8 +84,8 @@ func (c *chooser) linkSelection(q *Query) (netip.Addr, bool) {
 
 // toRelay addresses a reply to the relay agent: to giaddr and port 67, unless RFC 8357 or the configuration
 // says otherwise (W-046).
-func toRelay(d *answering.Dest, q *Query, m *Message, in *answering.Ingress) {
-	d.Kind, d.Addr, d.Port = answering.DestRouted, q.GIAddr, q.relayPort(in)
+func toRelay(d *dhcp.Dest, q *Query, m *Message, in *dhcp.Ingress) {
+	d.Kind, d.Addr, d.Port = dhcp.DestRouted, q.GIAddr, q.relayPort(in)
 	if m.ToRelaySource && unicast(in.Src.Addr()) {
 		d.Addr = in.Src.Addr()
 	}
@@ -128,7 +128,7 @@ func (q *Query) ServerOverride() (netip.Addr, bool) { return q.relayAddr(raiServ
 
 // relayPort returns the port that the relay agent listens on: its source port if sub-option 19 is present
 // (V4-021, RFC 8357 §5.1), otherwise 67. The value of the sub-option is ignored.
-func (q *Query) relayPort(in *answering.Ingress) uint16 {
+func (q *Query) relayPort(in *dhcp.Ingress) uint16 {
 	if _, ok := q.relayOption(raiSourcePort); ok && in.Src.Port() != 0 {
 		return in.Src.Port()
 	}

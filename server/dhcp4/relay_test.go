@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -20,7 +20,7 @@ func circuit(name string, more ...byte) Option {
 // circuitClass puts clients into the class of their circuit, from the current or the stored option 82.
 type circuitClass struct{}
 
-func (circuitClass) Of(_ *Query, _ *answering.Ingress, relayInfo []byte, _ bool) ([]string, []error) {
+func (circuitClass) Of(_ *Query, _ *dhcp.Ingress, relayInfo []byte, _ bool) ([]string, []error) {
 	b, _ := lease.RelayOption(relayInfo, 1)
 	return []string{string(b)}, nil
 }
@@ -163,7 +163,7 @@ func TestReply_W_046_RelayQuirks(t *testing.T) {
 			denied := query(Request, 1, circuit("x"), with(optRequestedAddress, "10.67.0.9")).from("10.68.0.1", "")
 			for _, a := range []answer{offer, w.exchange(request, in), w.exchange(denied, in)} {
 				to := netip.AddrPortFrom(a.dest.Addr, a.dest.Port)
-				if a.why != 0 || a.dest.Kind != answering.DestRouted || to != netip.MustParseAddrPort(c.want) {
+				if a.why != 0 || a.dest.Kind != dhcp.DestRouted || to != netip.MustParseAddrPort(c.want) {
 					t.Errorf("%v goes to %v, want %s", a, to, c.want)
 				}
 				if echo := a.msg.option(optRelayInfo) != nil; echo != c.echo {
@@ -208,10 +208,10 @@ func TestReply_W_003_AlwaysBroadcastByARelay(t *testing.T) {
 	w := newWorld(t, testConfig())
 	w.reconfigure(func(c *config.Config) { c.AlwaysBroadcast = ptr(true) })
 	a := w.exchange(query(Discover, 1).from("10.68.0.1", ""), relayed("10.68.0.1"))
-	if a.msg.Flags&BroadcastFlag == 0 || a.dest.Kind != answering.DestRouted {
+	if a.msg.Flags&BroadcastFlag == 0 || a.dest.Kind != dhcp.DestRouted {
 		t.Errorf("flags %04x to %+v, want the broadcast bit, to the relay agent", a.msg.Flags, a.dest)
 	}
-	if a = w.exchange(query(Discover, 2), heard("", "")); a.msg.Flags != 0 || a.dest.Kind != answering.DestBroadcast {
+	if a = w.exchange(query(Discover, 2), heard("", "")); a.msg.Flags != 0 || a.dest.Kind != dhcp.DestBroadcast {
 		t.Errorf("flags %04x to %+v, want the client's flags, by broadcast", a.msg.Flags, a.dest)
 	}
 }
@@ -272,7 +272,7 @@ func TestDecide_V4_155_W_045_Switch(t *testing.T) {
 	if a := w.exchange(bind, heard("", "")); a.verdict() != ack || a.msg.option(optRelayInfo) == nil {
 		t.Fatalf("got %v, want an ACK with option 82", a)
 	}
-	for _, in := range []*answering.Ingress{heard(addr, addrN1.String()), heard(addr, "")} { // renewing, rebinding
+	for _, in := range []*dhcp.Ingress{heard(addr, addrN1.String()), heard(addr, "")} { // renewing, rebinding
 		a := w.exchange(query(Request, 1).from("", addr), in)
 		if a.verdict() != ack || len(a.d.Classes) < 2 || a.d.Classes[1] != "one" {
 			t.Errorf("sent to %v: got %v in classes %q, want an ACK in \"one\"", in.Dst, a, a.d.Classes)

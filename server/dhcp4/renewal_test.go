@@ -3,15 +3,15 @@ package dhcp4
 import (
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
 
 // renewalScene is client 1 with 10.67.0.120 booked for two lease times of an hour.
-func renewalScene(t *testing.T) (*world, *Query, *answering.Ingress) {
+func renewalScene(t *testing.T) (*world, *Query, *dhcp.Ingress) {
 	t.Helper()
 	w := newWorld(t, testConfig())
 	bound(1, "10.67.0.120")(w)

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -190,7 +190,7 @@ func (s *Sender) boot(m *Message, e *config.Effective) {
 
 // maxSize returns the largest datagram that the client accepts and that needs no fragmentation (V4-032,
 // V4-033).
-func (q *Query) maxSize(in *answering.Ingress) int {
+func (q *Query) maxSize(in *dhcp.Ingress) int {
 	b, _ := q.Options.Get(optMaxSize)
 	if len(b) != 2 {
 		return sizeMin

@@ -6,15 +6,15 @@ import (
 	"slices"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
 
 // dora returns the OFFER and the ACK that follow from the DISCOVER q.
-func dora(t *testing.T, w *world, q *Query, in *answering.Ingress) (offer, ack Message) {
+func dora(t *testing.T, w *world, q *Query, in *dhcp.Ingress) (offer, ack Message) {
 	t.Helper()
 	o := w.exchange(q, in)
 	if o.msg.Type != OfferMsg {
@@ -37,7 +37,7 @@ func dora(t *testing.T, w *world, q *Query, in *answering.Ingress) (offer, ack M
 }
 
 // denied returns the NAK that client 1 gets for an address outside all subnets.
-func denied(t *testing.T, w *world, in *answering.Ingress, change func(*Query), o ...Option) Message {
+func denied(t *testing.T, w *world, in *dhcp.Ingress, change func(*Query), o ...Option) Message {
 	t.Helper()
 	q := query(Request, 1, append([]Option{with(optServerID, addrN1), with(optRequestedAddress, "10.99.0.9")},
 		o...)...)
@@ -358,7 +358,7 @@ func TestReply_HA_001_ServerIdentifier(t *testing.T) {
 		name   string
 		change func(*config.Config)
 		q      *Query
-		in     *answering.Ingress
+		in     *dhcp.Ingress
 		want   string
 	}{
 		{"OFFER names this node", nil, query(Discover, 1), heard("", ""), "10.67.0.2"},

@@ -3,8 +3,8 @@ package dhcp4
 import (
 	"net/netip"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -176,7 +176,7 @@ func (c *chooser) linkless() Decision {
 //
 // A client that sends a unicast with its ciaddr is renewing, even if it includes a server identifier
 // (V4-152), because the address may belong to a different link than the ingress.
-func (q *Query) state(in *answering.Ingress) (storage.Mode, netip.Addr) {
+func (q *Query) state(in *dhcp.Ingress) (storage.Mode, netip.Addr) {
 	asked, asks := q.addr(optRequestedAddress)
 	asks = asks && !asked.IsUnspecified()
 	has := !q.CIAddr.IsUnspecified()

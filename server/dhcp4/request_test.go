@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -32,7 +32,7 @@ type requestCase struct {
 	name  string
 	scene func(*world)
 	q     *Query
-	in    *answering.Ingress
+	in    *dhcp.Ingress
 	want  verdict
 	addr  string // of an ACK
 }
@@ -43,7 +43,7 @@ func bound(i byte, a string) func(*world) {
 }
 
 // onLoopback is a broadcast to a node that has the address a on its loopback interface.
-func onLoopback(a string) *answering.Ingress {
+func onLoopback(a string) *dhcp.Ingress {
 	in := heard("", "")
 	in.Loopback = []netip.Addr{ip(a)}
 	return in
@@ -220,7 +220,7 @@ func TestRequest_RFC2131_4_3_2_InitReboot(t *testing.T) {
 
 func TestRequest_RFC2131_4_3_2_Renewing(t *testing.T) {
 	renew := func(i byte, a string) *Query { return query(Request, i).from("", a) }
-	here := func(a string) *answering.Ingress { return heard(a, "10.67.0.2") }
+	here := func(a string) *dhcp.Ingress { return heard(a, "10.67.0.2") }
 	runRequests(t, []requestCase{
 		{"V4-150 its binding", bound(1, "10.67.0.120"), renew(1, "10.67.0.120"), here("10.67.0.120"), ack,
 			"10.67.0.120"},

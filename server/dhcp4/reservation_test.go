@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"port67/internal/feature"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -15,7 +15,7 @@ import (
 // portClasses puts every relayed client into the class of its circuit, as a template does.
 type portClasses struct{}
 
-func (portClasses) Of(q *Query, _ *answering.Ingress, relayInfo []byte, _ bool) ([]string, []error) {
+func (portClasses) Of(q *Query, _ *dhcp.Ingress, relayInfo []byte, _ bool) ([]string, []error) {
 	if circuit, ok := lease.RelayOption(relayInfo, 1); ok && q.Relayed() {
 		return []string{"port:" + hex.EncodeToString(circuit)}, nil
 	}

@@ -1,14 +1,14 @@
 package dhcp4
 
 import (
-	"port67/internal/server/turn"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/turn"
 	"port67/storage"
 	"port67/storage/lease"
 )
 
 // facts returns what package turn needs to know about the message.
-func (c *chooser) facts(t answering.Turn) turn.Facts {
+func (c *chooser) facts(t dhcp.Turn) turn.Facts {
 	named, _ := c.namedNode(t.Node)
 	return turn.Facts{
 		Turn: t, View: c.view, Path: c.Path, Bucket: c.Key.Bucket(), Named: named, Private: c.Private,
@@ -30,7 +30,7 @@ func (c *chooser) renewedTime() lease.Seconds {
 // ownFacts is like facts, and adds what only a full decision knows.
 func (c *chooser) ownFacts() turn.Facts {
 	s := c.self
-	f := c.facts(answering.Turn{Node: s.Node, Leader: s.Leader, Handover: s.Handover, Peers: s.Peers})
+	f := c.facts(dhcp.Turn{Node: s.Node, Leader: s.Leader, Handover: s.Handover, Peers: s.Peers})
 	f.Exchange, f.Waited, f.NoBootFiles = s.Exchange, s.Waited, s.CannotBoot && c.query.Firmware()
 	return f
 }
@@ -83,7 +83,7 @@ func (c *chooser) premature(minSecs lease.Seconds) bool {
 // WaitsFor returns the other node that should answer a DISCOVER or REQUEST that came by p. It returns the
 // empty ID if this node should answer, or if only Decide can tell. q needs only the header, the message
 // type, and the identifiers of client and server.
-func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Path, t answering.Turn,
+func WaitsFor(view storage.View, q *Query, in *dhcp.Ingress, p dhcp.Path, t dhcp.Turn,
 ) storage.NodeID {
 	key, identified := q.ClientKey()
 	if q.Type != Discover && q.Type != Request || !identified || private(q, in) || view.Config() == nil {

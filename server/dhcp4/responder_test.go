@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"port67/internal/feature"
-	"port67/server/answering"
+	"port67/server/dhcp"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -28,7 +28,7 @@ func TestResponder_HA_002_WhoAnswers(t *testing.T) {
 		name  string
 		scene func(*world)
 		q     *Query
-		in    *answering.Ingress
+		in    *dhcp.Ingress
 		want  []storage.NodeID
 	}{
 		{"own client", nil, query(Discover, of1), bc, nil},
@@ -111,7 +111,7 @@ func TestResponder_OrderIsTheSameOnAllNodes(t *testing.T) {
 		{"a first that does not serve", n2, 1, []storage.NodeID{n3, n1, n2}},
 		{"nobody known to be first", "", 2, []storage.NodeID{n1, n3, n2}},
 	} {
-		if got := answering.Order(w.view(), c.first, c.bucket); !slices.Equal(got, c.want) {
+		if got := dhcp.Order(w.view(), c.first, c.bucket); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}
@@ -120,7 +120,7 @@ func TestResponder_OrderIsTheSameOnAllNodes(t *testing.T) {
 func TestResponder_HA_002_BusyLeaderHandsOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		level    uint32
-		handover answering.Handover
+		handover dhcp.Handover
 		deaf     storage.NodeID
 		want     map[storage.NodeID]int // buckets
 	}{

@@ -3,8 +3,8 @@ package dhcp4
 import (
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -53,12 +53,12 @@ func TestRequest_V4_151_NAKBehindARouter(t *testing.T) {
 	}
 	w.reconfigure(func(c *config.Config) { c.SharedNetworks[0].NAKOffLinkRenew = ptr(true) })
 	a := w.exchange(q, in)
-	want := answering.Dest{Kind: answering.DestRouted, Addr: ip(addr), Port: 68, Source: addrN1}
+	want := dhcp.Dest{Kind: dhcp.DestRouted, Addr: ip(addr), Port: 68, Source: addrN1}
 	if a.verdict() != nak || a.d.Proposal.Command == nil || a.dest != want {
 		t.Errorf("got %v to %+v, want a committed NAK to %+v", a, a.dest, want)
 	}
 	onLink := w.exchange(query(Request, 1).from("", "10.67.0.120"), heard("10.67.0.120", "10.67.0.2"))
-	if onLink.verdict() != nak || onLink.dest.Kind != answering.DestBroadcast {
+	if onLink.verdict() != nak || onLink.dest.Kind != dhcp.DestBroadcast {
 		t.Errorf("V4-026 on the link: got %v to %+v, want a NAK by broadcast", onLink, onLink.dest)
 	}
 }

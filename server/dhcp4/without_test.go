@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 )
@@ -93,7 +93,7 @@ func TestDiscover_V4_105_OfferOfNoAddress(t *testing.T) {
 				t.Fatalf("got %v with options %v, want an OFFER of no address with %v", a, a.msg.codes(), c.want)
 			}
 			wantOption(t, &a.msg, c.want[len(c.want)-1], c.value)
-			if want := (answering.Dest{Kind: answering.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3, Source: addrN1}); a.dest != want {
+			if want := (dhcp.Dest{Kind: dhcp.DestBroadcast, Addr: broadcastAddr, Port: 68, IfIndex: 3, Source: addrN1}); a.dest != want {
 				t.Errorf("sent to %+v, want %+v", a.dest, want)
 			}
 		})

@@ -8,8 +8,7 @@ import (
 	"strings"
 
 	"port67/internal/feature"
-	"port67/server/answering"
-	"port67/server/hostname"
+	"port67/server/dhcp"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -43,7 +42,7 @@ func (q *Query) key(ia *IA) lease.Key {
 // hardwareOf returns the client's hardware address, from a relay agent (RFC 6939), from the frame's source,
 // or from the client's link-local address. It does not use the DUID, which may be based on another network
 // card: see config.Compiled.HardwareInDUID.
-func hardwareOf(q *Query, in *answering.Ingress) (htype uint8, hardware string) {
+func hardwareOf(q *Query, in *dhcp.Ingress) (htype uint8, hardware string) {
 	for i := len(q.Relays) - 1; i >= 0; i-- {
 		if b, ok := q.Relays[i].Option(optLinkLayer); ok && len(b) > 2 && b[0] == 0 && lease.Identifies(b[2:]) {
 			return b[1], string(b[2:])
@@ -59,7 +58,7 @@ func hardwareOf(q *Query, in *answering.Ingress) (htype uint8, hardware string) 
 }
 
 // Origin returns the client's hardware address and its place, as a decision about q would determine them.
-func (q *Query) Origin(in *answering.Ingress) (hardware, relayInfo string) {
+func (q *Query) Origin(in *dhcp.Ingress) (hardware, relayInfo string) {
 	_, hardware = hardwareOf(q, in)
 	return hardware, q.relayInfo()
 }
@@ -214,7 +213,7 @@ func (q *Query) Hostname() string {
 	if len(b) < 2 {
 		return ""
 	}
-	return hostname.Clean(nameIn(b[1:]))
+	return dhcp.CleanHostname(nameIn(b[1:]))
 }
 
 // SentName returns the octets of the name in option 39. Unlike Hostname, it accepts any plain text.
@@ -223,7 +222,7 @@ func (q *Query) SentName() string {
 	if len(b) < 2 {
 		return ""
 	}
-	name, ok := hostname.FromLabels(b[1:])
+	name, ok := dhcp.HostnameFromLabels(b[1:])
 	if !ok && b[1] >= ' ' { // A lower octet is the length of a damaged label.
 		name, _, _ = strings.Cut(string(b[1:]), "\x00")
 	}
@@ -233,8 +232,8 @@ func (q *Query) SentName() string {
 // nameIn returns the name in option 39, or "" if there is none. Some devices send plain text, as in a DHCPv4
 // host name, instead of DNS labels.
 func nameIn(b []byte) string {
-	name, ok := hostname.FromLabels(b)
-	if !ok && strings.EqualFold(hostname.Clean(string(b)), string(b)) {
+	name, ok := dhcp.HostnameFromLabels(b)
+	if !ok && strings.EqualFold(dhcp.CleanHostname(string(b)), string(b)) {
 		name = string(b)
 	}
 	return name

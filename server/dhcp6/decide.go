@@ -6,9 +6,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/server/turn"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -17,20 +17,20 @@ import (
 // Self holds what the deciding node knows in addition to the replicated state. See dhcp4.Self for the fields.
 type Self struct {
 	Node     storage.NodeID
-	Exchange answering.Exchange
+	Exchange dhcp.Exchange
 	Upper    lease.Instant
 	Anchored bool
 	Late     lease.Seconds
 	InTouch  bool
 	Leader   storage.NodeID
-	Handover answering.Handover
+	Handover dhcp.Handover
 	Waited   bool
 	// CannotBoot is true if this node cannot deliver its boot files.
 	CannotBoot bool
 	// OfferOnly forbids a rapid commit, because limits.strangers is exceeded.
 	OfferOnly bool
-	Offers    answering.Offers
-	Peers     answering.Peers
+	Offers    dhcp.Offers
+	Peers     dhcp.Peers
 	Classes   Classes
 }
 
@@ -39,7 +39,7 @@ type Classes interface {
 	// Of6 returns, in order, the Named classes that the sender of q is in, and the errors of failed tests,
 	// which count as false. relayInfo is the client's place in the form of option 82. known is true if the
 	// client has a reservation on its link.
-	Of6(q *Query, in *answering.Ingress, hardware, relayInfo string, known bool) ([]string, []error)
+	Of6(q *Query, in *dhcp.Ingress, hardware, relayInfo string, known bool) ([]string, []error)
 }
 
 // Decide returns the decision about one client message, based on this node's knowledge. As in dhcp4.Decide,
@@ -47,7 +47,7 @@ type Classes interface {
 //
 // Each IA of the message is answered separately. DHCPv6 has no NAK: a client that cannot have the addresses
 // that it names gets others, and lifetimes of 0 for those it cannot keep.
-func Decide(view storage.View, q *Query, in *answering.Ingress, self *Self) Decision {
+func Decide(view storage.View, q *Query, in *dhcp.Ingress, self *Self) Decision {
 	c := chooser{view: view, self: self, Sender: Sender{
 		Config: view.Config(), query: q, ingress: in, revision: view.Revision(),
 		Private: private(q, in),
@@ -247,7 +247,7 @@ func (c *chooser) decide() Decision {
 func (c *chooser) facts() turn.Facts {
 	s := c.self
 	return turn.Facts{
-		Turn: answering.Turn{Node: s.Node, Leader: s.Leader, Handover: s.Handover, Peers: s.Peers},
+		Turn: dhcp.Turn{Node: s.Node, Leader: s.Leader, Handover: s.Handover, Peers: s.Peers},
 		View: c.view, Exchange: s.Exchange, Path: c.Path, Bucket: c.Key.Bucket(), Private: c.Private,
 		Trying: c.query.trying(), Waited: s.Waited, NoQuorum: !s.InTouch,
 		NoBootFiles: s.CannotBoot && c.query.Firmware(),
@@ -257,7 +257,7 @@ func (c *chooser) facts() turn.Facts {
 // WaitsFor returns the other node that should answer a message that came by p. It returns the empty ID if
 // this node should answer, or if only Decide can tell. q needs only the relay agents, the header, the client
 // identifier and the elapsed time.
-func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Path, t answering.Turn,
+func WaitsFor(view storage.View, q *Query, in *dhcp.Ingress, p dhcp.Path, t dhcp.Turn,
 ) storage.NodeID {
 	wantsLease := q.Type == Solicit || q.Type == Request || q.Type == Renew || q.Type == Rebind
 	if !wantsLease || q.ClientID == nil || private(q, in) {
@@ -269,7 +269,7 @@ func WaitsFor(view storage.View, q *Query, in *answering.Ingress, p answering.Pa
 }
 
 // private reports whether no other node can have received the message.
-func private(q *Query, in *answering.Ingress) bool {
+func private(q *Query, in *dhcp.Ingress) bool {
 	return len(q.Relays) == 0 && !in.Dst.IsMulticast()
 }
 

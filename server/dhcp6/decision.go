@@ -3,10 +3,10 @@ package dhcp6
 import (
 	"slices"
 
-	"port67/internal/server/turn"
-	"port67/server/answering"
-	"port67/server/names"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp/turn"
+	"port67/server/dns/names"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -76,7 +76,7 @@ type Answer struct {
 type Sender struct {
 	// Key identifies the machine.
 	Key  lease.Key
-	Path answering.Path
+	Path dhcp.Path
 	// Private is true if no other node can have received the message.
 	Private bool
 	Config  *config.Compiled
@@ -85,7 +85,7 @@ type Sender struct {
 	ClassErrors []error
 
 	query     *Query
-	ingress   *answering.Ingress
+	ingress   *dhcp.Ingress
 	link      *config.Link
 	subnet    *config.CompiledSubnet
 	htype     uint8
@@ -100,10 +100,10 @@ type Sender struct {
 func noAnswer(o outcome.Outcome) Decision { return Decision{Silence: o} }
 
 // Offer returns the record that a node keeps of its offer of l to an IA.
-func (s *Sender) Offer(l *lease.Lease) answering.Offer {
-	return answering.Offer{
+func (s *Sender) Offer(l *lease.Lease) dhcp.Offer {
+	return dhcp.Offer{
 		Addr: l.Addr, Bits: l.Bits, Relay: s.Path.Relay, Config: s.Config, Classes: s.Classes,
-		Transaction: answering.Transaction{Key: s.Key, XID: s.query.XID},
+		Transaction: dhcp.Transaction{Key: s.Key, XID: s.query.XID},
 	}
 }
 

@@ -3,7 +3,7 @@ package dhcp6
 import (
 	"slices"
 
-	"port67/internal/server/turn"
+	"port67/server/dhcp/turn"
 	"port67/storage"
 	"port67/storage/lease"
 )

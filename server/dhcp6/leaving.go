@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"port67/internal/feature"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -133,8 +133,8 @@ func (d *Decision) lost(r *storage.Result) bool {
 // §18.3.8). A declined prefix is ignored, because a client cannot detect a conflict for it (V6-085).
 func (c *chooser) leave() Decision {
 	d := Decision{Reply: Reply}
-	now := answering.Present(c.view, c.self.Upper, c.self.Anchored)
-	heard := answering.Arrival(c.view, now, c.self.Late, c.self.InTouch && c.self.Leader != "")
+	now := dhcp.Present(c.view, c.self.Upper, c.self.Anchored)
+	heard := dhcp.Arrival(c.view, now, c.self.Late, c.self.InTouch && c.self.Leader != "")
 	for i := range c.query.IAs {
 		a := Answer{Key: c.query.key(&c.query.IAs[i]), ia: &c.query.IAs[i]}
 		if c.query.Type == Decline && a.ia.Kind == IAPD {
@@ -142,12 +142,12 @@ func (c *chooser) leave() Decision {
 		}
 		for _, l := range a.ia.Leases[:min(len(a.ia.Leases), namedMost)] {
 			to, offered, held := c.self.Offers.To(l.Addr)
-			knew := answering.LastTold(c.view, l.Addr, held && to == a.Key, now)
+			knew := dhcp.LastTold(c.view, l.Addr, held && to == a.Key, now)
 			if c.query.Type == Decline {
 				a.commands = append(a.commands, storage.Decline{
 					Addr: l.Addr, Key: a.Key, Held: held && offered.Transaction.Key == c.Key,
 					HType: c.htype, CHAddr: c.hardware,
-					Heard: answering.Believed(heard, knew, c.self.Late), Knew: knew,
+					Heard: dhcp.Believed(heard, knew, c.self.Late), Knew: knew,
 				})
 				continue
 			}

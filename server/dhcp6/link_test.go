@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 	"port67/storage/config"
 )
 
@@ -35,7 +35,7 @@ func TestLocate_V6_024_InterfaceID(t *testing.T) {
 		"one ID at several agents": {[]Relay{agent("2001:db8:f::4", "ge-0")}, "2001:db8:4::/64"},
 		"unlisted agent":           {[]Relay{agent("::", "ge-0")}, "unknown_link"},
 	} {
-		in := &answering.Ingress{Src: netip.MustParseAddrPort("[2001:db8:e::1]:547")}
+		in := &dhcp.Ingress{Src: netip.MustParseAddrPort("[2001:db8:e::1]:547")}
 		k := chooser{Sender: Sender{Config: compiled, query: &Query{Relays: c.relays}, ingress: in}}
 		got := k.locate().String()
 		if k.subnet != nil {

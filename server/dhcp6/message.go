@@ -19,7 +19,7 @@ import (
 	"fmt"
 	"net/netip"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 )
 
 // MessageType is the first octet of a message (RFC 9915 §7.3).
@@ -49,8 +49,8 @@ var typeWords = [...]string{
 }
 
 // Kind returns the kind of an exchange that begins with a message of type t.
-func (t MessageType) Kind() answering.Kind {
-	return answering.Kind{Family: answering.DHCPv6, Type: uint8(t)}
+func (t MessageType) Kind() dhcp.Kind {
+	return dhcp.Kind{Family: dhcp.DHCPv6, Type: uint8(t)}
 }
 
 // Word returns the type as the RFCs write it.

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"port67/server/hostname"
-	"port67/server/names"
+	"port67/server/dhcp"
+	"port67/server/dns/names"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -238,14 +238,14 @@ func (d *Decision) answerFQDN(m *ReplyResult, always bool) []byte {
 		flags |= fqdnOverridden
 	}
 	if name != "" {
-		return append([]byte{flags}, hostname.Labels(name)...)
+		return append([]byte{flags}, dhcp.HostnameLabels(name)...)
 	}
 	if len(sent) == 0 {
 		return nil
 	}
 	own := sent[1:]
-	if _, ok := hostname.FromLabels(own); !ok { // No client can read a name in plain text.
-		own = hostname.Labels(nameIn(own))
+	if _, ok := dhcp.HostnameFromLabels(own); !ok { // No client can read a name in plain text.
+		own = dhcp.HostnameLabels(nameIn(own))
 	}
 	return append([]byte{flags}, own...)
 }

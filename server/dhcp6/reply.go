@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/server/outcome"
-	"port67/server/timers"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -62,7 +62,7 @@ func MakeReply(d *Decision, r *storage.Result) ReplyResult {
 		if out.Type == 0 {
 			return out
 		}
-		out.setTimers(settings, timers.ShareOf(d.Key, settings.TimerSpread))
+		out.setTimers(settings, dhcp.ShareOf(d.Key, settings.TimerSpread))
 	}
 	out.Options = d.options(&out, d.filled(settings, &out.Message))
 	return out
@@ -298,7 +298,7 @@ func (m *Message) setTimers(e *config.Effective, share int64) {
 	}
 	t1, t2 := Forever, Forever
 	if shortest != Forever {
-		first, second := timers.Of6(lease.Seconds(shortest), e, share)
+		first, second := dhcp.Timers6(lease.Seconds(shortest), e, share)
 		t1, t2 = uint32(first), uint32(second)
 	}
 	for i := range m.IAs {

@@ -8,11 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/warnings"
-	"port67/server/answering"
-	"port67/server/listen/internal/door"
-	"port67/server/listen/quiet"
-	"port67/server/outcome"
+	"port67/internal/ratelog"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 )
 
 // Limits of the queue.
@@ -44,11 +42,11 @@ const (
 )
 
 // urgencyOf returns the priority of a message with the given purpose.
-func urgencyOf(p answering.Purpose) urgency {
+func urgencyOf(p dhcp.Purpose) urgency {
 	switch p {
-	case answering.Renew:
+	case dhcp.Renew:
 		return renews
-	case answering.Request, answering.GiveBack:
+	case dhcp.Request, dhcp.GiveBack:
 		return requests
 	}
 	return discovers
@@ -257,7 +255,7 @@ func (l *Listener) refuseNew(ctx context.Context, s *socket) {
 	}
 	raw, _ := s.conn.SyscallConn()
 	// If this fails, the node only serves fewer clients.
-	_ = quiet.Control(raw, func(fd int) error { return door.Close(fd, s.addr.Is6()) })
+	_ = quietControl(raw, func(fd int) error { return dropNewExchanges(fd, s.addr.Is6()) })
 	l.workers.Go(func() {
 		defer s.refusing.Store(false)
 		defer func() { l.overflowed.Store(time.Now().UnixNano()) }()
@@ -266,7 +264,7 @@ func (l *Listener) refuseNew(ctx context.Context, s *socket) {
 				break
 			}
 		}
-		_ = quiet.Control(raw, door.Open) // It fails only if the socket is closed, or has no filter.
+		_ = quietControl(raw, acceptNewExchanges) // It fails only if the socket is closed, or has no filter.
 	})
 }
 
@@ -327,7 +325,7 @@ func (l *Listener) exchange(ctx context.Context, p *packet) (done bool) {
 		return true
 	}
 	serve := l.opt.Serve
-	if p.kind.Family == answering.DHCPv6 {
+	if p.kind.Family == dhcp.DHCPv6 {
 		serve = l.opt.Serve6
 	}
 	endExchange(p.shown, serve(ctx, p.in))
@@ -347,7 +345,7 @@ func (l *Listener) panicked(cause any, p *packet, began time.Time) {
 // text.
 func (l *Listener) logPanic(over string, cause any, iface string, octets []byte) {
 	said := fmt.Sprint(cause)
-	if leftOut, due := l.panics.Due(warnings.Cause{Trouble: over, Place: said}, time.Now()); due {
+	if leftOut, due := l.panics.Due(ratelog.Cause{Trouble: over, Place: said}, time.Now()); due {
 		l.opt.Log.Error("fault in port67d: panic while processing "+over+", which was dropped", "panic", said,
 			"interface", iface, "octets", hex.EncodeToString(octets), "stack", string(debug.Stack()),
 			"left_out", leftOut, "remedy", "report the fault and include this log line")

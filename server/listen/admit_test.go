@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"port67/server"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 )
 
 // message returns a packet with a message of the given type, identified by xid. bound sets ciaddr.

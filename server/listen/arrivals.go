@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	"port67/server"
 )
 
@@ -56,7 +56,7 @@ func (l *Listener) watchArrivals(ctx context.Context, socket *os.File) {
 	for before := l.reception(); ctx.Err() == nil; {
 		// A node in a storm has no time for arrivals that would not count.
 		if rest := l.untilCalm(); rest > 0 {
-			beat.Sleep(ctx, min(rest, calmFor))
+			wallclock.Sleep(ctx, min(rest, calmFor))
 			continue
 		}
 		var list []server.Datagram

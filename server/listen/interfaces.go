@@ -14,7 +14,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 )
 
 // link is a snapshot of one network interface.
@@ -114,8 +114,8 @@ func (t *table) reachedAddresses() []netip.Addr {
 
 // Served returns an Ingress for each served interface. Only the fields that do not depend on a message are
 // set.
-func (l *Listener) Served() []answering.Ingress {
-	var out []answering.Ingress
+func (l *Listener) Served() []dhcp.Ingress {
+	var out []dhcp.Ingress
 	for _, i := range l.links.now().sorted {
 		if i.served {
 			out = append(out, i.ingress())
@@ -126,7 +126,7 @@ func (l *Listener) Served() []answering.Ingress {
 
 // Attached returns the part of Served that can receive requests now, and the interfaces that serve only
 // DHCPv6 or only unicasts.
-func (l *Listener) Attached() (out []answering.Ingress) {
+func (l *Listener) Attached() (out []dhcp.Ingress) {
 	t := l.links.now()
 	for _, i := range t.sorted {
 		if (i.served || i.served6 || i.uplink) && t.whyUnserved(i) == "" {
@@ -137,8 +137,8 @@ func (l *Listener) Attached() (out []answering.Ingress) {
 }
 
 // ingress returns the Ingress of l. Only the fields that do not depend on a message are set.
-func (l *link) ingress() answering.Ingress {
-	return answering.Ingress{
+func (l *link) ingress() dhcp.Ingress {
+	return dhcp.Ingress{
 		IfIndex: l.index, Interface: l.name, Local: l.local, MTU: l.mtu, Prefixes: l.prefixes,
 		Loopback: l.loopbacks, Elsewhere: l.elsewhere, Prefixes6: l.prefixes6, VRF: l.vrf,
 		UnicastOnly: l.uplink && !l.served6,

@@ -16,14 +16,14 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/beat"
-	"port67/internal/recent"
-	"port67/internal/server/hearing/routes"
-	"port67/internal/warnings"
+	"port67/internal/fifomap"
+	"port67/internal/ratelog"
+	"port67/internal/wallclock"
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/outcome"
-	"port67/server/tap"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/tap"
+	"port67/server/listen/routes"
 )
 
 const (
@@ -153,7 +153,7 @@ type Listener struct {
 
 	holdings  map[netip.Addr]*serviceAddress // only Hold uses it
 	reading   sync.Mutex                     // serializes dispatch, and guards the senders
-	panics    warnings.Limiter               // keyed by the text of the panic
+	panics    ratelog.Limiter                // keyed by the text of the panic
 	perMinute *slog.Logger                   // opt.Log for warnings that can repeat
 }
 
@@ -172,13 +172,13 @@ func Open(opt Options) (*Listener, error) {
 	}
 	l := &Listener{
 		opt: opt, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1),
-		holdings: map[netip.Addr]*serviceAddress{}, perMinute: warnings.Limit(opt.Log, slog.LevelWarn),
+		holdings: map[netip.Addr]*serviceAddress{}, perMinute: ratelog.Limit(opt.Log, slog.LevelWarn),
 		claims: map[netip.Addr]claim{},
 	}
 	cpus := runtime.GOMAXPROCS(0)
 	l.gate = gate{runningMax: opt.ExchangesMax, activeMax: activePerCPU * cpus, congested: opt.Congested}
 	l.gate.reserved = l.gate.activeMax - max(1, cpus-1)
-	l.hops.failed = recent.NewMap[netip.Addr, bool](failedMax)
+	l.hops.failed = fifomap.NewMap[netip.Addr, bool](failedMax)
 	if len(opt.Interfaces) > 0 {
 		l.unlisted.missed = map[string]*missed{}
 	}
@@ -363,7 +363,7 @@ func (l *Listener) awaitChange(octets []byte) bool {
 		if l.unlisted.poll(t) {
 			break
 		}
-		if changed, open := t.awaitEvent(l.events, octets, beat.Until(wantedEvery)); changed || !open {
+		if changed, open := t.awaitEvent(l.events, octets, wallclock.Until(wantedEvery)); changed || !open {
 			return open
 		}
 	}
@@ -373,14 +373,14 @@ func (l *Listener) awaitChange(octets []byte) bool {
 // nopObserver is an Observer that does nothing.
 type nopObserver struct{}
 
-func (nopObserver) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
-func (nopObserver) Ignored(int)                                          {}
-func (nopObserver) Irregular(outcome.Irregularity)                       {}
-func (nopObserver) Limited(outcome.Limit)                                {}
-func (nopObserver) ClassErrors(int)                                      {}
-func (nopObserver) Omitted(int)                                          {}
-func (nopObserver) Dropped(string)                                       {}
-func (nopObserver) Overflowed(uint32)                                    {}
+func (nopObserver) Ended(dhcp.Kind, outcome.Outcome, time.Duration) {}
+func (nopObserver) Ignored(int)                                     {}
+func (nopObserver) Irregular(outcome.Irregularity)                  {}
+func (nopObserver) Limited(outcome.Limit)                           {}
+func (nopObserver) ClassErrors(int)                                 {}
+func (nopObserver) Omitted(int)                                     {}
+func (nopObserver) Dropped(string)                                  {}
+func (nopObserver) Overflowed(uint32)                               {}
 
 var (
 	_ server.Sender4 = (*Listener)(nil)

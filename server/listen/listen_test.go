@@ -20,9 +20,8 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/listen/quiet"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 )
 
 // The source is recorded, except for its hardware address, which a UDP socket does not report
@@ -37,7 +36,7 @@ func TestListener_V4_001_BroadcastAndIngress(t *testing.T) {
 	if !bytes.Equal(got.payload, sent[headersLen:]) {
 		t.Errorf("payload = % x\nwant % x", got.payload, sent[headersLen:])
 	}
-	want := answering.Ingress{
+	want := dhcp.Ingress{
 		IfIndex: w.srv0, Interface: "srv0",
 		Src: netip.MustParseAddrPort("0.0.0.0:68"), Dst: netip.MustParseAddr("255.255.255.255"),
 		MTU: 1500, Local: netip.MustParseAddr("10.67.0.2"),
@@ -229,7 +228,7 @@ func TestListener_RunWaitsForExchanges(t *testing.T) {
 	l, err := Open(Options{Serve: func(ctx context.Context, _ server.Datagram) outcome.Outcome {
 		close(entered)
 		<-release
-		to := answering.Dest{Kind: answering.DestBroadcast, Port: 68, IfIndex: w.srv0}
+		to := dhcp.Dest{Kind: dhcp.DestBroadcast, Port: 68, IfIndex: w.srv0}
 		err := l.Send4(ctx, make([]byte, 300), to)
 		sent.Store(err == nil)
 		return 0
@@ -397,5 +396,5 @@ func setReadBuffer(l *Listener, octets int) error {
 	if err != nil {
 		return err
 	}
-	return quiet.Control(c, func(fd int) error { return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, octets) })
+	return quietControl(c, func(fd int) error { return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, octets) })
 }

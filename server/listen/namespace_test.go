@@ -17,11 +17,11 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/beat"
-	"port67/internal/test/privilege"
+	"port67/internal/wallclock"
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/test/testenv"
 )
 
 // world is two network namespaces joined by a cable. The test runs in the server's, where srv0 has
@@ -38,7 +38,7 @@ type world struct {
 // newWorld creates the namespaces. It locks the test's goroutine to its thread, which exits with the test.
 func newWorld(t testing.TB) *world {
 	t.Helper()
-	privilege.Need(t)
+	testenv.NeedRoot(t)
 	runtime.LockOSThread()
 	w := &world{t: t}
 	w.client = w.unshare()
@@ -146,7 +146,7 @@ func (w *world) untilLocal(l netlink.Link, addr net.IP) {
 		if len(routes) > 0 {
 			return
 		}
-		if !beat.Sleep(ctx, time.Millisecond) {
+		if !wallclock.Sleep(ctx, time.Millisecond) {
 			w.t.Fatalf("%v has no local route after 10 s (last error: %v)", addr, err)
 		}
 	}
@@ -237,8 +237,8 @@ type tally struct {
 
 func newTally() *tally { return &tally{dropped: map[string]int{}, told: make(chan string, 4096)} }
 
-func (c *tally) Ended(kind answering.Kind, o outcome.Outcome, _ time.Duration) {
-	if kind.Family == answering.RARP {
+func (c *tally) Ended(kind dhcp.Kind, o outcome.Outcome, _ time.Duration) {
+	if kind.Family == dhcp.RARP {
 		c.told <- "rarp " + o.String()
 		return
 	}

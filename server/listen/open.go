@@ -11,8 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/server/listen/holder"
-	"port67/server/listen/quiet"
+	"port67/server/listen/portowner"
 )
 
 // receiveBuffer is the requested size of the receive buffer in bytes: enough for about 10,000 requests.
@@ -53,7 +52,7 @@ func bindUDP(port uint16, device string, addr netip.Addr, share bool) (*net.UDPC
 		network, options = "udp6", options6() // The socket does not receive IPv4.
 	}
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
-		return quiet.Control(c, func(fd int) error {
+		return quietControl(c, func(fd int) error {
 			err := setOptions(fd, options)
 			if err == nil && share {
 				err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
@@ -75,15 +74,15 @@ func bindUDP(port uint16, device string, addr netip.Addr, share bool) (*net.UDPC
 // interfaces may still bind the port on all of them, as ISC dhcpd does, and the dnsmasq that NetworkManager
 // starts for a shared connection.
 func conflicts(port uint16, device string, addr netip.Addr) bool {
-	return slices.ContainsFunc(holders(port, addr), func(h holder.Holder) bool { return h.Meets(device) })
+	return slices.ContainsFunc(holders(port, addr), func(h portowner.Holder) bool { return h.Meets(device) })
 }
 
 // holders returns the holders of a port in the address family of addr.
-func holders(port uint16, addr netip.Addr) []holder.Holder {
+func holders(port uint16, addr netip.Addr) []portowner.Holder {
 	if addr.Is6() {
-		return holder.UDP6(port)
+		return portowner.UDP6(port)
 	}
-	return holder.UDP(port)
+	return portowner.UDP(port)
 }
 
 // shareElsewhere lets other servers use the port of an interface-bound socket on other interfaces. dnsmasq
@@ -94,7 +93,7 @@ func shareElsewhere(conn *net.UDPConn) error {
 	if err != nil {
 		return err
 	}
-	return quiet.Control(c, func(fd int) error {
+	return quietControl(c, func(fd int) error {
 		return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
 	})
 }
@@ -102,7 +101,7 @@ func shareElsewhere(conn *net.UDPConn) error {
 // inUse returns an error that names the holder of the port on an interface, or on any interface if device is
 // empty.
 func inUse(port uint16, device string, addr netip.Addr) error {
-	who := holder.Unknown
+	who := portowner.Unknown
 	for _, h := range holders(port, addr) {
 		if device == "" || h.Meets(device) {
 			who = h.String()

@@ -13,9 +13,9 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/server/hearing/routes"
 	"port67/server"
 	"port67/server/dhcp4"
+	"port67/server/listen/routes"
 )
 
 const (

@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/rarp"
 )
 
@@ -62,7 +62,7 @@ func (l *Listener) runRARP(ctx context.Context) {
 		} else {
 			warned = false
 		}
-		if !beat.Wait(ctx, o.Every) {
+		if !wallclock.Wait(ctx, o.Every) {
 			return
 		}
 	}
@@ -174,7 +174,7 @@ func (l *Listener) describeRARP(from unix.Sockaddr) (in server.RARPFrame, drop s
 	}
 	return server.RARPFrame{
 		Own: ingress.mac,
-		Ingress: answering.Ingress{
+		Ingress: dhcp.Ingress{
 			IfIndex: ingress.index, Interface: ingress.name, Local: ingress.local, Prefixes: ingress.prefixes,
 		},
 	}, ""
@@ -189,7 +189,7 @@ func (l *Listener) serveRARP(ctx context.Context, o *RARPOptions, in *server.RAR
 			return
 		}
 		l.logPanic("a RARP frame", cause, in.Ingress.Interface, in.Octets)
-		l.opt.Observer.Ended(answering.Kind{Family: answering.RARP}, outcome.Panicked, time.Since(began))
+		l.opt.Observer.Ended(dhcp.Kind{Family: dhcp.RARP}, outcome.Panicked, time.Since(began))
 	}()
 	o.Serve(ctx, *in)
 }

@@ -22,8 +22,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/rarp"
 )
 
@@ -145,7 +145,7 @@ func TestRARP_RP_001_RP_004_HearsRARPOnly(t *testing.T) {
 	if !bytes.Equal(got.Octets, w.ask(3)[:42]) {
 		t.Errorf("octets\n% x, want\n% x", got.Octets, w.ask(3)[:42])
 	}
-	want := answering.Ingress{
+	want := dhcp.Ingress{
 		IfIndex: w.srv0, Interface: "srv0", Local: netip.MustParseAddr("10.67.0.2"),
 		Prefixes: []netip.Prefix{
 			netip.MustParsePrefix("10.67.0.2/24"), netip.MustParsePrefix("10.67.0.3/24"),

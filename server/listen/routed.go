@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/internal/recent"
-	"port67/internal/server/hearing/routes"
-	"port67/server/outcome"
+	"port67/internal/fifomap"
+	"port67/server/dhcp/outcome"
+	"port67/server/listen/routes"
 )
 
 // The limits for replies that follow the routing table (design/sockets.md#next-hops).
@@ -50,8 +50,8 @@ type nextHops struct {
 	waiting atomic.Int64 // senders in awaitHop
 
 	mu     sync.Mutex
-	failed *recent.Map[netip.Addr, bool] // by destination: the last reply found its next hop unresolved
-	since  time.Time                     // start of the second in which checks are counted
+	failed *fifomap.Map[netip.Addr, bool] // by destination: the last reply found its next hop unresolved
+	since  time.Time                      // start of the second in which checks are counted
 	checks int
 }
 

@@ -16,16 +16,16 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/beat"
-	"port67/internal/server/hearing/routes"
+	"port67/internal/wallclock"
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/listen/routes"
 )
 
 // answering opens a Listener that answers each datagram at the destination that to returns. The channel
 // receives the result of each send. change may alter the Listener before it runs.
-func (w *world) answering(names []string, change func(*Listener), to func(server.Datagram) answering.Dest,
+func (w *world) answering(names []string, change func(*Listener), to func(server.Datagram) dhcp.Dest,
 ) (*Listener, <-chan error) {
 	var l *Listener
 	sent := make(chan error, 1024)
@@ -48,8 +48,8 @@ func (w *world) answering(names []string, change func(*Listener), to func(server
 }
 
 // toSender returns the routed destination for the sender of d.
-func toSender(d server.Datagram) answering.Dest {
-	to := answering.Dest{Kind: answering.DestRouted, Addr: d.Ingress.Src.Addr(), Port: d.Ingress.Src.Port()}
+func toSender(d server.Datagram) dhcp.Dest {
+	to := dhcp.Dest{Kind: dhcp.DestRouted, Addr: d.Ingress.Src.Addr(), Port: d.Ingress.Src.Port()}
 	if to.Source = d.Ingress.Dst; to.Addr.IsLinkLocalUnicast() {
 		to.IfIndex = d.Ingress.IfIndex
 	}
@@ -143,8 +143,8 @@ func TestSend_DeadNextHopsAreReportedAndSilenceNobodyElse(t *testing.T) {
 			for i := range hops {
 				w.route(netip.PrefixFrom(dead(i), dead(i).BitLen()).String(), tt.hop+strconv.Itoa(10+i), 0)
 			}
-			l, sent := w.answering(tt.interfaces, tt.change, func(d server.Datagram) answering.Dest {
-				return answering.Dest{Kind: answering.DestRouted, Addr: dead(int(d.Payload[7])), Port: 67}
+			l, sent := w.answering(tt.interfaces, tt.change, func(d server.Datagram) dhcp.Dest {
+				return dhcp.Dest{Kind: dhcp.DestRouted, Addr: dead(int(d.Payload[7])), Port: 67}
 			})
 			for range replies / hops { // A longer queue could be shed on a slow machine.
 				for i := range byte(hops) {
@@ -210,7 +210,7 @@ func (w *world) sendTo(l *Listener, a netip.Addr, size int) error {
 	if a.Is6() {
 		send = l.Send6
 	}
-	return send(w.t.Context(), reply(size), answering.Dest{Kind: answering.DestRouted, Addr: a, Port: 68})
+	return send(w.t.Context(), reply(size), dhcp.Dest{Kind: dhcp.DestRouted, Addr: a, Port: 68})
 }
 
 // receiver returns a function that waits for a reply to an address of the client.
@@ -230,8 +230,8 @@ func TestSend_RepliesResumeBehindAnOutgoingFirewall(t *testing.T) {
 			w.six()
 			w.onlyDHCPLeaves()
 			agent := netip.MustParseAddr(tt.hop + "77")
-			l, sent := w.answering(tt.interfaces, tt.change, func(server.Datagram) answering.Dest {
-				return answering.Dest{Kind: answering.DestRouted, Addr: agent, Port: 68}
+			l, sent := w.answering(tt.interfaces, tt.change, func(server.Datagram) dhcp.Dest {
+				return dhcp.Dest{Kind: dhcp.DestRouted, Addr: agent, Port: 68}
 			})
 			w.send(w.raw, w.discover(1))
 			if err := next(t, sent, "a reply"); faultOf(err) != "next_hop" {
@@ -307,7 +307,7 @@ func TestObstacles_EndWhenTheGatewayReturns(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		for obstacle() != "" {
-			if !beat.Sleep(ctx, time.Millisecond) {
+			if !wallclock.Sleep(ctx, time.Millisecond) {
 				t.Fatalf("%s answers, but is still an obstacle after 10 s", gateway)
 			}
 		}
@@ -347,7 +347,7 @@ func TestSend_PolicyRulesForProtocolAndPortsApply(t *testing.T) {
 			rule.Table, rule.IPProto, rule.Sport, rule.Dport = 7, tt.rule.IPProto, tt.rule.Sport, tt.rule.Dport
 			w.must(netlink.RuleAdd(rule))
 			l, _ := w.answering(tt.interfaces, nil, toSender)
-			to := answering.Dest{Kind: answering.DestRouted, Addr: netip.MustParsePrefix(agent).Addr(), Port: 68}
+			to := dhcp.Dest{Kind: dhcp.DestRouted, Addr: netip.MustParsePrefix(agent).Addr(), Port: 68}
 			if tt.six {
 				client, _ := w.socket6("cli0", to.Addr.String(), 68)
 				w.must(l.Send6(t.Context(), reply(300), to))
@@ -381,7 +381,7 @@ func TestSend4_DropsOfTheKernelAreCounted(t *testing.T) {
 		Rate:       1000, Limit: 100, Buffer: netlink.Xmittime(1000, 100),
 	}))
 	for addr, want := range map[string]string{"10.67.0.100": "no_buffer", "10.99.0.1": "no_route"} {
-		to := answering.Dest{Kind: answering.DestRouted, Addr: netip.MustParseAddr(addr), Port: 68}
+		to := dhcp.Dest{Kind: dhcp.DestRouted, Addr: netip.MustParseAddr(addr), Port: 68}
 		err := l.Send4(t.Context(), reply(300), to)
 		if _, counted := count.faults.Load(want); faultOf(err) != want || !counted {
 			t.Errorf("to %s: error %v, counted: %v; want %s", addr, err, counted, want)

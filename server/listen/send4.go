@@ -14,9 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/internal/server/hearing/routes"
-	"port67/server/answering"
-	"port67/server/listen/quiet"
+	"port67/server/dhcp"
+	"port67/server/listen/routes"
 )
 
 // limitedBroadcast returns the address of all hosts on the link (RFC 919 §7).
@@ -73,9 +72,9 @@ func (o *sendSocket) send(ctx context.Context, try func(fd int) error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return quiet.Control(o.conn, func(fd int) error {
+	return quietControl(o.conn, func(fd int) error {
 		for time.Now().Before(until) {
-			quiet.AwaitRoom(fd, time.Until(until))
+			awaitRoom(fd, time.Until(until))
 			if err := try(fd); !errors.Is(err, unix.EAGAIN) {
 				return err
 			}
@@ -92,7 +91,7 @@ func (o *sendSocket) send(ctx context.Context, try func(fd int) error) error {
 // Ethernet) or the reply exceeds the MTU, it is broadcast through the UDP socket instead, as RFC 2131 §4.1
 // allows, and the kernel fragments it. A routed reply with a hardware address is sent as a frame too, if
 // possible.
-func (l *Listener) Send4(ctx context.Context, payload []byte, to answering.Dest) error {
+func (l *Listener) Send4(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	shown := l.showSent(payload, &to)
 	err := l.notSent(l.send4(ctx, payload, to))
 	endSending(shown, err)
@@ -103,13 +102,13 @@ func (l *Listener) Send4(ctx context.Context, payload []byte, to answering.Dest)
 }
 
 // sendToHolder repeats a broadcast in a frame to its Holder. It sends nothing if no frame can be sent.
-func (l *Listener) sendToHolder(ctx context.Context, payload []byte, to answering.Dest) error {
+func (l *Listener) sendToHolder(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	out, ok := l.links.now().byIndex[to.IfIndex]
 	if !ok || !l.canFrame(out, ipLen, payload) {
 		return nil
 	}
-	return l.Send4(ctx, payload, answering.Dest{
-		Kind:    answering.DestRaw,
+	return l.Send4(ctx, payload, dhcp.Dest{
+		Kind:    dhcp.DestRaw,
 		Addr:    to.Holder.Addr,
 		Port:    to.Port,
 		HW:      to.Holder.HW,
@@ -118,13 +117,13 @@ func (l *Listener) sendToHolder(ctx context.Context, payload []byte, to answerin
 	})
 }
 
-func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest) error {
+func (l *Listener) send4(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	t := l.links.now()
 	out, ok := t.byIndex[to.IfIndex]
-	if to.Kind == answering.DestRouted {
+	if to.Kind == dhcp.DestRouted {
 		if to.HW != [6]byte{} && ok && to.Addr.Is4() && l.canFrame(out, ipLen, payload) {
 			return l.sendFrame(ctx, out, source(t, out, to.Source), payload, to)
 		}
@@ -136,7 +135,7 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 	if !ok {
 		return wrapError(fmt.Sprintf("reply on interface %d", to.IfIndex), errNoLink)
 	}
-	if to.Kind == answering.DestBroadcast {
+	if to.Kind == dhcp.DestBroadcast {
 		to.Addr, to.HW = everyone, [6]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
 	}
 	if to.Addr.Is4() && l.canFrame(out, ipLen, payload) {
@@ -151,7 +150,7 @@ func (l *Listener) send4(ctx context.Context, payload []byte, to answering.Dest)
 // (design/sockets.md#udp-checksums). The checksum covers the source address, so it is omitted if the kernel
 // chooses the source. Without CAP_NET_RAW, or with policy rules for protocols or ports, the reply is sent on
 // a request socket, also without a checksum.
-func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to answering.Dest) error {
+func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to dhcp.Dest) error {
 	at := netip.AddrPortFrom(to.Addr, to.Port)
 	if !to.Addr.Is4() {
 		return wrapError("reply to "+at.String(), unix.EAFNOSUPPORT)
@@ -185,7 +184,7 @@ func (l *Listener) sendUDP(ctx context.Context, t *table, payload []byte, to ans
 	}
 	err := l.sendRouted(ctx, out, way, payload, &dst)
 	if !out.udp && errors.Is(err, unix.EMSGSIZE) {
-		_ = quiet.Control(out.conn, func(fd int) error { // The error is queued, and would end each AwaitRoom.
+		_ = quietControl(out.conn, func(fd int) error { // The error is queued, and would end each AwaitRoom.
 			_, _, err := unix.Recvfrom(fd, nil, unix.MSG_ERRQUEUE)
 			return err
 		})
@@ -206,7 +205,7 @@ func openRawIP(protocol int) (*os.File, *sendSocket, error) {
 	if err != nil {
 		return nil, nil, wrapError("raw socket", err)
 	}
-	f := quiet.File(fd, "raw")
+	f := quietFile(fd, "raw")
 	err = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_BROADCAST, 1)
 	if protocol == unix.IPPROTO_RAW { // Other sockets would also receive the ICMP errors of the whole machine.
 		err = errors.Join(err, unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVERR, 1)) // Reports ENOBUFS.
@@ -238,7 +237,7 @@ func (l *Listener) canFrame(out *link, header int, payload []byte) bool {
 
 // sendFrame sends payload as a frame on the interface out.
 func (l *Listener) sendFrame(ctx context.Context, out *link, from netip.Addr, payload []byte,
-	to answering.Dest,
+	to dhcp.Dest,
 ) error {
 	f := frame{
 		srcMAC: out.mac, dstMAC: to.HW,

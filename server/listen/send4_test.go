@@ -11,7 +11,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 )
 
 func reply(n int) []byte {
@@ -25,8 +25,8 @@ func TestSend4_V4_024_V4_029_RawUnicast(t *testing.T) {
 	l, _ := w.listener(Options{})
 	for _, n := range []int{300, 301} { // An odd length tests the checksum's padding.
 		payload := reply(n)
-		w.must(l.Send4(t.Context(), payload, answering.Dest{
-			Kind: answering.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
+		w.must(l.Send4(t.Context(), payload, dhcp.Dest{
+			Kind: dhcp.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
 			Source: netip.MustParseAddr("10.67.0.3"), IfIndex: w.srv0,
 		}))
 		f := w.nextFrame()
@@ -41,8 +41,8 @@ func TestSend4_V4_024_V4_029_RawUnicast(t *testing.T) {
 func TestSend4_V4_023_Broadcast(t *testing.T) {
 	w := newWorld(t)
 	l, _ := w.listener(Options{})
-	w.must(l.Send4(t.Context(), reply(300), answering.Dest{
-		Kind: answering.DestBroadcast, Port: 68, Source: netip.MustParseAddr("10.67.0.2"), IfIndex: w.srv0,
+	w.must(l.Send4(t.Context(), reply(300), dhcp.Dest{
+		Kind: dhcp.DestBroadcast, Port: 68, Source: netip.MustParseAddr("10.67.0.2"), IfIndex: w.srv0,
 	}))
 	all := [6]byte{255, 255, 255, 255, 255, 255}
 	checkFrame(t, w.nextFrame(), w.srvMAC, all, "10.67.0.2", "255.255.255.255")
@@ -54,9 +54,9 @@ func TestSend4_V4_023_Broadcast(t *testing.T) {
 func TestSend4_V4_026_BroadcastWithACopyForTheHolder(t *testing.T) {
 	w := newWorld(t)
 	l, _ := w.listener(Options{})
-	w.must(l.Send4(t.Context(), reply(300), answering.Dest{
-		Kind: answering.DestBroadcast, Port: 68, Source: netip.MustParseAddr("10.67.0.3"), IfIndex: w.srv0,
-		Holder: answering.Neighbour{Addr: netip.MustParseAddr("10.67.0.100"), HW: w.cliMAC},
+	w.must(l.Send4(t.Context(), reply(300), dhcp.Dest{
+		Kind: dhcp.DestBroadcast, Port: 68, Source: netip.MustParseAddr("10.67.0.3"), IfIndex: w.srv0,
+		Holder: dhcp.Neighbour{Addr: netip.MustParseAddr("10.67.0.100"), HW: w.cliMAC},
 	}))
 	all := [6]byte{255, 255, 255, 255, 255, 255}
 	checkFrame(t, w.nextFrame(), w.srvMAC, all, "10.67.0.3", "255.255.255.255")
@@ -124,8 +124,8 @@ func TestSend4_V4_022_Routed(t *testing.T) {
 		{"10.67.0.2", "10.67.0.2:67"},
 		{"192.0.2.1", "10.67.0.2:67"}, // Not ours: the kernel chooses.
 	} {
-		w.must(l.Send4(t.Context(), reply(300), answering.Dest{
-			Kind: answering.DestRouted, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68,
+		w.must(l.Send4(t.Context(), reply(300), dhcp.Dest{
+			Kind: dhcp.DestRouted, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68,
 			Source: netip.MustParseAddr(tt.source),
 		}))
 		if _, from := w.nextDatagram(); from.String() != tt.want {
@@ -139,8 +139,8 @@ func TestSend4_V4_022_Routed(t *testing.T) {
 func TestSend4_RoutedChecksumIsWhole(t *testing.T) {
 	w := newWorld(t)
 	l, _ := w.listener(Options{})
-	to := answering.Dest{
-		Kind: answering.DestRouted, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68,
+	to := dhcp.Dest{
+		Kind: dhcp.DestRouted, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68,
 		Source: netip.MustParseAddr("10.67.0.3"),
 	}
 	for _, n := range []int{300, 301} {
@@ -187,8 +187,8 @@ func TestSend4_V4_025_NoRawSocketBroadcasts(t *testing.T) {
 	l.raw.Close()
 	l.raw = nil // As without CAP_NET_RAW.
 	w.run(l)
-	w.must(l.Send4(t.Context(), reply(300), answering.Dest{
-		Kind: answering.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
+	w.must(l.Send4(t.Context(), reply(300), dhcp.Dest{
+		Kind: dhcp.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
 		Source: netip.MustParseAddr("10.67.0.3"), IfIndex: w.srv0,
 	}))
 	f := w.nextFrame()
@@ -207,15 +207,15 @@ func TestSend4_LargerThanTheInterface(t *testing.T) {
 	w.must(netlink.LinkSetMTU(srv0, 700))
 	l, _ := w.listener(Options{})
 	payload := reply(1400)
-	w.must(l.Send4(t.Context(), payload, answering.Dest{
-		Kind: answering.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
+	w.must(l.Send4(t.Context(), payload, dhcp.Dest{
+		Kind: dhcp.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
 		Source: netip.MustParseAddr("10.67.0.2"), IfIndex: w.srv0,
 	}))
 	if got, _ := w.nextDatagram(); !bytes.Equal(got, payload) {
 		t.Errorf("datagram of %d octets, want 1400 put together again", len(got))
 	}
-	w.must(l.Send4(t.Context(), payload, answering.Dest{
-		Kind: answering.DestRouted, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68,
+	w.must(l.Send4(t.Context(), payload, dhcp.Dest{
+		Kind: dhcp.DestRouted, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68,
 		Source: netip.MustParseAddr("10.67.0.2"),
 	}))
 	if got, _ := w.nextDatagram(); !bytes.Equal(got, payload) {
@@ -226,7 +226,7 @@ func TestSend4_LargerThanTheInterface(t *testing.T) {
 func TestSend4_InterfaceGone(t *testing.T) {
 	w := newWorld(t)
 	l, _ := w.listener(Options{})
-	err := l.Send4(t.Context(), reply(300), answering.Dest{Kind: answering.DestBroadcast, Port: 68, IfIndex: 9999})
+	err := l.Send4(t.Context(), reply(300), dhcp.Dest{Kind: dhcp.DestBroadcast, Port: 68, IfIndex: 9999})
 	if err == nil || err.Error() != "reply on interface 9999: interface is gone" {
 		t.Errorf("error = %v, want that the interface is gone", err)
 	}

@@ -9,9 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/internal/server/hearing/routes"
-	"port67/server/answering"
-	"port67/server/listen/quiet"
+	"port67/server/dhcp"
+	"port67/server/listen/routes"
 )
 
 // ip6Len is the length of the IPv6 header.
@@ -28,7 +27,7 @@ func (l *Listener) openRaw6() error {
 	if err != nil {
 		return wrapError("raw IPv6 socket", err)
 	}
-	f := quiet.File(fd, "raw6")
+	f := quietFile(fd, "raw6")
 	out, err := newSendSocket(f)
 	err = errors.Join(err, attachFilter(fd, []unix.SockFilter{{Code: end}}),
 		unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_CHECKSUM, 6)) // offset in the header
@@ -44,14 +43,14 @@ func (l *Listener) openRaw6() error {
 // Send6 sends payload to its destination as one datagram, which the kernel fragments if necessary. A
 // link-local destination is reached on the interface in to, with a frame if to has a hardware address.
 // Any other is reached through the routing table. Send6 blocks and fails like Send4.
-func (l *Listener) Send6(ctx context.Context, payload []byte, to answering.Dest) error {
+func (l *Listener) Send6(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	shown := l.showSent(payload, &to)
 	err := l.notSent(l.send6(ctx, payload, to))
 	endSending(shown, err)
 	return err
 }
 
-func (l *Listener) send6(ctx context.Context, payload []byte, to answering.Dest) error {
+func (l *Listener) send6(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	at, out := netip.AddrPortFrom(to.Addr, to.Port), l.out6.Load()
 	switch {
 	case ctx.Err() != nil:

@@ -7,10 +7,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/internal/recent"
-	"port67/server/answering"
+	"port67/internal/fifomap"
+	"port67/server/dhcp"
 	"port67/server/dhcp6"
-	"port67/server/listen/quiet"
 )
 
 // sendersMax is the maximum number of remembered senders. It exceeds the number of frames that the kernel
@@ -30,7 +29,7 @@ type senders struct {
 	file  *os.File // nil until the protocol is served, and without CAP_NET_RAW
 	tried bool
 	stale bool // datagrams have been received since the frames were read
-	known *recent.Map[sender, [6]byte]
+	known *fifomap.Map[sender, [6]byte]
 }
 
 // sender identifies a host by its interface, and by its link-local address or ciaddr.
@@ -50,7 +49,7 @@ func (s *senders) open(etherType uint16, filter []unix.SockFilter) error {
 		return err
 	}
 	_ = setOptions(fd, nil) // With a small buffer, fewer senders are known after a burst.
-	s.known, s.file = recent.NewMap[sender, [6]byte](sendersMax), quiet.File(fd, "senders")
+	s.known, s.file = fifomap.NewMap[sender, [6]byte](sendersMax), quietFile(fd, "senders")
 	return nil
 }
 
@@ -99,7 +98,7 @@ func (s *senders) hardware(on *link, a netip.Addr) string {
 
 // neighbour4 returns the client of a DHCPv4 message if it has an address on the link, and the frame came from
 // chaddr. Otherwise a bridge has replaced the source, or chaddr is made up, and only ARP finds the client.
-func (s *senders) neighbour4(on *link, message []byte) (n answering.Neighbour) {
+func (s *senders) neighbour4(on *link, message []byte) (n dhcp.Neighbour) {
 	if len(message) < chaddrAt+6 || [4]byte(message[giaddrAt:]) != [4]byte{} {
 		return n
 	}
@@ -112,11 +111,11 @@ func (s *senders) neighbour4(on *link, message []byte) (n answering.Neighbour) {
 		!slices.ContainsFunc(on.prefixes, func(p netip.Prefix) bool { return p.Contains(a) }) {
 		return n
 	}
-	return answering.Neighbour{Addr: a, HW: found}
+	return dhcp.Neighbour{Addr: a, HW: found}
 }
 
 // neighbour6 returns the sender of a DHCPv6 message if it has used a link-local address.
-func (s *senders) neighbour6(on *link, a netip.Addr) (n answering.Neighbour) {
+func (s *senders) neighbour6(on *link, a netip.Addr) (n dhcp.Neighbour) {
 	if found, ok := s.seen(on, a); ok {
 		n.Addr, n.HW = a, found
 	}

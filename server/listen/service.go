@@ -13,9 +13,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/condition"
 	"port67/server/dhcp4"
-	"port67/server/listen/quiet"
+	"port67/storage/membership/condition"
 )
 
 const (
@@ -346,5 +345,5 @@ func (l *Listener) announce(on *link, a netip.Addr) error {
 	if l.rawOut == nil {
 		return errors.New("no socket for ARP announcements: " + rawRemedy)
 	}
-	return quiet.Control(l.rawOut.conn, func(fd int) error { return sendARP(fd, on, nil, a, a) })
+	return quietControl(l.rawOut.conn, func(fd int) error { return sendARP(fd, on, nil, a, a) })
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"port67/internal/test/privilege"
+	"port67/test/testenv"
 )
 
 // A node leaves a service address to any host that has the address, except to the previous holder.
@@ -58,7 +58,7 @@ func TestHold_AsksFirst(t *testing.T) {
 
 // The renewal of a service address does not make the node reread all interfaces. Every other change does.
 func TestAwaitEvent_SkipsRenewals(t *testing.T) {
-	privilege.Need(t)
+	testenv.NeedRoot(t)
 	runtime.LockOSThread()
 	w := &world{t: t} // It has only a loopback interface, which causes no events of its own.
 	w.server = w.unshare()

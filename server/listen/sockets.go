@@ -14,15 +14,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/internal/beat"
-	"port67/server/listen/quiet"
+	"port67/internal/wallclock"
 )
 
 // socket is a socket that receives requests.
 type socket struct {
 	binding
 	name      string // of the interface
-	conn      *quiet.Conn
+	conn      *quietConn
 	out       *sendSocket  // sends on conn
 	overflows uint32       // the kernel's last drop count; only the socket's reader uses it
 	joined    map[int]bool // interfaces on which the socket has joined the IPv6 multicast groups
@@ -89,7 +88,7 @@ func (l *Listener) Stuck() error {
 
 // watchReaders checks the sockets every second until ctx ends.
 func (e *sockets) watchReaders(ctx context.Context) {
-	for beat.Wait(ctx, time.Second) {
+	for wallclock.Wait(ctx, time.Second) {
 		e.checkReaders()
 	}
 }
@@ -109,7 +108,7 @@ func (e *sockets) checkReaders() {
 // which the reader never receives.
 func (s *socket) hasDatagram() bool {
 	raw, _ := s.conn.SyscallConn() // It never fails.
-	return quiet.Control(raw, func(fd int) error {
+	return quietControl(raw, func(fd int) error {
 		_, _, err := unix.Recvfrom(fd, nil, unix.MSG_PEEK|unix.MSG_DONTWAIT)
 		return err
 	}) == nil
@@ -244,7 +243,7 @@ func (l *Listener) listenOn(new *socket) error {
 	if err != nil {
 		return err
 	}
-	if new.conn, err = quiet.Take(conn); err != nil {
+	if new.conn, err = takeFromPoller(conn); err != nil {
 		return wrapError("UDP socket", err)
 	}
 	new.out, _ = newSendSocket(new.conn) // SyscallConn never fails.

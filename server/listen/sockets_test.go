@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 )
 
 // second creates srv1 with 10.68.0.2/24, and returns a frame socket on the client's end of its cable.
@@ -260,8 +260,8 @@ func TestSend4_RoutedByAnotherInterface(t *testing.T) {
 	w.inClient(func() { w.address("cli1", "10.68.0.100/24") })
 	l, _ := w.listener(Options{Interfaces: []string{"srv0"}})
 	for source, want := range map[string]string{"10.67.0.2": "10.67.0.2", "192.0.2.1": "10.68.0.2"} {
-		w.must(l.Send4(t.Context(), reply(300), answering.Dest{
-			Kind: answering.DestRouted, Addr: netip.MustParseAddr("10.68.0.100"), Port: 68,
+		w.must(l.Send4(t.Context(), reply(300), dhcp.Dest{
+			Kind: dhcp.DestRouted, Addr: netip.MustParseAddr("10.68.0.100"), Port: 68,
 			Source: netip.MustParseAddr(source),
 		}))
 		if _, from := w.nextDatagram(); from.Addr().String() != want {
@@ -283,8 +283,8 @@ func BenchmarkListener(b *testing.B) {
 			payload := reply(300)
 			done := make(chan error, 1)
 			l, _ = w.listener(Options{Interfaces: interfaces, Serve: func(ctx context.Context, d server.Datagram) outcome.Outcome {
-				done <- l.Send4(ctx, payload, answering.Dest{
-					Kind: answering.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
+				done <- l.Send4(ctx, payload, dhcp.Dest{
+					Kind: dhcp.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
 					Source: d.Ingress.Local, IfIndex: d.Ingress.IfIndex,
 				})
 				return 0

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bubble"
 	"port67/server"
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
+	"port67/test/testenv"
 )
 
 // fixedStandby returns its datagrams at the third sweep.
@@ -53,7 +53,7 @@ func TestPacer_PausesOnlyIfNoClientWaits(t *testing.T) {
 }
 
 func TestSweep_ServesPendingDatagramsBeforeTheListenerStops(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var served []byte
 		l := &Listener{pending: make(chan struct{}, 1), gate: gate{runningMax: 1, activeMax: 1}, opt: Options{
 			Standby: &fixedStandby{}, Serve: func(_ context.Context, in server.Datagram) outcome.Outcome {

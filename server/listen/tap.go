@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"port67/server/answering"
-	"port67/server/outcome"
-	"port67/server/tap"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/tap"
 )
 
 // showHeard passes a datagram to the running captures. p keeps the message, so that the outcome can be added
@@ -43,7 +43,7 @@ func (l *Listener) showOverheard(iface string, packet, payload []byte) {
 }
 
 // showSent captures a reply just before it is sent, so that it precedes the client's next message.
-func (l *Listener) showSent(payload []byte, to *answering.Dest) *tap.Message {
+func (l *Listener) showSent(payload []byte, to *dhcp.Dest) *tap.Message {
 	if !l.opt.Tap.Open() {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (l *Listener) showSent(payload []byte, to *answering.Dest) *tap.Message {
 
 // sourceFor returns the source address that the kernel selects for an IPv6 destination, or :: if it is
 // unreachable.
-func sourceFor(to *answering.Dest) netip.Addr {
+func sourceFor(to *dhcp.Dest) netip.Addr {
 	at := net.UDPAddr{IP: to.Addr.AsSlice(), Port: int(to.Port)}
 	if to.Addr.IsLinkLocalUnicast() {
 		at.Zone = strconv.Itoa(to.IfIndex)

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/outcome"
-	"port67/server/tap"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/tap"
 )
 
 // A capture shows the request before its reply, each with its addresses and its result.
@@ -20,8 +20,8 @@ func TestTap_HeardAndSent(t *testing.T) {
 	w.must(err)
 	var l *Listener
 	l, err = Open(Options{Tap: messages, Serve: func(ctx context.Context, in server.Datagram) outcome.Outcome {
-		w.must(l.Send4(ctx, reply(300), answering.Dest{
-			Kind: answering.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
+		w.must(l.Send4(ctx, reply(300), dhcp.Dest{
+			Kind: dhcp.DestRaw, Addr: netip.MustParseAddr("10.67.0.100"), Port: 68, HW: w.cliMAC,
 			Source: netip.MustParseAddr("10.67.0.3"), IfIndex: in.Ingress.IfIndex,
 		}))
 		return outcome.Offered
@@ -69,7 +69,7 @@ func TestTap_NotServed(t *testing.T) {
 	}
 	l := &Listener{opt: Options{Tap: messages, Port: 67}, links: &links{}}
 	l.links.current.Store(&table{})
-	if err := l.Send4(t.Context(), reply(300), answering.Dest{Kind: answering.DestBroadcast, IfIndex: 99}); err == nil {
+	if err := l.Send4(t.Context(), reply(300), dhcp.Dest{Kind: dhcp.DestBroadcast, IfIndex: 99}); err == nil {
 		t.Error("sent by an interface that is not there")
 	}
 	m := next(t, c.Messages(), "a message")

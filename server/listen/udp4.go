@@ -16,11 +16,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/listen/quiet"
-	"port67/server/outcome"
-	"port67/server/tap"
-	"port67/server/wire4"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp4/wire4"
+	"port67/server/diag/tap"
 )
 
 const (
@@ -35,7 +34,7 @@ const (
 // kind, urgency and flow.
 type packet struct {
 	in      server.Datagram
-	kind    answering.Kind
+	kind    dhcp.Kind
 	urgency urgency
 	flow    uint16
 	shown   *tap.Message // nil unless the datagram is captured
@@ -277,7 +276,7 @@ func openRaw() (*os.File, *sendSocket, error) {
 	if err != nil {
 		return nil, nil, wrapError("packet socket", err)
 	}
-	f := quiet.File(fd, "packet")
+	f := quietFile(fd, "packet")
 	o, err := newSendSocket(f)
 	if err != nil {
 		_ = f.Close()

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/server"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
 )
 
 // groups6 returns the multicast groups for clients and relay agents that know no server address

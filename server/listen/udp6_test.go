@@ -19,9 +19,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/outcome"
-	"port67/server/tap"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/tap"
 )
 
 // six adds IPv6 addresses to both ends of the first cable. The client's link-local address is not derived
@@ -81,21 +81,21 @@ func TestListener_V6_001_MulticastAndReply(t *testing.T) {
 		if !bytes.Equal(got.payload, solicit6(7)) || got.in.Heard.IsZero() {
 			t.Errorf("payload % x, heard at %v", got.payload, got.in.Heard)
 		}
-		want := answering.Ingress{
+		want := dhcp.Ingress{
 			IfIndex: w.srv0, Interface: "srv0", MTU: 1500, Local: netip.MustParseAddr("10.67.0.2"),
 			Src: netip.MustParseAddrPort("[fe80::c1]:546"), Dst: netip.MustParseAddr("ff02::1:2"),
 			Prefixes:  []netip.Prefix{netip.MustParsePrefix("10.67.0.2/24"), netip.MustParsePrefix("10.67.0.3/24")},
 			Prefixes6: []netip.Prefix{netip.MustParsePrefix("2001:db8:67::2/64")},
 			Hardware:  string(w.cliMAC[:]),
-			Neighbour: answering.Neighbour{Addr: netip.MustParseAddr("fe80::c1"), HW: w.cliMAC},
+			Neighbour: dhcp.Neighbour{Addr: netip.MustParseAddr("fe80::c1"), HW: w.cliMAC},
 		}
 		byValue := cmpopts.EquateComparable(netip.Addr{}, netip.AddrPort{}, netip.Prefix{})
 		if diff := cmp.Diff(want, got.in.Ingress, byValue); diff != "" {
 			t.Errorf("ingress (-want +got):\n%s", diff)
 		}
 
-		w.must(l.Send6(t.Context(), reply(1800), answering.Dest{ // Exceeds the MTU.
-			Kind: answering.DestRouted, Addr: got.in.Ingress.Src.Addr(), Port: 546, IfIndex: got.in.Ingress.IfIndex,
+		w.must(l.Send6(t.Context(), reply(1800), dhcp.Dest{ // Exceeds the MTU.
+			Kind: dhcp.DestRouted, Addr: got.in.Ingress.Src.Addr(), Port: 546, IfIndex: got.in.Ingress.IfIndex,
 		}))
 		payload, from := w.answer6(client)
 		if !bytes.Equal(payload, reply(1800)) || !from.Addr().IsLinkLocalUnicast() || from.Port() != 547 {
@@ -140,8 +140,8 @@ func TestListener_V6_001_V6_003_RelayAgent(t *testing.T) {
 			if in.Dst.String() != to || in.Src.String() != "[2001:db8:67::c1]:547" || in.Hardware != "" {
 				t.Errorf("heard from %v to %v, hardware %x; want from the relay agent to %s", in.Src, in.Dst, in.Hardware, to)
 			}
-			w.must(l.Send6(t.Context(), reply(300), answering.Dest{
-				Kind: answering.DestRouted, Addr: in.Src.Addr(), Port: 547, Source: in.Dst,
+			w.must(l.Send6(t.Context(), reply(300), dhcp.Dest{
+				Kind: dhcp.DestRouted, Addr: in.Src.Addr(), Port: 547, Source: in.Dst,
 			}))
 			if payload, from := w.answer6(relay); len(payload) != 300 || from.String() != "[2001:db8:67::2]:547" {
 				t.Errorf("reply of %d octets from %v, want 300 from the address that was asked", len(payload), from)
@@ -172,8 +172,8 @@ func TestSend6_RoutedByAnotherInterface(t *testing.T) {
 	serve, _ := heard6()
 	l, _ := w.listener(Options{Interfaces: []string{"srv0"}, Serve6: serve})
 	relay, _ := w.socket6("cli1", "2001:db8:68::c1", 547)
-	w.must(l.Send6(t.Context(), reply(300), answering.Dest{
-		Kind: answering.DestRouted, Addr: netip.MustParseAddr("2001:db8:68::c1"), Port: 547,
+	w.must(l.Send6(t.Context(), reply(300), dhcp.Dest{
+		Kind: dhcp.DestRouted, Addr: netip.MustParseAddr("2001:db8:68::c1"), Port: 547,
 	}))
 	if _, from := w.answer6(relay); from.String() != "[2001:db8:68::2]:547" {
 		t.Errorf("reply from %v, want from srv1's address", from)
@@ -205,7 +205,7 @@ func TestListener_V6_001_InterfaceThatComesLater(t *testing.T) {
 }
 
 // until6 retransmits like a client until the message is received, and returns its Ingress.
-func (w *world) until6(client *net.UDPConn, zone string, calls <-chan heard) answering.Ingress {
+func (w *world) until6(client *net.UDPConn, zone string, calls <-chan heard) dhcp.Ingress {
 	w.t.Helper()
 	for range 200 {
 		_, err := client.WriteToUDP(solicit6(9), &net.UDPAddr{IP: net.ParseIP("ff02::1:2"), Port: 547, Zone: zone})
@@ -301,11 +301,11 @@ func TestGate_W_053_ProtocolsTakeTurns(t *testing.T) {
 	for range queueMax {
 		g.enter(six(1))
 	}
-	if _, shed := g.enter(message(1, false, 2)); shed == nil || shed.kind.Family != answering.DHCPv6 {
+	if _, shed := g.enter(message(1, false, 2)); shed == nil || shed.kind.Family != dhcp.DHCPv6 {
 		t.Fatalf("for a DISCOVER in a flood of SOLICITs %+v was shed, want one of these", shed)
 	}
 	first, second := g.next(), g.next()
-	if first.kind.Family != answering.DHCPv6 || second.kind.Family != answering.DHCPv4 {
+	if first.kind.Family != dhcp.DHCPv6 || second.kind.Family != dhcp.DHCPv4 {
 		t.Errorf("served %v, then %v; want a SOLICIT, then the DISCOVER", first.kind, second.kind)
 	}
 }
@@ -333,8 +333,8 @@ func TestListener_TapOfIPv6(t *testing.T) {
 	if word, _ := in.Ending(); word != outcome.Offered.String() {
 		t.Errorf("ended in %q", word)
 	}
-	w.must(l.Send6(t.Context(), reply(300), answering.Dest{
-		Kind: answering.DestRouted, Addr: netip.MustParseAddr("fe80::c1"), Port: 546, IfIndex: w.srv0,
+	w.must(l.Send6(t.Context(), reply(300), dhcp.Dest{
+		Kind: dhcp.DestRouted, Addr: netip.MustParseAddr("fe80::c1"), Port: 546, IfIndex: w.srv0,
 	}))
 	out := next(t, c.Messages(), "the reply")
 	if !bytes.Equal(out.Hardware, w.cliMAC[:]) {

@@ -10,8 +10,6 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
-
-	"port67/server/listen/quiet"
 )
 
 // linkless reports whether l only holds addresses, which other hosts reach through other interfaces.
@@ -109,9 +107,9 @@ func (u *unlisted) watch(t *table, port uint16) {
 		if u.watchers[i] != nil {
 			raw, _ := u.watchers[i].SyscallConn() // It fails only for a nil file.
 			// An old filter is harmless, because note checks the interface again.
-			_ = quiet.Control(raw, func(fd int) error { return attachFilter(fd, filter) })
+			_ = quietControl(raw, func(fd int) error { return attachFilter(fd, filter) })
 		} else if fd, err := openFiltered(etherType, filter); err == nil {
-			u.watchers[i] = quiet.File(fd, "unlisted")
+			u.watchers[i] = quietFile(fd, "unlisted")
 		}
 	}
 }

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"port67/server"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/outcome"
 )
 
 // unnumbered adds the uplink srv1 without an IPv4 address, behind which the client has 10.70.0.1. The server
@@ -66,7 +66,7 @@ func TestListener_UnnumberedUplinkServesUnicasts(t *testing.T) {
 	if got := l.Routed(); len(got) != 1 || got[0].String() != "10.66.0.1" {
 		t.Errorf("Routed = %v, want 10.66.0.1", got)
 	}
-	if !slices.ContainsFunc(l.Attached(), func(in answering.Ingress) bool { return in.Interface == "srv1" }) {
+	if !slices.ContainsFunc(l.Attached(), func(in dhcp.Ingress) bool { return in.Interface == "srv1" }) {
 		t.Errorf("Attached = %v, want srv1 among them", l.Attached())
 	}
 }
@@ -105,12 +105,12 @@ func TestSend_RoutesAreSelectedByTheVRF(t *testing.T) {
 		l, _ := w.listener(Options{Interfaces: interfaces, Serve6: func(context.Context, server.Datagram) outcome.Outcome {
 			return 0
 		}})
-		for addr, send := range map[string]func(context.Context, []byte, answering.Dest) error{
+		for addr, send := range map[string]func(context.Context, []byte, dhcp.Dest) error{
 			"10.67.0.100": l.Send4, "2001:db8:67::c1": l.Send6,
 		} {
 			agent, _ := w.socket6("cli0", addr, 5000)
-			w.must(send(t.Context(), reply(300), answering.Dest{
-				Kind: answering.DestRouted, Addr: netip.MustParseAddr(addr), Port: 5000, VRF: w.srv0,
+			w.must(send(t.Context(), reply(300), dhcp.Dest{
+				Kind: dhcp.DestRouted, Addr: netip.MustParseAddr(addr), Port: 5000, VRF: w.srv0,
 			}))
 			w.answer6(agent)
 		}
@@ -149,8 +149,8 @@ func TestListener_RepliesStayInTheVRF(t *testing.T) {
 			w.answer6(agent)
 		}
 		behind := netip.MustParseAddr("10.70.0.1")
-		w.must(l.Send4(t.Context(), reply(300), answering.Dest{ // as FORCERENEW
-			Kind: answering.DestRouted, Addr: behind, Port: 68, Source: netip.MustParseAddr("10.67.0.2"),
+		w.must(l.Send4(t.Context(), reply(300), dhcp.Dest{ // as FORCERENEW
+			Kind: dhcp.DestRouted, Addr: behind, Port: 68, Source: netip.MustParseAddr("10.67.0.2"),
 		}))
 		w.nextDatagram()
 		got, err := l.Probe(t.Context(), []dhcp4.Probe{{Addr: behind, ICMP: true, Millis: 10_000}})

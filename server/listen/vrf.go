@@ -8,8 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"port67/server/answering"
-	"port67/server/listen/quiet"
+	"port67/server/dhcp"
 )
 
 // servesIn reports whether the VRF with an index has an interface that receives requests.
@@ -28,7 +27,7 @@ func (t *table) servedVRFs() (out []int) {
 }
 
 // vrfFor returns the VRF whose routing table applies to a message.
-func (t *table) vrfFor(to *answering.Dest) int {
+func (t *table) vrfFor(to *dhcp.Dest) int {
 	if to.VRF != 0 || !t.hasVRF {
 		return to.VRF
 	}
@@ -52,7 +51,7 @@ func (l *Listener) listenInVRFs(t *table, all binding, unserved map[string]strin
 	share := func(on int) {
 		for at, one := range e.open {
 			if raw, _ := one.conn.SyscallConn(); at.addr == all.addr { // SyscallConn never fails.
-				_ = quiet.Control(raw, func(fd int) error { // After an error, binding fails.
+				_ = quietControl(raw, func(fd int) error { // After an error, binding fails.
 					return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, on)
 				})
 			}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/storagetest"
@@ -59,9 +59,9 @@ func TestAlerts_SeriesExistBeforeTheirFirstEvent(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, o := range outcome.All() {
-		for _, family := range []answering.Family{answering.DHCPv4, answering.DHCPv6, answering.RARP} {
+		for _, family := range []dhcp.Family{dhcp.DHCPv4, dhcp.DHCPv6, dhcp.RARP} {
 			for kind := range uint8(40) {
-				used.Ended(answering.Kind{Family: family, Type: kind}, o, 1)
+				used.Ended(dhcp.Kind{Family: family, Type: kind}, o, 1)
 			}
 		}
 	}

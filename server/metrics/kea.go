@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 )
 
 // keaMetrics holds the node's metrics under the names of kea-exporter, so that Kea dashboards keep working

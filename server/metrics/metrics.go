@@ -19,10 +19,10 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
-	"port67/server/outcome"
 )
 
 // namespace is the prefix of all Port67 metrics.
@@ -192,9 +192,9 @@ func (m *Metrics) initCounters() {
 		}
 	}
 	for _, o := range []outcome.Outcome{outcome.Panicked, outcome.Overloaded, outcome.SendFailed} {
-		for _, family := range []answering.Family{answering.DHCPv4, answering.DHCPv6, answering.RARP} {
+		for _, family := range []dhcp.Family{dhcp.DHCPv4, dhcp.DHCPv6, dhcp.RARP} {
 			for t := range math.MaxUint8 {
-				m.packets.WithLabelValues(typeWord(answering.Kind{Family: family, Type: uint8(t)}, o), o.String())
+				m.packets.WithLabelValues(typeWord(dhcp.Kind{Family: family, Type: uint8(t)}, o), o.String())
 			}
 		}
 	}
@@ -229,9 +229,9 @@ func buildInfo(version string) prometheus.Collector {
 }
 
 // Ended counts an exchange (server.Observer).
-func (m *Metrics) Ended(kind answering.Kind, o outcome.Outcome, took time.Duration) {
+func (m *Metrics) Ended(kind dhcp.Kind, o outcome.Outcome, took time.Duration) {
 	series := m.seriesOf(kind, o)
-	if kind.Family == answering.RARP {
+	if kind.Family == dhcp.RARP {
 		series.packets.Inc()
 		series.seconds().Observe(took.Seconds())
 		return
@@ -288,7 +288,7 @@ type exchangeSeries struct {
 }
 
 // seriesOf caches its result, because the library validates and hashes the labels at each lookup.
-func (m *Metrics) seriesOf(kind answering.Kind, o outcome.Outcome) *exchangeSeries {
+func (m *Metrics) seriesOf(kind dhcp.Kind, o outcome.Outcome) *exchangeSeries {
 	key := [...]uint8{uint8(kind.Family), kind.Type, uint8(o)}
 	if s, ok := m.series.Load(key); ok {
 		return s.(*exchangeSeries)
@@ -304,11 +304,11 @@ func (m *Metrics) seriesOf(kind answering.Kind, o outcome.Outcome) *exchangeSeri
 
 // typeWord returns the message type as a label. A message without a type is BOOTP, unless it could not be
 // parsed.
-func typeWord(kind answering.Kind, o outcome.Outcome) string {
+func typeWord(kind dhcp.Kind, o outcome.Outcome) string {
 	switch kind.Family {
-	case answering.RARP:
+	case dhcp.RARP:
 		return "rarp"
-	case answering.DHCPv6:
+	case dhcp.DHCPv6:
 		return typeWord6(dhcp6.MessageType(kind.Type))
 	}
 	switch dhcp4.MessageType(kind.Type) {
@@ -351,8 +351,8 @@ func typeWord6(t dhcp6.MessageType) string {
 	return prefix6 + "other"
 }
 
-func wantsAddress(kind answering.Kind) bool {
-	if kind.Family == answering.DHCPv6 {
+func wantsAddress(kind dhcp.Kind) bool {
+	if kind.Family == dhcp.DHCPv6 {
 		t := dhcp6.MessageType(kind.Type)
 		return t == dhcp6.Solicit || t == dhcp6.Request
 	}

@@ -15,9 +15,9 @@ import (
 
 	adminv1 "port67/proto/admin/v1"
 	"port67/server"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
-	"port67/server/outcome"
 	"port67/storage"
 )
 
@@ -122,13 +122,13 @@ func TestMetrics_Values(t *testing.T) {
 	m.Ended(dhcp4.Discover.Kind(), outcome.Offered, 3*time.Millisecond)
 	m.Ended(dhcp4.Discover.Kind(), outcome.Exhausted, time.Millisecond)
 	m.Ended(dhcp4.Release.Kind(), outcome.NoQuorum, time.Millisecond)
-	m.Ended(answering.Kind{}, outcome.Malformed, 0)
-	m.Ended(answering.Kind{}, outcome.BOOTPUnserved, 0)
-	m.Ended(answering.Kind{}, outcome.AnsweredByBOOTP, 0)
-	m.Ended(answering.Kind{Family: answering.RARP}, outcome.AnsweredByRARP, time.Millisecond)
+	m.Ended(dhcp.Kind{}, outcome.Malformed, 0)
+	m.Ended(dhcp.Kind{}, outcome.BOOTPUnserved, 0)
+	m.Ended(dhcp.Kind{}, outcome.AnsweredByBOOTP, 0)
+	m.Ended(dhcp.Kind{Family: dhcp.RARP}, outcome.AnsweredByRARP, time.Millisecond)
 	m.Ended(dhcp4.Request.Kind(), outcome.Overloaded, 0)
-	m.Ended(answering.Kind{Family: answering.DHCPv6, Type: 11}, outcome.Overloaded, 0)
-	m.Ended(answering.Kind{Family: answering.DHCPv6}, outcome.Malformed, 0)
+	m.Ended(dhcp.Kind{Family: dhcp.DHCPv6, Type: 11}, outcome.Overloaded, 0)
+	m.Ended(dhcp.Kind{Family: dhcp.DHCPv6}, outcome.Malformed, 0)
 	m.Overflowed(3)
 	m.Overflowed(4)
 	m.Ignored(2)

@@ -1,6 +1,6 @@
 package metrics
 
-import "port67/server/outcome"
+import "port67/server/dhcp/outcome"
 
 // newNotSent creates the counters of messages that did not leave the node.
 func (m *Metrics) newNotSent() {

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
+	"port67/test/testenv"
 )
 
 // Alarm implements alarmDescriber.
@@ -17,7 +17,7 @@ func (w *world) Alarm(subject string) *adminv1.Alarm {
 
 // A receiver gets the fields of an alarm when the alarm begins, and again when it ends.
 func TestNotifier_AlarmFields(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var got []string
 		w := newWorld(t, nil)
 		w.alarms = map[string]string{"node n2": "not responding"}

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 )
@@ -22,7 +22,7 @@ const (
 func chatBody(format config.WebhookFormat, events []*adminv1.Event) ([]byte, error) {
 	// Clients choose their own names, so a text must not end its code block or mention anybody.
 	harmless := strings.NewReplacer("`", "'", "<", "‹")
-	lines := prose.Each(events, func(e *adminv1.Event) string { return harmless.Replace(e.GetText()) })
+	lines := humanize.Each(events, func(e *adminv1.Event) string { return harmless.Replace(e.GetText()) })
 	text, most := strings.Join(lines, "\n"), chatLenMax
 	if format == config.FormatDiscord {
 		most = discordLenMax

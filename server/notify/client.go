@@ -10,7 +10,7 @@ import (
 	"time"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/internal/outbound"
+	"port67/server/outbound"
 	"port67/storage/config"
 	"port67/storage/receiver"
 )

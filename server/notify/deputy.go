@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -68,7 +68,7 @@ func (n *Notifier) deputise(ctx context.Context, a *adminv1.Alarm, deliveries *s
 			}
 		})
 	}
-	for beat.Wait(ctx, lookEvery) && n.opt.Teller.Alarms()[quorumSubject] != "" {
+	for wallclock.Wait(ctx, lookEvery) && n.opt.Teller.Alarms()[quorumSubject] != "" {
 	}
 }
 
@@ -78,7 +78,7 @@ func (n *Notifier) insist(ctx context.Context, spec *receiverSpec, a *adminv1.Al
 ) bool {
 	e := AlarmEvent(a)
 	e.Id = fmt.Sprintf("alarm-quorum-%d-%t", a.GetStartTime().GetSeconds(), a.GetOver())
-	for left := deputyGrace; ctx.Err() == nil && left > 0; beat.Sleep(ctx, deputyPause) {
+	for left := deputyGrace; ctx.Err() == nil && left > 0; wallclock.Sleep(ctx, deputyPause) {
 		client, err := n.opt.Connect(&spec.config, spec.key)
 		if err == nil {
 			err = client.Send(ctx, []*adminv1.Event{e})

@@ -9,10 +9,10 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
-	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 	"port67/storage/receiver"
+	"port67/test/testenv"
 )
 
 // survivor is a node without a leader, in a world whose only member is n1.
@@ -40,7 +40,7 @@ func TestDeputy(t *testing.T) {
 		"another node": {"n2", time.Minute, nil},
 		"a moment":     {"n1", 3 * time.Second, nil},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w, began := newWorld(t, nil), time.Now()
 			var got []string
 			w.alarms = map[string]string{"quorum": "lost"}

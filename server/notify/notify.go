@@ -24,7 +24,7 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -121,7 +121,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 				n.deputise(ctx, a, &deliveries)
 			}
 		}
-		if !beat.Wait(ctx, lookEvery) {
+		if !wallclock.Wait(ctx, lookEvery) {
 			return nil
 		}
 	}

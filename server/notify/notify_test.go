@@ -15,7 +15,6 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/config"
@@ -23,6 +22,7 @@ import (
 	"port67/storage/lease"
 	"port67/storage/receiver"
 	"port67/storage/storagetest"
+	"port67/test/testenv"
 )
 
 // world is a cluster whose journal the test writes, and one receiver.
@@ -206,7 +206,7 @@ func first(got []string) (out []string) {
 // A receiver gets all events in order across a change of leader. Events that the first leader delivered after
 // its last note may be repeated.
 func TestNotifier_GoesOnWithTheNextLeader(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		defer w.run(1)()
 		defer w.run(2)()
@@ -250,7 +250,7 @@ func TestNotifier_GoesOnWithTheNextLeader(t *testing.T) {
 // An event that the receiver refuses is skipped and counted if the receiver accepts others. If it accepts
 // none, nothing is skipped.
 func TestNotifier_ARefusedEventHoldsUpNobody(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		w.happen(50, history.Bound)
 		bad, all := w.ids()[20], true
@@ -279,7 +279,7 @@ func TestNotifier_ARefusedEventHoldsUpNobody(t *testing.T) {
 // A receiver that needs a second per event gets batches that it can finish in time. Otherwise it would get
 // the same batch forever.
 func TestNotifier_ASlowReceiverGetsFewerTogether(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		w.slow = time.Second
 		w.happen(300, history.Bound)
@@ -294,7 +294,7 @@ func TestNotifier_ASlowReceiverGetsFewerTogether(t *testing.T) {
 // A receiver that wants no more events gets none until an operator resumes it, and then gets all that it has
 // missed.
 func TestNotifier_StopsWhenTheReceiverIsGone(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		asked, gone := 0, true
 		w.answer = func([]*adminv1.Event) error {
@@ -336,7 +336,7 @@ func TestNotifier_LogsTheRemedy(t *testing.T) {
 		{"gone", []*Trouble{gone}, []string{resume}},
 		{"down, then gone", []*Trouble{down, gone}, []string{test, resume}},
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			var log strings.Builder
 			w, attempts := newWorld(t, nil), 0
 			w.log = slog.New(slog.NewTextHandler(&log, nil))
@@ -358,7 +358,7 @@ func TestNotifier_LogsTheRemedy(t *testing.T) {
 // Gaps are reported and counted. Each alarm begins and ends once, even across a change of leader. Expired
 // leases are reported in order, and unwanted events are not sent.
 func TestNotifier_WhatStandsInNoEntry(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		w.happen(2, history.Renewed)
 		w.journal = append(w.journal, history.Record{

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"port67/internal/beat"
+	"port67/internal/wallclock"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage"
 	"port67/storage/lease"
@@ -147,7 +147,7 @@ func (s *stream) wait(ctx context.Context, asked, pause time.Duration) bool {
 			return ctx.Err() == nil
 		}
 		s.reportBacklog()
-		if !beat.Sleep(ctx, min(most-waited, alarmEvery)) {
+		if !wallclock.Sleep(ctx, min(most-waited, alarmEvery)) {
 			return false
 		}
 	}

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bubble"
 	adminv1 "port67/proto/admin/v1"
 	"port67/storage/config"
 	"port67/storage/history"
+	"port67/test/testenv"
 )
 
 // tooMany returns the result of the response 429, with that value of Retry-After.
@@ -37,7 +37,7 @@ func accept([]*adminv1.Event) error { return nil }
 // A receiver with a rate limit gets full messages at that rate, and never counts as failing.
 func TestNotifier_ARateLimitIsNoFailure(t *testing.T) {
 	for _, after := range []string{"1", "0.25", ""} {
-		bubble.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := newWorld(t, nil)
 			w.answer = onceEvery(time.Second, after, accept)
 			w.happen(1200, history.Bound)
@@ -53,7 +53,7 @@ func TestNotifier_ARateLimitIsNoFailure(t *testing.T) {
 // A rate limit that lets nothing through becomes a failure, and does not keep a refused event from being
 // skipped.
 func TestNotifier_ARateLimitHidesNothing(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		w.happen(8, history.Bound)
 		w.answer = func([]*adminv1.Event) error { return tooMany("10") }
@@ -95,7 +95,7 @@ func TestNotifier_AlarmsOvertake(t *testing.T) {
 		"refuses leases": onlyAlarms(&Trouble{Text: "400 Bad Request", Refused: true}),
 		"fails at them":  onlyAlarms(&Trouble{Text: "500 Internal Server Error"}),
 	} {
-		bubble.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := newWorld(t, nil)
 			prepare(w)
 			w.happen(2500, history.Bound)
@@ -130,7 +130,7 @@ func TestChat_FillsItsMessage(t *testing.T) {
 // The backlog keeps growing while a receiver asks for a long delay, so that its alert can fire.
 func TestNotifier_BacklogDuringALongDelay(t *testing.T) {
 	for _, refusal := range []error{tooMany("3600"), &Trouble{Text: "503 Service Unavailable", After: time.Hour}} {
-		bubble.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := newWorld(t, nil)
 			w.answer = func([]*adminv1.Event) error { return refusal }
 			w.happen(1, history.Bound)

@@ -19,7 +19,7 @@ import (
 
 	"port67/internal/apijson"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/internal/outbound"
+	"port67/server/outbound"
 	"port67/storage/config"
 )
 

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"port67/internal/apijson"
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/internal/outbound"
+	"port67/server/outbound"
 	"port67/storage/config"
 	"port67/storage/receiver"
 )
@@ -60,7 +60,7 @@ func (w *webhook) Close() { w.http.CloseIdleConnections() }
 func (w *webhook) body(events []*adminv1.Event, now time.Time) (body []byte, id string) {
 	sum := sha256.New()
 	body = fmt.Appendf(nil, `{"type":"port67.events","timestamp":%q,"text":`, now.UTC().Format(time.RFC3339))
-	text := prose.Each(events, (*adminv1.Event).GetText)
+	text := humanize.Each(events, (*adminv1.Event).GetText)
 	body = append(append(body, apijson.Scalar(strings.Join(text, "\n"))...), `,"data":{"events":[`...)
 	for i, e := range events {
 		if i > 0 {

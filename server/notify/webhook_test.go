@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	adminv1 "port67/proto/admin/v1"
-	"port67/server/internal/outbound"
+	"port67/server/outbound"
 	"port67/storage/config"
 	"port67/storage/receiver"
 )

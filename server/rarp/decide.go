@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -38,7 +38,7 @@ type Self struct {
 //
 // A node that may lack the latest configuration does not answer, because another device may have the address
 // by now and a RARP reply cannot be revoked. So, as with leases, nothing new is assigned without a quorum.
-func Decide(v storage.View, f *Frame, in *answering.Ingress, self Self) Decision {
+func Decide(v storage.View, f *Frame, in *dhcp.Ingress, self Self) Decision {
 	if f.Op != RequestReverse {
 		return Decision{Why: outcome.NotForServers} // RP-004
 	}
@@ -75,7 +75,7 @@ func Decide(v storage.View, f *Frame, in *answering.Ingress, self Self) Decision
 
 // ownOn returns the interface's address on the link of r, preferably in r's subnet. It returns the zero Addr
 // if the interface is on another link.
-func ownOn(in *answering.Ingress, r *config.CompiledReservation) netip.Addr {
+func ownOn(in *dhcp.Ingress, r *config.CompiledReservation) netip.Addr {
 	var beside netip.Addr
 	for _, p := range in.Prefixes {
 		switch a := p.Addr(); {
@@ -106,7 +106,7 @@ func ahead(v storage.View, l *config.Link, k lease.Key, self storage.NodeID) int
 	bucket := k.Bucket()
 	owner, _ := v.BucketOwner(bucket)
 	n := 0
-	for _, id := range answering.Order(v, owner, bucket) {
+	for _, id := range dhcp.Order(v, owner, bucket) {
 		if id == self {
 			break
 		}

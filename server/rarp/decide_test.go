@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -113,8 +113,8 @@ func (w *world) own(ids ...storage.NodeID) {
 }
 
 // on returns the Ingress of an interface with these addresses.
-func on(prefixes ...string) *answering.Ingress {
-	in := &answering.Ingress{}
+func on(prefixes ...string) *dhcp.Ingress {
+	in := &dhcp.Ingress{}
 	for _, p := range prefixes {
 		in.Prefixes = append(in.Prefixes, netip.MustParsePrefix(p))
 	}
@@ -144,7 +144,7 @@ func TestDecide(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		f    *Frame
-		in   *answering.Ingress
+		in   *dhcp.Ingress
 		want Decision
 	}{
 		{"RP-001 a reservation on the link", ask(1), floor,

@@ -1,8 +1,8 @@
 package rarp
 
 import (
-	"port67/internal/recent"
-	"port67/server/outcome"
+	"port67/internal/fifomap"
+	"port67/server/dhcp/outcome"
 )
 
 // Millis is a time in milliseconds since an arbitrary epoch. It may go backwards when a clock is set.
@@ -26,7 +26,7 @@ const (
 // other node has answered, and the number of this node's replies. Only devices with a reservation are stored,
 // and the oldest are evicted when it is full. An eviction can cause a duplicate or late reply.
 type Memory struct {
-	devices *recent.Map[uint64, *device]
+	devices *fifomap.Map[uint64, *device]
 }
 
 // device holds the recent history of one device.
@@ -50,7 +50,7 @@ type RequestVerdict struct {
 }
 
 // NewMemory returns a Memory for up to limit devices.
-func NewMemory(limit int) *Memory { return &Memory{recent.NewMap[uint64, *device](limit)} }
+func NewMemory(limit int) *Memory { return &Memory{fifomap.NewMap[uint64, *device](limit)} }
 
 // Hear records a device's request at now, and decides whether it is this node's turn, given that ahead nodes
 // precede it. The first node answers at once. The second answers the second request if the first node is not

@@ -1,7 +1,7 @@
 package rarp
 
 import (
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"testing"
 )
 

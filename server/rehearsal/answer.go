@@ -8,13 +8,12 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
-	"port67/server/internal/ask"
-	"port67/server/outcome"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
 	"port67/storage/config"
 	"port67/storage/lease"
 	"port67/storage/option"
@@ -172,10 +171,10 @@ func (a *Answer) add4(o dhcp4.Option) {
 
 // parse6 reads a DHCPv6 reply, which may be inside relay messages.
 func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
-	for len(b) >= ask.RelayHeader6 && dhcp6.MessageType(b[0]) == dhcp6.RelayReply {
-		code, data, rest, ok := ask.Cut6(b[ask.RelayHeader6:])
-		for ok && code != ask.Relayed6 {
-			code, data, rest, ok = ask.Cut6(rest)
+	for len(b) >= RelayHeader6 && dhcp6.MessageType(b[0]) == dhcp6.RelayReply {
+		code, data, rest, ok := Cut6(b[RelayHeader6:])
+		for ok && code != Relayed6 {
+			code, data, rest, ok = Cut6(rest)
 		}
 		b = data
 	}
@@ -221,12 +220,12 @@ func (a *Answer) parse6(q *dhcp6.Query, b []byte) error {
 // temporaryOf returns the first temporary address in the options b, and whether b has an IA_TA. The server's
 // parser skips this obsolete option (V6-012).
 func temporaryOf(b []byte) (_ netip.Addr, found bool) {
-	for code, ia, rest, ok := ask.Cut6(b); ok; code, ia, rest, ok = ask.Cut6(rest) {
+	for code, ia, rest, ok := Cut6(b); ok; code, ia, rest, ok = Cut6(rest) {
 		if code != opt6Temporary || len(ia) < 4 {
 			continue
 		}
 		found = true
-		for code, l, rest, ok := ask.Cut6(ia[4:]); ok; code, l, rest, ok = ask.Cut6(rest) {
+		for code, l, rest, ok := Cut6(ia[4:]); ok; code, l, rest, ok = Cut6(rest) {
 			if code == opt6Address && len(l) >= 24 && binary.BigEndian.Uint32(l[20:]) > 0 {
 				return netip.AddrFrom16([16]byte(l)), true
 			}
@@ -280,7 +279,7 @@ func (a *Answer) Settings(d *option.Definitions) []Setting {
 func (a *Answer) field(name string) string {
 	switch {
 	case name == WhatAddress:
-		return prose.Commas(a.Leases, Lease.String)
+		return humanize.Commas(a.Leases, Lease.String)
 	case name == WhatLeaseTime && a.HasAddress():
 		return config.FormatSeconds(a.LeaseTime)
 	case name == WhatBootFile:

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 
-	"port67/server/explanation"
-	"port67/server/hostname"
-	"port67/server/outcome"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp4/wire4"
+	"port67/server/dhcp6/wire6"
+	"port67/server/diag/explain"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -54,7 +54,7 @@ type Observation struct {
 
 // explain runs the message again without any effect, and returns the client's classes as well. It is slow, so
 // it runs once for each group of differences.
-func (s *Stage) explain(m *Message) (*explanation.Explanation, []string) {
+func (s *Stage) explain(m *Message) (*explain.Explanation, []string) {
 	if m.IsIPv6() {
 		x := s.server.Explain6(context.Background(), s.datagram(m))
 		return &x.Explanation, x.Decision.Classes
@@ -253,7 +253,7 @@ func (s *Stage) settingCause(o *Observation, d *Difference) Cause {
 			Remedy: "If the client needs the old name, reserve that host name, and set ddns.domain for its subnet.",
 		}
 	case isFQDN(o.After.IPv6, d.code) && o.After.IPv6 && len(o.Before.option(d.code)) > 0:
-		name, _ := hostname.FromLabels(o.Before.option(d.code)[1:]) // The first octet has the flags.
+		name, _ := dhcp.HostnameFromLabels(o.Before.option(d.code)[1:]) // The first octet has the flags.
 		return Cause{
 			Keyword: CauseNotSet, Why: "The client sends no name, and the old server tells it one.",
 			Remedy: "If the client needs the name, set always-send6: [client-fqdn] for its subnet. If it has no " +
@@ -280,7 +280,7 @@ func (s *Stage) configuredCause(o *Observation, d *Difference) Cause {
 		c.Remedy = "To keep the old lease time, use it as " + limitFor(o, asked) + "."
 		return c
 	}
-	var line explanation.OptionLine
+	var line explain.OptionLine
 	code := cmp.Or(d.code, map[string]uint16{WhatServerName: 66, WhatBootFile: 67}[d.What])
 	if !o.After.IPv6 && (d.code != 0 || code != 0 && d.After == "") {
 		for _, l := range x.Options() {
@@ -333,7 +333,7 @@ func (s *Stage) configuredCause(o *Observation, d *Difference) Cause {
 
 // decisiveRequest returns the lease time that a DHCPv4 client has asked for, if the request explains the new
 // answer, and otherwise 0.
-func decisiveRequest(o *Observation, x *explanation.Explanation) lease.Seconds {
+func decisiveRequest(o *Observation, x *explain.Explanation) lease.Seconds {
 	if o.After.IPv6 || x.Trace.Effective == nil {
 		return 0
 	}
@@ -399,7 +399,7 @@ func gainsDefaultRoute(o *Observation, code uint16, e *config.Effective) bool {
 
 // classWith returns a class that the client is not in, and in which it would get the old value. It returns ""
 // if there is no such class.
-func (s *Stage) classWith(o *Observation, d *Difference, x *explanation.Explanation, classes []string,
+func (s *Stage) classWith(o *Observation, d *Difference, x *explain.Explanation, classes []string,
 ) string {
 	conf, g := s.View().Config(), x.Trace.Granted
 	if g.Subnet == nil || d.Before == "" {

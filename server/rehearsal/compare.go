@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/harmless"
 	"port67/server/dhcp4"
 	"port67/storage/lease"
 	"port67/storage/option"
@@ -102,7 +101,7 @@ func (c *Comparer) Compare(before, after *Answer) []Difference {
 	case before.Kind == after.Kind && (before.Kind == Silence || before.Kind == Refusal):
 		return nil
 	case before.Kind == Silence && after.Kind == Refusal, before.Kind == Refusal && !after.HasAddress():
-		return []Difference{{What: WhatAnswer, Harmless: harmless.NoAddress.String()}}
+		return []Difference{{What: WhatAnswer, Harmless: BenignNoAddress.String()}}
 	case before.Temporary.IsValid() && !before.HasAddress():
 		return []Difference{{What: WhatTemporary, Before: before.field(WhatTemporary)}}
 	case before.Kind == Silence || after.Kind == Silence,
@@ -116,10 +115,10 @@ func (c *Comparer) Compare(before, after *Answer) []Difference {
 		c.leases()
 	}
 	if before.Kind == Grant && after.Kind == Grant && !after.RunsOut.IsValid() {
-		c.field(WhatLeaseTime, TimesDiffer(before.LeaseTime, after.LeaseTime), harmless.None)
+		c.field(WhatLeaseTime, TimesDiffer(before.LeaseTime, after.LeaseTime), NotBenign)
 	}
-	c.field(WhatTemporary, before.Temporary != after.Temporary, harmless.None)
-	c.field(WhatBootFile, before.BootFile != after.BootFile, harmless.None)
+	c.field(WhatTemporary, before.Temporary != after.Temporary, NotBenign)
+	c.field(WhatBootFile, before.BootFile != after.BootFile, NotBenign)
 	if before.NextServer != after.NextServer {
 		c.server(WhatNextServer, c.harmlessNextServer())
 	}
@@ -187,10 +186,10 @@ func firstCode(a, b []Option) uint16 {
 	return a[0].Code
 }
 
-func (c *Comparer) field(what string, differs bool, kind harmless.Kind) {
+func (c *Comparer) field(what string, differs bool, kind Benign) {
 	switch {
 	case !differs:
-	case kind != harmless.None:
+	case kind != NotBenign:
 		c.found = append(c.found, Difference{What: what, Harmless: kind.String()})
 	default:
 		c.found = append(c.found, Difference{What: what, Before: c.before.field(what), After: c.after.field(what)})
@@ -199,7 +198,7 @@ func (c *Comparer) field(what string, differs bool, kind harmless.Kind) {
 
 // server adds the difference of the next servers, or of the server names. A Stage only assumes the address of
 // its node, so that address is not shown.
-func (c *Comparer) server(what string, kind harmless.Kind) {
+func (c *Comparer) server(what string, kind Benign) {
 	c.field(what, true, kind)
 	d := &c.found[len(c.found)-1]
 	if c.before.nextNode && d.Before == c.before.field(WhatNextServer) {

@@ -9,9 +9,8 @@ import (
 
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
-	"port67/server/explanation"
-	"port67/server/internal/ask"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
+	"port67/server/diag/explain"
 	"port67/storage/config"
 )
 
@@ -98,8 +97,8 @@ func (d *Description) encode6(relay netip.Addr) []byte {
 // RelayInfo returns option 82 of the described client. It may be empty.
 func (d *Description) RelayInfo() []byte { return d.agent().Info4() }
 
-func (d *Description) agent() ask.Agent {
-	return ask.Agent{CircuitID: d.CircuitID, RemoteID: d.RemoteID, RelayID: d.RelayID}
+func (d *Description) agent() Agent {
+	return Agent{CircuitID: d.CircuitID, RemoteID: d.RemoteID, RelayID: d.RelayID}
 }
 
 // Trial is the answer that a message would get, with its reasons.
@@ -108,7 +107,7 @@ type Trial struct {
 	Classes     []string
 	Reservation *config.CompiledReservation // nil if the client has none on its link
 	// Explanation gives the reason for the outcome.
-	Explanation *explanation.Explanation
+	Explanation *explain.Explanation
 }
 
 // Try returns the answer that m would get now. Unlike Play it changes nothing, not even the open offers.

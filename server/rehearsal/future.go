@@ -7,13 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
-	"port67/server/internal/ask"
-	"port67/server/outcome"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -111,9 +110,9 @@ func (s *Stage) Accept(m *Message, offer *Answer) Message {
 	out, ok := s.Reboot(m, offer.Leases[0].Addr)
 	if m.IsIPv6() {
 		start := wire6.AppendOption([]byte{byte(dhcp6.Request), 0, 0, 2}, opt6Server, []byte(offer.Server))
-		out.Payload = ask.Rewrite6(m.Payload, start, nil)
+		out.Payload = Rewrite6(m.Payload, start, nil)
 	} else if ok { // The option replaces the end marker.
-		out.Payload = append(ask.Append4(out.Payload[:len(out.Payload)-1], optServer, []byte(offer.Server)), 255)
+		out.Payload = append(Append4(out.Payload[:len(out.Payload)-1], optServer, []byte(offer.Server)), 255)
 	}
 	return out
 }
@@ -160,7 +159,7 @@ const entrancesMax = 16
 // entrance is a way on which the first message of a DHCPv4 client arrives.
 type entrance struct {
 	relay   netip.Addr // invalid for an interface of the node
-	ingress answering.Ingress
+	ingress dhcp.Ingress
 }
 
 // at returns the address that selects the link.
@@ -192,7 +191,7 @@ func NewEntrances(c *config.Compiled, next *config.Config) *Entrances {
 
 // Add records that clients on the link of address a start through a relay agent or, if relay is invalid, on
 // the interface of in.
-func (e *Entrances) Add(relay netip.Addr, in *answering.Ingress, a netip.Addr) {
+func (e *Entrances) Add(relay netip.Addr, in *dhcp.Ingress, a netip.Addr) {
 	sub, ok := e.config.SubnetOf(a)
 	if !ok || !a.Is4() {
 		return
@@ -216,7 +215,7 @@ func (e *Entrances) Learn(s *Stage, m *Message, a netip.Addr) {
 func (e *Entrances) of(link *config.Link) []entrance {
 	all := slices.Clip(e.known[link])
 	add := func(relay netip.Addr) {
-		all = append(all, entrance{relay, answering.Ingress{Dst: anyServer(), Local: anyServer()}})
+		all = append(all, entrance{relay, dhcp.Ingress{Dst: anyServer(), Local: anyServer()}})
 	}
 	for _, sub := range link.Subnets {
 		for _, relay := range sub.Relays {

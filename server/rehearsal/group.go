@@ -5,8 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/prose"
-	"port67/internal/thousands"
+	"port67/internal/humanize"
 )
 
 // apartMax is the maximum number of variants with the same cause that are shown as separate groups, each with
@@ -75,7 +74,7 @@ func joined(family []*variant) *Group {
 	if g.What == WhatAddress || g.What == WhatAnswer {
 		g.Why += subnets.sentence("subnets")
 	} else if n := len(values.list); n > 1 {
-		g.Why += " The group has " + thousands.Format(n) + " different values."
+		g.Why += " The group has " + humanize.Count(n) + " different values."
 		if g.Remedy == g.keepValue() {
 			g.Remedy = "To keep the values, set " + g.What + " for each subnet, class or reservation. The example " +
 				"needs " + g.Before + "."
@@ -108,7 +107,7 @@ func (d *distinct) sentence(plural string) string {
 	}
 	shown := slices.Clone(d.list[:min(n, apartMax)])
 	if n > apartMax {
-		shown = append(shown, thousands.Format(n-apartMax)+" more")
+		shown = append(shown, humanize.Count(n-apartMax)+" more")
 	}
-	return " The group has " + thousands.Format(n) + " " + plural + ": " + prose.List(shown, "and") + "."
+	return " The group has " + humanize.Count(n) + " " + plural + ": " + humanize.List(shown, "and") + "."
 }

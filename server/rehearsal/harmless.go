@@ -6,23 +6,22 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/harmless"
-	"port67/server/wire4"
+	"port67/server/dhcp4/wire4"
 )
 
 // readQuery fills in c.query, and reports whether the client's DHCPv4 message is known. Only the answer of a
 // Stage has the message.
 func (c *Comparer) readQuery() bool { return wire4.ParseInto(&c.query, c.after.query) == nil }
 
-func (c *Comparer) harmlessNextServer() harmless.Kind {
+func (c *Comparer) harmlessNextServer() Benign {
 	switch b, a := c.before, c.after; {
 	case string(b.NextServer.AsSlice()) != b.Server:
 	case a.nextNode && !bytes.HasPrefix(b.option(17), []byte("/")): // Such a root is on the next server.
-		return harmless.OwnServer
+		return BenignOwnServer
 	case b.BootFile == "" && a.BootFile == "" && b.NextServer.IsValid() && !c.loadsFile():
-		return harmless.NoFile
+		return BenignNoFile
 	}
-	return harmless.None
+	return NotBenign
 }
 
 // loadsFile reports whether the client may load a file from the next server, although no boot file is named.
@@ -54,33 +53,33 @@ func (c *Comparer) loadsFile() bool {
 // harmlessServerName judges a server name that repeats the next server. Boot firmware prefers the next
 // server, but a phone or a switch may load its settings only if it gets option 66. A client that asks
 // for nothing to load does not miss the name.
-func (c *Comparer) harmlessServerName() harmless.Kind {
+func (c *Comparer) harmlessServerName() Benign {
 	derived := func(a *Answer) bool { return a.ServerName == "" || a.ServerName == a.field(WhatNextServer) }
 	both := c.before.ServerName != "" && c.after.ServerName != ""
 	if derived(c.before) && derived(c.after) && (both || !c.readQuery() || c.query.Firmware()) {
-		return harmless.ServerName
+		return BenignServerName
 	}
 	if c.after.ServerName == "" && c.before.BootFile == "" && c.readQuery() && !c.query.Firmware() {
 		wanted, listed := c.query.Wanted()
 		if listed && !slices.Contains(wanted, 66) && !slices.Contains(wanted, 67) && !c.loadsFile() {
-			return harmless.NotAsked
+			return BenignNotAsked
 		}
 	}
-	return harmless.None
+	return NotBenign
 }
 
 // harmlessOption judges the differing instances of one option.
-func (c *Comparer) harmlessOption(code uint16, was, is []Option) harmless.Kind {
+func (c *Comparer) harmlessOption(code uint16, was, is []Option) Benign {
 	ipv6, httpBoot := c.after.IPv6, func(all []Option) bool {
 		return len(all) == 1 && len(all[0].Data) > 6 && bytes.HasPrefix(all[0].Data[6:], []byte("HTTPClient"))
 	}
 	switch {
 	case isFQDN(ipv6, code) && c.newName(was) == c.newName(is):
-		return harmless.DNSUpdates
+		return BenignDNSUpdates
 	case ipv6 && code == 16 && httpBoot(was) && httpBoot(is):
-		return harmless.HTTPClass
+		return BenignHTTPClass
 	case ipv6:
-		return harmless.None
+		return NotBenign
 	case len(was) == 0:
 		return c.harmlessAddition(code, is[0].Data)
 	case len(is) == 0:
@@ -118,17 +117,17 @@ func firstLabel(name []byte) string {
 }
 
 // harmlessAddition judges an additional DHCPv4 option.
-func (c *Comparer) harmlessAddition(code uint16, is []byte) harmless.Kind {
+func (c *Comparer) harmlessAddition(code uint16, is []byte) Benign {
 	switch {
 	case code == 28 && c.isBroadcast(is):
-		return harmless.FromSubnet
+		return BenignFromSubnet
 	case code == 249 && bytes.Equal(c.before.option(121), is):
-		return harmless.SameRoutes
+		return BenignSameRoutes
 	case code == 12 && c.before.Kind == Offer && c.before.query == nil && c.readQuery() &&
 		c.query.Hostname() != "":
-		return harmless.OfferedName // dnsmasq offers no name that contradicts the client's, but grants it.
+		return BenignOfferedName // dnsmasq offers no name that contradicts the client's, but grants it.
 	}
-	return harmless.None
+	return NotBenign
 }
 
 // isBroadcast reports whether data is the broadcast address that the client computes without option 28. A
@@ -140,21 +139,21 @@ func (c *Comparer) isBroadcast(data []byte) bool {
 }
 
 // harmlessChange judges another value of a DHCPv4 option.
-func harmlessChange(code uint16, was, is []byte) harmless.Kind {
+func harmlessChange(code uint16, was, is []byte) Benign {
 	switch {
 	case code == 43 && bytes.Equal(bytes.TrimSuffix(was, []byte{255}), bytes.TrimSuffix(is, []byte{255})):
-		return harmless.EndMarker
+		return BenignEndMarker
 	case (code == 12 || code == 15) && bytes.EqualFold(was, is):
-		return harmless.LetterCase
+		return BenignLetterCase
 	}
-	return harmless.None
+	return NotBenign
 }
 
 // harmlessOmission judges a missing DHCPv4 option. Clients use routers, DNS servers and domains that they
 // did not request, and firmware takes a repeated vendor class as the sign of a boot server.
-func (c *Comparer) harmlessOmission(code uint16, was []byte) harmless.Kind {
+func (c *Comparer) harmlessOmission(code uint16, was []byte) Benign {
 	if !c.readQuery() {
-		return harmless.None
+		return NotBenign
 	}
 	sent, _ := c.query.Options.Get(uint8(code))
 	own := firstLabel([]byte(c.query.Hostname()))
@@ -162,11 +161,11 @@ func (c *Comparer) harmlessOmission(code uint16, was []byte) harmless.Kind {
 	switch {
 	case code == 12 && (firstLabel(was) == firstLabel(sent) || firstLabel(was) == own),
 		code == 60 && bytes.Equal(was, sent) && !c.query.Firmware():
-		return harmless.Repeated
+		return BenignRepeated
 	case code == 28 && c.isBroadcast(was):
-		return harmless.FromSubnet
+		return BenignFromSubnet
 	case code == 12 && own != "" && listed && !slices.Contains(wanted, 12):
-		return harmless.NotAsked
+		return BenignNotAsked
 	}
-	return harmless.None
+	return NotBenign
 }

@@ -5,12 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
-	"port67/server/internal/ask"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -20,7 +19,7 @@ type Message struct {
 	Time    time.Time // the zero Time leaves the clock as it is
 	Payload []byte
 	// Ingress needs at least Src and Dst. For a client without a relay agent, use Stage.Attach.
-	Ingress answering.Ingress
+	Ingress dhcp.Ingress
 	// Server is the server identifier in the message, in raw octets, if the Stage stands in for that server.
 	// If it is empty, a message that names a foreign server gets no answer.
 	Server string
@@ -84,7 +83,7 @@ func (s *Stage) FirstMessage(c Client, a netip.Addr) Message {
 	}
 	solicit := dhcp6.Message{Type: dhcp6.Solicit, XID: 1, ClientID: []byte(c.Key.DUID())}
 	solicit.IAs = []dhcp6.ReplyIA{ia}
-	m := Message{Payload: wire6.Encode(&solicit, nil), Ingress: answering.Ingress{
+	m := Message{Payload: wire6.Encode(&solicit, nil), Ingress: dhcp.Ingress{
 		Src: netip.MustParseAddrPort("[fe80::1]:546"), Dst: netip.MustParseAddr("ff02::1:2"),
 		Hardware: string(c.Hardware),
 	}}
@@ -98,7 +97,7 @@ func (s *Stage) StartOver(m *Message, a netip.Addr) Message {
 	out := Message{Payload: m.Payload, Ingress: m.Ingress, Assumed: m.Assumed}
 	if m.IsIPv6() {
 		without := map[uint16][]byte{opt6Server: nil, opt6Rapid: nil}
-		out.Payload = ask.Rewrite6(m.Payload, []byte{byte(dhcp6.Solicit)}, without)
+		out.Payload = Rewrite6(m.Payload, []byte{byte(dhcp6.Solicit)}, without)
 		return out
 	}
 	q := &s.parser.v4
@@ -119,7 +118,7 @@ func (s *Stage) StartOver(m *Message, a netip.Addr) Message {
 // discover returns the DISCOVER of the client q on the link of a. It has a relay agent only if info needs
 // one.
 func (s *Stage) discover(q *dhcp4.Query, info []byte, a netip.Addr) Message {
-	m := Message{Ingress: answering.Ingress{
+	m := Message{Ingress: dhcp.Ingress{
 		Src: netip.AddrPortFrom(netip.IPv4Unspecified(), 68), Dst: netip.AddrFrom4([4]byte{255, 255, 255, 255}),
 	}}
 	s.Attach(&m, a)
@@ -163,5 +162,5 @@ func encodeQuery(q *dhcp4.Query, t dhcp4.MessageType, info []byte, a netip.Addr)
 	if len(info) > 0 {
 		out.Options.Append(optRelayInfo, info)
 	}
-	return ask.Encode4(&out)
+	return Encode4(&out)
 }

@@ -17,13 +17,13 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
 	"port67/ops/capture"
-	"port67/server/answering"
+	"port67/server/dhcp"
 	"port67/storage/configfile"
 )
 
 var update = flag.Bool("update", false, "rewrite the answers in testdata/recordings")
 
-// TestRecordings replays the messages of real clients and firmware, which TestRecorder in ops/lab has
+// TestRecordings replays the messages of real clients and firmware, which TestRecorder in test/lab has
 // recorded (design/testing.md#recorded-clients).
 func TestRecordings(t *testing.T) {
 	const bios, pxe, http = "bios-ipxe-grub-dhcpcd", "uefipxe-ipxe-networkd", "uefihttp-grub-dhclient"
@@ -67,7 +67,7 @@ type turn struct {
 	to     netip.Addr
 	asked  question
 	answer Answer
-	sent   answering.Dest
+	sent   dhcp.Dest
 }
 
 func contents(t *testing.T, path string) []byte {
@@ -125,7 +125,7 @@ func replay(t *testing.T, path string, node netip.Prefix) (turns []turn) {
 			}
 			continue
 		}
-		m := Message{Time: d.Time, Payload: d.Payload, Ingress: answering.Ingress{
+		m := Message{Time: d.Time, Payload: d.Payload, Ingress: dhcp.Ingress{
 			IfIndex: 1, Interface: "eth0", MTU: 1500, Src: d.Src, Dst: d.Dst.Addr(),
 		}}
 		if ipv6 {

@@ -8,8 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"port67/server/internal/ask"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
 	"port67/storage"
 	"port67/storage/configfile"
 	"port67/storage/lease"
@@ -143,7 +142,7 @@ func TestCompare_OptionsThatAClientWouldMissOrGain(t *testing.T) {
 		m := old.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
 			netip.MustParseAddr("10.67.0.12"))
 		if c.asks != "" {
-			m.Payload = append(ask.Append4(m.Payload[:len(m.Payload)-1], 55, []byte(c.asks)), 255)
+			m.Payload = append(Append4(m.Payload[:len(m.Payload)-1], 55, []byte(c.asks)), 255)
 		}
 		before := old.Play(&m)
 		if got := findings(stageOf(t, nil, dns, c.after), &m, &before); got != c.want {
@@ -310,7 +309,7 @@ func TestCompare_RemedyNamesTheKeyThatDecides(t *testing.T) {
 		old := stageOf(t, nil, subnet, c.before+rapid)
 		m := old.FirstMessage(Client{Key: lease.HardwareKey(1, hardware), Hardware: hardware},
 			netip.MustParseAddr("10.67.0.12"))
-		m.Payload = append(ask.Append4(m.Payload[:len(m.Payload)-1], 51, []byte{0, 0, 7, 8}), 80, 0, 255)
+		m.Payload = append(Append4(m.Payload[:len(m.Payload)-1], 51, []byte{0, 0, 7, 8}), 80, 0, 255)
 		before := old.Play(&m)
 		if got := findings(stageOf(t, nil, subnet, c.after+rapid), &m, &before); !strings.HasSuffix(got, c.want) {
 			t.Errorf("from %s to %s: got %q, want %q", c.before, c.after, got, c.want)

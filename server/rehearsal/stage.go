@@ -5,12 +5,13 @@
 //
 //	stage.go    the private node, and its ports
 //	message.go  messages, and how a client starts over
+//	request.go  the messages of clients that do not really send them
 //	future.go   the next renewal and the next start of a client
 //	described.go  the message of a described client, and its answer
 //	configured.go  the configured settings as an answer
 //	answer.go   the neutral form of an answer
 //	compare.go  the differences between two answers
-//	harmless.go the differences that no client notices
+//	harmless.go benign.go  the differences that no client notices
 //	cause.go    why a difference occurs, and the remedy
 //	tally.go    the clients of each difference, and the first line of a report
 //	group.go    joins the differences that have the same cause
@@ -29,9 +30,8 @@ import (
 	"time"
 
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/internal/ask"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -176,7 +176,7 @@ func (s *Stage) datagram(m *Message) server.Datagram {
 	switch {
 	case m.Server == "":
 	case m.IsIPv6():
-		in.Payload = ask.Rewrite6(m.Payload, nil, map[uint16][]byte{opt6Server: s.View().ServerDUID()})
+		in.Payload = Rewrite6(m.Payload, nil, map[uint16][]byte{opt6Server: s.View().ServerDUID()})
 	default:
 		s.named[0], _ = netip.AddrFromSlice([]byte(m.Server))
 		in.Ingress.Loopback = s.named[:]
@@ -246,13 +246,13 @@ func (p *ports) InTouch() bool { return true }
 func (p *ports) Leader() storage.NodeID { return p.self }
 
 // Send4 implements server.Sender4: it records the reply.
-func (p *ports) Send4(_ context.Context, payload []byte, _ answering.Dest) error {
+func (p *ports) Send4(_ context.Context, payload []byte, _ dhcp.Dest) error {
 	p.reply = append(p.reply[:0], payload...)
 	return nil
 }
 
 // Send6 implements server.Sender6: it records the reply.
-func (p *ports) Send6(ctx context.Context, payload []byte, to answering.Dest) error {
+func (p *ports) Send6(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	return p.Send4(ctx, payload, to)
 }
 
@@ -269,13 +269,13 @@ func (p *ports) WithTimeout(ctx context.Context, _ time.Duration) (context.Conte
 func (p *ports) Wait(context.Context, time.Duration, <-chan struct{}) {}
 
 // Handled implements server.Notifier.
-func (p *ports) Handled(answering.Exchange, netip.Addr) {}
+func (p *ports) Handled(dhcp.Exchange, netip.Addr) {}
 
 // Ask implements server.Notifier.
-func (p *ports) Ask(answering.Exchange, []storage.NodeID) {}
+func (p *ports) Ask(dhcp.Exchange, []storage.NodeID) {}
 
 // Ended implements server.Observer.
-func (p *ports) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
+func (p *ports) Ended(dhcp.Kind, outcome.Outcome, time.Duration) {}
 
 // Ignored implements server.Observer.
 func (p *ports) Ignored(int) {}

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/prose"
-	"port67/internal/thousands"
+	"port67/internal/humanize"
 )
 
 const (
@@ -295,7 +294,7 @@ func (d *Difference) phrase() string {
 // Title returns the group in words, such as "2 clients get another boot file".
 func (g *Group) Title() string {
 	n := len(g.Clients)
-	return Counted(n, "client", "clients") + prose.Plural(n, " gets ", " get ") + g.phrase()
+	return Counted(n, "client", "clients") + humanize.Plural(n, " gets ", " get ") + g.phrase()
 }
 
 // Headline returns the result in one sentence. Each client is counted once, under its gravest difference.
@@ -348,5 +347,5 @@ func (t *Tally) Headline() string {
 
 // Counted returns a number with thousands separators, followed by the words that fit it: 4,812 clients.
 func Counted(n int, one, many string) string {
-	return thousands.Format(n) + " " + prose.Plural(n, one, many)
+	return humanize.Count(n) + " " + humanize.Plural(n, one, many)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 	"github.com/insomniacslk/dhcp/dhcpv6"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 )
 
 // question describes a client's message. This file reads messages without the server's codec, so that a bug
@@ -105,9 +105,9 @@ func describeAnswer(t *testing.T, b []byte, ipv6 bool) (head string, options []s
 	return head, options
 }
 
-func describeDest(to answering.Dest) string {
+func describeDest(to dhcp.Dest) string {
 	text := netip.AddrPortFrom(to.Addr, to.Port).String()
-	if to.Kind == answering.DestRaw {
+	if to.Kind == dhcp.DestRaw {
 		text += " at " + net.HardwareAddr(to.HW[:]).String()
 	}
 	return text

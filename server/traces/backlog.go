@@ -6,7 +6,7 @@ import (
 
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 
-	"port67/internal/output"
+	"port67/internal/outputhealth"
 )
 
 // waitingMax is the maximum number of spans that wait for the collector.
@@ -18,7 +18,7 @@ type backlog struct {
 	sdk.SpanProcessor
 	waiting atomic.Int64
 	dropped atomic.Uint64
-	health  output.Health
+	health  outputhealth.Health
 }
 
 func newBacklog(to sdk.SpanExporter) *backlog {

@@ -19,12 +19,12 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"port67/server"
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
-	"port67/server/outcome"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
 	"port67/storage"
 )
 
@@ -144,14 +144,14 @@ type sender struct {
 	tracer trace.Tracer
 }
 
-func (s sender) Send4(ctx context.Context, payload []byte, to answering.Dest) error {
+func (s sender) Send4(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	ctx, end := begin(ctx, s.tracer, "send")
 	err := s.Senders.Send4(ctx, payload, to)
 	end(err)
 	return err
 }
 
-func (s sender) Send6(ctx context.Context, payload []byte, to answering.Dest) error {
+func (s sender) Send6(ctx context.Context, payload []byte, to dhcp.Dest) error {
 	ctx, end := begin(ctx, s.tracer, "send")
 	err := s.Senders.Send6(ctx, payload, to)
 	end(err)

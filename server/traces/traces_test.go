@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc"
 
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 )
 
@@ -47,8 +47,8 @@ func (ports) Propose(context.Context, storage.Command) (storage.Result, error) {
 	return storage.Result{}, storage.ErrNoLeader
 }
 
-func (ports) Send4(context.Context, []byte, answering.Dest) error { return nil }
-func (ports) Send6(context.Context, []byte, answering.Dest) error { return nil }
+func (ports) Send4(context.Context, []byte, dhcp.Dest) error { return nil }
+func (ports) Send6(context.Context, []byte, dhcp.Dest) error { return nil }
 
 func TestTracer_AnExchangeWithItsParts(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -71,7 +71,7 @@ func TestTracer_AnExchangeWithItsParts(t *testing.T) {
 		if _, err := tracer.Proposer(ports{}).Propose(ctx, storage.Bind{}); !errors.Is(err, storage.ErrNoLeader) {
 			t.Errorf("Propose: %v", err)
 		}
-		if err := tracer.Sender(ports{}).Send4(ctx, nil, answering.Dest{}); err != nil {
+		if err := tracer.Sender(ports{}).Send4(ctx, nil, dhcp.Dest{}); err != nil {
 			t.Error(err)
 		}
 		return outcome.Acknowledged
@@ -83,7 +83,7 @@ func TestTracer_AnExchangeWithItsParts(t *testing.T) {
 	if o := serve(t.Context(), server.Datagram{Payload: discover}); o != outcome.Acknowledged {
 		t.Errorf("outcome %v", o)
 	}
-	solicit := server.Datagram{Payload: []byte{1, 0, 0, 1}, Ingress: answering.Ingress{Dst: netip.MustParseAddr("ff02::1:2")}}
+	solicit := server.Datagram{Payload: []byte{1, 0, 0, 1}, Ingress: dhcp.Ingress{Dst: netip.MustParseAddr("ff02::1:2")}}
 	nothing := func(context.Context, server.Datagram) outcome.Outcome { return outcome.Offered }
 	if o := tracer.Serve(nothing)(t.Context(), solicit); o != outcome.Offered {
 		t.Errorf("outcome %v", o)

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"port67/internal/storage/auditdiff"
 	"port67/storage/lease"
 )
 
@@ -42,7 +41,7 @@ type Record struct {
 	Hash     [sha256.Size]byte
 	// Diff has the old and new values (level 10). It has its own hashes, so that Hash stays as earlier
 	// releases verify it.
-	Diff auditdiff.Link
+	Diff ChainLink
 }
 
 // Sum returns the hash that r must have: the SHA-256 of its fields, each followed by a newline. Hashes are

@@ -15,9 +15,9 @@ import (
 
 	"filippo.io/age"
 
-	"port67/internal/test/bulk"
 	"port67/storage"
 	"port67/storage/storagetest"
+	"port67/test/bulk"
 )
 
 // authority returns the certificate and the key of an authority.

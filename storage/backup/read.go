@@ -18,8 +18,8 @@ import (
 	"filippo.io/age"
 
 	"port67/internal/feature"
+	"port67/internal/textfile"
 	"port67/storage"
-	"port67/storage/text"
 )
 
 // Archive is a backup with a valid signature.
@@ -206,7 +206,7 @@ func (a *Archive) unlock(keys Keys) ([]age.Identity, error) {
 		if err != nil {
 			return nil, fmt.Errorf("identity: %w", err)
 		}
-		ids, err := age.ParseIdentities(strings.NewReader(text.Lenient(b)))
+		ids, err := age.ParseIdentities(strings.NewReader(textfile.Lenient(b)))
 		if err != nil {
 			return nil, fmt.Errorf("identity %s: %w", keys.Identity, err)
 		}
@@ -242,10 +242,10 @@ func passphrasesIn(file string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("passphrase: %w", err)
 	}
-	decoded, _, _ := strings.Cut(text.Lenient(b), "\n")
+	decoded, _, _ := strings.Cut(textfile.Lenient(b), "\n")
 	raw, _, _ := strings.Cut(string(b), "\n")
 	readings := []string{decoded, strings.TrimSuffix(raw, "\r")}
-	if _, err := text.Decode(b); err != nil {
+	if _, err := textfile.Decode(b); err != nil {
 		slices.Reverse(readings)
 	} else if decoded == "" { // A byte-order mark alone is not a passphrase.
 		readings = nil

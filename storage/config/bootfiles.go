@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/storage/placeholder"
+	"port67/storage/config/placeholder"
 	"port67/storage/reservation"
 )
 
@@ -42,7 +42,7 @@ func (c *Compiled) BootFilesAt(isNode func(netip.Addr) bool, records iter.Seq[re
 		}
 	}
 	var files []string
-	for name := range named { //tidy:sorted the result is sorted
+	for name := range named { //lint:sorted the result is sorted
 		if file := BootFileName(name); isFileName(name) && c.Script(file) == nil {
 			files = append(files, file)
 		}
@@ -170,14 +170,14 @@ func (p *bootPlayer) playFile() {
 		for _, pool := range s.Pools {
 			p.play(s, pool, nil)
 		}
-		for _, r := range s.byAddr { //tidy:sorted the result is sorted
+		for _, r := range s.byAddr { //lint:sorted the result is sorted
 			p.play(s, nil, r)
 		}
 		others := s.Reserved
 		settings := fmt.Sprint(bootSettingsOf(s.Effective, s.Prefix.Addr().Is6()))
 		if s.Link.global != nil && !seen[settings] {
 			seen[settings] = true
-			//tidy:sorted the result is sorted
+			//lint:sorted the result is sorted
 			others = slices.AppendSeq(slices.Clip(others), maps.Values(s.Link.global.byKey))
 		}
 		for _, r := range others {
@@ -264,7 +264,7 @@ func (p *bootPlayer) castOf(s *CompiledSubnet, pool *CompiledPool, r *CompiledRe
 	var possible []string // of the classes in byLabel
 	if r != nil {
 		own, audience.level = p.AppendLabels([]string{Known}, r), r.Effective
-		for class, test := range p.byLabel { //tidy:sorted the result is sorted
+		for class, test := range p.byLabel { //lint:sorted the result is sorted
 			if slices.ContainsFunc(r.Labels, func(l reservation.Label) bool {
 				return strings.Contains(test, labelClass+valueMark+l.Key+"="+l.Value)
 			}) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"port67/internal/feature"
-	"port67/internal/storage/placeholder"
+	"port67/storage/config/placeholder"
 )
 
 var bootAllSubnetsKey = Entry[Config]{

@@ -3,7 +3,6 @@ package config
 import (
 	"slices"
 
-	"port67/internal/storage/ceiling"
 	"port67/storage/lease"
 )
 
@@ -71,8 +70,8 @@ func (r reach) underLevel(s *Settings) reach {
 }
 
 // ceiling returns the longest times that the clients of r can get for an address of that family.
-func (r reach) ceiling(family Family) ceiling.Ceiling {
-	c := ceiling.Ceiling{Usual: r.usual, Asked: max(r.usual, r.most), Least: r.least}
+func (r reach) ceiling(family Family) Ceiling {
+	c := Ceiling{Usual: r.usual, Asked: max(r.usual, r.most), Least: r.least}
 	if family != IPv6Only {
 		c.BOOTP = r.bootpOn
 		c.KeepsExpiry = r.keepExpiry
@@ -153,7 +152,7 @@ func cached[K comparable](cache map[K]reach, key K, compute func() reach) reach 
 }
 
 // appendSpans appends the ceilings of all addresses of sub.
-func (x *reachCache) appendSpans(spans []ceiling.Span, sub *CompiledSubnet) []ceiling.Span {
+func (x *reachCache) appendSpans(spans []CeilingSpan, sub *CompiledSubnet) []CeilingSpan {
 	family := familyOf(sub.Prefix)
 	// A reserved address inherits from the subnet, even inside a pool, and any address can be reserved after a
 	// backup. The BOOTP ceiling concerns only the clients of pools.
@@ -163,23 +162,23 @@ func (x *reachCache) appendSpans(spans []ceiling.Span, sub *CompiledSubnet) []ce
 	first := len(spans)
 	for _, p := range sub.Pools {
 		own := x.onLink(sub.Link, p.Effective).ceiling(family).Max(reserved)
-		spans = append(spans, ceiling.Span{Range: lease.Range(p.Range), Ceiling: own})
+		spans = append(spans, CeilingSpan{Range: lease.Range(p.Range), Ceiling: own})
 		outside = outside.Max(own)
 	}
 	pools := spans[first:]
-	slices.SortFunc(pools, func(a, b ceiling.Span) int { return a.First.Compare(b.First) })
+	slices.SortFunc(pools, func(a, b CeilingSpan) int { return a.First.Compare(b.First) })
 	rest := lease.Range{First: sub.Prefix.Addr(), Last: LastAddr(sub.Prefix)}
 	for _, p := range pools {
 		if rest.First.Less(p.First) {
 			before := lease.Range{First: rest.First, Last: p.First.Prev()}
-			spans = append(spans, ceiling.Span{Range: before, Ceiling: outside})
+			spans = append(spans, CeilingSpan{Range: before, Ceiling: outside})
 		}
 		if p.Last == rest.Last {
 			return spans
 		}
 		rest.First = p.Last.Next()
 	}
-	return append(spans, ceiling.Span{Range: rest, Ceiling: outside})
+	return append(spans, CeilingSpan{Range: rest, Ceiling: outside})
 }
 
 // compileCeilings fills c.Ceilings. The classes, subnets and reservations must already be compiled.
@@ -191,7 +190,7 @@ func (c *Compiled) compileCeilings() {
 		global:      map[reach]reach{},
 		reservation: map[reach]reach{},
 	}
-	spans := make([]ceiling.Span, 0, 3*len(c.bySubnet))
+	spans := make([]CeilingSpan, 0, 3*len(c.bySubnet))
 	for _, link := range c.Links {
 		clear(x.reservation)
 		for _, sub := range link.Subnets {
@@ -204,5 +203,5 @@ func (c *Compiled) compileCeilings() {
 	for i := range c.Config.SharedNetworks {
 		added = added.or(top.underLevel(&c.Config.SharedNetworks[i].Settings))
 	}
-	c.Ceilings = ceiling.NewTable(spans, x.withGlobal(x.inClasses(added)).ceiling(AnyFamily))
+	c.Ceilings = NewCeilingTable(spans, x.withGlobal(x.inClasses(added)).ceiling(AnyFamily))
 }

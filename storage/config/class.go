@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Class is a group of clients that is defined by a test or a template. server/classify compiles and evaluates
+// Class is a group of clients that is defined by a test or a template. server/dhcp/classify compiles and evaluates
 // the expressions; the code that decides about a client receives only the names of its classes.
 type Class struct {
 	// Name identifies the class in guards. NAME:VALUE is the class of clients for which the template NAME
@@ -211,7 +211,7 @@ func (c *Compiled) compileClasses() {
 		used[strings.TrimPrefix(name, notPrefix)] = true
 	}
 	c.reservedClasses()
-	for name := range c.reserved { //tidy:sorted it copies one set into another
+	for name := range c.reserved { //lint:sorted it copies one set into another
 		if _, value := TemplateOf(name); !value {
 			used[name] = true
 		}
@@ -304,7 +304,7 @@ func (c *Config) guards() []string {
 	return out
 }
 
-// classes checks the classes and the deny list. server/classify checks the expressions themselves.
+// classes checks the classes and the deny list. server/dhcp/classify checks the expressions themselves.
 func (v *validator) classes() {
 	first := make(map[string]int)
 	templates := make(map[string]bool)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/storage/ceiling"
 	"port67/storage/lease"
 	"port67/storage/option"
 	"port67/storage/reservation"
@@ -45,7 +44,7 @@ type Compiled struct {
 	Boots     bool
 	BootFiles []string
 	// Ceilings holds the longest lease times that any client can get for each address.
-	Ceilings *ceiling.Table
+	Ceilings *CeilingTable
 
 	bootSources []bootSource
 	loaded      map[string]bool // the boot files that settings name; it lacks those that only a script names

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	"port67/storage/option"
 	"port67/storage/option6"
 )
@@ -65,7 +65,7 @@ func (f *flattener) definitionsOf(parent *item, kind StepKind, list []OptionDefi
 func (f *flattener) networks(list []SharedNetwork) {
 	for i := range list {
 		n := &list[i]
-		subnets := prose.Commas(n.Subnets, netip.Prefix.String)
+		subnets := humanize.Commas(n.Subnets, netip.Prefix.String)
 		keysOf(f, f.leaf(nil, StepSharedNetwork, n.Name, subnets), networkKeys, n)
 	}
 }
@@ -93,7 +93,7 @@ func (f *flattener) settings(parent *item, s *Settings) {
 		}
 	}
 	if len(s.BOOTP.Files) > 0 {
-		f.leaf(parent, "", "bootp.files", prose.Commas(s.BOOTP.Files, BootFile.words))
+		f.leaf(parent, "", "bootp.files", humanize.Commas(s.BOOTP.Files, BootFile.words))
 	}
 	flattenOptions(f, parent, "", s.OptionValues(f.definitions), s.AlwaysSend, s.NeverSend, f.definitions.Name)
 	flattenOptions(f, parent, "6", s.OptionValues6(), s.AlwaysSend6, s.NeverSend6, option6.Name)
@@ -118,9 +118,9 @@ func flattenOptions[C any](f *flattener, parent *item, suffix string, values []O
 		f.leaf(parent, "", what, option.Words(o.Value()))
 	}
 	if len(always) > 0 {
-		f.leaf(parent, "", "always-send"+suffix, prose.Commas(always, name))
+		f.leaf(parent, "", "always-send"+suffix, humanize.Commas(always, name))
 	}
 	if len(never) > 0 {
-		f.leaf(parent, "", "never-send"+suffix, prose.Commas(never, name))
+		f.leaf(parent, "", "never-send"+suffix, humanize.Commas(never, name))
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	"port67/storage/lease"
 )
 
@@ -170,8 +170,8 @@ func positive[T ~uint32](f form[T], least T) form[T] {
 
 // oneOf returns the form of a value that is one of two or more words.
 func oneOf[T ~string](words ...T) form[T] {
-	names := prose.Each(words, func(w T) string { return string(w) })
-	either := prose.List(names, "or")
+	names := humanize.Each(words, func(w T) string { return string(w) })
+	either := humanize.List(names, "or")
 	return form[T]{
 		kind: strings.Join(names, ", "),
 		parse: func(s string) (T, error) {

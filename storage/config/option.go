@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"port67/internal/feature"
-	"port67/internal/storage/placeholder"
+	"port67/storage/config/placeholder"
 	"port67/storage/option"
 	"port67/storage/option6"
 )

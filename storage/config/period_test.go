@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"port67/internal/test/bulk"
+	"port67/test/bulk"
 )
 
 // The calendar agrees with package time, which a pure package may not use, on the first and last second of

@@ -248,14 +248,14 @@ func (r *CompiledReservation) Is(o *CompiledReservation) bool {
 // has no reservation in c.
 func (c *Compiled) Reassigned(old *Compiled) []netip.Addr {
 	changed := old.byAddress()
-	for a, r := range c.byAddress() { //tidy:sorted the caller sorts the result
+	for a, r := range c.byAddress() { //lint:sorted the caller sorts the result
 		if o := changed[a]; o != nil && r.sameGrant(o, c.beforeCeilings && old.beforeCeilings) {
 			delete(changed, a)
 		} else {
 			changed[a] = r
 		}
 	}
-	return slices.Collect(maps.Keys(changed)) //tidy:sorted the caller sorts the result
+	return slices.Collect(maps.Keys(changed)) //lint:sorted the caller sorts the result
 }
 
 // sameGrant reports whether r and o give the same prefix, if any, to the same clients. If loosely is set, it

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"port67/internal/feature"
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	"port67/storage/lease"
 	"port67/storage/reservation"
 )
@@ -281,7 +281,7 @@ func (r *Reservation) SameClient(o *Reservation) bool {
 // Names describes the identifiers of r, each of which matches a client on its own. The values that make up a
 // place form one identifier.
 func (r *Reservation) Names() []string {
-	out := prose.Each(r.Keys(), keyWords)
+	out := humanize.Each(r.Keys(), keyWords)
 	for _, d := range r.DUID {
 		out = append(out, "duid "+hex.EncodeToString(d))
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/storage/placeholder"
+	"port67/storage/config/placeholder"
 )
 
 // For returns the script as m gets it, or the reason why m does not get it. A missing value is named

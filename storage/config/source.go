@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"port67/internal/feature"
-	"port67/internal/storage/naming"
 	"port67/storage/lease"
 )
 
@@ -175,7 +174,7 @@ var sourceKeys = []Entry[Source]{
 var namedColumns = func() form[string] {
 	f := words.called("FIELD=HEADING")
 	f.wrong = func(s string) string {
-		if _, err := naming.Parse(s); err != nil {
+		if _, err := ParseColumn(s); err != nil {
 			return err.Error()
 		}
 		return ""

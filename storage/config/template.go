@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"port67/internal/storage/placeholder"
+	"port67/storage/config/placeholder"
 	"port67/storage/lease"
 	"port67/storage/option"
 	"port67/storage/option6"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 )
 
 // linkName identifies a client on a link by one of its identifiers.
@@ -225,7 +225,7 @@ func (v *validator) reservationIdentifiers() {
 	for i, by := range list {
 		at := "reservation-identifiers[" + strconv.Itoa(i) + "]"
 		if !slices.Contains(Identifiers(), by) {
-			v.problem(at, "%q: use one of %s", string(by), prose.Commas(Identifiers(), Identifier.String))
+			v.problem(at, "%q: use one of %s", string(by), humanize.Commas(Identifiers(), Identifier.String))
 		} else if slices.Contains(list[:i], by) {
 			v.problem(at, "%s is listed twice: remove one", by)
 		}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 )
 
 // Warnings returns the settings of c that are valid but probably unintended, each with its path and
@@ -170,7 +170,7 @@ func (c *Config) WarningsOn(iface string, own []netip.Prefix) []Problem {
 	}
 	if len(there) == 0 {
 		v.problem("subnets", "no subnet matches interface %s of this host, which has %s, so its clients get no "+
-			"answer: add the subnet of that link, or add interfaces: [%s] to a subnet", iface, prose.Commas(own,
+			"answer: add the subnet of that link, or add interfaces: [%s] to a subnet", iface, humanize.Commas(own,
 			netip.Prefix.String), iface)
 		return v.problems
 	}

@@ -3,8 +3,8 @@ package configfile
 import (
 	"github.com/goccy/go-yaml/ast"
 
+	"port67/internal/textfile"
 	"port67/storage/config"
-	"port67/storage/text"
 )
 
 // root reads the whole file.
@@ -21,4 +21,4 @@ func (d *decoder) root(n ast.Node) {
 }
 
 // ParseHardware is like config.ParseHardware, but first trims the white space that pasted text often has.
-func ParseHardware(s string) ([]byte, error) { return config.ParseHardware(text.Trim(s)) }
+func ParseHardware(s string) ([]byte, error) { return config.ParseHardware(textfile.Trim(s)) }

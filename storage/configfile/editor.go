@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 )
 
 // path leads from the top of a text to a value. Each step is a key, or the index of a list element in digits.
@@ -202,7 +202,7 @@ func elements(value string) []string {
 	if p.kind == aScalar {
 		return []string{value}
 	}
-	return prose.Each(p.parts, func(e part) string { return value[e.value.from:e.value.to] })
+	return humanize.Each(p.parts, func(e part) string { return value[e.value.from:e.value.to] })
 }
 
 // sameQuotes gives a new value the quotes of the old value, unless the new value needs its own.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	"port67/storage/config"
 	"port67/storage/option"
 )
@@ -75,7 +75,7 @@ func (w *writer) block(name string, keys func()) {
 }
 
 func flow[T any](items []T, format func(T) string) string {
-	return "[" + prose.Commas(items, format) + "]"
+	return "[" + humanize.Commas(items, format) + "]"
 }
 
 // quote returns s as a YAML scalar: plain if that is unambiguous, otherwise in double quotes.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	"port67/storage/config"
 )
 
@@ -51,7 +51,7 @@ func formOf[H any](keys ...key[H]) *form[H] {
 
 // order returns the names of the keys in file order.
 func (f *form[H]) order() []string {
-	return prose.Each(f.keys, func(k key[H]) string { return k.name })
+	return humanize.Each(f.keys, func(k key[H]) string { return k.name })
 }
 
 // usable lists the keys that may be used.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
-	"port67/internal/prose"
-	"port67/internal/storage/placeholder"
+	"port67/internal/humanize"
 	"port67/storage/config"
+	"port67/storage/config/placeholder"
 	"port67/storage/option"
 	"port67/storage/option6"
 )
@@ -347,7 +347,7 @@ func valueText(v any) string {
 		return flow(v, valueText)
 	case option.Mapping:
 		pair := func(p option.Pair) string { return quote(p.Name) + ": " + valueText(p.Value) }
-		return "{" + prose.Commas(v, pair) + "}"
+		return "{" + humanize.Commas(v, pair) + "}"
 	}
 	return quote(fmt.Sprint(v))
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/test/bulk"
+	"port67/test/bulk"
 )
 
 // styles returns valid texts in several styles of YAML.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
-	"port67/internal/storage/fileformat"
 	"port67/storage/config"
+	"port67/storage/configfile/scriptsyntax"
 )
 
 // placeholders matches the placeholders of a script, which YAML would read as mappings.
@@ -34,7 +34,7 @@ func (d *decoder) bootScripts(path string, n ast.Node, c *config.Config) {
 
 // checkScript reports a script that exceeds a limit of its format, or that has lost a list to outline.
 func (d *decoder) checkScript(path, name, text string) {
-	if err := fileformat.CheckLimits(name, placeholders.ReplaceAllLiteralString(text, "x")); err != nil {
+	if err := scriptsyntax.CheckLimits(name, placeholders.ReplaceAllLiteralString(text, "x")); err != nil {
 		d.report(d.at[path], path, "%v: simplify the script, or put it into boot.folder", err)
 	}
 	if len(d.cut) > 0 && strings.Contains(text, "*"+cutName) {

@@ -9,14 +9,14 @@ import (
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/token"
 
-	"port67/storage/text"
+	"port67/internal/textfile"
 )
 
 // SourceLenMax is the maximum length of a configuration text in bytes. The replicated state, which also keeps
 // earlier texts, accepts no more.
 const SourceLenMax = 24 << 20
 
-// Text decodes a configuration file with storage/text. The result goes into the replicated state, where every
+// Text decodes a configuration file with internal/textfile. The result goes into the replicated state, where every
 // user can read it. Text returns a problem if the file is not text or is longer than the state accepts.
 // Decode calls Text too, so no input bypasses these checks.
 func Text(name string, file []byte) (string, []Problem) {
@@ -28,7 +28,7 @@ func Text(name string, file []byte) (string, []Problem) {
 		return "", problem("%d bytes: a configuration can have at most %d", len(file), SourceLenMax)
 	}
 	s, _, err := DecodeYAML(file)
-	var at *text.Error
+	var at *textfile.Error
 	switch {
 	case errors.As(err, &at):
 		return "", []Problem{{File: name, Line: at.Line, Column: at.Column, Text: at.Text}}
@@ -40,18 +40,18 @@ func Text(name string, file []byte) (string, []Problem) {
 	return s, nil
 }
 
-// DecodeYAML is like text.Decode, but reads comments that are not UTF-8 as Latin-1, because no setting
+// DecodeYAML is like textfile.Decode, but reads comments that are not UTF-8 as Latin-1, because no setting
 // depends on a comment. tolerated is the position of the first such byte, or nil.
-func DecodeYAML(file []byte) (s string, tolerated *text.Error, err error) {
-	s, err = text.Decode(file)
+func DecodeYAML(file []byte) (s string, tolerated *textfile.Error, err error) {
+	s, err = textfile.Decode(file)
 	if !errors.As(err, &tolerated) {
 		return s, nil, err
 	}
-	s = text.Lenient(file)
+	s = textfile.Lenient(file)
 	if strings.ContainsRune(s, 0) || !invalidOnlyInComments(s) {
 		return "", nil, err
 	}
-	return text.Legible(s), tolerated, nil
+	return textfile.Legible(s), tolerated, nil
 }
 
 // invalidOnlyInComments reports whether all bytes of a YAML text that are not UTF-8 are in comments. It
@@ -72,7 +72,7 @@ func invalidOnlyInComments(s string) (only bool) {
 // TrimValue removes the white space around a pasted value. Spaces at the end of text:NAME, or of a key such
 // as circuit-id:text:NAME, belong to the name, because some switches pad their identifiers.
 func TrimValue(s string) string {
-	trimmed := text.Trim(s)
+	trimmed := textfile.Trim(s)
 	if strings.HasPrefix(trimmed, "text:") || strings.Contains(trimmed, "id:text:") {
 		return s[strings.Index(s, trimmed):]
 	}

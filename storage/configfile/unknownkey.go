@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 	"port67/storage/config"
 	"port67/storage/option"
 )
@@ -30,7 +30,7 @@ func unknownKey(name string, top bool, valid []string) string {
 		return fmt.Sprintf("%s: a dot means a nested mapping: write %s: {%s: …}", text, group, inner)
 	}
 	if places := keyPlaces()[name]; len(places) > 0 {
-		return text + ": it belongs " + prose.List(places, "or")
+		return text + ": it belongs " + humanize.List(places, "or")
 	}
 	if near := config.Suggest(name, valid); near != "" {
 		return text + near
@@ -40,7 +40,7 @@ func unknownKey(name string, top bool, valid []string) string {
 	}
 	for _, ours := range wordsFor(name) {
 		if places := keyPlaces()[ours]; len(places) > 0 {
-			return text + ": use " + ours + " " + prose.List(places, "or")
+			return text + ": use " + ours + " " + humanize.List(places, "or")
 		}
 	}
 	if len(valid) > listedKeysMax {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"port67/internal/output"
+	"port67/internal/outputhealth"
 )
 
 const (
@@ -49,7 +49,7 @@ type Journal struct {
 	dir    string
 	limit  int64
 	wake   chan struct{}
-	health output.Health
+	health outputhealth.Health
 
 	mu      sync.Mutex
 	last    Stamp // of the last frame that was appended or lost

@@ -62,7 +62,7 @@ func (t *Table) Check() []error {
 	equal("declined leases", uint64(tree.Of(t.declined).Len()), declined)
 	for i := range members {
 		n := uint64(t.leases.count(i))
-		for _, r := range t.units { //tidy:sorted a sum
+		for _, r := range t.units { //lint:sorted a sum
 			n += uint64(r.taken(i))
 		}
 		equal(fmt.Sprint("addresses in set ", i), n, members[i])

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"port67/internal/test/bulk"
+	"port67/test/bulk"
 )
 
 // byColour counts a lease by its host name, and by its status.

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/internal/storage/clue"
 	"port67/storage/internal/tree"
 )
 
@@ -34,7 +33,7 @@ const (
 // stored is a record with its clues, which a search tests without accessing the record.
 type stored struct {
 	record string
-	clues  clue.Bits
+	clues  Signature
 }
 
 // record6 is an IPv6 lease, keyed by its first address. The prefix length is stored next to the record, so

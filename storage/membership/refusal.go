@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"port67/internal/condition"
 	"port67/storage"
+	"port67/storage/membership/condition"
 )
 
 // RemovalRefusal returns why a member must not lose its vote now, or "" if it may. A majority of the

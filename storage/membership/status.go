@@ -10,9 +10,9 @@ package membership
 import (
 	"time"
 
-	"port67/internal/condition"
 	"port67/storage"
 	"port67/storage/lease"
+	"port67/storage/membership/condition"
 )
 
 // Status is the cluster as one node sees it.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 )
 
 // Def describes an option: its name, the type of its value, and where it is defined.
@@ -157,9 +157,9 @@ func (d *Definitions) Find(s string) (Def, error) {
 func Words(v any) string {
 	switch v := v.(type) {
 	case Mapping:
-		return prose.Commas(v, func(p Pair) string { return p.Name + ": " + innerWords(p.Value) })
+		return humanize.Commas(v, func(p Pair) string { return p.Name + ": " + innerWords(p.Value) })
 	case []any:
-		return prose.Commas(v, innerWords)
+		return humanize.Commas(v, innerWords)
 	}
 	return fmt.Sprint(v)
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	"port67/internal/prose"
+	"port67/internal/humanize"
 )
 
 // The prefixes of raw values: hex:0a0b0c, text:5A1D;B2.
@@ -207,7 +207,7 @@ func itemsOf(t Type, v any) ([]any, error) {
 
 // arrange sorts the fields of a record, which may be written in any order, into their defined order.
 func (t Type) arrange(m Mapping) ([]any, error) {
-	names := prose.Each(t.Fields, func(f Field) string { return f.Name })
+	names := humanize.Each(t.Fields, func(f Field) string { return f.Name })
 	at := make([]any, len(names))
 	for _, p := range m {
 		i := slices.Index(names, p.Name)

@@ -11,12 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"port67/internal/prose"
-	"port67/internal/storage/blocked"
-	"port67/internal/storage/overlong"
+	"port67/internal/humanize"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"
+	"port67/storage/reservation/blocked"
 )
 
 // Client describes a client that gets no address. The zero Client represents any new client.
@@ -109,7 +108,7 @@ func Of(v storage.View, link *config.Link, c Client) Shortage {
 	}
 	if s.Free == 0 && !s.recovers {
 		s.scan(v, s.open)
-		s.overlong = overlong.Advice(v, s.open)
+		s.overlong = LeaseMaxAdvice(v, s.open)
 	}
 	return s
 }
@@ -343,7 +342,7 @@ func (s *Shortage) Remedy() string {
 		return "Enlarge the pool. If only clients with reservations should be served, remove the pool."
 	}
 	add(s.overlong != "", s.overlong)
-	early := strings.Join(prose.Each(s.early, netip.Prefix.String), " and ")
+	early := strings.Join(humanize.Each(s.early, netip.Prefix.String), " and ")
 	add(len(s.early) > 0, "set early-reuse: on in subnet "+early+", so that later leases are free "+
 		"as soon as they are released")
 	add(s.Released+s.doubted > 0, "if the clients that released "+s.many()+" are gone, free each "+s.one()+": "+

@@ -587,7 +587,7 @@ type HealthReportRequest struct {
 	// ACKs and REPLYs with a lease in the last ten minutes; unset in earlier releases.
 	Answered      *uint64 `protobuf:"varint,8,opt,name=answered,proto3,oneof" json:"answered,omitempty"`
 	Split         bool    `protobuf:"varint,9,opt,name=split,proto3" json:"split,omitempty"`        // the trouble is that both sides have taken over
-	Findings      uint32  `protobuf:"varint,10,opt,name=findings,proto3" json:"findings,omitempty"` // as in package internal/condition; 0 before release 0.7.0
+	Findings      uint32  `protobuf:"varint,10,opt,name=findings,proto3" json:"findings,omitempty"` // as in package storage/membership/condition; 0 before release 0.7.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1852,7 +1852,7 @@ func (x *SourcesRequest) GetForget() []byte {
 
 type SourcesReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Report        []byte                 `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"` // a hearing.Report, in JSON
+	Report        []byte                 `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"` // a coverage.Report, in JSON
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -7,11 +7,11 @@ import (
 	"net/netip"
 	"time"
 
+	"port67/internal/wallclock"
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/clock"
-	"port67/server/lastseen"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/lastseen"
 	"port67/storage"
 )
 
@@ -48,7 +48,7 @@ func (c *Cluster) Receive(name string, at time.Time, from string, payload []byte
 		// The server gets one message, and tables of the usual size would take megabytes.
 		WatchedMax: 64, OffersMax: 64, MessagesMax: 64, ExchangesMax: 64,
 	})
-	in := server.Datagram{Payload: payload, Heard: at, Ingress: answering.Ingress{
+	in := server.Datagram{Payload: payload, Heard: at, Ingress: dhcp.Ingress{
 		Interface: "eth0", Src: netip.AddrPortFrom(netip.MustParseAddr(from), 67), Dst: node.Addresses[0],
 		Local: node.Addresses[0],
 	}}
@@ -85,19 +85,19 @@ func (c *Cluster) LastMessages(_ context.Context, id storage.NodeID, q *lastseen
 // quietPorts implements the ports of a server that commits its commands, but sends and counts nothing.
 type quietPorts struct {
 	*Cluster
-	clock.System
+	wallclock.System
 	now time.Time
 }
 
-func (p quietPorts) Now() time.Time                                     { return p.now }
-func (quietPorts) Extend(storage.Extend)                                {}
-func (quietPorts) Handled(answering.Exchange, netip.Addr)               {}
-func (quietPorts) Ask(answering.Exchange, []storage.NodeID)             {}
-func (quietPorts) Send4(context.Context, []byte, answering.Dest) error  { return nil }
-func (quietPorts) Send6(context.Context, []byte, answering.Dest) error  { return nil }
-func (quietPorts) Ended(answering.Kind, outcome.Outcome, time.Duration) {}
-func (quietPorts) Ignored(int)                                          {}
-func (quietPorts) Irregular(outcome.Irregularity)                       {}
-func (quietPorts) ClassErrors(int)                                      {}
-func (quietPorts) Limited(outcome.Limit)                                {}
-func (quietPorts) Omitted(int)                                          {}
+func (p quietPorts) Now() time.Time                                { return p.now }
+func (quietPorts) Extend(storage.Extend)                           {}
+func (quietPorts) Handled(dhcp.Exchange, netip.Addr)               {}
+func (quietPorts) Ask(dhcp.Exchange, []storage.NodeID)             {}
+func (quietPorts) Send4(context.Context, []byte, dhcp.Dest) error  { return nil }
+func (quietPorts) Send6(context.Context, []byte, dhcp.Dest) error  { return nil }
+func (quietPorts) Ended(dhcp.Kind, outcome.Outcome, time.Duration) {}
+func (quietPorts) Ignored(int)                                     {}
+func (quietPorts) Irregular(outcome.Irregularity)                  {}
+func (quietPorts) ClassErrors(int)                                 {}
+func (quietPorts) Limited(outcome.Limit)                           {}
+func (quietPorts) Omitted(int)                                     {}

@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"net/netip"
 
+	"port67/internal/wallclock"
 	"port67/server"
-	"port67/server/answering"
-	"port67/server/clock"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
 )
@@ -25,7 +25,7 @@ type Explainer struct {
 // Explainer returns an Explainer that uses the state of c.
 func (c *Cluster) Explainer() *Explainer {
 	return &Explainer{Server: server.New(server.Options{
-		Self: Self, Cluster: ClusterID, Reader: c, Timekeeper: timekeeper{c}, Clock: clock.System{},
+		Self: Self, Cluster: ClusterID, Reader: c, Timekeeper: timekeeper{c}, Clock: wallclock.System{},
 		Logger:      slog.New(slog.DiscardHandler),
 		MessagesMax: 1024, WatchedMax: 1024, // It answers no clients, and the usual tables have megabytes.
 	})}
@@ -48,8 +48,8 @@ func (*Explainer) Recall(_ context.Context, leases iter.Seq[lease.Lease], _ int,
 }
 
 // Served implements admin.Explainer.
-func (*Explainer) Served() []answering.Ingress {
-	return []answering.Ingress{{
+func (*Explainer) Served() []dhcp.Ingress {
+	return []dhcp.Ingress{{
 		IfIndex: 3, Interface: "eth0", Local: netip.MustParseAddr("10.67.0.2"), MTU: 1500,
 		Prefixes: []netip.Prefix{netip.MustParsePrefix("10.67.0.2/16")},
 	}}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"port67/server/outcome"
+	"port67/server/dhcp/outcome"
 	"port67/storage"
 	"port67/storage/lease"
 )

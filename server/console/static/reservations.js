@@ -32,7 +32,7 @@ export async function reservations(place, _, parameters, left) {
 const cells = { switch: (on) => (on ? "yes" : ""), names: (list) => list.join("\n"), hardware: (list) => list.join(" "),
   octets: (list) => list.map((id) => (id.startsWith("duid:") ? id : "hex:" + id)).join(" ") };
 
-/** csv returns the columns that internal/server/sheet writes, so that an export can be edited and imported again. */
+/** csv returns the columns that server/admin/devicetable writes, so that an export can be edited and imported again. */
 const csv = (list) => ({
   ...Object.fromEntries(columns.filter((c) => c.kind !== "labels").map((c) => [c.heading, (r) => (cells[c.kind] ?? String)(r[c.name])])),
   ...Object.fromEntries(list.flatMap((r) => Object.keys(r.labels)).sort().map((key) => ["label:" + key, (r) => r.labels[key]])),

@@ -8,10 +8,10 @@ import (
 	"reflect"
 	"slices"
 
-	"port67/server/classify"
+	"port67/server/dhcp/classify"
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/rehearsal"
-	"port67/server/wire4"
 	"port67/storage"
 	"port67/storage/config"
 	"port67/storage/lease"

@@ -7,6 +7,8 @@
 //	client.go   the known clients, and the messages that stand for them
 //	gone.go     the remembered devices that have left the site
 //	untouched.go  the links whose clients need not be played
+//	touched.go links.go  the prefixes and links that a change can affect
+//	records.go  the records that it can affect
 //	harm.go     the leases that are lost, and the clients without a router
 //	alike.go    the holders for which two examples are played
 //	risk.go     the leases that a change may end, and whose clients were not played
@@ -22,10 +24,9 @@ import (
 	"strings"
 	"time"
 
-	"port67/server/answering"
-	"port67/server/internal/touched"
-	"port67/server/lastseen"
-	"port67/server/outcome"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/diag/lastseen"
 	"port67/server/rehearsal"
 	"port67/storage"
 	"port67/storage/config"
@@ -43,7 +44,7 @@ type Options struct {
 	// Messages are the last messages that the nodes remember. A client may have several.
 	Messages []Message
 	// Served are the interfaces of the local node.
-	Served []answering.Ingress
+	Served []dhcp.Ingress
 	// Continue is called between short batches of clients. If it returns false, the rest is not played.
 	Continue func() bool
 
@@ -92,7 +93,7 @@ type run struct {
 	losers           map[rehearsal.Lease]*device
 	reserved         []*device             // the hosts that no node has heard
 	byClass          map[*config.Link]bool // the links on which the change depends on classes
-	links            *touched.Links        // nil without a current configuration
+	links            *Links                // nil without a current configuration
 	untouched        map[*config.Link]bool // the links whose clients are neither played nor counted
 	silent           map[*config.Link]int  // the number of devices with a lease, but without a message
 	kinds            *kinds                // may be nil

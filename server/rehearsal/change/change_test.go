@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"port67/server/answering"
-	"port67/server/lastseen"
+	"port67/server/dhcp"
+	"port67/server/diag/lastseen"
 	"port67/server/rehearsal"
 	"port67/storage"
 	"port67/storage/config"
@@ -106,7 +106,7 @@ func (s *site) send(n int, has string, options ...string) rehearsal.Answer {
 	}
 	own := netip.MustParseAddr("10.67.0.2")
 	return s.receive(fmt.Sprint(n, options[0] == inform), &rehearsal.Message{
-		Payload: append(b, 255), Ingress: answering.Ingress{Src: netip.AddrPortFrom(src, 67), Dst: own, Local: own},
+		Payload: append(b, 255), Ingress: dhcp.Ingress{Src: netip.AddrPortFrom(src, 67), Dst: own, Local: own},
 	})
 }
 

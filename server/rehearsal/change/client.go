@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
 	"port67/server/dhcp4"
 	"port67/server/dhcp6"
-	"port67/server/lastseen"
-	"port67/server/outcome"
+	"port67/server/diag/lastseen"
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -382,7 +382,7 @@ func (r *run) clients() []*client {
 }
 
 // served returns the local interface with the name of the interface that has received the client's message.
-func (r *run) served(c *client) *answering.Ingress {
+func (r *run) served(c *client) *dhcp.Ingress {
 	for i := range r.Served {
 		if r.Served[i].Interface == c.Interface {
 			return &r.Served[i]

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
-	"port67/server/lastseen"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
+	"port67/server/diag/lastseen"
 )
 
 // remember records m as a node does.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"port67/server/answering"
-	"port67/server/lastseen"
+	"port67/server/dhcp"
+	"port67/server/diag/lastseen"
 	"port67/server/rehearsal"
 	"port67/storage"
 	"port67/storage/config"
@@ -169,9 +169,9 @@ func (d *drawing) edited(n int) *drawing {
 }
 
 // ownInterface is on the first two racks. The interface eth1 belongs to another node.
-func ownInterface() answering.Ingress {
+func ownInterface() dhcp.Ingress {
 	own := netip.MustParsePrefix("10.0.0.2/24")
-	return answering.Ingress{
+	return dhcp.Ingress{
 		Interface: "eth0", IfIndex: 1, MTU: 1500, Local: own.Addr(),
 		Prefixes:  []netip.Prefix{own, netip.MustParsePrefix("10.0.1.2/24")},
 		Prefixes6: []netip.Prefix{netip.MustParsePrefix("2001:db8::2/64")},
@@ -296,7 +296,7 @@ func drawnSite(t *testing.T, seed int) (*drawing, storage.View, Options) {
 			node.View().Reservations().Put(r)
 		}
 	}
-	o := Options{Messages: first.populate(node), Served: []answering.Ingress{ownInterface()}}
+	o := Options{Messages: first.populate(node), Served: []dhcp.Ingress{ownInterface()}}
 	if node, err = rehearsal.StageOn(alone.State, current, node.Now()); err != nil {
 		return nil, storage.View{}, Options{}
 	}

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"port67/server/dhcp4/wire4"
 	"port67/server/rehearsal"
-	"port67/server/wire4"
 )
 
 // explainLosses completes Result.Holders. A holder without a different address only has to rebind.

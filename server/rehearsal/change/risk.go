@@ -7,10 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"port67/server/internal/blocking"
-	"port67/server/internal/touched"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/config/blocklist"
 	"port67/storage/lease"
 )
 
@@ -24,7 +23,7 @@ func (r *run) countAtRisk() {
 	isBlocked := newlyBlocked(v.Config().Config, next.Config)
 	var last [2]spot // Neighbouring leases are usually in the same pool.
 	var risky bool
-	for l := range leasesIn(v, touched.Prefixes(v.Config(), next, nil)) {
+	for l := range leasesIn(v, TouchedPrefixes(v.Config(), next, nil)) {
 		from, to := spotOf(v.Config(), l.Addr), spotOf(next, l.Addr)
 		if from.sub == nil || to.sub == nil || r.untouched[from.sub.Link] {
 			continue
@@ -101,10 +100,10 @@ func (s spot) admission(conf *config.Compiled) admission {
 
 // newlyBlocked returns a function that reports whether next, unlike old, blocks the device of a lease.
 func newlyBlocked(old, next *config.Config) func(*lease.Lease) bool {
-	was, is := blocking.All(old), blocking.All(next)
-	has := func(all map[blocking.Identifier]bool, l *lease.Lease) bool {
-		return all[blocking.Identifier{Value: l.CHAddr}] ||
-			l.Addr.Is6() && all[blocking.Identifier{IsDUID: true, Value: l.Client.DUID()}]
+	was, is := blocklist.All(old), blocklist.All(next)
+	has := func(all map[blocklist.Identifier]bool, l *lease.Lease) bool {
+		return all[blocklist.Identifier{Value: l.CHAddr}] ||
+			l.Addr.Is6() && all[blocklist.Identifier{IsDUID: true, Value: l.Client.DUID()}]
 	}
 	return func(l *lease.Lease) bool { return has(is, l) && !has(was, l) }
 }
@@ -114,7 +113,7 @@ func newlyBlocked(old, next *config.Config) func(*lease.Lease) bool {
 func deniedIn(c *config.Config) []string {
 	denied := slices.Clone(c.Deny)
 	for i := range c.Classes {
-		if c.Classes[i].Ignore && !blocking.Is(&c.Classes[i]) {
+		if c.Classes[i].Ignore && !blocklist.Is(&c.Classes[i]) {
 			denied = append(denied, c.Classes[i].Name)
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"port67/server/lastseen"
+	"port67/server/dhcp6/wire6"
+	"port67/server/diag/lastseen"
 	"port67/server/rehearsal"
-	"port67/server/wire6"
 	"port67/storage/lease"
 )
 

@@ -6,8 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/server/internal/touched"
-	"port67/server/lastseen"
+	"port67/server/diag/lastseen"
 	"port67/server/rehearsal"
 	"port67/storage/config"
 	"port67/storage/lease"
@@ -36,7 +35,7 @@ func (r *run) hosts(yield func(host) bool) {
 			return
 		}
 	}
-	for record := range touched.Records(conf, r.old.View().Reservations(), r.untouched) {
+	for record := range TouchedRecords(conf, r.old.View().Reservations(), r.untouched) {
 		in := conf.SubnetsFor(&record)
 		if len(in) > 0 && !r.untouched[in[0].Link] && !yield(host{config.FromRecord(&record), in[0]}) {
 			return

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"port67/server/internal/blocking"
 	"port67/server/rehearsal"
 	"port67/storage/config"
+	"port67/storage/config/blocklist"
 )
 
 // Value is a configured value that the change replaces or removes.
@@ -103,13 +103,13 @@ func (r *run) classChanges() *classChanges {
 			is.Template != was.Template || c.refersToRetested(was.Test)) {
 			c.retested[was.Name] = true
 		}
-		onlyBlocks := blocking.Is(was) && (is == nil || blocking.Is(is)) // It concerns no other client.
+		onlyBlocks := blocklist.Is(was) && (is == nil || blocklist.Is(is)) // It concerns no other client.
 		if !onlyBlocks && (c.retested[was.Name] || !reflect.DeepEqual(was, is)) {
 			c.edited = append(c.edited, was.Name)
 		}
 	}
 	for i := range r.Config.Classes {
-		if c.added[r.Config.Classes[i].Name] && !blocking.Is(&r.Config.Classes[i]) {
+		if c.added[r.Config.Classes[i].Name] && !blocklist.Is(&r.Config.Classes[i]) {
 			c.edited = append(c.edited, r.Config.Classes[i].Name)
 		}
 	}

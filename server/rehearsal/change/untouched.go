@@ -4,13 +4,12 @@ import (
 	"net/netip"
 	"slices"
 
-	"port67/server/answering"
+	"port67/server/dhcp"
 	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
 	"port67/server/dhcp6"
-	"port67/server/internal/touched"
-	"port67/server/lastseen"
-	"port67/server/wire4"
-	"port67/server/wire6"
+	"port67/server/dhcp6/wire6"
+	"port67/server/diag/lastseen"
 	"port67/storage/config"
 	"port67/storage/lease"
 )
@@ -29,11 +28,11 @@ func nameOfLink(l *config.Link) string {
 }
 
 // linkOfInterface returns a name that stands for all links on an interface, and that no link has.
-func linkOfInterface(in *answering.Ingress) string { return "/" + in.Interface }
+func linkOfInterface(in *dhcp.Ingress) string { return "/" + in.Interface }
 
 // ways finds the links that the known clients connect with a change.
 type ways struct {
-	*touched.Links
+	*Links
 	r  *run
 	q4 dhcp4.Query
 	q6 dhcp6.Query
@@ -47,7 +46,7 @@ func (r *run) compareLinks() {
 		return
 	}
 	v := r.old.View()
-	r.links = touched.Compare(v.Config(), r.next.View().Config())
+	r.links = CompareLinks(v.Config(), r.next.View().Config())
 	r.links.Touch(noLink)
 	// During a recovery, the lease times of one link can close the pools of another link.
 	if r.everyLink || len(r.Commands) > 0 || v.Recovery() != 0 || len(v.SlowPools()) > 0 {
@@ -108,7 +107,7 @@ func (r *run) editedFirst(all []*client) []*client {
 }
 
 // addInterface joins the links on an interface of the local node.
-func (w *ways) addInterface(in *answering.Ingress) {
+func (w *ways) addInterface(in *dhcp.Ingress) {
 	name := linkOfInterface(in)
 	w.JoinInterface(name, in.Interface)
 	for _, p := range slices.Concat(in.Prefixes, in.Prefixes6) {

@@ -7,12 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"port67/internal/storage/fit"
-	"port67/internal/test/bulk"
-	"port67/server/internal/touched"
 	"port67/storage"
 	"port67/storage/config"
+	"port67/storage/config/crosscheck"
 	"port67/storage/lease"
+	"port67/test/bulk"
 )
 
 // findings returns everything in a result but the clients that notice nothing.
@@ -49,11 +48,11 @@ func unread(v storage.View, next *config.Compiled, r *Result) (lines []string) {
 		}
 	}
 	read := map[uint64]bool{}
-	for record := range touched.Records(old, records, touched.Compare(old, next).Untouched()) {
+	for record := range TouchedRecords(old, records, CompareLinks(old, next).Untouched()) {
 		read[record.Number] = true
 	}
 	for record := range records.All(0) {
-		if !read[record.Number] && fit.LossOf(old, records, &record) != fit.LossOf(next, records, &record) {
+		if !read[record.Number] && crosscheck.LossOf(old, records, &record) != crosscheck.LossOf(next, records, &record) {
 			lines = append(lines, fmt.Sprint("record ", record.Number))
 		}
 	}
@@ -71,7 +70,7 @@ func TestRehearse_SkippingLinksGivesTheResultOfPlayingAll(t *testing.T) {
 			}
 			o.Config.Limits = v.Config().Config.Limits // The Stage of the site has changed them.
 			compiled, _ := config.Compile(o.Config)
-			if len(touched.Compare(v.Config(), compiled).Untouched()) == 0 {
+			if len(CompareLinks(v.Config(), compiled).Untouched()) == 0 {
 				continue
 			}
 			quick, err := Rehearse(o)

@@ -1,0 +1,250 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"port67/ops/load"
+	"port67/server"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp4"
+	"port67/server/diag/tap"
+	"port67/server/listen"
+)
+
+const (
+	// interfaceName is the name of the virtual link in the console, in captures and in the configuration.
+	interfaceName = "virtual0"
+	// serverPort and clientPort are the UDP ports of RFC 2131 §4.1.
+	serverPort = 67
+	clientPort = 68
+	// queueMax is the maximum number of messages that wait for the node.
+	queueMax = 8192
+	// exchangesMax is the maximum number of exchanges in progress, including those that wait for the log.
+	exchangesMax = 1024
+)
+
+var errOnlyDHCPv4 = errors.New("the virtual link of port67d dev only carries DHCPv4")
+
+// Link is a virtual link between one node and simulated devices. It has the methods of listen.Listener, but
+// opens no socket.
+type Link struct {
+	node    listen.Options
+	own     netip.Addr
+	deliver func(from netip.Addr, payload []byte)
+	devices func(context.Context) error // runs the devices of Open; nil after Attach
+
+	received chan server.Datagram
+	admitted chan exchange
+	// turn is full while an exchange computes. Only one does so at a time, because a crowd of devices would
+	// otherwise leave no processor for the heartbeats of the nodes.
+	turn chan struct{}
+}
+
+// exchange is an admitted message, with the function that reports its outcome to the running captures.
+type exchange struct {
+	in  server.Datagram
+	end func(word, meaning string)
+}
+
+// AttachLink returns a virtual link without devices, on which the node has the address own in a /24. It passes
+// the messages from Receive to node.Admit, node.Standby and node.Serve, and shows them to node.Tap. It also
+// needs node.Observer. deliver gets the replies, and must not keep payload.
+func AttachLink(node listen.Options, own netip.Addr, deliver func(from netip.Addr, payload []byte)) *Link {
+	return &Link{
+		node: node, own: own, deliver: deliver, turn: make(chan struct{}, 1),
+		received: make(chan server.Datagram, queueMax), admitted: make(chan exchange, queueMax),
+	}
+}
+
+// OpenLink is like Attach, but the link has a few devices for the subnet of Config. The devices are switched on
+// as soon as Run has been called and ready returns true.
+func OpenLink(node listen.Options, ready func() bool) (l *Link, err error) {
+	send := func(from, to netip.Addr, b []byte) error {
+		if !to.IsValid() {
+			from, to = netip.IPv4Unspecified(), netip.AddrFrom4([4]byte{255, 255, 255, 255})
+		}
+		l.Receive(netip.AddrPortFrom(from, clientPort), to, b)
+		return nil
+	}
+	devices, err := load.Open(load.Options{FirstClient: firstDevice, Send: send})
+	if err != nil {
+		return nil, err
+	}
+	l = AttachLink(node, netip.AddrFrom4([4]byte{192, 0, 2, 1}), devices.Deliver)
+	l.devices = func(ctx context.Context) error {
+		var running sync.WaitGroup
+		defer running.Wait()
+		running.Go(func() { switchOnDevices(ctx, devices, ready) })
+		return devices.Run(ctx)
+	}
+	return l, nil
+}
+
+// ingress returns the part of a datagram's origin that is the same for all devices.
+func (l *Link) ingress() dhcp.Ingress {
+	return dhcp.Ingress{
+		IfIndex: 1, Interface: interfaceName, MTU: 1500,
+		Local: l.own, Prefixes: []netip.Prefix{netip.PrefixFrom(l.own, 24)},
+	}
+}
+
+// Receive queues a message for the node, and keeps payload. If the queue is full, it counts the message as an
+// overflow.
+func (l *Link) Receive(from netip.AddrPort, to netip.Addr, payload []byte) {
+	in := server.Datagram{Payload: payload, Ingress: l.ingress(), Heard: time.Now()}
+	in.Ingress.Src, in.Ingress.Dst = from, to
+	select {
+	case l.received <- in:
+	default:
+		l.node.Observer.Overflowed(1)
+	}
+}
+
+// Run serves the messages until ctx ends. It returns when all exchanges have ended.
+func (l *Link) Run(ctx context.Context) error {
+	group, ctx := errgroup.WithContext(ctx)
+	if l.devices != nil {
+		group.Go(func() error { return l.devices(ctx) })
+	}
+	group.Go(func() error { return l.admit(ctx) })
+	var exchanges errgroup.Group
+	exchanges.SetLimit(exchangesMax)
+	for {
+		select {
+		case <-ctx.Done():
+			return errors.Join(exchanges.Wait(), group.Wait())
+		case x := <-l.admitted:
+			begun := make(chan struct{}) // So exchanges that resume wait behind at most one new exchange.
+			exchanges.Go(func() error {
+				l.Resume(false)
+				defer l.Rest()
+				close(begun)
+				o := l.node.Serve(ctx, x.in)
+				x.end(o.String(), o.Meaning())
+				return nil
+			})
+			<-begun
+		}
+	}
+}
+
+// admit queues the received messages that this node has to serve, until ctx ends. As in listen.Listener, a
+// message that another node should answer waits in node.Standby, unless a capture shows it.
+func (l *Link) admit(ctx context.Context) error {
+	var sweep <-chan time.Time // nil while no message waits in node.Standby
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-sweep:
+			due, more := l.node.Standby.Sweep()
+			for _, in := range due {
+				l.queue(exchange{in, func(_, _ string) {}})
+			}
+			if sweep = nil; more {
+				sweep = time.After(server.SweepEvery)
+			}
+		case in := <-l.received:
+			at := &in.Ingress
+			shown := l.capture(tap.Message{Src: at.Src, Dst: netip.AddrPortFrom(at.Dst, serverPort)}, in.Payload)
+			switch {
+			case !l.node.Admit(in):
+				shown.End(outcome.RateLimited.String(), outcome.RateLimited.Meaning())
+			case shown != nil || l.node.Standby == nil || !l.node.Standby.StandBy(in):
+				l.queue(exchange{in, shown.End})
+			case sweep == nil:
+				sweep = time.After(server.SweepEvery)
+			}
+		}
+	}
+}
+
+func (l *Link) queue(x exchange) {
+	select {
+	case l.admitted <- x:
+	default:
+		l.node.Observer.Overflowed(1)
+		x.end(outcome.Overloaded.String(), outcome.Overloaded.Meaning())
+	}
+}
+
+// Send4 delivers a reply to the devices, which recognize their replies by CHAddr and XID.
+func (l *Link) Send4(_ context.Context, payload []byte, to dhcp.Dest) error {
+	l.capture(tap.Message{
+		Sent: true, Src: netip.AddrPortFrom(l.own, serverPort), Dst: netip.AddrPortFrom(to.Addr, to.Port),
+	}, payload).End("", "")
+	l.deliver(l.own, payload)
+	return nil
+}
+
+// capture shows a message to the running captures, and returns nil if none shows it.
+func (l *Link) capture(m tap.Message, payload []byte) *tap.Message {
+	m.At, m.Interface, m.Payload = time.Now(), interfaceName, payload
+	return l.node.Tap.Show(m)
+}
+
+// Send6 returns an error, because no simulated device uses DHCPv6.
+func (*Link) Send6(context.Context, []byte, dhcp.Dest) error { return errOnlyDHCPv4 }
+
+// SendRARP returns an error, because no simulated device uses RARP.
+func (*Link) SendRARP(context.Context, int, []byte) error { return errOnlyDHCPv4 }
+
+// Probe reports all targets as unused, because a simulated device only uses the address of its lease.
+func (*Link) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
+	answers := make([]server.ProbeAnswer, len(targets))
+	for i := range answers {
+		answers[i].Asked = true
+	}
+	return answers, nil
+}
+
+// HoldAmong is the same as Hold.
+func (l *Link) HoldAmong(wanted []netip.Addr, _ [][]netip.Addr) error { return l.Hold(wanted) }
+
+// Contested returns nil, because the virtual link has no service addresses.
+func (*Link) Contested() map[netip.Addr]string { return nil }
+
+// Hold refuses service addresses, because the virtual link cannot move an address between nodes.
+func (*Link) Hold(wanted []netip.Addr) error {
+	if len(wanted) > 0 {
+		return errors.New("the virtual link of port67d dev does not support service addresses")
+	}
+	return nil
+}
+
+// Served returns the virtual link as the only interface.
+func (l *Link) Served() []dhcp.Ingress { return []dhcp.Ingress{l.ingress()} }
+
+// Unserved returns no interface, because the virtual link is always up.
+func (*Link) Unserved() map[string]string { return nil }
+
+// Unserved4 returns no interface, like Unserved.
+func (*Link) Unserved4() map[string]string { return nil }
+
+// Addresses returns the node's only address.
+func (l *Link) Addresses() []netip.Addr { return []netip.Addr{l.own} }
+
+// Addresses6 returns nothing, because the virtual link has no IPv6.
+func (*Link) Addresses6() []netip.Addr { return nil }
+
+// Reached returns the same as Addresses.
+func (l *Link) Reached() []netip.Addr { return l.Addresses() }
+
+// Changed returns a channel that never receives, because the node's address is fixed.
+func (*Link) Changed() <-chan struct{} { return nil }
+
+// Rest implements server.Turns.
+func (l *Link) Rest() { <-l.turn }
+
+// Resume implements server.Turns.
+func (l *Link) Resume(bool) { l.turn <- struct{}{} }
+
+// Close does nothing, because the virtual link has no socket.
+func (*Link) Close() {}

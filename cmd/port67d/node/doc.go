@@ -1,0 +1,26 @@
+// Package node builds a node from its components, and runs it. The daemon, the demo and the tests of whole
+// nodes all call Run, each with its own Host (design/testing.md#one-assembly).
+//
+// Start with run.go, then read build.go for the components, and stop.go for the shutdown.
+//
+//	run.go settings.go       Run, and its arguments
+//	build.go                 the components, from the bottom up
+//	components.go stop.go    the components that run; the order in which they start and stop
+//	selfreport.go            the readiness and the statistics of this node
+//	wires.go                 the notices between the servers of the nodes
+//	adapters.go asked.go    adapters between packages cluster and server, and the packages that use them
+//	listener.go witness.go   the connection to the clients, and service addresses; the listener of a witness
+//	addresses.go             the warning about listen addresses that the machine lacks
+//	sources.go               which relay agents and links the nodes receive
+//	noquorum.go                 reservations that are served without a quorum
+//	boot.go                  the server for boot files
+//	dnsupdate.go             names in the zones of DNS servers
+//	kea.go                   the console, and Kea's command API
+//	sitecertificate.go       the site's own certificate
+//	receivers.go reports.go  event receivers; the data of this node for other nodes
+//	lastmessages.go          the last messages of clients: their file, and calls to other nodes
+//	logqueue.go outputs.go   the queue of the log; failures of optional outputs, and space for the lease log
+//	ready.go notify.go       readiness: /readyz, the ready file and systemd
+//
+// This package is a shell.
+package node

@@ -1,0 +1,193 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"port67/internal/wallclock"
+	"port67/server"
+	"port67/server/dhcp"
+	"port67/server/listen"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/membership/condition"
+)
+
+// ClientListener connects a node to its DHCP clients. listen.Listener implements it with sockets and
+// documents the methods. demo.Link implements it in memory.
+type ClientListener interface {
+	server.Sender4
+	server.Sender6
+	server.Prober
+	server.Turns
+	SendRARP(ctx context.Context, ifIndex int, frame []byte) error
+
+	Run(context.Context) error
+	Close()
+
+	Served() []dhcp.Ingress
+	Unserved() map[string]string
+	Unserved4() map[string]string
+	Addresses() []netip.Addr
+	Addresses6() []netip.Addr
+	Reached() []netip.Addr
+	Changed() <-chan struct{}
+	HoldAmong(wanted []netip.Addr, members [][]netip.Addr) error
+	Contested() map[netip.Addr]string
+}
+
+// The node finds these optional methods by type assertions, which would miss a renamed method in silence.
+var _ interface {
+	Attached() []dhcp.Ingress
+	LastingAddresses6() []netip.Addr
+	Routed() []netip.Addr
+	Stuck() error
+	Unheard(netip.Addr) string
+	Uplinks() map[string][]netip.Addr
+} = (*listen.Listener)(nil)
+
+// openListener connects the node to its clients, unless it is a witness.
+func (n *Node) openListener(o listen.Options) (ClientListener, error) {
+	if n.settings.Witness {
+		return noClients{}, nil
+	}
+	return n.host.Clients(o)
+}
+
+// stuckAfter is the time for which a node's proposals may have no result although its leader answers. The
+// other nodes replace a leader much sooner, so the fault is then in this process.
+const stuckAfter = 30 * time.Second
+
+// stuck returns an error if the node's commit path does not move, or if the node does not read the messages
+// that wait on its sockets. The virtual link has no sockets.
+func (n *Node) stuck() error {
+	if d := n.cluster.Stuck(); d > stuckAfter {
+		return fmt.Errorf("the leader answers, but this node has had nothing committed for %v: restart port67d, "+
+			"and report the fault", d.Round(time.Second))
+	}
+	if l, ok := n.listener.(interface{ Stuck() error }); ok {
+		return l.Stuck()
+	}
+	return nil
+}
+
+// holdEvery is the interval at which a node compares its service addresses with the state. Without
+// service addresses, the node looks at the configuration every lookEvery, when it wakes up anyway.
+const holdEvery, lookEvery = 125 * time.Millisecond, 500 * time.Millisecond
+
+// holdAddresses keeps the service addresses that are assigned to this node on this machine. A node that has
+// lost contact with the leader holds those that no other node has.
+func (n *Node) holdAddresses(ctx context.Context) error {
+	told := ""
+	for {
+		var mine, all []netip.Addr
+		var others [][]netip.Addr
+		var patience time.Duration
+		var compared condition.Member
+		every, inTouch := lookEvery, n.cluster.InTouch()
+		n.readServed(func(v storage.View) {
+			if v.Config() == nil || !v.Config().HasServiceAddresses() {
+				return
+			}
+			if every = holdEvery; inTouch {
+				mine, others = serviceAddresses(v, n.cluster.Self())
+			} else {
+				patience = patienceOf(v, n.cluster.Self())
+			}
+			if c := n.sources.Comparison().Holding; c.MayOwn() || !isLastHolder(v, n.cluster.Self()) {
+				compared = c
+			}
+			for _, subnet := range v.Config().Subnets() {
+				if subnet.ServiceAddress.IsValid() {
+					all = append(all, subnet.ServiceAddress)
+				}
+			}
+		})
+		n.holding.Store(n.withServiceLinks(compared, all))
+		hold := func() error { return n.listener.HoldAmong(mine, others) }
+		if l, ok := n.listener.(*listen.Listener); ok && !inTouch && n.cluster.Serving() && compared.MayOwn() {
+			hold = func() error { return l.HoldAlone(all, patience) }
+		}
+		trouble := ""
+		if err := hold(); err != nil {
+			trouble = err.Error()
+		}
+		if trouble != told && trouble != "" {
+			n.log.Warn("service addresses could not be updated", "error", trouble)
+		}
+		told = trouble
+		if !wallclock.Wait(ctx, every) {
+			return nil
+		}
+	}
+}
+
+// isLastHolder reports whether some service address would be on no node if the member self gave up its
+// buckets.
+func isLastHolder(v storage.View, self storage.NodeID) bool {
+	serving, _ := v.Serving()
+	return slices.ContainsFunc(v.Config().Subnets(), func(s *config.CompiledSubnet) bool {
+		own, other := false, false
+		for _, m := range v.Nodes() {
+			if s.ServiceAddress.IsValid() && slices.ContainsFunc(m.Addresses, s.Prefix.Contains) {
+				own, other = own || m.ID == self, other || m.ID != self && slices.Contains(serving, m.ID)
+			}
+		}
+		return own && !other
+	})
+}
+
+// patienceOf returns how long a node without a leader waits before it takes a free service address. Each
+// member has another time, so that two members do not take the address at once.
+func patienceOf(v storage.View, self storage.NodeID) (d time.Duration) {
+	for _, m := range v.Nodes() {
+		if m.ID < self && !m.Removed && !m.Witness {
+			d += 2 * time.Second
+		}
+	}
+	return d
+}
+
+// withServiceLinks adds a finding to c if clients could not reach one of the service addresses on this node.
+func (n *Node) withServiceLinks(c condition.Member, all []netip.Addr) condition.Member {
+	if l, ok := n.listener.(interface{ Unheard(netip.Addr) string }); ok {
+		for _, a := range all {
+			if why := l.Unheard(a); why != "" {
+				return condition.Of(c.Findings()|condition.Blocked, why)
+			}
+		}
+	}
+	return c
+}
+
+// ownAddresses returns the addresses that the node reports to the cluster.
+func (n *Node) ownAddresses() []netip.Addr {
+	l, ok := n.listener.(interface{ LastingAddresses6() []netip.Addr })
+	if !ok {
+		return n.listener.Addresses()
+	}
+	return slices.Concat(n.listener.Addresses(), l.LastingAddresses6())
+}
+
+// holdingCondition implements cluster.Options.Condition.
+func (n *Node) holdingCondition() condition.Member {
+	c, _ := n.holding.Load().(condition.Member)
+	return c
+}
+
+// serviceAddresses returns the service addresses that are assigned to the node self. If there are any, it
+// also returns the permanent addresses of each other member.
+func serviceAddresses(v storage.View, self storage.NodeID) (mine []netip.Addr, others [][]netip.Addr) {
+	if mine = v.ServiceAddressesOf(self); len(mine) == 0 {
+		return nil, nil
+	}
+	for _, m := range v.Nodes() {
+		if m.ID != self {
+			others = append(others, m.Addresses)
+		}
+	}
+	return mine, others
+}

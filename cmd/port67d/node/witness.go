@@ -1,0 +1,36 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+
+	"port67/server"
+	"port67/server/dhcp"
+	"port67/server/dhcp4"
+)
+
+// noClients is the ClientListener of a witness. It opens no socket, so it needs no capabilities.
+type noClients struct{}
+
+var errWitness = errors.New("this node is a witness, and serves no clients")
+
+func (noClients) Send4(context.Context, []byte, dhcp.Dest) error { return errWitness }
+func (noClients) Send6(context.Context, []byte, dhcp.Dest) error { return errWitness }
+func (noClients) SendRARP(context.Context, int, []byte) error    { return errWitness }
+func (noClients) Probe(context.Context, []dhcp4.Probe) ([]server.ProbeAnswer, error) {
+	return nil, errWitness
+}
+func (noClients) Run(ctx context.Context) error                { <-ctx.Done(); return nil }
+func (noClients) Rest()                                        {}
+func (noClients) Resume(bool)                                  {}
+func (noClients) Close()                                       {}
+func (noClients) Served() []dhcp.Ingress                       { return nil }
+func (noClients) Unserved() map[string]string                  { return nil }
+func (noClients) Unserved4() map[string]string                 { return nil }
+func (noClients) Addresses() []netip.Addr                      { return nil }
+func (noClients) Addresses6() []netip.Addr                     { return nil }
+func (noClients) Reached() []netip.Addr                        { return nil }
+func (noClients) Changed() <-chan struct{}                     { return nil }
+func (noClients) HoldAmong([]netip.Addr, [][]netip.Addr) error { return nil }
+func (noClients) Contested() map[netip.Addr]string             { return nil }

@@ -1,5 +1,0 @@
-// Package tidy contains tests of the repository itself: the allowed imports, the rules for pure packages, the
-// size limits, and the style of comments and texts. It has no code apart from these tests.
-//
-// This package is test machinery.
-package tidy

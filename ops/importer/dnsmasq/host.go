@@ -1,0 +1,324 @@
+package dnsmasq
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"port67/ops/importer"
+)
+
+// host is a dhcp-host, or a line of /etc/ethers.
+type host struct {
+	importer.Place
+	macs       []string
+	id         []byte
+	set        []string
+	only       condition
+	address    netip.Addr
+	addresses6 []string // without their brackets
+	name       string
+	seconds    uint32
+	ignored    bool
+	precedence uint64 // the number of later hosts, because dnsmasq uses the last host that matches
+
+	// macs4 and id4 are the identifiers for which no later line applies to DHCPv4 clients.
+	macs4 []string
+	id4   []byte
+
+	idIsText bool
+	only6    bool // the host applies only to DHCPv6 clients
+}
+
+// host reads a dhcp-host line or a line of /etc/ethers.
+func (t *translator) host(l *line) {
+	h := &host{Place: l.Place}
+	list := words(l.value)
+	if l.key == "ethers" {
+		list = strings.Fields(l.value)
+	}
+	for _, w := range list {
+		if strings.HasPrefix(w, "[") {
+			h.addresses6 = append(h.addresses6, strings.Trim(bare(w), "[]"))
+		} else {
+			h.word(w)
+		}
+	}
+	t.hosts = append(t.hosts, h)
+}
+
+// word reads one field of a host. The fields can be in any order.
+func (h *host) word(w string) {
+	plain := bare(w)
+	switch lower := strings.ToLower(w); {
+	case plain == "":
+	case strings.HasPrefix(lower, "id:"):
+		rest := w[3:]
+		if rest == "*" {
+			return // The host is matched only by its hardware address, as it is here.
+		}
+		octets, isHex := colonHex(rest)
+		if !isHex {
+			octets, h.idIsText = []byte(bare(rest)), true
+		}
+		h.id = octets
+	case strings.HasPrefix(w, "set:"), strings.HasPrefix(w, "net:"):
+		h.set = append(h.set, plain[4:])
+	case w == "tag:dhcpv6":
+		h.only6 = true
+	case strings.HasPrefix(w, "tag:"):
+		h.only = append(h.only, plain[4:])
+	case strings.Contains(w, ":"):
+		h.macs = append(h.macs, canonical(plain))
+	case plain == "ignore":
+		h.ignored = true
+	default:
+		if a, err := netip.ParseAddr(plain); err == nil {
+			h.address = a
+		} else if seconds, ok := spanOf(plain); ok {
+			h.seconds = max(seconds, leastSeconds)
+		} else {
+			h.name, _, _ = strings.Cut(plain, ".") // dnsmasq sends the last name, without its domain.
+		}
+	}
+}
+
+// canonical returns a hardware address or pattern in lower case, with two digits per octet, and without the
+// type of Ethernet.
+func canonical(mac string) string {
+	parts := strings.Split(strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(mac), "01-"), "1-"), ":")
+	for i, part := range parts {
+		if len(part) == 1 && part != "*" {
+			parts[i] = "0" + part
+		}
+	}
+	return strings.Join(parts, ":")
+}
+
+// roams reports whether a host has no address, so that it applies in every subnet.
+func (h *host) roams() bool { return !h.address.IsValid() && len(h.addresses6) == 0 }
+
+// completeHosts adds what other files say about the hosts. A line of /etc/ethers completes the host with the
+// same address, name or hardware address. A host with only a name gets the address of that name.
+func (t *translator) completeHosts() {
+	known := make(map[string]*host)
+	t.hosts = slices.DeleteFunc(t.hosts, func(h *host) bool {
+		keys := []string{h.address.String(), "name " + strings.ToLower(h.name), strings.Join(h.macs, ",")}
+		for i, has := range []bool{h.address.IsValid(), h.name != "", len(h.macs) == 1} {
+			k := known[keys[i]]
+			switch {
+			case !has:
+			case h.Element != "ethers":
+				known[keys[i]] = h
+			case k != nil && len(h.macs) == 1:
+				k.address, k.name = cmp.Or(h.address, k.address), cmp.Or(h.name, k.name)
+				if !slices.Contains(k.macs, h.macs[0]) {
+					k.macs = append(k.macs[:max(len(k.macs)-1, 0)], h.macs[0])
+				}
+				t.Had(importer.Reservation, h.Place, true)
+				t.Say(h.Place, importer.Imported, "the line completes a dhcp-host", "")
+				return true
+			}
+		}
+		return false
+	})
+	for i, h := range t.hosts {
+		h.precedence = uint64(len(t.hosts) - 1 - i)
+		for _, tag := range h.set {
+			t.hostTags[tag]++
+		}
+		if h.name == "" || h.address.IsValid() || h.only6 {
+			continue
+		}
+		if a := t.resolve(h.name); a.IsValid() && known[a.String()] == nil {
+			h.address, known[a.String()] = a, h
+			t.Say(h.Place, importer.Changed, "the address comes from the hosts files: "+a.String(), "")
+		} else if len(t.from.Addrs) == 0 && t.port != "0" && h.roams() {
+			t.Say(h.Place, importer.Changed, "the host has no address, unless /etc/hosts lists its name",
+				"to read that file, run the import on the dnsmasq host with --local")
+		}
+	}
+}
+
+// placeHosts gives each subnet the hosts with an address in it. The hosts without an address become global.
+func (t *translator) placeHosts() {
+	taken := make(map[string]bool)
+	for _, h := range slices.Backward(t.hosts) {
+		in := t.subnetOf(h.address)
+		switch {
+		case h.only6 || !h.address.IsValid() && len(h.addresses6) > 0 && !h.ignored:
+			continue // dnsmasq applies the host only on the links of its addresses.
+		case h.address.IsValid() && in == nil:
+			t.Lose(importer.Reservation, h.Place,
+				"the range for "+h.address.String()+" is missing or was not imported",
+				"add a range, for example dhcp-range="+h.address.String()+",static")
+			continue
+		case len(h.only) > 0:
+			t.Lose(importer.Reservation, h.Place, "the host applies only to clients with a tag",
+				"reserve by a class whose test checks the tag")
+		case h.isPattern():
+		case len(h.macs) == 0 && h.id == nil:
+			t.Lose(importer.Reservation, h.Place, "the host is identified only by the name that it sends",
+				"reserve by hardware address, or by a class whose test checks host-name")
+		case !t.claim(h, in, taken):
+			t.Had(importer.Reservation, h.Place, false)
+			t.SayFor(importer.ForOthers, h.Place, importer.Omitted,
+				"a later line describes the same client, and dnsmasq uses that line", "remove one of the lines")
+		case in != nil:
+			in.hosts = append(in.hosts, h)
+			continue
+		default:
+			t.global = append(t.global, h)
+			t.out.Set("reservations-global", importer.NewTruth(importer.Place{}, true))
+			continue
+		}
+		t.keep(in, h)
+	}
+}
+
+// claim removes the identifiers of a host that a later host has taken on the same link or on all links, and
+// takes the others. It reports whether the host still has an identifier.
+func (t *translator) claim(h *host, in *subnet, taken map[string]bool) bool {
+	link := ""
+	if in != nil {
+		link = cmp.Or(in.link, in.prefix.String())
+	}
+	gone := func(id string) bool {
+		was := taken[id+" on "] || taken[id+" on "+link]
+		taken[id+" on "+link] = true
+		return was
+	}
+	h.macs4 = slices.DeleteFunc(slices.Clone(h.macs), gone)
+	if h.id != nil && !gone("id "+string(h.id)) {
+		h.id4 = h.id
+	}
+	return len(h.macs4) > 0 || h.id4 != nil
+}
+
+// keep makes sure that no client gets the address of an omitted host.
+func (t *translator) keep(in *subnet, h *host) {
+	if in != nil {
+		in.nobodys = append(in.nobodys, importer.Span{First: h.address, Last: h.address})
+	}
+}
+
+func (h *host) isPattern() bool {
+	return slices.ContainsFunc(h.macs, func(mac string) bool { return strings.Contains(mac, "*") })
+}
+
+// patterns converts the hosts whose hardware addresses have wildcards to tags, because they match many
+// clients.
+func (t *translator) patterns() {
+	list := slices.DeleteFunc(slices.Clone(t.hosts), func(h *host) bool {
+		return !h.isPattern() || len(h.only) > 0
+	})
+	for i, h := range list {
+		var tests []string
+		for _, mac := range h.macs {
+			if test := macTest(mac); test != "" {
+				tests = append(tests, test+unlessCloser(mac, list, i))
+			}
+		}
+		if h.address.IsValid() || h.name != "" || h.seconds != 0 || len(tests) == 0 {
+			t.Lose(importer.Reservation, h.Place, "the wildcard matches many clients, so it cannot be a reservation",
+				"write a class that matches these clients")
+			continue
+		}
+		tags := append(slices.Clone(h.set), "known")
+		if h.ignored {
+			tags = append(tags, "ignored "+h.macs[0])
+			t.denied = append(t.denied, ignoreRule{h.Place, condition{"ignored " + h.macs[0]}})
+		}
+		test := "(" + strings.Join(tests, " or ") + ") and not member('KNOWN')" // Exact hosts take precedence.
+		for _, tag := range tags {
+			t.rule(tagRule{Place: h.Place, tag: tag, test: test})
+		}
+		t.Say(h.Place, importer.Changed, "converted to a class, because the wildcard matches many clients", "")
+	}
+}
+
+// unlessCloser returns the end of a test that excludes the clients for which another pattern takes precedence
+// over a pattern of list[i]: one with fewer wildcards, or a later one with as many.
+func unlessCloser(mac string, list []*host, i int) (test string) {
+	overlap := func(a, b string) bool { return a == b || a == "*" || b == "*" }
+	for k, h := range list {
+		for _, other := range h.macs {
+			more := strings.Count(mac, "*") - strings.Count(other, "*")
+			if k != i && (more > 0 || more == 0 && k > i) && macTest(other) != "" &&
+				slices.EqualFunc(strings.Split(mac, ":"), strings.Split(other, ":"), overlap) {
+				test += " and not (" + macTest(other) + ")"
+			}
+		}
+	}
+	return test
+}
+
+// reservations adds hosts, which are in reverse order, to a subnet, or to the top level if s is nil.
+func (t *translator) reservations(to *importer.Value, s *subnet, hosts []*host) {
+	for _, h := range slices.Backward(hosts) {
+		l := level{tags: append([]string{"known"}, h.set...), own: t.self, inner: true}
+		var whole []uint16 // the slots that the host cannot inherit, because only pools have their values
+		if s != nil {
+			r, inPool := s.rangeOf(h.address)
+			if l.tags, l.own = append(l.tags, s.tagsIn(r)...), t.addressIn(s); !inPool {
+				whole = s.varying
+			}
+		}
+		own := t.privateOf(h)
+		slots := slices.DeleteFunc(t.index.slots(own...), func(k uint16) bool { return slices.Contains(whole, k) })
+		for _, l.Value = range t.reservation(h) {
+			for _, slot := range slices.Concat(slots, whole) {
+				if l.only = own; slices.Contains(whole, slot) {
+					l.only = nil
+				}
+				t.slot(l, slot)
+			}
+			to.Add("reservations", l.Value)
+		}
+	}
+}
+
+// privateOf returns the tags of a host whose values go into its reservation.
+func (t *translator) privateOf(h *host) []string {
+	return slices.DeleteFunc(slices.Clone(h.set), func(tag string) bool { return t.private[tag] == 0 })
+}
+
+// reservation returns one reservation for each identifier of a host. Package kea merges them.
+func (t *translator) reservation(h *host) []*importer.Value {
+	var out []*importer.Value
+	add := func(key, value string) {
+		v := &importer.Value{Place: h.Place, Form: importer.Object}
+		v.Set(key, importer.NewText(h.Place, value))
+		if h.address.IsValid() {
+			v.Set("ip-address", importer.NewText(h.Place, h.address.String()))
+		}
+		if h.name != "" {
+			v.Set("hostname", importer.NewText(h.Place, h.name))
+		}
+		if h.seconds != 0 {
+			t.lifetime(v, h.Place, h.seconds)
+		}
+		for _, tag := range h.set {
+			if class := t.classOf(h.Place, tag); class != "" {
+				v.Add("client-classes", importer.NewText(h.Place, class))
+			}
+		}
+		if h.ignored {
+			t.drops = true
+			v.Add("client-classes", importer.NewText(h.Place, dropClass))
+		}
+		out = append(out, v)
+	}
+	if h.id4 != nil {
+		add("client-id", fmt.Sprintf("0x%x", h.id))
+		if h.idIsText { // dnsmasq also matches the text after a type octet of 0, which many clients send.
+			add("client-id", fmt.Sprintf("0x00%x", h.id))
+		}
+	}
+	for _, mac := range h.macs4 {
+		add("hw-address", mac)
+	}
+	return out
+}

@@ -1,0 +1,189 @@
+package isc
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"port67/ops/importer"
+)
+
+func line(k *statement) string { return strconv.Itoa(k.Line) }
+
+// ends returns the first and the last address of a range.
+func (r *span) ends() (first, last netip.Addr, err error) {
+	if r.key() != "range" {
+		return r.ends6()
+	}
+	words := r.words[1:]
+	if len(words) > 0 && words[0].is("dynamic-bootp") {
+		words = words[1:]
+	}
+	if len(words) < 1 || len(words) > 2 {
+		return first, last, errors.New("this is not a range of addresses")
+	}
+	first, err = netip.ParseAddr(words[0].text)
+	last, wrong := netip.ParseAddr(words[len(words)-1].text)
+	if last.Less(first) { // dhcpd accepts either order.
+		first, last = last, first
+	}
+	return first, last, errors.Join(err, wrong)
+}
+
+// makePools creates a pool for every range, with its settings.
+func (t *translator) makePools() {
+	for _, r := range t.spans {
+		first, last, err := r.ends()
+		n, prefixes := t.subnetFor(&r, first), r.key() == "prefix6"
+		switch {
+		case errors.Is(err, errTemporary):
+			t.Lose(importer.Range, r.Place, err.Error(), "")
+			continue
+		case !t.isServed(r.in):
+			t.Lose(importer.Range, r.Place, "the range is in a subnet that was not imported", "")
+			continue
+		case err != nil || first.Is4() == t.ipv6 || n == nil || !prefixes && !n.prefix.Contains(last):
+			t.Lose(importer.Range, r.Place, "this is not a range of addresses within one subnet",
+				"write the first and the last address, both in the same subnet")
+			continue
+		case n.link() != r.in.link():
+			t.Lose(importer.Range, r.Place, "the range is outside the subnet in which it is declared",
+				"move the range into the subnet that contains its addresses")
+			continue
+		}
+		pool := &importer.Value{Place: r.Place, Form: importer.Object}
+		if !prefixes {
+			pool.Set("pool", importer.NewText(r.Place, fmt.Sprintf("%v-%v", first, last)))
+		}
+		if r.servesBOOTP() {
+			pool.Set("dynamic-bootp", importer.NewTruth(r.Place, true))
+		}
+		if r.in.is("pool") {
+			t.level(r.in.said(r.in.around()), pool, n.scope, n.times)
+		}
+		switch open := t.permit(&r, pool); {
+		case open && prefixes:
+			t.delegate(&r, n, pool, first, last)
+		case open:
+			n.value.Add("pools", pool)
+		}
+	}
+}
+
+// servesBOOTP reports whether BOOTP clients get addresses of a range. In a pool they do, unless the pool
+// denies them.
+func (r *span) servesBOOTP() bool {
+	if k := r.in.last("allow bootp"); r.key() != "range" || k != nil && k.key() != "allow" {
+		return false
+	}
+	if !r.in.is("pool") {
+		return r.word(1).is("dynamic-bootp")
+	}
+	return !slices.ContainsFunc(r.in.permits(), func(k *statement) bool {
+		return nameOf(k) == "allow bootp clients" && k.key() != "allow"
+	})
+}
+
+// permit sets the classes of a pool. It returns false if the pool admits no client, or if its restriction
+// cannot be translated.
+func (t *translator) permit(r *span, pool *importer.Value) bool {
+	var allowed, denied []string
+	all := false
+	if k := r.in.last("allow booting"); k != nil && k.key() != "allow" {
+		t.Lose(importer.Range, r.Place, "no client is answered here: "+phrase(k.words),
+			"to use the range, add it by hand without this statement")
+		return false
+	}
+	if t.deniesUnknown(r.in) {
+		denied = append(denied, "UNKNOWN")
+	}
+	for _, p := range r.in.permits() {
+		name, ok := permitted(strings.ToLower(phrase(p.words[1:])), p)
+		if !ok || p.key() != "allow" && t.partial[name] {
+			t.Lose(importer.Range, r.Place,
+				"the restriction cannot be converted, and without it the pool would be open to other clients: "+
+					phrase(p.words),
+				"write a class and the pool by hand")
+			t.omit(p, "the restriction cannot be converted", "write a class and the pool by hand")
+			return false
+		}
+		t.taken(p)
+		switch {
+		case name == "BOOTP" && p.key() != "allow" && !r.servesBOOTP():
+			// BOOTP clients get no address from this range anyway.
+		case p.key() == "allow" && name == "ALL":
+			all = true
+		case p.key() == "allow":
+			allowed = append(allowed, t.className(name))
+		case name == "ALL":
+			t.Lose(importer.Range, r.Place, "the pool admits no clients: "+phrase(p.words), "")
+			return false
+		default:
+			denied = append(denied, t.className(name))
+		}
+	}
+	if all {
+		allowed = nil
+	}
+	if i := slices.Index(denied, "UNKNOWN"); i >= 0 && len(allowed) == 0 {
+		allowed, denied = []string{"KNOWN"}, slices.Delete(denied, i, i+1)
+	}
+	if slices.ContainsFunc(append(allowed, denied...), func(name string) bool {
+		return strings.HasSuffix(name,
+			"KNOWN")
+	}) {
+		t.strangers = append(t.strangers, r.in.link())
+	}
+	for _, name := range allowed {
+		pool.Add("client-classes", importer.NewText(r.Place, name))
+	}
+	for _, name := range denied {
+		pool.Add("client-classes", importer.NewText(r.Place, "not-"+name))
+	}
+	return true
+}
+
+// permits returns the statements that control which clients get a pool's addresses.
+func (s *scope) permits() []*statement {
+	if !s.is("pool") {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.own), func(k *statement) bool { return !permits(k) })
+}
+
+// permitted returns the class that a permit refers to. It returns false for a permit that cannot be expressed
+// as a class of clients.
+func permitted(what string, p *statement) (string, bool) {
+	what = strings.TrimPrefix(what, "dynamic ")
+	switch {
+	case strings.HasPrefix(what, "members of"):
+		return p.word(3).text, true
+	case what == "unknown-clients", what == "unknown clients":
+		return "UNKNOWN", true
+	case what == "known-clients", what == "known clients":
+		return "KNOWN", true
+	case what == "all clients":
+		return "ALL", true
+	case what == "bootp clients":
+		return "BOOTP", true
+	}
+	return "", false
+}
+
+// deniesUnknown reports whether s refuses clients that have no host declaration.
+func (t *translator) deniesUnknown(s *scope) bool {
+	for ; s != nil; s = s.parent {
+		for _, k := range slices.Backward(s.parameters()) {
+			switch nameOf(k) {
+			case "allow unknown-clients", "allow unknown clients":
+				return k.key() != "allow"
+			case "boot-unknown-clients":
+				return !k.on()
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,319 @@
+package microsoft
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"port67/ops/importer"
+	"port67/ops/importer/kea"
+	"port67/storage/config"
+	"port67/storage/option"
+)
+
+// Import reads the output of Export-DhcpServer and returns our configuration. Unknown elements are not an
+// error; the report lists them. It returns a *kea.SyntaxError if the input is not such an export. checks are
+// as in kea.Import.
+func Import(name string, src []byte, checks ...kea.Check) (*kea.Imported, error) {
+	server, err := parse(name, src)
+	if err != nil {
+		return nil, err
+	}
+	root := server.get("IPv4")
+	t := &translator{
+		root: root,
+		out:  &importer.Value{Place: root.Place, Form: importer.Object}, types: make(map[definitionKey]string),
+		networks: make(map[string]*importer.Value), classes: maps.Clone(standardClasses),
+		scopes: make(map[netip.Prefix]config.About), reserved: make(map[netip.Addr]config.About),
+		byTest: make(map[string]string), named: make(map[string]bool), standard: new(config.Config).Definitions(),
+	}
+	whole := importer.Place{} // Windows has no setting for these.
+	t.out.Set("authoritative", importer.NewTruth(whole, true))
+	t.out.Set("match-client-id", importer.NewTruth(whole, true))
+	t.lifetime(t.out, whole, 8*86400)
+	for _, d := range root.all("OptionDefinitions", "OptionDefinition") {
+		t.definition(d)
+	}
+	for _, k := range root.all("Classes", "Class") {
+		t.classes[k.get("Type").text+" "+k.get("Name").text] = k.get("Data").text
+	}
+	t.filters(root.get("Filters"))
+	t.policies(root, t.out)
+	t.options(root, t.out, "")
+	t.updates(root, t.out)
+	for _, s := range root.all("Scopes", "Scope") {
+		t.scope(s)
+	}
+	t.countBootFiles(root)
+	t.rest(server, serverParts)
+	t.rest(root, rootParts)
+	in := kea.Translate(t.out, checks...)
+	if in.TooLarge != nil {
+		return nil, in.TooLarge
+	}
+	in.Report, in.Reserved = t.Join(&in.Report, "Windows", nil), t.reserved
+	for i := range in.Config.Subnets {
+		in.Config.Subnets[i].About = t.scopes[in.Config.Subnets[i].Prefix]
+	}
+	importer.AddImplicitDefaults(importer.Windows, name, in.Config, &in.Report)
+	return in, nil
+}
+
+// translator converts an export to Kea's format.
+type translator struct {
+	importer.Report
+
+	root     *element // the IPv4 element
+	out      *importer.Value
+	types    map[definitionKey]string // the type of each option, in lower case
+	classes  map[string]string        // the data of each class, by type and name
+	byTest   map[string]string        // the generated classes, by test
+	named    map[string]bool          // the names of the generated classes
+	networks map[string]*importer.Value
+	standard *option.Definitions
+	scopes   map[netip.Prefix]config.About // the name and description of each scope
+	reserved map[netip.Addr]config.About
+}
+
+func (t *translator) lifetime(obj *importer.Value, at importer.Place, seconds uint64) {
+	for _, key := range []string{"valid-lifetime", "min-valid-lifetime", "max-valid-lifetime"} {
+		obj.Set(key, importer.NewNumber(at, seconds))
+	}
+}
+
+// filters translates the allow and deny lists.
+func (t *translator) filters(e *element) {
+	lists := map[string][]string{}
+	for _, f := range e.items {
+		if f.name != "Filter" {
+			continue
+		}
+		mac, _, part := strings.Cut(f.get("MacAddress").text, "*")
+		octets, ok := octetsOf(mac)
+		if !ok {
+			t.Say(f.Place, importer.Omitted, "this is not a hardware address, or the start of one followed by *",
+				"correct the value")
+			continue
+		}
+		test := fmt.Sprintf("pkt4.mac == 0x%x", octets)
+		if part {
+			test = fmt.Sprintf("substring(pkt4.mac, 0, %d) == 0x%x", len(octets), octets)
+		}
+		lists[f.get("List").text] = append(lists[f.get("List").text], test)
+	}
+	var tests []string
+	if e.get("Deny").text == "true" && len(lists["Deny"]) > 0 {
+		tests = append(tests, strings.Join(lists["Deny"], " or "))
+	}
+	if e.get("Allow").text == "true" {
+		tests = append(tests, "not ("+strings.Join(append(lists["Allow"], "pkt4.mac == 0x00"), " or ")+")")
+	}
+	if len(tests) == 0 {
+		return
+	}
+	v := &importer.Value{Place: e.Place, Form: importer.Object}
+	v.Set("name", importer.NewText(e.Place, "DROP"))
+	v.Set("test", importer.NewText(e.Place, strings.Join(tests, " or ")))
+	t.out.Add("client-classes", v)
+}
+
+// scope translates a scope.
+func (t *translator) scope(e *element) {
+	id := e.get("ScopeId")
+	e.Element = "scope " + id.text
+	a, err := netip.ParseAddr(id.text)
+	mask, wrong := netip.ParseAddr(e.get("SubnetMask").text)
+	if err != nil || wrong != nil || !a.Is4() || !mask.Is4() {
+		t.Lose(importer.Subnet, e.Place, "ScopeId or SubnetMask is missing or invalid", "correct the value")
+		return
+	}
+	if strings.EqualFold(e.get("State").text, "InActive") {
+		t.Lose(importer.Subnet, e.Place, "the scope is inactive",
+			"to serve it, activate the scope and export again")
+		t.Had(importer.Range, e.get("StartRange").Place, false)
+		for _, r := range e.all("Reservations", "Reservation") {
+			t.Had(importer.Reservation, r.Place, false)
+		}
+		return
+	}
+	bits := 0
+	for _, o := range mask.As4() {
+		for ; o&0x80 != 0; o <<= 1 {
+			bits++
+		}
+	}
+	prefix := netip.PrefixFrom(a, bits)
+	v := &importer.Value{Place: e.Place, Form: importer.Object}
+	v.Set("subnet", importer.NewText(e.Place, prefix.String()))
+	t.scopes[prefix.Masked()] = aboutOf(e)
+	if d := e.get("LeaseDuration"); d.text != "" {
+		d.Element = e.Element + ": LeaseDuration"
+		seconds, ok := duration(d.text)
+		if !ok {
+			t.Say(d.Place, importer.Omitted, d.text+" is not a duration such as 8.00:00:00", "correct the value")
+		} else {
+			t.lifetime(v, d.Place, seconds)
+		}
+	}
+	var nobodys []importer.Span
+	for _, r := range e.all("Reservations", "Reservation") {
+		nobodys = append(nobodys, t.reservation(r, v)...)
+	}
+	ranges := t.policies(e, v)
+	t.options(e, v, "")
+	t.updates(e, v)
+	t.pools(e, v, append(nobodys, t.exclusions(e)...), ranges)
+	if leases := e.all("Leases", "Lease"); len(leases) > 0 {
+		at := e.get("Leases").Place
+		at.Element = e.Element + ": leases"
+		t.Say(at, importer.Changed, "the file also contains leases", "import them with --leases")
+	}
+	t.rest(e, scopeParts)
+	t.inNetwork(e.get("SuperScopeName")).Add("subnet4", v)
+}
+
+// aboutOf returns the name and the description of a scope or a reservation.
+func aboutOf(e *element) config.About {
+	line := strings.Join(strings.Fields(e.get("Name").text), " ")
+	if len(line) > 255 { // Windows limits characters, but our configuration limits bytes.
+		return config.About{Note: line + "\n" + e.get("Description").text}
+	}
+	return config.About{Name: line, Note: strings.TrimSpace(e.get("Description").text)}
+}
+
+// inNetwork returns the parent object of a scope: its superscope if it has one, otherwise the top level.
+func (t *translator) inNetwork(name *element) *importer.Value {
+	if name.text == "" {
+		return t.out
+	}
+	to := t.networks[name.text]
+	if to == nil {
+		to = &importer.Value{Place: name.Place, Form: importer.Object}
+		to.Set("name", importer.NewText(name.Place, name.text))
+		t.networks[name.text] = to
+		t.out.Add("shared-networks", to)
+	}
+	return to
+}
+
+// duration parses DAYS.HH:MM:SS and returns seconds. More than 40,000 days means infinite.
+func duration(text string) (uint64, bool) {
+	days, clock, found := strings.Cut(text, ".")
+	if !found || strings.Contains(days, ":") {
+		days, clock = "0", text
+	}
+	d, err := strconv.ParseUint(days, 10, 32)
+	var h, m, s uint64
+	n, _ := fmt.Sscanf(clock, "%d:%d:%d", &h, &m, &s)
+	out := d*86400 + h*3600 + m*60 + s
+	if d > 40000 {
+		out = 1<<32 - 1
+	}
+	return out, err == nil && n == 3 && out > 0
+}
+
+// pools creates pools for the range of a scope and for the ranges of its policies, without the excluded
+// addresses. Clients of a policy with a range get no address outside that range.
+func (t *translator) pools(e *element, obj *importer.Value, nobodys []importer.Span, own []policyRange) {
+	first := e.get("StartRange")
+	if first.text == "" {
+		return
+	}
+	whole, err := config.ParseAddrRange(first.text + "-" + e.get("EndRange").text)
+	if err != nil {
+		t.Lose(importer.Range, first.Place, "this is not a range of addresses", "correct the value")
+		return
+	}
+	taken := slices.Clone(nobodys)
+	var others []string
+	for _, r := range own {
+		taken = append(taken, importer.Span(r.AddrRange))
+		if name := "not-" + r.class; r.class != "" && !slices.Contains(others, name) {
+			others = append(others, name)
+		}
+	}
+	for _, r := range importer.Span(whole).Without(taken) {
+		addPool(obj, first.Place, r, others)
+	}
+	for _, r := range own {
+		if r.class != "" {
+			for _, part := range importer.Span(r.AddrRange).Without(nobodys) {
+				addPool(obj, r.at, part, []string{r.class})
+			}
+		}
+	}
+}
+
+// addPool adds a pool for the clients of the given classes, or for all clients if the list is empty.
+func addPool(obj *importer.Value, at importer.Place, r importer.Span, classes []string) {
+	pool := &importer.Value{Place: at, Form: importer.Object}
+	pool.Set("pool", importer.NewText(at, r.First.String()+" - "+r.Last.String()))
+	for _, k := range classes {
+		pool.Add("client-classes", importer.NewText(at, k))
+	}
+	obj.Add("pools", pool)
+}
+
+// exclusions returns the exclusion ranges of a scope.
+func (t *translator) exclusions(e *element) []importer.Span {
+	var out []importer.Span
+	for _, x := range e.all("ExclusionRanges", "IPRange") {
+		r, err := config.ParseAddrRange(x.get("StartRange").text + "-" + x.get("EndRange").text)
+		if err != nil {
+			x.Element = e.Element + ": exclusion"
+			t.Say(x.Place, importer.Omitted, "this is not a range of addresses", "correct the value")
+			continue
+		}
+		out = append(out, importer.Span(r))
+	}
+	return out
+}
+
+// reservation translates a reservation. Windows identifies clients by identifiers, which are usually Ethernet
+// addresses. If the client cannot be identified, reservation returns the address so that no client gets it.
+func (t *translator) reservation(e *element, in *importer.Value) (nobodys []importer.Span) {
+	a := e.get("IPAddress").text
+	e.Element = "reservation " + a
+	v := &importer.Value{Place: e.Place, Form: importer.Object}
+	v.Set("ip-address", importer.NewText(e.Place, a))
+	shown, ok := octetsOf(e.get("ClientId").text)
+	id, known := config.WindowsIdentifier(shown)
+	if !known {
+		why, todo := unknownType, "reserve the address by client-id or hardware; until then no client gets it"
+		if !ok {
+			why, todo = "ClientId is missing or not in the form 02-67-00-00-00-01",
+				"correct the value; until then no client gets the address"
+		}
+		t.Lose(importer.Reservation, e.Place, why, todo)
+		if r, err := config.ParseAddrRange(a); err == nil {
+			return []importer.Span{importer.Span(r)}
+		}
+		return nil
+	}
+	if len(shown) == 6 {
+		v.Set("hw-address", importer.NewText(e.Place, fmt.Sprintf("0x%x", shown)))
+	} else {
+		v.Set("client-id", importer.NewText(e.Place, fmt.Sprintf("0x%x", id)))
+	}
+	name, about := e.get("Name").text, aboutOf(e)
+	if at, err := netip.ParseAddr(a); err == nil {
+		if config.WhyNoHostname(name) == "" {
+			about.Name = "" // The name becomes the host name.
+		}
+		t.reserved[at] = about
+	}
+	if strings.ContainsAny(name, " \t") { // The name is descriptive and not a valid host name.
+		t.Note("address: "+a, name, e.get("Description").text)
+		name = ""
+	}
+	t.Note("address: "+a, e.get("Description").text)
+	if name != "" {
+		v.Set("hostname", importer.NewText(e.Place, name))
+	}
+	t.options(e, v, "")
+	in.Add("reservations", v)
+	return nil
+}

@@ -1,0 +1,137 @@
+package syncguard
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"port67/ops/importer"
+)
+
+// Loss is an element that was not imported, or a host that shares its address with another host.
+type Loss struct {
+	*importer.Entry
+	// kind identifies the loss across runs and releases, so it contains no line and no wording of ours.
+	kind string
+}
+
+const (
+	// sharedKind is the kind of loss of two hosts that were merged, and surplusKind that of surplus words.
+	sharedKind  = "shared address"
+	surplusKind = "surplus words"
+	// subjectMark stands between the keyword of a kind and the file, folder or name that has failed.
+	subjectMark = " of "
+)
+
+// Losses returns the losses of a report, and records them in s. failed holds the files, folders and names
+// that could not be read or resolved. before is the state whose accepted keywords stay accepted.
+func (s *State) Losses(report *importer.Report, failed []string, before *State) (out []Loss) {
+	s.Accepted = make(map[string]int)
+	for kind := range before.Accepted {
+		if !strings.Contains(kind, subjectMark) {
+			s.Accepted[kind] = 0
+		}
+	}
+	came, of := report.Came(importer.Reservation)
+	s.Lost = of - came
+	for i := range report.Entries {
+		loss := Loss{Entry: &report.Entries[i]}
+		switch {
+		case loss.Verdict == importer.Omitted:
+			loss.kind = kindOf(loss.Entry, failed)
+		case strings.HasPrefix(loss.Why, importer.MarkSharedAddress):
+			loss.kind = sharedKind
+		default:
+			continue
+		}
+		s.Accepted[loss.kind]++
+		out = append(out, loss)
+	}
+	return out
+}
+
+var indexes = regexp.MustCompile(`\[\d+\]`)
+
+// kindOf returns the keyword of an omitted element, and the longest of the failed names that its reason
+// mentions.
+func kindOf(e *importer.Entry, failed []string) string {
+	element, hasSurplus := strings.CutSuffix(e.Element, ": "+importer.MarkSurplus)
+	blocks := strings.Split(indexes.ReplaceAllString(element, ""), ": ")
+	kind, rest, _ := strings.Cut(blocks[len(blocks)-1], " ")
+	if slices.Contains([]string{"option", "allow", "deny", "ignore"}, kind) {
+		kind += " " + rest
+	}
+	if hasSurplus {
+		return kind + subjectMark + surplusKind
+	}
+	subject := ""
+	for _, name := range failed {
+		if len(name) > len(subject) && strings.Contains(e.Why, name) {
+			subject = name
+		}
+	}
+	if subject != "" {
+		kind += subjectMark + subject
+	}
+	return kind
+}
+
+// refusals returns one refusal for each kind that has a loss for which is reports true.
+func (r *Run) refusals(is func(Loss) bool) (out []Refusal) {
+	reported := make(map[string]bool)
+	for _, loss := range slices.Backward(r.Losses) { // Generators usually add hosts at the end.
+		if !reported[loss.kind] && is(loss) {
+			reported[loss.kind] = true
+			out = append(out, loss.refusal(r.After.Accepted[loss.kind]))
+		}
+	}
+	slices.Reverse(out)
+	return out
+}
+
+// MoreFrequent describes the kinds that have become more frequent. That alone refuses no run, because
+// generators repeat statements for each host, and write hosts that the old server does not serve either.
+func (r *Run) MoreFrequent() []Refusal { return r.refusals(r.isMoreFrequent) }
+
+func (r *Run) isMoreFrequent(l Loss) bool {
+	return r.After.Accepted[l.kind] > r.Before.Accepted[l.kind]
+}
+
+// isNew reports whether nobody has accepted a loss.
+func (r *Run) isNew(l Loss) bool {
+	_, accepted := r.Before.Accepted[l.kind]
+	return !accepted || l.kind == sharedKind && r.isMoreFrequent(l)
+}
+
+// mayCostHost reports whether a loss may be the reason why a host is removed or loses its address.
+func (r *Run) mayCostHost(l Loss) bool {
+	return r.isMoreFrequent(l) && (r.After.Lost > r.Before.Lost || strings.HasPrefix(l.kind, "fixed-"))
+}
+
+// mayCostSetting reports whether a loss may be the reason why a setting is removed.
+func (r *Run) mayCostSetting(l Loss) bool {
+	return r.isMoreFrequent(l) && l.Concern == importer.ForClients
+}
+
+// refusal returns the refusal for a loss, whose kind occurs count times.
+func (l Loss) refusal(count int) Refusal {
+	r := Refusal{
+		Guard:  Omission,
+		File:   l.File,
+		Line:   l.Line,
+		Text:   l.Element + ": not imported: " + l.Why,
+		Remedy: "correct the file, " + orAccept,
+	}
+	if l.Todo != "" {
+		r.Remedy = l.Todo + ", " + orAccept
+	}
+	if l.kind == sharedKind {
+		r.Guard = SharedAddress
+		r.Text = l.Element + ": " + importer.MarkSharedAddress + ", so both would count as one client"
+	}
+	if count > 1 {
+		r.Text += fmt.Sprintf(" (the last of %d, which --dry-run lists)", count)
+	}
+	return r
+}

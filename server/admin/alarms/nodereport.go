@@ -1,0 +1,156 @@
+package alarms
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/api"
+	"port67/server/diag/waiting"
+	"port67/storage"
+)
+
+const (
+	// reportPause is the interval at which a node asks the other nodes for their alarms.
+	reportPause = 10 * time.Second
+	// reportTimeout is the maximum time for which a node waits for the report of another node.
+	reportTimeout = time.Second
+)
+
+// NodeReport holds the problems that only one node can see, because they concern its machine or the messages
+// that it receives.
+type NodeReport struct {
+	Alarms          map[string]string // texts by subject
+	UnservedClients []*adminv1.UnservedClients
+	Shared          []storage.SharedAddress // the evidence of clones that the log may lack
+	// Details has the other fields of Alarms, and the subject, kind and age of the node's other active alarms.
+	Details []*adminv1.Alarm
+	// Site identifies the site's certificate on the node, as peerv1.AlarmsReply describes.
+	Site *string
+	// Waiting holds the devices that ask the node in vain.
+	Waiting []waiting.Device
+
+	arrived time.Time
+}
+
+// AskNode returns the NodeReport of another node.
+type AskNode func(context.Context, storage.NodeID) (NodeReport, error)
+
+// All asks the other running members at the same time. The report of a member that gives no answer is nil.
+func (ask AskNode) All(ctx context.Context, st *api.ClusterStatus) map[storage.NodeID]*NodeReport {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	reports := map[storage.NodeID]*NodeReport{}
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for i := range st.Members {
+		if m := &st.Members[i]; ask != nil && m.Alive && !m.Node.Removed && m.Node.ID != st.Self {
+			calls.Go(func() {
+				report, err := ask(ctx, m.Node.ID)
+				report.arrived = time.Now()
+				mu.Lock()
+				defer mu.Unlock()
+				if reports[m.Node.ID] = &report; err != nil {
+					reports[m.Node.ID] = nil
+				}
+			})
+		}
+	}
+	calls.Wait()
+	return reports
+}
+
+// UnservedClientsIn returns the UnservedClients in the reports of other members.
+func UnservedClientsIn(reports map[storage.NodeID]*NodeReport) (out []*adminv1.UnservedClients) {
+	for _, id := range slices.Sorted(maps.Keys(reports)) {
+		if r := reports[id]; r != nil {
+			out = append(out, r.UnservedClients...)
+		}
+	}
+	return out
+}
+
+// addAlarms adds the alarms that only this node can raise, and the ages of the alarms in standing.
+func (r *NodeReport) addAlarms(own raised, standing *Standing) {
+	r.Alarms = map[string]string{}
+	for subject, a := range own {
+		if standing.continues(a) {
+			standing.began[subject].stamp(a)
+		}
+		r.Alarms[subject], r.Details = a.GetText(), append(r.Details, a)
+	}
+	for subject, a := range standing.alarms {
+		if own[subject] == nil {
+			r.Details = append(r.Details, standing.began[subject].stamp(&Alarm{Subject: subject, Kind: a.GetKind()}))
+		}
+	}
+}
+
+// alarmKey identifies an alarm on all nodes.
+type alarmKey struct{ subject, kind string }
+
+// peerAlarms caches the alarms of the other nodes.
+type peerAlarms struct {
+	asked    time.Time
+	revision uint64 // of the configuration at that time
+	reports  map[storage.NodeID]*NodeReport
+	names    map[storage.NodeID]string
+	// began holds the earliest beginning of each alarm in the reports that have just arrived.
+	began map[alarmKey]beginning
+}
+
+// ask asks the other nodes. A running node that gives no answer keeps its alarms, because they would
+// otherwise end and begin again. Nodes send ages instead of times, so their clocks need not agree.
+func (p *peerAlarms) ask(ask AskNode, st *api.ClusterStatus) {
+	reports, names := ask.All(context.Background(), st), map[storage.NodeID]string{}
+	began := map[alarmKey]beginning{}
+	for id, r := range reports {
+		if names[id] = memberName(st, id); r == nil {
+			reports[id] = p.reports[id]
+			continue
+		}
+		for _, a := range r.Details {
+			if key := (alarmKey{a.GetSubject(), a.GetKind()}); a.GetAge() != nil {
+				began[key] = began[key].earlier(beginning{r.arrived.Add(-a.GetAge().AsDuration()), a.GetMayBeOlder()})
+			}
+		}
+	}
+	*p = peerAlarms{time.Now(), st.Revision, reports, names, began}
+}
+
+// addTo adds the alarms that only the other nodes can raise.
+func (p *peerAlarms) addTo(alarms raised) {
+	for _, id := range slices.Sorted(maps.Keys(p.reports)) {
+		r := p.reports[id]
+		if r == nil {
+			continue
+		}
+		for _, a := range r.Details {
+			if _, own := r.Alarms[a.GetSubject()]; own {
+				a = proto.CloneOf(a)
+				a.Age = nil // It was the age at the time of the report.
+				a.SeenBy = []string{p.names[id]}
+				alarms.add(a)
+			}
+		}
+	}
+}
+
+// sites returns NodeReport.Site by the name of the node, with own for the node self.
+func (p *peerAlarms) sites(self string, own *string) map[string]string {
+	sites := map[string]string{}
+	if own != nil {
+		sites[self] = *own
+	}
+	for id, r := range p.reports {
+		if r != nil && r.Site != nil {
+			sites[p.names[id]] = *r.Site
+		}
+	}
+	return sites
+}

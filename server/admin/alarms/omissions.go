@@ -1,0 +1,42 @@
+package alarms
+
+import (
+	"fmt"
+	"strconv"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server"
+	"port67/storage"
+)
+
+// OmissionRemedy says what to do about an option that does not fit into a reply.
+const OmissionRemedy = "shorten the option, restrict other options to the classes that need them, " +
+	"or let the client allow larger replies (option 57)"
+
+// OmittedOptions describes the options that did not fit into replies of this node, one entry per option.
+func (fi *Finder) OmittedOptions() (out []*adminv1.Impairment) {
+	if fi.Omissions == nil {
+		return nil
+	}
+	var first []server.Omission
+	var replies, links [256]uint64
+	for _, o := range fi.Omissions() {
+		if links[o.Code]++; links[o.Code] == 1 {
+			first = append(first, o)
+		}
+		replies[o.Code] += o.Replies
+	}
+	for _, o := range first {
+		name, where := strconv.Itoa(int(o.Code)), o.Link
+		fi.Cluster.Read(func(v storage.View) { name += " (" + v.Config().Config.Definitions().Name(o.Code) + ")" })
+		if links[o.Code] > 1 {
+			where += fmt.Sprintf(" and %d more", links[o.Code]-1)
+		}
+		out = append(out, &adminv1.Impairment{
+			Kind: "option", Subject: "option " + name, Remedy: OmissionRemedy,
+			Text: fmt.Sprintf("did not fit into replies in %s (%d in all), such as the %d octets for %s", where,
+				replies[o.Code], o.Size, o.Client),
+		})
+	}
+	return out
+}

@@ -1,0 +1,33 @@
+package alarms
+
+import (
+	"testing"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/api"
+)
+
+// A lost data folder is critical, but the verdict must not claim that devices get no address.
+func TestVerdict_OfALostDataFolder(t *testing.T) {
+	lost := dataFolderLost.of("n1", &Alarm{})
+	for want, list := range map[string][]*Alarm{
+		"a node would lose its data at a restart": {lost, noMargin.of("", &Alarm{})},
+		"devices get no address, or a wrong one":  {lost, quorumLost.of("", &Alarm{})},
+	} {
+		if severity, got := verdictOf(list); got != want || severity != critical {
+			t.Errorf("got %v, %q, want a critical %q", severity, got, want)
+		}
+	}
+}
+
+// The margin names a failure that clients would notice, but not a failure whose effect is only unproven.
+func TestMarginWith(t *testing.T) {
+	for want, loss := range map[string]*adminv1.Loss{
+		"can lose 1 more node": {Node: "n2", UnprovenSubnets: []string{"voice"}},
+		"can lose 1 more node, but clients would notice the loss of n2": {Node: "n2", Subnets: []string{"voice"}},
+	} {
+		if got := MarginWith(&api.ClusterStatus{Leader: "n1", LossesBearable: 1}, []*adminv1.Loss{loss}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

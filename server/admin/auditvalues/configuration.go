@@ -1,0 +1,132 @@
+package auditvalues
+
+import (
+	"cmp"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"port67/server/admin/devicetable"
+	"port67/storage"
+	"port67/storage/access"
+	"port67/storage/config"
+)
+
+// topLevel is the object that has the settings outside any subnet, class or other element.
+const topLevel = "configuration"
+
+// empty stands for a setting that is present without a value.
+const empty = "(empty)"
+
+// Revision returns the name of the object that holds the comment of a revision.
+func Revision(number uint64) string { return "revision " + strconv.FormatUint(number, 10) }
+
+// addConfig adds the differences between the configuration old, which may be nil, and that of c.
+func addConfig(d *access.Diff, old *config.Config, c *storage.SetConfig) {
+	if c.Config == nil {
+		return
+	}
+	if c.Comment != "" { // The history loses the comment with the revision.
+		add(d, Revision(c.Expected+1), nil, []value{{name: "comment", text: c.Comment}})
+	}
+	objects := configObjects(old, c.Config)
+	byKind(objects)
+	for _, o := range objects {
+		hideChats(&o, old, c.Config)
+		hideParameters(&o)
+		d.Add(o)
+	}
+}
+
+// configObjects returns the elements that differ, each with its own settings.
+func configObjects(old, updated *config.Config) (objects []access.DiffObject) {
+	index := map[string]int{}
+	config.DiffValues(old, updated, func(kind config.ChangeKind, at *config.Step, before, after string) {
+		field := access.DiffField{Name: "value", Before: before, After: after}
+		if at.Kind == "" && kind != config.Removed {
+			field.After = cmp.Or(after, empty)
+		}
+		if at.Kind == "" && kind != config.Added {
+			field.Before = cmp.Or(before, empty)
+		}
+		element := at
+		if at.Kind == "" { // An element precedes its settings, so a setting's element is new here only if it stays.
+			field.Name = at.Name
+			element = at.Outer
+			kind = config.Changed
+		} else if at.Kind == config.StepSharedNetwork {
+			field.Name = "subnets"
+		}
+		name := topLevel
+		if element != nil {
+			name = element.String()
+		}
+		i, known := index[name]
+		if !known {
+			i = len(objects)
+			index[name] = i
+			objects = append(objects, access.DiffObject{Name: name, Kind: string(kind)})
+		}
+		if field.Before != field.After {
+			objects[i].Fields = append(objects[i].Fields, field)
+		}
+	})
+	return objects
+}
+
+// hideChats hides the secret part of the URL of a chat. The configuration shows the URL, but exports of the
+// audit trail go to other people and are kept for years.
+func hideChats(o *access.DiffObject, configs ...*config.Config) {
+	isChat := func(r config.Receiver) bool { return r.IsChat() && o.Name == "event receiver "+r.Name }
+	if !slices.ContainsFunc(configs, func(c *config.Config) bool {
+		return c != nil && slices.ContainsFunc(c.Receivers, isChat)
+	}) {
+		return
+	}
+	for i := range o.Fields {
+		if f := &o.Fields[i]; f.Name == "url" {
+			secret := hidden
+			if f.Before != "" {
+				secret = hiddenNew
+			}
+			f.Before = hostOnly(f.Before, hidden)
+			f.After = hostOnly(f.After, secret)
+		}
+	}
+}
+
+// parameter matches a parameter in the query of a URL. Its groups are the separator and the name.
+var parameter = regexp.MustCompile(`([?&])([^=&]+)=[^&#"']+`)
+
+// hideParameters hides the parameters of a URL whose names suggest a secret.
+func hideParameters(o *access.DiffObject) {
+	hide := func(text string) string {
+		return parameter.ReplaceAllStringFunc(text, func(match string) string {
+			parts := parameter.FindStringSubmatch(match)
+			if name := parts[2]; devicetable.IsSecret(name) || strings.EqualFold(name, "key") {
+				return parts[1] + name + "=" + hidden
+			}
+			return match
+		})
+	}
+	for i := range o.Fields {
+		if f := &o.Fields[i]; f.Name == "url" {
+			f.Before = hide(f.Before)
+			f.After = hide(f.After)
+		}
+	}
+}
+
+// hostOnly replaces all that follows the host of a URL by secret. The URL may be empty or quoted.
+func hostOnly(text, secret string) string {
+	if text == "" {
+		return ""
+	}
+	u, err := url.Parse(strings.Trim(text, `"'`))
+	if err != nil {
+		return secret
+	}
+	return u.Scheme + "://" + u.Host + "/" + secret
+}

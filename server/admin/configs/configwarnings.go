@@ -1,0 +1,204 @@
+package configs
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"reflect"
+	"slices"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/api"
+	"port67/server/admin/places"
+	"port67/server/dhcp/classify"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/configfile"
+	"port67/storage/reservation"
+)
+
+// warningsMax is the maximum number of warnings in a diff.
+const warningsMax = 100
+
+// warningsOf returns the plausible mistakes that replacing old would introduce. Mistakes that old
+// has too are omitted, so that a deliberate setting does not cause a warning at every later change.
+func (s *Service) warningsOf(old *config.Config, plan *planned, req *adminv1.DiffConfigRequest,
+) (out []string) {
+	next := plan.next.Config
+	withheld := func(a netip.Addr) (yes bool) {
+		s.Cluster.Read(func(v storage.View) {
+			id, owned := v.OwnerOfAddress(a)
+			n, _ := v.Node(id)
+			yes = owned && !n.Removed || v.Reservations().Has(a)
+		})
+		return yes
+	}
+	noRecords := func(netip.Prefix) int { return 0 } // lostRecords names them.
+	for _, p := range config.LostReservations(old, next, noRecords) {
+		out = append(out, p.String())
+	}
+	out = slices.Concat(out, endedRARP(old, next), redefinedOptions(old, next, plan.records),
+		s.refusedValues(old, plan), excludedReservations(old, plan.next), gainedLengths(plan.old, plan.next))
+	found := next.WarningsExcept(withheld)
+	if old != nil && len(found) > 0 {
+		before := make(map[string]bool) // by text, because paths change when a list does
+		for _, p := range old.WarningsExcept(withheld) {
+			before[p.Text] = true
+		}
+		found = slices.DeleteFunc(found, func(p config.Problem) bool { return before[p.Text] })
+	}
+	found = append(found, classify.Warnings(next, old)...)
+	if len(found) > 0 && req.GetRollbackRevision() == 0 {
+		_, placed := configfile.Decode(cmp.Or(req.GetName(), "config"), []byte(req.GetSource()),
+			func(*config.Config) []config.Problem { return found })
+		for _, p := range placed {
+			out = append(out, p.String())
+		}
+	} else {
+		for _, p := range found {
+			out = append(out, p.String())
+		}
+	}
+	return out[:min(len(out), warningsMax)]
+}
+
+// excludedReservations warns if next reserves excluded addresses or prefixes that old, which may be nil, does
+// not reserve.
+func excludedReservations(old *config.Config, next *config.Compiled) []string {
+	if !slices.ContainsFunc(next.Config.Subnets, func(s config.Subnet) bool { return len(s.Exclude) > 0 }) {
+		return nil
+	}
+	reservedIn := func(c *config.Config) (all places.Reserved) {
+		for _, l := range (Scope{}).Lists(c) {
+			for i := range *l.List {
+				all.Add(nil, &(*l.List)[i])
+			}
+		}
+		return all
+	}
+	before := map[netip.Prefix]bool{}
+	for _, p := range reservedIn(cmp.Or(old, &config.Config{})) {
+		before[p] = true
+	}
+	added := slices.DeleteFunc(reservedIn(next.Config), func(p netip.Prefix) bool { return before[p] })
+	return added.Warnings(next)
+}
+
+// gainedLengths warns about each link that delegates prefixes under old, which may be nil, and gets another
+// prefix length under next. Nothing stores the hints of routers (design/dhcpv6.md#prefix-length-hints).
+func gainedLengths(old, next *config.Compiled) (out []string) {
+	if old == nil {
+		return nil
+	}
+	seen := make(map[[2]*config.Link]bool)
+	for _, sub := range next.Subnets() {
+		was, ok := old.Subnet(sub.Prefix)
+		if !ok || seen[[2]*config.Link{was.Link, sub.Link}] {
+			continue
+		}
+		seen[[2]*config.Link{was.Link, sub.Link}] = true
+		before, openBefore := prefixLengths(was.Link)
+		after, openAfter := prefixLengths(sub.Link)
+		for _, length := range after {
+			opens := slices.Contains(openAfter, length) && !slices.Contains(openBefore, length)
+			if len(before) > 0 && (opens || !slices.Contains(before, length)) {
+				out = append(out, fmt.Sprintf("the link of %v gains the prefix length /%d: a router whose length hint "+
+					"fits it better is renumbered, unless the router names its prefix; check that the pool is "+
+					"open only to the routers that should move, or reserve the prefixes", sub.Prefix, length))
+			}
+		}
+	}
+	return out
+}
+
+// prefixLengths returns the lengths of the unreserved prefixes of a link, in ascending order. open has
+// those of the pools that are not restricted to classes.
+func prefixLengths(l *config.Link) (all, open []uint8) {
+	for _, sub := range l.Subnets {
+		for _, p := range sub.Pools {
+			if p.Length > 0 && p.Size() > 0 {
+				all = append(all, p.Length)
+				if len(p.Classes) == 0 {
+					open = append(open, p.Length)
+				}
+			}
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all), open
+}
+
+// refusedValues names the stored values that a boot script of p refuses, if p changes the scripts.
+func (s *Service) refusedValues(old *config.Config, p *planned) []string {
+	next := p.next.Config
+	if old == nil || len(next.BootScripts) == 0 || slices.Equal(old.BootScripts, next.BootScripts) {
+		return nil
+	}
+	return s.ScriptWarnings(p.next, p.records.From(reservation.Cursor{}))
+}
+
+// redefinedOptions warns of a record whose options next would read differently, because a record stores
+// octets.
+func redefinedOptions(old, next *config.Config, records *reservation.Book) []string {
+	if old == nil || reflect.DeepEqual(old.OptionDefinitions, next.OptionDefinitions) &&
+		reflect.DeepEqual(old.OptionSpaces, next.OptionSpaces) {
+		return nil
+	}
+	for r := range records.All(0) {
+		if len(r.Options) == 0 {
+			continue
+		}
+		own := config.FromRecord(&r).Options
+		before, after := api.OptionsOf(old, own), api.OptionsOf(next, own)
+		for i := range min(len(before), len(after)) {
+			if before[i].GetName() != "" && before[i].GetValue() != after[i].GetValue() {
+				return []string{fmt.Sprintf("the option %s gets another type, but reservations outside the file "+
+					"keep its octets, such as that of %v: set the option there again", before[i].GetName(), r.Address)}
+			}
+		}
+	}
+	return nil
+}
+
+// endedRARP warns about each address that a device gets by RARP under old, but not under next. The device may
+// still use the address, and no lease keeps it from other clients (design/dhcpv4.md#rarp).
+func endedRARP(old, next *config.Config) (out []string) {
+	kept := make(map[rarpAnswer]bool)
+	for _, a := range rarpAnswers(next) {
+		kept[a] = true
+	}
+	for _, a := range rarpAnswers(old) {
+		if !kept[a] {
+			out = append(out, fmt.Sprintf("%s may still use %s, because RARP has no leases: switch the device off "+
+				"before another client can get the address", a.card, a.addr))
+		}
+	}
+	return out
+}
+
+// rarpAnswer is an address that a network card gets by RARP.
+type rarpAnswer struct {
+	card string
+	addr netip.Addr
+}
+
+// rarpAnswers returns the answers of c, which may be nil, in file order.
+func rarpAnswers(c *config.Config) (out []rarpAnswer) {
+	add := func(all []config.Reservation) {
+		for i := range all {
+			for _, card := range all[i].Hardware {
+				if all[i].RARP {
+					out = append(out, rarpAnswer{net.HardwareAddr(card).String(), all[i].Address})
+				}
+			}
+		}
+	}
+	if c != nil {
+		add(c.Reservations)
+		for i := range c.Subnets {
+			add(c.Subnets[i].Reservations)
+		}
+	}
+	return out
+}

@@ -1,0 +1,454 @@
+package devices
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"iter"
+	"net/netip"
+	"slices"
+
+	adminv1 "port67/proto/admin/v1"
+	peerv1 "port67/proto/peer/v1"
+	"port67/server/admin/alarms"
+	"port67/server/admin/api"
+	"port67/server/admin/configs"
+	"port67/server/admin/leases"
+	"port67/server/admin/places"
+	"port67/server/admin/reservations"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/config/crosscheck"
+	"port67/storage/history"
+	"port67/storage/lease"
+	"port67/storage/reservation"
+)
+
+const (
+	// devicesMax is the maximum number of devices returned. A longer list is too long to choose from.
+	devicesMax = 50
+	// deviceLeasesMax is the maximum number of leases returned per device.
+	deviceLeasesMax = 100
+)
+
+// Service implements DeviceService.
+type Service struct {
+	adminv1.UnimplementedDeviceServiceServer
+	api.Backend
+	Captures  *Captures
+	Others    api.PeerDialer
+	Forecasts *Explanations
+	Finder    *alarms.Finder
+	Records   *reservations.Service
+	Journal   api.Journal
+	AskReport func(context.Context, storage.NodeID, *peerv1.ReportRequest) (*peerv1.ReportReply, error)
+	Rosters   *Rosters
+}
+
+// served returns s for a call that reads the state from which this node serves.
+func (s *Service) served() *Service {
+	out := *s
+	out.Backend = s.Served()
+	out.Forecasts = &Explanations{Backend: out.Backend, Explainer: s.Forecasts.Explainer}
+	return &out
+}
+
+// FindDevices returns the devices that match a search text.
+func (s *Service) FindDevices(ctx context.Context, req *adminv1.FindDevicesRequest,
+) (*adminv1.FindDevicesResponse, error) {
+	resp, _, err := s.findDevices(ctx, req)
+	return resp, err
+}
+
+// findDevices is FindDevices, and also returns the devices with all their identifiers.
+func (s *Service) findDevices(ctx context.Context, req *adminv1.FindDevicesRequest,
+) (*adminv1.FindDevicesResponse, *deviceIndex, error) {
+	wanted, err := parseDeviceQuery(req.GetSearch())
+	if err != nil {
+		return nil, nil, err
+	}
+	s = s.served()
+	now, err := configs.Current(ctx, s.Backend, true)
+	if err != nil {
+		return nil, nil, err
+	}
+	asked := make(chan []alarms.SharedAddress, 1)
+	go func() { // A silent node then delays the search only once.
+		st := s.Cluster.Status()
+		asked <- s.Finder.SharedAddresses(s.Finder.AskNode.All(ctx, &st))
+	}()
+	found, partial := s.match(ctx, &now, wanted)
+	present := found.present(now.Now)
+	if found.isEmpty() {
+		found = partial
+	}
+	s.addHolders(ctx, now.Compiled, found.reservations)
+	var g deviceIndex
+	for _, part := range found.byPriority(now.Now, devicesMax) {
+		g.addMatches(part)
+	}
+	if len(g.all) == 0 && wanted.client != (api.ClientSelector{}) {
+		g.add(wanted.identifiers())
+	}
+	shared := <-asked
+	sharing := slices.ContainsFunc(shared, func(x alarms.SharedAddress) bool { return x.Has(wanted.clientID) })
+	if len(g.all) == 0 && sharing {
+		g.add([]deviceIdentifier{{byClient, string(wanted.clientID)}})
+	}
+	s.gather(ctx, &g, &now)
+	resp := &adminv1.FindDevicesResponse{More: g.more, MissingNodes: s.gatherMessages(ctx, &g, now.Compiled)}
+	leases.AddHeard(ctx, s.Backend, g.leases())
+	blocks := indexBlocks(now.Config)
+	for _, d := range g.all {
+		d.finish()
+		d.out.Block = blocks.of(d.identifiers...).message()
+		d.addShared(shared)
+		if len(d.out.GetLeases()) == 0 {
+			s.recall(ctx, d)
+		}
+		d.out.Name = cmp.Or(d.out.GetName(), d.out.GetSentName(), d.out.GetHostname())
+		resp.Devices = append(resp.Devices, d.out)
+	}
+	if d := g.only(present); d != nil && len(g.all) > 1 && !wanted.unit.Addr.IsValid() {
+		resp.PresentKey = d.out.GetKey()
+	}
+	if len(g.all) == 1 {
+		d, link := g.all[0], req.GetLink()
+		would := map[bool]*adminv1.ExplainResponse{
+			false: s.forecast(ctx, d, false, link), true: s.forecast(ctx, d, true, link),
+		}
+		if s.servesBootFiles() {
+			s.addBoot(ctx, d)
+		}
+		if now.Compiled != nil && link == "" {
+			d.out.Advice = slices.Concat(s.sourceAdvice(d, now.Compiled), s.bookingAdvice(d, would, &now),
+				d.advise(would, now.Compiled))
+			d.addPools(now.Compiled)
+		}
+	}
+	return resp, &g, ctx.Err()
+}
+
+// scopedReservation is a reservation with its scope.
+type scopedReservation struct {
+	scope       configs.Scope
+	reservation *config.Reservation
+	record      *reservation.Record // nil if the reservation is in the configuration file
+	holder      *lease.Lease        // of the device at the reserved place or in the class; nil if unknown
+}
+
+// reservationID identifies a record, or a reservation in the configuration file.
+type reservationID struct {
+	record uint64
+	inFile *config.Reservation
+}
+
+func (p scopedReservation) id() reservationID {
+	if p.record != nil {
+		return reservationID{record: p.record.Number}
+	}
+	return reservationID{inFile: p.reservation}
+}
+
+// addHolders sets the holders of the first reservations in list.
+func (s *Service) addHolders(ctx context.Context, conf *config.Compiled, list []scopedReservation) {
+	for i, p := range list[:min(len(list), devicesMax)] {
+		if l, ok := places.Holder(ctx, s.Backend, conf, p.reservation, p.scope.Prefix); ok {
+			list[i].holder = l
+		}
+	}
+}
+
+// name returns the name that the reservation gives to its device, or "".
+func (p scopedReservation) name() string {
+	if p.record != nil {
+		return cmp.Or(p.record.Name, p.record.Hostname)
+	}
+	return p.reservation.Hostname
+}
+
+// apiReservation converts p for the API.
+func (s *Service) apiReservation(c *config.Config, p scopedReservation) *adminv1.Reservation {
+	if p.record != nil {
+		return reservations.Recorded(s.Backend, p.record)
+	}
+	return reservations.Describe(c, p.scope, p.reservation)
+}
+
+// allReservations returns all reservations, both from the configuration file and from records. It loads each
+// record into the same config.Reservation, because that type is large.
+func (s *Service) allReservations(now *configs.State) iter.Seq[scopedReservation] {
+	return func(yield func(scopedReservation) bool) {
+		if now.Config == nil {
+			return
+		}
+		for _, l := range (configs.Scope{}).Lists(now.Config) {
+			for i := range *l.List {
+				if !yield(scopedReservation{scope: l.Scope, reservation: &(*l.List)[i]}) {
+					return
+				}
+			}
+		}
+		var book *reservation.Book
+		s.Cluster.Read(func(v storage.View) { book = v.Reservations().Copy() })
+		own := new(config.Reservation)
+		for r := range book.From(reservation.Cursor{}) {
+			r.Subnet = crosscheck.Subnet(now.Compiled, &r)
+			own.Load(&r)
+			if !yield(scopedReservation{scope: configs.Scope{Prefix: r.Subnet}, reservation: own, record: &r}) {
+				return
+			}
+		}
+	}
+}
+
+// deviceIdentifier is an identifier of a device that is the same on every link.
+type deviceIdentifier struct {
+	kind  identifierKind
+	value string // raw octets
+}
+
+// identifierKind is the kind of an identifier. A device's key is its identifier with the lowest kind.
+type identifierKind uint8
+
+const (
+	byHardware identifierKind = iota
+	byDUID
+	byClient
+	byPlace // a reservation for any device at a place
+)
+
+// leaseIdentifiers returns the device identifiers in a lease.
+func leaseIdentifiers(l *lease.Lease) (traits []deviceIdentifier) {
+	if l.CHAddr != "" {
+		traits = append(traits, deviceIdentifier{byHardware, l.CHAddr})
+	}
+	if duid := l.Client.DUID(); duid != "" {
+		traits = append(traits, deviceIdentifier{byDUID, duid})
+	}
+	if l.Client != "" {
+		traits = append(traits, deviceIdentifier{byClient, string(l.Client)})
+	}
+	return traits
+}
+
+// reservationIdentifiers returns the device identifiers in a reservation.
+func reservationIdentifiers(r *config.Reservation) (traits []deviceIdentifier) {
+	for _, hw := range r.Hardware {
+		traits = append(traits, deviceIdentifier{byHardware, string(hw)})
+	}
+	for _, duid := range r.DUID {
+		traits = append(traits, deviceIdentifier{byDUID, string(duid)})
+	}
+	for _, id := range r.ClientID {
+		traits = append(traits, deviceIdentifier{byClient, string(lease.ClientIDKey(id))})
+	}
+	if len(traits) > 0 {
+		return traits
+	}
+	place := ""
+	if len(r.Class) > 0 {
+		place = string(config.ByClass) + ":" + r.Class[0]
+	}
+	for _, of := range []struct {
+		kind   config.Identifier
+		values [][]byte
+	}{{config.ByCircuitID, r.CircuitID}, {config.ByRemoteID, r.RemoteID}, {config.ByRelayID, r.RelayID}} {
+		if len(of.values) > 0 {
+			place = string(of.kind) + ":" + hex.EncodeToString(of.values[0])
+			break
+		}
+	}
+	return []deviceIdentifier{{byPlace, place}}
+}
+
+// identifiers returns the identifier of a device that is known only from the search text.
+func (w *deviceQuery) identifiers() []deviceIdentifier {
+	if w.client.Hardware != "" {
+		return []deviceIdentifier{{byHardware, w.client.Hardware}}
+	}
+	if duid := w.client.Key.DUID(); duid != "" {
+		return []deviceIdentifier{{byDUID, duid}}
+	}
+	return []deviceIdentifier{{byClient, string(w.client.Key)}}
+}
+
+// device is one search result.
+type device struct {
+	out         *adminv1.Device
+	identifiers []deviceIdentifier
+	has         []lease.Lease
+	records     []reservation.Record
+	last        []*api.LastMessage // at most one per IP version
+	blocked     map[bool]bool      // by whether it is IPv6: bookingAdvice has named a lease
+}
+
+// deviceIndex groups identifiers into devices.
+type deviceIndex struct {
+	all   []*device
+	of    map[deviceIdentifier]*device
+	at    map[reservationID]*device // the holders of places and classes
+	clues lease.Signatures          // of all identifiers
+	more  bool
+}
+
+// add adds the identifiers to the device that already has one of them, or to a new device.
+func (g *deviceIndex) add(traits []deviceIdentifier) {
+	d := g.find(traits)
+	if d == nil {
+		if len(g.all) == devicesMax {
+			g.more = true
+			return
+		}
+		d = &device{out: &adminv1.Device{}}
+		g.all = append(g.all, d)
+	}
+	if g.of == nil {
+		g.of = map[deviceIdentifier]*device{}
+	}
+	for _, m := range traits {
+		if g.of[m] == nil {
+			g.of[m] = d
+			g.clues.Add(m.clue())
+			d.identifiers = append(d.identifiers, m)
+		}
+	}
+}
+
+// addMatches adds the devices that a search has found.
+func (g *deviceIndex) addMatches(found matches) {
+	for i := range found.leases {
+		g.add(leaseIdentifiers(&found.leases[i]))
+	}
+	for _, r := range found.reservations {
+		if r.holder == nil {
+			g.add(reservationIdentifiers(r.reservation))
+			continue
+		}
+		g.add(leaseIdentifiers(r.holder))
+		if g.at == nil {
+			g.at = map[reservationID]*device{}
+		}
+		g.at[r.id()] = g.find(leaseIdentifiers(r.holder))
+	}
+	for _, m := range found.messages {
+		g.add(messageIdentifiers(m))
+	}
+}
+
+// leases returns the converted leases of all devices.
+func (g *deviceIndex) leases() (all []*adminv1.Lease) {
+	for _, d := range g.all {
+		all = append(all, d.out.GetLeases()...)
+	}
+	return all
+}
+
+// find returns the device that has one of the identifiers, or nil.
+func (g *deviceIndex) find(traits []deviceIdentifier) *device {
+	for _, m := range traits {
+		if d := g.of[m]; d != nil {
+			return d
+		}
+	}
+	return nil
+}
+
+// gather adds all leases and reservations of the devices.
+func (s *Service) gather(ctx context.Context, g *deviceIndex, now *configs.State) {
+	if len(g.all) == 0 {
+		return
+	}
+	holder := map[netip.Addr]*device{}
+	for l := range s.Sift(ctx, &g.clues, netip.Prefix{}, netip.Addr{}) {
+		if d := g.find(leaseIdentifiers(&l)); d != nil {
+			g.add(leaseIdentifiers(&l))
+			d.has = append(d.has, l)
+			holder[l.Addr] = d
+		}
+	}
+	for _, d := range g.all {
+		slices.SortStableFunc(d.has, func(a, b lease.Lease) int {
+			return cmp.Or(cmp.Compare(leaseRank(&a, now.Now), leaseRank(&b, now.Now)), cmp.Compare(b.Last, a.Last))
+		})
+		for i := range d.has[:min(len(d.has), deviceLeasesMax)] {
+			l := s.LeaseOf(&d.has[i], now.Compiled, now.Now)
+			l.ReservationName = leases.ReservationName(now.Compiled, &d.has[i])
+			d.out.Leases = append(d.out.Leases, l)
+		}
+	}
+	for p := range s.allReservations(now) {
+		d := cmp.Or(g.at[p.id()], g.find(reservationIdentifiers(p.reservation)))
+		if d != nil {
+			d.out.Name = cmp.Or(d.out.GetName(), p.name())
+		} else {
+			d = cmp.Or(holder[p.reservation.Address], holder[p.reservation.Prefix.Addr()])
+		}
+		if d != nil {
+			d.out.Reservations = append(d.out.Reservations, s.apiReservation(now.Config, p))
+			if p.record != nil {
+				d.records = append(d.records, *p.record)
+			}
+		}
+	}
+}
+
+// leaseRank returns the sort rank of a lease: bound leases come first.
+func leaseRank(l *lease.Lease, now lease.Instant) int {
+	if l.StatusAt(now) == lease.Bound {
+		return 0
+	}
+	return 1
+}
+
+// finish fills in the device's key, identifiers and host name.
+func (d *device) finish() {
+	slices.SortStableFunc(d.identifiers, func(a, b deviceIdentifier) int { return cmp.Compare(a.kind, b.kind) })
+	for _, m := range slices.Backward(d.identifiers) {
+		switch d.out.Key = m.String(); m.kind {
+		case byHardware:
+			d.out.HardwareAddress, d.out.Manufacturer = d.out.GetKey(), manufacturerOf(m.value)
+		case byDUID:
+			d.out.Duid = hex.EncodeToString([]byte(m.value))
+		case byClient:
+			d.out.Client = d.out.GetKey()
+		case byPlace:
+		}
+	}
+	if len(d.has) > 0 {
+		d.out.Client = d.has[0].Client.String()
+	}
+	for _, l := range d.out.GetLeases() {
+		d.out.Hostname = cmp.Or(d.out.GetHostname(), l.GetHostname())
+		d.out.Name = cmp.Or(d.out.GetName(), l.GetReservationName())
+	}
+	for _, r := range d.out.GetReservations() {
+		d.out.Hostname = cmp.Or(d.out.GetHostname(), r.GetHostname())
+	}
+	for _, m := range d.out.GetLastMessages() {
+		d.out.Hostname = cmp.Or(d.out.GetHostname(), m.GetHostname())
+	}
+}
+
+// recall looks up the last event of a device without a lease in this node's journal.
+func (s *Service) recall(ctx context.Context, d *device) {
+	if d.identifiers[0].kind == byPlace {
+		return
+	}
+	var q history.Query
+	switch m := d.identifiers[0]; m.kind {
+	case byHardware:
+		q.Client, q.CHAddr = lease.HardwareKey(api.Ethernet, []byte(m.value)), m.value
+	case byDUID:
+		q.Client = lease.DUIDKey([]byte(m.value))
+	case byClient, byPlace:
+		q.Client = lease.Key(m.value)
+	}
+	ctx, cancel := context.WithTimeout(ctx, leases.JournalTimeout)
+	defer cancel()
+	q.Limit = 1
+	if page, err := s.Journal.History(ctx, q); err == nil && len(page.Events) > 0 {
+		d.out.LastEvent = leases.EventOf(&page.Events[0])
+		d.out.Hostname = cmp.Or(d.out.GetHostname(), d.out.GetLastEvent().GetHostname())
+	}
+}

@@ -1,0 +1,229 @@
+package devices
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"net/netip"
+	"slices"
+	"time"
+
+	"port67/internal/textfile"
+	"port67/server/admin/api"
+	"port67/server/admin/configs"
+	"port67/server/admin/reservations"
+	"port67/server/diag/search"
+	"port67/storage/config"
+	"port67/storage/lease"
+)
+
+// matches are the items that a device search finds.
+type matches struct {
+	leases       []lease.Lease // as from bestLeases
+	reservations []scopedReservation
+	messages     []*api.LastMessage // the newest first
+}
+
+func (m *matches) len() int { return len(m.leases) + len(m.reservations) + len(m.messages) }
+
+func (m *matches) isEmpty() bool { return m.len() == 0 }
+
+// byPriority divides m into the parts that fill a list of most devices, one after the other. If the list may
+// be too short, the ended leases come last, so that they displace no reserved device and no waiting device.
+func (m *matches) byPriority(now lease.Instant, most int) []matches {
+	i := slices.IndexFunc(m.leases, func(l lease.Lease) bool { return l.StatusAt(now) != lease.Bound })
+	if i < 0 || m.len() <= most {
+		return []matches{*m}
+	}
+	return []matches{{m.leases[:i], m.reservations, m.messages}, {leases: m.leases[i:]}}
+}
+
+// match searches the last messages, the leases and the reservations. Unless w.both is set, partial is empty
+// if there is an exact match.
+func (s *Service) match(ctx context.Context, now *configs.State, w *deviceQuery) (exact, partial matches) {
+	var heard matchSet[*api.LastMessage]
+	if !w.unit.Addr.IsValid() { // The messages tell which leases match by the name that was sent.
+		heard = s.findMessages(ctx, w)
+	}
+	named := w.senders(heard.exact)
+	found, promised := s.exactLeases(ctx, w, named), s.findReservations(now, w)
+	// An address belongs to the device that has it, and not to the clients that request it.
+	if w.unit.Addr.IsValid() && len(found)+len(promised.exact) == 0 {
+		heard = s.findMessages(ctx, w)
+	}
+	exact = matches{found, promised.exact, heard.exact}
+	if w.both || exact.isEmpty() {
+		partial = matches{s.partialLeases(ctx, w, named), promised.partial, heard.partial}
+	}
+	return exact, partial
+}
+
+// deviceQuery is a parsed device search: the text, and its possible meanings as a complete identifier.
+type deviceQuery struct {
+	words    string
+	unit     api.Unit // zero if the text is not an address
+	client   api.ClientSelector
+	clientID lease.Key                      // the text as a client identifier without a prefix
+	reserved func(*config.Reservation) bool // nil if the text is not a reservation key
+	part     api.Search
+	most     int           // the maximum number of matches of each kind
+	timeout  time.Duration // for the last messages
+	both     bool          // partial matches are wanted in addition to exact matches
+}
+
+// parseDeviceQuery parses a device search.
+func parseDeviceQuery(words string) (*deviceQuery, error) {
+	words = textfile.Trim(words)
+	if words == "" {
+		return nil, api.ErrField("search", "missing: give a name, an address or an identifier of the device")
+	}
+	if a, ok := search.Address(words); ok {
+		words = a.String()
+	}
+	w := &deviceQuery{
+		words: words, part: api.SearchFor(words), most: devicesMax * deviceLeasesMax, timeout: api.BarrierTime,
+	}
+	if match, err := reservations.Match(words); err == nil {
+		w.reserved = match
+	}
+	if u, err := api.ParseUnit("search", words); err == nil {
+		w.unit = u
+		return w, nil
+	}
+	if c, ok := api.ParseWholeClient(words); ok {
+		w.client = c
+	} else if id, err := config.ParseClientID(words); err == nil {
+		w.clientID = lease.ClientIDKey(id)
+	}
+	return w, nil
+}
+
+// matchesExactly reports whether a lease matches the search exactly.
+func (w *deviceQuery) matchesExactly(l *lease.Lease) bool {
+	switch {
+	case w.unit.Addr.IsValid():
+		return l.Addr == w.unit.Addr || l.Bits > 0 && api.UnitOf(l).Prefix().Contains(w.unit.Addr)
+	case w.client != (api.ClientSelector{}):
+		return w.client.Is(l)
+	case w.part.Names(l.Hostname), w.clientID != "" && l.Client == w.clientID:
+		return true
+	}
+	return w.part.Is(lease.RelayIDs(l.RelayInfo))
+}
+
+// matchesPartly reports whether a field of the lease contains the search text.
+func (w *deviceQuery) matchesPartly(l *lease.Lease) bool {
+	circuit, remote := lease.RelayIDs(l.RelayInfo)
+	return w.part.In(l.Hostname, lease.UnitWords(l.Addr, l.Bits), config.FormatHardware([]byte(l.CHAddr)),
+		l.Client.String(), circuit, remote)
+}
+
+// matchSet collects search results.
+type matchSet[T any] struct{ exact, partial []T }
+
+// take adds item if it matches exactly (is), or if it matches partially (has) and w wants such a match.
+func (f *matchSet[T]) take(w *deviceQuery, item T, is bool, has func() bool) {
+	switch {
+	case is && len(f.exact) < w.most:
+		f.exact = append(f.exact, item)
+	case !is && len(f.partial) < w.most && (w.both || len(f.exact) == 0) && has():
+		f.partial = append(f.partial, item)
+	}
+}
+
+// senders returns the hardware addresses of the devices that have sent exactly the wanted name.
+func (w *deviceQuery) senders(heard []*api.LastMessage) map[string]bool {
+	named := map[string]bool{}
+	for _, m := range heard {
+		if m.Hardware != "" && w.part.Names(m.SentNames[:]...) {
+			named[m.Hardware] = true
+		}
+	}
+	return named
+}
+
+// exactLeases returns the best leases that match exactly, or whose hardware address is in named.
+func (s *Service) exactLeases(ctx context.Context, w *deviceQuery, named map[string]bool,
+) (found []lease.Lease) {
+	if w.unit.Addr.IsValid() {
+		return slices.DeleteFunc(s.leasesAround(w.unit.Addr), func(l lease.Lease) bool {
+			return !w.matchesExactly(&l)
+		})
+	}
+	clues := w.clues()
+	for hardware := range named {
+		clues.Add(deviceIdentifier{byHardware, hardware}.clue())
+	}
+	return s.bestLeases(s.Sift(ctx, &clues, netip.Prefix{}, netip.Addr{}), w.most, func(l *lease.Lease) bool {
+		return w.matchesExactly(l) || named[l.CHAddr]
+	})
+}
+
+// partialLeases returns the best leases that match only partly. It may have to read all leases.
+func (s *Service) partialLeases(ctx context.Context, w *deviceQuery, named map[string]bool,
+) (found []lease.Lease) {
+	if w.client != (api.ClientSelector{}) {
+		return nil // A complete identifier must match exactly.
+	}
+	return s.bestLeases(s.Walk(ctx, netip.Prefix{}, netip.Addr{}), w.most, func(l *lease.Lease) bool {
+		return w.matchesPartly(l) && !w.matchesExactly(l) && !named[l.CHAddr]
+	})
+}
+
+// bestLeases returns up to most of the wanted leases: the bound leases in their order, and then the other
+// leases, the most recent first.
+func (s *Service) bestLeases(all iter.Seq[lease.Lease], most int, wanted func(*lease.Lease) bool,
+) []lease.Lease {
+	now := s.Clock()
+	var bound, ended []lease.Lease
+	var l lease.Lease // A variable of the loop would be allocated for each lease.
+	for l = range all {
+		if !wanted(&l) {
+			continue
+		}
+		if l.StatusAt(now) == lease.Bound {
+			bound = append(bound, l)
+		} else {
+			ended = append(ended, l)
+		}
+		if len(bound) == most {
+			break
+		}
+		if len(ended) == 2*most {
+			ended = mostRecent(ended, most)
+		}
+	}
+	return append(bound, mostRecent(ended, most-len(bound))...)
+}
+
+// mostRecent sorts leases by their last use, the most recent first, and returns up to n of them.
+func mostRecent(all []lease.Lease, n int) []lease.Lease {
+	slices.SortFunc(all, func(a, b lease.Lease) int {
+		return cmp.Or(cmp.Compare(b.Last, a.Last), a.Addr.Compare(b.Addr))
+	})
+	return all[:min(len(all), n)]
+}
+
+// findReservations searches all reservations.
+func (s *Service) findReservations(now *configs.State, w *deviceQuery) (found matchSet[scopedReservation]) {
+	search := reservations.NewSearch(w.part)
+	for p := range s.allReservations(now) {
+		r := p.reservation
+		is := w.reserved != nil && w.reserved(r) || w.part.Names(r.Hostname) ||
+			p.record != nil && w.part.Is(p.record.Name)
+		found.take(w, p, is, func() bool {
+			if p.record != nil {
+				return search.InRecord(p.record)
+			}
+			return search.InFile(r)
+		})
+	}
+	for _, list := range [][]scopedReservation{found.exact, found.partial} {
+		for i, p := range list {
+			if p.record != nil { // allReservations has overwritten p.reservation since.
+				list[i].reservation = config.FromRecord(p.record)
+			}
+		}
+	}
+	return found
+}

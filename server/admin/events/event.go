@@ -1,0 +1,373 @@
+package events
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"math"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/protoadapt"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms"
+	"port67/server/admin/api"
+	"port67/server/diag/lastseen"
+	"port67/server/notify"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/history"
+	"port67/storage/lease"
+	"port67/storage/receiver"
+)
+
+const (
+	// SubscribersMax is the maximum number of concurrent WatchEvents calls.
+	SubscribersMax = 32
+	// eventPause is the polling interval for the journal.
+	eventPause = 100 * time.Millisecond
+	// quietMax is the time without an event after which a subscriber is sent its current position.
+	quietMax = 10 * time.Second
+	// lapseRest is the minimum pause between two scans for expired leases. The pause is also at least
+	// lapseShare times as long as the last scan took.
+	lapseRest  = time.Second
+	lapseShare = 100
+
+	reasonMissed = "MISSED"
+)
+
+// Service implements EventService. It reads events from this node's journal, so a slow caller only occupies a
+// stream and delays nobody else.
+type Service struct {
+	adminv1.UnimplementedEventServiceServer
+	api.Backend
+	Stopping  <-chan struct{}
+	Followers chan struct{}
+	Finder    *alarms.Finder
+	Journal   api.Journal
+	Missed    func()
+	Test      func(ctx context.Context, r *config.Receiver, key *receiver.Key, e *adminv1.Event) error
+}
+
+// streamPosition is a caller's position in the event stream: a log position, and the instant up to which
+// expiries were sent. Its text form is INDEX.ORDINAL@MOMENT, or INDEX@MOMENT after all events of an entry.
+type streamPosition struct {
+	history.Position
+	expired lease.Instant
+}
+
+// wholeEntry is the ordinal of the position after all events of an entry.
+const wholeEntry = math.MaxUint32
+
+func (m streamPosition) String() string {
+	if m.Ordinal == wholeEntry {
+		return fmt.Sprintf("%d@%d", m.Index, m.expired)
+	}
+	return fmt.Sprintf("%d.%d@%d", m.Index, m.Ordinal, m.expired)
+}
+
+// parseStreamPosition parses a stream position. Omitted parts are taken from now.
+func parseStreamPosition(text string, now streamPosition) (streamPosition, error) {
+	if text == "" {
+		return now, nil
+	}
+	at, moment, hasMoment := strings.Cut(text, "@")
+	index, ordinal, hasOrdinal := strings.Cut(at, ".")
+	m := streamPosition{history.Position{Ordinal: wholeEntry}, now.expired}
+	var errs [3]error
+	m.Index, errs[0] = strconv.ParseUint(index, 10, 64)
+	if hasOrdinal {
+		var n uint64
+		n, errs[1] = strconv.ParseUint(ordinal, 10, 32)
+		m.Ordinal = uint32(n)
+	}
+	if hasMoment {
+		var n int64
+		n, errs[2] = strconv.ParseInt(moment, 10, 64)
+		m.expired = lease.Instant(n)
+	}
+	if errors.Join(errs[:]...) != nil {
+		return m, api.ErrField("after",
+			"%q is not an event position: use the form 4711.0@86400, or leave it out to start now", text)
+	}
+	return m, nil
+}
+
+// subscriber is one caller of WatchEvents.
+type subscriber struct {
+	*Service
+	stream grpc.ServerStreamingServer[adminv1.WatchEventsResponse]
+	kinds  []adminv1.EventKind
+	filter api.LeaseFilter
+	next   func() ([]history.Entry, error)
+	at     streamPosition
+	sent   time.Time
+	known  map[string]*adminv1.Alarm // alarms that were sent to the caller, by subject
+
+	lapsesAt, alarmsAt time.Time // times of the next checks
+}
+
+// WatchEvents streams events until the caller disconnects.
+func (s *Service) WatchEvents(req *adminv1.WatchEventsRequest,
+	stream grpc.ServerStreamingServer[adminv1.WatchEventsResponse],
+) error {
+	select {
+	case s.Followers <- struct{}{}:
+		defer func() { <-s.Followers }()
+	default:
+		return api.StatusOf(api.ErrReason(codes.ResourceExhausted, api.ReasonOverloaded,
+			"this node has reached its limit of event streams: end one, or use another node"))
+	}
+	f := &subscriber{Service: s, stream: stream, kinds: req.GetKinds(), known: map[string]*adminv1.Alarm{}}
+	err := f.begin(req)
+	if err == nil {
+		err = f.run()
+	}
+	if errors.Is(err, history.ErrMissed) {
+		s.Missed()
+		err = errMissed(err, s.now())
+	}
+	return api.StatusOfStream(stream.Context(), err)
+}
+
+// errMissed returns the error that tells a caller to read the lists again, and where to resume.
+func errMissed(err error, now streamPosition) error {
+	return &api.CallError{
+		Code: codes.OutOfRange,
+		Text: fmt.Sprintf("%v: list leases, nodes and revisions again, then continue after %s", err, now),
+		Details: []protoadapt.MessageV1{&errdetails.ErrorInfo{
+			Reason: reasonMissed, Domain: api.ReasonDomain, Metadata: map[string]string{"position": now.String()},
+		}},
+	}
+}
+
+// now returns the position of a caller that has all of this node's events.
+func (s *Service) now() (m streamPosition) {
+	s.Cluster.Read(func(v storage.View) { m.Index, m.expired = v.Index(), v.Clock() })
+	m.Ordinal, m.expired = wholeEntry, s.EstimateClock(m.expired)
+	return m
+}
+
+// begin parses the request and finds the position at which to resume.
+func (f *subscriber) begin(req *adminv1.WatchEventsRequest) (err error) {
+	f.filter, err = f.FilterFor(req, adminv1.AddressFamily_ADDRESS_FAMILY_UNSPECIFIED, "")
+	if err != nil {
+		return err
+	}
+	now := f.now()
+	api.AddSenders(f.stream.Context(), f.Backend, &f.filter.Search)
+	if f.at, err = parseStreamPosition(req.GetAfter(), now); err != nil {
+		return err
+	}
+	if f.at.Index > now.Index { // The position is from a node that is ahead of this node.
+		if err := f.Barrier(f.stream.Context()); err != nil {
+			return err
+		}
+		if now = f.now(); f.at.Index > now.Index {
+			return fmt.Errorf("%w: position %s is not from this cluster", history.ErrMissed, f.at)
+		}
+	}
+	f.next, err = f.Journal.Follow(f.at.Position)
+	return err
+}
+
+// run sends events until the call ends or the node stops.
+func (f *subscriber) run() error {
+	if err := f.sendPosition(); err != nil {
+		return err
+	}
+	again := time.NewTicker(eventPause)
+	defer again.Stop()
+	for ctx := f.stream.Context(); ; {
+		for _, tell := range []func() error{f.sendJournal, f.sendExpired, f.sendAlarms} {
+			if err := tell(); err != nil {
+				return err
+			}
+		}
+		if time.Since(f.sent) >= quietMax {
+			if err := f.sendPosition(); err != nil {
+				return err
+			}
+		}
+		select {
+		case <-again.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-f.Stopping:
+			return api.ErrReason(codes.Unavailable, api.ReasonStopping,
+				"the node is stopping: continue on another node after position "+
+					f.at.String())
+		}
+	}
+}
+
+// wants reports whether the caller asked for events of a kind.
+func (f *subscriber) wants(kind adminv1.EventKind) bool {
+	return len(f.kinds) == 0 || slices.Contains(f.kinds, kind)
+}
+
+// send sends an event, with the caller's position after it.
+func (f *subscriber) send(e *adminv1.Event) error {
+	e.Position, f.sent = f.at.String(), time.Now()
+	return f.stream.Send(&adminv1.WatchEventsResponse{Event: e})
+}
+
+func (f *subscriber) sendPosition() error {
+	return f.send(&adminv1.Event{Kind: adminv1.EventKind_EVENT_KIND_POSITION, Time: timestamppb.Now()})
+}
+
+// sendJournal sends all new events from the journal.
+func (f *subscriber) sendJournal() error {
+	for {
+		reached := f.now().Position
+		list, err := f.next()
+		if err != nil {
+			return err
+		}
+		if len(list) == 0 {
+			if f.at.Before(reached) {
+				f.at.Position = reached
+			}
+			return nil
+		}
+		f.addSenders(list)
+		for i := range list {
+			f.at.Position = list[i].Position
+			e := f.describe(&list[i])
+			if !f.wants(e.GetKind()) || e.GetLease() != nil && !f.fits(&list[i], e.GetLease()) {
+				continue
+			}
+			if err := f.send(e); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// addSenders lets the caller's search find the clients of events by the names that they have sent.
+func (f *subscriber) addSenders(list []history.Entry) {
+	if f.filter.Search.IsEmpty() {
+		return
+	}
+	var holders []lastseen.Holder
+	for i := range list {
+		if e := &list[i]; e.Client != "" && f.filter.Has(e.Addr) {
+			holders = append(holders, lastseen.Holder{Client: e.Client, Hardware: e.CHAddr})
+		}
+	}
+	if len(holders) > 0 {
+		api.AddSenders(f.stream.Context(), f.Backend, &f.filter.Search, holders...)
+	}
+}
+
+// fits reports whether a lease event matches the caller's filter.
+func (f *subscriber) fits(entry *history.Entry, e *adminv1.LeaseEvent) bool {
+	if !f.filter.Has(entry.Addr) {
+		return false
+	}
+	return f.filter.Search.In(e.GetAddress(), e.GetClient(), e.GetHardwareAddress(), e.GetHostname(),
+		e.GetCircuitId(), e.GetRemoteId())
+}
+
+// sendExpired periodically sends events for leases whose booking has ended. A caller that disconnects during
+// a scan gets all events of that scan again. A node that is not current skips the scan and keeps the caller's
+// position, because other nodes may have extended the bookings.
+func (f *subscriber) sendExpired() error {
+	now := f.now().expired
+	if time.Now().Before(f.lapsesAt) || now <= f.at.expired || !f.wants(adminv1.EventKind_EVENT_KIND_LEASE) {
+		return nil
+	}
+	ctx := f.stream.Context()
+	if f.Barrier(ctx) != nil {
+		f.lapsesAt = time.Now().Add(lapseRest)
+		return ctx.Err()
+	}
+	if err := f.sendJournal(); err != nil { // The barrier may have applied entries, whose events come first.
+		return err
+	}
+	began := time.Now()
+	told := false
+	for l := range f.lapsed(ctx, &f.filter, f.at.expired, now) {
+		entry := f.expired(&l)
+		if e := f.describe(&entry); f.fits(&entry, e.GetLease()) {
+			if err := f.send(e); err != nil {
+				return err
+			}
+			told = true
+		}
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	f.at.expired = now
+	f.lapsesAt = time.Now().Add(max(lapseRest, lapseShare*time.Since(began)))
+	if told {
+		return f.sendPosition()
+	}
+	return nil
+}
+
+// lapsed returns the bound leases whose booking ended in the interval (after, until].
+func (s *Service) lapsed(ctx context.Context, f *api.LeaseFilter, after, until lease.Instant,
+) iter.Seq[lease.Lease] {
+	return func(yield func(lease.Lease) bool) {
+		for l := range s.Seek(ctx, f, netip.Addr{}) {
+			if l.Status == lease.Bound && l.Booked > after && l.Booked <= until && !yield(l) {
+				return
+			}
+		}
+	}
+}
+
+// expired returns the end of a booking as an event.
+func (s *Service) expired(l *lease.Lease) history.Entry {
+	dates, _ := s.Calendar()
+	wall := s.Date(l.Booked).Unix()
+	start := dates.SeenFrom(l.Start, l.Booked, wall)
+	return history.Entry{
+		Clock: l.Booked, Wall: wall,
+		Event: history.Event{
+			What: history.Expired, Addr: l.Addr, Bits: l.Bits, Client: l.Client, HType: l.HType, CHAddr: l.CHAddr,
+			Hostname: l.Hostname, RelayInfo: l.RelayInfo, Told: l.Told, Start: start, Booked: l.Booked,
+		},
+	}
+}
+
+// sendAlarms sends the alarms that were raised or cleared since the last check. An alarm whose text changes
+// is cleared and raised again. An alarm whose severity or mute changes is only raised again.
+func (f *subscriber) sendAlarms() error {
+	if time.Now().Before(f.alarmsAt) || !f.wants(adminv1.EventKind_EVENT_KIND_ALARM) {
+		return nil
+	}
+	f.alarmsAt = time.Now().Add(alarms.AlarmPause)
+	standing := f.Finder.AlarmsNow()
+	tell := func(a *adminv1.Alarm) error { return f.send(notify.AlarmEvent(a)) }
+	for _, subject := range slices.Sorted(maps.Keys(f.known)) {
+		if a := f.known[subject]; standing.Texts[subject] != a.GetText() {
+			if err := tell(notify.Cleared(a)); err != nil {
+				return err
+			}
+			delete(f.known, subject)
+		}
+	}
+	for _, subject := range slices.Sorted(maps.Keys(standing.Texts)) {
+		a, told := standing.Alarm(subject), f.known[subject]
+		if told == nil || a.GetSeverity() != told.GetSeverity() || (a.GetMute() == nil) != (told.GetMute() == nil) {
+			f.known[subject] = a
+			if err := tell(a); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,161 @@
+package leases
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/api"
+	"port67/server/admin/auditvalues"
+	"port67/server/dhcp"
+	"port67/storage"
+	"port67/storage/access"
+	"port67/storage/configfile"
+	"port67/storage/lease"
+)
+
+// importMax is the maximum number of leases in one call.
+const importMax = 1000
+
+// ImportLeases imports leases that another server granted, with one command per lease. If a command cannot be
+// proposed, the call fails. Repeating the call is harmless.
+func (s *Service) ImportLeases(ctx context.Context, req *adminv1.ImportLeasesRequest,
+) (*adminv1.ImportLeasesResponse, error) {
+	if n := len(req.GetLeases()); n > importMax {
+		return nil, api.ErrField("leases", "%d leases: send at most %d per call", n, importMax)
+	}
+	commands := make([]storage.TakeLease, len(req.GetLeases()))
+	for i, l := range req.GetLeases() {
+		var err error
+		if commands[i], err = takeLeaseOf(l); err != nil {
+			return nil, api.ErrField(fmt.Sprintf("leases[%d]", i), "%v", err)
+		}
+		commands[i].Author = api.AuthorOf(ctx)
+	}
+	if req.GetValidateOnly() {
+		return s.validateImport(ctx, commands)
+	}
+	resp := &adminv1.ImportLeasesResponse{Results: make([]*adminv1.ImportedResult, len(commands))}
+	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
+	defer cancel()
+	err := s.Cluster.Act(ctx, fmt.Sprintf("%d leases", len(commands)), func() error {
+		results, err := s.proposeAll(ctx, commands)
+		var diff access.Diff
+		for i := range results {
+			resp.Results[i] = importedResult(&commands[i], results[i])
+			if results[i].Refusal == storage.Granted {
+				auditvalues.ImportedLease(&diff, &commands[i])
+			}
+		}
+		api.NoteDiff(ctx, &diff)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.NoteChange(ctx, fmt.Sprintf("%d leases", len(commands)), "TakeLease")
+	return resp, nil
+}
+
+// proposeAll proposes the commands together. The interface of a cluster is promised to other programs, so
+// that method is optional.
+func (s *Service) proposeAll(ctx context.Context, takes []storage.TakeLease) ([]storage.Result, error) {
+	commands := make([]storage.Command, len(takes))
+	for i, c := range takes {
+		commands[i] = c
+	}
+	if node, ok := s.Cluster.Cluster.(interface {
+		ProposeAll(context.Context, []storage.Command) ([]storage.Result, error)
+	}); ok {
+		return node.ProposeAll(ctx, commands)
+	}
+	var results []storage.Result
+	for _, c := range commands {
+		r, err := s.Cluster.Propose(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, r)
+	}
+	return results, nil
+}
+
+// importedResult converts the result of importing one lease.
+func importedResult(c *storage.TakeLease, r storage.Result) *adminv1.ImportedResult {
+	out := &adminv1.ImportedResult{
+		Address: lease.UnitWords(c.Addr, c.Bits), Taken: r.Refusal == storage.Granted, Known: r.Known,
+	}
+	if !out.Taken {
+		if out.Reason = r.Detail; out.Reason == "" {
+			out.Reason = api.RefusalText(r.Refusal)
+		}
+	}
+	return out
+}
+
+// validateImport reports which leases are in no subnet, without changing anything.
+func (s *Service) validateImport(ctx context.Context, commands []storage.TakeLease,
+) (*adminv1.ImportLeasesResponse, error) {
+	resp := &adminv1.ImportLeasesResponse{}
+	err := s.Read(ctx, false, func(v storage.View) {
+		conf := v.Config()
+		for _, c := range commands {
+			r := storage.Result{Refusal: storage.NoSuchLink, Detail: "no subnet is configured for the address"}
+			if conf != nil {
+				if _, ok := conf.SubnetOf(c.Addr); ok {
+					r = storage.Result{}
+				}
+			}
+			resp.Results = append(resp.Results, importedResult(&c, r))
+		}
+	})
+	return resp, err
+}
+
+// takeLeaseOf converts one imported lease to a command.
+func takeLeaseOf(l *adminv1.ImportedLease) (storage.TakeLease, error) {
+	c := storage.TakeLease{
+		Declined: l.GetDeclined(), Left: spanOf(l.GetRemaining()), Told: spanOf(l.GetLeaseTime()),
+	}
+	u, err := api.ParseUnit("address", l.GetAddress())
+	if err != nil {
+		return c, err
+	}
+	c.Addr, c.Bits = u.Addr, u.Bits
+	if l.GetAge() != nil {
+		c.Age = spanOf(l.GetAge())
+	}
+	if l.GetClient() != "" {
+		if c.Client.Key, err = lease.ParseKey(l.GetClient()); err != nil {
+			return c, err
+		}
+	} else if !c.Declined {
+		return c, fmt.Errorf("client: missing; only a declined address may have no client")
+	}
+	if hw := l.GetHardwareAddress(); hw != "" {
+		octets, err := configfile.ParseHardware(hw)
+		if err != nil {
+			return c, err
+		}
+		c.Client.HType, c.Client.CHAddr = 1, string(octets)
+	}
+	if htype, octets, ok := c.Client.Key.Hardware(); ok {
+		c.Client.HType, c.Client.CHAddr = htype, string(octets)
+	}
+	// Other servers store the name as the client sent it, and the name becomes a DNS name here.
+	c.Client.Hostname, c.Client.RelayInfo = dhcp.CleanHostname(l.GetHostname()), string(l.GetRelayAgentInfo())
+	return c, nil
+}
+
+// spanOf converts a duration from the API. An unset duration is infinite, a duration that is too long for
+// DHCP becomes the longest finite one, and a negative duration becomes 0.
+func spanOf(d *durationpb.Duration) lease.Seconds {
+	if d == nil {
+		return lease.Infinite
+	}
+	seconds := (d.AsDuration() + time.Second - 1) / time.Second
+	return lease.Seconds(min(max(seconds, 0), time.Duration(lease.Infinite-1)))
+}

@@ -1,0 +1,63 @@
+package members
+
+import (
+	"context"
+	"sync"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/alarms"
+	"port67/server/admin/api"
+	"port67/storage"
+)
+
+// Restarter checks the programs that are installed on the machines of members, and restarts members.
+type Restarter interface {
+	// InstalledProgram returns an error if the member would not come back after a restart.
+	InstalledProgram(ctx context.Context, id storage.NodeID) (version string, level uint32, err error)
+	RestartNode(ctx context.Context, id storage.NodeID, validateOnly bool) error
+}
+
+// ListPrograms returns the program that each member would run after a restart.
+func (s *Service) ListPrograms(ctx context.Context, req *adminv1.ListProgramsRequest,
+) (*adminv1.ListProgramsResponse, error) {
+	if s.Restarter == nil {
+		return s.UnimplementedClusterServiceServer.ListPrograms(ctx, req)
+	}
+	ctx, cancel := context.WithTimeout(ctx, api.ChangeTime)
+	defer cancel()
+	resp := &adminv1.ListProgramsResponse{}
+	var calls sync.WaitGroup
+	for _, n := range alarms.NodesOf(s.Cluster.Status()) {
+		p := &adminv1.Program{NodeId: n.GetId(), NodeName: n.GetName()}
+		resp.Programs = append(resp.Programs, p)
+		calls.Go(func() {
+			var err error
+			if p.Version, p.Level, err = s.Restarter.InstalledProgram(ctx, storage.NodeID(n.GetId())); err != nil {
+				p.Problem = err.Error()
+			}
+		})
+	}
+	calls.Wait()
+	return resp, nil
+}
+
+// RestartNode makes a node drain and exit, so that its service manager starts the installed program.
+func (s *Service) RestartNode(ctx context.Context, req *adminv1.RestartNodeRequest,
+) (*adminv1.RestartNodeResponse, error) {
+	if s.Restarter == nil {
+		return s.UnimplementedClusterServiceServer.RestartNode(ctx, req)
+	}
+	restart := func(ctx context.Context, id storage.NodeID) error {
+		return s.Restarter.RestartNode(ctx, id, req.GetValidateOnly())
+	}
+	n, err := s.change(ctx, req.GetNode(), "restart node", req.GetValidateOnly(), nil, restart)
+	if err == nil && req.GetValidateOnly() { // Only the leader can judge a restart.
+		ctx, cancel := context.WithTimeout(ctx, membershipTime)
+		defer cancel()
+		err = restart(ctx, storage.NodeID(n.GetId()))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &adminv1.RestartNodeResponse{Node: n}, nil
+}

@@ -1,0 +1,147 @@
+package reservations
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/api"
+	"port67/storage"
+	"port67/storage/force"
+	"port67/storage/lease"
+	"port67/storage/reservation/blocked"
+	"port67/storage/reservation/pinned"
+)
+
+// stating is a request that can state that the old device is gone.
+type stating interface {
+	GetOldDeviceGone() bool
+	GetWithoutNodes() []string
+	GetValidateOnly() bool
+}
+
+// deletions holds the forced deletions that follow a change of reservations.
+type deletions struct {
+	api.Deletion
+	req     stating
+	members force.Cluster
+	blocks  []api.Block
+}
+
+// checkStatement returns the deletions that req asks for, or the reason why one would be refused. It is
+// called before the change, with the blocks of the planned reservations.
+func (s *Service) checkStatement(ctx context.Context, req stating, blocks []api.Block) (*deletions, error) {
+	if !req.GetOldDeviceGone() && len(req.GetWithoutNodes()) > 0 {
+		return nil, api.ErrField("without_nodes", "applies only together with old_device_gone")
+	}
+	deletion, err := s.DeletionWithout(ctx, req.GetWithoutNodes())
+	if err != nil {
+		return nil, err
+	}
+	st := &deletions{Deletion: deletion, req: req}
+	for _, k := range blocks {
+		if !req.GetOldDeviceGone() || !k.Deletable() {
+			continue
+		}
+		st.members, err = st.Members(ctx, &k.Lease)
+		if err != nil {
+			return nil, err
+		}
+		if err := force.CheckAlive(st.members); err != nil {
+			return nil, st.OutcomeOf(&k.Lease, storage.Result{}, err)
+		}
+		st.blocks = append(st.blocks, k)
+	}
+	return st, nil
+}
+
+// carryOut deletes the leases after the change, unless the request is a dry run. It returns nil if the
+// request makes no statement.
+func (st *deletions) carryOut(ctx context.Context) (freed *adminv1.FreedAddresses, err error) {
+	if st.req.GetOldDeviceGone() {
+		freed = &adminv1.FreedAddresses{}
+	}
+	if len(st.blocks) > 0 && !st.req.GetValidateOnly() {
+		first := st.blocks[0].Lease
+		if err := st.OutcomeOf(&first, storage.Result{}, st.deleteLeases(ctx)); err != nil {
+			return nil, prefixed(err, "the reservation is stored, but its address may still be blocked (to finish, "+
+				"run "+blocked.FreeingCommand(first.Addr)+"; dhcpctl reservation list names all blocked addresses)")
+		}
+	}
+	for _, k := range st.blocks {
+		k.Cause, k.Wait = api.Booked, pinned.Wait{}
+		one := st.Blocked(&k)
+		one.Reason, one.Remedy = "", ""
+		freed.Addresses = append(freed.Addresses, one)
+	}
+	return freed, nil
+}
+
+// prefixed puts words before the text of err, and keeps its status if it has one.
+func prefixed(err error, words string) error {
+	if call := api.AsCall(err); call != nil {
+		call.Text = words + ": " + call.Text
+		return call
+	}
+	return api.ErrState("STATE", "reservation", words+": "+err.Error())
+}
+
+// deleteLeases is force.Delete for the leases that still block, with one confirmation of the members.
+func (st *deletions) deleteLeases(ctx context.Context) error {
+	if err := st.awaitConfirmedWaits(ctx); err != nil {
+		return err
+	}
+	var finder api.Blocks
+	var blocking []lease.Lease
+	planned := st.blocks
+	st.blocks = nil
+	for _, was := range planned {
+		var k api.Block
+		st.Read(func(v storage.View) { k = finder.At(v, was.Addr, was.Asker) })
+		if k.Deletable() && k.Lease.Machine() == was.Lease.Machine() {
+			st.blocks = append(st.blocks, k)
+			blocking = append(blocking, k.Lease)
+		}
+	}
+	members, author := tolerant{st.members}, api.AuthorOf(ctx)
+	released, err := force.ReleaseBound(ctx, members, blocking, author)
+	if err != nil {
+		return err
+	}
+	if _, err := force.DeleteUnbound(ctx, members, released, author); err != nil {
+		return err
+	}
+	return st.Barrier(ctx)
+}
+
+// tolerant accepts that a lease is gone already, because the leader may delete it at the same time.
+type tolerant struct{ force.Cluster }
+
+// Propose implements force.Cluster.
+func (t tolerant) Propose(ctx context.Context, c storage.Command) (storage.Result, error) {
+	r, err := t.Cluster.Propose(ctx, c)
+	if r.Refusal == storage.NoSuchLease {
+		return r, nil
+	}
+	return r, err
+}
+
+// awaitConfirmedWaits returns when this node has applied the change, and the leader has confirmed the waits
+// of without-quorum that the change has begun. A deletion ends only confirmed waits.
+func (st *deletions) awaitConfirmedWaits(ctx context.Context) error {
+	const pause = 100 * time.Millisecond
+	isOpen := func(k api.Block) (open bool) {
+		st.Read(func(v storage.View) {
+			open = slices.ContainsFunc(v.Waits().At(k.Addr), func(w pinned.Wait) bool { return w.Open() })
+		})
+		return open
+	}
+	for range api.ChangeTime / pause {
+		if err := st.Barrier(ctx); err != nil || !slices.ContainsFunc(st.blocks, isOpen) {
+			return err
+		}
+		time.Sleep(pause)
+	}
+	return api.ErrState("STATE", "cluster", "a node has not confirmed the change: see dhcpctl status")
+}

@@ -1,0 +1,140 @@
+package reservations
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	adminv1 "port67/proto/admin/v1"
+	"port67/server/admin/api"
+	"port67/server/admin/configs"
+	"port67/storage"
+	"port67/storage/config"
+	"port67/storage/reservation"
+	"port67/storage/reservation/olddevice"
+)
+
+// waitingDevices names the first devices of a source whose reserved address is blocked.
+func (s *Service) waitingDevices(source string) []string {
+	_, book := s.inForce()
+	var addresses []netip.Addr
+	for r := range book.From(reservation.Cursor{}) {
+		if r.Source == source {
+			addresses = append(addresses, r.Address)
+		}
+	}
+	return s.blockLines(s.BlocksAt(addresses), true)
+}
+
+// blockLines describes the first blocks. named adds the names of the stored records, which in a preview
+// are still those of the old devices.
+func (s *Service) blockLines(blocks []api.Block, named bool) (lines []string) {
+	_, book := s.inForce()
+	for _, k := range blocks[:min(len(blocks), problemsNoted)] {
+		line := api.BlockedWords(s.Blocked(&k))
+		if r, _ := book.At(k.Addr); named && r.Name+r.Hostname != "" {
+			line = cmp.Or(oneLine(r.Name, problemLen), r.Hostname) + ": " + line
+		}
+		lines = append(lines, line)
+	}
+	if more := len(blocks) - len(lines); more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more devices wait for their addresses", more))
+	}
+	return lines
+}
+
+// applies reports whether the reservation of a row is in force after the import.
+func (r *sheetRow) applies() bool { return !r.waits && r.result != refused && !r.removes() }
+
+// statementOf returns the statement about the old device of a row.
+func (p *sheetPlan) statementOf(r *sheetRow) olddevice.Statement {
+	return olddevice.Statement{
+		Form: olddevice.ByRow,
+		Was:  config.FromRecord(p.oldOf(r)),
+		Now:  config.FromRecord(r.planned()),
+	}
+}
+
+// replacesDevices reports whether some row takes an identifier out of a reservation.
+func (p *sheetPlan) replacesDevices() bool {
+	return slices.ContainsFunc(p.rows, func(r *sheetRow) bool {
+		return r.applies() && r.result != unchanged && p.statementOf(r).Replaces()
+	})
+}
+
+// blocks returns what keeps the devices of the rows from their addresses after the import. stated are the
+// blocks that the statement covers, if gone is set.
+func (p *sheetPlan) blocks(gone bool) (stated, others []api.Block) {
+	var finder api.Blocks
+	var own config.Reservation
+	replaces := gone && p.replacesDevices()
+	covers := func(v storage.View, r *sheetRow, k *api.Block) bool {
+		s := p.statementOf(r)
+		s.AmongReplacements = replaces
+		return k.CoveredBy(v, s)
+	}
+	for rows := range slices.Chunk(p.rows, api.CountedAtOnce) {
+		p.backend.Cluster.Read(func(v storage.View) {
+			for _, r := range rows {
+				var k api.Block
+				switch {
+				case !r.applies():
+				case r.record == "": // The reservation is in the configuration file.
+					a, _ := netip.ParseAddr(r.said().GetAddress())
+					k = finder.At(v, a)
+				default:
+					own.Load(r.planned())
+					k = finder.Of(v, &own)
+				}
+				switch {
+				case gone && k.Deletable() && r.result != unchanged && covers(v, r, &k):
+					stated = append(stated, k)
+				case k.Unproven && r.result == unchanged && !gone: // As in a list of the reservations.
+				case k.Cause != api.NotBlocked:
+					others = append(others, k)
+				}
+			}
+		})
+	}
+	return stated, others
+}
+
+// noteBlocks adds the blocks to resp.
+func (s *Service) noteBlocks(req stating, resp *adminv1.ImportReservationsResponse, blocks []api.Block) {
+	for _, k := range blocks[:min(len(blocks), problemsMax)] {
+		resp.Blocked = append(resp.Blocked, s.Blocked(&k))
+	}
+	resp.Remarks = slices.Concat(resp.GetRemarks(), s.blockLines(blocks, !req.GetValidateOnly()))
+}
+
+// leftBehind warns of the first reservations without a row that have the card and host name of a new row.
+func (p *sheetPlan) leftBehind() (warnings []string) {
+	inFile := map[string][]*config.Reservation{}
+	for _, l := range (configs.Scope{}).Lists(p.conf.Config) {
+		for i := range *l.List {
+			for _, card := range (*l.List)[i].Hardware {
+				inFile[string(card)] = append(inFile[string(card)], &(*l.List)[i])
+			}
+		}
+	}
+	for _, r := range p.rows {
+		if !r.applies() || r.result == unchanged || len(warnings) >= problemsNoted {
+			continue
+		}
+		made := r.planned()
+		var others []*config.Reservation
+		for _, card := range lacking(made.Hardware, p.oldOf(r).Hardware) {
+			others = append(others, inFile[string(card)]...)
+			for _, o := range p.book.Having(reservation.HardwareIdentity(card)) {
+				if !p.claimed[o.Number] && (p.source == nil || o.Source != p.source.Name) {
+					others = append(others, config.FromRecord(&o))
+				}
+			}
+		}
+		if len(others) > 0 {
+			warnings = append(warnings, leftBehind(config.FromRecord(made), made.Subnet, others)...)
+		}
+	}
+	return slices.Compact(warnings)
+}

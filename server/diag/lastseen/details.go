@@ -1,0 +1,203 @@
+package lastseen
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"math"
+	"net/netip"
+	"strings"
+	"time"
+
+	"port67/server/dhcp"
+	"port67/server/dhcp4"
+	"port67/server/dhcp4/wire4"
+	"port67/server/dhcp6"
+	"port67/server/dhcp6/wire6"
+	"port67/server/diag/search"
+	"port67/storage/lease"
+)
+
+// The DHCPv4 options that this package reads (RFC 2132, RFC 3046).
+const (
+	optRequestedAddress = 50
+	optVendorClass      = 60
+	optClientID         = 61
+	optRelayInfo        = 82
+)
+
+// The DHCPv6 options with the vendor classes (RFC 9915 §21.16), and with the architecture of a client that
+// boots over the network (RFC 5970 §3.3).
+const optVendorClass6, optArchitecture6 = 16, 61
+
+// Client identifies the sender of a message. In DHCPv4 it consists of both the hardware address and the
+// client identifier, so that machines that share an identifier have a message each. It points into the
+// message.
+type Client struct {
+	hardware, id []byte
+	ipv6         bool
+	// phase and kind describe the message, and are not a part of the identity.
+	phase Phase
+	kind  uint16
+}
+
+// ClientOf4 returns the sender of a DHCPv4 message.
+func ClientOf4(q *dhcp4.Query) Client {
+	id, _ := q.Options.Get(optClientID)
+	if len(id) < dhcp4.ClientIDLenMin || len(id) > math.MaxUint8 {
+		id = nil
+	}
+	return Client{hardware: q.Hardware(), id: id, phase: phase4(q), kind: kind4(q)}
+}
+
+// ClientOf6 returns the sender of a DHCPv6 message.
+func ClientOf6(q *dhcp6.Query) Client {
+	return Client{id: q.ClientID, ipv6: true, phase: phase6(q), kind: kind6(q)}
+}
+
+// Details holds the fields of a message that describe its client.
+type Details struct {
+	Type string // as the RFCs write it
+	XID  uint32
+	// Begins is true for the first message of a transaction: a DISCOVER or a SOLICIT.
+	Begins bool
+	Phase  Phase
+	// Kind tells the programs of one machine apart, such as its boot loader and its system.
+	Kind uint16
+	// Client is the client's key. In DHCPv6, it is the key of the machine.
+	Client   lease.Key
+	Hardware string // raw octets; empty if unknown
+	Hostname string
+	// VendorClass holds raw octets. Several classes of a DHCPv6 client are separated by commas.
+	VendorClass string
+	// SentNames are the names in the FQDN option and in the host name option as printable text. A name is empty
+	// if it is missing, or equal to Hostname.
+	SentNames [2]string
+	// Relay is the relay agent's address on the client's link. It is invalid for a direct message.
+	Relay     netip.Addr
+	RelayInfo string // as in lease.Lease
+	// Address is the address that a DHCPv4 client has or requests. It may be invalid.
+	Address netip.Addr
+	// Server is the server that the client names: an address, or a DUID in hex digits. It may be empty.
+	Server string
+	// WantsAddress, WantsPrefix and WantsTemporary are true if a DHCPv6 message has an IA_NA, an IA_PD or an
+	// IA_TA.
+	WantsAddress, WantsPrefix, WantsTemporary bool
+}
+
+// Parser holds the memory for parsing one message after another. The zero Parser is ready for use.
+type Parser struct {
+	v4 dhcp4.Query
+	v6 dhcp6.Query
+}
+
+// parse parses m, and returns its sender. It returns false if m is malformed.
+func (p *Parser) parse(m *Message) (Client, bool) {
+	if m.IsIPv6() {
+		err := wire6.ParseInto(&p.v6, m.Payload)
+		return ClientOf6(&p.v6), err == nil
+	}
+	err := wire4.ParseInto(&p.v4, m.Payload)
+	return ClientOf4(&p.v4), err == nil
+}
+
+// Details returns what m says about its client. The result is zero if m has no well-formed payload.
+func (m *Message) Details() Details { return new(Parser).Details(m) }
+
+// Details is like Message.Details, and allocates less.
+func (p *Parser) Details(m *Message) Details {
+	switch c, ok := p.parse(m); {
+	case !ok:
+		return Details{}
+	case c.ipv6:
+		return details6(&p.v6, m)
+	}
+	return details4(&p.v4)
+}
+
+func details4(q *dhcp4.Query) Details {
+	info, _ := q.Options.Get(optRelayInfo)
+	d := Details{
+		Type: q.Type.Word(), XID: q.XID, Begins: q.Type == dhcp4.Discover, Hardware: string(q.Hardware()),
+		Hostname: q.Hostname(), RelayInfo: string(info), Phase: phase4(q), Kind: kind4(q),
+	}
+	d.setSentNames(q.SentNames())
+	d.Client, _ = q.ClientKey()
+	class, _ := q.Options.Get(optVendorClass)
+	d.VendorClass = string(class)
+	if q.Relayed() {
+		d.Relay = q.GIAddr
+	}
+	if d.Address = q.CIAddr; q.CIAddr.IsUnspecified() {
+		requested, _ := q.Options.Get(optRequestedAddress)
+		d.Address, _ = netip.AddrFromSlice(requested)
+	}
+	if server, ok := q.ServerID(); ok {
+		d.Server = server.String()
+	}
+	return d
+}
+
+func details6(q *dhcp6.Query, m *Message) Details {
+	d := Details{
+		Type: q.Type.Word(), XID: q.XID, Begins: q.Type == dhcp6.Solicit, Client: dhcp6.Machine(q),
+		Hostname: q.Hostname(), Server: hex.EncodeToString(q.ServerID), Phase: phase6(q), Kind: kind6(q),
+	}
+	d.setSentNames(q.SentName(), "")
+	d.Hardware, d.RelayInfo = q.Origin(&dhcp.Ingress{Src: m.Src, Hardware: m.Frame})
+	d.Relay = q.RelayAddress(m.Src.Addr())
+	d.WantsAddress, d.WantsPrefix, d.WantsTemporary = q.Has(dhcp6.IANA), q.Has(dhcp6.IAPD), q.Temporary
+	d.VendorClass = vendorClasses(q)
+	return d
+}
+
+// vendorClasses returns the complete classes that follow the enterprise number in the vendor class option.
+func vendorClasses(q *dhcp6.Query) string {
+	var classes []string
+	data, _ := q.Option(optVendorClass6)
+	for data = data[min(4, len(data)):]; len(data) >= 2; {
+		end := 2 + int(binary.BigEndian.Uint16(data))
+		if end > len(data) {
+			break
+		}
+		classes, data = append(classes, string(data[2:end])), data[end:]
+	}
+	return strings.Join(classes, ", ")
+}
+
+func (d *Details) setSentNames(fqdn, plain string) {
+	for i, name := range [...]string{fqdn, plain} {
+		if name != d.Hostname && name != "" {
+			d.SentNames[i] = search.Legible(name)
+		}
+	}
+}
+
+// hasOtherName reports whether m has a name that is not a valid DNS name, so that no lease stores it.
+func (p *Parser) hasOtherName(m *Message) bool {
+	var fqdn, plain string
+	if c, ok := p.parse(m); ok && c.ipv6 {
+		fqdn = p.v6.SentName()
+	} else if ok {
+		fqdn, plain = p.v4.SentNames()
+	}
+	return dhcp.CleanHostname(fqdn) != fqdn || dhcp.CleanHostname(plain) != plain
+}
+
+// sameTime is the maximum difference between the times at which nodes record one transaction.
+const sameTime = time.Second
+
+// Supersedes reports whether m describes a client better than other, which may come from another node.
+// Usually that is the newer message. Within one transaction the times are too close to compare, so the later
+// step takes precedence, and then the node that has answered.
+func (m *Message) Supersedes(other *Message) bool {
+	if m.Time.Sub(other.Time).Abs() < sameTime {
+		switch a, b := m.Details(), other.Details(); {
+		case a.XID != b.XID && !m.IsIPv6(): // In DHCPv6, each step has its own transaction ID.
+		case a.Begins != b.Begins:
+			return b.Begins
+		case m.Leases[0].Addr.IsValid() != other.Leases[0].Addr.IsValid() && a.Type == b.Type:
+			return m.Leases[0].Addr.IsValid()
+		}
+	}
+	return m.Time.After(other.Time)
+}

@@ -1,0 +1,70 @@
+package dnsserver
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"net/netip"
+	"time"
+)
+
+// An outdated node cannot know whether other nodes have a quorum. So it answers late: resolvers then prefer
+// the other nodes, and still get an answer if all nodes are outdated. TCP queries do not wait, because
+// resolvers wait for seconds on a connection before they try another server.
+const (
+	// lateBy is the time for which a query waits. docs/design/dns.md has the measurements.
+	lateBy = 600 * time.Millisecond
+	// recheckEvery is the interval at which a waiting query checks whether the node is still outdated.
+	recheckEvery = 10 * time.Millisecond
+	// waitingMax is the maximum number of waiting queries per address, and waitingLengthMax the maximum length
+	// of each. Together they limit the memory to 5 MB.
+	waitingMax       = 4096
+	waitingLengthMax = 1232
+)
+
+// Reasons why a query is dropped.
+const (
+	droppedQueueFull = "queue_full"
+	droppedTooLong   = "too_long"
+)
+
+// query is a UDP query that waits for its answer.
+type query struct {
+	message []byte
+	from    netip.AddrPort
+	due     time.Time
+}
+
+// postpone adds a copy of a query to waiting, or drops the query. It never blocks.
+func (l *Listener) postpone(waiting chan<- query, message []byte, from netip.AddrPort) {
+	if len(message) > waitingLengthMax {
+		l.opt.Dropped(droppedTooLong)
+		return
+	}
+	select {
+	case waiting <- query{message: bytes.Clone(message), from: from, due: time.Now().Add(lateBy)}:
+	default:
+		l.opt.Dropped(droppedQueueFull)
+	}
+}
+
+// answerLate answers the waiting queries in order until ctx ends. It composes each answer after the wait, so
+// that the answer includes what the node has applied meanwhile.
+func (l *Listener) answerLate(ctx context.Context, conn *net.UDPConn, waiting <-chan query) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case q := <-waiting:
+			l.awaitCurrent(ctx, q)
+			l.answer(conn, q.message, q.from)
+		}
+	}
+}
+
+// awaitCurrent returns when the node is no longer outdated, when q is due, or when ctx ends.
+func (l *Listener) awaitCurrent(ctx context.Context, q query) {
+	for ctx.Err() == nil && time.Now().Before(q.due) && l.opt.Outdated(q.message) {
+		time.Sleep(min(recheckEvery, time.Until(q.due)))
+	}
+}

@@ -1,0 +1,295 @@
+// Package zones answers DNS queries for the names of clients, and provides zone transfers for secondary
+// servers. It gets the names from server/dns/names.
+//
+//	answer.go    queries and their answers
+//	zone.go      the zones derived from the configuration
+//	transfer.go  zone transfers to secondary servers
+//	notice.go    NOTIFY messages for secondary servers
+//
+// This package is a codec.
+package zones
+
+import (
+	"net/netip"
+	"strings"
+
+	"golang.org/x/net/dns/dnsmessage"
+
+	"port67/server/dns/names"
+	"port67/storage"
+	"port67/storage/config"
+)
+
+const (
+	// ttl is the TTL of a name in seconds, and noTTL the TTL of a negative answer. noTTL is short so that a
+	// device can be found as soon as it is switched on.
+	ttl   = 60
+	noTTL = 1
+
+	// The SOA timers for secondary servers, in seconds.
+	refresh = 60
+	retry   = 30
+	expire  = 7 * 86400
+)
+
+// The size limits of UDP replies: without EDNS (RFC 1035 §4.2.1), and the largest size that no path
+// fragments.
+const (
+	sizeUsual = 512
+	sizeMost  = 1232
+)
+
+// optUnsupported is the extended RCODE for an unknown EDNS version (RFC 6891 §6.1.3).
+const optUnsupported dnsmessage.RCode = 16
+
+// The query types for zone transfers (RFC 5936, RFC 1995).
+const (
+	typeIXFR dnsmessage.Type = 251
+	typeAXFR                 = dnsmessage.TypeAXFR
+)
+
+// notAuthoritative is the RCODE for a zone that is not ours (RFC 5936 §2.2.1).
+const notAuthoritative dnsmessage.RCode = 9
+
+// request is a parsed query.
+type request struct {
+	reply dnsmessage.Message // header and question, and the RCODE if an error is already known
+	size  int                // maximum size of a UDP reply
+	edns  bool
+	// serial is the serial number that the secondary server has, if the query includes it (RFC 1995 §3).
+	serial *uint32
+}
+
+// read parses a message. It returns nil if the message gets no reply.
+func read(message []byte) *request {
+	var p dnsmessage.Parser
+	head, err := p.Start(message)
+	if err != nil || head.Response {
+		return nil
+	}
+	r := &request{size: sizeUsual, reply: dnsmessage.Message{Header: dnsmessage.Header{
+		ID: head.ID, Response: true, OpCode: head.OpCode, RecursionDesired: head.RecursionDesired,
+	}}}
+	questions, err := p.AllQuestions()
+	switch {
+	case head.OpCode != 0:
+		r.reply.RCode = dnsmessage.RCodeNotImplemented
+		return r
+	case err != nil || len(questions) != 1:
+		r.reply.RCode = dnsmessage.RCodeFormatError
+		return r
+	}
+	r.reply.Questions = questions
+	if p.SkipAllAnswers() != nil {
+		return r
+	}
+	authorities, err := p.AllAuthorities()
+	if len(authorities) > 0 {
+		if soa, ok := authorities[0].Body.(*dnsmessage.SOAResource); ok {
+			r.serial = &soa.Serial
+		}
+	}
+	if err == nil {
+		r.extend(&p)
+	}
+	return r
+}
+
+// extend reads the EDNS record (RFC 6891).
+func (r *request) extend(p *dnsmessage.Parser) {
+	for h, err := p.AdditionalHeader(); err == nil; h, err = p.AdditionalHeader() {
+		if h.Type == dnsmessage.TypeOPT {
+			r.edns = true
+			r.size = min(max(int(h.Class), sizeUsual), sizeMost)
+			if version := h.TTL >> 16 & 0xff; version != 0 {
+				r.reply.RCode = optUnsupported
+			}
+		}
+		if p.SkipAdditional() != nil {
+			return
+		}
+	}
+}
+
+// finish adds the EDNS record to the reply if the query had one.
+func (r *request) finish() {
+	if r.edns {
+		var h dnsmessage.ResourceHeader
+		_ = h.SetEDNS0(sizeMost, r.reply.RCode, false) // Cannot fail for the root name.
+		r.reply.RCode &= 0xf
+		r.reply.Additionals = []dnsmessage.Resource{{Header: h, Body: &dnsmessage.OPTResource{}}}
+	}
+}
+
+// Answer returns the reply to a DNS message, or nil if it gets no reply. A UDP reply that exceeds the
+// requester's limit is marked as truncated, so that the requester retries over TCP. For TCP messages, call
+// TransferOf first.
+func Answer(v storage.View, message []byte, from netip.Addr, udp bool) []byte {
+	r := read(message)
+	if r == nil {
+		return nil
+	}
+	if r.reply.RCode == 0 {
+		answerQuestion(v, &r.reply, from)
+	}
+	r.finish()
+	return packed(&r.reply, r.size, udp)
+}
+
+// AsksForInnerName reports whether a message asks for a reverse name that is not that of a single address.
+func AsksForInnerName(message []byte) bool {
+	r := read(message)
+	if r == nil || len(r.reply.Questions) == 0 {
+		return false
+	}
+	_, whole, ok := config.ParseReverseName(textOf(r.reply.Questions[0].Name))
+	return ok && !whole
+}
+
+// Code returns the mnemonic of a reply's response code, or "none" if there is no reply.
+func Code(reply []byte) string {
+	words := map[byte]string{
+		0: "NOERROR", 1: "FORMERR", 2: "SERVFAIL", 3: "NXDOMAIN", 4: "NOTIMP", 5: "REFUSED", 9: "NOTAUTH",
+	}
+	if len(reply) < 4 {
+		return "none"
+	}
+	return words[reply[3]&0xf]
+}
+
+// packed returns m in wire format.
+func packed(m *dnsmessage.Message, size int, udp bool) []byte {
+	b, err := m.Pack()
+	if err != nil { // A name is too long once its domain is appended.
+		m.RCode, m.Answers, m.Authorities = dnsmessage.RCodeServerFailure, nil, nil
+		b, _ = m.Pack()
+	}
+	if udp && len(b) > size {
+		m.Truncated, m.Answers, m.Authorities = true, nil, nil
+		b, _ = m.Pack()
+	}
+	return b
+}
+
+// reply is the result of a lookup.
+type reply struct {
+	rcode   dnsmessage.RCode
+	zone    *zone // the zone of the name, or nil if it is not one of ours
+	answers []dnsmessage.ResourceBody
+}
+
+// answerQuestion adds the answer to the question in m.
+func answerQuestion(v storage.View, m *dnsmessage.Message, from netip.Addr) {
+	q := m.Questions[0]
+	r := reply{rcode: dnsmessage.RCodeRefused}
+	if q.Class == dnsmessage.ClassINET && v.Config() != nil {
+		r = lookUp(v, q, from)
+	}
+	m.RCode, m.Authoritative = r.rcode, r.zone != nil
+	for _, body := range r.answers {
+		m.Answers = append(m.Answers, record(q.Name, ttl, body))
+	}
+	if r.zone == nil || len(r.answers) > 0 {
+		return
+	}
+	if at, err := dnsmessage.NewName(r.zone.name + "."); err == nil {
+		m.Authorities = append(m.Authorities, record(at, noTTL, r.zone.soa(v)))
+	}
+}
+
+// nameMax is the maximum length of a name without its trailing dot (RFC 1035 §2.3.4).
+const nameMax = 253
+
+// wireName converts a name for use in messages. It returns false if the name is empty or too long, and
+// therefore does not exist.
+func wireName(name string) (dnsmessage.Name, bool) {
+	out, err := dnsmessage.NewName(name + ".")
+	return out, err == nil && name != "" && len(name) <= nameMax
+}
+
+// textOf returns a name in lower case, without its trailing dot.
+func textOf(name dnsmessage.Name) string {
+	return strings.ToLower(strings.TrimSuffix(name.String(), "."))
+}
+
+func record(at dnsmessage.Name, ttl uint32, body dnsmessage.ResourceBody) dnsmessage.Resource {
+	return dnsmessage.Resource{
+		Header: dnsmessage.ResourceHeader{Name: at, Class: dnsmessage.ClassINET, TTL: ttl}, Body: body,
+	}
+}
+
+func lookUp(v storage.View, q dnsmessage.Question, from netip.Addr) reply {
+	name := textOf(q.Name)
+	if q.Type == typeAXFR || q.Type == typeIXFR {
+		return withoutTransfer(v, name, q.Type, from)
+	}
+	if p, whole, ok := config.ParseReverseName(name); ok {
+		return reverse(v, p, whole, q.Type)
+	}
+	if z, before, ok := forwardZone(v.Config(), name); ok {
+		return forward(v, &z, before, q.Type)
+	}
+	return reply{rcode: dnsmessage.RCodeRefused}
+}
+
+// forward answers a query for a name in a client domain. before is the part of the name in front of the
+// domain.
+func forward(v storage.View, z *zone, before string, kind dnsmessage.Type) reply {
+	r := reply{zone: z}
+	if before == "" {
+		r.answers = z.apex(v, kind)
+		return r
+	}
+	if strings.Contains(before, ".") {
+		r.rcode = dnsmessage.RCodeNameError
+		return r
+	}
+	all := names.Addresses(v, before, z.domain)
+	if len(all) == 0 {
+		r.rcode = dnsmessage.RCodeNameError
+	}
+	for _, a := range all {
+		if kind == dnsmessage.TypeALL || kind == typeOf(a) {
+			r.answers = append(r.answers, addressRecord(a))
+		}
+	}
+	return r
+}
+
+func typeOf(a netip.Addr) dnsmessage.Type {
+	if a.Is4() {
+		return dnsmessage.TypeA
+	}
+	return dnsmessage.TypeAAAA
+}
+
+func addressRecord(a netip.Addr) dnsmessage.ResourceBody {
+	if a.Is4() {
+		return &dnsmessage.AResource{A: a.As4()}
+	}
+	return &dnsmessage.AAAAResource{AAAA: a.As16()}
+}
+
+// reverse answers a query for the reverse name of p. If whole is set, p is a single address. Otherwise it is
+// an inner node of the tree, which exists if addresses below it can have names, because resolvers descend
+// label by label (RFC 9156).
+func reverse(v storage.View, p netip.Prefix, whole bool, kind dnsmessage.Type) reply {
+	z, ok := reverseZone(v.Config(), p)
+	if !ok {
+		return reply{rcode: dnsmessage.RCodeRefused}
+	}
+	r := reply{zone: &z}
+	switch {
+	case p == z.part:
+		r.answers = z.apex(v, kind)
+	case !whole:
+	default:
+		name, ok := wireName(names.Of(v, p.Addr()))
+		if !ok {
+			r.rcode = dnsmessage.RCodeNameError
+		} else if kind == dnsmessage.TypePTR || kind == dnsmessage.TypeALL {
+			r.answers = append(r.answers, &dnsmessage.PTRResource{PTR: name})
+		}
+	}
+	return r
+}

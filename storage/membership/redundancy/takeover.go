@@ -1,0 +1,114 @@
+package redundancy
+
+import (
+	"fmt"
+	"slices"
+
+	"port67/internal/humanize"
+	"port67/storage"
+	"port67/storage/membership"
+)
+
+// TakeOver is the plan by which half of the voters continue without the others (design/rooms.md#take-over).
+type TakeOver struct {
+	Survivors, Absent Set
+	// StandIn is the absent voter that the survivors count as present, until it has lost its vote.
+	StandIn storage.NodeID
+}
+
+// TakeOver returns the plan, or the reason why the running members must not continue alone.
+//
+// Every committed entry is on a majority of the voters, so the survivors have it if they overlap every
+// majority. An absent member without a vote counts too, because it may have got its vote without their
+// knowledge. A member that has halted counts as absent.
+func (s *Site) TakeOver() (t TakeOver, refusal string) {
+	alive := s.Where(func(m *membership.Member) bool { return m.Alive && !m.Halted })
+	t.Survivors = alive & s.voters
+	t.Absent = s.Where(func(m *membership.Member) bool { return !m.Alive || m.Halted })
+	switch {
+	case t.Survivors.Len() > s.voters.Len()/2:
+		return t, s.answer(t.Survivors) + ", which is a majority, so the cluster needs no take-over; if a node " +
+			"has failed just now, repeat the command"
+	case t.Survivors.Len() < t.Absent.Len() || 2*t.Survivors.Len() != s.voters.Len() || t.Survivors == 0:
+		return t, fmt.Sprintf("only %s, and %s may have acknowledged leases that are not here: start more nodes, "+
+			"or restore the cluster as dhcpctl doctor "+
+			"describes", s.answer(t.Survivors), humanize.List(s.Names(t.Absent), "and"))
+	case alive&s.regular == 0:
+		return t, "only witnesses are running, and they serve no clients: set witness: off in the node file, and " +
+			"restart the node"
+	}
+	var ids []storage.NodeID
+	for i := range s.Members {
+		if (t.Absent & s.voters).Has(i) {
+			ids = append(ids, s.Members[i].Node.ID)
+		}
+	}
+	t.StandIn = slices.Min(ids) // All survivors must choose the same, even if they know other names.
+	return t, ""
+}
+
+// Doubt returns why a survivor cannot prove that its log is current, or "" if it can. A take-over in doubt
+// begins a recovery.
+//
+// followed is true if the survivor's process has had a leader, and its clocks have run steadily since: only
+// then have the others confirmed its disk, and only then has it heard all that happened afterwards.
+// servedElsewhere is true if it has any sign that the absent nodes have served alone.
+func Doubt(name string, followed, servedElsewhere bool) string {
+	switch {
+	case servedElsewhere:
+		return name + " has seen a sign that the absent nodes have served clients without it"
+	case !followed:
+		return name + " has had no leader since it started or its clock was set, so its disk may be from an old " +
+			"image, or the absent nodes may have served alone"
+	}
+	return ""
+}
+
+// Yielded returns the site after member i has given up its vote and its leadership, as one of two voters does
+// before it stops.
+func (s *Site) Yielded(i int) *Site {
+	all := slices.Clone(s.Members)
+	all[i].Voter, all[i].Leader = false, false
+	return SiteOf(all)
+}
+
+// Wish is an operator's request for a take-over.
+type Wish struct {
+	ValidateOnly bool
+	// ClosePools begins a recovery although the survivors have no doubt.
+	ClosePools bool
+	// AfterRestart states that no lease is missing. It counts only if no recovery is possible.
+	AfterRestart bool
+}
+
+// Continued is the result of a take-over.
+type Continued struct {
+	Survivors, Absent []string
+	Doubt             string // why a recovery begins; empty: none does
+}
+
+// Decide sets Doubt from the doubt of the survivors, or returns why the take-over is refused. recovers is
+// true if the feature level lets a take-over begin a recovery.
+func (c *Continued) Decide(w Wish, doubt string, recovers bool) (refusal string) {
+	if w.ClosePools && doubt == "" {
+		doubt = "you have asked for it"
+	}
+	switch {
+	case recovers:
+		c.Doubt = doubt
+	case w.ClosePools:
+		return "a take-over can close the pools only from feature level 6 on: restore the cluster from this " +
+			"node's data folder instead, as docs/operations/emergency.md describes"
+	case doubt != "" && !w.AfterRestart:
+		return fmt.Sprintf("%s. Addresses could then be given twice, and below feature level 6 a take-over "+
+			"cannot close the pools: start %s instead, or restore the cluster from a data folder or a backup. If "+
+			"you are sure that no disk was set back and that nobody has taken over there, repeat the command with "+
+			"--after-restart", doubt, humanize.List(c.Absent, "and"))
+	}
+	return ""
+}
+
+func (s *Site) answer(voters Set) string {
+	verb := humanize.Plural(voters.Len(), "answers", "answer")
+	return fmt.Sprintf("%d of %d voters %s", voters.Len(), s.voters.Len(), verb)
+}

@@ -1,0 +1,98 @@
+//go:build lab
+
+package imports
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+
+	"port67/ops/importer/dnsmasq"
+	"port67/ops/importer/kea"
+	"port67/server/dhcp/classify"
+)
+
+// Dnsmasq returns the Server for dnsmasq.
+func Dnsmasq() *Server {
+	return &Server{
+		Name: "dnsmasq", File: "dnsmasq.conf", Ready: "DHCP, ", Package: "dnsmasq-base",
+		Command: []string{
+			"dnsmasq", "--no-daemon", "--log-facility=-", "--conf-file=dnsmasq.conf", "--dhcp-leasefile=leases",
+			"--user=root", "--pid-file=", "--no-ping", "--no-resolv", "--no-hosts",
+		},
+		Import: func(name string, src []byte, open kea.Open) (*kea.Imported, error) {
+			from := dnsmasq.Sources{Open: open, Addrs: []string{"10.67.0.2/16"}}
+			return dnsmasq.Import(name, src, from, classify.Accept)
+		},
+		Usual: []Usual{
+			{"dnsmasq terminates file names in options with a NUL, contrary to RFC 2132 §9", func(d *Difference) bool {
+				text, err := strconv.Unquote(d.Ours)
+				return err == nil && d.Theirs == fmt.Sprintf("[% x]", text+"\x00")
+			}},
+			{"dnsmasq leaves the header fields empty if the client requests the options", func(d *Difference) bool {
+				return (d.What == "server-name" || d.What == "boot-file") && d.Theirs == ""
+			}},
+			{"routes are also sent in Microsoft's option 249", func(d *Difference) bool {
+				return d.What == "option 249" && d.Theirs == ""
+			}},
+			{"a client without a request list gets only the essential options", func(d *Difference) bool {
+				return d.Client.Asks != nil && len(d.Client.Asks) == 0 && d.Ours == ""
+			}},
+			{"dnsmasq echoes the vendor class", func(d *Difference) bool {
+				return d.What == "option 60" && d.Ours == ""
+			}},
+			{"option 66 is sent on request, with the server's address if it has no name", func(d *Difference) bool {
+				return d.What == "option 66" && d.Theirs == ""
+			}},
+		},
+	}
+}
+
+func TestDnsmasq(t *testing.T) {
+	b := New(t)
+	pxe := "PXEClient:Arch:00007:UNDI:003016"
+	b.Compare(Dnsmasq(), Case{
+		Config: `
+interface=eth0
+dhcp-authoritative
+domain=office.example.org
+dhcp-range=set:lan,10.67.1.0,10.67.1.99,12h
+dhcp-range=tag:phones,10.67.2.0,10.67.2.99,12h
+dhcp-range=set:far,10.68.0.10,10.68.0.99,255.255.0.0,30m
+dhcp-host=02:67:00:00:00:01,10.67.0.100,printer
+dhcp-host=02:67:00:00:00:02,set:red,10.67.0.101,45m
+dhcp-host=id:marge,10.67.0.102
+dhcp-host=02:67:00:00:00:04,ignore
+dhcp-vendorclass=set:phones,acme-phone
+dhcp-userclass=set:staff,staff
+dhcp-match=set:efi64,option:client-arch,7
+dhcp-option=option:ntp-server,10.67.0.4,10.67.0.5
+dhcp-option=tag:red,option:ntp-server,10.67.0.6
+dhcp-option=tag:far,3,10.68.0.1
+dhcp-option=tag:staff,15,staff.example.org
+dhcp-option=119,eng.example.org,example.org
+dhcp-option=121,10.9.0.0/16,10.67.0.1
+dhcp-option=23,50
+dhcp-option=252,"http://10.67.0.9/wpad.dat"
+dhcp-option=vendor:acme,2,1i
+dhcp-option=vendor:acme,3,"text"
+dhcp-option=encap:175,190,user
+dhcp-boot=pxelinux.0,boot.example.org,10.67.0.9
+dhcp-boot=tag:efi64,ipxe.efi
+`,
+		Clients: []Client{
+			{Name: "somebody"},
+			{Name: "without a list", Asks: []byte{}},
+			{Name: "for an hour", Lease: 3600},
+			{Name: "for a second", Lease: 1},
+			{Name: "printer", Hardware: "02:67:00:00:00:01"},
+			{Name: "red", Hardware: "02:67:00:00:00:02"},
+			{Name: "marge", ClientID: "marge"},
+			{Name: "ignored", Hardware: "02:67:00:00:00:04"},
+			{Name: "phone", Vendor: "the acme-phone 7"},
+			{Name: "staff", User: "staff"},
+			{Name: "UEFI", Vendor: pxe, Firmware: "\x00\x07"},
+			{Name: "BIOS", Vendor: pxe, Firmware: "\x00\x00"},
+		},
+	})
+}

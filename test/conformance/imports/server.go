@@ -1,0 +1,81 @@
+package imports
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"port67/ops/importer/isc"
+	"port67/ops/importer/kea"
+	"port67/server/dhcp/classify"
+)
+
+// Server is another DHCP server whose configuration we import.
+type Server struct {
+	Name    string
+	File    string // the name of its configuration file
+	Ready   string // the text that it prints when it is ready
+	Package string // its Debian package
+	// Command starts the server in the foreground, in the folder with its configuration.
+	Command []string
+	// Prepare adapts the configuration for a fast test. It is nil if no change is needed.
+	Prepare func(text string) string
+	Import  func(name string, src []byte, open kea.Open) (*kea.Imported, error)
+	// Usual lists the intended differences that occur with any configuration.
+	Usual []Usual
+}
+
+// Usual is an intended difference, with its reason.
+type Usual struct {
+	Why  string
+	Fits func(d *Difference) bool
+}
+
+// ISC returns the Server for dhcpd.
+func ISC() *Server {
+	return &Server{
+		Name: "dhcpd", File: "dhcpd.conf", Ready: "Server starting service.", Package: "isc-dhcp-server",
+		Command: []string{
+			"env", "RES_OPTIONS=timeout:1 attempts:1", "dhcpd", "-4", "-f", "-d", "--no-pid", "-cf", "dhcpd.conf",
+			"-lf", "leases", "eth0"},
+		// Insert on the first line, so that the line numbers do not change.
+		Prepare: func(text string) string {
+			return "ping-check off; " + pings.ReplaceAllString(places.ReplaceAllString(text, ""), "ping-check off")
+		},
+		Import: func(name string, src []byte, open kea.Open) (*kea.Imported, error) {
+			return isc.Import(name, src, open, classify.Accept)
+		},
+		Usual: usualISC(),
+	}
+}
+
+// pings matches the setting that delays each OFFER of dhcpd by a second. places matches the settings that are
+// specific to the file's original host.
+var (
+	pings  = regexp.MustCompile(`ping-check\s+(on|true)`)
+	places = regexp.MustCompile(`(?m)^\s*(lease-file-name|pid-file-name|interface)\s[^;\n]*;`)
+)
+
+// Kea returns the Server for kea-dhcp4.
+func Kea() *Server {
+	return &Server{
+		Name: "Kea", File: "kea-dhcp4.conf", Ready: "DHCP4_STARTED", Package: "kea-dhcp4-server",
+		Command: []string{"env", "KEA_PIDFILE_DIR=.", "KEA_LOCKFILE_DIR=.", "kea-dhcp4", "-c", "kea-dhcp4.conf"},
+		Import: func(name string, src []byte, open kea.Open) (*kea.Imported, error) {
+			return kea.Import(name, src, open, classify.Accept)
+		},
+	}
+}
+
+// write writes files to a folder, and adds the empty lease file that dhcpd requires.
+func write(dir string, files map[string]string) error {
+	for name, text := range files {
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(filepath.Join(dir, "leases"), nil, 0o644)
+}

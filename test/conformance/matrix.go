@@ -1,0 +1,190 @@
+package conformance
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+// Column is a server in the matrix, with its result for every vector.
+type Column struct {
+	Name, Version string
+	Verdicts      []Verdict
+}
+
+// AsTheRow reports whether the server behaved as vector i expects, or was not tested with it.
+func (c *Column) AsTheRow(i int) bool {
+	return !c.Verdicts[i].Played || c.Verdicts[i].cell() == asTheRow
+}
+
+// Played returns the number of vectors that were played to the server.
+func (c *Column) Played() (n int) {
+	for _, v := range c.Verdicts {
+		if v.Played {
+			n++
+		}
+	}
+	return n
+}
+
+// differs reports whether any server behaved differently from what vector i expects.
+func differs(columns []Column, i int) bool {
+	return slices.ContainsFunc(columns, func(c Column) bool { return !c.AsTheRow(i) })
+}
+
+// Unexplained returns the vectors at which a server differs, and that have no note.
+func Unexplained(table []Question, columns []Column) []string {
+	var list []string
+	for i, q := range table {
+		for _, c := range columns {
+			if !c.AsTheRow(i) && q.Note == "" {
+				list = append(list, fmt.Sprintf("without a note: %s: %s: %s", q.Title(), c.Name, c.Verdicts[i].cell()))
+			}
+		}
+	}
+	return list
+}
+
+// asTheRow is the cell of a vector whose expectations were all met.
+const asTheRow = "as expected"
+
+// cell returns the text of the verdict's cell in the matrix.
+func (v Verdict) cell() string {
+	switch {
+	case !v.Played:
+		return "–"
+	case v.Err != nil:
+		return "not played"
+	case len(v.Seen) == 0:
+		return asTheRow
+	}
+	return "**" + strings.ReplaceAll(strings.Join(v.Seen, "; "), "|", `\|`) + "**"
+}
+
+// matrix returns a chapter of docs/conformance.md: the totals of every server, the vectors at which a server
+// differs, and their notes. The other vectors are only counted.
+func matrix(table []Question, columns []Column, missing []string) string {
+	var b strings.Builder
+	b.WriteString("\n| server | version | vectors | as expected |\n| --- | --- | --- | --- |\n")
+	for _, c := range columns {
+		right := 0
+		for _, v := range c.Verdicts {
+			if v.cell() == asTheRow {
+				right++
+			}
+		}
+		fmt.Fprintf(&b, "| %s | %s | %d | %d |\n", c.Name, c.Version, c.Played(), right)
+	}
+	if missing != nil {
+		fmt.Fprintf(&b, "\nNot installed, and therefore not compared: %s.\n", strings.Join(missing, ", "))
+	}
+	var differing []int
+	for i := range table {
+		if differs(columns, i) {
+			differing = append(differing, i)
+		}
+	}
+	fmt.Fprintf(&b, "\n### Differences\n\nA server differs in %d of %d vectors. ", len(differing), len(table))
+	fmt.Fprintf(&b, "In the other %d, every server that was tested gives the expected answer.\n",
+		len(table)-len(differing))
+	b.WriteString("\n| rules | test and expected answer |")
+	rule := "| --- | --- |"
+	for _, c := range columns {
+		fmt.Fprintf(&b, " %s |", c.Name)
+		rule += " --- |"
+	}
+	b.WriteString("\n" + rule + "\n")
+	var notes []string
+	numbers := map[string]int{}
+	for _, i := range differing {
+		v := table[i]
+		fmt.Fprintf(&b, "| %s | %s", v.Rows, v.Asks)
+		if v.Note != "" {
+			if numbers[v.Note] == 0 {
+				notes = append(notes, v.Note)
+				numbers[v.Note] = len(notes)
+			}
+			fmt.Fprintf(&b, " (%d)", numbers[v.Note])
+		}
+		b.WriteString(" |")
+		for _, c := range columns {
+			fmt.Fprintf(&b, " %s |", c.Verdicts[i].cell())
+		}
+		b.WriteString("\n")
+	}
+	b.WriteString("\n### Notes\n\n")
+	for i, note := range notes {
+		fmt.Fprintf(&b, "%d. %s\n", i+1, note)
+	}
+	return b.String()
+}
+
+// The headings of the chapters.
+const (
+	DHCPv4 = "DHCPv4"
+	DHCPv6 = "DHCPv6"
+)
+
+// WriteChapter writes the results for one protocol into its chapter of the page, and leaves the other chapter
+// unchanged. missing lists the servers that are not installed.
+func WriteChapter(page, protocol string, table []Question, columns []Column, missing []string) error {
+	old, err := os.ReadFile(page)
+	if err != nil {
+		return err
+	}
+	_, chapters, _ := strings.Cut(string(old), heading(DHCPv4))
+	four, six, _ := strings.Cut(chapters, heading(DHCPv6))
+	if protocol == DHCPv4 {
+		four = matrix(table, columns, missing)
+	} else {
+		six = matrix(table, columns, missing)
+	}
+	return os.WriteFile(page, []byte(preface+heading(DHCPv4)+four+heading(DHCPv6)+six), 0o644)
+}
+
+func heading(protocol string) string { return "\n## " + protocol + "\n" }
+
+const preface = `<!-- Written by make conformance. -->
+# Conformance
+
+The rules of [protocol.md](protocol.md) have test messages, called vectors, each with its expected answer.
+This page lists the vectors in which a server gives another answer, and counts the other vectors.
+The messages are sent to several servers in network namespaces. All servers have the same network and
+equivalent configurations, for [DHCPv4](../test/conformance/network) and for
+[DHCPv6](../test/conformance/table6/network). The tests are defined next to these folders, in the files whose
+names begin with "table". Each test has its own clients. Unless a row says otherwise, the client is on the
+server's link, requests nothing in particular, and does not set the broadcast bit.
+
+Each cell says whether the server gave the expected answer, or what it did instead. A difference is not
+necessarily a fault: where the RFCs leave a choice, the expected answer is our choice, and other choices can
+be just as valid. Where servers differ, the notes say which server is right. A dash means that a test was not
+run. Tests that need time to pass run only against the protocol code. RARP tests run only against Port67,
+because the other servers do not support RARP.
+
+The tables cover only behaviour that a packet and its reply reveal. They do not cover other nodes, a second
+interface, configuration changes, or effects without a reply. [protocol.md](protocol.md) names the tests for
+the rules on those subjects.
+
+To repeat the tests, run "make conformance" as root on Debian 12. That command also writes this page.
+"make ci" runs the same tables against the protocol code, and "make lab" runs them against port67d.
+
+## Differences from forge
+
+ISC's test suite forge expects the answers of Kea. Port67 answers differently on purpose in these cases:
+
+| forge expects | Port67 | reason |
+| --- | --- | --- |
+| the preference in a REPLY, on request | only if listed in "always-send6" | RFC 8415 §21.7, appendix B |
+| NoBinding for a whole RELEASE | NoBinding only in the IA | RFC 9915 §18.3.7 |
+| one option 125 per enterprise, in reverse order | one option, sorted by number | equivalent, RFC 3925 §4 |
+| an ACK for a REQUEST of 0.0.0.0 with option 108 | silence | RFC 8925 §3.2, V4-105 |
+| an answer to a unicast DISCOVER from 0.0.0.0 | silence | Linux drops the datagram |
+| the server unicast option, also from a relay agent | never sent | obsolete, V6-095 |
+| an address is free when its lease or quarantine ends | free after its booking | [safety.md](safety.md) |
+| a late renewal gets the whole lease time | the rest of its booking | [safety.md](safety.md) |
+| a lifetime of 0 for a replaced address | a preferred lifetime of 0 | V6-061 |
+| one free address is advertised to several IAs or clients | to one IA | V6-035 |
+| a refusal for a client on an unknown link | silence | V6-036 |
+| prefixes are delegated from the /64 of a link | the pool is refused | hosts use these addresses |
+`

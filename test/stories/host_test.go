@@ -1,0 +1,134 @@
+package stories
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"os"
+	"time"
+
+	"port67/cluster"
+	"port67/cluster/clustertime"
+	"port67/cmd/port67d/demo"
+	"port67/cmd/port67d/node"
+	"port67/server"
+	"port67/server/dhcp"
+	"port67/server/dhcp/outcome"
+	"port67/server/dhcp4"
+	"port67/server/listen"
+	"port67/storage/disk"
+)
+
+const version = "0.0.0"
+
+// process is a running node, with its connections to the world.
+type process struct {
+	*node.Node
+	m           *machine
+	peer, admin *port
+	link        *link // nil for a witness
+
+	signals chan os.Signal
+	cancel  context.CancelFunc
+	exited  chan struct{}
+}
+
+// host returns the machine as the node sees it. The host notes in p the ports and the link that a node opens.
+func (p *process) host() node.Host {
+	return node.Host{
+		Clients: p.attach, Cluster: p.adapt, ListenTCP: p.listenForOperators, Obstacles: node.NoObstacles,
+		WayBack: func(*node.Node) []string { return nil }, Version: version,
+	}
+}
+
+// adapt replaces the clock, the network and the size of the disk, and makes votes and snapshots come sooner.
+func (p *process) adapt(o cluster.Options) cluster.Options {
+	p.peer = p.m.w.net.listen(o.Node.PeerListen)
+	o.Listener = p.peer
+	o.Clock = virtualClock{}
+	o.Node.Level = p.m.w.level
+	o.Timing = cluster.Timing{PromoteAfter: 3 * time.Second, DiskTest: -1, RoundTrip: o.Timing.RoundTrip}
+	o.LogLimits.Entries = 64
+	o.Space = p.m.space
+	return o
+}
+
+func (m *machine) space() (disk.Space, error) {
+	if m.diskFull.Load() {
+		return disk.Space{Free: 6 << 20, Total: 1 << 37}, nil
+	}
+	return disk.Space{Free: 1 << 36, Total: 1 << 37}, nil
+}
+
+func (p *process) listenForOperators(_, address string) (net.Listener, error) {
+	p.admin = p.m.w.net.listen(address)
+	return p.admin, nil
+}
+
+// virtualClock reads all clocks of a machine from the virtual time.
+type virtualClock struct{}
+
+func (virtualClock) CheapNow() time.Time { return time.Now() }
+
+func (virtualClock) Now() clustertime.Reading {
+	d := time.Duration(time.Now().UnixNano())
+	return clustertime.Reading{Raw: d, Boot: d, Wall: d}
+}
+
+// link adds DHCPv6 and faults to the virtual link of the demo.
+type link struct {
+	*demo.Link
+	m *machine
+}
+
+func (p *process) attach(o listen.Options) (node.ClientListener, error) {
+	serve4 := o.Serve
+	o.Serve = func(ctx context.Context, in server.Datagram) outcome.Outcome {
+		at := &in.Ingress
+		if at.Dst.Is4() {
+			return serve4(ctx, in)
+		}
+		at.Local, at.Prefixes = at.Dst, []netip.Prefix{netip.PrefixFrom(at.Dst, 64)}
+		return o.Serve6(ctx, in)
+	}
+	l := &link{m: p.m}
+	l.Link = demo.AttachLink(o, p.m.address, func(_ netip.Addr, payload []byte) {
+		if l.carriesReplies() {
+			l.m.w.reply(l.m, payload)
+		}
+	})
+	p.link = l
+	return l, nil
+}
+
+func (l *link) carriesReplies() bool {
+	p := l.m.running.Load()
+	return p != nil && p.link == l && !l.m.losesReplies.Load()
+}
+
+func (l *link) Send6(_ context.Context, payload []byte, _ dhcp.Dest) error {
+	if l.carriesReplies() {
+		l.m.w.reply6(l.m, payload)
+	}
+	return nil
+}
+
+// Probe finds the squatters. The other devices answer no probes.
+func (l *link) Probe(_ context.Context, targets []dhcp4.Probe) ([]server.ProbeAnswer, error) {
+	answers := make([]server.ProbeAnswer, len(targets))
+	for i, target := range targets {
+		_, inUse := l.m.w.squatters.Load(target.Addr)
+		answers[i] = server.ProbeAnswer{Asked: true, InUse: inUse}
+	}
+	return answers, nil
+}
+
+func (l *link) Addresses6() []netip.Addr { return []netip.Addr{l.m.address6()} }
+
+// Unheard returns why clients could not reach a service address on this machine, as listen.Listener does.
+func (l *link) Unheard(netip.Addr) string {
+	if l.m.unplugged.Load() {
+		return "the link has no carrier"
+	}
+	return ""
+}

@@ -1,0 +1,379 @@
+package stories
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"math"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/tools/txtar"
+
+	"port67/storage"
+	"port67/test/oracle"
+)
+
+// A story has one step per line: a verb and its arguments. # begins a comment. The machines are n1 to n5, and
+// spare. These steps concern the whole world, and the first four must precede found:
+//
+//	delay 1ms   the time that a packet needs
+//	lease 1d    the lease time on the calm link
+//	level 6     the feature level of the nodes
+//	empty       there are no clients, except those that later steps switch on
+//	wait 2s
+//	cut n1 n2   separates these machines from the others, but not from the clients
+//	mend        ends all cuts, and the faults lose-replies, unplug, block-file and fill-disk
+//	settle      waits until the cluster is healthy
+//	newcomer    a new client must get an address
+//	reuse       waits until some address has changed hands
+//
+// These steps are for failovers:
+//
+//	reject n1 n2    a firewall between these two machines resets their connections, until mend
+//	replaced 100ms  within this time, all running nodes get a command committed, and own all buckets
+//	keeps-buckets n1  for 0.9 s, this node owns buckets in the state of every node
+//	elections 1     there have been exactly so many elections since the last step lead
+//
+// These steps are for stories about what operators see. Their devices are behind the relay agent 10.2.0.1. If
+// their step names a machine, the agent passes the messages of these devices only to that machine:
+//
+//	apply FILE      replaces the configuration. The file follows the steps, after a line -- FILE --
+//	alarms KIND…    within a minute, every running node lists exactly these warnings and critical alarms.
+//	                Names of machines among the kinds select the nodes, as in alarms n3 quorum_lost
+//	ready           within a minute, every running node is ready. Both results must then last for 15 s
+//	server [n1]     the device 00:67:00:02:00:00 boots, and must get an address
+//	devices [n1]    ten new devices keep asking until they have addresses
+//	squatter ADDRESS  a device without a lease uses this IPv4 address, and answers probes
+//
+// These steps need an office, which must precede found:
+//
+//	office 30s          replaces the crowded link, with this longest lease time. The word alone after the time
+//	                    sets without-quorum, and the word gone sets identity.old-device-gone. With the word
+//	                    times, its pools, a class and reservations get lease times of their own
+//	pause, resume       the changes of its administrator
+//	converge            each reserved device must get its address
+//	relieve             enlarges the pools, so that all clients get addresses, and ends random losses
+//	replace             gives each reserved device a new card, which must get the address within a minute
+//	crowd               fills more than a tenth of the tenants' pool
+//	tenant              a new DHCPv4 client and a new DHCPv6 client must get addresses
+//	lodger              the same on a link where their first renewal needs the log
+//	renews              the last tenants must get an ACK, if their leases still run
+//	reboots             the same for the DHCPv4 tenant in INIT-REBOOT
+//	extends             the last tenants must get an ACK that extends their leases
+//	silent n1           this node must not answer the last tenants
+//
+// These steps are for long cuts, and need an office too. From isolate to mend, there must be no other faults:
+//
+//	regulars      switches on clients that renew by the timers of real clients, until mend
+//	isolate n1    cuts this node off from the others, and lets oracle.Cut judge the regulars
+//	visitors      the lone node hears how new clients get addresses from the others
+//	false-sign    new clients only pretend that to the lone node. This step needs tenants
+//	crash-others  crashes all nodes but the lone one
+//
+// machineSteps are the other steps. They apply to each named machine in turn.
+var machineSteps = map[string]func(*machine) error{
+	"witness":          func(m *machine) error { m.settings.Witness = true; return nil },
+	"found":            (*machine).found,
+	"join":             (*machine).join,
+	"start":            (*machine).start,
+	"stop":             (*machine).stop,
+	"crash":            (*machine).crash,
+	"kill":             (*machine).kill,
+	"keeps-buckets":    (*machine).expectBuckets,
+	"feign-death":      (*machine).feignDeath,
+	"drop-connections": (*machine).dropConnections,
+	"far":              func(m *machine) error { m.settings.RoundTrip = 2 * m.w.net.delay; return nil },
+	"wipe":             (*machine).wipe,
+	"lose-replies":     func(m *machine) error { m.losesReplies.Store(true); return nil },
+	"unplug":           func(m *machine) error { m.unplugged.Store(true); return nil }, // from the clients
+	"isolate":          (*machine).isolate,
+	"silent":           (*machine).expectSilence,
+	"fill-disk":        func(m *machine) error { m.diskFull.Store(true); return nil },
+	"block-file":       (*machine).blockFile,
+	"lead":             (*machine).lead,
+	"drain":            func(m *machine) error { return m.drain(true) },
+	"undrain":          func(m *machine) error { return m.drain(false) },
+	"remove":           (*machine).remove,
+	"begin-removal":    (*machine).beginRemoval,
+	"take-over":        (*machine).takeOver,
+	"back-up":          (*machine).backUp,
+	"salvage":          (*machine).salvage,
+	"restore":          (*machine).restore, // from the last back-up or salvage
+	"take-image":       (*machine).takeImage,
+	"boot-image":       (*machine).bootImage,
+}
+
+// world is the site in which one story plays.
+type world struct {
+	dir  string
+	log  *slog.Logger
+	exit func(verdict) // does not return
+
+	began     time.Time
+	seed      uint64 // of the clients
+	net       network
+	machines  []*machine
+	clients   sync.Map // by hardware address
+	squatters sync.Map // their addresses
+	cards     atomic.Uint64
+	lossless  atomic.Bool // all messages of the clients reach all nodes, and all replies arrive
+	// disturbed is the last time at which a fault began or ended.
+	disturbed atomic.Int64
+
+	files   []txtar.File
+	level   uint32
+	empty   bool
+	lease   string
+	ledTerm uint64 // at the last step lead
+	folders int
+	backup  *storage.State
+	image   image
+	office  *office
+	tenant  *client
+	tenant6 *client
+	server  *client
+
+	lone     atomic.Pointer[machine] // from isolate to mend
+	regulars []*client
+
+	mu     sync.Mutex
+	judge  oracle.Judge
+	cut    oracle.Cut
+	place  string // the current step
+	counts map[string]int
+}
+
+// verdict is the result of a world.
+type verdict struct {
+	Failure      string
+	Lasted       time.Duration
+	Acks, Reuses int
+	Counts       map[string]int
+}
+
+func (w *world) now() time.Duration { return time.Since(w.began) }
+
+// pass lets virtual time pass, which does not depend on the speed of the machine.
+func pass(d time.Duration) { <-time.After(d) }
+
+// tell reports something to the judge, and ends the world if the judge objects.
+func (w *world) tell(report func(*oracle.Judge)) {
+	w.mu.Lock()
+	report(&w.judge)
+	failures := w.judge.Failures
+	w.mu.Unlock()
+	if len(failures) > 0 {
+		w.end(errors.New(failures[0]))
+	}
+}
+
+// count adds an event to the summary of a run.
+func (w *world) count(event string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.counts[event]++
+}
+
+func (w *world) end(err error) {
+	w.mu.Lock()
+	v := verdict{Lasted: w.now(), Acks: w.judge.Acks, Reuses: w.judge.Reuses, Counts: w.counts}
+	if err != nil {
+		v.Failure = fmt.Sprintf("%s: %v", w.place, err)
+	}
+	w.exit(v)
+}
+
+// play plays a story, and ends the world.
+func (w *world) play(story string) {
+	w.began, w.seed, w.lease = time.Now(), uint64(crc32.ChecksumIEEE([]byte(story))), "1d"
+	w.counts = map[string]int{}
+	w.net = network{
+		delay:    time.Millisecond,
+		ports:    map[string]*port{},
+		sides:    map[string]int{},
+		rejected: map[[2]string]bool{},
+		conns:    map[*conn]bool{},
+	}
+	for i, name := range []string{"n1", "n2", "n3", "n4", "n5", "spare"} {
+		w.machines = append(w.machines, newMachine(w, name, byte(i+1)))
+	}
+	archive := txtar.Parse([]byte(story))
+	w.files = archive.Files
+	for i, line := range strings.Split(string(archive.Comment), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		words := strings.Fields(line)
+		if len(words) == 0 {
+			continue
+		}
+		w.mu.Lock()
+		w.place = fmt.Sprintf("line %d (%s)", i+1, strings.TrimSpace(line))
+		w.mu.Unlock()
+		w.log.Info("STEP " + w.place)
+		if err := w.step(words[0], words[1:]); err != nil {
+			w.end(err)
+		}
+	}
+	w.end(nil)
+}
+
+func (w *world) step(verb string, args []string) (err error) {
+	if w.folders > 0 && slices.Contains([]string{"delay", "lease", "level", "empty", "office"}, verb) {
+		return errors.New("this step must precede found")
+	}
+	if slices.Contains([]string{"cut", "reject", "mend", "crash-others"}, verb) || machineSteps[verb] != nil {
+		w.disturbed.Store(math.MaxInt64)
+		defer func() { w.disturbed.Store(int64(w.now())) }()
+	}
+	switch value := strings.Join(args, " "); verb {
+	case "delay":
+		w.net.delay, err = time.ParseDuration(value)
+	case "lease":
+		w.lease = value
+	case "level":
+		level, err := strconv.ParseUint(value, 10, 32)
+		w.level = uint32(level)
+		return err
+	case "wait":
+		d, err := time.ParseDuration(value)
+		pass(d)
+		return err
+	case "cut":
+		var addrs []string
+		err = w.each(args, func(m *machine) error {
+			addrs = append(addrs, m.settings.PeerListen.String())
+			return nil
+		})
+		w.net.cut(addrs...)
+	case "reject", "replaced", "elections":
+		return w.failoverStep(verb, args)
+	case "office":
+		d, err := time.ParseDuration(args[0])
+		w.office = w.newOffice(d, args[1:])
+		return err
+	case "pause", "resume", "converge", "relieve", "replace", "crowd", "tenant", "lodger", "renews", "reboots", "extends":
+		return w.officeStep(verb)
+	case "regulars", "visitors", "false-sign", "crash-others":
+		return w.cutStep(verb)
+	case "mend":
+		w.mend()
+	case "empty":
+		w.empty = true
+	case "apply":
+		return w.apply(value)
+	case "alarms":
+		return w.expectAlarms(args)
+	case "ready":
+		return w.expectReady()
+	case "server", "devices":
+		return w.deviceStep(verb, args)
+	case "squatter":
+		return w.addSquatter(value)
+	case "settle":
+		return w.settle()
+	case "newcomer":
+		w.newcomer(calm, false)
+	case "reuse":
+		return w.awaitReuse()
+	default:
+		if machineSteps[verb] == nil || len(args) == 0 {
+			return errors.New("this is not a step: see story_test.go")
+		}
+		return w.each(args, machineSteps[verb])
+	}
+	return err
+}
+
+func (w *world) mend() {
+	w.endIsolation()
+	w.net.mend()
+	for _, m := range w.machines {
+		m.mend()
+	}
+}
+
+func (w *world) officeStep(verb string) error {
+	if w.office == nil {
+		return errors.New("this step needs an office: see story_test.go")
+	}
+	switch verb {
+	case "converge":
+		return w.office.converge(5*w.office.lease + patience)
+	case "relieve":
+		w.office.relieve()
+		return nil
+	case "replace":
+		return w.office.replaceAll()
+	case "crowd":
+		for range 30 {
+			w.newcomer(quiet, false)
+		}
+		return nil
+	case "tenant":
+		w.welcomeTenants(quiet)
+		return nil
+	case "lodger":
+		w.welcomeTenants(tight) // The first client of an empty pool gets a long booking.
+		w.welcomeTenants(tight)
+		return nil
+	case "renews":
+		return errors.Join(w.tenant.requireACK((*client).rebind), w.tenant6.requireACK((*client).rebind6))
+	case "reboots":
+		return w.tenant.requireACK((*client).reboot)
+	case "extends":
+		return errors.Join(w.tenant.requireExtension((*client).renew), w.tenant6.requireExtension((*client).renew6))
+	}
+	return w.office.pause(verb == "pause")
+}
+
+func (w *world) deviceStep(verb string, names []string) error {
+	if len(names) > 1 {
+		return errors.New("this step takes at most one machine")
+	}
+	var only netip.Addr
+	err := w.each(names, func(m *machine) error {
+		only = m.address
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if verb == "server" {
+		return w.bootServer(only)
+	}
+	for range 10 {
+		c := w.newClient(calm)
+		c.only = only
+		go c.keepAsking()
+	}
+	return nil
+}
+
+// machine returns the machine with a name, or nil.
+func (w *world) machine(name string) *machine {
+	for _, m := range w.machines {
+		if m.name == name {
+			return m
+		}
+	}
+	return nil
+}
+
+func (w *world) each(names []string, step func(*machine) error) error {
+	for _, name := range names {
+		m := w.machine(name)
+		if m == nil {
+			return fmt.Errorf("%q is not a machine: use n1 to n5, or spare", name)
+		}
+		if err := step(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
